@@ -5,7 +5,7 @@ use protocol::key::KeySpec;
 use protocol::masked::{Existing, ExtractKeys, InsertKeys, Inserted, KeyCopy};
 use wire::frame::MAX_CALL;
 
-use crate::common::TestCluster;
+use crate::in_process::TestCluster;
 use crate::region::Region;
 
 #[tokio::test(flavor = "multi_thread")]

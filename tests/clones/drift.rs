@@ -20,8 +20,8 @@ use tokio::runtime::Runtime;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::sleep;
 
-use crate::common::TestCluster;
 use crate::deeds::{Contents, Deed};
+use crate::in_process::TestCluster;
 use crate::region::{AES, Dice, Region};
 
 const SERVERS: usize = 3;

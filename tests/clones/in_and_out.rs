@@ -18,7 +18,7 @@ use protocol::wrapping::{Gcm, WrapMechanism};
 use protocol::{Refusal, SecretBytes};
 use wire::anchor::Anchor;
 
-use crate::common::TestCluster;
+use crate::in_process::TestCluster;
 use crate::region::{AES, Region};
 
 const SPECS: [KeySpec; 9] = [

@@ -3,9 +3,9 @@
 use protocol::user::{ChangePassword, UserType};
 use tokio::join;
 
-use crate::common::TestCluster;
 use crate::deeds::Contents;
 use crate::drift::{contents, play};
+use crate::in_process::TestCluster;
 use crate::region::{AES, Region, secret};
 
 /// Each server has a user and keys of its own, and alice has another password and other keys on each.

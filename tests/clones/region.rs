@@ -14,7 +14,7 @@ use protocol::session::{Login, Logout};
 use protocol::user::{ChangePassword, CreateUser, ListUsers, UserId, UserRow, UserType};
 use protocol::{Operation, Secret};
 
-use crate::common::TestCluster;
+use crate::in_process::TestCluster;
 
 pub(crate) const AES: KeySpec = KeySpec::Aes { bytes: 32 };
 const PASSWORD: &str = "password1";

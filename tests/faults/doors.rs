@@ -11,7 +11,7 @@ use client::interrupt::Interrupt;
 use hsmd::faults::{Door, Fault};
 use tokio::net::TcpStream;
 
-use crate::common::{SHORT, TestCluster};
+use crate::in_process::{SHORT, TestCluster};
 use crate::{EVERYWHERE, faulty_cluster, limit, tell};
 
 #[tokio::test(flavor = "multi_thread")]

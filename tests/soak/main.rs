@@ -23,9 +23,9 @@
 
 #[path = "../strangers/client.rs"]
 mod client;
-#[path = "../binaries/cluster.rs"]
+#[path = "../common/cluster.rs"]
 mod cluster;
-#[path = "../binaries/process.rs"]
+#[path = "../common/process.rs"]
 mod process;
 
 mod faults;

@@ -17,7 +17,7 @@ use protocol::user::UserType;
 use tokio::runtime::Runtime;
 use tokio::task::block_in_place;
 
-use crate::common::{SHORT, TestCluster};
+use crate::in_process::{SHORT, TestCluster};
 use crate::{keys, officers};
 
 pub(crate) struct Stage {

@@ -8,14 +8,11 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-mod common;
-#[path = "transcripts/keys.rs"]
+#[path = "../common/in_process.rs"]
+mod in_process;
 mod keys;
-#[path = "transcripts/officers.rs"]
 mod officers;
-#[path = "transcripts/play.rs"]
 mod play;
-#[path = "transcripts/stage.rs"]
 mod stage;
 
 use std::fs;

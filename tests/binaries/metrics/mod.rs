@@ -11,7 +11,6 @@ use serde_json::json;
 use crate::cluster::{CO_PASSWORD, Cluster, listed, unused_net};
 use crate::process::{Process, hsmd, keys, run, text, wait_until};
 
-#[path = "metrics/exposition.rs"]
 mod exposition;
 
 /// What the endpoint said.

@@ -7,33 +7,20 @@
     reason = "a test fails by panicking"
 )]
 
-#[path = "terminal/cluster.rs"]
 mod cluster;
-#[path = "terminal/comparing.rs"]
 mod comparing;
-#[path = "terminal/completion.rs"]
 mod completion;
-#[path = "terminal/copying.rs"]
 mod copying;
-#[path = "common/filling.rs"]
+#[path = "../common/filling.rs"]
 mod filling;
-#[path = "terminal/history.rs"]
 mod history;
-#[path = "terminal/keys.rs"]
 mod keys;
-#[path = "terminal/officers.rs"]
 mod officers;
-#[path = "terminal/pager.rs"]
 mod pager;
-#[path = "terminal/person.rs"]
 mod person;
-#[path = "terminal/second_factor.rs"]
 mod second_factor;
-#[path = "terminal/secrets.rs"]
 mod secrets;
-#[path = "terminal/session.rs"]
 mod session;
-#[path = "terminal/typist.rs"]
 mod typist;
 
 use std::fs;

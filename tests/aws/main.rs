@@ -3,21 +3,13 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::print_stdout, reason = "cargo shows it with a failure")]
 
-#[path = "aws/client.rs"]
 mod client;
-#[path = "aws/kills.rs"]
 mod kills;
-#[path = "aws/model.rs"]
 mod model;
-#[path = "aws/moment.rs"]
 mod moment;
-#[path = "aws/officer.rs"]
 mod officer;
-#[path = "aws/owner.rs"]
 mod owner;
-#[path = "aws/random.rs"]
 mod random;
-#[path = "aws/service.rs"]
 mod service;
 
 use std::collections::BTreeSet;

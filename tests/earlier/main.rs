@@ -4,14 +4,12 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 #[expect(dead_code, reason = "these stories use a part of it")]
-#[path = "binaries/cluster.rs"]
+#[path = "../common/cluster.rs"]
 mod cluster;
-#[path = "earlier/library.rs"]
 mod library;
 #[expect(dead_code, reason = "these stories use a part of it")]
-#[path = "binaries/process.rs"]
+#[path = "../common/process.rs"]
 mod process;
-#[path = "earlier/releases.rs"]
 mod releases;
 
 use std::env;

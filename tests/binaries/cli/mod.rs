@@ -1,18 +1,11 @@
 //! `cloudhsm-cli`: single commands and sessions, with signatures that openssl makes.
 
-#[path = "cli/approvals.rs"]
 mod approvals;
-#[path = "cli/keys.rs"]
 mod keys;
-#[path = "cli/mtls.rs"]
 mod mtls;
-#[path = "cli/published.rs"]
 mod published;
-#[path = "cli/replicate.rs"]
 mod replicate;
-#[path = "cli/scripts.rs"]
 mod scripts;
-#[path = "cli/users.rs"]
 mod users;
 
 use std::fs;

@@ -2,67 +2,36 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "properties/applications.rs"]
 mod applications;
-#[path = "properties/approvals.rs"]
 mod approvals;
-#[path = "properties/attacks.rs"]
 mod attacks;
-#[path = "properties/certificates.rs"]
 mod certificates;
-#[path = "properties/copies.rs"]
 mod copies;
-#[path = "properties/derivation.rs"]
 mod derivation;
-#[path = "properties/expected_approvals.rs"]
 mod expected_approvals;
-#[path = "properties/expected_keys.rs"]
 mod expected_keys;
-#[path = "properties/find_and_share.rs"]
 mod find_and_share;
-#[path = "properties/formats.rs"]
 mod formats;
-#[path = "properties/frozen.rs"]
 mod frozen;
-#[path = "properties/key_templates.rs"]
 mod key_templates;
-#[path = "properties/key_users.rs"]
 mod key_users;
-#[path = "properties/keys.rs"]
 mod keys;
-#[path = "properties/leaks.rs"]
 mod leaks;
-#[path = "properties/masked_copies.rs"]
 mod masked_copies;
-#[path = "properties/members.rs"]
 mod members;
-#[path = "properties/model.rs"]
 mod model;
-#[path = "properties/officers.rs"]
 mod officers;
-#[path = "properties/permissions.rs"]
 mod permissions;
-#[path = "properties/quorum.rs"]
 mod quorum;
-#[path = "properties/repeated.rs"]
 mod repeated;
-#[path = "properties/replication.rs"]
 mod replication;
-#[path = "properties/rules.rs"]
 mod rules;
-#[path = "properties/second_factor.rs"]
 mod second_factor;
-#[path = "properties/stale_work.rs"]
 mod stale_work;
-#[path = "properties/strangers.rs"]
 mod strangers;
-#[path = "properties/symbols.rs"]
 mod symbols;
-#[path = "properties/templates.rs"]
 mod templates;
-#[path = "properties/tokens.rs"]
 mod tokens;
-#[path = "properties/users.rs"]
 mod users;
 
 use std::time::Duration;

@@ -2,11 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "tidy/circles.rs"]
 mod circles;
-#[path = "tidy/paths.rs"]
 mod paths;
-#[path = "tidy/rooms.rs"]
 mod rooms;
 
 use std::fs;

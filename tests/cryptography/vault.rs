@@ -1,7 +1,5 @@
 //! The HSM's cryptography against openssl: key check values, pairs, and values that come back as they went in.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
-
 use std::fs;
 use std::path::Path;
 use std::process::Command;

@@ -6,11 +6,8 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "pages/console.rs"]
 mod console;
-#[path = "pages/page.rs"]
 mod page;
-#[path = "pages/play.rs"]
 mod play;
 
 use std::collections::BTreeSet;
@@ -70,7 +67,7 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("python3 -m venv /tmp/aws", "tests/run installs awscli"),
     ("/tmp/aws/bin/pip install awscli", "tests/run installs it"),
     ("pip install python-pkcs11", "tests/run installs it"),
-    ("examples/recovery/with-aws.sh", "tests/aws.rs runs it"),
+    ("examples/recovery/with-aws.sh", "tests/aws/main.rs runs it"),
     ("fuzz/run wire -max_total_time=240", "takes minutes"),
     ("cargo install cargo-mutants --locked", "changes the machine"),
     ("cargo mutants --re hsm/quorum.rs", "takes an hour"),

@@ -9,20 +9,14 @@
     reason = "a test fails by panicking, prints its figures, and uses a part of what other tests need"
 )]
 
-#[path = "binaries/cluster.rs"]
+#[path = "../common/cluster.rs"]
 mod cluster;
-#[path = "binaries/process.rs"]
+#[path = "../common/process.rs"]
 mod process;
 
-#[path = "strangers/client.rs"]
 mod client;
-#[path = "strangers/connections.rs"]
 mod connections;
-#[path = "strangers/files.rs"]
 mod files;
-#[path = "strangers/knocking.rs"]
 mod knocking;
-#[path = "strangers/memory.rs"]
 mod memory;
-#[path = "strangers/passwords.rs"]
 mod passwords;

@@ -7,18 +7,14 @@
     reason = "a test fails by panicking, and shares helpers of which it needs some"
 )]
 
-#[path = "binaries/cluster.rs"]
+#[path = "../common/cluster.rs"]
 mod cluster;
-#[path = "binaries/process.rs"]
+#[path = "../common/process.rs"]
 mod process;
 
-#[path = "applications/certificates.rs"]
 mod certificates;
-#[path = "applications/failures.rs"]
 mod failures;
-#[path = "applications/programs.rs"]
 mod programs;
-#[path = "applications/stories.rs"]
 mod stories;
 
 use std::env;

@@ -1,10 +1,7 @@
 //! `configure`: what it changes in the two files, and what it leaves as it was.
 
-#[path = "configure/failing.rs"]
 mod failing;
-#[path = "configure/files.rs"]
 mod files;
-#[path = "configure/pkcs11.rs"]
 mod pkcs11;
 
 use std::fs;

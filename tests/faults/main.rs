@@ -3,9 +3,9 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-mod common;
-#[path = "faults/doors.rs"]
 mod doors;
+#[path = "../common/in_process.rs"]
+mod in_process;
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -13,9 +13,9 @@ use std::time::{Duration, Instant};
 
 use client::cluster::{Answer, Choice, Cluster, Failure, Opened, Question, Server, Supervisor};
 use client::interrupt::Interrupt;
-use common::{SHORT, TestCluster};
 use hsmd::faults::Fault;
 use hsmd::storage::settings::HashCost;
+use in_process::{SHORT, TestCluster};
 use protocol::session::Login;
 use protocol::user::{ChangePassword, CreateUser, ListUsers, UserId, UserType};
 use protocol::{Refusal, Secret};

@@ -3,28 +3,21 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::print_stdout, reason = "some report figures")]
 
-#[path = "clones/batches.rs"]
 mod batches;
-mod common;
-#[path = "clones/deeds.rs"]
 mod deeds;
-#[path = "clones/drift.rs"]
 mod drift;
-#[path = "common/filling.rs"]
+#[path = "../common/filling.rs"]
 mod filling;
-#[path = "clones/in_and_out.rs"]
 mod in_and_out;
-#[path = "clones/members.rs"]
+#[path = "../common/in_process.rs"]
+mod in_process;
 mod members;
-#[path = "clones/operators.rs"]
 mod operators;
-#[path = "clones/region.rs"]
 mod region;
-#[path = "clones/replication.rs"]
 mod replication;
 
 use client::cluster::Failure;
-use common::TestCluster;
+use in_process::TestCluster;
 use protocol::Refusal;
 use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::key::{DeleteKey, KeySpec, ShareKey, Sharing};

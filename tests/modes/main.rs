@@ -2,17 +2,15 @@
 //! as JSON.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "modes/canary.rs"]
 mod canary;
-#[path = "binaries/cluster.rs"]
+#[path = "../common/cluster.rs"]
 #[expect(dead_code, reason = "the stories of the single modes need more")]
 mod cluster;
-#[path = "modes/mode.rs"]
 mod mode;
-#[path = "binaries/process.rs"]
+#[path = "../common/process.rs"]
 #[expect(dead_code, reason = "the stories of the single modes need more")]
 mod process;
-#[path = "terminal/session.rs"]
+#[path = "../terminal/session.rs"]
 #[expect(dead_code, reason = "the stories of the single modes need more")]
 mod session;
 
