@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use crate::cluster::{Cluster, listed};
-use crate::process::{console, keys, run, text};
+use crate::process::{cli, client, console, keys, run, text};
 
 /// A configuration of these HSMs, by node, as somebody might write it.
 fn write_by_hand(cluster: &Cluster, nodes: &[u32]) {
@@ -81,5 +81,34 @@ fn what_cannot_be_meant_is_an_error() {
         let ended = cluster.play("").with_code(2);
         assert!(ended.stderr.contains(error), "{}", ended.stderr);
         assert_eq!(ended.stdout, "");
+    }
+}
+
+#[test]
+fn the_configuration_of_another_program_is_named_with_the_one_that_is_needed() {
+    let for_console = ("config/cloudhsm_mgmt_util.cfg", "cloudhsm_mgmt_util");
+    let for_client = ("config/cloudhsm_client.cfg", "cloudhsm_client and key_mgmt_util");
+    let for_library = ("config/cloudhsm-pkcs11.cfg", "cloudhsm-cli or the PKCS #11 library");
+    let new_tool = || cli(&["user", "list", "--config"]);
+    for (mut program, (file, readers), needed) in [
+        (console(&[]), for_client, "cloudhsm_mgmt_util.cfg"),
+        (console(&[]), for_library, "cloudhsm_mgmt_util.cfg"),
+        (keys(&[]), for_library, "cloudhsm_client.cfg or cloudhsm_mgmt_util.cfg"),
+        (client(&[]), for_library, "cloudhsm_client.cfg or cloudhsm_mgmt_util.cfg"),
+        (new_tool(), for_console, "cloudhsm-cli.cfg"),
+        (new_tool(), for_client, "cloudhsm-cli.cfg"),
+    ] {
+        let said = run(program.arg(file), "").with_code(2).stderr;
+        assert!(said.contains(&format!("this file configures {readers}; use a {needed}")), "{said}");
+    }
+}
+
+#[test]
+fn a_mistake_in_the_right_configuration_is_not_blamed_on_its_format() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    for content in ["{}", "[", r#"{"clusters": 1, "servers": []}"#] {
+        fs::write(&file, content).unwrap();
+        let said = run(&mut cli(&["user", "list", "--config", text(file.path())]), "").with_code(2).stderr;
+        assert!(said.contains(text(file.path())) && !said.contains("this file configures"), "{said}");
     }
 }

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 
 use super::console::{Config, ConfigError, ServerConfig};
-use super::lenient::{self, Lenient};
+use super::format::{Format, explain};
+use super::lenient;
 use super::warning::Warning;
 use crate::{Text, unreadable};
 use protocol::message::PORT;
@@ -60,11 +61,10 @@ impl KeyConfig {
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let content = fs::read(path).map_err(unreadable(path))?;
         let text = Text::decode(&content).map_err(unreadable(path))?;
-        let json: Result<serde_json::Value, _> = serde_json::from_str(Lenient::read(&text).json());
-        if json.is_ok_and(|json| json.get("servers").is_some()) {
+        if Format::Console.matches(&text) {
             return Config::from_text(path, &text).map(Self::Console);
         }
-        ClientConfig::from_text(path, &text).map(Self::Client)
+        ClientConfig::parse(path, &text, &[Format::Client, Format::Console]).map(Self::Client)
     }
 
     /// Things that the file should not have.
@@ -93,8 +93,13 @@ impl ClientConfig {
     ///
     /// If it is not JSON, or a setting is missing or wrong.
     pub fn from_text(path: &Path, text: &str) -> Result<Self, ConfigError> {
+        Self::parse(path, text, &[Format::Client])
+    }
+
+    fn parse(path: &Path, text: &str, accepted: &[Format]) -> Result<Self, ConfigError> {
         let read = lenient::read::<Self>(path, text);
-        let (config, warnings) = read.map_err(|message| ConfigError::Invalid(path.to_owned(), message))?;
+        let (config, warnings) =
+            read.map_err(|message| ConfigError::Invalid(path.to_owned(), explain(text, accepted, message)))?;
         Ok(Self { warnings, ..config })
     }
 

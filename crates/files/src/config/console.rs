@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::format::{Format, explain};
 use super::lenient::Lenient;
 use super::warning::{Oddity, Warning};
 use crate::{Text, UnreadableFile, unreadable};
@@ -117,8 +118,9 @@ impl Config {
     /// If it is not a configuration with at least one enabled server.
     pub fn from_text(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let mut lenient = Lenient::read(text);
-        let mut config =
-            Self::parse(&lenient).map_err(|message| ConfigError::Invalid(path.to_owned(), message))?;
+        let mut config = Self::parse(&lenient).map_err(|message| {
+            ConfigError::Invalid(path.to_owned(), explain(text, &[Format::Console], message))
+        })?;
         for (index, server) in config.servers.iter().enumerate().filter(|(index, _)| config.is_twice(*index))
         {
             let twice = Oddity::Twice { hostname: server.hostname.clone(), port: server.port };

@@ -2,6 +2,7 @@
 
 mod client;
 mod console;
+mod format;
 mod lenient;
 mod pkcs11;
 mod warning;

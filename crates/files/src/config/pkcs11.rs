@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::client::DAEMON_PORT;
 use super::console::{ConfigError, ServerConfig};
+use super::format::{Format, explain};
 use super::lenient;
 use super::warning::Warning;
 use crate::{Text, unreadable};
@@ -108,7 +109,9 @@ impl Pkcs11Config {
     /// If it is not a configuration with an enabled server in each cluster.
     pub fn from_text(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let read = lenient::read::<Self>(path, text);
-        let (config, warnings) = read.map_err(|message| ConfigError::Invalid(path.to_owned(), message))?;
+        let (config, warnings) = read.map_err(|message| {
+            ConfigError::Invalid(path.to_owned(), explain(text, &[Format::Pkcs11], message))
+        })?;
         let has_server = |cluster: &Pkcs11Cluster| cluster.servers.iter().any(|server| server.enable);
         if config.clusters.is_empty() || !config.clusters().all(has_server) {
             return Err(ConfigError::NoServer(path.to_owned()));
