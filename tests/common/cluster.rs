@@ -215,9 +215,10 @@ pub(crate) fn alter(cluster: &Cluster, change: impl FnOnce(&mut Vec<Value>)) {
 /// Loopback addresses and a port: other tests run in this process and in others.
 pub(crate) fn unused_net() -> (String, u16) {
     static COUNT: AtomicU32 = AtomicU32::new(0);
-    let process = process::id();
-    let port = u16::try_from(10_000 + process / 200 % 20_000).unwrap();
-    (format!("127.{}.{}", 16 + process % 200, COUNT.fetch_add(1, Ordering::Relaxed)), port)
+    let (process, count) = (process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
+    // After 256 nets, the same ones come again with another port.
+    let port = u16::try_from(10_000 + (process / 200 + count / 256 * 1000) % 20_000).unwrap();
+    (format!("127.{}.{}", 16 + process % 200, count % 256), port)
 }
 
 fn user(line: &str) -> Option<String> {
