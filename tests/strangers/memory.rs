@@ -10,6 +10,9 @@ use crate::process::Process;
 
 const PASSWORDS: [&str; 4] = [CO_PASSWORD, "canaryalice1", "canarybob2", "canarywrong3"];
 
+/// Most of the memory is stacks that were never used.
+const EMPTY_PAGE: &[u8] = &[0; 4096];
+
 #[test]
 fn after_a_session_the_memory_holds_none_of_its_passwords() {
     let cluster = Cluster::activated(1);
@@ -67,7 +70,7 @@ fn none() -> Rlimit {
     Rlimit { current: Some(0), maximum: Some(0) }
 }
 
-/// All that a process has in memory, if this one may read it.
+/// The pages of a process's memory that are not empty, if this one may read it.
 fn memory(process: &Process) -> Option<Vec<u8>> {
     let maps = fs::read_to_string(format!("/proc/{}/maps", process.id())).ok()?;
     let memory = File::open(format!("/proc/{}/mem", process.id())).ok()?;
@@ -78,7 +81,10 @@ fn memory(process: &Process) -> Option<Vec<u8>> {
         let mut bytes = vec![0; usize::try_from(end - begin).unwrap()];
         // The kernel's own maps cannot be read.
         if memory.read_exact_at(&mut bytes, begin).is_ok() {
-            all.extend(bytes);
+            bytes
+                .chunks(EMPTY_PAGE.len())
+                .filter(|page| *page != EMPTY_PAGE)
+                .for_each(|page| all.extend_from_slice(page));
         }
     }
     Some(all)
