@@ -11,6 +11,8 @@ mod officer;
 mod owner;
 mod random;
 mod service;
+#[path = "../common/test_keys.rs"]
+mod test_keys;
 
 use std::collections::BTreeSet;
 use std::env;

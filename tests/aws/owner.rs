@@ -7,6 +7,7 @@ use std::process::Command;
 use crate::client::{ask, clusters, look};
 use crate::model::{Call, Id};
 use crate::officer::activate;
+use crate::test_keys::rsa_key;
 
 /// In a folder.
 pub(crate) struct Owner(PathBuf);
@@ -14,9 +15,8 @@ pub(crate) struct Owner(PathBuf);
 impl Owner {
     pub(crate) fn new(folder: &Path) -> Self {
         let owner = Self(folder.to_owned());
-        owner.openssl(
-            "req -new -x509 -newkey rsa:2048 -noenc -days 3652 -subj /CN=owner -keyout ca.key -out ca.crt",
-        );
+        fs::write(folder.join("ca.key"), rsa_key("owner")).unwrap();
+        owner.openssl("req -new -x509 -key ca.key -days 3652 -subj /CN=owner -out ca.crt");
         owner
     }
 

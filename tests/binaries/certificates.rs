@@ -1,13 +1,12 @@
 //! The same cluster as openssl sees it, and certificates that openssl made.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::sync::Mutex;
 
 use crate::cluster::{Cluster, listed};
 use crate::process::{hsmd, must_be_installed, run, text};
+use crate::test_keys::{key_of, rsa_key};
 
 const VALID: [&str; 2] = ["-days", "3652"];
 const HSM: &str = "/CN=HSM:hsm-test:PARTN:1, for FIPS mode";
@@ -18,22 +17,6 @@ pub(crate) fn openssl(folder: &Path, arguments: &[&str]) -> String {
     let output = command.args(arguments).current_dir(folder).stdin(Stdio::null()).output().unwrap();
     assert!(output.status.success(), "openssl {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).into_owned()
-}
-
-/// An RSA key of 2048 bits, the same for all who ask for this name: openssl takes its time to make one.
-pub(crate) fn rsa_key(name: &str) -> String {
-    shared_key(name, "2048")
-}
-
-/// The RSA key of another size, of which there is one.
-pub(crate) fn rsa_key_of(bits: &str) -> String {
-    shared_key(bits, bits)
-}
-
-fn shared_key(name: &str, bits: &str) -> String {
-    static KEYS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
-    let make = || openssl(Path::new("."), &["genrsa", bits]);
-    KEYS.lock().unwrap().entry(name.to_owned()).or_insert_with(make).clone()
 }
 
 #[test]
@@ -170,7 +153,7 @@ fn request(dir: &Path, name: &str, key: &str, subject: &str) {
 fn make_key(file: &Path, name: &str, kind: &str) {
     let key = match kind.strip_prefix("rsa:").unwrap() {
         "2048" => rsa_key(name),
-        bits => rsa_key_of(bits),
+        bits => key_of(&format!("rsa-{bits}")),
     };
     fs::write(file, key).unwrap();
 }

@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-use crate::certificates::{openssl, rsa_key_of};
+use crate::certificates::openssl;
 use crate::keys::Kept;
 use crate::process::{keys, must_be_installed, run, text};
+use crate::test_keys::key_of;
 
 /// A session of the key tool, with its handles from 6; `{}` in a command is the folder of the kept cluster.
 fn play<T: AsRef<str>>(kept: &Kept, commands: &[T]) -> String {
@@ -52,7 +53,7 @@ impl Sample {
         let (key, old) = (file(".pem"), file(".old.pem"));
         let (public, old_public) = (file(".pub.pem"), file(".old.pub.pem"));
         if let Some(bits) = self.option.strip_prefix("rsa_keygen_bits:") {
-            fs::write(folder.join(&key), rsa_key_of(bits)).unwrap();
+            fs::write(folder.join(&key), key_of(&format!("rsa-{bits}"))).unwrap();
         } else {
             openssl(folder, &["genpkey", "-algorithm", "EC", "-pkeyopt", self.option, "-out", &key]);
         }

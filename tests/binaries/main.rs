@@ -14,6 +14,8 @@ mod cluster;
 mod filling;
 #[path = "../common/process.rs"]
 mod process;
+#[path = "../common/test_keys.rs"]
+mod test_keys;
 
 mod advice;
 mod audit;

@@ -8,8 +8,9 @@ use data_encoding::BASE64;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::certificates::{openssl, rsa_key, rsa_key_of};
+use crate::certificates::openssl;
 use crate::process::{Ended, PROMPT, Process, console, must_be_installed, run, text};
+use crate::test_keys::{key_of, rsa_key};
 
 /// A console with a cluster in it, working in a folder of its own.
 struct Desk {
@@ -283,7 +284,7 @@ fn sign_signs_nothing_that_is_neither_token_nor_authentication_data() {
     fs::write(desk.path("json"), "{\"Version\": \"1.0\"}").unwrap();
     fs::write(desk.path("officer.sig"), "precious").unwrap();
     desk.openssl(&["ecparam", "-name", "prime256v1", "-genkey", "-out", "ec.key"]);
-    fs::write(desk.path("long.key"), rsa_key_of("3072")).unwrap();
+    fs::write(desk.path("long.key"), key_of("rsa-3072")).unwrap();
     let folder = text(desk.home.path()).to_owned();
     let key = ["--key", "officer.key"];
     for (arguments, expected) in [

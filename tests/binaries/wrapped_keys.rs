@@ -5,9 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::certificates::{openssl, rsa_key};
+use crate::certificates::openssl;
 use crate::keys::Kept;
 use crate::process::{keys, must_be_installed, run};
+use crate::test_keys::rsa_key;
 
 /// The wrapping key and the value, in bytes.
 const KEY: [u8; 32] = *b"a wrapping key of 32 bytes known";

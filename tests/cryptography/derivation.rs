@@ -7,7 +7,7 @@ use protocol::cipher::MacMechanism;
 use protocol::derivation::{Derivation, X963};
 use protocol::key::{Hash, KeyType};
 
-use crate::openssl::{KINDS, Openssl, Pair, hex};
+use crate::openssl::{KINDS, Openssl, Pair, Source, hex};
 
 const HASHES: [(Hash, &str); 5] = [
     (Hash::Sha1, "SHA1"),
@@ -37,7 +37,7 @@ fn both_sides_of_an_agreement_get_openssls_keys() {
     let desk = Openssl::new();
     for kind in KINDS.into_iter().filter(|kind| kind.key_type == KeyType::Ec) {
         let (own, other) = (desk.pair(kind), desk.pair(kind));
-        if kind.options.ends_with("secp256k1") {
+        if kind.source == Source::Curve("secp256k1") {
             assert!(derived(&agreement(&other, None), &own.private, 32).is_err());
             continue;
         }

@@ -180,12 +180,7 @@ fn a_composite_order_stays_out() {
 #[test]
 fn a_public_number_above_p_stays_out() {
     let desk = Openssl::new();
-    let pair = loop {
-        let pair = desk.pair(DSA_2048);
-        if Dsa::public(&pair).p.to_be_bytes()[0] < 0xc0 {
-            break pair;
-        }
-    };
+    let pair = desk.pair(DSA_2048);
     let Dsa { p, q, g, .. } = Dsa::public(&pair);
     let keys = (1u32..).map(|number| power(&g, &BoxedUint::from(number), &p));
     let last = keys.map(|key| key.concatenating_add(&p)).find(|number| number.bit_width() <= 2048).unwrap();

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
+#[path = "../common/test_keys.rs"]
+mod test_keys;
 mod workplace;
 
 use std::fs;
@@ -13,6 +15,7 @@ use protocol::message::{Call, OperationId, Response, Round};
 use protocol::session::Login;
 use protocol::user::{ListUsers, UserType};
 use protocol::{Operation, Refusal, Request, Secret};
+use test_keys::{key_of, rsa_key};
 use wire::link::{Address, Link};
 use wire::verifier::{Trust, client_config};
 use wire::{Limits, frame};
@@ -256,28 +259,29 @@ fn make_unsuitable_files(desk: &Workplace) {
         ));
     };
     let make_ca = |name: &str, key: &str, subject: &str, more: &str| {
-        desk.openssl(&format!(
-            "req -new -x509 -newkey {key} -nodes -keyout {name}.key -subj {subject} {more} -out {name}.crt"
-        ));
+        desk.write(&format!("{name}.key"), key);
+        desk.openssl(&format!("req -new -x509 -key {name}.key -subj {subject} {more} -out {name}.crt"));
     };
+    for name in ["other", "intermediate", "expired"] {
+        desk.write(&format!("{name}.key"), &rsa_key(name));
+    }
     sign(&csr, "customerCA", "-days 3652", "good.crt");
     sign(&csr, "customerCA", "-days -1", "expired.crt");
     sign(&csr, "customerCA", "-days 3652 -sha1", "sha1.crt");
-    desk.openssl("req -new -newkey rsa:2048 -nodes -keyout other.key -subj /CN=HSM:other -out other.csr");
+    desk.openssl("req -new -key other.key -subj /CN=HSM:other -out other.csr");
     sign("other.csr", "customerCA", "-days 3652", "other_key.crt");
-    desk.openssl("req -new -newkey rsa:2048 -nodes -keyout intermediate.key -subj /CN=below -out below.csr");
+    desk.openssl("req -new -key intermediate.key -subj /CN=below -out below.csr");
     sign("below.csr", "customerCA", "-days 3652 -extfile ca.ext", "intermediate.crt");
     sign(&csr, "intermediate", "-days 3652", "below.crt");
     make_renamed_certificate(desk);
-    make_ca("other_ca", "rsa:2048", "/CN=other", "-days 3652");
-    make_ca("same_name", "rsa:2048", subject, "-days 3652");
-    make_ca("rsa1024", "rsa:1024", subject, "-days 3652");
-    make_ca("rsa2050", "rsa:2050", subject, "-days 3652");
-    make_ca("ec", "ec -pkeyopt ec_paramgen_curve:P-256", subject, "-days 3652");
-    make_ca("no_ca", "rsa:2048", subject, "-days 3652 -addext basicConstraints=CA:FALSE");
-    desk.openssl(&format!(
-        "req -new -newkey rsa:2048 -nodes -keyout expired.key -subj {subject} -out ca.csr"
-    ));
+    make_ca("other_ca", &rsa_key("other_ca"), "/CN=other", "-days 3652");
+    make_ca("same_name", &rsa_key("same_name"), subject, "-days 3652");
+    make_ca("rsa1024", &key_of("rsa-1024"), subject, "-days 3652");
+    make_ca("rsa2050", &key_of("rsa-2050"), subject, "-days 3652");
+    let p256 = desk.openssl("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256");
+    make_ca("ec", &p256, subject, "-days 3652");
+    make_ca("no_ca", &rsa_key("no_ca"), subject, "-days 3652 -addext basicConstraints=CA:FALSE");
+    desk.openssl(&format!("req -new -key expired.key -subj {subject} -out ca.csr"));
     desk.openssl("x509 -req -in ca.csr -signkey expired.key -days -1 -extfile ca.ext -out expired_ca.crt");
     desk.write("garbage", "garbage\n");
     let [good, ca] = ["good.crt", "customerCA.crt"].map(|name| fs::read_to_string(desk.path(name)).unwrap());
@@ -340,9 +344,8 @@ fn an_interrupted_initialize_leaves_no_owner_and_can_be_completed() {
 fn an_rsa_4096_anchor_will_do_and_only_its_certificate_is_installed() {
     let desk = Workplace::with_csr(1);
     let csr = desk.owners("ClusterCsr.csr");
-    desk.openssl(
-        "req -new -x509 -newkey rsa:4096 -nodes -keyout ca.key -subj /CN=owner -days 3652 -out ca.crt",
-    );
+    desk.write("ca.key", &key_of("rsa-4096"));
+    desk.openssl("req -new -x509 -key ca.key -subj /CN=owner -days 3652 -out ca.crt");
     desk.openssl(&format!(
         "x509 -req -days 3652 -sha512 -in {csr} -CA ca.crt -CAkey ca.key -CAcreateserial -out good.crt"
     ));

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{self, Command};
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
@@ -23,6 +22,8 @@ use service::model::decode::Undecodable;
 use service::model::names::{AvailabilityZone, Region, SubnetId};
 use tempfile::TempDir;
 use wire::Limits;
+
+use crate::test_keys::rsa_key;
 
 pub(crate) const EAST: &str = "us-east-1";
 
@@ -129,7 +130,7 @@ impl Desk {
         let path = self.folder.path();
         std::fs::write(path.join("cluster.csr"), csr).unwrap();
         if !path.join("customerCA.crt").exists() {
-            std::fs::write(path.join("customerCA.key"), owners_key()).unwrap();
+            std::fs::write(path.join("customerCA.key"), rsa_key("owner")).unwrap();
             openssl(
                 path,
                 "req -new -x509 -days 3652 -key customerCA.key -subj /CN=owner -out customerCA.crt",
@@ -196,12 +197,6 @@ pub(crate) fn login(user_type: UserType, name: &str, password: &str) -> Login {
 pub(crate) async fn ask<O: Asked>(console: &mut Cluster, operation: O) -> Result<O::Reply, NoAnswer> {
     let question = Question::new(operation).unwrap();
     console.perform(&[0], &question).await.pop().unwrap()
-}
-
-/// The same for all clusters: openssl takes its time to make one.
-fn owners_key() -> &'static [u8] {
-    static KEY: LazyLock<Vec<u8>> = LazyLock::new(|| openssl(Path::new("."), "genrsa 2048"));
-    &KEY
 }
 
 fn openssl(folder: &Path, words: &str) -> Vec<u8> {

@@ -8,4 +8,6 @@ mod hsm_types;
 mod life;
 mod reach;
 mod recorded;
+#[path = "../common/test_keys.rs"]
+mod test_keys;
 mod time;

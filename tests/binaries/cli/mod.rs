@@ -16,9 +16,10 @@ use data_encoding::BASE64;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::certificates::{openssl, rsa_key};
+use crate::certificates::openssl;
 use crate::cluster::{CO_PASSWORD, Cluster};
 use crate::process::{Process, cli, run, text};
+use crate::test_keys::rsa_key;
 
 /// A cluster and a folder for files, in which the program runs.
 struct Desk {

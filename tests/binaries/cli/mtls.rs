@@ -6,8 +6,9 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::{ADMIN, ALICE, Desk};
-use crate::certificates::{openssl, rsa_key};
+use crate::certificates::openssl;
 use crate::process::text;
+use crate::test_keys::rsa_key;
 
 /// Makes a CA for clients, `ca.crt` and `ca.key`; for another name it has another key.
 pub(super) fn make_ca(home: &Path, name: &str) {

@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::certificates::{openssl, rsa_key};
+use crate::certificates::openssl;
 use crate::cluster::Cluster;
 use crate::process::{Ended, configure, run, text};
+use crate::test_keys::rsa_key;
 
 /// As no program would write it.
 const ODD: &str = "{ \"comment\":\"kept\", \"servers\" :[ {\n\t\"zone\":{\"x\":[1,2.50]},\t\"name\" : \"east\",\r\n\
