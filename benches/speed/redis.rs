@@ -31,7 +31,7 @@ impl Redis {
         fs::write(folder.path().join("redis.crt"), made.cert.pem()).unwrap();
         fs::write(folder.path().join("redis.key"), made.signing_key.serialize_pem()).unwrap();
         let server = Background::start(
-            Command::new("redis-server")
+            redis("redis-server")
                 .current_dir(folder.path())
                 .args(["--port", "0", "--tls-port", PORT, "--bind", "127.0.0.1", "--save", ""])
                 .args(["--tls-cert-file", "redis.crt", "--tls-key-file", "redis.key"])
@@ -42,7 +42,7 @@ impl Redis {
     }
 
     pub(crate) fn client(&self) -> Command {
-        let mut client = Command::new("redis-cli");
+        let mut client = redis("redis-cli");
         client.current_dir(self.folder.path()).args(["--tls", "--cacert", "redis.crt", "-p", PORT]);
         client
     }
@@ -54,4 +54,11 @@ impl Redis {
         assert_eq!(rows.len(), 3, "{listed}");
         run(self.client().args(["RPUSH", "users"]).args(rows));
     }
+}
+
+/// A program of Redis. It has rustc's allocator, and must not get what `.cargo/config.toml` sets for that.
+fn redis(program: &str) -> Command {
+    let mut command = Command::new(program);
+    command.env_remove("MALLOC_CONF");
+    command
 }
