@@ -35,6 +35,7 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("DOCS=overwrite cargo test --test docs", "would make any help the expected one"),
     ("cargo bench --bench speed", "takes minutes, and programs that this test does not install"),
     ("benches/first-prompt HEAD", "takes minutes"),
+    ("benches/first-prompt --tests HEAD", "takes minutes"),
     ("cargo install --path . --root /opt/cloudhsm", "changes the machine"),
     ("AWS_LC_SYS_NO_JITTER_ENTROPY=1 cargo install --locked --git \"$REPOSITORY\"", "changes the machine"),
     ("packaging/build-deb", "takes minutes and root; .ci/run runs it"),
