@@ -35,7 +35,9 @@ fn a_start_script_waits_until_an_hsm_answers() {
         }
         assert_eq!(script.end().with_code(0).stdout, "started, ended with 0\n");
         let log = fs::read_to_string(&log).unwrap();
-        assert!(log.contains(&format!("({}) is connected\n", cluster.address(1))), "{log}");
+        // Either HSM may answer first, and the script may end the program before the other one has.
+        let is_first = |node| log.contains(&format!("({}) is connected\n{READY}", cluster.address(node)));
+        assert!(is_first(0) || is_first(1), "{log}");
         assert_eq!(log.matches(READY).count(), 1, "{log}");
         drop(daemon);
     }
