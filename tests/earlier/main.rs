@@ -25,7 +25,16 @@ use cluster::{listed, unused_net};
 use process::{Ended, Process, configure, console, hsmd, keys, run, text};
 
 /// Each by its commit: stores and backups of the first two are told apart by their content, later ones by a number.
-const RELEASES: [&str; 5] = ["590d861", "2e34779", "55f2ab8", "7ad5ab2", "c4e026a"];
+const RELEASES: [&str; 8] = [
+    "590d861",
+    "2e34779",
+    "55f2ab8",
+    "7ad5ab2",
+    "c4e026a",
+    "91ca691",
+    "91ca691-killed",
+    "91ca691-killed-busy",
+];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];
 
