@@ -32,10 +32,10 @@ pub(crate) fn compare() -> Vec<Row> {
     let one = |clients: &mut [Cluster]| runtime.block_on(change(clients, key));
     let mut file = File::create(hsms.path().join("raw")).unwrap();
     let mut raw = || time_each(CHANGES, || append(&mut file));
-    let timed = |what, budget| Comparison { what, peer: PEER, budget: Some(budget), rounds: 15 };
+    let timed = |what, budget| Comparison { what, peer: PEER, budget, rounds: 15 };
     let mut rows = vec![
-        timed("a durable change, one client", 2.0).run(|| one(&mut clients[..1]), &mut raw),
-        timed("a durable change, 50 clients", 1.0).run(|| one(&mut clients), &mut raw),
+        timed("a durable change, one client", None).run(|| one(&mut clients[..1]), &mut raw),
+        timed("a durable change, 50 clients", Some(1.0)).run(|| one(&mut clients), &mut raw),
     ];
     for (what, count) in [("syncs for a change, one client", 1), ("syncs for a change, 50 clients", CLIENTS)]
     {

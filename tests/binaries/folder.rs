@@ -6,7 +6,7 @@ use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::cluster::{CO_PASSWORD, Cluster};
+use crate::cluster::Cluster;
 use crate::process::{Ended, Process, hsmd, run, text};
 
 #[test]
@@ -32,28 +32,6 @@ fn a_damaged_store_is_refused_and_never_taken_for_an_empty_one() {
             assert!(refused.contains("not an HSM's store, or damaged"), "{how}: {refused}");
         }
     }
-}
-
-/// The latest changes of an HSM that was killed are in its journal; one that was stopped has none.
-#[test]
-fn a_store_without_its_journal_is_refused_if_changes_are_missing() {
-    let cluster = Cluster::activated(1);
-    let (folder, journal) = (cluster.path("hsm0"), cluster.path("hsm0/hsm.journal"));
-    assert!(!journal.exists());
-    let daemon = cluster.run();
-    cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\n")).with_code(0);
-    stop(daemon, "-KILL");
-    let kept = fs::read(&journal).unwrap();
-    fs::remove_file(&journal).unwrap();
-    let refused = refused(&folder);
-    assert!(refused.contains("hsm.journal is missing, which has the latest changes"), "{refused}");
-
-    fs::write(&journal, kept).unwrap();
-    let daemon = cluster.run();
-    let users = cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\nlistUsers\n")).with_code(0).stdout;
-    assert!(users.contains("alice"), "{users}");
-    stop(daemon, "-TERM");
-    assert!(!journal.exists());
 }
 
 #[test]

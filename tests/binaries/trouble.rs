@@ -10,10 +10,7 @@ use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 use crate::cluster::{CO_PASSWORD, Cluster, listed};
 use crate::metrics::{endpoint, get, page};
-use crate::process::{Process, hsmd, keys, run, text};
-
-/// The length of an HSM's journal, which is soon too short for its store.
-const JOURNAL: u64 = 128 * 1024;
+use crate::process::{Process, hsmd, keys, run, text, wait_until};
 
 /// Lets files be written up to this length, or without limit.
 fn limit_files(daemon: &Process, size: Option<u64>) {
@@ -38,7 +35,7 @@ fn a_full_disk_ends_changes_until_there_is_space_and_nothing_else() {
     console.command("createUser CU alice crypto12\ny");
     assert_eq!(get(&cluster, "/health").body, "ok\n");
 
-    limit_files(&daemon, Some(JOURNAL));
+    limit_files(&daemon, Some(4096));
     // Refused, and recorded.
     let again = "createUser CU alice crypto12\ny\nA";
     let full = (0..5000).any(|_| console.command(again).contains("The change could not be stored"));
@@ -66,6 +63,48 @@ fn a_full_disk_ends_changes_until_there_is_space_and_nothing_else() {
     daemon.signal("-TERM");
     daemon.end().with_code(0);
     run(&mut hsmd(&["audit", text(&hsm)]), "").with_code(0);
+}
+
+/// The power fails some time after a sync has failed, with or without a restart of `hsmd` in between.
+#[test]
+fn nothing_is_acknowledged_on_the_word_of_the_page_cache() {
+    for restarts in [false, true] {
+        let cluster = Cluster::activated(1);
+        let [shim, failing, store, disk] =
+            ["disk.so", "failing", "hsm0/hsm.redb", "disk"].map(|name| cluster.path(name));
+        let source = "tests/binaries/failing_disk.c";
+        run(Command::new("cc").args(["-shared", "-fPIC", "-Wall", "-Werror", source, "-o", text(&shim)]), "")
+            .with_code(0);
+        fs::copy(&store, &disk).unwrap();
+        let start = || {
+            let mut command = hsmd(&["run", text(&cluster.path(""))]);
+            let daemon =
+                Process::start(command.envs([("LD_PRELOAD", &shim), ("FAILING", &failing), ("DISK", &disk)]));
+            daemon.wait_for_log("ready");
+            (daemon, cluster.logged_in())
+        };
+        let (mut daemon, mut console) = start();
+        // Many times, as the next commit replaces most pages of the failed one.
+        for round in 0..12 {
+            fs::write(&failing, "").unwrap();
+            let refused = console.command(&format!("createUser CU refused{round} crypto12\ny\nA"));
+            assert!(refused.contains("The change could not be stored"), "{refused}");
+            if restarts {
+                daemon.kill();
+                fs::remove_file(&failing).unwrap();
+                (daemon, console) = start();
+            } else {
+                fs::remove_file(&failing).unwrap();
+            }
+            wait_until(|| console.command(&format!("loginHSM CO admin {CO_PASSWORD}")).contains("success"));
+            assert!(console.command(&format!("createUser CU kept{round} crypto12\ny")).contains("success"));
+        }
+        let users = listed(&console.command("listUsers"));
+        daemon.kill();
+        fs::rename(&disk, &store).unwrap();
+        let _daemon = cluster.run();
+        assert_eq!(listed(&cluster.play("listUsers\n").stdout), users);
+    }
 }
 
 /// The second HSM's disk is full when the first one makes the key.

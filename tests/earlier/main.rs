@@ -6,6 +6,7 @@
 #[expect(dead_code, reason = "these stories use a part of it")]
 #[path = "../common/cluster.rs"]
 mod cluster;
+mod damage;
 mod library;
 #[expect(dead_code, reason = "these stories use a part of it")]
 #[path = "../common/process.rs"]

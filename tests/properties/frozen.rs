@@ -6,9 +6,8 @@ use std::sync::{Arc, Mutex};
 
 use redb::StorageBackend;
 
-/// With the two files of a store: its tables and its journal.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Disk([File; 2]);
+pub(crate) struct Disk(File);
 
 type File = Arc<Mutex<Images>>;
 
@@ -18,15 +17,12 @@ struct Images {
     durable: Vec<u8>,
 }
 
-/// What is kept of a file.
-type Kept = fn(&Images) -> &Vec<u8>;
-
 /// One opening of a file.
 #[derive(Debug)]
 pub(crate) struct Backend {
     file: File,
     /// Writes and syncs on the disk that still succeed; `None` is all.
-    countdown: Arc<Mutex<Option<usize>>>,
+    countdown: Mutex<Option<usize>>,
 }
 
 impl Disk {
@@ -34,26 +30,19 @@ impl Disk {
         Self::default()
     }
 
-    pub(crate) fn backend(&self, countdown: Option<usize>) -> [Backend; 2] {
-        let countdown = Arc::new(Mutex::new(countdown));
-        self.0.each_ref().map(|file| Backend { file: Arc::clone(file), countdown: Arc::clone(&countdown) })
+    pub(crate) fn backend(&self, countdown: Option<usize>) -> Backend {
+        Backend { file: Arc::clone(&self.0), countdown: Mutex::new(countdown) }
     }
 
     pub(crate) fn length(&self) -> usize {
-        self.0.iter().map(|file| file.lock().unwrap().live.len()).sum()
+        self.0.lock().unwrap().live.len()
     }
 
-    /// The disk as a crash or a power cut leaves it: what was not synced is there or not, in each file.
-    pub(crate) fn left(&self) -> [Self; 4] {
-        let (live, durable): (Kept, Kept) = (|images| &images.live, |images| &images.durable);
-        let left = |kept: [Kept; 2]| {
-            let [tables, journal] = &self.0;
-            Self([(tables, kept[0]), (journal, kept[1])].map(|(file, kept)| {
-                let image = kept(&file.lock().unwrap()).clone();
-                Arc::new(Mutex::new(Images { live: image.clone(), durable: image }))
-            }))
-        };
-        [left([live, live]), left([live, durable]), left([durable, live]), left([durable, durable])]
+    /// The disk as a crash or a power cut leaves it: what was not synced is there or not.
+    pub(crate) fn left(&self) -> [Self; 2] {
+        let Images { live, durable } = self.0.lock().unwrap().clone();
+        [live, durable]
+            .map(|image| Self(Arc::new(Mutex::new(Images { live: image.clone(), durable: image }))))
     }
 }
 

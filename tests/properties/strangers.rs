@@ -96,7 +96,7 @@ async fn the_last_command_of_a_stranger_is_recorded_in_time() {
     let flood = Flood { engine, session };
     let login = model::login(UserType::Cu, "nobody", false);
     // Read as after a power cut: a question to the HSM would wake it.
-    let recorded = || log_of(&disk.left()[3]).0.len();
+    let recorded = || log_of(&disk.left()[1]).0.len();
     assert_eq!(flood.refused(&login, Round::Rehearse).await, Refusal::NoSuchUser);
     let first = recorded();
     clock.advance(Duration::from_millis(59_900));

@@ -16,11 +16,11 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::attempt::Attempt;
 use super::batch::{Answer, Batch, Decided, lasting};
-use super::job::{Disk, Job, OwnersRule, Tried};
+use super::job::{Job, OwnersRule};
 use super::published::Published;
 use super::shared_store::SharedStore;
 use super::status::{Changes, Counters, Status};
-use super::store_recovery::{File, Trouble};
+use super::store_recovery::Trouble;
 use crate::storage::store::{Store, StoreError};
 use hsm::{AlikeCommands, AuditCounts, Decision, Event, Hsm, SessionId, Verdict};
 use protocol::Refusal;
@@ -36,8 +36,7 @@ pub(super) struct Core {
     published: Arc<Published>,
     /// Whether they see the HSM as it is.
     is_published: bool,
-    /// Gone from a failure of the store until it is open again.
-    store: Option<SharedStore>,
+    store: SharedStore,
     /// The store's file, if it is one.
     path: Option<PathBuf>,
     /// From a failure of the store until it takes changes again.
@@ -72,7 +71,7 @@ impl Core {
             hsm,
             published,
             is_published: true,
-            store: Some(SharedStore::new(store)),
+            store: SharedStore::new(store),
             path,
             trouble: None,
             jobs,
@@ -110,7 +109,7 @@ impl Core {
     pub(super) fn close(&mut self) {
         let rest = self.strangers.rest();
         self.record(rest);
-        self.store.take().into_iter().for_each(SharedStore::close);
+        self.store.close();
     }
 
     fn take(&mut self, job: Job, batch: &mut Batch) {
@@ -134,7 +133,7 @@ impl Core {
             }
             Job::Status(sender) => {
                 if let Some(trouble) = &mut self.trouble {
-                    trouble.look_again(file(&self.store));
+                    trouble.look_again();
                 }
                 // The asker may have stopped waiting.
                 let _ = sender.send(self.status());
@@ -145,12 +144,8 @@ impl Core {
                 self.members = members.into();
                 self.is_published = false;
             }
-            Job::Store(work) => {
-                if let Some(store) = &self.store {
-                    store.later(work);
-                }
-            }
-            Job::Tried(tried) => self.tried(*tried, batch),
+            Job::Store(work) => self.store.later(work),
+            Job::Tried(stored) => self.tried(stored, batch),
         }
     }
 
@@ -169,7 +164,7 @@ impl Core {
         batch.remember_challenges(&mut self.hsm, &mut events);
         match &mut self.trouble {
             Some(trouble) if events.iter().any(Event::is_lasting) => {
-                trouble.wait((attempt, sender), file(&self.store));
+                trouble.wait((attempt, sender));
             }
             Some(_) | None => batch.add(&self.hsm, events, Answer::Client(verdict, sender)),
         }
@@ -189,19 +184,12 @@ impl Core {
     }
 
     /// Goes on with a store that was tried again, and with the changes that waited for it.
-    fn tried(&mut self, Tried { opened, disk }: Tried, batch: &mut Batch) {
-        if let Some((store, stored)) = opened {
-            // What was in doubt is decided now.
-            self.hsm = self.hsm.resumed(stored);
-            self.is_published = false;
-            self.store = Some(SharedStore::new(store));
-        }
-        let Some(mut trouble) = self.trouble.take() else { return };
-        if disk == Disk::Failing || self.store.is_none() {
-            trouble.lasts();
-            self.trouble = Some(trouble);
-            return;
-        }
+    fn tried(&mut self, stored: Option<Box<Hsm>>, batch: &mut Batch) {
+        let Some(stored) = stored else { return self.trouble.iter_mut().for_each(Trouble::lasts) };
+        // What was in doubt is decided now.
+        self.hsm = self.hsm.resumed(*stored);
+        self.is_published = false;
+        let Some(trouble) = self.trouble.take() else { return };
         tracing::info!(hsm_id = %self.hsm.identity().hsm_id, "the store works again");
         for (attempt, sender) in trouble.over() {
             self.decide(attempt, sender, batch);
@@ -253,8 +241,7 @@ impl Core {
     }
 
     fn write(&mut self, changes: &[&[Event]], next: &Hsm) -> bool {
-        let Some(store) = &self.store else { return false };
-        let written = store.with(|store| store.commit(changes).map(|()| store.compact(next)));
+        let written = self.store.with(|store| store.commit(changes).map(|()| store.compact(next)));
         let (is_durable, failure) = match written {
             // What is committed stays, even if the snapshot after it fails.
             Some(Ok(compacted)) => (true, compacted.err().map(|error| error.to_string())),
@@ -273,8 +260,8 @@ impl Core {
     fn give_up(&mut self, error: &str) {
         let hsm_id = &self.hsm.identity().hsm_id;
         tracing::error!(%hsm_id, %error, "no more changes until the store works again");
-        self.store.take().into_iter().for_each(SharedStore::close);
-        self.trouble = Some(Trouble::new(self.path.clone(), self.jobs.clone()));
+        self.store.close();
+        self.trouble = Some(Trouble::new(self.store.clone(), self.path.clone(), self.jobs.clone()));
         self.counters.store_failures = self.counters.store_failures.saturating_add(1);
     }
 
@@ -300,10 +287,6 @@ impl Core {
     }
 }
 
-fn file(store: &Option<SharedStore>) -> File {
-    if store.is_some() { File::Open } else { File::Closed }
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -311,7 +294,7 @@ mod tests {
     use redb::backends::InMemoryBackend;
     use tokio::sync::{mpsc, oneshot};
 
-    use super::{Core, Disk, Event, Hsm, Job, Published, Store, Tried};
+    use super::{Core, Event, Hsm, Job, Published, Store};
     use hsm::{PasswordHash, User, UserName};
     use protocol::user::{UserId, UserType};
 
@@ -322,8 +305,7 @@ mod tests {
             let user = User::new(UserType::Cu, name, PasswordHash(String::new()));
             Event::UserCreated { id: UserId(id), user }
         };
-        let disks = [InMemoryBackend::new(), InMemoryBackend::new()];
-        Store::on(disks, &(0..users).map(user).collect::<Vec<_>>()).unwrap()
+        Store::on(InMemoryBackend::new(), &(0..users).map(user).collect::<Vec<_>>()).unwrap()
     }
 
     #[test]
@@ -334,8 +316,7 @@ mod tests {
         let mut core = Core::start(store, hsm, Arc::default(), published, jobs.downgrade()).unwrap();
         let (sender, deleted) = oneshot::channel();
         let delete = Job::Owner(Box::new(|_, _| Ok(vec![Event::UserDeleted(UserId(0))])), sender);
-        let tried = Tried { opened: Some(stored(2)), disk: Disk::Writable };
-        core.serve([delete, Job::Tried(Box::new(tried))]);
+        core.serve([delete, Job::Tried(Some(Box::new(stored(2).1)))]);
         assert_eq!(deleted.blocking_recv(), Ok(Ok(())));
         assert_eq!(core.hsm.totals().users, 2);
     }

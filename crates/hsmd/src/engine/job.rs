@@ -7,7 +7,6 @@ use tokio::sync::oneshot;
 use super::attempt::Attempt;
 use super::shared_store::Task;
 use super::status::Status;
-use crate::storage::store::Store;
 use hsm::{Event, Hsm, SessionId, Verdict};
 use protocol::Refusal;
 use protocol::device::Member;
@@ -24,22 +23,6 @@ pub(super) enum Job {
     Owner(OwnersRule, oneshot::Sender<Result<(), Refusal>>),
     Members(Vec<Member>),
     Store(Task),
-    /// An attempt to use a store again that had failed has ended.
-    Tried(Box<Tried>),
-}
-
-/// The result of an attempt to use a store again.
-#[derive(Default)]
-pub(super) struct Tried {
-    /// The store and what it holds, if it was closed and could be opened.
-    pub(super) opened: Option<(Store, Hsm)>,
-    pub(super) disk: Disk,
-}
-
-/// Whether changes can be stored.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Disk {
-    Writable,
-    #[default]
-    Failing,
+    /// An attempt to use a store again that had failed has ended: with the stored HSM, if it takes changes now.
+    Tried(Option<Box<Hsm>>),
 }

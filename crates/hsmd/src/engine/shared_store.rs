@@ -1,14 +1,18 @@
 //! The open store of an HSM. Whoever writes it waits for the disk on their own thread, and holds up nobody else.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
 use tokio::task::block_in_place;
 
+use crate::storage::disk;
 use crate::storage::store::Store;
+use hsm::Hsm;
 
 /// `None` once it was closed, or work on it has panicked.
+#[derive(Clone)]
 pub(super) struct SharedStore(Arc<Mutex<Option<Store>>>);
 
 pub(super) type Task = Box<dyn FnOnce(&mut Store) + Send>;
@@ -31,8 +35,25 @@ impl SharedStore {
         let _ = thread::Builder::new().name("store".to_owned()).spawn(move || run(&store, work));
     }
 
+    /// Opens a store again that has failed, and returns its HSM if it takes changes. Otherwise it is open to read the
+    /// audit log, if possible.
+    pub(super) fn reopen(&self, path: &Path) -> Option<Hsm> {
+        let takes_writes = disk::must_take_writes(path).is_ok();
+        let mut place = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut hsm = None;
+        if takes_writes {
+            // First, as it holds the lock on the file.
+            *place = None;
+            (*place, hsm) = Store::open(path).ok().unzip();
+        }
+        if place.is_none() {
+            *place = Store::open_to_read(path).ok().map(|(store, _)| store);
+        }
+        hsm
+    }
+
     /// Closes the store, which releases its lock.
-    pub(super) fn close(self) {
+    pub(super) fn close(&self) {
         block_in_place(|| drop(self.0.lock().unwrap_or_else(PoisonError::into_inner).take()));
     }
 }

@@ -136,7 +136,7 @@ impl Folder {
         Self::open_with(path, Store::open)
     }
 
-    /// As [`open`](Self::open), and even if the store cannot be written.
+    /// As [`open`](Self::open), but no file is created, changed or removed.
     ///
     /// # Errors
     ///

@@ -145,20 +145,6 @@ pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
     replaced.and_then(|_| sync(parent(path))).map_err(unwritable(path))
 }
 
-/// Opens a file to read and write it, or makes an empty one, durably.
-pub fn open_or_create(path: &Path) -> io::Result<File> {
-    let mut options = OpenOptions::new();
-    options.read(true).write(true).mode(0o600);
-    match options.open(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            let file = options.create_new(true).open(path)?;
-            sync(parent(path))?;
-            Ok(file)
-        }
-        opened => opened,
-    }
-}
-
 /// Removes a file, durably.
 pub fn remove(path: &Path) -> Result<(), WriteError> {
     fs::remove_file(path).and_then(|()| sync(parent(path))).map_err(unwritable(path))

@@ -4,7 +4,7 @@ use redb::{TableDefinition, WriteTransaction};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::tables::{AUDIT, Row, Table, encode, insert, read_table, write_rows};
+use super::tables::{AUDIT, Row, Table, encode, insert, read_table};
 use super::{Store, StoreError, failed};
 use hsm::audit::{AuditHead, AuditRecord};
 use hsm::{Event, KeyRecord, Tallied};
@@ -78,14 +78,7 @@ impl Store {
                 rows.push((number.value(), value.value().to_vec()));
             }
         }
-        let latest = self.audit_journal().filter(|row| row.number >= next);
-        rows.extend(latest.map(|row| (row.number, row.value.to_vec())).take(PART.saturating_sub(rows.len())));
         Ok(AuditPart { pruned, rows })
-    }
-
-    /// The records that the table lacks.
-    fn audit_journal(&self) -> impl Iterator<Item = &Row> {
-        self.journal.rows().iter().filter(|row| row.table == Table::Audit)
     }
 
     /// Writes the log to another store.
@@ -98,7 +91,7 @@ impl Store {
                 copy.insert(number.value(), value.value()).map_err(failed)?;
             }
         }
-        write_rows(into, self.audit_journal())
+        Ok(())
     }
 
     /// Drops the records up to and including the one that `to` is the head of, as a piece with all that follow `from`
@@ -118,7 +111,6 @@ impl Store {
         if !is_there {
             return if *to == pruned { Ok(()) } else { Err(NotPruned::OfAnother) };
         }
-        self.take_over(&[])?;
         let transaction = self.begin_write()?;
         insert(&transaction, PRUNED, 0, (PLAIN, to))?;
         transaction

@@ -5,37 +5,39 @@
 //! (where it begins). Replaying the history on top of the newest snapshot gives the HSM. Each value is a byte with the
 //! number of its format, and postcard. [`Event::read_stored`] and [`Hsm::read_snapshot`] know the formats of the first two
 //! tables, [`audit`] those of the others.
-//!
-//! While a store is open, and after a crash, the latest rows are in a `journal` beside it. The last row of `history`
-//! says so: a release that knows no journal takes it for an event of a newer one, and does not open the store.
 
 pub mod audit;
-mod copy;
 mod journal;
 mod opening;
+mod overlay;
 mod tables;
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io, thread};
 
-use aws_lc_rs::rand;
 use redb::{Database, ReadTransaction, ReadableDatabase, WriteTransaction};
 
 use files::without_number;
 use hsm::{EVENTS, Event, Hsm};
-use journal::{Journal, Link};
-use tables::{HISTORY, JOURNAL, Row, SEED, SNAPSHOTS, Table, encode, write_row, write_rows, write_snapshot};
+use tables::{HISTORY, Row, SNAPSHOTS, Table, encode, write_rows, write_snapshot};
 
 pub(crate) use tables::snapshot;
 
-/// An open store; no other process has it open.
+/// An open store; no other process writes to it.
 pub struct Store {
     database: Database,
-    journal: Journal,
+    mode: Mode,
     /// `None` if it is not a file.
     path: Option<PathBuf>,
     last: u64,
     since_snapshot: u64,
+}
+
+/// Whether commits reach the disk.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    ReadOnly,
+    ReadWrite,
 }
 
 /// Why a store cannot be opened, read or written.
@@ -59,9 +61,13 @@ pub enum StoreError {
     Newer(u64),
     #[error("the store holds no HSM; {RESTORE}")]
     Empty,
-    /// The store was copied without it, from an HSM that ran or had crashed.
+    /// The store was copied without it, from an HSM of an earlier release that ran or had crashed.
     #[error("hsm.journal is missing, which has the latest changes; {RESTORE}")]
     NoJournal,
+    #[error("hsm.journal is damaged, or belongs to another copy of the store ({0}); {RESTORE}")]
+    Journal(&'static str),
+    #[error("the store can only be read now")]
+    ReadOnly,
     #[error("the store failed: {0}")]
     Failed(#[from] Box<redb::Error>),
 }
@@ -91,38 +97,11 @@ impl Store {
             last = last.saturating_add(1);
             add_rows(&mut rows, last, events)?;
         }
-        if let Err(rows) = self.journal.append(rows)? {
-            self.take_over(&rows)?;
-        }
+        let transaction = self.begin_write()?;
+        write_rows(&transaction, &rows)?;
+        transaction.commit().map_err(failed)?;
         self.since_snapshot = self.since_snapshot.saturating_add(last.saturating_sub(self.last));
         self.last = last;
-        Ok(())
-    }
-
-    /// Writes the journal's rows, and these, into the tables. The journal begins anew.
-    fn take_over(&mut self, rows: &[Row]) -> Result<(), StoreError> {
-        let mut seed = Link::default();
-        rand::fill(&mut seed).map_err(|_| io::Error::other("no random numbers"))?;
-        self.journal.reserve()?;
-        let transaction = self.begin_write()?;
-        write_rows(&transaction, self.journal.rows().iter().chain(rows))?;
-        write_row(&transaction, HISTORY, JOURNAL, &[&[SEED], seed.as_slice()].concat())?;
-        transaction.commit().map_err(failed)?;
-        self.journal.begin(seed);
-        Ok(())
-    }
-
-    /// Leaves all rows in the tables, so that they need no journal.
-    fn close(&mut self) -> Result<(), StoreError> {
-        if self.journal.has_begun() {
-            let transaction = self.begin_write()?;
-            write_rows(&transaction, self.journal.rows())?;
-            transaction.open_table(HISTORY).map_err(failed)?.remove(JOURNAL).map_err(failed)?;
-            transaction.commit().map_err(failed)?;
-        }
-        if let Some(path) = &self.path {
-            fs::remove_file(journal::path(path))?;
-        }
         Ok(())
     }
 
@@ -135,9 +114,8 @@ impl Store {
         if self.since_snapshot < SNAPSHOT_EVERY {
             return Ok(());
         }
-        self.take_over(&[])?;
         // In one transaction: a crash leaves either the old history or the snapshot.
-        let transaction = self.database.begin_write().map_err(failed)?;
+        let transaction = self.begin_write()?;
         write_snapshot(&transaction, self.last, hsm)?;
         transaction
             .open_table(SNAPSHOTS)
@@ -164,16 +142,9 @@ impl Store {
     }
 
     fn begin_write(&self) -> Result<WriteTransaction, StoreError> {
-        self.database.begin_write().map_err(failed)
-    }
-}
-
-impl Drop for Store {
-    /// If that fails, the journal keeps what the tables lack.
-    fn drop(&mut self) {
-        // After a panic of redb, it is left alone.
-        if !thread::panicking() {
-            let _ = self.close();
+        match self.mode {
+            Mode::ReadOnly => Err(StoreError::ReadOnly),
+            Mode::ReadWrite => self.database.begin_write().map_err(failed),
         }
     }
 }

@@ -1,18 +1,24 @@
-//! Making a store and opening it: the newest snapshot, the history after it, and the journal after that give the HSM.
+//! Making a store and opening it: the newest snapshot and the history after it give the HSM.
+//!
+//! Every store is first verified through an overlay, so one that is refused stays as it was, byte for byte.
 
-use std::panic::UnwindSafe;
+use std::cell::Cell;
+use std::fs::{self, File, TryLockError};
 use std::path::Path;
+use std::rc::Rc;
 use std::time::{Duration, Instant};
 use std::{io, panic, thread};
 
+use redb::backends::FileBackend;
 use redb::{
     Builder, Database, DatabaseError, ReadableDatabase, ReadableTable, StorageBackend, WriteTransaction,
 };
 
-use super::copy::Copy;
-use super::journal::{Journal, Link, Unreadable};
-use super::tables::{HISTORY, JOURNAL, SEED, SNAPSHOTS, Table, read_table, write_rows, write_snapshot};
-use super::{Store, StoreError, add_rows, audit, failed};
+use super::journal::{self, Journal};
+use super::overlay::Overlay;
+use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
+use super::{Mode, Store, StoreError, add_rows, audit, failed};
+use crate::storage::disk;
 use hsm::{Event, Hsm, NotRead};
 
 /// Bytes of redb's page cache. Its default is a gibibyte, for each HSM.
@@ -63,58 +69,59 @@ impl Store {
     ///
     /// If it does not exist, is in use, or cannot be read.
     pub fn open(path: &Path) -> Result<(Self, Hsm), StoreError> {
-        let (mut store, hsm) = Self::replay_checked(|| open_file(path), |seed| Journal::beside(path, seed))?;
-        store.path = Some(path.to_owned());
-        Ok((store, hsm))
+        let file = File::options().read(true).write(true).open(path)?;
+        lock(|| file.try_lock())?;
+        let was_repaired = Rc::new(Cell::new(false));
+        let (mut verifier, note) = (builder(), Rc::clone(&was_repaired));
+        verifier.set_repair_callback(move |_| note.set(true));
+        Self::verify(&verifier, file.try_clone()?, path)?;
+        if was_repaired.get() {
+            // It was not closed, perhaps because a sync failed.
+            disk::rewrite(&file)?;
+        }
+        let database = FileBackend::new(file).and_then(|file| builder().create_with_backend(file));
+        let opened = Self::load(database.map_err(unreadable)?, Some(path), Mode::ReadWrite)?;
+        match fs::remove_file(journal::path(path)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
+            Ok(()) | Err(_) => Ok(opened),
+        }
     }
 
-    /// As [`open`](Self::open), and even if the file cannot be written: then a copy in memory is opened.
+    /// As [`open`](Self::open), but no file is created, changed or removed, and commits are refused.
     ///
     /// # Errors
     ///
     /// As there.
     pub fn open_to_read(path: &Path) -> Result<(Self, Hsm), StoreError> {
-        match Self::open(path) {
-            Err(StoreError::System(error)) if is_read_only(&error) => {
-                let open = || {
-                    let copy = Copy::of(path)?;
-                    Builder::new().set_cache_size(CACHE).create_with_backend(copy).map_err(unreadable)
-                };
-                Self::replay_checked(open, |seed| Journal::copy_of(path, seed))
-            }
-            opened => opened,
-        }
+        let file = File::open(path)?;
+        lock(|| file.try_lock_shared())?;
+        Self::verify(&builder(), file, path)
     }
 
-    /// Opens a store on storage other than files, the second one for its journal, or makes it there with `history`.
+    /// Opens a store on storage other than a file, or makes it there with `history`.
     ///
     /// # Errors
     ///
     /// As [`open`](Self::open).
-    pub fn on<S: StorageBackend>(
-        [tables, journal]: [S; 2],
-        history: &[Event],
-    ) -> Result<(Self, Hsm), StoreError> {
-        let database = Builder::new().set_cache_size(CACHE).create_with_backend(tables).map_err(failed)?;
+    pub fn on(storage: impl StorageBackend, history: &[Event]) -> Result<(Self, Hsm), StoreError> {
+        let database = builder().create_with_backend(storage).map_err(failed)?;
         let is_new = read_table(&database.begin_read().map_err(failed)?, HISTORY)?.is_none();
         if is_new {
             write_history(&database, history)?;
         }
-        Self::replay(database, |seed| Journal::on(journal, seed))
+        Self::load(database, None, Mode::ReadWrite)
     }
 
-    fn replay_checked(
-        open: impl FnOnce() -> Result<Database, StoreError> + UnwindSafe,
-        journal: impl FnOnce(Option<Link>) -> Result<Journal, Unreadable> + UnwindSafe,
-    ) -> Result<(Self, Hsm), StoreError> {
-        let opened = panic::catch_unwind(|| {
-            let mut file = open()?;
-            if file.check_integrity().map_err(unreadable)? {
-                Self::replay(file, journal)
-            } else {
-                Err(damaged())
-            }
-        });
+    /// Checks every page of a locked file, and replays it.
+    fn verify(builder: &Builder, file: File, path: &Path) -> Result<(Self, Hsm), StoreError> {
+        if file.metadata()?.len() == 0 {
+            return Err(StoreError::Unreadable("the file is empty".to_owned()));
+        }
+        let opened = panic::catch_unwind(panic::AssertUnwindSafe(|| {
+            let mut database = builder.create_with_backend(Overlay::over(file)?).map_err(unreadable)?;
+            let is_sound = database.check_integrity().map_err(unreadable)?;
+            if is_sound { Self::load(database, Some(path), Mode::ReadOnly) } else { Err(damaged()) }
+        }));
         // redb panics on pages that make no sense, and a damaged store must be reported, not crash all HSMs.
         match opened.unwrap_or_else(|_| Err(damaged()))? {
             (store, hsm) if store.last > 0 => Ok((store, hsm)),
@@ -122,54 +129,38 @@ impl Store {
         }
     }
 
-    fn replay(
-        database: Database,
-        journal: impl FnOnce(Option<Link>) -> Result<Journal, Unreadable>,
-    ) -> Result<(Self, Hsm), StoreError> {
-        // A write transaction makes the tables that are missing, so that there is one way to read them; nothing of it
-        // is kept.
+    fn load(database: Database, path: Option<&Path>, mode: Mode) -> Result<(Self, Hsm), StoreError> {
+        // A write transaction makes the tables that are missing, so that there is one way to read them.
         let transaction = database.begin_write().map_err(failed)?;
-        let (mut last, mut hsm) = (0, Hsm::default());
-        {
-            let snapshots = transaction.open_table(SNAPSHOTS).map_err(failed)?;
-            if let Some((number, value)) = snapshots.last().map_err(failed)? {
-                last = number.value();
-                hsm = Hsm::read_snapshot(value.value()).map_err(not_read(last))?;
-            }
+        let journal = path.map_or(Ok(None), |path| Journal::migrate(path, &transaction))?;
+        let (snapshot, mut hsm) = newest_snapshot(&transaction)?;
+        let last = replay(&transaction, snapshot, &mut hsm)?;
+        if let Some(journal) = journal {
+            journal.verify(&transaction, &hsm)?;
+            transaction.commit().map_err(failed)?;
+        } else {
+            transaction.abort().map_err(failed)?;
         }
-        let before = last;
-        let mut seed = None;
-        {
-            let history = transaction.open_table(HISTORY).map_err(failed)?;
-            for row in history.range(last.saturating_add(1)..).map_err(failed)? {
-                let (number, value) = row.map_err(failed)?;
-                match (number.value(), value.value().split_first()) {
-                    (JOURNAL, Some((&SEED, value))) => seed = value.first_chunk().copied(),
-                    (number, _) => (last, _) = (number, apply(&mut hsm, number, value.value())?),
-                }
-            }
-        }
-        transaction.abort().map_err(failed)?;
-        let journal = journal(seed).map_err(|why| journal_error(why, last))?;
-        for row in journal.rows().iter().filter(|row| row.table == Table::History) {
-            apply(&mut hsm, row.number, &row.value)?;
-            last = row.number;
-        }
-        Ok((Self { database, journal, path: None, last, since_snapshot: last.saturating_sub(before) }, hsm))
+        let path = path.map(Path::to_owned);
+        Ok((Self { database, mode, path, last, since_snapshot: last.saturating_sub(snapshot) }, hsm))
     }
 }
 
-fn apply(hsm: &mut Hsm, number: u64, events: &[u8]) -> Result<(), StoreError> {
-    hsm.apply_all(&Event::read_stored(events).map_err(not_read(number))?);
-    Ok(())
+/// With the number of the last decision in it.
+fn newest_snapshot(tables: &WriteTransaction) -> Result<(u64, Hsm), StoreError> {
+    let snapshots = tables.open_table(SNAPSHOTS).map_err(failed)?;
+    let Some((number, value)) = snapshots.last().map_err(failed)? else { return Ok((0, Hsm::default())) };
+    Ok((number.value(), Hsm::read_snapshot(value.value()).map_err(not_read(number.value()))?))
 }
 
-fn journal_error(why: Unreadable, last: u64) -> StoreError {
-    match why {
-        Unreadable::System(error) => StoreError::System(error),
-        Unreadable::Lost => StoreError::NoJournal,
-        Unreadable::Newer => StoreError::Newer(last.saturating_add(1)),
+/// Applies the decisions after `last`, and returns the number of the last of them.
+fn replay(tables: &WriteTransaction, mut last: u64, hsm: &mut Hsm) -> Result<u64, StoreError> {
+    for row in tables.open_table(HISTORY).map_err(failed)?.range(last.saturating_add(1)..).map_err(failed)? {
+        let (number, events) = row.map_err(failed)?;
+        last = number.value();
+        hsm.apply_all(&Event::read_stored(events.value()).map_err(not_read(last))?);
     }
+    Ok(last)
 }
 
 /// Writes the first decision of a new store.
@@ -194,19 +185,26 @@ fn create_file(path: &Path) -> Result<Database, StoreError> {
     if path.exists() {
         return Err(StoreError::Exists);
     }
-    Builder::new().set_cache_size(CACHE).create(path).map_err(failed)
+    builder().create(path).map_err(failed)
 }
 
-/// Opens a store's file, and waits a little if it is in use.
-fn open_file(path: &Path) -> Result<Database, StoreError> {
+fn builder() -> Builder {
+    let mut builder = Builder::new();
+    builder.set_cache_size(CACHE);
+    builder
+}
+
+/// Locks a store's file, and waits a little if it is in use.
+fn lock(attempt: impl Fn() -> Result<(), TryLockError>) -> Result<(), StoreError> {
     let deadline = Instant::now() + LOCK_PATIENCE;
     loop {
-        match Builder::new().set_cache_size(CACHE).open(path) {
-            Err(DatabaseError::DatabaseAlreadyOpen) if Instant::now() < deadline => {
+        match attempt() {
+            Ok(()) => return Ok(()),
+            Err(TryLockError::WouldBlock) if Instant::now() < deadline => {
                 thread::sleep(Duration::from_millis(20));
             }
-            Err(DatabaseError::DatabaseAlreadyOpen) => return Err(StoreError::InUse),
-            opened => return opened.map_err(unreadable),
+            Err(TryLockError::WouldBlock) => return Err(StoreError::InUse),
+            Err(TryLockError::Error(error)) => return Err(error.into()),
         }
     }
 }
@@ -215,12 +213,9 @@ fn open_file(path: &Path) -> Result<Database, StoreError> {
 fn unreadable(error: DatabaseError) -> StoreError {
     match redb::Error::from(error) {
         redb::Error::Io(error) if error.raw_os_error().is_some() => StoreError::System(error),
+        redb::Error::DatabaseAlreadyOpen => StoreError::InUse,
         error => StoreError::Unreadable(error.to_string()),
     }
-}
-
-fn is_read_only(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::ReadOnlyFilesystem | io::ErrorKind::PermissionDenied)
 }
 
 fn damaged() -> StoreError {

@@ -11,14 +11,8 @@ pub(super) const HISTORY: TableDefinition<'_, u64, &[u8]> = TableDefinition::new
 pub(super) const SNAPSHOTS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("snapshots");
 pub(super) const AUDIT: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("audit");
 
-/// The number of the row in `history` that has the journal's seed.
-pub(super) const JOURNAL: u64 = u64::MAX;
-
-/// The format of that row. No events will ever have it.
-pub(super) const SEED: u8 = u8::MAX;
-
 /// A row of the tables.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Deserialize)]
 pub(super) struct Row {
     pub(super) table: Table,
     pub(super) number: u64,
@@ -26,16 +20,13 @@ pub(super) struct Row {
 }
 
 /// The tables that every change writes to.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
 pub(super) enum Table {
     History,
     Audit,
 }
 
-pub(super) fn write_rows<'a>(
-    transaction: &WriteTransaction,
-    rows: impl IntoIterator<Item = &'a Row>,
-) -> Result<(), StoreError> {
+pub(super) fn write_rows(transaction: &WriteTransaction, rows: &[Row]) -> Result<(), StoreError> {
     // Once for all: it takes longer than to write a row.
     let mut history = transaction.open_table(HISTORY).map_err(failed)?;
     let mut audit = transaction.open_table(AUDIT).map_err(failed)?;
@@ -69,16 +60,8 @@ pub(super) fn insert<T: Serialize + ?Sized>(
     number: u64,
     (format, value): (u8, &T),
 ) -> Result<(), StoreError> {
-    write_row(transaction, table, number, &encode(format, value).map_err(|_| StoreError::Record(number))?)
-}
-
-pub(super) fn write_row(
-    transaction: &WriteTransaction,
-    table: TableDefinition<'_, u64, &[u8]>,
-    number: u64,
-    value: &[u8],
-) -> Result<(), StoreError> {
-    transaction.open_table(table).map_err(failed)?.insert(number, value).map_err(failed)?;
+    let value = encode(format, value).map_err(|_| StoreError::Record(number))?;
+    transaction.open_table(table).map_err(failed)?.insert(number, value.as_slice()).map_err(failed)?;
     Ok(())
 }
 

@@ -1,0 +1,146 @@
+//! The directory of a killed HSM, damaged: it opens whole, or is refused and left as it is.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use hsm::Hsm;
+use hsmd::storage::store::Store;
+use proptest::prelude::*;
+use proptest::sample::Index;
+use proptest::test_runner::{Config, TestRunner};
+
+use crate::Heritage;
+use crate::cluster::Cluster;
+use crate::process::{hsmd, run, text};
+
+const STORE: &str = "hsm.redb";
+const JOURNAL: &str = "hsm.journal";
+
+type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+fn files(folder: &Path) -> Files {
+    let entries = fs::read_dir(folder).unwrap().map(Result::unwrap);
+    entries.filter_map(|entry| Some((entry.file_name().into(), fs::read(entry.path()).ok()?))).collect()
+}
+
+fn left_by(release: &str) -> Files {
+    files(&Heritage::of(release).path("cluster/hsm0"))
+}
+
+fn with(files: &Files, name: &str, change: impl FnOnce(&mut Vec<u8>)) -> Files {
+    let mut files = files.clone();
+    change(files.entry(name.into()).or_default());
+    files
+}
+
+fn open(given: &Files) -> Result<Hsm, String> {
+    let folder = tempfile::tempdir().unwrap();
+    given.iter().for_each(|(name, bytes)| fs::write(folder.path().join(name), bytes).unwrap());
+    let opened =
+        Store::open(&folder.path().join(STORE)).map(|(_, hsm)| hsm).map_err(|error| error.to_string());
+    match &opened {
+        Ok(_) => assert!(!folder.path().join(JOURNAL).exists()),
+        Err(error) => assert!(files(folder.path()) == *given, "changed, though refused: {error}"),
+    }
+    opened
+}
+
+/// Where the records of a journal begin, and where the last one ends.
+fn records(files: &Files) -> Vec<usize> {
+    let journal = &files[Path::new(JOURNAL)];
+    let length = |at: usize| u32::from_le_bytes(journal[at..at + 4].try_into().unwrap()) as usize;
+    std::iter::successors(Some(0), |at| (length(*at) > 0).then(|| at + 36 + length(*at))).collect()
+}
+
+#[test]
+fn a_damaged_or_foreign_journal_is_refused() {
+    let (killed, busy) = (left_by("91ca691-killed"), left_by("91ca691-killed-busy"));
+    let starts = records(&killed);
+    let refused = |how: &str, files: Files| {
+        assert!(open(&files).is_err_and(|error| error.contains(JOURNAL)), "{how}");
+    };
+    // Length, hash, number of rows, table, row number and value, of an early record and of the last.
+    for start in [starts[2], starts[starts.len() - 2]] {
+        for at in [0, 1, 2, 4, 36, 37, 38, 39, 60] {
+            refused(&format!("byte {at} at {start}"), with(&killed, JOURNAL, |bytes| bytes[start + at] ^= 4));
+        }
+    }
+    refused("cut", with(&killed, JOURNAL, |bytes| bytes.truncate(starts[3])));
+    refused("a page of zeros", with(&killed, JOURNAL, |bytes| bytes[..4096].fill(0)));
+    refused("all zeros", with(&killed, JOURNAL, |bytes| bytes.fill(0)));
+    for (store, journal) in [(&killed, &busy), (&busy, &killed), (&left_by("91ca691"), &killed)] {
+        refused("foreign", with(store, JOURNAL, |bytes| bytes.clone_from(&journal[Path::new(JOURNAL)])));
+    }
+}
+
+#[test]
+fn a_torn_write_and_an_interrupted_migration_are_no_damage() {
+    let killed = left_by("91ca691-killed");
+    let (whole, starts) = (open(&killed).unwrap(), records(&killed));
+    let [.., last, end] = starts[..] else { panic!() };
+    for cut in [last + 20, last + 60, end - 20] {
+        let torn = open(&with(&killed, JOURNAL, |bytes| bytes[cut..].fill(0))).unwrap();
+        assert_eq!(torn.audit_head().sequence + 1, whole.audit_head().sequence);
+    }
+    let left = Heritage::of("91ca691-killed");
+    drop(Store::open(&left.path("cluster/hsm0/hsm.redb")).unwrap());
+    let migrated = files(&left.path("cluster/hsm0"));
+    for journal in [killed[Path::new(JOURNAL)].clone(), Vec::new()] {
+        assert!(open(&with(&migrated, JOURNAL, |bytes| *bytes = journal)).unwrap() == whole);
+    }
+}
+
+#[test]
+fn commands_that_read_change_no_file() {
+    for release in ["91ca691", "91ca691-killed"] {
+        let left = Heritage::of(release);
+        let (folder, backup) = (left.path("cluster/hsm0"), left.path("new.backup"));
+        let state = || (files(&folder), fs::metadata(&folder).unwrap().modified().unwrap());
+        let before = state();
+        left.audited();
+        run(&mut hsmd(&["backup", text(&folder), "--out", text(&backup)]), "").with_code(0);
+        run(&mut hsmd(&["check-backup", text(&backup)]), "").with_code(0);
+        assert!(state() == before, "{release}");
+    }
+}
+
+/// `PROPTEST_RNG_SEED` repeats a run, and `PROPTEST_CASES` makes it longer.
+#[test]
+fn random_damage_never_silently_returns_to_an_older_state() {
+    let cluster = Cluster::activated(1);
+    let (daemon, mut console) = (cluster.run(), cluster.logged_in());
+    (0..11).for_each(|count| drop(console.command(&format!("createUser CU user{count} crypto12\ny"))));
+    daemon.kill();
+    // redb cannot tell damage to its last commit from a crash during it.
+    for (sound, lost) in [
+        (files(&cluster.path("hsm0")), 1),
+        (left_by("91ca691-killed"), 0),
+        (left_by("91ca691-killed-busy"), 0),
+    ] {
+        let whole = open(&sound).unwrap();
+        let in_use = |name| {
+            let bytes = sound.get(Path::new(name))?;
+            Some((name, (0..bytes.len()).filter(|at| bytes[*at] != 0).collect::<Vec<_>>()))
+        };
+        let targets: Vec<_> = [STORE, JOURNAL].into_iter().filter_map(in_use).collect();
+        let mut runner = TestRunner::new(Config { failure_persistence: None, ..Config::default() });
+        let damage = |(file, place, how, bit): (Index, Index, u8, u8)| {
+            let (name, used) = file.get(&targets);
+            let mut damaged = with(&sound, name, |bytes| match how {
+                0..3 => bytes.truncate(place.index(bytes.len())),
+                3..8 => bytes[place.index(320)] ^= 1 << bit,
+                _ => bytes[*place.get(used)] ^= 1 << bit,
+            });
+            if how == 0 {
+                damaged.remove(Path::new(name));
+            }
+            if let Ok(hsm) = open(&damaged) {
+                let behind = whole.audit_head().sequence - hsm.audit_head().sequence;
+                prop_assert!(hsm == whole || (1..=lost).contains(&behind), "{name}: {behind} behind");
+            }
+            Ok(())
+        };
+        runner.run(&(any::<Index>(), any::<Index>(), 0..20_u8, 0..8_u8), damage).unwrap();
+    }
+}
