@@ -284,6 +284,25 @@ fn wrong_calls_harm_neither_the_program_nor_the_hsms() {
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\nlistUsers\n")).with_code(0);
 }
 
+#[test]
+fn a_host_frees_and_reuses_its_buffers_under_valgrind() {
+    let desk = Desk::new();
+    let program = compile("buffers", desk.folder.path(), &["-Wno-unused-value"]);
+    let ended =
+        desk.call("valgrind", &["--quiet", "--error-exitcode=9", text(&program), text(&desk.module), PIN]);
+    assert!(ended.stderr.contains("Iv invalid. Reason: Expect IV to be all 0"), "{}", ended.stderr);
+}
+
+#[test]
+fn openssl_certifies_the_right_one_of_two_ec_keys_without_ids() {
+    let desk = Desk::new();
+    let make = "loginHSM -u CU -s alice -p crypto12\ngenECCKeyPair -i 2 -l a\ngenECCKeyPair -i 2 -l web\ngenECCKeyPair -i 2 -l z\n";
+    run(&mut keys(&[text(&desk.cluster.config())]), make).with_code(0);
+    desk.certify();
+    let verified = desk.call("openssl", &["verify", "-check_ss_sig", "-CAfile", "web.crt", "web.crt"]);
+    assert_eq!(verified.stdout, "web.crt: OK\n");
+}
+
 fn compile(name: &str, folder: &Path, more: &[&str]) -> PathBuf {
     let source = format!("{}/tests/applications/{name}.c", env!("CARGO_MANIFEST_DIR"));
     let program = folder.join(name);

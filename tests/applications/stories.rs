@@ -8,7 +8,7 @@ use cryptoki::context::{CInitializeArgs, CInitializeFlags, Pkcs11};
 use cryptoki::error::{Error, RvError};
 use cryptoki::mechanism::aead::GcmParams;
 use cryptoki::mechanism::elliptic_curve::{EcKdf, Ecdh1DeriveParams};
-use cryptoki::mechanism::rsa::{PkcsMgfType, PkcsOaepParams, PkcsOaepSource};
+use cryptoki::mechanism::rsa::{PkcsMgfType, PkcsOaepParams, PkcsOaepSource, PkcsPssParams};
 use cryptoki::mechanism::vendor_defined::VendorDefinedMechanism;
 use cryptoki::mechanism::{Mechanism, MechanismType};
 use cryptoki::object::{Attribute, AttributeType, KeyType, ObjectClass, ObjectHandle};
@@ -64,6 +64,9 @@ fn keys_of_every_kind_are_made_found_and_used() {
     let (_, other) = ec_pair(&session, true, &[1, 0xff]);
     let with_id = |class| [Attribute::Class(class), Attribute::Id(vec![1, 0xff])];
     assert_eq!(session.find_objects(&with_id(ObjectClass::PRIVATE_KEY)).unwrap(), [private, other]);
+    let two_ids = [Attribute::Id(vec![9]), Attribute::Id(vec![1, 0xff]), Attribute::ValueLen(16.into())];
+    assert_eq!(session.find_objects(&two_ids[..2]).unwrap(), []);
+    refused(session.generate_key(&Mechanism::AesKeyGen, &two_ids), RvError::TemplateInconsistent);
     let data = b"an order".repeat(10_000);
     for mechanism in [Mechanism::EcdsaSha256, Mechanism::EcdsaSha384, Mechanism::EcdsaSha1] {
         let signature = session.sign(&mechanism, private, &data).unwrap();
@@ -130,7 +133,14 @@ fn data_and_keys_are_encrypted() {
     let mechanism = Mechanism::AesGcm(GcmParams::new(&mut iv, &[], 128.into()).unwrap());
     let encrypted = session.encrypt(&mechanism, wrapped_key, &secret).unwrap();
     assert_eq!(session.decrypt(&mechanism, back, &encrypted).unwrap(), secret, "they have one value");
+    refused(session.encrypt(&mechanism, key, &secret), RvError::MechanismParamInvalid);
+    let mut iv = [0; 12];
+    let mechanism = Mechanism::AesGcm(GcmParams::new(&mut iv, &[], 128.into()).unwrap());
     refused(session.encrypt(&mechanism, back, &secret), RvError::KeyFunctionNotPermitted);
+    // It would never decrypt.
+    let guarded =
+        aes(&[Attribute::Encrypt(true), Attribute::Decrypt(true), Attribute::WrapWithTrusted(true)]);
+    refused(session.encrypt(&mechanism, guarded, &secret), RvError::KeyFunctionNotPermitted);
     refused(session.wrap_key(&pad, back, key), RvError::KeyFunctionNotPermitted);
 }
 
@@ -267,6 +277,18 @@ fn rsa_does_what_older_programs_ask() {
     let private = [Attribute::Sign(true), Attribute::Decrypt(true)];
     let (public, private) =
         session.generate_key_pair(&Mechanism::RsaPkcsKeyPairGen, &public, &private).unwrap();
+    let pss = |salt: u64| {
+        Mechanism::Sha256RsaPkcsPss(PkcsPssParams {
+            hash_alg: MechanismType::SHA256,
+            mgf: PkcsMgfType::MGF1_SHA256,
+            s_len: salt.into(),
+        })
+    };
+    for (salt, other) in [(0, 32), (32, 0)] {
+        let signature = session.sign(&pss(salt), private, b"data").unwrap();
+        session.verify(&pss(salt), public, b"data", &signature).unwrap();
+        refused(session.verify(&pss(other), public, b"data", &signature), RvError::SignatureInvalid);
+    }
     // TLS 1.1 signs two hashes together, without a name.
     let signature = session.sign(&Mechanism::RsaPkcs, private, &[7; 36]).unwrap();
     session.verify(&Mechanism::RsaPkcs, public, &[7; 36], &signature).unwrap();

@@ -17,6 +17,11 @@ impl Decide for Encrypt {
         if !key.attributes.encrypt || reveals {
             return Err(Refusal::KeyUnfit.into());
         }
+        // Its attributes promise that the data comes back, and it never would.
+        if key.attributes.decrypt && key.attributes.class == KeyClass::Secret && case.hsm.keys.is_guarded(key)
+        {
+            return Err(Refusal::TrustedKeyDecrypts.into());
+        }
         let (key, mechanism, data) = (key.material.clone(), self.mechanism.clone(), self.data.clone());
         Ok(Decided::read(
             case.computed(Computation::Encrypt { key, mechanism, data }, Computed::wrapped)?.clone(),
@@ -26,7 +31,8 @@ impl Decide for Encrypt {
 
 impl Decide for Decrypt {
     fn decide(&self, case: &Case<'_>) -> Ruling<Sealed> {
-        must_fit(&self.encrypted.bytes)?;
+        let tag = if let CipherMechanism::AesGcm(gcm) = &self.mechanism { gcm.tag.bytes() } else { 0 };
+        must_fit(self.encrypted.bytes.get(tag..).unwrap_or_default())?;
         let key = case.cipher_key(self.key, &self.mechanism, KeyClass::Private)?;
         if case.hsm.keys.is_guarded(key) {
             return Err(Refusal::TrustedKeyDecrypts.into());

@@ -16,7 +16,7 @@ use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType};
 use protocol::key_id;
 
-use crate::abi::{Attribute, Out};
+use crate::abi::{Attribute, AttributeOut};
 use crate::buffer::count;
 use crate::curve;
 use crate::error::Error;
@@ -80,11 +80,12 @@ fn public(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
         }
         (KeyType::Ec, CKA_EC_PARAMS) => crypto::curve::of(key).map(|curve| curve::parameters(curve).to_vec()),
         // As the original has it.
-        (KeyType::Ec, CKA_EC_POINT) if is_public && key.is_ed25519() => {
+        (KeyType::Ec, CKA_EC_POINT) if key.is_ed25519() => {
             let info = b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00";
             key.modulus.as_deref().map(|point| [info, point].concat())
         }
-        (KeyType::Ec, CKA_EC_POINT) if is_public => {
+        // Of a private key, too: without it, libp11 takes any public key with the same id for the other half.
+        (KeyType::Ec, CKA_EC_POINT) => {
             key.modulus.as_deref().and_then(|point| OctetStringRef::new(point).ok()?.to_der().ok())
         }
         _ => None,
@@ -103,51 +104,35 @@ pub(crate) enum Content {
 /// Answers `C_GetAttributeValue`: one attribute that fails leaves the others whole.
 pub(crate) fn answer(
     value: impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Content, Error>,
-    asked: Out<Attribute>,
-    length: usize,
+    asked: Vec<AttributeOut<'_>>,
 ) -> Result<(), Error> {
     let mut result = Ok(());
-    for place in (0..length).map(|number| asked.at(number)) {
-        let attribute = place.read().ok_or(Error::ArgumentsBad)?;
-        let answered = value(attribute.kind).and_then(|content| match content {
-            Content::Bytes(value) => put(&value, attribute),
-            Content::Template(values) => put_template(values, attribute),
+    for attribute in asked {
+        let kind = attribute.kind();
+        let answered = value(kind).and_then(|content| match content {
+            Content::Bytes(value) => attribute.put(&value),
+            Content::Template(values) => put_template(values, &attribute),
         });
-        let length = answered.as_ref().map_or(CK_UNAVAILABLE_INFORMATION, |length| count(*length));
-        place.write(Attribute { length, ..attribute })?;
+        attribute
+            .report(kind, answered.as_ref().map_or(CK_UNAVAILABLE_INFORMATION, |length| count(*length)))?;
         result = result.and(answered.map(drop));
     }
     result
 }
 
-/// Writes a value, if the caller has a place for it, and returns its length.
-fn put(value: &[u8], Attribute { value: place, length, .. }: Attribute) -> Result<usize, Error> {
-    if place.is_null() {
-        return Ok(value.len());
-    }
-    if place.room(length)? < value.len() {
-        return Err(Error::TooShort(value.len()));
-    }
-    place.write_all(value).map(|()| value.len())
-}
-
-/// As [`put`], for a template. The caller asks for its length first, then for the lengths of the values, then for the values.
+/// The caller asks for a template's length first, then for the lengths of the values, then for the values.
 fn put_template(
     values: Vec<(CK_ATTRIBUTE_TYPE, Vec<u8>)>,
-    Attribute { value: place, length, .. }: Attribute,
+    attribute: &AttributeOut<'_>,
 ) -> Result<usize, Error> {
     let needed = values.len().saturating_mul(size_of::<Attribute>());
-    if place.is_null() {
-        return Ok(needed);
-    }
-    let (places, room) = place.attribute_places(length)?;
-    if room < values.len() {
+    let Some(places) = attribute.nested()? else { return Ok(needed) };
+    if places.len() < values.len() {
         return Err(Error::TooShort(needed));
     }
-    for (number, (kind, value)) in values.into_iter().enumerate() {
-        let inner = places.at(number).read().ok_or(Error::ArgumentsBad)?;
-        let length = count(put(&value, inner)?);
-        places.at(number).write(Attribute { kind, length, ..inner })?;
+    for (place, (kind, value)) in places.into_iter().zip(values) {
+        let length = count(place.put(&value)?);
+        place.report(kind, length)?;
     }
     Ok(needed)
 }

@@ -76,7 +76,7 @@ impl Blocks {
             (End::Bare, _) => Err(Error::DataLength),
             (End::Padding, Way::Encrypt) => {
                 let padding = block.saturating_sub(rest.len());
-                rest.resize(block, u8::try_from(padding).map_err(|_| Error::Panic)?);
+                rest.resize(block, u8::try_from(padding).map_err(|_| Error::DataLength)?);
                 self.pass(&rest, compute)
             }
             (End::Padding, Way::Decrypt) if rest.len() != block => Err(Error::EncryptedDataLength),

@@ -1,9 +1,8 @@
 //! Buffers of the caller. PKCS #11 has one rule for all: a null pointer asks for the length, and a buffer that is too short
 //! changes nothing, so that the caller can come again with a longer one.
 
-use cryptoki_sys::{CK_BYTE, CK_ULONG};
+use cryptoki_sys::CK_ULONG;
 
-use crate::abi::Out;
 use crate::error::Error;
 
 /// How much the caller has room for.
@@ -26,28 +25,6 @@ impl Room {
             Self::Bytes(room) if room >= length => Ok(()),
             Self::Bytes(_) | Self::None => Err(Error::TooShort(length)),
         }
-    }
-}
-
-/// Has an answer made, and writes it.
-pub(crate) fn fill(
-    bytes: Out<CK_BYTE>,
-    length: Out<CK_ULONG>,
-    make: impl FnOnce(Room) -> Result<Vec<u8>, Error>,
-) -> Result<(), Error> {
-    let given = length.read().ok_or(Error::ArgumentsBad)?;
-    let room = if bytes.is_null() { Room::None } else { Room::Bytes(bytes.room(given)?) };
-    let made = make(room).and_then(|made| room.must_fit(made.len()).map(|()| made));
-    match made {
-        Ok(made) => {
-            length.write(count(made.len()))?;
-            bytes.write_all(&made)
-        }
-        Err(Error::TooShort(needed)) => {
-            length.write(count(needed))?;
-            if room == Room::None { Ok(()) } else { Err(Error::TooShort(needed)) }
-        }
-        Err(error) => Err(error),
     }
 }
 

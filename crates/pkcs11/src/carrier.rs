@@ -34,9 +34,9 @@ impl Carrier {
         let made = create(cluster, &makers, generate, Vec::clone, Reach::OneHsm, &mut |_| ()).await;
         let Created { handles, copies } = made.map_err(|reason| match reason {
             NotCreated::NotMade(reason) => Error::from(reason),
-            NotCreated::TooFew { .. } => Error::Panic,
+            NotCreated::TooFew { .. } => Error::BadReply,
         })?;
-        let [public, private_key] = *handles.as_slice() else { return Err(Error::Panic) };
+        let [public, private_key] = *handles.as_slice() else { return Err(Error::BadReply) };
         let holders = copies.holders();
         let (_, key) = client::ask::ask_one(cluster, &holders, ReadPublicKey { handle: public }).await?;
         Ok(Self { holders, private_key, public_key: key.0 })

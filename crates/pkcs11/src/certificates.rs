@@ -56,7 +56,7 @@ impl Certificates {
         let mut certificate = StoredCertificate::default();
         change(&mut certificate, template)?;
         let mut id = CertificateId([0; 16]);
-        rand::fill(&mut id.0).map_err(|_| Error::Panic)?;
+        rand::fill(&mut id.0).map_err(|_| Error::Cryptography)?;
         let holders = store(pool, id, &certificate)?;
         Ok(self.handle(Known { id, holders }))
     }

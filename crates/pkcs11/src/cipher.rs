@@ -1,7 +1,7 @@
 //! Encryption and decryption of data. All of it goes through an HSM.
 
 use cryptoki_sys::{
-    CK_BYTE, CKM_AES_CBC, CKM_AES_CBC_PAD, CKM_AES_CTR, CKM_AES_ECB, CKM_AES_GCM, CKM_DES3_CBC,
+    CK_AES_CTR_PARAMS, CKM_AES_CBC, CKM_AES_CBC_PAD, CKM_AES_CTR, CKM_AES_ECB, CKM_AES_GCM, CKM_DES3_CBC,
     CKM_DES3_CBC_PAD, CKM_DES3_ECB, CKM_RSA_PKCS, CKM_RSA_PKCS_OAEP, CKM_RSA_X_509,
 };
 
@@ -12,12 +12,11 @@ use protocol::cipher::{CipherMechanism, Decrypt, Encrypt, MAX_DATA};
 use protocol::key::{KeyHandle, KeyType};
 use protocol::wrap::WrappedBytes;
 
-use crate::abi::{CtrParameters, Out, RawMechanism};
+use crate::abi::{IV, IvBuffer, RawMechanism};
 pub(crate) use crate::blocks::Way;
 use crate::blocks::{Blocks, End};
-use crate::buffer::count;
 use crate::error::Error;
-use crate::mechanism::{CKM_CLOUDHSM_AES_GCM, IV, PKCS1_PADDING, gcm, oaep};
+use crate::mechanism::{CKM_CLOUDHSM_AES_GCM, PKCS1_PADDING, gcm, oaep};
 use crate::objects::Object;
 use crate::slot::Slot;
 
@@ -44,8 +43,10 @@ enum Iv {
     None,
     /// In front of the encrypted bytes.
     InFront,
-    /// With the caller's parameters.
-    Apart(Out<CK_BYTE>),
+    /// To be written to the caller's parameters.
+    Wanted(IvBuffer),
+    /// Copied from the caller's parameters.
+    Given([u8; IV]),
 }
 
 /// How long the encrypted data is.
@@ -66,12 +67,13 @@ impl Cipher {
         let modulus = key.modulus.as_ref().map_or(0, Vec::len);
         let whole = |mechanism| Kind::Whole(mechanism, Iv::None, Length::Modulus(modulus));
         let blocks = |mechanism, end| Kind::Parts(Blocks::new(mechanism, end, way));
-        let kind = match mechanism.kind {
+        let kind = match mechanism.kind() {
             CKM_AES_GCM | CKM_CLOUDHSM_AES_GCM => {
-                let (parameters, gcm) = gcm(mechanism)?;
+                let gcm = gcm(mechanism, way)?;
                 let tag = gcm.tag.bytes();
-                let (iv, longer) = match mechanism.kind {
-                    CKM_AES_GCM => (Iv::Apart(parameters.iv), tag),
+                let (iv, longer) = match mechanism.kind() {
+                    CKM_AES_GCM if way == Way::Encrypt => (Iv::Wanted(mechanism.iv_buffer()?), tag),
+                    CKM_AES_GCM => (Iv::Given(mechanism.iv()?), tag),
                     _ => (Iv::InFront, tag.saturating_add(IV)),
                 };
                 Kind::Whole(CipherMechanism::AesGcm(gcm), iv, Length::Longer(longer))
@@ -151,21 +153,21 @@ impl Cipher {
                     Way::Encrypt => {
                         let encrypted = encrypt(slot, (key, &holders), mechanism, &data)?;
                         match iv {
-                            Iv::None => {}
+                            Iv::None | Iv::Given(_) => {}
                             Iv::InFront => return Ok([encrypted.iv, encrypted.bytes].concat()),
-                            Iv::Apart(place) => place.write_all(&encrypted.iv)?,
+                            Iv::Wanted(place) => place.write(&encrypted.iv)?,
                         }
                         Ok(encrypted.bytes)
                     }
                     Way::Decrypt => {
                         let (iv, bytes) = match iv {
-                            Iv::None => (Vec::new(), data),
+                            Iv::None | Iv::Wanted(_) => (Vec::new(), data),
                             Iv::InFront => {
                                 let (iv, bytes) =
                                     data.split_at_checked(IV).ok_or(Error::EncryptedDataLength)?;
                                 (iv.to_vec(), bytes.to_vec())
                             }
-                            Iv::Apart(place) => (place.slice(count(IV))?.to_vec(), data),
+                            Iv::Given(iv) => (iv.to_vec(), data),
                         };
                         decrypt(slot, (key, &holders), mechanism, WrappedBytes { bytes, iv })
                     }
@@ -183,8 +185,8 @@ impl Cipher {
 }
 
 /// The first counter. HSMs count in all bits of it.
-fn counter(parameters: CtrParameters) -> Result<[u8; 16], Error> {
-    if parameters.counter_bits == 128 { Ok(parameters.counter) } else { Err(Error::MechanismParameter) }
+fn counter(parameters: CK_AES_CTR_PARAMS) -> Result<[u8; 16], Error> {
+    if parameters.ulCounterBits == 128 { Ok(parameters.cb) } else { Err(Error::MechanismParameter) }
 }
 
 /// The fewest bytes that RSA adds to the data.
@@ -239,9 +241,9 @@ fn decrypt(
     mechanism: CipherMechanism,
     encrypted: WrappedBytes,
 ) -> Result<Vec<u8>, Error> {
-    let recipient = Recipient::new().map_err(|_| Error::Panic)?;
+    let recipient = Recipient::new().map_err(|_| Error::Cryptography)?;
     let decrypt = Decrypt { key, mechanism, encrypted, recipient: recipient.public_key().to_vec() };
     let sealed = slot.ask(holders, &decrypt)?;
-    let data = recipient.open(&sealed).map_err(|_| Error::Panic)?;
+    let data = recipient.open(&sealed).map_err(|_| Error::BadReply)?;
     Ok(data.expose().to_vec())
 }

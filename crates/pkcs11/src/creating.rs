@@ -49,15 +49,15 @@ pub(crate) fn create(
             made => made?,
         }
     };
-    made.first().copied().ok_or(Error::Panic)
+    made.first().copied().ok_or(Error::BadReply)
 }
 
 /// As `CKM_RSA_AES_KEY_WRAP`: a random AES key by RSA-OAEP, and under it the value.
 fn encrypt(spki: &[u8], value: &[u8]) -> Result<Vec<u8>, Error> {
-    let failed = |_| Error::Panic;
+    let failed = |_| Error::Cryptography;
     let mut key = Zeroizing::new([0; 32]);
     rand::fill(key.as_mut_slice()).map_err(failed)?;
-    let public = PublicEncryptingKey::from_der(spki).map_err(|_| Error::Panic)?;
+    let public = PublicEncryptingKey::from_der(spki).map_err(|_| Error::BadReply)?;
     let mut encrypted = vec![0; public.key_size_bytes()];
     let oaep = OaepPublicEncryptingKey::new(public).map_err(failed)?;
     oaep.encrypt(&OAEP_SHA256_MGF1SHA256, key.as_slice(), &mut encrypted, None).map_err(failed)?;

@@ -13,7 +13,7 @@ use protocol::derivation::{Derivation, DeriveKey, X963};
 use protocol::flags::Flags;
 use protocol::key::{Curve, Hash, KeyClass, KeyType};
 
-use crate::abi::{CounterKdfParameters, EcdhParameters, LengthFormat, RawMechanism};
+use crate::abi::{EcdhParameters, RawMechanism};
 use crate::error::Error;
 use crate::mechanism::CKM_CLOUDHSM_SP800_108_COUNTER_KDF;
 use crate::signing;
@@ -36,9 +36,9 @@ pub(crate) fn derive(
         _ => (template.number(CKA_VALUE_LEN)?, &[CKA_VALUE_LEN]),
     };
     let (base, attributes) = slot.usable(base)?;
-    let derivation = match mechanism.kind {
-        CKM_ECDH1_DERIVE => agreement(&mechanism.parameter()?, &attributes)?,
-        CKM_CLOUDHSM_SP800_108_COUNTER_KDF => counter(&mechanism.parameter()?, bytes)?,
+    let derivation = match mechanism.kind() {
+        CKM_ECDH1_DERIVE => agreement(&mechanism.ecdh()?, &attributes)?,
+        CKM_CLOUDHSM_SP800_108_COUNTER_KDF => counter(mechanism, bytes)?,
         _ => return Err(Error::MechanismInvalid),
     };
     if matches!(derivation, Derivation::Agreement { kdf: None, .. }) {
@@ -55,7 +55,7 @@ pub(crate) fn derive(
     let keys = NewKeys { lifetime: template.lifetime, session, templates };
     let derive = DeriveKey { base: base.key, derivation, key_type, bytes, template };
     let made = slot.create(Some(&base.holders), derive, |key| vec![*key], keys)?;
-    made.first().copied().ok_or(Error::Panic)
+    made.first().copied().ok_or(Error::BadReply)
 }
 
 /// Whether what both sides have in common may become a key as it is: as the original, if the configuration says so, and
@@ -71,11 +71,11 @@ fn agreement(parameters: &EcdhParameters, base: &Attributes) -> Result<Derivatio
     if matches!(crypto::curve::of(base), None | Some(Curve::Secp256k1 | Curve::Ed25519)) {
         return Err(Error::KeyType);
     }
-    let public = parameters.public.slice(parameters.public_length)?;
+    let public = parameters.public;
     // Programs hand over the point as it is, or as CKA_EC_POINT has it.
     let is_bare = base.modulus.as_ref().is_some_and(|own| own.len() == public.len());
     let public = if is_bare { public } else { <&OctetStringRef>::from_der(public)?.as_bytes() }.to_vec();
-    let shared_info = parameters.shared_info.slice(parameters.shared_info_length)?.to_vec();
+    let shared_info = parameters.shared_info.to_vec();
     let hash = match parameters.kdf {
         CKD_NULL if shared_info.is_empty() => None,
         CKD_SHA1_KDF => Some(Hash::Sha1),
@@ -98,19 +98,18 @@ const CONTEXT: CK_ULONG = 6;
 const KEY_LENGTH_FORMAT: CK_ULONG = 7;
 const BYTE_ARRAY: CK_ULONG = 8;
 
-fn counter(parameters: &CounterKdfParameters, key_bytes: u32) -> Result<Derivation, Error> {
-    let mechanism = signing::code(parameters.code).ok_or(Error::MechanismParameter)?;
+fn counter(kdf: &RawMechanism, key_bytes: u32) -> Result<Derivation, Error> {
+    let (prf, parts) = kdf.counter_kdf()?;
+    let mechanism = signing::code(prf).ok_or(Error::MechanismParameter)?;
     let (mut before, mut after, mut counter) = (Vec::new(), Vec::new(), None);
-    for part in parameters.parts.slice(parameters.parts_length)? {
-        let bytes = match part.kind {
+    for part in parts {
+        let bytes = match part.kind() {
             ITERATION_VARIABLE | COUNTER_FORMAT if counter.is_none() => {
-                counter = Some(whole_bytes(part.value.read_as(part.length)?, 4)?);
+                counter = Some(whole_bytes(part.value()?, 4)?);
                 continue;
             }
-            KEY_LENGTH | KEY_LENGTH_FORMAT => {
-                key_length(part.value.read_as(part.length)?, mechanism, key_bytes)?
-            }
-            BYTES | LABEL | CONTEXT | BYTE_ARRAY => part.value.slice(part.length)?.to_vec(),
+            KEY_LENGTH | KEY_LENGTH_FORMAT => key_length(part.value()?, mechanism, key_bytes)?,
+            BYTES | LABEL | CONTEXT | BYTE_ARRAY => part.bytes()?.to_vec(),
             _ => return Err(Error::MechanismParameter),
         };
         if counter.is_none() { &mut before } else { &mut after }.extend(bytes);
@@ -120,16 +119,20 @@ fn counter(parameters: &CounterKdfParameters, key_bytes: u32) -> Result<Derivati
 }
 
 /// The length of the key in bits: its own, or that of the codes that it is cut from.
-fn key_length(format: LengthFormat, mechanism: MacMechanism, key_bytes: u32) -> Result<Vec<u8>, Error> {
+fn key_length(
+    [method, bits]: [CK_ULONG; 2],
+    mechanism: MacMechanism,
+    key_bytes: u32,
+) -> Result<Vec<u8>, Error> {
     let own = u64::from(key_bytes);
-    let bytes = match format.method {
+    let bytes = match method {
         1 => own,
         2 => own.next_multiple_of(mechanism.bytes() as u64),
         _ => return Err(Error::MechanismParameter),
     };
-    let width = usize::from(whole_bytes(format.bits, 8)?);
+    let width = usize::from(whole_bytes(bits, 8)?);
     let bits = bytes.saturating_mul(8).to_be_bytes();
-    let (high, low) = bits.split_at_checked(bits.len().saturating_sub(width)).ok_or(Error::Panic)?;
+    let (high, low) = bits.split_at(bits.len().saturating_sub(width));
     if high.iter().all(|byte| *byte == 0) { Ok(low.to_vec()) } else { Err(Error::MechanismParameter) }
 }
 

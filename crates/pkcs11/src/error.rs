@@ -64,13 +64,17 @@ errors! {
     AttributeSensitive = CKR_ATTRIBUTE_SENSITIVE, "this value does not leave the HSM";
     AttributeTypeInvalid = CKR_ATTRIBUTE_TYPE_INVALID, "keys of this kind do not have this attribute";
     AttributeValueInvalid = CKR_ATTRIBUTE_VALUE_INVALID, "the attribute cannot have this value";
+    BadReply = CKR_DEVICE_ERROR, "an HSM's reply does not fit the request";
     CantLock = CKR_CANT_LOCK, "the library uses the system's locks, not the program's";
+    Cryptography = CKR_GENERAL_ERROR, "AWS-LC failed, as it does without random numbers or memory";
     DataInvalid = CKR_DATA_INVALID, "the data is not a DigestInfo of a known hash";
     DataLength = CKR_DATA_LEN_RANGE, "the data is too long, too short, or not as long as a hash";
     EncryptedData = CKR_ENCRYPTED_DATA_INVALID, "the encrypted data was altered, or another key encrypted it";
     EncryptedDataLength = CKR_ENCRYPTED_DATA_LEN_RANGE, "encrypted data has another length";
     FunctionFailed = CKR_FUNCTION_FAILED, "the key must be available on at least 2 HSMs before being used; \
         \"disable_key_availability_check\": true in cloudhsm-pkcs11.cfg allows one";
+    IvNotZero = CKR_MECHANISM_PARAM_INVALID, "Iv invalid. Reason: Expect IV to be all 0; the HSM generates the IV, and \
+        writes it there";
     KeyFixed = CKR_ATTRIBUTE_VALUE_INVALID, "HSMs hold only keys with CKA_PRIVATE, CKA_MODIFIABLE and CKA_SENSITIVE, and \
         without CKA_TRUSTED; pkcs11-tool needs --private for it";
     KdfNeeded = CKR_MECHANISM_PARAM_INVALID, "CKD_NULL is allowed only with \"enable_ecdh_without_kdf\": true in \
@@ -109,11 +113,14 @@ impl Error {
             | Self::Refused(_)
             | Self::NoHsm(_)
             | Self::FunctionFailed
+            | Self::BadReply
+            | Self::Cryptography
             | Self::Panic => true,
             // Nobody logs in or makes a key only to see whether it is possible.
             Self::PinIncorrect
             | Self::NoCertificates
             | Self::KdfNeeded
+            | Self::IvNotZero
             | Self::KeyFixed
             | Self::AttributeValueInvalid
             | Self::AttributeReadOnly

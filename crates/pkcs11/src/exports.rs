@@ -4,16 +4,15 @@
     reason = "exporting a name is an unsafe attribute: another library could have the same"
 )]
 
-use std::ffi::c_char;
-
 use cryptoki_sys::{CK_FLAGS, CK_RV, CK_ULONG, CK_VERSION};
 
-use crate::abi::{In, Out};
+use crate::abi::{Array, In, InText, Out, OutList};
 use crate::error::Error;
 use crate::functions::{FUNCTIONS, Functions, guarded};
 
 /// `CK_INTERFACE`: a name, a version of the functions, and flags.
 #[repr(C)]
+#[derive(Clone, Copy)]
 pub struct Interface {
     /// It ends with a zero, as C has it.
     name: &'static [u8; 8],
@@ -34,7 +33,7 @@ pub extern "C" fn C_GetFunctionList(list: Out<&'static Functions>) -> CK_RV {
 /// As [`C_GetFunctionList`], for programs that know PKCS #11 3.0: they would find another library's without it.
 #[unsafe(no_mangle)]
 pub extern "C" fn C_GetInterface(
-    name: In<c_char>,
+    name: InText,
     version: In<CK_VERSION>,
     interface: Out<&'static Interface>,
     flags: CK_FLAGS,
@@ -44,21 +43,18 @@ pub extern "C" fn C_GetInterface(
         (version.major, version.minor) == (own.major, own.minor)
     };
     let is_ours = name.text().is_none_or(|name| name.to_bytes_with_nul() == NAME)
-        && version.read().is_none_or(has_version)
+        && version.read().ok().is_none_or(has_version)
         && flags == 0;
     guarded("C_GetInterface", || if is_ours { interface.write(&INTERFACE) } else { Err(Error::ArgumentsBad) })
 }
 
 /// Lists the one interface.
+///
+/// # Safety
+///
+/// `count` is null, or points to the length of `list`.
 #[unsafe(no_mangle)]
-pub extern "C" fn C_GetInterfaceList(list: Out<Interface>, count: Out<CK_ULONG>) -> CK_RV {
-    guarded("C_GetInterfaceList", || {
-        let room = count.read().ok_or(Error::ArgumentsBad)?;
-        count.write(1)?;
-        match room {
-            _ if list.is_null() => Ok(()),
-            0 => Err(Error::TooShort(1)),
-            _ => list.write(Interface { ..INTERFACE }),
-        }
-    })
+pub unsafe extern "C" fn C_GetInterfaceList(list: OutList<Interface>, count: *mut CK_ULONG) -> CK_RV {
+    // SAFETY: the caller's promise.
+    guarded("C_GetInterfaceList", || unsafe { list.join(count) }?.put(Ok(vec![INTERFACE])))
 }

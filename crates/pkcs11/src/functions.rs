@@ -5,16 +5,16 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use cryptoki_sys::{
-    CK_BBOOL, CK_BYTE, CK_FLAGS, CK_INFO, CK_MECHANISM_INFO, CK_MECHANISM_TYPE, CK_OBJECT_HANDLE, CK_RV,
-    CK_SESSION_HANDLE, CK_SESSION_INFO, CK_SLOT_ID, CK_SLOT_INFO, CK_TOKEN_INFO, CK_ULONG, CK_USER_TYPE,
-    CK_VERSION, CKF_RW_SESSION, CKF_SERIAL_SESSION, CKR_OK, CKU_USER,
+    CK_BBOOL, CK_BYTE, CK_C_INITIALIZE_ARGS, CK_FLAGS, CK_INFO, CK_MECHANISM_INFO, CK_MECHANISM_TYPE,
+    CK_OBJECT_HANDLE, CK_RV, CK_SESSION_HANDLE, CK_SESSION_INFO, CK_SLOT_ID, CK_SLOT_INFO, CK_TOKEN_INFO,
+    CK_ULONG, CK_USER_TYPE, CK_VERSION, CKF_RW_SESSION, CKF_SERIAL_SESSION, CKR_OK, CKU_USER,
 };
 
 use protocol::random::MAX_RANDOM;
 
-use crate::abi::{Attribute, In, InitializeArguments, Out, RawMechanism};
+use crate::abi::{Attribute, In, InArray, Out, OutArray, OutList, RawMechanism, functions};
 use crate::attributes::Content;
-use crate::buffer::{count, fill};
+use crate::buffer::count;
 use crate::certificates::{is_certificate, is_for_certificate};
 use crate::cipher::Way;
 use crate::error::Error;
@@ -25,34 +25,12 @@ use crate::{attributes, certificates, creating, deriving, info, key_templates, m
 
 type Session = CK_SESSION_HANDLE;
 type Object = CK_OBJECT_HANDLE;
-type Bytes = In<CK_BYTE>;
-type Buffer = Out<CK_BYTE>;
-type Length = Out<CK_ULONG>;
-type Mechanism = In<RawMechanism>;
-
-/// Makes each entry a function for C, a field of the list, and its value.
-macro_rules! functions {
-    ($($name:ident($($argument:pat_param in $type:ty),*) $body:expr;)*) => {
-        /// `CK_FUNCTION_LIST`
-        #[repr(C)]
-        #[expect(missing_docs, non_snake_case, reason = "PKCS #11 has the names, and says what each does")]
-        pub struct Functions {
-            pub version: CK_VERSION,
-            $(pub $name: extern "C" fn($($type),*) -> CK_RV,)*
-        }
-
-        /// All functions.
-        pub static FUNCTIONS: Functions = Functions {
-            version: CK_VERSION { major: 2, minor: 40 },
-            $($name: {
-                extern "C" fn function($($argument: $type),*) -> CK_RV {
-                    guarded(stringify!($name), || $body)
-                }
-                function
-            },)*
-        };
-    };
-}
+type Bytes<'call> = InArray<'call, CK_BYTE>;
+type Attributes<'call> = InArray<'call, Attribute>;
+type Buffer<'call> = OutList<'call, CK_BYTE>;
+type Length<'call> = Out<'call, CK_ULONG>;
+type Mechanism<'call> = In<'call, RawMechanism<'call>>;
+type Opaque<'call> = In<'call, u8>;
 
 /// Ends a function: no panic may cross into C, and an operator may have to know why it failed.
 pub(crate) fn guarded(name: &str, function: impl FnOnce() -> Result<(), Error>) -> CK_RV {
@@ -68,35 +46,35 @@ pub(crate) fn guarded(name: &str, function: impl FnOnce() -> Result<(), Error>) 
 }
 
 functions! {
-    C_Initialize(arguments in In<InitializeArguments>) library::initialize(arguments);
-    C_Finalize(reserved in Bytes) if reserved.is_null() { library::finalize() } else { Err(Error::ArgumentsBad) };
-    C_GetInfo(place in Out<CK_INFO>) library().and_then(|_| place.write(info::library()));
-    C_GetFunctionList(list in Out<&'static Functions>) list.write(&FUNCTIONS);
-    C_GetSlotList(_ in CK_BBOOL, list in Out<CK_SLOT_ID>, length in Length) {
+    C_Initialize(arguments: In<CK_C_INITIALIZE_ARGS>) library::initialize(arguments.read().ok());
+    C_Finalize(reserved: Opaque) if reserved.is_null() { library::finalize() } else { Err(Error::ArgumentsBad) };
+    C_GetInfo(place: Out<CK_INFO>) library().and_then(|_| place.write(info::library()));
+    C_GetFunctionList(list: Out<&'static Functions>) list.write(&FUNCTIONS);
+    C_GetSlotList(_: CK_BBOOL, list[length]: OutList<CK_SLOT_ID>) {
         let ids = library()?.slot_ids();
-        put_list(&ids, list, length)
+        list?.put(Ok(ids))
     };
-    C_GetSlotInfo(id in CK_SLOT_ID, place in Out<CK_SLOT_INFO>) {
+    C_GetSlotInfo(id: CK_SLOT_ID, place: Out<CK_SLOT_INFO>) {
         library()?.slot(id)?;
         place.write(info::slot())
     };
-    C_GetTokenInfo(id in CK_SLOT_ID, place in Out<CK_TOKEN_INFO>) {
+    C_GetTokenInfo(id: CK_SLOT_ID, place: Out<CK_TOKEN_INFO>) {
         let library = library()?;
         let (number, slot) = library.slot(id)?;
         place.write(info::token(slot.name(), library.count_sessions(number)))
     };
-    C_GetMechanismList(id in CK_SLOT_ID, list in Out<CK_MECHANISM_TYPE>, length in Length) {
+    C_GetMechanismList(id: CK_SLOT_ID, list[length]: OutList<CK_MECHANISM_TYPE>) {
         library()?.slot(id)?;
-        put_list(&MECHANISMS.iter().map(|(kind, ..)| *kind).collect::<Vec<_>>(), list, length)
+        list?.put(Ok(MECHANISMS.iter().map(|(kind, ..)| *kind).collect()))
     };
-    C_GetMechanismInfo(id in CK_SLOT_ID, kind in CK_MECHANISM_TYPE, place in Out<CK_MECHANISM_INFO>) {
+    C_GetMechanismInfo(id: CK_SLOT_ID, kind: CK_MECHANISM_TYPE, place: Out<CK_MECHANISM_INFO>) {
         library()?.slot(id)?;
         place.write(mechanism::info(kind)?)
     };
-    C_InitToken(_ in CK_SLOT_ID, _ in Bytes, _ in CK_ULONG, _ in Bytes) unsupported();
-    C_InitPIN(_ in Session, _ in Bytes, _ in CK_ULONG) unsupported();
-    C_SetPIN(_ in Session, _ in Bytes, _ in CK_ULONG, _ in Bytes, _ in CK_ULONG) unsupported();
-    C_OpenSession(id in CK_SLOT_ID, flags in CK_FLAGS, application in Bytes, notify in Bytes, place in Out<Session>) {
+    C_InitToken(_: CK_SLOT_ID, _: Bytes, _: CK_ULONG, _: Bytes) unsupported();
+    C_InitPIN(_: Session, _: Bytes, _: CK_ULONG) unsupported();
+    C_SetPIN(_: Session, _: Bytes, _: CK_ULONG, _: Bytes, _: CK_ULONG) unsupported();
+    C_OpenSession(id: CK_SLOT_ID, flags: CK_FLAGS, application: Opaque, notify: Opaque, place: Out<Session>) {
         if flags & CKF_SERIAL_SESSION == 0 {
             return Err(Error::SessionNotSerial);
         }
@@ -106,34 +84,34 @@ functions! {
         }
         place.write(library()?.open_session(id, flags & CKF_RW_SESSION != 0)?)
     };
-    C_CloseSession(handle in Session) library()?.close_session(handle);
-    C_CloseAllSessions(id in CK_SLOT_ID) library()?.close_all_sessions(id);
-    C_GetSessionInfo(handle in Session, place in Out<CK_SESSION_INFO>) {
+    C_CloseSession(handle: Session) library()?.close_session(handle);
+    C_CloseAllSessions(id: CK_SLOT_ID) library()?.close_all_sessions(id);
+    C_GetSessionInfo(handle: Session, place: Out<CK_SESSION_INFO>) {
         let session = session(handle)?;
         place.write(info::session(library::slot_id(session.place), session.is_writable, session.slot.is_logged_in()))
     };
-    C_GetOperationState(_ in Session, _ in Buffer, _ in Length) unsupported();
-    C_SetOperationState(_ in Session, _ in Bytes, _ in CK_ULONG, _ in Object, _ in Object) unsupported();
-    C_Login(handle in Session, user_type in CK_USER_TYPE, pin in Bytes, length in CK_ULONG) {
+    C_GetOperationState(_: Session, _: Buffer, _: Length) unsupported();
+    C_SetOperationState(_: Session, _: Bytes, _: CK_ULONG, _: Object, _: Object) unsupported();
+    C_Login(handle: Session, user_type: CK_USER_TYPE, pin[length]: Bytes) {
         let session = session(handle)?;
         if user_type != CKU_USER {
             return Err(Error::UserType);
         }
-        session.slot.log_in(pin.slice(length)?)
+        session.slot.log_in(pin?)
     };
-    C_Logout(handle in Session) session(handle)?.slot.log_out();
-    C_CreateObject(handle in Session, template in In<Attribute>, length in CK_ULONG, place in Out<Object>) {
+    C_Logout(handle: Session) session(handle)?.slot.log_out();
+    C_CreateObject(handle: Session, template[length]: Attributes, place: Out<Object>) {
         let session = session(handle)?;
         session.must_write()?;
-        must_take(place)?;
-        let template = Template::read(template.slice(length)?)?;
+        let place = place.required()?;
+        let template = Template::consistent(template?)?;
         if is_for_certificate(&template) {
             return place.write(session.slot.certificates()?.create(session.slot.pool(), &template)?);
         }
         place.write(creating::create(&session.slot, handle, &template)?)
     };
-    C_CopyObject(_ in Session, _ in Object, _ in In<Attribute>, _ in CK_ULONG, _ in Out<Object>) unsupported();
-    C_DestroyObject(handle in Session, key in Object) {
+    C_CopyObject(_: Session, _: Object, _: Attributes, _: CK_ULONG, _: Out<Object>) unsupported();
+    C_DestroyObject(handle: Session, key: Object) {
         let session = session(handle)?;
         session.must_write()?;
         if is_certificate(key) {
@@ -141,205 +119,195 @@ functions! {
         }
         session.slot.destroy(key)
     };
-    C_GetObjectSize(_ in Session, _ in Object, _ in Length) unsupported();
-    C_GetAttributeValue(handle in Session, key in Object, asked in Out<Attribute>, length in CK_ULONG) {
-        let (slot, length) = (&session(handle)?.slot, asked.slice(length)?.len());
+    C_GetObjectSize(_: Session, _: Object, _: Length) unsupported();
+    C_GetAttributeValue(handle: Session, key: Object, asked[length]: OutArray<Attribute>) {
+        let (slot, asked) = (&session(handle)?.slot, asked?.attributes()?);
         if is_certificate(key) {
             let certificate = slot.certificates()?.read(slot.pool(), key)?;
             let value = |kind| certificates::value(&certificate, kind).map(Content::Bytes);
-            return attributes::answer(value, asked, length);
+            return attributes::answer(value, asked);
         }
-        attributes::answer(key_templates::reader(slot, key)?, asked, length)
+        attributes::answer(key_templates::reader(slot, key)?, asked)
     };
-    C_SetAttributeValue(handle in Session, object in Object, template in In<Attribute>, length in CK_ULONG) {
+    C_SetAttributeValue(handle: Session, object: Object, template[length]: Attributes) {
         let session = session(handle)?;
         session.must_write()?;
         // As the original, whose keys are changed by its consoles.
         if !is_certificate(object) {
             return unsupported();
         }
-        session.slot.certificates()?.set(session.slot.pool(), object, &Template::read(template.slice(length)?)?)
+        session.slot.certificates()?.set(session.slot.pool(), object, &Template::consistent(template?)?)
     };
-    C_FindObjectsInit(handle in Session, template in In<Attribute>, length in CK_ULONG) {
-        session(handle)?.find(&Criteria::new(Template::read(template.slice(length)?)?))
+    C_FindObjectsInit(handle: Session, template[length]: Attributes) {
+        session(handle)?.find(&Criteria::new(Template::read(template?)?))
     };
-    C_FindObjects(handle in Session, list in Out<Object>, room in CK_ULONG, length in Length) {
-        let session = session(handle)?;
+    C_FindObjects(handle: Session, list[capacity]: OutArray<Object>, length: Length) {
+        let (session, mut list) = (session(handle)?, list?);
         // As the original: without a place for them, they are counted, and stay.
         if list.is_null() {
             return length.write(count(session.left()?));
         }
-        let found = session.found(list.room(room)?)?;
+        let found = session.found(list.capacity()?)?;
         length.write(count(found.len()))?;
-        list.write_all(&found)
+        list.append(&found)
     };
-    C_FindObjectsFinal(handle in Session) session(handle)?.end_find();
-    C_EncryptInit(handle in Session, mechanism in Mechanism, key in Object) {
-        session(handle)?.begin_cipher(&mechanism.read().ok_or(Error::ArgumentsBad)?, key, Way::Encrypt)
+    C_FindObjectsFinal(handle: Session) session(handle)?.end_find();
+    C_EncryptInit(handle: Session, mechanism: Mechanism, key: Object) {
+        session(handle)?.begin_cipher(&mechanism.read()?, key, Way::Encrypt)
     };
-    C_Encrypt(handle in Session, data in Bytes, length in CK_ULONG, out in Buffer, out_length in Length) {
-        let (session, data) = (session(handle)?, data.slice(length)?);
-        fill(out, out_length, |room| session.cipher(Way::Encrypt, data, room))
+    C_Encrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
+        let (session, data, out) = (session(handle)?, data?, out?);
+        let result = session.cipher(Way::Encrypt, data, out.room());
+        out.put(result)
     };
-    C_EncryptUpdate(handle in Session, part in Bytes, length in CK_ULONG, out in Buffer, out_length in Length) {
-        let (session, part) = (session(handle)?, part.slice(length)?);
-        fill(out, out_length, |room| session.update_cipher(Way::Encrypt, part, room))
+    C_EncryptUpdate(handle: Session, part[length]: Bytes, out[out_length]: Buffer) {
+        let (session, part, out) = (session(handle)?, part?, out?);
+        let result = session.update_cipher(Way::Encrypt, part, out.room());
+        out.put(result)
     };
-    C_EncryptFinal(handle in Session, out in Buffer, out_length in Length) {
-        let session = session(handle)?;
-        fill(out, out_length, |room| session.finish_cipher(Way::Encrypt, room))
+    C_EncryptFinal(handle: Session, out[out_length]: Buffer) {
+        let (session, out) = (session(handle)?, out?);
+        let result = session.finish_cipher(Way::Encrypt, out.room());
+        out.put(result)
     };
-    C_DecryptInit(handle in Session, mechanism in Mechanism, key in Object) {
-        session(handle)?.begin_cipher(&mechanism.read().ok_or(Error::ArgumentsBad)?, key, Way::Decrypt)
+    C_DecryptInit(handle: Session, mechanism: Mechanism, key: Object) {
+        session(handle)?.begin_cipher(&mechanism.read()?, key, Way::Decrypt)
     };
-    C_Decrypt(handle in Session, data in Bytes, length in CK_ULONG, out in Buffer, out_length in Length) {
-        let (session, data) = (session(handle)?, data.slice(length)?);
-        fill(out, out_length, |room| session.cipher(Way::Decrypt, data, room))
+    C_Decrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
+        let (session, data, out) = (session(handle)?, data?, out?);
+        let result = session.cipher(Way::Decrypt, data, out.room());
+        out.put(result)
     };
-    C_DecryptUpdate(handle in Session, part in Bytes, length in CK_ULONG, out in Buffer, out_length in Length) {
-        let (session, part) = (session(handle)?, part.slice(length)?);
-        fill(out, out_length, |room| session.update_cipher(Way::Decrypt, part, room))
+    C_DecryptUpdate(handle: Session, part[length]: Bytes, out[out_length]: Buffer) {
+        let (session, part, out) = (session(handle)?, part?, out?);
+        let result = session.update_cipher(Way::Decrypt, part, out.room());
+        out.put(result)
     };
-    C_DecryptFinal(handle in Session, out in Buffer, out_length in Length) {
-        let session = session(handle)?;
-        fill(out, out_length, |room| session.finish_cipher(Way::Decrypt, room))
+    C_DecryptFinal(handle: Session, out[out_length]: Buffer) {
+        let (session, out) = (session(handle)?, out?);
+        let result = session.finish_cipher(Way::Decrypt, out.room());
+        out.put(result)
     };
-    C_DigestInit(handle in Session, mechanism in Mechanism) {
-        session(handle)?.begin_digest(mechanism.read().ok_or(Error::ArgumentsBad)?.kind)
+    C_DigestInit(handle: Session, mechanism: Mechanism) {
+        session(handle)?.begin_digest(mechanism.read()?.kind())
     };
-    C_Digest(handle in Session, data in Bytes, length in CK_ULONG, out in Buffer, out_length in Length) {
-        let (session, data) = (session(handle)?, data.slice(length)?);
-        fill(out, out_length, |room| session.digest(data, room))
+    C_Digest(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
+        let (session, data, out) = (session(handle)?, data?, out?);
+        let result = session.digest(data, out.room());
+        out.put(result)
     };
-    C_DigestUpdate(handle in Session, part in Bytes, length in CK_ULONG) {
-        session(handle)?.update_digest(part.slice(length)?)
+    C_DigestUpdate(handle: Session, part[length]: Bytes) {
+        session(handle)?.update_digest(part?)
     };
-    C_DigestKey(_ in Session, _ in Object) unsupported();
-    C_DigestFinal(handle in Session, out in Buffer, out_length in Length) {
-        let session = session(handle)?;
-        fill(out, out_length, |room| session.digest(&[], room))
+    C_DigestKey(_: Session, _: Object) unsupported();
+    C_DigestFinal(handle: Session, out[out_length]: Buffer) {
+        let (session, out) = (session(handle)?, out?);
+        let result = session.digest(&[], out.room());
+        out.put(result)
     };
-    C_SignInit(handle in Session, mechanism in Mechanism, key in Object) {
-        session(handle)?.begin_sign(&mechanism.read().ok_or(Error::ArgumentsBad)?, key)
+    C_SignInit(handle: Session, mechanism: Mechanism, key: Object) {
+        session(handle)?.begin_sign(&mechanism.read()?, key)
     };
-    C_Sign(handle in Session, data in Bytes, length in CK_ULONG, out in Buffer, out_length in Length) {
-        let (session, data) = (session(handle)?, data.slice(length)?);
-        fill(out, out_length, |room| session.sign(data, room))
+    C_Sign(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
+        let (session, data, out) = (session(handle)?, data?, out?);
+        let result = session.sign(data, out.room());
+        out.put(result)
     };
-    C_SignUpdate(handle in Session, part in Bytes, length in CK_ULONG) {
-        session(handle)?.update_sign(part.slice(length)?)
+    C_SignUpdate(handle: Session, part[length]: Bytes) {
+        session(handle)?.update_sign(part?)
     };
-    C_SignFinal(handle in Session, out in Buffer, out_length in Length) {
-        let session = session(handle)?;
-        fill(out, out_length, |room| session.sign(&[], room))
+    C_SignFinal(handle: Session, out[out_length]: Buffer) {
+        let (session, out) = (session(handle)?, out?);
+        let result = session.sign(&[], out.room());
+        out.put(result)
     };
-    C_SignRecoverInit(_ in Session, _ in Mechanism, _ in Object) unsupported();
-    C_SignRecover(_ in Session, _ in Bytes, _ in CK_ULONG, _ in Buffer, _ in Length) unsupported();
-    C_VerifyInit(handle in Session, mechanism in Mechanism, key in Object) {
-        session(handle)?.begin_verify(&mechanism.read().ok_or(Error::ArgumentsBad)?, key)
+    C_SignRecoverInit(_: Session, _: Mechanism, _: Object) unsupported();
+    C_SignRecover(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
+    C_VerifyInit(handle: Session, mechanism: Mechanism, key: Object) {
+        session(handle)?.begin_verify(&mechanism.read()?, key)
     };
-    C_Verify(handle in Session, data in Bytes, length in CK_ULONG, signature in Bytes, signature_length in CK_ULONG) {
-        session(handle)?.verify(data.slice(length)?, signature.slice(signature_length)?)
+    C_Verify(handle: Session, data[length]: Bytes, signature[signature_length]: Bytes) {
+        session(handle)?.verify(data?, signature?)
     };
-    C_VerifyUpdate(handle in Session, part in Bytes, length in CK_ULONG) {
-        session(handle)?.update_verify(part.slice(length)?)
+    C_VerifyUpdate(handle: Session, part[length]: Bytes) {
+        session(handle)?.update_verify(part?)
     };
-    C_VerifyFinal(handle in Session, signature in Bytes, length in CK_ULONG) {
-        session(handle)?.verify(&[], signature.slice(length)?)
+    C_VerifyFinal(handle: Session, signature[length]: Bytes) {
+        session(handle)?.verify(&[], signature?)
     };
-    C_VerifyRecoverInit(_ in Session, _ in Mechanism, _ in Object) unsupported();
-    C_VerifyRecover(_ in Session, _ in Bytes, _ in CK_ULONG, _ in Buffer, _ in Length) unsupported();
-    C_DigestEncryptUpdate(_ in Session, _ in Bytes, _ in CK_ULONG, _ in Buffer, _ in Length) unsupported();
-    C_DecryptDigestUpdate(_ in Session, _ in Bytes, _ in CK_ULONG, _ in Buffer, _ in Length) unsupported();
-    C_SignEncryptUpdate(_ in Session, _ in Bytes, _ in CK_ULONG, _ in Buffer, _ in Length) unsupported();
-    C_DecryptVerifyUpdate(_ in Session, _ in Bytes, _ in CK_ULONG, _ in Buffer, _ in Length) unsupported();
+    C_VerifyRecoverInit(_: Session, _: Mechanism, _: Object) unsupported();
+    C_VerifyRecover(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
+    C_DigestEncryptUpdate(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
+    C_DecryptDigestUpdate(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
+    C_SignEncryptUpdate(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
+    C_DecryptVerifyUpdate(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
     C_GenerateKey(
-        handle in Session, mechanism in Mechanism, template in In<Attribute>, length in CK_ULONG, place in Out<Object>
+        handle: Session, mechanism: Mechanism, template[length]: Attributes, place: Out<Object>
     ) {
         let session = session(handle)?;
         session.must_write()?;
-        must_take(place)?;
-        let mechanism = mechanism.read().ok_or(Error::ArgumentsBad)?;
-        let template = Template::read(template.slice(length)?)?;
-        place.write(making::key(&session.slot, handle, mechanism.kind, &template)?)
+        let place = place.required()?;
+        let mechanism = mechanism.read()?;
+        let template = Template::consistent(template?)?;
+        place.write(making::key(&session.slot, handle, mechanism.kind(), &template)?)
     };
     C_GenerateKeyPair(
-        handle in Session, mechanism in Mechanism,
-        public in In<Attribute>, public_length in CK_ULONG,
-        private in In<Attribute>, private_length in CK_ULONG,
-        public_place in Out<Object>, private_place in Out<Object>
+        handle: Session, mechanism: Mechanism,
+        public[public_length]: Attributes,
+        private[private_length]: Attributes,
+        public_place: Out<Object>, private_place: Out<Object>
     ) {
         let session = session(handle)?;
         session.must_write()?;
-        must_take(public_place).and(must_take(private_place))?;
-        let mechanism = mechanism.read().ok_or(Error::ArgumentsBad)?;
-        let public = Template::read(public.slice(public_length)?)?;
-        let private = Template::read(private.slice(private_length)?)?;
-        let [public, private] = making::pair(&session.slot, handle, mechanism.kind, &public, &private)?;
+        let (public_place, private_place) = (public_place.required()?, private_place.required()?);
+        let mechanism = mechanism.read()?;
+        let public = Template::consistent(public?)?;
+        let private = Template::consistent(private?)?;
+        let [public, private] = making::pair(&session.slot, handle, mechanism.kind(), &public, &private)?;
         public_place.write(public).and(private_place.write(private))
     };
     C_WrapKey(
-        handle in Session, mechanism in Mechanism, wrapping in Object, key in Object, out in Buffer, out_length in Length
+        handle: Session, mechanism: Mechanism, wrapping: Object, key: Object, out[out_length]: Buffer
     ) {
-        let (session, mechanism) = (session(handle)?, mechanism.read().ok_or(Error::ArgumentsBad)?);
-        fill(out, out_length, |_| wrapping::wrap(&session.slot, &mechanism, wrapping, key))
+        let (session, mechanism, out) = (session(handle)?, mechanism.read()?, out?);
+        let result = wrapping::wrap(&session.slot, &mechanism, wrapping, key, out.room());
+        out.put(result)
     };
     C_UnwrapKey(
-        handle in Session, mechanism in Mechanism, unwrapping in Object, wrapped in Bytes, wrapped_length in CK_ULONG,
-        template in In<Attribute>, length in CK_ULONG, place in Out<Object>
+        handle: Session, mechanism: Mechanism, unwrapping: Object, wrapped[wrapped_length]: Bytes,
+        template[length]: Attributes, place: Out<Object>
     ) {
         let session = session(handle)?;
         session.must_write()?;
-        must_take(place)?;
-        let mechanism = mechanism.read().ok_or(Error::ArgumentsBad)?;
-        let (wrapped, template) = (wrapped.slice(wrapped_length)?, Template::read(template.slice(length)?)?);
+        let place = place.required()?;
+        let mechanism = mechanism.read()?;
+        let (wrapped, template) = (wrapped?, Template::consistent(template?)?);
         place.write(wrapping::unwrap(&session.slot, handle, (&mechanism, unwrapping), wrapped, &template)?)
     };
     C_DeriveKey(
-        handle in Session, mechanism in Mechanism, base in Object, template in In<Attribute>, length in CK_ULONG,
-        place in Out<Object>
+        handle: Session, mechanism: Mechanism, base: Object, template[length]: Attributes,
+        place: Out<Object>
     ) {
         let session = session(handle)?;
         session.must_write()?;
-        must_take(place)?;
-        let mechanism = mechanism.read().ok_or(Error::ArgumentsBad)?;
-        let template = Template::read(template.slice(length)?)?;
+        let place = place.required()?;
+        let mechanism = mechanism.read()?;
+        let template = Template::consistent(template?)?;
         place.write(deriving::derive(&session.slot, handle, (&mechanism, base), &template)?)
     };
-    C_SeedRandom(_ in Session, _ in Bytes, _ in CK_ULONG) unsupported();
-    C_GenerateRandom(handle in Session, place in Buffer, length in CK_ULONG) {
-        let (session, length) = (session(handle)?, place.room(length)?);
-        let mut start = 0_usize;
-        while start < length {
-            let left = u32::try_from(length.saturating_sub(start)).unwrap_or(MAX_RANDOM);
-            let random = session.slot.random(left.min(MAX_RANDOM))?;
-            place.at(start).write_all(random.expose())?;
-            start = start.saturating_add(random.expose().len());
+    C_SeedRandom(_: Session, _: Bytes, _: CK_ULONG) unsupported();
+    C_GenerateRandom(handle: Session, out[length]: OutArray<CK_BYTE>) {
+        let (session, mut out) = (session(handle)?, out?);
+        while let left @ 1.. = out.capacity()? {
+            out.append(session.slot.random(u32::try_from(left).unwrap_or(MAX_RANDOM).min(MAX_RANDOM))?.expose())?;
         }
         Ok(())
     };
-    C_GetFunctionStatus(_ in Session) unsupported();
-    C_CancelFunction(_ in Session) unsupported();
-    C_WaitForSlotEvent(_ in CK_FLAGS, _ in Out<CK_SLOT_ID>, _ in Bytes) unsupported();
+    C_GetFunctionStatus(_: Session) unsupported();
+    C_CancelFunction(_: Session) unsupported();
+    C_WaitForSlotEvent(_: CK_FLAGS, _: Out<CK_SLOT_ID>, _: Bytes) unsupported();
 }
 
 fn unsupported() -> Result<(), Error> {
     Err(Error::NotSupported)
-}
-
-/// Refuses before a key is made whose handle nobody would know.
-fn must_take<T>(place: Out<T>) -> Result<(), Error> {
-    if place.is_null() { Err(Error::ArgumentsBad) } else { Ok(()) }
-}
-
-/// Writes a list, or only its length for a caller who has no place for it yet.
-fn put_list<T: crate::abi::Plain>(list: &[T], place: Out<T>, length: Length) -> Result<(), Error> {
-    let room = length.read().ok_or(Error::ArgumentsBad)?;
-    let has_room = place.is_null() || place.room(room)? >= list.len();
-    length.write(count(list.len()))?;
-    match place {
-        place if place.is_null() => Ok(()),
-        _ if !has_room => Err(Error::TooShort(list.len())),
-        place => place.write_all(list),
-    }
 }

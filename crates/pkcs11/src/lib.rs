@@ -1,7 +1,7 @@
 //! `libcloudhsm_pkcs11.so`: programs that know PKCS #11 use the HSMs of a cluster.
 //!
 //! A program loads the library and finds the [`functions`] by its [`exports`]. What it hands over by pointers becomes slices
-//! in [`abi`], the only file with `unsafe` blocks. From there on a call goes down:
+//! in [`abi`], and nothing below that is `unsafe`. From there on a call goes down:
 //!
 //! | | |
 //! | --- | --- |

@@ -9,9 +9,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{mem, process};
 
 use arc_swap::ArcSwapOption;
-use cryptoki_sys::{CK_SESSION_HANDLE, CK_SLOT_ID};
+use cryptoki_sys::{CK_C_INITIALIZE_ARGS, CK_SESSION_HANDLE, CK_SLOT_ID};
 
-use crate::abi::{In, InitializeArguments};
 use crate::error::Error;
 use crate::session::Session;
 use crate::setup::Setup;
@@ -40,12 +39,12 @@ const MAX_SESSIONS: usize = 1024;
 const FIRST_SLOT: CK_SLOT_ID = 0x2000_0000_0000_0001;
 
 /// Reads the configuration, and connects to every cluster in it.
-pub(crate) fn initialize(arguments: In<InitializeArguments>) -> Result<(), Error> {
-    if let Some(arguments) = arguments.read() {
-        if !arguments.reserved.is_null() {
+pub(crate) fn initialize(arguments: Option<CK_C_INITIALIZE_ARGS>) -> Result<(), Error> {
+    if let Some(arguments) = arguments {
+        if !arguments.pReserved.is_null() {
             return Err(Error::ArgumentsBad);
         }
-        if !arguments.create_mutex.is_null() && arguments.flags & cryptoki_sys::CKF_OS_LOCKING_OK == 0 {
+        if arguments.CreateMutex.is_some() && arguments.flags & cryptoki_sys::CKF_OS_LOCKING_OK == 0 {
             return Err(Error::CantLock);
         }
     }

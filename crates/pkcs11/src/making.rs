@@ -36,7 +36,7 @@ pub(crate) fn key(
     let for_others = template.for_others(kind)?;
     let template = template.for_new(kind, uses, shape)?;
     let made = generate(slot, session, spec, vec![(template, for_others)])?;
-    made.first().copied().ok_or(Error::Panic)
+    made.first().copied().ok_or(Error::BadReply)
 }
 
 /// Makes a pair, the public half first. Each half may do only what its template says.
@@ -67,7 +67,7 @@ pub(crate) fn pair(
         return Err(Error::TemplateInconsistent);
     }
     let made = generate(slot, session, spec, [public, private].into_iter().zip(for_others).collect())?;
-    <[_; 2]>::try_from(made).map_err(|_| Error::Panic)
+    <[_; 2]>::try_from(made).map_err(|_| Error::BadReply)
 }
 
 fn generate(
@@ -77,7 +77,7 @@ fn generate(
     new: Vec<(KeyTemplate, KeyTemplates)>,
 ) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
     let (own, templates): (Vec<_>, Vec<_>) = new.into_iter().unzip();
-    let lifetime = own.first().ok_or(Error::Panic)?.lifetime;
+    let lifetime = own.first().ok_or(Error::BadReply)?.lifetime;
     let generate = GenerateByTemplate { spec, templates: own };
     slot.create(None, generate, Vec::clone, NewKeys { lifetime, session, templates })
 }

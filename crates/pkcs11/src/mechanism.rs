@@ -5,8 +5,8 @@ use cryptoki_sys::*;
 use protocol::key::Hash;
 use protocol::wrapping::{Gcm, TagLength};
 
-use crate::abi::{GcmParameters, OaepParameters, RawMechanism};
-use crate::buffer::count;
+use crate::abi::RawMechanism;
+use crate::blocks::Way;
 use crate::digest;
 use crate::error::Error;
 
@@ -100,26 +100,24 @@ pub(crate) fn info(kind: CK_MECHANISM_TYPE) -> Result<CK_MECHANISM_INFO, Error> 
 /// The fewest bytes that PKCS #1 v1.5 adds to what it signs or encrypts.
 pub(crate) const PKCS1_PADDING: usize = 11;
 
-/// The length of an IV.
-pub(crate) const IV: usize = 12;
+/// With more additional data, the request to decrypt the result might not fit in a frame.
+const MAX_AAD: usize = 47 * 1024;
 
-/// The parameters of AES-GCM. The caller's IV is not read: the HSM draws it.
-pub(crate) fn gcm(mechanism: &RawMechanism) -> Result<(GcmParameters, Gcm), Error> {
-    let parameters: GcmParameters = mechanism.parameter()?;
-    let tag = u8::try_from(parameters.tag_bits / 8).ok().and_then(|bytes| TagLength::try_from(bytes).ok());
-    let tag = tag.filter(|_| parameters.tag_bits.is_multiple_of(8)).ok_or(Error::MechanismParameter)?;
-    let aad = parameters.aad.slice(parameters.aad_length)?.to_vec();
-    let has_iv = parameters.iv_length == count(IV) && !parameters.iv.is_null();
-    if mechanism.kind == CKM_AES_GCM && !has_iv {
+/// The parameters of AES-GCM, but for the IV.
+pub(crate) fn gcm(mechanism: &RawMechanism, way: Way) -> Result<Gcm, Error> {
+    let (aad, tag_bits) = mechanism.gcm()?;
+    if way == Way::Encrypt && aad.len() > MAX_AAD {
         return Err(Error::MechanismParameter);
     }
-    Ok((parameters, Gcm { aad, tag }))
+    let tag = u8::try_from(tag_bits / 8).ok().and_then(|bytes| TagLength::try_from(bytes).ok());
+    let tag = tag.filter(|_| tag_bits.is_multiple_of(8)).ok_or(Error::MechanismParameter)?;
+    Ok(Gcm { aad: aad.to_vec(), tag })
 }
 
 /// The hash of RSA-OAEP, which the mask must have, too. HSMs know no label.
-pub(crate) fn oaep(parameters: OaepParameters) -> Result<Hash, Error> {
-    let hash = digest::function(parameters.hash).ok_or(Error::MechanismParameter)?;
-    let is_plain = parameters.mask == mask(hash) && parameters.label_length == 0;
+pub(crate) fn oaep(parameters: CK_RSA_PKCS_OAEP_PARAMS) -> Result<Hash, Error> {
+    let hash = digest::function(parameters.hashAlg).ok_or(Error::MechanismParameter)?;
+    let is_plain = parameters.mgf == mask(hash) && parameters.ulSourceDataLen == 0;
     if is_plain { Ok(hash) } else { Err(Error::MechanismParameter) }
 }
 

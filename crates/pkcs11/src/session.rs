@@ -209,12 +209,10 @@ fn must_be_free<T>(operation: Option<&T>) -> Result<(), Error> {
 
 /// Takes an operation to end it. A buffer that is too short leaves it as it is; any other error ends it, too.
 fn take<T>(operation: &mut Option<T>, fits: impl FnOnce(&T) -> Result<(), Error>) -> Result<T, Error> {
-    let checked = fits(operation.as_ref().ok_or(Error::OperationNotInitialized)?);
-    if !matches!(checked, Err(Error::TooShort(_))) {
-        let taken = operation.take().ok_or(Error::OperationNotInitialized)?;
-        return checked.map(|()| taken);
+    match fits(operation.as_ref().ok_or(Error::OperationNotInitialized)?) {
+        Err(short @ Error::TooShort(_)) => Err(short),
+        checked => checked.and(operation.take().ok_or(Error::OperationNotInitialized)),
     }
-    Err(checked.err().unwrap_or(Error::Panic))
 }
 
 /// A failure ends the operation.

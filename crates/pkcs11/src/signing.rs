@@ -2,11 +2,12 @@
 
 use aws_lc_rs::digest::Context;
 use cryptoki_sys::{
-    CK_MECHANISM_TYPE, CKM_AES_CMAC, CKM_ECDSA, CKM_ECDSA_SHA1, CKM_ECDSA_SHA224, CKM_ECDSA_SHA256,
-    CKM_ECDSA_SHA384, CKM_ECDSA_SHA512, CKM_RSA_PKCS, CKM_RSA_PKCS_PSS, CKM_RSA_X_509, CKM_SHA_1_HMAC,
-    CKM_SHA1_RSA_PKCS, CKM_SHA1_RSA_PKCS_PSS, CKM_SHA224_HMAC, CKM_SHA224_RSA_PKCS, CKM_SHA224_RSA_PKCS_PSS,
-    CKM_SHA256_HMAC, CKM_SHA256_RSA_PKCS, CKM_SHA256_RSA_PKCS_PSS, CKM_SHA384_HMAC, CKM_SHA384_RSA_PKCS,
-    CKM_SHA384_RSA_PKCS_PSS, CKM_SHA512_HMAC, CKM_SHA512_RSA_PKCS, CKM_SHA512_RSA_PKCS_PSS,
+    CK_MECHANISM_TYPE, CK_RSA_PKCS_PSS_PARAMS, CKM_AES_CMAC, CKM_ECDSA, CKM_ECDSA_SHA1, CKM_ECDSA_SHA224,
+    CKM_ECDSA_SHA256, CKM_ECDSA_SHA384, CKM_ECDSA_SHA512, CKM_RSA_PKCS, CKM_RSA_PKCS_PSS, CKM_RSA_X_509,
+    CKM_SHA_1_HMAC, CKM_SHA1_RSA_PKCS, CKM_SHA1_RSA_PKCS_PSS, CKM_SHA224_HMAC, CKM_SHA224_RSA_PKCS,
+    CKM_SHA224_RSA_PKCS_PSS, CKM_SHA256_HMAC, CKM_SHA256_RSA_PKCS, CKM_SHA256_RSA_PKCS_PSS, CKM_SHA384_HMAC,
+    CKM_SHA384_RSA_PKCS, CKM_SHA384_RSA_PKCS_PSS, CKM_SHA512_HMAC, CKM_SHA512_RSA_PKCS,
+    CKM_SHA512_RSA_PKCS_PSS,
 };
 
 use zeroize::Zeroizing;
@@ -19,7 +20,7 @@ use protocol::key::{
     Hash, KeyClass, KeyHandle, KeyType, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify,
 };
 
-use crate::abi::{PssParameters, RawMechanism};
+use crate::abi::RawMechanism;
 use crate::buffer::count;
 use crate::digest;
 use crate::error::Error;
@@ -113,7 +114,7 @@ impl Signing {
         };
         let Signature(signature) = slot.ask(&holders, &Sign { handle: key, mechanism, hash })?;
         let is_der = mechanism.scheme == SignScheme::Ecdsa;
-        if is_der { ecdsa::numbers(&signature, length).ok_or(Error::Panic) } else { Ok(signature) }
+        if is_der { ecdsa::numbers(&signature, length).ok_or(Error::BadReply) } else { Ok(signature) }
     }
 
     /// Checks a signature of all of the data, of which this is the last part.
@@ -144,10 +145,10 @@ impl Signing {
 
 impl Input {
     fn of(mechanism: &RawMechanism, purpose: Purpose) -> Result<Self, Error> {
-        if let Some(code) = code(mechanism.kind) {
+        if let Some(code) = code(mechanism.kind()) {
             return Ok(Self::Code(code, Zeroizing::default()));
         }
-        let (scheme, hash) = scheme(mechanism.kind).ok_or(Error::MechanismInvalid)?;
+        let (scheme, hash) = scheme(mechanism.kind()).ok_or(Error::MechanismInvalid)?;
         let (scheme, salted) =
             if scheme == SignScheme::RsaPss { pss(mechanism, hash, purpose)? } else { (scheme, None) };
         Ok(match hash {
@@ -197,19 +198,19 @@ fn scheme(mechanism: CK_MECHANISM_TYPE) -> Option<(SignScheme, Option<Hash>)> {
     })
 }
 
-/// The hash and the salt that PSS's parameters name. HSMs verify any salt.
+/// The hash and the salt that PSS's parameters name. `RsaPss` signs faster, but would verify any salt.
 fn pss(
     mechanism: &RawMechanism,
     own: Option<Hash>,
     purpose: Purpose,
 ) -> Result<(SignScheme, Option<Hash>), Error> {
-    let parameters: PssParameters = mechanism.parameter()?;
-    let hash = digest::function(parameters.hash).filter(|hash| own.is_none_or(|own| own == *hash));
-    let hash = hash.filter(|hash| parameters.mask == mask(*hash)).ok_or(Error::MechanismParameter)?;
-    if purpose == Purpose::Verify || parameters.salt == count(hash.bytes()) {
+    let parameters: CK_RSA_PKCS_PSS_PARAMS = mechanism.parameter()?;
+    let hash = digest::function(parameters.hashAlg).filter(|hash| own.is_none_or(|own| own == *hash));
+    let hash = hash.filter(|hash| parameters.mgf == mask(*hash)).ok_or(Error::MechanismParameter)?;
+    if purpose == Purpose::Sign && parameters.sLen == count(hash.bytes()) {
         return Ok((SignScheme::RsaPss, Some(hash)));
     }
-    let salt = u16::try_from(parameters.salt).map_err(|_| Error::MechanismParameter)?;
+    let salt = u16::try_from(parameters.sLen).map_err(|_| Error::MechanismParameter)?;
     Ok((SignScheme::RsaPssWithSalt(salt), Some(hash)))
 }
 
@@ -239,7 +240,7 @@ fn hashed(input: Input, last: &[u8], length: usize) -> Result<(SignMechanism, Ve
             // Nothing is hashed: the HSM ignores the function.
             return Ok((SignMechanism { scheme, hash: Hash::Sha256 }, [&vec![0; zeros], last].concat()));
         }
-        Input::Code(..) => return Err(Error::Panic),
+        Input::Code(..) => return Err(Error::MechanismInvalid),
     };
     if value.len() == mechanism.hash.bytes() { Ok((mechanism, value)) } else { Err(Error::DataLength) }
 }

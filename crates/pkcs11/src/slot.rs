@@ -84,10 +84,11 @@ impl Slot {
     pub(crate) fn random(&self, bytes: u32) -> Result<SecretBytes, Error> {
         let everywhere: Vec<usize> = (0..self.pool.servers()).collect();
         match self.ask(&everywhere, &GenerateRandom { bytes }) {
-            Ok(RandomBytes(random)) => Ok(random),
+            Ok(RandomBytes(random)) if u32::try_from(random.expose().len()) == Ok(bytes) => Ok(random),
+            Ok(_) => Err(Error::BadReply),
             Err(Error::Refused(Refusal::OlderRelease)) => {
                 let mut random = vec![0; usize::try_from(bytes).unwrap_or_default()];
-                aws_lc_rs::rand::fill(&mut random).map_err(|_| Error::Panic)?;
+                aws_lc_rs::rand::fill(&mut random).map_err(|_| Error::Cryptography)?;
                 Ok(SecretBytes::new(random.into()))
             }
             Err(error) => Err(error),

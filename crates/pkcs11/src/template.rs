@@ -1,11 +1,12 @@
 //! Templates that a program hands over: what it looks for, or what a new key shall be.
 
+use std::collections::BTreeMap;
+
 use cryptoki_sys::{
     CK_ATTRIBUTE_TYPE, CK_ULONG, CKA_ALWAYS_SENSITIVE, CKA_CHECK_VALUE, CKA_CLASS, CKA_DECRYPT, CKA_DERIVE,
     CKA_DESTROYABLE, CKA_ENCRYPT, CKA_EXTRACTABLE, CKA_ID, CKA_KEY_GEN_MECHANISM, CKA_KEY_TYPE, CKA_LABEL,
     CKA_LOCAL, CKA_MODIFIABLE, CKA_MODULUS, CKA_NEVER_EXTRACTABLE, CKA_PRIVATE, CKA_SENSITIVE, CKA_SIGN,
-    CKA_TOKEN, CKA_TRUSTED, CKA_UNWRAP, CKA_UNWRAP_TEMPLATE, CKA_VERIFY, CKA_WRAP, CKA_WRAP_TEMPLATE,
-    CKA_WRAP_WITH_TRUSTED,
+    CKA_TOKEN, CKA_TRUSTED, CKA_UNWRAP, CKA_VERIFY, CKA_WRAP, CKA_WRAP_WITH_TRUSTED,
 };
 
 use protocol::attribute::Attributes;
@@ -13,7 +14,7 @@ use protocol::flags::Flags;
 use protocol::key::{FindKeys, KeyClass, KeyTemplate, KeyType, Lifetime};
 use protocol::key_id;
 
-use crate::abi::Attribute;
+use crate::abi::{Attribute, is_template};
 use crate::attributes;
 use crate::error::Error;
 
@@ -29,15 +30,24 @@ type Values<'a> = Vec<(CK_ATTRIBUTE_TYPE, &'a [u8])>;
 impl<'a> Template<'a> {
     pub(crate) fn read(attributes: &'a [Attribute]) -> Result<Self, Error> {
         let (nested, plain): (Vec<_>, Vec<_>) =
-            attributes.iter().partition(|attribute| is_template(attribute.kind));
+            attributes.iter().partition(|attribute| is_template(attribute.kind()));
         let inner = |attribute: &'a Attribute| {
-            let inner = attribute.value.attributes(attribute.length)?;
-            Ok((attribute.kind, inner.iter().map(plain_value).collect::<Result<_, _>>()?))
+            let inner = attribute.nested()?;
+            Ok((attribute.kind(), inner.iter().map(plain_value).collect::<Result<_, _>>()?))
         };
         Ok(Self {
             values: plain.into_iter().map(plain_value).collect::<Result<_, _>>()?,
             nested: nested.into_iter().map(inner).collect::<Result<_, Error>>()?,
         })
+    }
+
+    /// As [`read`](Self::read), for an object that is made or changed: it cannot get two values for one attribute.
+    pub(crate) fn consistent(attributes: &'a [Attribute]) -> Result<Self, Error> {
+        let template = Self::read(attributes)?;
+        let is_consistent = agree(&template.values)
+            && agree(&template.nested)
+            && template.nested.iter().all(|(_, values)| agree(values));
+        must_be(is_consistent, Error::TemplateInconsistent).map(|()| template)
     }
 
     /// The attributes that it names.
@@ -135,15 +145,16 @@ impl<'a> Template<'a> {
     }
 }
 
-/// Whether the value of an attribute is a template.
-fn is_template(kind: CK_ATTRIBUTE_TYPE) -> bool {
-    matches!(kind, CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE)
+/// Whether each attribute that is repeated has the same value.
+fn agree<T: PartialEq>(values: &[(CK_ATTRIBUTE_TYPE, T)]) -> bool {
+    let mut seen = BTreeMap::new();
+    values.iter().all(|(kind, value)| seen.insert(kind, value).is_none_or(|before| before == value))
 }
 
 /// An attribute whose value is no template.
 fn plain_value(attribute: &Attribute) -> Result<(CK_ATTRIBUTE_TYPE, &[u8]), Error> {
-    must_be(!is_template(attribute.kind), Error::TemplateInconsistent)?;
-    Ok((attribute.kind, attribute.value.slice(attribute.length)?))
+    must_be(!is_template(attribute.kind()), Error::TemplateInconsistent)?;
+    Ok((attribute.kind(), attribute.bytes()?))
 }
 
 /// A use that keys of this class and type can have.
@@ -181,7 +192,7 @@ pub(crate) struct Criteria<'a> {
 impl<'a> Criteria<'a> {
     pub(crate) fn new(template: Template<'a>) -> Self {
         let mut find = FindKeys { lifetime: Some(Lifetime::Token), ..FindKeys::default() };
-        let (mut is_possible, mut is_whole) = (template.nested.is_empty(), true);
+        let (mut is_possible, mut is_whole) = (template.nested.is_empty() && agree(&template.values), true);
         for (kind, value) in &template.values {
             is_possible &= match *kind {
                 CKA_CLASS => put(&mut find.class, class(value)),

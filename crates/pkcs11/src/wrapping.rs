@@ -10,13 +10,14 @@ use protocol::flags::Flags;
 use protocol::wrap::{UnwrapByTemplate, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 
-use crate::abi::{Out, RawMechanism, RsaAesParameters};
-use crate::buffer::count;
+use crate::abi::RawMechanism;
+use crate::blocks::Way;
+use crate::buffer::Room;
 use crate::error::Error;
 use crate::key_templates::written;
 use crate::mechanism::{
     CKM_CLOUDHSM_AES_GCM, CKM_CLOUDHSM_AES_KEY_WRAP_NO_PAD, CKM_CLOUDHSM_AES_KEY_WRAP_PKCS5_PAD,
-    CKM_CLOUDHSM_AES_KEY_WRAP_ZERO_PAD, IV, gcm, oaep,
+    CKM_CLOUDHSM_AES_KEY_WRAP_ZERO_PAD, gcm, oaep,
 };
 use crate::slot::{NewKeys, Slot};
 use crate::template::Template;
@@ -27,13 +28,17 @@ pub(crate) fn wrap(
     mechanism: &RawMechanism,
     wrapping: CK_OBJECT_HANDLE,
     key: CK_OBJECT_HANDLE,
+    room: Room,
 ) -> Result<Vec<u8>, Error> {
-    let (mechanism, iv) = read(mechanism)?;
+    let iv = (mechanism.kind() == CKM_AES_GCM).then(|| mechanism.iv_buffer()).transpose()?;
+    let mechanism = read(mechanism, Way::Encrypt)?;
     let ((wrapping, _), (key, _)) = (slot.usable(wrapping)?, slot.usable(key)?);
     let both: Vec<_> = key.holders.into_iter().filter(|holder| wrapping.holders.contains(holder)).collect();
     let wrapped = slot.ask(&both, &WrapKey { handle: key.key, wrapping: wrapping.key, mechanism })?;
+    // A caller who only learns the length comes again, and needs an IV of zeros for that.
+    room.must_fit(wrapped.bytes.len())?;
     if let Some(place) = iv {
-        place.write_all(&wrapped.iv)?;
+        place.write(&wrapped.iv)?;
     }
     Ok(wrapped.bytes)
 }
@@ -46,8 +51,8 @@ pub(crate) fn unwrap(
     bytes: &[u8],
     template: &Template<'_>,
 ) -> Result<CK_OBJECT_HANDLE, Error> {
-    let (mechanism, iv) = read(mechanism)?;
-    let iv = iv.map_or(Ok(Vec::new()), |place| place.slice(count(IV)).map(<[u8]>::to_vec))?;
+    let iv = if mechanism.kind() == CKM_AES_GCM { mechanism.iv()?.to_vec() } else { Vec::new() };
+    let mechanism = read(mechanism, Way::Decrypt)?;
     let kind @ (class, key_type) = (template.class()?, template.key_type()?);
     let (unwrapping, _) = slot.usable(unwrapping)?;
     let wrapped = WrappedBytes { bytes: bytes.to_vec(), iv };
@@ -71,29 +76,23 @@ pub(crate) fn unwrap(
         }
         made => made?,
     };
-    made.first().copied().ok_or(Error::Panic)
+    made.first().copied().ok_or(Error::BadReply)
 }
 
-/// The mechanism, and where the caller keeps the IV, if it is not in front of the encrypted bytes.
-fn read(mechanism: &RawMechanism) -> Result<(WrapMechanism, Option<Out<u8>>), Error> {
-    let read = match mechanism.kind {
-        CKM_AES_GCM => {
-            let (parameters, gcm) = gcm(mechanism)?;
-            return Ok((WrapMechanism::AesGcm(gcm), Some(parameters.iv)));
-        }
-        CKM_CLOUDHSM_AES_GCM => WrapMechanism::CloudHsmAesGcm(gcm(mechanism)?.1),
+fn read(mechanism: &RawMechanism, way: Way) -> Result<WrapMechanism, Error> {
+    Ok(match mechanism.kind() {
+        CKM_AES_GCM => WrapMechanism::AesGcm(gcm(mechanism, way)?),
+        CKM_CLOUDHSM_AES_GCM => WrapMechanism::CloudHsmAesGcm(gcm(mechanism, way)?),
         CKM_CLOUDHSM_AES_KEY_WRAP_NO_PAD => WrapMechanism::AesWrap,
         CKM_CLOUDHSM_AES_KEY_WRAP_PKCS5_PAD => WrapMechanism::AesWrapPkcs5,
         CKM_CLOUDHSM_AES_KEY_WRAP_ZERO_PAD => WrapMechanism::AesWrapPad,
         CKM_RSA_PKCS => WrapMechanism::RsaPkcs,
         CKM_RSA_PKCS_OAEP => WrapMechanism::RsaOaep(oaep(mechanism.parameter()?)?),
-        CKM_RSA_AES_KEY_WRAP => {
-            let parameters: RsaAesParameters = mechanism.parameter()?;
+        CKM_RSA_AES_KEY_WRAP => match mechanism.rsa_aes()? {
             // The HSM draws an AES key of 256 bits.
-            let oaep_parameters = parameters.oaep.read().filter(|_| parameters.aes_bits == 256);
-            WrapMechanism::RsaAes(oaep(oaep_parameters.ok_or(Error::MechanismParameter)?)?)
-        }
+            (256, parameters) => WrapMechanism::RsaAes(oaep(parameters)?),
+            _ => return Err(Error::MechanismParameter),
+        },
         _ => return Err(Error::MechanismInvalid),
-    };
-    Ok((read, None))
+    })
 }

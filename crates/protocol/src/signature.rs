@@ -52,7 +52,7 @@ pub struct SignMechanism {
 pub enum SignScheme {
     /// RSA, PKCS #1 v1.5.
     RsaPkcs,
-    /// RSA, PSS; the salt is as long as the hash.
+    /// RSA, PSS; signs with a salt as long as the hash, and verifies any.
     RsaPss,
     /// Elliptic curves; the signature is in DER.
     Ecdsa,

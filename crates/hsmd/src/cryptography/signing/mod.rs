@@ -117,8 +117,9 @@ pub fn verify(
     must_fit(mechanism, hash)?;
     match mechanism.scheme {
         SignScheme::RsaPkcs => rsa::verify_pkcs1(spki, mechanism.hash, hash, signature),
-        SignScheme::RsaPss | SignScheme::RsaPssWithSalt(_) => {
-            rsa::verify_pss(spki, mechanism.hash, hash, signature)
+        SignScheme::RsaPss => rsa::verify_pss(spki, mechanism.hash, None, hash, signature),
+        SignScheme::RsaPssWithSalt(salt) => {
+            rsa::verify_pss(spki, mechanism.hash, Some(salt), hash, signature)
         }
         SignScheme::RsaPkcsAny => rsa::verify_any(spki, hash, signature),
         SignScheme::RsaRaw => {

@@ -2,8 +2,8 @@
 //!
 //! aws-lc-rs signs with SHA-256, 384 and 512 only, and verifies PKCS #1 v1.5 with those and SHA-1. The crate `rsa` does
 //! the rest: SHA-1 and SHA-224, and it verifies PSS with any salt. RUSTSEC-2023-0071 is about the time that its private
-//! operations take; since 0.10 they run in constant time, and blinded by random numbers, which it is given here. Nobody
-//! can choose what is signed beyond its hash.
+//! operations take; since 0.10 they run in constant time, and blinded by random numbers, which it is given here. That
+//! matters, because with raw RSA a user of the key chooses the whole input.
 
 use ::rsa::pkcs8::{DecodePrivateKey, DecodePublicKey};
 use ::rsa::sha2::{Digest, Sha224, Sha256, Sha384, Sha512};
@@ -90,21 +90,22 @@ pub(super) fn verify_pkcs1(
 pub(super) fn verify_pss(
     spki: &[u8],
     function: Hash,
+    salt: Option<u16>,
     hash: &[u8],
     signature: &[u8],
 ) -> Result<(), NotVerified> {
     match function {
-        Hash::Sha1 => verify_by_crate(spki, any_salt::<Sha1>(), hash, signature),
-        Hash::Sha224 => verify_by_crate(spki, any_salt::<Sha224>(), hash, signature),
-        Hash::Sha256 => verify_by_crate(spki, any_salt::<Sha256>(), hash, signature),
-        Hash::Sha384 => verify_by_crate(spki, any_salt::<Sha384>(), hash, signature),
-        Hash::Sha512 => verify_by_crate(spki, any_salt::<Sha512>(), hash, signature),
+        Hash::Sha1 => verify_by_crate(spki, pss::<Sha1>(salt), hash, signature),
+        Hash::Sha224 => verify_by_crate(spki, pss::<Sha224>(salt), hash, signature),
+        Hash::Sha256 => verify_by_crate(spki, pss::<Sha256>(salt), hash, signature),
+        Hash::Sha384 => verify_by_crate(spki, pss::<Sha384>(salt), hash, signature),
+        Hash::Sha512 => verify_by_crate(spki, pss::<Sha512>(salt), hash, signature),
     }
 }
 
-/// openssl makes the salt as long as the key allows; HSMs make it as long as the hash, and aws-lc-rs verifies no other.
-fn any_salt<D: Digest>() -> Pss<D> {
-    Pss { salt_len: None, ..Pss::new() }
+/// Without a length, any salt: openssl makes it as long as the key allows, HSMs as long as the hash.
+fn pss<D: Digest>(salt: Option<u16>) -> Pss<D> {
+    Pss { salt_len: salt.map(usize::from), ..Pss::new() }
 }
 
 fn sign(

@@ -26,7 +26,7 @@ pub(super) struct Journal {
     is_zeroed: bool,
 }
 
-/// What may be a record.
+/// Bytes that may be a record.
 struct Record<'a> {
     length: usize,
     hash: &'a [u8; 32],

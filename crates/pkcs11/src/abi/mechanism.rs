@@ -1,0 +1,163 @@
+//! `CK_MECHANISM` and its parameters. A pointer in them is followed only for the mechanisms that have one there.
+
+use std::marker::PhantomData;
+use std::ptr::NonNull;
+
+use cryptoki_sys::{
+    CK_AES_CTR_PARAMS, CK_ECDH1_DERIVE_PARAMS, CK_GCM_PARAMS, CK_MECHANISM, CK_MECHANISM_TYPE,
+    CK_RSA_AES_KEY_WRAP_PARAMS, CK_RSA_PKCS_OAEP_PARAMS, CK_RSA_PKCS_PSS_PARAMS, CK_ULONG, CKM_AES_GCM,
+    CKM_ECDH1_DERIVE, CKM_RSA_AES_KEY_WRAP,
+};
+
+use super::{In, slice_at};
+use crate::buffer::count;
+use crate::error::Error;
+use crate::mechanism::{CKM_CLOUDHSM_AES_GCM, CKM_CLOUDHSM_SP800_108_COUNTER_KDF};
+
+/// The length of an IV of AES-GCM.
+pub(crate) const IV: usize = 12;
+
+/// A mechanism of the caller's.
+#[repr(transparent)]
+#[derive(Clone, Copy)]
+pub struct RawMechanism<'call>(CK_MECHANISM, PhantomData<&'call [u8]>);
+
+/// `CK_PRF_DATA_PARAM` has the same three fields.
+pub(crate) struct KdfPart<'call>(RawMechanism<'call>);
+
+/// `CK_ECDH1_DERIVE_PARAMS`
+pub(crate) struct EcdhParameters<'call> {
+    pub(crate) kdf: CK_ULONG,
+    pub(crate) shared_info: &'call [u8],
+    pub(crate) public: &'call [u8],
+}
+
+/// Where the caller gets the IV that an HSM draws. This is the one pointer that outlives its call: as at AWS,
+/// `C_Encrypt` writes to what `C_EncryptInit` was given.
+#[derive(Clone, Copy)]
+pub(crate) struct IvBuffer(NonNull<[u8; IV]>);
+
+// SAFETY: the caller keeps it until the operation ends, whichever of its threads goes on with that.
+unsafe impl Send for IvBuffer {}
+
+/// `CK_SP800_108_KDF_PARAMS`, as in the header of the original's package.
+#[repr(C)]
+#[derive(Clone, Copy)]
+struct CounterKdfParameters {
+    prf: CK_MECHANISM_TYPE,
+    count: CK_ULONG,
+    parts: *const CK_MECHANISM,
+}
+
+/// A type of which every pattern of bits is a value.
+///
+/// # Safety
+///
+/// It must be made of numbers and raw pointers only.
+pub(crate) unsafe trait Plain: Copy {}
+
+// SAFETY: all of these are numbers and raw pointers.
+unsafe impl Plain for u8 {}
+unsafe impl Plain for CK_ULONG {}
+unsafe impl<T: Plain, const N: usize> Plain for [T; N] {}
+unsafe impl Plain for CK_AES_CTR_PARAMS {}
+unsafe impl Plain for CK_ECDH1_DERIVE_PARAMS {}
+unsafe impl Plain for CK_GCM_PARAMS {}
+unsafe impl Plain for CK_RSA_AES_KEY_WRAP_PARAMS {}
+unsafe impl Plain for CK_RSA_PKCS_OAEP_PARAMS {}
+unsafe impl Plain for CK_RSA_PKCS_PSS_PARAMS {}
+unsafe impl Plain for CounterKdfParameters {}
+
+impl<'call> RawMechanism<'call> {
+    pub(crate) fn kind(&self) -> CK_MECHANISM_TYPE {
+        self.0.mechanism
+    }
+
+    /// A copy of the parameter, if it has this size.
+    pub(crate) fn parameter<P: Plain>(&self) -> Result<P, Error> {
+        if self.0.ulParameterLen != count(size_of::<P>()) {
+            return Err(Error::MechanismParameter);
+        }
+        In(self.0.pParameter.cast::<P>(), PhantomData).read().map_err(|_| Error::MechanismParameter)
+    }
+
+    /// The additional data of AES-GCM, and the bits of its tag.
+    pub(crate) fn gcm(&self) -> Result<(&'call [u8], CK_ULONG), Error> {
+        let gcm: CK_GCM_PARAMS = self.parameter_of(&[CKM_AES_GCM, CKM_CLOUDHSM_AES_GCM])?;
+        // SAFETY: this is the length of this array.
+        Ok((unsafe { slice_at(gcm.pAAD, gcm.ulAADLen) }?, gcm.ulTagBits))
+    }
+
+    /// A copy of the IV of `CKM_AES_GCM`.
+    pub(crate) fn iv(&self) -> Result<[u8; IV], Error> {
+        // SAFETY: it has this length.
+        self.iv_pointer().map(|iv| unsafe { iv.read() })
+    }
+
+    /// The place for the IV of `CKM_AES_GCM`. A caller who has an IV there expects it to be used, and is refused.
+    pub(crate) fn iv_buffer(&self) -> Result<IvBuffer, Error> {
+        if self.iv()? == [0; IV] { self.iv_pointer().map(IvBuffer) } else { Err(Error::IvNotZero) }
+    }
+
+    /// The bits of the AES key, and how RSA encrypts it.
+    pub(crate) fn rsa_aes(&self) -> Result<(CK_ULONG, CK_RSA_PKCS_OAEP_PARAMS), Error> {
+        let both: CK_RSA_AES_KEY_WRAP_PARAMS = self.parameter_of(&[CKM_RSA_AES_KEY_WRAP])?;
+        Ok((
+            both.ulAESKeyBits,
+            In(both.pOAEPParams, PhantomData).read().map_err(|_| Error::MechanismParameter)?,
+        ))
+    }
+
+    pub(crate) fn ecdh(&self) -> Result<EcdhParameters<'call>, Error> {
+        let ecdh: CK_ECDH1_DERIVE_PARAMS = self.parameter_of(&[CKM_ECDH1_DERIVE])?;
+        // SAFETY: these are the lengths of these arrays.
+        let (shared_info, public) = unsafe {
+            (
+                slice_at(ecdh.pSharedData, ecdh.ulSharedDataLen)?,
+                slice_at(ecdh.pPublicData, ecdh.ulPublicDataLen)?,
+            )
+        };
+        Ok(EcdhParameters { kdf: ecdh.kdf, shared_info, public })
+    }
+
+    /// The pseudorandom function of the counter-mode KDF, and the parts of its input.
+    pub(crate) fn counter_kdf(&self) -> Result<(CK_MECHANISM_TYPE, Vec<KdfPart<'call>>), Error> {
+        let kdf: CounterKdfParameters = self.parameter_of(&[CKM_CLOUDHSM_SP800_108_COUNTER_KDF])?;
+        // SAFETY: this is the length of this array.
+        let parts = unsafe { slice_at(kdf.parts, kdf.count) }?;
+        Ok((kdf.prf, parts.iter().map(|part| KdfPart(Self(*part, PhantomData))).collect()))
+    }
+
+    fn iv_pointer(&self) -> Result<NonNull<[u8; IV]>, Error> {
+        let gcm: CK_GCM_PARAMS = self.parameter_of(&[CKM_AES_GCM])?;
+        NonNull::new(gcm.pIv.cast()).filter(|_| gcm.ulIvLen == count(IV)).ok_or(Error::MechanismParameter)
+    }
+
+    fn parameter_of<P: Plain>(&self, kinds: &[CK_MECHANISM_TYPE]) -> Result<P, Error> {
+        if kinds.contains(&self.kind()) { self.parameter() } else { Err(Error::MechanismInvalid) }
+    }
+}
+
+impl KdfPart<'_> {
+    pub(crate) fn kind(&self) -> CK_ULONG {
+        self.0.kind()
+    }
+
+    pub(crate) fn value<P: Plain>(&self) -> Result<P, Error> {
+        self.0.parameter()
+    }
+
+    pub(crate) fn bytes(&self) -> Result<&[u8], Error> {
+        // SAFETY: this is the length of this value.
+        unsafe { slice_at(self.0.0.pParameter.cast(), self.0.0.ulParameterLen) }
+    }
+}
+
+impl IvBuffer {
+    pub(crate) fn write(self, iv: &[u8]) -> Result<(), Error> {
+        let iv = iv.try_into().map_err(|_| Error::BadReply)?;
+        // SAFETY: the caller keeps these bytes until the operation ends, which this does.
+        unsafe { self.0.write(iv) };
+        Ok(())
+    }
+}

@@ -1,0 +1,258 @@
+//! The border to C: here its pointers become safe types.
+//!
+//! Only C can make the pointers here. It promises what PKCS #11 demands: each is null, or points to as much as the
+//! arguments say, until the call returns. `functions!` joins each array with its length once. What comes out has the
+//! lifetime `'call`, so no session can keep it, and checks every write against the caller's length.
+//!
+//! Input and output may be the same memory. So output is never a reference, and a function writes it last.
+#![expect(unsafe_code, reason = "a program in C hands over pointers")]
+
+mod attribute;
+mod mechanism;
+
+use std::ffi::{CStr, c_char};
+use std::marker::PhantomData;
+use std::slice;
+
+use cryptoki_sys::CK_ULONG;
+
+use crate::buffer::{Room, count};
+use crate::error::Error;
+
+pub use attribute::Attribute;
+pub(crate) use attribute::{AttributeOut, is_template};
+pub use mechanism::RawMechanism;
+pub(crate) use mechanism::{EcdhParameters, IV, IvBuffer};
+
+/// Makes each entry a function for C, a field of the list, and its value. `name[length]` is an array and the argument
+/// after it: the body gets the result of [`Array::join`] under that name.
+macro_rules! functions {
+    ($($name:ident($($argument:tt $([$length:ident])?: $type:ty),*) $body:expr;)*) => {
+        /// `CK_FUNCTION_LIST`
+        #[repr(C)]
+        #[expect(missing_docs, non_snake_case, reason = "PKCS #11 has the names, and says what each does")]
+        pub struct Functions {
+            pub version: CK_VERSION,
+            $(pub $name: unsafe extern "C" fn($($type, $($length: $crate::abi::LengthOf<$type>,)?)*) -> CK_RV,)*
+        }
+
+        /// All functions.
+        #[expect(unsafe_code, reason = "arrays are joined with their lengths")]
+        pub static FUNCTIONS: Functions = Functions {
+            version: CK_VERSION { major: 2, minor: 40 },
+            $($name: {
+                unsafe extern "C" fn function($($argument: $type, $($length: $crate::abi::LengthOf<$type>,)?)*) -> CK_RV {
+                    // SAFETY: PKCS #11 has the length of an array as the next argument.
+                    $($(let $argument = unsafe { $crate::abi::Array::join($argument, $length) };)?)*
+                    guarded(stringify!($name), || $body)
+                }
+                function
+            },)*
+        };
+
+        const _: () = {
+            use {cryptoki_sys::CK_FUNCTION_LIST, std::mem::offset_of};
+            assert!(size_of::<Functions>() == size_of::<CK_FUNCTION_LIST>());
+            $(assert!(offset_of!(Functions, $name) == offset_of!(CK_FUNCTION_LIST, $name));)*
+        };
+    };
+}
+pub(crate) use functions;
+
+/// A pointer to one value that the library reads.
+#[repr(transparent)]
+pub struct In<'call, T>(*const T, PhantomData<&'call T>);
+
+/// A pointer to one value that the library writes.
+#[repr(transparent)]
+pub struct Out<'call, T>(*mut T, PhantomData<&'call T>);
+
+/// An array that the library reads.
+#[repr(transparent)]
+pub struct InArray<'call, T>(In<'call, T>);
+
+/// An array that the library writes, of a given length.
+#[repr(transparent)]
+pub struct OutArray<'call, T>(Out<'call, T>);
+
+/// An array that the library writes, and whose length it reports.
+#[repr(transparent)]
+pub struct OutList<'call, T>(Out<'call, T>);
+
+/// A pointer that is of no use without its length.
+pub trait Array {
+    /// As C passes it.
+    type Length;
+    /// Pointer and length in one.
+    type Joined;
+
+    /// Joins them.
+    ///
+    /// # Errors
+    ///
+    /// If no array can be there, or be so long.
+    ///
+    /// # Safety
+    ///
+    /// `length` is what the caller passed for this pointer.
+    unsafe fn join(self, length: Self::Length) -> Result<Self::Joined, Error>;
+}
+
+/// The type of the argument after an array.
+pub type LengthOf<A> = <A as Array>::Length;
+
+/// Memory of the caller, and how much of it is left to write.
+pub struct OutBuffer<'call, T> {
+    start: Out<'call, T>,
+    capacity: usize,
+}
+
+/// The place of a result. A null pointer asks for its length, and a buffer that is too short gets only the length.
+pub struct Output<'call, T> {
+    buffer: OutBuffer<'call, T>,
+    length: Out<'call, CK_ULONG>,
+}
+
+impl<'call, T> Array for InArray<'call, T> {
+    type Length = CK_ULONG;
+    type Joined = &'call [T];
+
+    unsafe fn join(self, length: CK_ULONG) -> Result<&'call [T], Error> {
+        // SAFETY: the caller's promise.
+        unsafe { slice_at(self.0.0, length) }
+    }
+}
+
+impl<'call, T> Array for OutArray<'call, T> {
+    type Length = CK_ULONG;
+    type Joined = OutBuffer<'call, T>;
+
+    unsafe fn join(self, length: CK_ULONG) -> Result<Self::Joined, Error> {
+        // With a null pointer, the length may be anything.
+        let capacity = if self.0.is_null() { usize::from(length > 0) } else { plausible::<T>(length)? };
+        Ok(OutBuffer { start: self.0, capacity })
+    }
+}
+
+impl<'call, T> Array for OutList<'call, T> {
+    type Length = *mut CK_ULONG;
+    type Joined = Output<'call, T>;
+
+    unsafe fn join(self, length: *mut CK_ULONG) -> Result<Self::Joined, Error> {
+        let length = Out(length, PhantomData).required()?;
+        // SAFETY: the caller's promise. Whoever asks for the length need not have initialized it.
+        let given = if self.0.is_null() { 0 } else { unsafe { length.0.read_unaligned() } };
+        Ok(Output { buffer: OutBuffer { start: self.0, capacity: plausible::<T>(given)? }, length })
+    }
+}
+
+impl<T: Copy> In<'_, T> {
+    pub(crate) fn is_null(&self) -> bool {
+        self.0.is_null()
+    }
+
+    pub(crate) fn read(&self) -> Result<T, Error> {
+        // SAFETY: it is not null, so C vouches for it.
+        if self.is_null() { Err(Error::ArgumentsBad) } else { Ok(unsafe { self.0.read_unaligned() }) }
+    }
+}
+
+/// A string that ends with a zero.
+#[repr(transparent)]
+pub struct InText<'call>(In<'call, c_char>);
+
+impl InText<'_> {
+    pub(crate) fn text(&self) -> Option<&CStr> {
+        // SAFETY: it is not null, so C vouches for it.
+        (!self.0.is_null()).then(|| unsafe { CStr::from_ptr(self.0.0) })
+    }
+}
+
+impl<T> Out<'_, T> {
+    pub(crate) fn is_null(&self) -> bool {
+        self.0.is_null()
+    }
+
+    /// Refuses a null pointer early: before a key is made whose handle nobody would know.
+    pub(crate) fn required(self) -> Result<Self, Error> {
+        if self.is_null() { Err(Error::ArgumentsBad) } else { Ok(self) }
+    }
+
+    pub(crate) fn write(self, value: T) -> Result<(), Error> {
+        // SAFETY: it is not null, so C vouches for it.
+        self.required().map(|place| unsafe { place.0.write_unaligned(value) })
+    }
+}
+
+impl<T: Copy> OutBuffer<'_, T> {
+    pub(crate) fn is_null(&self) -> bool {
+        self.start.is_null()
+    }
+
+    /// How many more values it takes. It fails for a null pointer with a length.
+    pub(crate) fn capacity(&self) -> Result<usize, Error> {
+        if self.is_null() && self.capacity > 0 { Err(Error::ArgumentsBad) } else { Ok(self.capacity) }
+    }
+
+    /// Writes values after those written before, or nothing if they do not fit.
+    pub(crate) fn append(&mut self, values: &[T]) -> Result<(), Error> {
+        self.capacity = self.capacity()?.checked_sub(values.len()).ok_or(Error::TooShort(values.len()))?;
+        // SAFETY: they fit. As bytes, they need no alignment.
+        unsafe { self.start.0.cast::<u8>().copy_from(values.as_ptr().cast(), size_of_val(values)) };
+        self.start.0 = self.start.0.wrapping_add(values.len());
+        Ok(())
+    }
+}
+
+impl<T: Copy> Output<'_, T> {
+    pub(crate) fn room(&self) -> Room {
+        if self.buffer.is_null() { Room::None } else { Room::Bytes(self.buffer.capacity) }
+    }
+
+    /// Writes a result, or the length that it needs.
+    pub(crate) fn put(mut self, result: Result<Vec<T>, Error>) -> Result<(), Error> {
+        let room = self.room();
+        match result.and_then(|values| self.buffer.append(&values).map(|()| values.len())) {
+            Ok(written) => self.length.write(count(written)),
+            Err(Error::TooShort(needed)) => {
+                self.length.write(count(needed))?;
+                if room == Room::None { Ok(()) } else { Err(Error::TooShort(needed)) }
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
+/// No program hands over more bytes than this at once; a length of more is a fault, such as a negative number.
+const MOST: usize = 1 << 40;
+
+fn plausible<T>(length: CK_ULONG) -> Result<usize, Error> {
+    let length = usize::try_from(length).ok();
+    length.filter(|length| length.saturating_mul(size_of::<T>()) <= MOST).ok_or(Error::ArgumentsBad)
+}
+
+/// # Safety
+///
+/// `start` is null, or so many values are there and stay for `'call`.
+unsafe fn slice_at<'call, T>(start: *const T, length: CK_ULONG) -> Result<&'call [T], Error> {
+    match plausible::<T>(length)? {
+        0 => Ok(&[]),
+        _ if start.is_null() || !start.is_aligned() => Err(Error::ArgumentsBad),
+        // SAFETY: the caller's promise.
+        length => Ok(unsafe { slice::from_raw_parts(start, length) }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Error, Out, OutBuffer, PhantomData};
+
+    #[test]
+    fn a_reply_longer_than_the_callers_buffer_is_not_written() {
+        let mut memory = [0_u8; 6];
+        let mut buffer = OutBuffer { start: Out(memory.as_mut_ptr(), PhantomData), capacity: 4 };
+        buffer.append(&[1, 2, 3]).unwrap();
+        assert!(matches!(buffer.append(&[4, 5]), Err(Error::TooShort(2))));
+        assert_eq!(memory, [1, 2, 3, 0, 0, 0]);
+    }
+}
