@@ -144,7 +144,9 @@ fn carry_out(update: &Update, files: &Files) -> Result<(), String> {
     console::warn(PROGRAM, &plan.warnings);
     for replacement in plan.replacements {
         print(replacement.announcement().as_bytes())?;
-        replacement.make().map_err(text)?;
+        if let Some(warning) = replacement.make().map_err(text)? {
+            console::report(&format!("{PROGRAM}: {warning}"));
+        }
     }
     Ok(())
 }

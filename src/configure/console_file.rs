@@ -93,7 +93,7 @@ impl ConsoleFile {
             document.to_string()
         };
         let text = self.with_servers(&self.entries.iter().map(text).collect::<Vec<_>>())?;
-        Ok(CurrentFile::open_or_make(path, "")?.replace_by(&text, Change::Server)?)
+        stage(CurrentFile::open_or_make(path, "")?, &text, Change::Server)
     }
 
     fn entry_at(&self, address: &HostPort) -> Option<&ServerEntry> {
@@ -102,7 +102,7 @@ impl ConsoleFile {
 
     fn replace(self, servers: &[String], change: Change) -> Result<Replacement, ConfigureError> {
         let text = self.with_servers(servers)?;
-        Ok(self.file.replace_by(&text, change)?)
+        stage(self.file, &text, change)
     }
 
     /// The file's text with these servers in place of its own.
@@ -114,6 +114,20 @@ impl ConsoleFile {
         Config::from_text(self.file.path(), &text)?;
         Ok(text)
     }
+}
+
+/// Notes which servers a list loses. A single entry is there to be replaced: the template has one.
+fn stage(file: CurrentFile, text: &str, change: Change) -> Result<Replacement, ConfigureError> {
+    let entries = |text| {
+        Config::from_text(file.path(), text).map(|config| config.entries().to_vec()).unwrap_or_default()
+    };
+    let (before, after) = (entries(file.text()), entries(text));
+    let mut replacement = file.replace_by(text, change)?;
+    if before.len() > 1 {
+        let removed = before.iter().filter(|old| !after.iter().any(|new| new.is_at(&old.hostname, old.port)));
+        replacement.removed = removed.map(|old| format!("{}:{}", old.hostname, old.port)).collect();
+    }
+    Ok(replacement)
 }
 
 const SERVERS: &str = "servers";

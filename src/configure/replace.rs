@@ -67,6 +67,8 @@ pub struct Replacement {
     real: PathBuf,
     change: Change,
     staged: Option<Staged>,
+    /// The servers that the file will no longer have.
+    pub(super) removed: Vec<String>,
 }
 
 struct Staged {
@@ -120,7 +122,7 @@ impl CurrentFile {
     pub(super) fn replace_by(self, text: &str, change: Change) -> Result<Replacement, ReplaceError> {
         let stays = self.earlier.is_some() && text == self.text;
         let staged = if stays { None } else { Some(self.stage(text)?) };
-        Ok(Replacement { path: self.named, real: self.real, change, staged })
+        Ok(Replacement { path: self.named, real: self.real, change, staged, removed: Vec::new() })
     }
 
     fn stage(&self, text: &str) -> Result<Staged, ReplaceError> {
@@ -165,39 +167,42 @@ impl Replacement {
         }
     }
 
-    /// Replaces the file, unless it has this text already.
+    /// Replaces the file, unless it has this text already. Returns a warning if that removed servers.
     ///
     /// # Errors
     ///
     /// If the folder cannot be written.
-    pub fn make(self) -> Result<(), ReplaceError> {
-        let Self { path, real, staged, .. } = self;
-        let Some(Staged { new, backup }) = staged else { return Ok(()) };
-        let replace = || -> io::Result<()> {
+    pub fn make(self) -> Result<Option<String>, ReplaceError> {
+        let Self { path, real, staged, removed, .. } = self;
+        let Some(Staged { new, backup }) = staged else { return Ok(None) };
+        let replace = || -> io::Result<_> {
             // First the backup: at every moment there is a file with the old text.
-            if let Some(backup) = backup {
-                keep(backup, &real)?;
-            }
+            let copy = backup.map(|backup| keep(backup, &real)).transpose()?;
             new.persist(&real)?;
             // Both names are the folder's data, and last only once that is on disk.
-            File::open(folder(&real))?.sync_all()
+            File::open(folder(&real))?.sync_all().map(|()| copy)
         };
-        replace().map_err(|error| ReplaceError::Unwritable(path, error))
+        let copy = replace().map_err(|error| ReplaceError::Unwritable(path.clone(), error))?;
+        let (path, removed) = (path.display(), removed.join(", "));
+        let warning = |copy: PathBuf| {
+            format!("removed from {path}: {removed}; the previous file is kept as {}", copy.display())
+        };
+        Ok(copy.filter(|_| !removed.is_empty()).map(warning))
     }
 }
 
 /// Names the backup `<file>.bak`, or `.bak2` and so on: `-a` before `-m` would overwrite the first one.
-fn keep(mut backup: NamedTempFile, path: &Path) -> io::Result<()> {
+fn keep(mut backup: NamedTempFile, path: &Path) -> io::Result<PathBuf> {
     for count in 1_u32.. {
         let mut name = path.as_os_str().to_owned();
         name.push(if count == 1 { ".bak".to_owned() } else { format!(".bak{count}") });
-        match backup.persist_noclobber(name) {
-            Ok(_) => break,
+        match backup.persist_noclobber(&name) {
+            Ok(_) => return Ok(name.into()),
             Err(error) if error.error.kind() == io::ErrorKind::AlreadyExists => backup = error.file,
             Err(error) => return Err(error.error),
         }
     }
-    Ok(())
+    Err(io::ErrorKind::AlreadyExists.into())
 }
 
 fn folder(path: &Path) -> &Path {

@@ -1,6 +1,5 @@
 //! Parts that sign and verify have in common: the mechanisms' numbers, and the hash of a file.
 
-use std::fs::File;
 use std::io::{self, Read};
 
 use aws_lc_rs::digest::Context;
@@ -67,7 +66,7 @@ pub(super) fn hash(path: &str, hash: Hash) -> Result<Vec<u8>, Stop> {
 }
 
 fn digest(path: &str, hash: Hash) -> io::Result<Vec<u8>> {
-    let mut file = File::open(path)?;
+    let mut file = files::open(path)?;
     let mut context = Context::new(algorithm(hash));
     let mut part = [0; 64 * 1024];
     loop {

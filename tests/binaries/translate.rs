@@ -160,3 +160,24 @@ fn no_password_behind_a_tools_name_is_copied() {
         assert!(!(ended.stdout + &ended.stderr).contains("hunter2secret"), "{old}");
     }
 }
+
+#[test]
+fn a_check_writes_none_of_the_users_files() {
+    let home = tempfile::tempdir().unwrap();
+    let escrow = home.path().join("escrow.pem");
+    let absolute = escrow.display();
+    let users = "loginHSM PRECO admin password\nchangePswd PRECO admin officer123\ny\ncreateUser CU alice crypto12\ny\n";
+    let keys = format!(
+        "loginHSM -u CU -s alice -p crypto12\ngenSymKey -t 31 -s 32 -l aes\ngenECCKeyPair -i 2 -l ec\n\
+         exportPrivateKey -k 8 -w 6 -out escrow.pem\ngetCaviumPrivKey -k 8 -out {absolute}\n\
+         wrapKey -k 8 -w 6 -out wrapped\nsign -f users -k 8 -m 17 -out signature\naesWrapUnwrap -f users -w 6 -m 1\n\
+         exportPubKey -k 7 -out {absolute}\nimportPubKey -l again -f escrow.pem\n"
+    );
+    for (name, content) in [("users", users), ("keys", &keys), ("escrow.pem", "the only copy")] {
+        fs::write(home.path().join(name), content).unwrap();
+    }
+    let ended = run(console(&["translate", "--check", "users", "keys"]).current_dir(home.path()), "");
+    assert!(ended.stderr.contains("the same on both clusters"), "{}{}", ended.stdout, ended.stderr);
+    assert_eq!(fs::read_to_string(&escrow).unwrap(), "the only copy");
+    assert_eq!(home.path().read_dir().unwrap().count(), 3);
+}

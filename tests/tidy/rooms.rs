@@ -50,7 +50,7 @@ const ROOMS: &[Room] = &[
     Room {
         name: "kmu",
         inside: "command common console foreign key_file outcome session signing",
-        outside: "std::fs std::io std::time tokio",
+        outside: "std::io std::time tokio",
     },
     Room {
         name: "cli",

@@ -4,6 +4,7 @@
 pub mod config;
 mod line;
 mod pem_lines;
+mod scratch;
 mod stream;
 mod text;
 
@@ -18,6 +19,7 @@ use rustix::process::geteuid;
 
 pub use line::read_line;
 pub use pem_lines::pem_lines;
+pub use scratch::with_scratch;
 pub use stream::InUtf8;
 pub use text::{Text, read_text};
 
@@ -89,6 +91,7 @@ pub enum NotWritten {
 ///
 /// If it is not a file, or larger.
 pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Unreadable> {
+    let path = scratch::to_read(path.as_ref());
     let metadata = fs::metadata(&path)?;
     // Opening a pipe would wait for whoever writes to it, perhaps for ever.
     if !metadata.is_file() {
@@ -101,6 +104,15 @@ pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Unreadable> {
     File::open(path)?.take(limit_and_one).read_to_end(&mut content)?;
     let is_within = u64::try_from(content.len()).is_ok_and(|length| length <= limit);
     if is_within { Ok(content) } else { Err(Unreadable::TooLarge(limit)) }
+}
+
+/// Opens a file or a pipe, to read it in parts.
+///
+/// # Errors
+///
+/// The system's.
+pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
+    File::open(scratch::to_read(path.as_ref()))
 }
 
 /// Whether the path leads to standard input, as `/dev/stdin` does, and that is not a terminal.
@@ -119,7 +131,7 @@ pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, Unreadabl
     if is_standard_output(Path::new(path)) {
         return Ok(None);
     }
-    let path = &through_own_links(Path::new(path))?;
+    let path = &through_own_links(&scratch::to_write(Path::new(path)))?;
     match fs::symlink_metadata(path) {
         Ok(there) if there.is_file() => {
             access(path, Access::WRITE_OK).map_err(io::Error::from)?;
@@ -150,7 +162,7 @@ pub enum Readers {
 /// Whether anything is there.
 #[must_use]
 pub fn exists(path: &str) -> bool {
-    fs::symlink_metadata(path).is_ok()
+    fs::symlink_metadata(scratch::to_read(Path::new(path))).is_ok()
 }
 
 /// Whether both paths lead to the same file.
@@ -221,7 +233,7 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
     };
     let mut options = OpenOptions::new();
     options.write(true).create(true).truncate(true).mode(mode);
-    let mut path = path.as_ref().to_owned();
+    let mut path = scratch::to_write(path.as_ref());
     if !is_standard_output(&path) {
         path = through_own_links(&path)?;
         // A link that has come there since is not the user's.

@@ -13,7 +13,9 @@ use cloudhsm::transcript::diff;
 use cloudhsm::translate::proof::Place;
 use cloudhsm::translate::{New, Tool, Translation};
 use files::config::Config;
+use files::with_scratch;
 use protocol::user::UserId;
+use tempfile::tempdir;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::text_file::TextFile;
@@ -113,12 +115,14 @@ fn check(scripts: &[TextFile], runtime: &Rc<Runtime>) -> Result<u8, String> {
         places.push(Place { dials: std::mem::take(&mut dev.dials), runtime: Rc::clone(runtime) });
     }
     let [old, new] = places.as_slice() else { return Err("no development cluster".to_owned()) };
+    // The scripts write keys and signatures of throw-away clusters, under the names of the user's real files.
+    let (old_files, new_files) = (tempdir().map_err(text)?, tempdir().map_err(text)?);
     let played = |script: &TextFile| old.play_old(&script.saved.text, Tool::of(&script.saved.text));
-    let done: Vec<Vec<usize>> = scripts.iter().map(played).collect();
-    let translations = translate(scripts, &users(&old.dials, runtime));
+    let done: Vec<Vec<usize>> = with_scratch(old_files.path(), || scripts.iter().map(played).collect());
+    let translations = with_scratch(old_files.path(), || translate(scripts, &users(&old.dials, runtime)));
     let mut code = report(scripts, &translations);
     for ((script, translation), done) in scripts.iter().zip(&translations).zip(done) {
-        let failed = new.play_new(translation).map_err(text)?;
+        let failed = with_scratch(new_files.path(), || new.play_new(translation)).map_err(text)?;
         for ((number, _), failed) in translation.commands().zip(failed) {
             // What the old tool could not do either is no difference.
             for (line, why) in failed.iter().filter(|_| done.contains(&number)) {

@@ -41,5 +41,7 @@ fn way_out(reached: Option<&Server>, missing: usize, config: Option<&Path>) -> O
     let Some(path) = config else { return Some(goes_on) };
     let dial = reached.dial();
     let command = update_command(path, &dial.hostname, Some(dial.port));
-    Some(format!("{goes_on}; if {are} gone for good, `{command}` lists the HSMs that the cluster has now"))
+    Some(format!(
+        "{goes_on}; if {are} gone for good, `{command}` replaces the file's servers with the HSMs of that one cluster"
+    ))
 }

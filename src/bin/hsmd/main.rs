@@ -310,7 +310,9 @@ fn cluster(command: Cluster) -> Result<(), String> {
             let (names, password_hash) = (Names::Random, HashCost::default());
             let new = NewCluster { nodes, net, port, names, password_hash, vouching };
             if let Some(file) = from_backup {
-                clone_cluster(&dir, &new, &read_backup(&file, key_file)?, first_node).map_err(text)?;
+                let backup = read_backup(&file, key_file)?;
+                clone_cluster(&dir, &new, &backup, first_node).map_err(text)?;
+                next::warn_of_shared_addresses(&dir, &backup.settings.members);
                 return next::run_and_log_in("Made", &dir, Users::OfBackup);
             }
             match init::cluster(&dir, &new).map_err(text)? {

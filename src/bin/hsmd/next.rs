@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use hsmd::storage::folder::{CONFIG, PKCS11_CONFIG};
+use cloudhsm::console;
+use hsmd::storage::folder::{CONFIG, PKCS11_CONFIG, read_settings};
+use protocol::device::Member;
 
 use super::print;
 
@@ -45,4 +47,20 @@ pub(crate) fn sign(dir: &Path, csr: &Path) -> Result<(), String> {
         dir = dir.display(),
         csr = csr.display()
     ))
+}
+
+/// A clone has the certificate of its source, so a client cannot tell which of them answers at an address.
+pub(crate) fn warn_of_shared_addresses(clone: &Path, source: &[Member]) {
+    let address = |member: &Member| format!("{}:{}", member.hostname, member.port);
+    let members = read_settings(&clone.join("hsm0")).map(|settings| settings.members).unwrap_or_default();
+    let shared: Vec<_> =
+        members.iter().map(address).filter(|own| source.iter().any(|other| address(other) == *own)).collect();
+    if !shared.is_empty() {
+        console::report(&format!(
+            "hsmd: warning: the source cluster also has {}; while it runs, {} reaches the source, not the clone. \
+             To run both, create the clone with another --net",
+            shared.join(", "),
+            clone.join(CONFIG).display()
+        ));
+    }
 }

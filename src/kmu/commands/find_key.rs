@@ -1,6 +1,5 @@
 //! `findKey`
 
-use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
@@ -111,7 +110,7 @@ impl Action for FindKey {
 /// Reads the digits of a modulus, alone or as openssl prints them. The file may be a pipe from openssl.
 fn modulus(path: &Path) -> Option<Vec<u8>> {
     let mut content = Vec::new();
-    File::open(path).ok()?.take(MAX_MODULUS).read_to_end(&mut content).ok()?;
+    files::open(path).ok()?.take(MAX_MODULUS).read_to_end(&mut content).ok()?;
     let text = Text::decode(&content).ok()?;
     let digits = text.trim();
     bytes_of_hex(digits.strip_prefix("Modulus=").unwrap_or(digits))

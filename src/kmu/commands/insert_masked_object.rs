@@ -1,6 +1,5 @@
 //! `insertMaskedObject`
 
-use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
@@ -54,7 +53,7 @@ impl Action for InsertMaskedObject {
 
 fn read(file: &Path) -> io::Result<MaskedObject> {
     let mut object = Vec::new();
-    File::open(file)?.take(MAX_OBJECT).read_to_end(&mut object)?;
+    files::open(file)?.take(MAX_OBJECT).read_to_end(&mut object)?;
     Ok(MaskedObject(object))
 }
 

@@ -11,7 +11,7 @@ use std::process::Command;
 
 use crate::certificates::openssl;
 use crate::cluster::{Cluster, listed};
-use crate::process::{configure, console, keys, must_be_installed, run, text};
+use crate::process::{configure, console, hsmd, keys, must_be_installed, run, text};
 use files::Files;
 
 #[test]
@@ -20,7 +20,11 @@ fn one_address_goes_into_both_files_and_every_other_byte_stays() {
     let (client, console) = (files.client_text(), files.console_text());
     let ended = files.configure(&["-a", "10.7.7.7"]).with_code(0);
     assert_eq!(ended.stdout, files.announcement("server"));
-    assert_eq!(ended.stderr, "");
+    assert!(
+        ended.stderr.contains("hsm-a.example:2225, hsm-b.example:2226; the previous"),
+        "{}",
+        ended.stderr
+    );
     // The original's daemon port stays.
     assert_eq!(files.client_text(), client.replace("10.10.4.20", "10.7.7.7"));
     let first = console.replace("hsm-a.example", "10.7.7.7").replace("\"east\"", "\"10.7.7.7\"");
@@ -61,7 +65,7 @@ fn what_is_not_json_stays_but_is_reported() {
          configure: {of_console}: line 3, column 51: \
          a comma before a closing bracket is not JSON; it is ignored (4 in all)\n"
     );
-    assert_eq!(ended.stderr, expected);
+    assert_eq!(ended.stderr.split("configure: removed").next().unwrap(), expected);
     assert_eq!(files.client_text(), client.replace("10.10.4.20", "10.7.7.7"));
     let first = console.replace("\"a\"", "\"10.7.7.7\"").replace("true,", "true, \"name\": \"10.7.7.7\",");
     let (start, rest) = first.split_once(",\n# west").unwrap();
@@ -274,4 +278,42 @@ fn jq(filter: &str, path: &Path) -> String {
     let output = Command::new("jq").args(["-S", filter, text(path)]).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn a_clone_is_neither_dropped_from_a_file_nor_mistaken_for_its_source_in_silence() {
+    let east = Cluster::activated(1);
+    let (_daemon, backup, config) = (east.run(), east.path("east.backup"), east.config());
+    run(&mut hsmd(&["backup", text(&east.path("hsm0")), "--out", text(&backup)]), "").with_code(0);
+    let (address, port) = (east.address(0), east.port.to_string());
+    for (net, warns) in
+        [(format!("{}0", address.strip_suffix('1').unwrap()), true), ("127.0.8.0".to_owned(), false)]
+    {
+        let mut init = hsmd(&[
+            "cluster",
+            "init",
+            "--nodes",
+            "1",
+            "--net",
+            &net,
+            "--port",
+            &port,
+            "--from-backup",
+            text(&backup),
+        ]);
+        let warning = run(init.arg("--dir").arg(east.path(&net)), "").with_code(0).stderr;
+        assert_eq!(warning.contains("reaches the source") && warning.contains("--net"), warns, "{warning}");
+    }
+    let west = Cluster::clone_of(&backup, 1);
+    east.write_servers(&[east.servers(), west.servers()].concat());
+    let before = fs::read(&config).unwrap();
+    let config = text(&config);
+    let ended =
+        run(&mut configure(&["--cmu", &address, "--port", &port, "--cmu-config", config]), "").with_code(0);
+    let removed = format!("{}:{}", west.address(0), west.port);
+    assert_eq!(
+        ended.stderr,
+        format!("configure: removed from {config}: {removed}; the previous file is kept as {config}.bak\n")
+    );
+    assert_eq!(fs::read(format!("{config}.bak")).unwrap(), before);
 }
