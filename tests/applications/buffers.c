@@ -49,15 +49,15 @@ static void round_trip_in_place(number length) {
     EXPECT(!CALL(DECRYPT, data, *written, data, written) && *written == length && !memcmp(data, plain, length));
 }
 
-static void wrap(void) {
+static void wrap(number payload) {
     char *iv = copy(zeros, 12), *wrapped = malloc(48);
     number length = 47, secret = 4, aes = 0x1f, again;
-    EXPECT(CALL(WRAP, gcm(iv), key, key, malloc(47), &length) == TOO_SMALL && !memcmp(iv, zeros, 12));
-    EXPECT(!CALL(WRAP, gcm(iv), key, key, NULL, &length) && length == 48 && !memcmp(iv, zeros, 12));
-    EXPECT(!CALL(WRAP, gcm(iv), key, key, wrapped, &length));
+    EXPECT(CALL(WRAP, gcm(iv), key, payload, malloc(47), &length) == TOO_SMALL && !memcmp(iv, zeros, 12));
+    EXPECT(!CALL(WRAP, gcm(iv), key, payload, NULL, &length) && length == 48 && !memcmp(iv, zeros, 12));
+    EXPECT(!CALL(WRAP, gcm(iv), key, payload, wrapped, &length));
     item template[] = {{0, &secret, sizeof secret}, {0x100, &aes, sizeof aes}};
     EXPECT(!CALL(UNWRAP, gcm(iv), key, wrapped, length, template, 2UL, &again));
-    EXPECT(CALL(WRAP, gcm(constant), key, key, wrapped, &length) == PARAM_INVALID);
+    EXPECT(CALL(WRAP, gcm(constant), key, payload, wrapped, &length) == PARAM_INVALID);
 }
 
 int main(int count, char **arguments) {
@@ -67,7 +67,7 @@ int main(int count, char **arguments) {
     char *list, yes = 1;
     ((number(*)(char **))dlsym(library, "C_GetFunctionList"))(&list);
     functions = (number(**)(number, ...))(list + sizeof(void *));
-    number slot, slots = 1, length = 32;
+    number slot, slots = 1, length = 32, payload;
     /* While valgrind translates the code, the first handshakes can take longer than an HSM waits. */
     for (int tries = 0; tries < 10 && functions[INITIALIZE](0); tries++) {}
     if (functions[SLOTS](1, &slot, &slots)) return 3;
@@ -79,6 +79,7 @@ int main(int count, char **arguments) {
     round_trip_in_place(33);
     round_trip_in_place(16384);
     EXPECT(begin(ENCRYPT_INIT, constant) == PARAM_INVALID);
-    wrap();
+    EXPECT(!CALL(GENERATE, &(item){0x1080, NULL, 0}, uses, 1UL, &payload));
+    wrap(payload);
     return functions[FINALIZE](0) || failures;
 }
