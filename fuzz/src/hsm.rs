@@ -161,7 +161,7 @@ fn same(one: &protocol::user::UserRow, other: &protocol::user::UserRow) -> bool 
 }
 
 fn env(now: u64, worked: Option<&Worked>) -> Env<'_> {
-    Env { now, members: &[], max_connections: 1, certificates: certificates(), worked }
+    Env { now, members: &[], max_connections: 1, certificates: certificates(), worked, keys: &[] }
 }
 
 /// The certificates of an HSM with an owner. Nothing reads them.

@@ -9,10 +9,10 @@ use std::process::ExitCode;
 use std::rc::Rc;
 
 use clap::{CommandFactory, Parser, Subcommand};
-use client::cluster::Dial;
 use client::interrupt::Interrupt;
+use client::{Coverage, Settings};
 use cloudhsm::arguments::arguments;
-use cloudhsm::cli::{Command, Failure, Member, Session, language};
+use cloudhsm::cli::{Command, Failure, Session, language};
 use cloudhsm::console::{self, Console};
 use cloudhsm::dev::{Dev, Faults};
 use cloudhsm::generate::{Artifact, ManualSection, generate};
@@ -48,6 +48,10 @@ struct Arguments {
     /// The cluster, if several are configured
     #[arg(long, value_name = "CLUSTER_ID", global = true)]
     cluster_id: Option<String>,
+
+    /// Change users, quorum values and mTLS even though an HSM does not answer
+    #[arg(long, global = true)]
+    allow_unreachable: bool,
 
     /// Print a completion script or the manual page, and exit
     #[arg(long, value_name = "KIND", exclusive = true)]
@@ -94,6 +98,9 @@ fn password(before: &[String], word: &str) -> Option<String> {
 /// An exit code and the error to report.
 type ExitError = (u8, String);
 
+/// With its id.
+type Cluster = (Option<String>, Settings);
+
 fn main() -> ExitCode {
     let arguments = Arguments::parse_from(arguments(password));
     console::start_log();
@@ -116,8 +123,11 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
     let (members, dev) = members(&arguments)?;
     let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(wrong)?);
     let usual = arguments.cluster_id.clone();
-    let mut session =
-        Session::new(console.as_mut(), members, usual, interrupt.clone(), runtime).map_err(wrong)?;
+    let mut session = Session::with_settings(console.as_mut(), members, usual, interrupt.clone(), runtime)
+        .map_err(wrong)?;
+    if arguments.allow_unreachable {
+        session.coverage = Coverage::Reachable;
+    }
     let code = match arguments.mode {
         Some(Mode::Single(command)) => single(&mut session, *command),
         Some(Mode::Interactive) | None => {
@@ -144,21 +154,18 @@ fn open(is_interactive: bool, interrupt: &Interrupt) -> io::Result<Box<dyn Conso
 }
 
 /// The configured clusters, or a development cluster.
-fn members(arguments: &Arguments) -> Result<(Vec<Member>, Option<Dev>), ExitError> {
+fn members(arguments: &Arguments) -> Result<(Vec<Cluster>, Option<Dev>), ExitError> {
     if arguments.dev.is_some() || arguments.dev_dir.is_some() {
         let mut dev = Dev::start(arguments.dev, arguments.dev_dir.as_deref(), Faults::None).map_err(wrong)?;
         let dials = std::mem::take(&mut dev.dials);
-        let needs_two_copies = dials.len() > 1;
-        return Ok((vec![Member { id: None, dials, needs_two_copies }], Some(dev)));
+        return Ok((vec![(None, Settings::of_all(dials))], Some(dev)));
     }
     let named = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
     let path = arguments.config.clone().or(named);
     let config = Pkcs11Config::load(path.as_deref().unwrap_or(Path::new(DEFAULT_CONFIG))).map_err(wrong)?;
     console::warn(PROGRAM, config.warnings());
     let member = |cluster: &files::config::Pkcs11Cluster| {
-        let dials = cluster.servers().iter().map(Dial::new).collect::<Result<_, _>>().map_err(wrong)?;
-        let (id, needs_two_copies) = (cluster.id().map(str::to_owned), cluster.needs_two_copies());
-        Ok(Member { id, dials, needs_two_copies })
+        Ok((cluster.id().map(str::to_owned), Settings::of(cluster).map_err(wrong)?))
     };
     Ok((config.clusters().map(member).collect::<Result<_, ExitError>>()?, None))
 }

@@ -55,7 +55,7 @@ struct Arguments {
     #[arg(long, value_name = "FILE", requires = "ssl")]
     pkey: Option<PathBuf>,
 
-    /// The client certificate (PEM, X.509 version 3); it stays where it is
+    /// The client certificate (PEM); it stays where it is
     #[arg(long, value_name = "FILE", requires = "ssl")]
     cert: Option<PathBuf>,
 

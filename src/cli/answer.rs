@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use crate::common::without_kind;
 use crate::foreign::escaped;
+use client::Error;
 use client::cluster::Unaskable;
 use protocol::Refusal;
 
@@ -25,6 +26,28 @@ impl Failure {
 impl From<Unaskable> for Failure {
     fn from(error: Unaskable) -> Self {
         Self(error.to_string())
+    }
+}
+
+/// The answer where too few HSMs have a key.
+const TOO_FEW: &str = "Cannot perform the requested key operation as the key must be available on at least 2 HSMs. \
+    Either increase the number of HSMs in the cluster, or disable the key availability check.";
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        match error {
+            Error::Refused(refusal) => refusal.into(),
+            Error::Unavailable | Error::TooFewCopies(_) => Self::new(TOO_FEW),
+            Error::NotStarted(missed) => Self(format!(
+                "Nothing was changed, as not every HSM answers. {missed}. Repeat the command when all HSMs can be reached; \
+                 --allow-unreachable changes only the others"
+            )),
+            Error::Partial { done, missed } => Self(format!(
+                "Done on {done} of {} HSMs only. {missed}. Repeat the command when all HSMs can be reached",
+                done + missed.0.len()
+            )),
+            other => Self(other.to_string()),
+        }
     }
 }
 

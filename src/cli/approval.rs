@@ -7,8 +7,7 @@ use super::login::{Role, role};
 use super::session::Session;
 use super::token_file::ApprovalFile;
 use clap::ValueEnum;
-use client::ask::ask;
-use client::cluster;
+use client::Error;
 use protocol::Refusal;
 use protocol::quorum::{ApproveToken, ListTokens, Token};
 
@@ -34,22 +33,16 @@ pub(super) fn hand_in(session: &mut Session<'_>, path: &str) -> Result<(), Failu
         return Err(Failure::new("No token signatures provided"));
     }
     let tokens = file.tokens()?;
-    let everywhere = session.everywhere();
     for approval in &file.signatures {
         let by = Role::from_str(&approval.role, true).map_err(|_| {
             Failure(format!("{path}: the role of {} must be admin or crypto-user", approval.username))
         })?;
         let (tokens, name, user_type) = (tokens.clone(), approval.username.clone(), by.user_type());
         let approve = ApproveToken { tokens, user_type, name, signature: approval.signature()? };
-        let answers = session.core.watched(async |cluster| ask(cluster, &everywhere, approve).await)?;
-        let refused = answers.iter().find_map(|(_, answer)| match answer {
-            Err(cluster::Failure::Refused(refusal)) => Some(*refusal),
-            _ => None,
-        });
-        // A signature that is there already counts once.
-        if let Some(refusal) = refused.filter(|refusal| *refusal != Refusal::AlreadyApproved) {
-            return Err(invalid(refusal, &approval.username, role(user_type)));
-        }
+        session.wait(async |cluster| cluster.approve(approve).await).map_err(|error| match error {
+            Error::Refused(refusal) => invalid(refusal, &approval.username, role(user_type)),
+            other => other.into(),
+        })?;
     }
     must_be_enough(session, &tokens)
 }
@@ -68,8 +61,7 @@ fn invalid(refusal: Refusal, name: &str, role: &str) -> Failure {
 
 fn must_be_enough(session: &mut Session<'_>, tokens: &[u8]) -> Result<(), Failure> {
     let tokens = Token::parse_file(tokens).unwrap_or_default();
-    let everywhere = session.everywhere();
-    for (_, rows) in session.ask(&everywhere, ListTokens)? {
+    for (_, rows) in session.ask_all(ListTokens)? {
         let own = rows.iter().find(|row| tokens.iter().any(|token| token.about == row.about));
         if let Some(row) = own.filter(|row| row.approvers.len() < usize::from(row.required)) {
             return Err(Failure(format!(

@@ -9,7 +9,7 @@ use super::password;
 use super::session::Session;
 use protocol::Secret;
 use protocol::device::{DescribeHsm, HsmDescription};
-use protocol::session::{Login, Logout};
+use protocol::session::Login;
 use protocol::user::{ChangePassword, ListUsers, UserRow, UserType};
 
 /// `cluster`
@@ -47,25 +47,21 @@ impl Command {
 }
 
 fn activate(session: &mut Session<'_>, password: Option<Secret>) -> Answer {
-    let everywhere = session.everywhere();
-    let users = session.ask(&everywhere, ListUsers)?;
+    let users = session.ask_all(ListUsers)?;
     let first = users.iter().flat_map(|(_, users)| users).find(|user| user.user_type == UserType::PreCo);
     let Some(name) = first.map(|user| user.name.clone()) else {
         return Err(Failure::new("Cluster has already been activated"));
     };
     let password = password::new(session, password)?;
     // A command that missed an HSM is repeated for that one: the others have no such user any more.
-    let is_done = |number: &usize| {
-        let has_first =
-            |(_, users): &(usize, Vec<UserRow>)| users.iter().any(|user| user.user_type == UserType::PreCo);
-        users.iter().any(|hsm| hsm.0 == *number && !has_first(hsm))
-    };
-    let open: Vec<usize> = everywhere.into_iter().filter(|number| !is_done(number)).collect();
-    let (user_type, second_factor) = (UserType::PreCo, None);
-    let first = Secret::new(FIRST_PASSWORD.to_owned());
-    session.ask(&open, Login { user_type, name: name.clone(), password: first, second_factor: None })?;
-    let changed = session.change(&open, ChangePassword { user_type, name, password, second_factor });
-    session.ask(&open, Logout)?;
+    let is_done =
+        |(_, users): &&(usize, Vec<UserRow>)| users.iter().all(|user| user.user_type != UserType::PreCo);
+    let activated: Vec<_> = users.iter().filter(is_done).map(|(number, _)| *number).collect();
+    let (user_type, first) = (UserType::PreCo, Secret::new(FIRST_PASSWORD.to_owned()));
+    session.ask_all(Login { user_type, name: name.clone(), password: first, second_factor: None })?;
+    let changed =
+        session.change(&activated, ChangePassword { user_type, name, password, second_factor: None });
+    session.run(async |cluster| cluster.log_out().await)?;
     changed?;
     done("Cluster activation successful")
 }
@@ -91,8 +87,7 @@ struct Hsm {
 }
 
 fn hsm_info(session: &mut Session<'_>) -> Answer {
-    let everywhere = session.everywhere();
-    let hsms = session.ask(&everywhere, DescribeHsm)?;
+    let hsms = session.ask_all(DescribeHsm)?;
     done(Hsms { hsms: hsms.into_iter().map(|(_, hsm)| hsm.into()).collect() })
 }
 

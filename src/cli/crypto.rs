@@ -7,13 +7,14 @@ use serde::Serialize;
 
 use super::answer::{Answer, Failure, done};
 use super::approval::Approved;
-use super::key::{Condition, HashFunction, Mgf, given, holders, reference};
+use super::key::{Condition, HashFunction, Mgf, given, reference};
 use super::session::Session;
+use client::Key;
 use crypto::digest::algorithm;
 use crypto::ecdsa;
 use protocol::Refusal;
 use protocol::attribute::ReadAttributes;
-use protocol::key::{Hash, KeyHandle, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify};
+use protocol::key::{Hash, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify};
 
 /// `crypto`
 #[derive(Subcommand)]
@@ -296,12 +297,12 @@ impl Hashing {
 
 fn sign(session: &mut Session<'_>, mechanism: Mechanism<Signing>) -> Answer {
     let (Signable { key_filter, mechanism, hash }, Signing { approved }) = mechanism.signable()?;
-    let handle = Condition::single(session, &key_filter)?;
+    let key = Condition::available(session, &key_filter)?;
+    let handle = key.handle;
     approved.hand_in(session)?;
-    let holders = holders(session, handle)?;
-    let Signature(mut signature) = session.ask_one(&holders, Sign { handle, mechanism, hash })?;
+    let Signature(mut signature) = session.ask(&[&key], Sign { handle, mechanism, hash })?;
     if mechanism.scheme == SignScheme::Ecdsa {
-        let length = length(session, &holders, handle)?;
+        let length = length(session, &key)?;
         let numbers = ecdsa::numbers(&signature, length);
         signature = numbers.ok_or_else(|| Failure::new("The HSM returned no ECDSA signature"))?;
     }
@@ -309,8 +310,8 @@ fn sign(session: &mut Session<'_>, mechanism: Mechanism<Signing>) -> Answer {
 }
 
 /// The length of both numbers of an ECDSA signature.
-fn length(session: &mut Session<'_>, holders: &[usize], handle: KeyHandle) -> Result<usize, Failure> {
-    let bits = session.ask_one(holders, ReadAttributes { handle })?.modulus_bits;
+fn length(session: &mut Session<'_>, key: &Key) -> Result<usize, Failure> {
+    let bits = session.ask(&[key], ReadAttributes { handle: key.handle })?.modulus_bits;
     let bytes = bits.and_then(|bits| usize::try_from(bits.div_ceil(8)).ok());
     Ok(bytes.unwrap_or_default().saturating_mul(2))
 }
@@ -319,12 +320,15 @@ fn verify(session: &mut Session<'_>, mechanism: Mechanism<Verifying>) -> Answer 
     let (Signable { key_filter, mechanism, hash }, verifying) = mechanism.signable()?;
     let signature =
         given(verifying.signature.as_deref(), verifying.signature_path.as_deref(), MAX_SIGNATURE)?;
-    let handle = Condition::single(session, &key_filter)?;
-    let holders = holders(session, handle)?;
-    let failed = || Failure::new("Signature verification failed");
+    let key = Condition::available(session, &key_filter)?;
+    let handle = key.handle;
+    let failed = "Signature verification failed";
     let is_ecdsa = mechanism.scheme == SignScheme::Ecdsa;
-    let signature = if is_ecdsa { ecdsa::sequence(&signature).ok_or_else(failed)? } else { signature };
-    let verified = session.ask_one(&holders, Verify { handle, mechanism, hash, signature });
-    verified.map_err(|why| if why == session.refused(Refusal::BadSignature) { failed() } else { why })?;
+    let signature =
+        if is_ecdsa { ecdsa::sequence(&signature).ok_or_else(|| Failure::new(failed))? } else { signature };
+    let verify = Verify { handle, mechanism, hash, signature };
+    session.run_wording(&[(Refusal::BadSignature, failed)], async |cluster| {
+        cluster.ask(&[&key], verify).await
+    })?;
     done(Verified { message: "Signature verified successfully" })
 }

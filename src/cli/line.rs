@@ -12,6 +12,9 @@ pub struct Line {
     /// The cluster, if several are configured
     #[arg(long, global = true)]
     pub cluster_id: Option<String>,
+    /// Change users, quorum values and mTLS even though an HSM does not answer
+    #[arg(long, global = true)]
+    pub allow_unreachable: bool,
     /// The command.
     #[command(subcommand)]
     pub command: LineCommand,

@@ -5,11 +5,11 @@ use serde::Serialize;
 
 use super::answer::{Answer, Failure, done};
 use super::password;
-use super::session::{Account, Session};
+use super::session::Session;
 use super::token_file::{self, DigestFile};
 use crate::common::{nearest_to_lockout, tries_left};
 use crate::foreign::shown;
-use client::login::{self, Joinable, NotLoggedIn};
+use client::{Connection, Error};
 use protocol::second_factor::{Purpose, SignedDigests};
 use protocol::session;
 use protocol::user::{ListUsers, UserType};
@@ -125,32 +125,22 @@ pub(super) fn log_in(
     password: Secret,
     second_factor: Option<SignedDigests>,
 ) -> Result<(), Failure> {
-    session.set_account(None);
     let login = session::Login { user_type, name: name.to_owned(), password, second_factor };
-    let logged_in = session.core.watched(async |cluster| Joinable::log_in(cluster, login).await);
-    let refused = match logged_in {
-        Ok(login) => {
-            session.set_account(Some(Account { user_type, name: name.to_lowercase(), login }));
-            return Ok(());
-        }
-        Err(NotLoggedIn::Failed(client::cluster::Failure::Refused(refusal))) => refusal,
-        Err(other) => return Err(Failure(other.to_string())),
-    };
-    if refused == Refusal::LoginFailure {
+    let logged_in = session.wait(async |cluster| cluster.log_in(login).await);
+    if let Err(Error::Refused(Refusal::LoginFailure)) = logged_in {
         advise_of_lockout(session, user_type, name);
     }
-    Err(refused.into())
+    Ok(logged_in?)
 }
 
 /// Says beside the answer how often the user may still be wrong.
 fn advise_of_lockout(session: &mut Session<'_>, user_type: UserType, name: &str) {
-    let everywhere = session.everywhere();
-    let hsms = session.ask(&everywhere, ListUsers).unwrap_or_default();
+    let hsms = session.ask_all(ListUsers).unwrap_or_default();
     let hsms: Vec<_> = hsms.into_iter().map(|(_, users)| users).collect();
     let user = nearest_to_lockout(&hsms, user_type, name).map(|(_, user)| user);
     let who = format!("{} {}", role(user_type), shown(name));
     if let Some(advice) = user.and_then(|user| tries_left(user, &who)) {
-        session.core.console.advise(&advice);
+        session.console.advise(&advice);
     }
 }
 
@@ -158,7 +148,6 @@ pub(super) fn log_out(session: &mut Session<'_>) -> Answer {
     if session.account().is_none() {
         return Err(Failure::new("Nobody is logged in"));
     }
-    session.set_account(None);
-    session.core.watched(async |cluster| login::log_out(cluster).await)?;
+    session.run(Connection::log_out)?;
     done("Logout successful")
 }

@@ -125,8 +125,7 @@ fn number(word: &str) -> Result<u32, String> {
 }
 
 fn describe(session: &mut Session<'_>) -> Result<Vec<(usize, MutualTls)>, Failure> {
-    let everywhere = session.everywhere();
-    session.ask(&everywhere, DescribeMutualTls)
+    session.ask_all(DescribeMutualTls)
 }
 
 /// Each trust anchor that an HSM has.
@@ -137,7 +136,7 @@ fn list(session: &mut Session<'_>) -> Result<Vec<(Certificate, Shown)>, Failure>
             *counts.entry((anchor.reference, ca)).or_default() += 1;
         }
     }
-    let hsms = session.everywhere().len();
+    let hsms = session.cluster().members().len();
     let shown = |((reference, ca), count): ((u32, Vec<u8>), usize)| {
         let certificate = Certificate(ca);
         let shown = Shown {
@@ -153,7 +152,6 @@ fn list(session: &mut Session<'_>) -> Result<Vec<(Certificate, Shown)>, Failure>
 impl Register {
     fn run(self, session: &mut Session<'_>) -> Answer {
         let Self { path, approved } = self;
-        let unusable = |why: String| Failure(format!("{path}: {why}"));
         let chain = load_chain(Path::new(&path)).map_err(|error| Failure(error.to_string()))?;
         let chain: Vec<_> = chain.into_iter().map(|der| Certificate(der.to_vec())).collect();
         approved.hand_in(session)?;
@@ -162,19 +160,16 @@ impl Register {
         let known = found.iter().find(|anchor| anchor.chain == chain).map(|anchor| anchor.reference);
         let is_free = |reference: &u32| found.iter().all(|anchor| anchor.reference != *reference);
         let reference = known.or_else(|| (1..).find(is_free)).unwrap_or_default();
-        let everywhere = session.everywhere();
         let anchor = TrustAnchor { reference, chain: chain.clone() };
-        let registered = session.change(&everywhere, RegisterTrustAnchor { anchor });
-        registered.map_err(|why| match why {
-            why if why == session.refused(Refusal::TrustAnchorInvalid) => unusable(
-                "not a CA's certificate with an RSA or EC key that is allowed, followed by those of all CAs above it"
-                    .to_owned(),
-            ),
-            why if why == session.refused(Refusal::TooManyTrustAnchors) => {
-                Failure(format!("A cluster has at most {MAX_TRUST_ANCHORS} trust anchors: deregister one first"))
-            }
-            why => why,
-        })?;
+        let invalid = format!(
+            "{path}: not a CA's certificate with an RSA or EC key that is allowed, followed by those of all CAs above it"
+        );
+        let too_many =
+            format!("A cluster has at most {MAX_TRUST_ANCHORS} trust anchors: deregister one first");
+        let words =
+            [(Refusal::TrustAnchorInvalid, invalid.as_str()), (Refusal::TooManyTrustAnchors, &too_many)];
+        let (register, coverage) = (RegisterTrustAnchor { anchor }, session.coverage);
+        session.run_wording(&words, async |cluster| cluster.change(&[], register, coverage).await)?;
         let trust_anchor = list(session)?.into_iter().find(|(ca, _)| Some(ca) == chain.first());
         let (_, trust_anchor) = trust_anchor.ok_or_else(|| Failure::new("The trust anchor is gone again"))?;
         done(One { trust_anchor })
@@ -189,15 +184,15 @@ impl Deregister {
         for reference in references {
             let name = format!("{reference:#04x}");
             let found = describe(session)?;
-            let has = |(_, found): &&(usize, MutualTls)| {
-                found.trust_anchors.iter().any(|anchor| anchor.reference == reference)
+            let lacks = |(_, found): &&(usize, MutualTls)| {
+                found.trust_anchors.iter().all(|anchor| anchor.reference != reference)
             };
             // A command that missed an HSM is repeated for that one.
-            let holders: Vec<_> = found.iter().filter(has).map(|(number, _)| *number).collect();
-            if holders.is_empty() {
+            let lacking: Vec<_> = found.iter().filter(lacks).map(|(number, _)| *number).collect();
+            if lacking == session.cluster().members() {
                 return Err(Failure(format!("No trust anchor has the reference {name}")));
             }
-            session.change(&holders, DeregisterTrustAnchor { reference })?;
+            session.change(&lacking, DeregisterTrustAnchor { reference })?;
             names.push(name);
         }
         done(Message {
@@ -223,17 +218,14 @@ impl SetEnforcement {
     fn run(self, session: &mut Session<'_>) -> Answer {
         self.approved.hand_in(session)?;
         let is_enforced = self.level == Level::Cluster;
-        let everywhere = session.everywhere();
-        session.change(&everywhere, SetMutualTls { is_enforced }).map_err(|why| match why {
-            why if why == session.refused(Refusal::NotAuthorized) => {
-                Failure::new("Only the user admin can do this")
-            }
-            why if why == session.refused(Refusal::ClientCertificateNeeded) => Failure::new(
-                "Only a client with a certificate can do this, so that you do not lock yourself out. Give this program one: \
-                 configure-cli --client-cert-hsm-tls-file FILE --client-key-hsm-tls-file FILE",
-            ),
-            why => why,
-        })?;
+        let no_certificate = "Only a client with a certificate can do this, so that you do not lock yourself out. \
+            Give this program one: configure-cli --client-cert-hsm-tls-file FILE --client-key-hsm-tls-file FILE";
+        let words = [
+            (Refusal::NotAuthorized, "Only the user admin can do this"),
+            (Refusal::ClientCertificateNeeded, no_certificate),
+        ];
+        let (set, coverage) = (SetMutualTls { is_enforced }, session.coverage);
+        session.run_wording(&words, async |cluster| cluster.change(&[], set, coverage).await)?;
         let level = if is_enforced { "Cluster" } else { "None" };
         done(Message { message: format!("Mtls enforcement level set to {level} successfully") })
     }

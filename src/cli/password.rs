@@ -43,7 +43,7 @@ pub(super) fn new(session: &mut Session<'_>, given: Option<Secret>) -> Result<Se
 }
 
 fn ask(session: &mut Session<'_>, question: &str) -> Result<Secret, Failure> {
-    match ask_password(session.core.console, question) {
+    match ask_password(session.console, question) {
         Input::Given(password) => Ok(password),
         Input::Interrupted | Input::Ended => Err(Failure::new("No password was given")),
     }

@@ -11,7 +11,7 @@ use super::approval::Approved;
 use super::key::{Condition, reference};
 use super::session::Session;
 use super::token_file::{ApprovalFile, RegistrationFile};
-use client::tokens::get_tokens;
+use client::Coverage;
 use protocol::Refusal;
 use protocol::device::DescribePartition;
 use protocol::key::KeyHandle;
@@ -138,27 +138,18 @@ impl Generate {
             TokenService::KeyUsage => (Service::UseKey, "key-usage"),
             TokenService::KeyManagement => (Service::ManageKey, "key-management"),
         };
-        let user = session.account().map(|account| account.name.clone()).ok_or(Refusal::NotLoggedIn)?;
+        let user = session.account().map(|account| account.name).ok_or(Refusal::NotLoggedIn)?;
         let key = match (service.is_of_key(), self.filter.is_empty()) {
             (true, true) => {
                 return Err(Failure::new("A token for a key needs --filter, which chooses the key"));
             }
-            (true, false) => Condition::single(session, &self.filter)?,
-            (false, _) => KeyHandle(0),
+            (true, false) => Some(Condition::single(session, &self.filter)?),
+            (false, _) => None,
         };
-        let everywhere = session.everywhere();
-        let request = GetToken { service, name: user, key };
-        let got = session.core.watched(async |cluster| get_tokens(cluster, &everywhere, &request).await)?;
-        let failed = got.iter().find_map(|(number, token)| Some((*number, token.as_ref().err()?.clone())));
-        let tokens: Vec<_> = got.into_iter().filter_map(|(_, token)| token.ok()).collect();
-        if tokens.is_empty() {
-            return Err(match failed {
-                Some((number, client::tokens::NoToken::Failed(failure))) => session.failed(number, &failure),
-                Some((_, other)) => Failure(other.to_string()),
-                None => Failure::new("No HSM was asked"),
-            });
-        }
-        let key = service.is_of_key().then(|| reference(key));
+        let request =
+            GetToken { service, name: user, key: key.as_ref().map_or(KeyHandle(0), |key| key.handle) };
+        let tokens = session.run(async |cluster| cluster.tokens(key.as_ref().as_slice(), &request).await)?;
+        let key = key.map(|key| reference(key.handle));
         ApprovalFile::write(&self.token, name, key, &tokens)?;
         done(Written { path: self.token })
     }
@@ -170,7 +161,7 @@ fn register(session: &Session<'_>, path: String) -> Answer {
     }
     let mut data = [0; 32];
     rand::fill(&mut data).map_err(|_| Failure::new("No random numbers are available"))?;
-    RegistrationFile::write(&path, &data, session.everywhere().len())?;
+    RegistrationFile::write(&path, &data, session.cluster().members().len())?;
     done(Written { path })
 }
 
@@ -196,9 +187,8 @@ enum Row {
 }
 
 fn list(session: &mut Session<'_>) -> Answer {
-    let everywhere = session.everywhere();
     let mut found: BTreeMap<_, BTreeMap<usize, Vec<TokenRow>>> = BTreeMap::new();
-    for (number, rows) in session.ask(&everywhere, ListTokens)? {
+    for (number, rows) in session.ask_all(ListTokens)? {
         for row in rows.into_iter().filter(|row| row.validity > 0) {
             let about = (row.about.user.to_lowercase(), row.about.service, row.about.key);
             found.entry(about).or_default().entry(number).or_default().push(row);
@@ -206,7 +196,7 @@ fn list(session: &mut Session<'_>) -> Answer {
     }
     let row = |((username, service, key), by_hsm): (_, BTreeMap<usize, Vec<TokenRow>>)| {
         let rows = || by_hsm.values().flatten();
-        let is_everywhere = by_hsm.len() == everywhere.len();
+        let is_everywhere = by_hsm.len() == session.cluster().members().len();
         match service {
             Service::UseKey | Service::ManageKey => Row::Key {
                 username,
@@ -237,9 +227,8 @@ fn list(session: &mut Session<'_>) -> Answer {
 }
 
 fn delete(session: &mut Session<'_>, scope: Scope) -> Answer {
-    let everywhere = session.everywhere();
     let whose = if scope == Scope::All { DeleteTokens::OfEverybody } else { DeleteTokens::All };
-    session.ask(&everywhere, whose)?;
+    session.run(async |cluster| cluster.change(&[], whose, Coverage::Reachable).await)?;
     done("Deletion of quorum token(s) successful")
 }
 
@@ -253,14 +242,13 @@ struct Values {
 }
 
 fn list_values(session: &mut Session<'_>) -> Answer {
-    let everywhere = session.everywhere();
-    let partitions = session.ask(&everywhere, DescribePartition)?;
+    let partitions = session.ask_all(DescribePartition)?;
     let value = |service| {
         let all = partitions.iter().flat_map(|(_, partition)| &partition.m_values);
         all.filter(|(of, _)| *of == service).map(|(_, m)| *m).max().unwrap_or(1)
     };
     let (user, quorum) = (value(Service::UserManagement), value(Service::MiscCo));
-    let mutual_tls = session.ask(&everywhere, DescribeMutualTls).unwrap_or_default();
+    let mutual_tls = session.ask_all(DescribeMutualTls).unwrap_or_default();
     let cluster = mutual_tls.iter().map(|(_, found)| found.m_value.max(1)).max();
     done(Values { user, quorum, cluster })
 }
@@ -273,8 +261,7 @@ impl SetQuorumValue {
             AdminService::Quorum => Service::MiscCo,
             AdminService::Cluster => Service::Cluster,
         };
-        let everywhere = session.everywhere();
-        session.change(&everywhere, SetMValue { service, m: self.value })?;
+        session.change(&[], SetMValue { service, m: self.value })?;
         done("Set quorum value successful")
     }
 }

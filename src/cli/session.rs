@@ -7,14 +7,12 @@ use tokio::runtime::Runtime;
 
 use super::answer::Failure;
 use crate::console::Console;
-use crate::session::SessionCore;
-use client::ask::{Answers, NotDone, Unchanged, ask, ask_one, change, reconnect};
-use client::cluster::{self, Cluster, Dial};
+use crate::waiting::watched;
+use client::cluster::{Dial, LoggedIn};
 use client::interrupt::Interrupt;
-use client::login::Joinable;
-use protocol::user::{ChangePassword, UserType};
+use client::{Client, Connection, Coverage, Error, Key, Settings};
+use protocol::user::UserType;
 use protocol::{Operation, Refusal};
-use wire::Limits;
 
 /// A cluster of the configuration.
 pub struct Member {
@@ -28,34 +26,25 @@ pub struct Member {
 
 /// A session: its commands are for the chosen cluster.
 pub struct Session<'a> {
-    /// Its cluster is the chosen one.
-    pub(crate) core: SessionCore<'a>,
+    pub(crate) console: &'a mut dyn Console,
+    pub(crate) interrupt: Interrupt,
+    /// The HSMs without which users, quorum values and mutual TLS are not changed.
+    pub coverage: Coverage,
     place: Place,
-    others: Vec<(Place, Cluster)>,
+    others: Vec<Place>,
+    runtime: Rc<Runtime>,
     /// The cluster for commands that name none.
     usual: Option<String>,
 }
 
-/// A configured cluster, and who is logged in there.
+/// A configured cluster.
 struct Place {
     id: Option<String>,
-    needs_two_copies: bool,
-    account: Option<Account>,
+    cluster: Connection,
 }
 
 /// The user who is logged in.
-pub struct Account {
-    pub(super) user_type: UserType,
-    /// In lower case.
-    pub(super) name: String,
-    pub(super) login: Joinable,
-}
-
-impl Account {
-    pub(super) fn is_crypto_user(&self) -> bool {
-        self.user_type == UserType::Cu
-    }
-}
+pub type Account = LoggedIn;
 
 impl<'a> Session<'a> {
     /// A session without connections. `usual` is the cluster of commands that name none.
@@ -70,15 +59,32 @@ impl<'a> Session<'a> {
         interrupt: Interrupt,
         runtime: Rc<Runtime>,
     ) -> Result<Self, Failure> {
-        let mut places = members.into_iter().map(|member| {
-            let place = Place { id: member.id, needs_two_copies: member.needs_two_copies, account: None };
-            (place, Cluster::new(member.dials, Limits::default(), interrupt.clone()))
+        let clusters = members.into_iter().map(|Member { id, dials, needs_two_copies }| {
+            let mut settings = Settings::new(dials);
+            settings.copies = if needs_two_copies { 2 } else { 1 };
+            (id, settings)
         });
-        let (place, cluster) = places.next().ok_or_else(|| Failure::new("No cluster is configured"))?;
+        Self::with_settings(console, clusters.collect(), usual, interrupt, runtime)
+    }
+
+    /// As [`new`](Self::new), with the id and all settings of each cluster.
+    ///
+    /// # Errors
+    ///
+    /// As there.
+    pub fn with_settings(
+        console: &'a mut dyn Console,
+        clusters: Vec<(Option<String>, Settings)>,
+        usual: Option<String>,
+        interrupt: Interrupt,
+        runtime: Rc<Runtime>,
+    ) -> Result<Self, Failure> {
+        let mut places = clusters
+            .into_iter()
+            .map(|(id, settings)| Place { id, cluster: Client::new(settings).connection(interrupt.clone()) });
+        let place = places.next().ok_or_else(|| Failure::new("No cluster is configured"))?;
         let others = places.collect();
-        let name = |number, dial: &Dial| format!("server {number}({})", dial.hostname);
-        let core = SessionCore::new(console, cluster, interrupt, runtime, name);
-        let mut session = Self { core, place, others, usual };
+        let mut session = Self { console, interrupt, coverage: Coverage::All, place, others, runtime, usual };
         if session.usual.is_some() {
             session.choose(None)?;
         }
@@ -103,17 +109,15 @@ impl<'a> Session<'a> {
         if self.place.id.as_ref() == Some(&id) {
             return Ok(());
         }
-        let Some((place, cluster)) = self.others.iter_mut().find(|(place, _)| place.id.as_ref() == Some(&id))
-        else {
+        let Some(place) = self.others.iter_mut().find(|place| place.id.as_ref() == Some(&id)) else {
             return Err(Failure(format!("No cluster {id} is configured, only: {}", self.ids().join(", "))));
         };
         swap(&mut self.place, place);
-        swap(&mut self.core.cluster, cluster);
         Ok(())
     }
 
     fn ids(&self) -> Vec<&str> {
-        let places = [&self.place].into_iter().chain(self.others.iter().map(|(place, _)| place));
+        let places = [&self.place].into_iter().chain(&self.others);
         let mut ids: Vec<_> =
             places.map(|place| place.id.as_deref().unwrap_or("one without an id")).collect();
         ids.sort_unstable();
@@ -123,172 +127,93 @@ impl<'a> Session<'a> {
     /// The prompt: with several clusters, it says who is logged in where.
     #[must_use]
     pub fn prompt(&self) -> String {
-        match (&self.place.account, &self.place.id) {
+        match (self.account(), &self.place.id) {
             (Some(account), Some(id)) if !self.others.is_empty() => format!("{}@{id} > ", account.name),
             _ => "aws-cloudhsm > ".to_owned(),
         }
     }
 
-    /// The user who is logged in.
-    pub(super) fn account(&self) -> Option<&Account> {
-        self.place.account.as_ref()
+    /// The chosen one.
+    pub(super) fn cluster(&self) -> &Connection {
+        &self.place.cluster
     }
 
-    pub(super) fn set_account(&mut self, account: Option<Account>) {
-        self.place.account = account;
+    pub(super) fn account(&self) -> Option<Account> {
+        self.cluster().user()
     }
 
-    /// Whether a token key must be on two HSMs before it is used.
-    pub(super) fn needs_two_copies(&self) -> bool {
-        self.place.needs_two_copies
+    pub(super) fn is_crypto_user(&self) -> bool {
+        self.account().is_some_and(|account| account.user_type == UserType::Cu)
     }
 
-    /// Connects to the HSMs that have no connection, and logs in there again.
-    pub(super) fn connect(&mut self) -> Result<(), Failure> {
-        let Self { core, place, .. } = self;
-        core.watched(async |cluster| {
-            reconnect(cluster).await;
-            if let Some(account) = &place.account {
-                account.login.join(cluster).await;
-            }
-        });
-        if let Some((one, other)) = self.core.cluster.twice_the_same() {
-            return Err(Failure(format!("{one} and {other} are the same HSM")));
-        }
-        let servers = self.core.cluster.servers();
-        if servers.iter().any(|server| server.is_connected() && server.is_trusted()) {
-            return Ok(());
-        }
-        let why = |server: &cluster::Server| {
-            let why = server.limitation().map_or_else(|| server.why_down().to_owned(), ToString::to_string);
-            format!("{server}: {why}")
-        };
-        let reasons: Vec<_> = servers.iter().map(why).collect();
-        Err(Failure(format!("Failed to initialize hsm1 context: {}", reasons.join("; "))))
-    }
-
-    pub(super) fn everywhere(&self) -> Vec<usize> {
-        self.core.cluster.everywhere()
-    }
-
-    /// Asks these HSMs, and returns the replies of those that have one. It fails if none has.
-    pub(super) fn ask<O: Operation>(
-        &mut self,
-        scope: &[usize],
-        operation: O,
-    ) -> Result<Vec<(usize, O::Reply)>, Failure> {
-        let answers = self.core.watched(async |cluster| ask(cluster, scope, operation).await)?;
-        let why = self.why(&answers);
-        let replies: Vec<_> =
-            answers.into_iter().filter_map(|(number, answer)| Some((number, answer.ok()?))).collect();
-        if replies.is_empty() {
-            Err(why.unwrap_or_else(|| Failure::new("No HSM was asked")))
-        } else {
-            Ok(replies)
-        }
-    }
-
-    /// Asks one of these HSMs.
-    pub(super) fn ask_one<O: Operation>(
-        &mut self,
-        candidates: &[usize],
-        operation: O,
-    ) -> Result<O::Reply, Failure> {
-        let done = self.core.watched(async |cluster| ask_one(cluster, candidates, operation).await);
-        done.map(|(_, reply)| reply).map_err(|error| self.not_done(error))
-    }
-
-    /// Makes a change on these HSMs, or on none if one refuses.
-    pub(super) fn change<O: Operation>(&mut self, scope: &[usize], operation: O) -> Result<(), Failure> {
-        let changed = self.core.watched(async |cluster| change(cluster, scope, operation).await);
-        self.changed(changed)
-    }
-
-    /// Changes a password on all HSMs. If it is that of the user who is logged in, new connections need the new one.
-    pub(super) fn change_password(&mut self, change: ChangePassword) -> Result<(), Failure> {
-        let (of, password) = ((change.user_type, change.name.to_lowercase()), change.password.clone());
-        self.change(&self.everywhere(), change)?;
-        let own =
-            self.place.account.as_mut().filter(|account| (account.user_type, &account.name) == (of.0, &of.1));
-        if let Some(account) = own {
-            account.login.set_password(password);
-        }
-        Ok(())
-    }
-
-    /// Inserts a copy on all HSMs of the chosen cluster, or on none if one refuses; `what` it is, the failure says.
-    pub(super) fn insert<O: Operation>(&mut self, what: &str, operation: O) -> Result<(), Failure> {
-        let everywhere = self.everywhere();
-        let inserted = self.core.watched(async |cluster| change(cluster, &everywhere, operation).await);
-        let answers = match inserted {
-            Ok(answers) | Err(Unchanged::Refused(answers)) => answers,
-            Err(Unchanged::Unaskable(error)) => return Err(error.into()),
-        };
-        let failed = answers.iter().filter(|(_, answer)| answer.is_err()).count();
-        self.why(&answers).map_or(Ok(()), |Failure(why)| {
-            Err(Failure(format!(
-                "{what} replicate failed on {failed} of {} connections: {why}",
-                answers.len()
-            )))
+    /// Waits for work on the chosen cluster, and shows a person which HSMs take long.
+    pub(crate) fn wait<T>(&mut self, work: impl AsyncFnOnce(&mut Connection) -> T) -> T {
+        let pending = self.cluster().pending();
+        let mut names = || pending.names(|number, dial| format!("server {number}({})", dial.hostname));
+        watched(&self.runtime, work(&mut self.place.cluster), |waited| {
+            self.console.still_waiting(waited, &mut names);
         })
     }
 
-    /// Whether a change was made on all HSMs that should make it.
-    pub(super) fn changed<R>(&self, changed: Result<Answers<R>, Unchanged<R>>) -> Result<(), Failure> {
-        let answers = match changed {
-            Ok(answers) => answers,
-            Err(Unchanged::Unaskable(error)) => return Err(error.into()),
-            Err(Unchanged::Refused(answers)) => {
-                return Err(self.why(&answers).unwrap_or_else(|| Failure::new("Nothing was changed")));
-            }
-        };
-        let done = answers.iter().filter(|(_, answer)| answer.is_ok()).count();
-        match self.why(&answers) {
-            Some(Failure(why)) if done > 0 => Err(Failure(format!(
-                "Done on {done} of {} HSMs only. {why}. Repeat the command when all HSMs can be reached",
-                answers.len()
-            ))),
-            Some(why) => Err(why),
-            None => Ok(()),
-        }
+    /// As [`wait`](Self::wait), with a failure in this program's words.
+    pub(super) fn run<T>(
+        &mut self,
+        work: impl AsyncFnOnce(&mut Connection) -> Result<T, Error>,
+    ) -> Result<T, Failure> {
+        self.run_wording(&[], work)
     }
 
-    /// The failure that a user has to know, if there is one: a refusal before an HSM that is not reached.
-    pub(super) fn why<R>(&self, answers: &Answers<R>) -> Option<Failure> {
-        let failures =
-            || answers.iter().filter_map(|(number, answer)| Some((*number, answer.as_ref().err()?)));
-        let refused = failures().find(|(_, failure)| matches!(failure, cluster::Failure::Refused(_)));
-        refused.or_else(|| failures().next()).map(|(number, failure)| self.failed(number, failure))
-    }
-
-    pub(super) fn not_done(&self, error: NotDone) -> Failure {
-        match error {
-            NotDone::Unaskable(error) => error.into(),
-            NotDone::Failed(failed) => {
-                let last = failed.last().map(|(number, failure)| self.failed(*number, failure));
-                last.unwrap_or_else(|| Failure::new("No HSM has it"))
-            }
-        }
-    }
-
-    /// The failure of one HSM.
-    pub(super) fn failed(&self, number: usize, failure: &cluster::Failure) -> Failure {
-        match failure {
-            cluster::Failure::Refused(refusal) => self.refused(*refusal),
-            other => match self.core.cluster.servers().get(number) {
-                Some(server) => Failure(format!("{server}: {other}")),
-                None => Failure(other.to_string()),
-            },
-        }
-    }
-
-    /// The words for a refusal. Those for a missing approval depend on who lacks it.
-    pub(super) fn refused(&self, refusal: Refusal) -> Failure {
-        match refusal {
-            Refusal::MxnAuthFailed if self.account().is_some_and(Account::is_crypto_user) => {
-                Failure::new("Quorum Failed")
-            }
+    /// As [`run`](Self::run), with a command's own words for some refusals.
+    pub(super) fn run_wording<T>(
+        &mut self,
+        own: &[(Refusal, &str)],
+        work: impl AsyncFnOnce(&mut Connection) -> Result<T, Error>,
+    ) -> Result<T, Failure> {
+        self.wait(work).map_err(|error| match error {
+            Error::Refused(Refusal::MxnAuthFailed) if self.is_crypto_user() => Failure::new("Quorum Failed"),
+            Error::Refused(refusal) => own
+                .iter()
+                .find(|(worded, _)| *worded == refusal)
+                .map_or_else(|| refusal.into(), |(_, words)| Failure::new(*words)),
             other => other.into(),
-        }
+        })
+    }
+
+    pub(super) fn connect(&mut self) -> Result<(), Failure> {
+        self.wait(Connection::connect)
+            .map_err(|error| Failure(format!("Failed to initialize hsm1 context: {error}")))
+    }
+
+    /// [`Connection::ask_all`]
+    pub(super) fn ask_all<O: Operation>(&mut self, operation: O) -> Result<Vec<(usize, O::Reply)>, Failure> {
+        self.run(async |cluster| cluster.ask_all(&[], operation).await)
+    }
+
+    /// [`Connection::ask`]
+    pub(super) fn ask<O: Operation>(&mut self, keys: &[&Key], operation: O) -> Result<O::Reply, Failure> {
+        self.run(async |cluster| cluster.ask(keys, operation).await)
+    }
+
+    /// [`Connection::change`]
+    pub(super) fn change<O: Operation>(&mut self, except: &[usize], operation: O) -> Result<(), Failure> {
+        let coverage = self.coverage;
+        self.run(async |cluster| cluster.change(except, operation, coverage).await)
+    }
+
+    /// Inserts a copy on all HSMs of the chosen cluster; `what` it is, the failure says.
+    pub(super) fn insert<O: Operation>(
+        &mut self,
+        what: &str,
+        operation: O,
+        coverage: Coverage,
+    ) -> Result<(), Failure> {
+        self.wait(async |cluster| cluster.change(&[], operation, coverage).await).map_err(|error| {
+            let all = self.cluster().members().len();
+            let failed = if let Error::Partial { missed, .. } = &error { missed.0.len() } else { all };
+            Failure(format!(
+                "{what} replicate failed on {failed} of {all} connections: {}",
+                Failure::from(error)
+            ))
+        })
     }
 }

@@ -146,8 +146,7 @@ pub(super) fn ask_to_sign(
     path: &str,
     (purpose, user_type, name): (Purpose, UserType, &str),
 ) -> Result<String, Failure> {
-    let everywhere = session.everywhere();
-    let digests = session.ask(&everywhere, GetDigest { purpose, user_type, name: name.to_owned() })?;
+    let digests = session.ask_all(GetDigest { purpose, user_type, name: name.to_owned() })?;
     let value = |(_, Digest(digest)): (usize, Digest)| SignedValue {
         unsigned: BASE64.encode(&digest),
         signed: String::new(),
@@ -163,7 +162,7 @@ pub(super) fn ask_to_sign(
 
 /// Asks for a path.
 pub(super) fn answer(session: &mut Session<'_>, question: &str) -> Result<String, Failure> {
-    match session.core.console.answer(question) {
+    match session.console.answer(question) {
         Input::Given(path) => Ok(path.trim().to_owned()),
         Input::Interrupted | Input::Ended => Err(Failure::new("No file was given")),
     }

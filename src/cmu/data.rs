@@ -16,6 +16,7 @@ use protocol::masked::{Inserted, MaskedObject, Rows};
 use protocol::mutual_tls::{MutualTls, TrustAnchor};
 use protocol::quorum::{Service, Token, TokenAbout, TokenRow};
 use protocol::random::RandomBytes;
+use protocol::search::KeyRef;
 use protocol::second_factor::Digest;
 use protocol::session::Ticket;
 use protocol::stored_certificate::{CertificateId, StoredCertificate};
@@ -61,6 +62,7 @@ impl Data for RandomBytes {}
 impl Data for Vec<CertificateId> {}
 impl Data for Box<StoredCertificate> {}
 impl Data for KeyTemplates {}
+impl Data for Vec<KeyRef> {}
 
 // The commands that ask for these report what came of all of them.
 impl Data for UserPrints {}

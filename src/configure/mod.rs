@@ -48,7 +48,7 @@ pub enum Update {
     Folder(PathBuf),
     /// The clients' certificate and private key.
     Ssl {
-        /// PEM, X.509 version 3.
+        /// PEM.
         certificate: PathBuf,
         /// PEM, without a pass phrase.
         pkey: PathBuf,

@@ -10,7 +10,7 @@ use crate::common::GotToken;
 use crate::console::Console;
 use crate::session::SessionCore;
 use client::ask::{self, NotDone, Unchanged};
-use client::cluster::{Cluster, Dial, Failure, Question, Reconnected, Unaskable};
+use client::cluster::{Cluster, Dial, Failure, Reconnected, Unaskable};
 use client::copying::NotCopied;
 use client::interrupt::Interrupt;
 use client::keys::Copies;
@@ -127,17 +127,6 @@ impl<'a> Session<'a> {
             Err(Unchanged::Unaskable(error)) => Ok(unaskable(scope, &error)),
             Err(Unchanged::Refused(answers)) => Err(Refused(states(&self.noted(answers)))),
         }
-    }
-
-    /// Asks every node of a scope whether it would do this. A node that is not reached does not count as a refusal.
-    pub(super) fn rehearse<O: Operation>(&mut self, scope: &[usize], operation: O) -> Result<(), Refused> {
-        let answers = match Question::new(operation) {
-            Ok(question) => self.watched(async |cluster| cluster.rehearse(scope, &question).await),
-            Err(error) => unaskable(scope, &error).into_iter().map(|(_, answer)| answer).collect(),
-        };
-        let states = states(&self.noted(scope.iter().copied().zip(answers).collect()));
-        let is_refused = states.iter().any(|(_, code)| *code != Code::SUCCESS && !code.is_of_cluster());
-        if is_refused { Err(Refused(states)) } else { Ok(()) }
     }
 
     /// The same answers, and the last refusal among them is kept.

@@ -4,6 +4,7 @@ use super::Shell;
 use crate::cli::{Command, Failure, Line, LineCommand, Session, read, text};
 use crate::console::{self, Console, Input};
 use crate::outcome::Outcome;
+use client::Coverage;
 
 impl Shell for Session<'_> {
     fn prompt(&self) -> String {
@@ -11,18 +12,18 @@ impl Shell for Session<'_> {
     }
 
     fn console(&mut self) -> &mut dyn Console {
-        self.core.console
+        self.console
     }
 
     fn begin(&mut self) {
-        self.core.interrupt.clear();
+        self.interrupt.clear();
     }
 
     /// A line that ends with a backslash goes on in the next one.
     fn run_line(&mut self, line: &str) -> Outcome {
         let mut line = line.to_owned();
         while let Some(begun) = line.strip_suffix('\\') {
-            let Input::Given(next) = self.core.console.line("> ") else { return Outcome::Failed };
+            let Input::Given(next) = self.console.line("> ") else { return Outcome::Failed };
             line = format!("{begun}{next}");
         }
         if line.trim().is_empty() {
@@ -30,16 +31,20 @@ impl Shell for Session<'_> {
         }
         match read(&line) {
             Ok(Line { command: LineCommand::Quit, .. }) => Outcome::Quit,
-            Ok(Line { command: LineCommand::Command(command), cluster_id }) => {
-                self.run_command(cluster_id.as_deref(), *command)
+            Ok(Line { command: LineCommand::Command(command), cluster_id, allow_unreachable }) => {
+                let usual = self.coverage;
+                self.coverage = if allow_unreachable { Coverage::Reachable } else { usual };
+                let outcome = self.run_command(cluster_id.as_deref(), *command);
+                self.coverage = usual;
+                outcome
             }
             Err((is_help, text)) => {
                 // Other programs read nothing but answers.
                 if is_help || console::is_at_terminal() {
-                    self.core.console.print(&text);
+                    self.console.print(&text);
                 }
                 if !is_help {
-                    self.core.console.blame(text.lines().next().unwrap_or_default());
+                    self.console.blame(text.lines().next().unwrap_or_default());
                 }
                 if is_help { Outcome::Done } else { Outcome::Failed }
             }
@@ -47,19 +52,19 @@ impl Shell for Session<'_> {
     }
 
     fn say_goodbye(&mut self) {
-        self.core.wait(async |cluster, _| cluster.close().await);
+        self.wait(async |cluster| cluster.close().await);
     }
 }
 
 impl Session<'_> {
     /// Called before a single command runs.
     pub fn commence(&mut self) {
-        self.core.console.commence();
+        self.console.commence();
     }
 
     /// Prints why a command did not run.
     pub fn fail(&mut self, why: Failure) -> Outcome {
-        self.core.console.print(&text(&Err(why)));
+        self.console.print(&text(&Err(why)));
         Outcome::Failed
     }
 
@@ -68,7 +73,7 @@ impl Session<'_> {
         // A command that names two begins with the first.
         let own = command.clusters().into_iter().next().flatten();
         let answer = self.choose(own.as_deref().or(cluster)).and_then(|()| command.run(self));
-        self.core.console.print(&text(&answer));
+        self.console.print(&text(&answer));
         if answer.is_ok() { Outcome::Done } else { Outcome::Failed }
     }
 }

@@ -16,6 +16,7 @@
 use super::signature_file::{self, NoSignature};
 use super::token_file::{self, NoTokens};
 use files::{Unreadable, read_text};
+use protocol::quorum::ApproveToken;
 use protocol::user::UserType;
 
 /// The most approvers in a file, as in the original.
@@ -90,6 +91,18 @@ const NAME: &str = "Approver Name";
 const FILE: &str = "Approval File";
 
 impl Approvals {
+    /// The requests that submit them, in order.
+    #[must_use]
+    pub fn requests(&self) -> Vec<ApproveToken> {
+        let request = |(approver, signature): &(Approver, Vec<u8>)| ApproveToken {
+            tokens: self.tokens.clone(),
+            user_type: approver.user_type,
+            name: approver.name.clone(),
+            signature: signature.clone(),
+        };
+        self.signed.iter().map(request).collect()
+    }
+
     /// Reads an approval file, the tokens and all signatures.
     ///
     /// # Errors

@@ -29,10 +29,7 @@ fn programs_use_the_keys_of_a_cluster() {
 
 /// Sets an option of the library.
 fn set_option(cluster: &Cluster, option: &str, value: Value) {
-    let config = cluster.path("cloudhsm-pkcs11.cfg");
-    let mut json: Value = serde_json::from_slice(&fs::read(&config).unwrap()).unwrap();
-    json["clusters"][0]["cluster"]["options"][option] = value;
-    fs::write(&config, json.to_string()).unwrap();
+    cluster.configure_applications(|cluster| cluster["options"][option] = value);
 }
 
 /// Threads that sign at once have new connections.
@@ -136,7 +133,7 @@ fn programs_may_use_what_the_owner_of_a_key_allows() {
 
 /// The HSM has made the key when its connection breaks, and the program does not know.
 #[test]
-fn a_key_is_made_once_or_not_at_all_if_an_answer_is_lost() {
+fn a_key_is_made_once_whichever_answer_is_lost() {
     let home = tempfile::tempdir().unwrap();
     let folder = home.path().join("cluster");
     let dev = Dev::start(Some(2), Some(&folder), Faults::OnPurpose).unwrap();
@@ -159,14 +156,17 @@ fn a_key_is_made_once_or_not_at_all_if_an_answer_is_lost() {
     let cluster = json!({ "hsm_ca_file": ca, "servers": servers().collect::<Vec<_>>() });
     fs::write(&config, json!({ "clusters": [{ "cluster": cluster }] }).to_string()).unwrap();
 
-    let mut program = story_with("a_program_makes_keys_when_it_is_told", &config);
+    let mut program = story_with("stories::a_program_makes_keys_when_it_is_told", &config);
     program.send("first\n");
     program.wait_for("), found 1\n");
-    // The one that makes it, and the one that gets the copy: one HSM alone does not keep a key.
-    for (server, expected) in [(0, "), found 1\n"), (1, "Err(Pkcs11(DeviceError, GenerateKey)), found 0\n")] {
-        dev.direct(&format!("server {server} loses an answer after 0").parse().unwrap()).unwrap();
-        program.send(&format!("key {server}\n"));
-        program.wait_for(expected);
+    for (server, calls) in [0, 1].into_iter().flat_map(|server| (0..5).map(move |calls| (server, calls))) {
+        dev.direct(&format!("server {server} loses an answer after {calls}").parse().unwrap()).unwrap();
+        // The second key meets the fault if the first has not.
+        for key in 0..2 {
+            program.send(&format!("key {server} {calls} {key}\n"));
+            let made = program.wait_for("\n");
+            assert!(made.starts_with("Ok(") && made.ends_with("found 1"), "{server}, {calls}: {made}");
+        }
     }
     program.send("last\n");
     program.wait_for("), found 1\n");

@@ -14,6 +14,7 @@ mod process;
 
 mod certificates;
 mod failures;
+mod long_running;
 mod programs;
 mod stories;
 
@@ -50,12 +51,12 @@ fn on<'a>(cluster: &Cluster, program: &'a mut Command) -> &'a mut Command {
 
 /// Runs one of the `stories` as a program of its own, as a process has the library once.
 fn story(name: &str, cluster: &Cluster) -> Process {
-    story_with(name, &cluster.path("cloudhsm-pkcs11.cfg"))
+    story_with(&format!("stories::{name}"), &cluster.path("cloudhsm-pkcs11.cfg"))
 }
 
-/// As [`story`], with any configuration.
+/// As [`story`], by its whole path and with any configuration.
 fn story_with(name: &str, config: &Path) -> Process {
     let mut program = Command::new(env::current_exe().unwrap());
-    program.args(["--ignored", "--exact", "--nocapture", &format!("stories::{name}")]);
+    program.args(["--ignored", "--exact", "--nocapture", name]);
     Process::start(program.env("CLOUDHSM_CONFIG_FILENAME", config))
 }

@@ -20,7 +20,7 @@ use crate::{PIN, library};
 
 const P256: &[u8] = b"\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07";
 
-fn begin() -> (Pkcs11, Slot) {
+pub(crate) fn begin() -> (Pkcs11, Slot) {
     let pkcs11 = Pkcs11::new(library()).unwrap();
     pkcs11.initialize(CInitializeArgs::new(CInitializeFlags::OS_LOCKING_OK)).unwrap();
     let slots = pkcs11.get_slots_with_token().unwrap();
@@ -28,7 +28,7 @@ fn begin() -> (Pkcs11, Slot) {
     (pkcs11, slots[0])
 }
 
-fn log_in(pkcs11: &Pkcs11, slot: Slot) -> Session {
+pub(crate) fn log_in(pkcs11: &Pkcs11, slot: Slot) -> Session {
     let session = pkcs11.open_rw_session(slot).unwrap();
     session.login(UserType::User, Some(&AuthPin::new(PIN.into()))).unwrap();
     session

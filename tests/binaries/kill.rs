@@ -98,7 +98,7 @@ fn a_daemon_killed_at_the_question_of_a_failure_is_told_apart_and_repaired() {
     console.send("I\n");
     let summary = cluster.as_documented(&console.wait_for(PROMPT));
     assert!(summary.contains("createUser was done on server 0(10.0.0.1)\n"), "{summary}");
-    assert!(summary.contains("createUser may have been done on server 2(10.0.0.3)\n"), "{summary}");
+    assert!(summary.contains("createUser was NOT done on server 2(10.0.0.3)\n"), "{summary}");
     assert!(!summary.contains("To repair server 1"), "{summary}");
     daemons.push(cluster.run_hsm(2));
     repair(&mut console, &summary);

@@ -1,5 +1,6 @@
 //! HSMs of a cluster bring each other's keys up to date, each in a process of its own.
 
+use std::fs;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -131,56 +132,47 @@ fn a_key_waits_until_its_owner_is_there_and_monitoring_says_so() {
 }
 
 #[test]
-fn what_was_changed_on_both_sides_stays_until_somebody_decides() {
-    let (cluster, first, second) = two();
-    single(&cluster, "genSymKey -t 31 -s 32 -l key").with_code(0);
-    let both = cluster.servers();
-    drop(second);
-    cluster.write_servers(&both[..1]);
-    label(&cluster, "one");
-    drop(first);
-    let second = cluster.run_hsm(1);
-    cluster.write_servers(&both[1..]);
-    label(&cluster, "other");
-    let first = cluster.run_hsm(0);
-    for hsm in [&first, &second] {
-        hsm.wait_for_log("changed on both HSMs: it stays as it is");
+fn after_alternate_outages_deletion_and_revocation_win() {
+    // More changes than a key remembers, too.
+    for (relabels, is_deleted) in [(1, false), (1, true), (300, true)] {
+        let (cluster, first, second) = two();
+        officer(&cluster, "createUser CU bob crypto12\ny");
+        single(&cluster, "genSymKey -t 31 -s 32 -l key -u 4").with_code(0);
+        let both = cluster.servers();
+        drop(second);
+        cluster.write_servers(&both[..1]);
+        let changes: String =
+            (0..relabels).map(|count| format!("setAttribute 6 3 first{count}\ny\n")).collect();
+        cluster.play(&format!("loginHSM CU alice crypto12\n{changes}shareKey 6 4 0\ny\n")).with_code(0);
+        if is_deleted {
+            single(&cluster, "deleteKey -k 6").with_code(0);
+        }
+        drop(first);
+        let _second = cluster.run_hsm(1);
+        cluster.write_servers(&both[1..]);
+        ["a", "b", "c", "d"].iter().for_each(|text| label(&cluster, text));
+        let _first = cluster.run_hsm(0);
+        cluster.write_servers(&both);
+        wait_until(|| officer(&cluster, "compareHSM").code == Some(0));
+        assert_eq!(single(&cluster, "findSingleKey -k 6").code, Some(is_deleted.into()));
+        cluster.play("loginHSM CU bob crypto12\ngetAttribute 6 3\n").with_code(1);
     }
-    let label_on = |server: &Value| {
-        cluster.write_servers(std::slice::from_ref(server));
-        let shown = cluster.play("loginHSM CU alice crypto12\ngetAttribute 6 3\n").with_code(0).stdout;
-        shown.split("OBJ_ATTR_LABEL\n").nth(1).unwrap().lines().next().unwrap().to_owned()
-    };
-    assert_eq!([label_on(&both[0]), label_on(&both[1])], ["one", "other"]);
-    cluster.write_servers(&both);
-    let compared = officer(&cluster, "compareHSM").with_code(4).stdout;
-    assert!(
-        compared.contains(
-            "\nKey 6: server 0: attributes A; server 1: attributes B (changed on both sides of a cut: it stays so until \
-             syncKey or syncHSM)\n"
-        ),
-        "{compared}"
-    );
-    // A person decides.
-    label(&cluster, "agreed");
-    assert_eq!([label_on(&both[0]), label_on(&both[1])], ["agreed"; 2]);
-    cluster.write_servers(&both);
-    officer(&cluster, "compareHSM").with_code(0);
 }
 
-/// Deleted on one side and changed on the other.
+/// An HSM that was restored from an older copy assigns a handle again.
 #[test]
-fn a_copy_decides_what_the_hsms_leave_to_a_person() {
+fn different_keys_with_one_handle_are_not_merged_and_not_deleted_together() {
     let (cluster, first, second) = two();
-    single(&cluster, "genSymKey -t 31 -s 32 -l key").with_code(0);
-    let both = cluster.servers();
-    drop(second);
-    single(&cluster, "deleteKey -k 6").with_code(1);
-    drop(first);
-    let second = cluster.run_hsm(1);
-    cluster.write_servers(&both[1..]);
-    label(&cluster, "changed");
+    let (store, both) = (cluster.path("hsm0/hsm.redb"), cluster.servers());
+    let older = fs::read(&store).unwrap();
+    single(&cluster, "genSymKey -t 31 -s 32 -l kept").with_code(0);
+    drop((first, second));
+    fs::write(&store, older).unwrap();
     let first = cluster.run_hsm(0);
+    cluster.write_servers(&both[..1]);
+    single(&cluster, "genSymKey -t 31 -s 32 -l doomed").with_code(0);
+    single(&cluster, "deleteKey -k 6").with_code(0);
+    let second = cluster.run_hsm(1);
     for hsm in [&first, &second] {
         hsm.wait_for_log("changed on both HSMs: it stays as it is");
     }

@@ -140,6 +140,14 @@ impl Cluster {
         fs::write(self.config(), config.to_string()).unwrap();
     }
 
+    /// Alters the cluster's entry in the configuration of the library and `cloudhsm-cli`.
+    pub(crate) fn configure_applications(&self, change: impl FnOnce(&mut Value)) {
+        let path = self.path("cloudhsm-pkcs11.cfg");
+        let mut config: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+        change(&mut config["clusters"][0]["cluster"]);
+        fs::write(path, config.to_string()).unwrap();
+    }
+
     /// The servers of the configuration.
     pub(crate) fn servers(&self) -> Vec<Value> {
         let config: Value = serde_json::from_slice(&fs::read(self.config()).unwrap()).unwrap();

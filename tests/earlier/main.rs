@@ -12,6 +12,8 @@ mod library;
 #[path = "../common/process.rs"]
 mod process;
 mod releases;
+#[path = "../common/signer.rs"]
+mod signer;
 
 use std::env;
 use std::fs;

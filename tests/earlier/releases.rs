@@ -6,11 +6,15 @@ use std::sync::Arc;
 
 use client::cluster::{Cluster, Dial, Failure, Question};
 use client::interrupt::Interrupt;
+use client::{Client, Error, Settings};
 use files::config::Config;
+use protocol::creation::Property;
 use protocol::device::DescribePartition;
+use protocol::key::FindKeys;
 use protocol::message::{Call, Hello, OperationId, Round, VERSION, Welcome};
 use protocol::quorum::{GetMValue, Service};
 use protocol::release::FIRST;
+use protocol::search::SearchKeys;
 use protocol::session::Login;
 use protocol::user::{CreateUser, DeleteUser, UserType};
 use protocol::{Operation, Refusal, Request, Secret};
@@ -26,6 +30,8 @@ use wire::link::{Address, Link};
 use wire::pem_file::{load_chain, load_key};
 use wire::verifier::{Trust, client_config};
 
+use crate::process::{cli, run};
+use crate::signer::{create, sign};
 use crate::{Heritage, RELEASES, stop};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -33,7 +39,7 @@ async fn an_older_hsm_refuses_what_it_cannot_do_and_the_login_stays() {
     let left = Heritage::of(RELEASES[0]);
     let daemon = left.run("cluster");
     let config = Config::load(&left.path("cluster/cloudhsm_mgmt_util.cfg")).unwrap();
-    let older = first_release(&left.path("cluster/hsm0"), left.address()).await;
+    let older = release((1, 30), &left.path("cluster/hsm0"), left.address()).await;
     let dial = Dial { address: Address::Socket(older), ..Dial::new(&config.entries()[0]).unwrap() };
     let mut cluster = Cluster::new(vec![dial], Limits::default(), Interrupt::default());
     cluster.open(&[0], |_| (), |_, _| ()).await;
@@ -78,14 +84,66 @@ async fn an_older_client_gets_refusals_that_it_knows() {
     stop(daemon);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_creates_finds_and_deletes_keys_on_an_hsm_without_identities() {
+    let left = Heritage::of("91ca691");
+    let _daemon = left.run("cluster");
+    let config = Config::load(&left.path("cluster/cloudhsm_mgmt_util.cfg")).unwrap();
+    let older = release((7, 67), &left.path("cluster/hsm0"), left.address()).await;
+    let dial = Dial { address: Address::Socket(older), ..Dial::new(&config.entries()[0]).unwrap() };
+    let mut cluster = Client::new(Settings::of_all(vec![dial])).connection(Interrupt::default());
+    let (name, password) = ("alice".to_owned(), Secret::new("crypto123".to_owned()));
+    cluster.log_in(Login { user_type: UserType::Cu, name, password, second_factor: None }).await.unwrap();
+    let quorum = |m| vec![Property::SharedWith(vec!["bob".to_owned()]), Property::Quorum(m)];
+    create(&mut cluster, "new", quorum(3)).await.unwrap_err();
+    let key = create(&mut cluster, "new", quorum(2)).await.unwrap();
+    assert!(matches!(sign(&mut cluster, &key, "new").await, Err(Error::Refused(Refusal::MxnAuthFailed))));
+    cluster.delete(&key).await.unwrap();
+    let search = SearchKeys::Held(FindKeys { label: Some("new".to_owned()), ..FindKeys::default() });
+    assert_eq!(cluster.find(&search).await.unwrap().len(), 1, "one public half");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_of_an_older_release_is_offered_only_keys_that_it_can_hold() {
+    let cluster = crate::cluster::Cluster::activated(2);
+    let both = cluster.run();
+    cluster.play("loginHSM CO admin officer123\ncreateUser CU alice crypto12\ny\n").with_code(0);
+    drop(both);
+    let first = cluster.run_hsm(0);
+    cluster
+        .configure_applications(|cluster| cluster["options"]["disable_key_availability_check"] = true.into());
+    let lines = "login --username alice --role crypto-user --password crypto12\n\
+        key generate-asymmetric-pair ec --curve ed25519 --public-label new --private-label new\n\
+        key generate-symmetric aes --key-length-bytes 16 --label plain\n";
+    run(cli(&["interactive", "--config"]).arg(cluster.path("cloudhsm-pkcs11.cfg")), lines).with_code(0);
+    drop(first);
+    // To the first HSM, the second seems to have version 4.
+    let older = release(
+        (4, 60),
+        &cluster.path("hsm1"),
+        format!("{}:{}", cluster.address(1), cluster.port).parse().unwrap(),
+    )
+    .await;
+    cluster.set(0, |settings| {
+        settings["members"][1] =
+            serde_json::json!({ "node_id": 1, "hostname": "127.0.0.1", "port": older.port() });
+    });
+    cluster.follow_keys(Some(1));
+    let (_first, second) = (cluster.run_hsm(0), cluster.run_hsm(1));
+    second.wait_for_log("keys brought up to date");
+    for (handle, code) in [(7, 1), (8, 0)] {
+        cluster.play(&format!("loginHSM CU alice crypto12\nserver 1\ngetKeyInfo {handle}\n")).with_code(code);
+    }
+}
+
 fn login() -> Login {
     let (name, password) = ("admin".to_owned(), Secret::new("officer123".to_owned()));
     Login { user_type: UserType::Co, name, password, second_factor: None }
 }
 
-/// An HSM as clients knew it in the first release: it says version 1, and hangs up on whatever came later. What it knows,
+/// An HSM as clients knew it with this version and number of operations: it hangs up on all else. What it knows,
 /// `hsmd` answers.
-async fn first_release(folder: &Path, hsm: SocketAddr) -> SocketAddr {
+async fn release(known: (u16, usize), folder: &Path, hsm: SocketAddr) -> SocketAddr {
     let (chain, key) =
         (load_chain(&folder.join("cluster.crt")).unwrap(), load_key(&folder.join("cluster.key")).unwrap());
     let provider = Arc::new(default_provider());
@@ -99,26 +157,31 @@ async fn first_release(folder: &Path, hsm: SocketAddr) -> SocketAddr {
     let address = listener.local_addr().unwrap();
     tokio::spawn(async move {
         while let Ok((tcp, _)) = listener.accept().await {
-            tokio::spawn(serve(tcp, tls.clone(), hsm));
+            tokio::spawn(serve(known, tcp, tls.clone(), hsm));
         }
     });
     address
 }
 
-async fn serve(tcp: TcpStream, tls: TlsAcceptor, hsm: SocketAddr) -> Option<()> {
+async fn serve(
+    (version, operations): (u16, usize),
+    tcp: TcpStream,
+    tls: TlsAcceptor,
+    hsm: SocketAddr,
+) -> Option<()> {
     let mut client = frames(tls.accept(tcp).await.ok()?, MAX_CALL);
     let hello: Hello = decode(&client.next().await?.ok()?).ok()?;
-    let welcome = Welcome { version: 1, hsm_id: "hsm-aaaaaaaaaaa".to_owned() };
+    let welcome = Welcome { version, hsm_id: "hsm-aaaaaaaaaaa".to_owned() };
     client.send(encode(&welcome).unwrap()).await.ok()?;
-    if hello.version != 1 {
+    if hello.version != version {
         return None;
     }
     let tls = Arc::new(client_config(Trust::Nobody, None).unwrap());
-    let mut link = Link::open_as(1, &Address::Socket(hsm), tls, &Limits::default()).await.ok()?;
+    let mut link = Link::open_as(version, &Address::Socket(hsm), tls, &Limits::default()).await.ok()?;
     loop {
         let frame = client.next().await?.ok()?;
         let call: Call = decode(&frame).ok()?;
-        Request::NAMES.iter().take(30).find(|known| **known == call.request.name())?;
+        Request::NAMES.iter().take(operations).find(|known| **known == call.request.name())?;
         let answer;
         (link, answer) = link.call(frame, &Limits::default()).await.ok()?;
         client.send(encode(&answer).unwrap()).await.ok()?;

@@ -37,7 +37,7 @@ fn a_connection_joins_the_login_of_another_for_as_long_as_that_lasts() {
     let newer = lab.ask(ALICE, GetTicket).unwrap();
     assert_eq!(join(&mut lab, "alice", &ticket), Err(Refusal::LoginFailure), "there is a newer one");
     lab.ask(ALICE, Logout).unwrap();
-    assert_eq!(join(&mut lab, "alice", &newer), Err(Refusal::LoginFailure), "the login has ended");
+    assert_eq!(join(&mut lab, "alice", &newer), Err(Refusal::LoginEnded), "the login has ended");
     assert_eq!(lab.attributes(NEW, key).label, "", "who has joined stays");
 }
 

@@ -16,20 +16,28 @@ fn a_key_is_wrapped_with_the_approvals_of_both_keys() {
     let (mut lab, key, wrapping) = with_two_keys();
     assert_eq!(lab.wrap(ALICE, key, wrapping), Err(Refusal::MxnAuthFailed));
     for approved in [key, wrapping] {
-        approve(&mut lab, approved);
+        approve_for(Service::ManageKey, &mut lab, approved);
         let other = if approved == key { wrapping } else { key };
         assert_eq!(lab.wrap(ALICE, key, wrapping), Err(Refusal::MxnAuthFailed));
-        approve(&mut lab, other);
+        approve_for(Service::ManageKey, &mut lab, other);
         assert!(lab.wrap(ALICE, key, wrapping).is_ok());
         assert_eq!(lab.ask(ALICE, ListTokens).unwrap(), [], "both are used up");
     }
     // With a key that needs none, one approval is enough.
     let free = lab.make_aes(ALICE);
     approve(&mut lab, key);
+    assert_eq!(
+        lab.wrap(ALICE, key, free),
+        Err(Refusal::MxnAuthFailed),
+        "an approval to sign does not export"
+    );
+    approve_for(Service::ManageKey, &mut lab, key);
     assert!(lab.wrap(ALICE, key, free).is_ok());
     approve(&mut lab, wrapping);
     assert!(lab.wrap(ALICE, free, wrapping).is_ok());
-    assert_eq!(lab.ask(ALICE, ListTokens).unwrap(), []);
+    let left: Vec<_> =
+        lab.ask(ALICE, ListTokens).unwrap().iter().map(|row| (row.about.service, row.about.key)).collect();
+    assert_eq!(left, [(Service::UseKey, key)]);
 }
 
 #[test]
@@ -76,7 +84,11 @@ pub(crate) fn with_two_keys() -> (KeyUsers, KeyHandle, KeyHandle) {
 
 /// Alice gets a token to use the key, which both approve.
 fn approve(lab: &mut KeyUsers, key: KeyHandle) {
-    let get = GetToken { service: Service::UseKey, name: "alice".to_owned(), key };
+    approve_for(Service::UseKey, lab, key);
+}
+
+fn approve_for(service: Service, lab: &mut KeyUsers, key: KeyHandle) {
+    let get = GetToken { service, name: "alice".to_owned(), key };
     let tokens = Token::to_bytes(&lab.ask(ALICE, get).unwrap());
     for (officer, name) in ["alice", "bob"].into_iter().enumerate() {
         let (user_type, name) = (UserType::Cu, name.to_owned());

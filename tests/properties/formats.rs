@@ -13,7 +13,7 @@ use protocol::key::{
     Curve, DeleteKey, GenerateByTemplate, GenerateKey, KeyHandle, KeySpec, Lifetime, Template,
 };
 use protocol::key_templates::KeyTemplates;
-use protocol::message::{Call, OperationId, Response, Round};
+use protocol::message::{Call, OperationId, Reservation, Response, Round, Terms};
 use protocol::quorum::Service;
 use protocol::session::{JoinLogin, Ticket};
 use protocol::stored_certificate::CertificateId;
@@ -25,6 +25,7 @@ use wire::frame::{decode, encode};
 use crate::key_users::{ALICE, KeyUsers};
 use crate::keys::own_template;
 use crate::model::World;
+use protocol::search::KeyRef;
 
 #[test]
 fn the_wire_format_is_the_first_releases() {
@@ -127,8 +128,10 @@ fn the_past_of_a_key_is_as_other_members_have_it() {
     let second = format!("{}0106{expected}", hex(&lab.world.hsm));
     let third = format!("{second}00");
     let fourth = format!("{third}000000");
-    assert_eq!(snapshot, format!("{fourth}00"), "no certificates, no trust anchors, no templates");
-    for earlier in [format!("02{second}"), format!("03{third}"), format!("04{fourth}")] {
+    let fifth = format!("{fourth}00");
+    assert_eq!(snapshot, format!("{fifth}00"), "no certificates, no trust anchors, no templates");
+    for earlier in [format!("02{second}"), format!("03{third}"), format!("04{fourth}"), format!("05{fifth}")]
+    {
         assert!(Hsm::read_snapshot(&bytes(&earlier)).is_ok_and(|hsm| hex(&hsm.snapshot()) == snapshot));
     }
 }
@@ -319,4 +322,14 @@ fn create_user() -> Request {
 
 fn hex(message: &impl Serialize) -> String {
     HEXLOWER.encode(&encode(message).unwrap())
+}
+
+#[test]
+fn terms_follow_their_call() {
+    let keys = vec![KeyRef { handle: KeyHandle(6), identity: [7; 16] }];
+    let terms = Terms { keys, reservation: Some(Reservation::Release) };
+    let frame = bytes(&format!("004302{}", hex(&terms)));
+    assert_eq!(hex(&terms), format!("0106{}0102", "07".repeat(16)));
+    let (call, read) = wire::frame::decode_call(&frame).unwrap();
+    assert_eq!((call.request.name(), read), ("SearchKeys", terms));
 }

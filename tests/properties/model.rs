@@ -212,7 +212,7 @@ impl World {
         worked: Option<&Worked>,
     ) -> Decision {
         let (now, certificates) = (self.now, &certificates());
-        let env = Env { now, members: &[], max_connections: 900, certificates, worked };
+        let env = Env { now, members: &[], max_connections: 900, certificates, worked, keys: &[] };
         self.hsm.decide(request, round, session, &env)
     }
 

@@ -8,6 +8,7 @@ use protocol::attribute::{Attribute, ReadAttributes, SetAttribute, Value};
 use protocol::certificate::{CertificateKind, GetCertificate};
 use protocol::cipher::{Authenticate, CipherMechanism, Decrypt, Encrypt, MacMechanism, VerifyCode};
 use protocol::compare::{PrintKeys, PrintUsers};
+use protocol::creation::{CreateKeys, KeySource};
 use protocol::device::{DescribeHsm, DescribePartition, ListMembers};
 use protocol::key::{
     CreatePublicByTemplate, CreatePublicKey, DeleteKey, DescribeKey, FindHeldKeys, FindKeys,
@@ -25,6 +26,7 @@ use protocol::quorum::{
     ApproveToken, DeleteTokens, GetMValue, GetToken, ListTokens, RegisterQuorumKey, Service, SetMValue,
 };
 use protocol::random::GenerateRandom;
+use protocol::search::SearchKeys;
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::session::{GetTicket, JoinLogin, Logout, Ticket};
 use protocol::stored_certificate::{
@@ -207,6 +209,9 @@ fn of_keys_in_and_out() -> Vec<Row> {
         (Request::SetKeyTemplates(SetKeyTemplates { handle, templates: KeyTemplates::default() }), &[CU]),
         (Request::ReadKeyTemplates(ReadKeyTemplates { handle }), &[CU]),
         (Request::UnwrapHost(decrypt), &[CU]),
+        (Request::SearchKeys(SearchKeys::Held(FindKeys::default())), &[CU]),
+        (Request::SearchKeys(SearchKeys::All), &[CO, AU]),
+        (create_keys(), &[CU]),
         (Request::CreatePublicKey(public), &[CU]),
         (Request::CreatePublicByTemplate(public_by_template), &[CU]),
         (Request::ReadPublicKey(ReadPublicKey { handle }), &[CU]),
@@ -275,4 +280,9 @@ fn of_mutual_tls() -> Vec<Row> {
         // Of the COs only the one called admin.
         (Request::SetMutualTls(SetMutualTls { is_enforced: true }), &[]),
     ]
+}
+
+fn create_keys() -> Request {
+    let source = KeySource::Generate(GenerateByTemplate { spec: KeySpec::TripleDes, templates: Vec::new() });
+    Request::CreateKeys(CreateKeys { source, properties: Vec::new() })
 }

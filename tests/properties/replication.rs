@@ -1,6 +1,6 @@
 //! HSMs of one cluster that follow each other's keys: random histories, cuts and kills.
 
-use hsm::{Event, Offered, Order, State, Verdict};
+use hsm::{Event, State, Verdict};
 use proptest::prelude::*;
 use protocol::message::OperationId;
 use protocol::user::UserType;
@@ -32,26 +32,17 @@ proptest! {
     }
 
     #[test]
-    fn all_become_equal_but_for_what_has_no_order(steps in prop::collection::vec(step(), 1..60)) {
+    fn all_become_equal_also_after_changes_on_both_sides_of_a_cut(steps in prop::collection::vec(step(), 1..60)) {
         let mut cluster = Cluster::new();
         for step in &steps {
             cluster.happen(step, false)?;
         }
-        cluster.exchange_all()?;
+        for _ in 0..4 {
+            cluster.exchange_all()?;
+        }
         for handle in cluster.keys.clone() {
-            for (one, other) in [(0, 1), (1, 2), (2, 0)] {
-                let [one, other] = cluster.members.get_disjoint_mut([one, other]).unwrap();
-                let states = [&one, &other].map(|member| member.hsm().version(handle).map(|version| version.state));
-                let alive = states.map(|state| state.filter(|state| *state != State::DELETED));
-                if alive[0] == alive[1] {
-                    continue;
-                }
-                for (own, theirs) in [(&one, &other), (&other, &one)] {
-                    let offered = theirs.hsm().offer(&[handle]);
-                    let Some(Offered { version, past, .. }) = offered.first() else { continue };
-                    prop_assert_eq!(own.hsm().order(handle, *version, Some(past)), Order::Unordered);
-                }
-            }
+            let states = cluster.versions(handle).into_iter().map(|version| version.map_or(State::DELETED, |of| of.state));
+            prop_assert_eq!(states.collect::<std::collections::BTreeSet<_>>().len(), 1);
         }
     }
 

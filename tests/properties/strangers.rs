@@ -25,7 +25,13 @@ struct Flood {
 
 impl Flood {
     async fn refused(&self, request: &Request, round: Round) -> Refusal {
-        let attempt = Attempt { request: request.clone().into(), round, caller: self.session, worked: None };
+        let attempt = Attempt {
+            request: request.clone().into(),
+            round,
+            caller: self.session,
+            worked: None,
+            keys: Vec::new(),
+        };
         match self.engine.decide(attempt).await {
             Verdict::Refused(refusal) => refusal,
             Verdict::Reply(_) | Verdict::Needs(_) => panic!("a stranger may not"),

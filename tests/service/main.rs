@@ -8,6 +8,9 @@ mod hsm_types;
 mod life;
 mod reach;
 mod recorded;
+mod replacement;
+#[path = "../common/signer.rs"]
+mod signer;
 #[path = "../common/test_keys.rs"]
 mod test_keys;
 mod time;

@@ -27,9 +27,12 @@ mod client;
 mod cluster;
 #[path = "../common/process.rs"]
 mod process;
+#[path = "../common/signer.rs"]
+mod signer;
 
 mod faults;
 mod figures;
+mod history;
 mod keeper;
 mod keysmiths;
 mod model;
@@ -73,7 +76,11 @@ fn main() {
     }
     let time = Duration::from_secs(seconds);
     let soak = move || Ok(play::soak(seed, time, Scale::of(time))?);
-    libtest_mimic::run(&usual, vec![Trial::test("soak", soak)]).exit();
+    let seconds = env::var("HISTORY_SECONDS").map_or(seconds, |given| given.parse().unwrap());
+    let history = move || Ok(history::play(seed, Duration::from_secs(seconds))?);
+    // One after the other: the soak measures times and memory.
+    let usual = libtest_mimic::Arguments { test_threads: Some(1), ..usual };
+    libtest_mimic::run(&usual, vec![Trial::test("soak", soak), Trial::test("history", history)]).exit();
 }
 
 /// Says that the program has been started in its namespace.

@@ -54,7 +54,7 @@ const ROOMS: &[Room] = &[
     },
     Room {
         name: "cli",
-        inside: "common console foreign key_file session signing",
+        inside: "common console foreign key_file signing waiting",
         outside: "aws_lc_rs::rand clap tokio",
     },
     Room { name: "shell", inside: "cli cmu command console kmu outcome", outside: "clap" },

@@ -7,6 +7,7 @@ use crate::cluster::{
 };
 use protocol::Operation;
 use protocol::key::{DescribeKey, KeyHandle};
+use protocol::quorum::{DeleteTokens, ListTokens, Token};
 
 /// The answer of each HSM of a scope, with its number.
 pub type Answers<R> = Vec<(usize, Answer<R>)>;
@@ -34,6 +35,17 @@ pub async fn ask<O: Operation>(
 ) -> Result<Answers<O::Reply>, Unaskable> {
     let answers = cluster.read(scope, operation).await?;
     Ok(scope.iter().copied().zip(answers).collect())
+}
+
+/// As [`ask`], of one HSM.
+pub(crate) async fn ask_single<O: Operation>(
+    cluster: &mut Cluster,
+    number: usize,
+    operation: O,
+) -> Answer<O::Reply> {
+    let mut answers =
+        cluster.read(&[number], operation).await.map_err(|error| Failure::Refused(error.refusal()))?;
+    answers.pop().unwrap_or_else(|| Err(not_asked()))
 }
 
 /// Makes one of these HSMs do this: the first that can be reached. Returns its number, too.
@@ -66,6 +78,9 @@ pub async fn ask_one_this<O: Operation>(
     let mut failed = Vec::new();
     for number in candidates {
         let Some(answer) = cluster.perform(&[*number], question).await.pop() else { continue };
+        if O::SERVICE.is_some() && matches!(answer, Ok(_) | Err(Failure::NoAnswer(_))) {
+            spend(cluster, *number).await;
+        }
         match answer {
             Ok(reply) => return Ok((*number, reply)),
             Err(failure @ (Failure::NotReached(_) | Failure::Limited)) => failed.push((*number, failure)),
@@ -125,27 +140,39 @@ pub async fn change<O: Operation>(
     operation: O,
 ) -> Result<Answers<O::Reply>, Unchanged<O::Reply>> {
     let question = Question::new(operation).map_err(Unchanged::Unaskable)?;
-    let mut collector = Collector::new(scope);
-    let agreement = cluster.agree(scope, &question, &mut collector).await;
-    if collector.is_vetoed {
-        return Err(Unchanged::Refused(collector.answers()));
-    }
-    cluster.carry_out(agreement, &question, &mut collector).await;
-    Ok(collector.answers())
+    change_this(cluster, scope, &question, Choice::LeaveOut).await.map_err(Unchanged::Refused)
+}
+
+/// As [`change`], with a choice about the HSMs that do not answer.
+pub(crate) async fn change_this<O: Operation>(
+    cluster: &mut Cluster,
+    scope: &[usize],
+    question: &Question<O>,
+    silent: Choice,
+) -> Result<Answers<O::Reply>, Answers<O::Reply>> {
+    let mut collector = Collector::new(scope, silent);
+    let changed = cluster.change(scope, question, &mut collector).await;
+    let is_unchanged = collector.is_vetoed && changed.done.is_empty() && changed.unknown.is_empty();
+    if is_unchanged { Err(collector.answers()) } else { Ok(collector.answers()) }
+}
+
+/// The answer of an HSM that agreed to a change which another one stopped.
+pub(crate) fn not_asked() -> Failure {
+    Failure::NotReached("not asked".to_owned())
 }
 
 /// Collects the answers while a change is made.
 struct Collector<R> {
     answers: BTreeMap<usize, Answer<R>>,
     is_vetoed: bool,
+    silent: Choice,
 }
 
 impl<R> Collector<R> {
-    fn new(scope: &[usize]) -> Self {
+    fn new(scope: &[usize], silent: Choice) -> Self {
         // An HSM that is never asked keeps this answer.
-        let not_asked = || Err(Failure::NotReached("not asked".to_owned()));
-        let answers = scope.iter().map(|number| (*number, not_asked())).collect();
-        Self { answers, is_vetoed: false }
+        let answers = scope.iter().map(|number| (*number, Err(not_asked()))).collect();
+        Self { answers, is_vetoed: false, silent }
     }
 
     fn answers(self) -> Answers<R> {
@@ -156,14 +183,13 @@ impl<R> Collector<R> {
 impl<O: Operation> Supervisor<O> for Collector<O::Reply> {
     fn failed(&mut self, server: &Server, failure: &Failure) -> Choice {
         self.answers.insert(server.number(), Err(failure.clone()));
-        match failure {
+        let choice = match failure {
             // `Veto`, not `Stop`: the caller learns of all HSMs that refuse.
-            Failure::Refused(_) | Failure::Interrupted => {
-                self.is_vetoed = true;
-                Choice::Veto
-            }
-            Failure::NotReached(_) | Failure::NoAnswer(_) | Failure::Limited => Choice::LeaveOut,
-        }
+            Failure::Refused(_) | Failure::Interrupted => Choice::Veto,
+            Failure::NotReached(_) | Failure::NoAnswer(_) | Failure::Limited => self.silent,
+        };
+        self.is_vetoed |= choice == Choice::Veto;
+        choice
     }
 
     fn done(&mut self, server: &Server, reply: O::Reply) {
@@ -175,4 +201,25 @@ impl<O: Operation> Supervisor<O> for Collector<O::Reply> {
 pub async fn reconnect(cluster: &mut Cluster) -> Vec<(usize, Reconnected)> {
     let everywhere = cluster.everywhere();
     cluster.reconnect(&everywhere).await
+}
+
+/// A file has a token of each HSM, and is good for one operation. After one HSM has used its token, or may have, this
+/// deletes those of the others.
+async fn spend(cluster: &mut Cluster, used: usize) {
+    if cluster.approved.is_empty() {
+        return;
+    }
+    let left = ask(cluster, &[used], ListTokens).await.unwrap_or_default().pop();
+    let left = left.and_then(|(_, rows)| rows.ok()).unwrap_or_default();
+    let is_spent = |file: &mut Vec<u8>| {
+        !Token::parse_file(file)
+            .unwrap_or_default()
+            .iter()
+            .any(|token| left.iter().any(|row| row.about == token.about))
+    };
+    let others: Vec<_> = cluster.everywhere().into_iter().filter(|number| *number != used).collect();
+    for file in cluster.approved.extract_if(.., is_spent).collect::<Vec<_>>() {
+        // Where there is no connection, there is no token.
+        let _ = ask(cluster, &others, DeleteTokens::OfFile(file)).await;
+    }
 }

@@ -7,6 +7,10 @@
 //! Every front end stands on this crate. It returns values; what a person reads or types, and which files are written, is
 //! the front end's. Long work reports its progress to a callback and ends on an [`interrupt`].
 //!
+//! A [`Client`] is the cluster as one HSM: it discovers the members, keeps a login and a pool of [`Connection`]s, fails over,
+//! and never reports a change that missed a member as a success. `cloudhsm-cli` and the PKCS #11 library only translate to
+//! it. The old consoles report on each configured server, and use the layer below:
+//!
 //! | to | call |
 //! | --- | --- |
 //! | log in and out everywhere | [`login`] |
@@ -20,9 +24,21 @@
 pub mod ask;
 pub mod attestation;
 pub mod cluster;
+mod connection;
 pub mod copying;
+mod error;
+mod idle;
 pub mod interrupt;
 pub mod keys;
 pub mod login;
+mod membership;
+mod pool;
+mod settings;
+mod state;
 pub mod tokens;
 pub mod transport;
+
+pub use connection::{Connection, Coverage, Key};
+pub use error::{Error, Missed};
+pub use pool::Client;
+pub use settings::Settings;

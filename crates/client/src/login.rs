@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::ask::{Answers, ask};
-use crate::cluster::{Cluster, Failure, Question, Server, Unaskable};
-use protocol::Secret;
+use crate::ask::{Answers, ask, ask_single};
+use crate::cluster::{Answer, Cluster, Failure, Server, Unaskable};
 use protocol::session::{GetTicket, JoinLogin, Login, Logout, Ticket};
+use protocol::{Refusal, Secret};
 
 /// Logs in to every HSM. [`outcome`] says whether the user is logged in.
 ///
@@ -49,12 +49,12 @@ pub struct Joinable {
     known: Mutex<Known>,
 }
 
-/// The HSMs' answers to the login, by their numbers.
+/// The HSMs' answers to the login, by their ids.
 #[derive(Default)]
 struct Known {
-    tickets: BTreeMap<usize, Ticket>,
+    tickets: BTreeMap<String, Ticket>,
     /// They are not asked again: they would count wrong passwords, and lock the user out.
-    refused: BTreeSet<usize>,
+    refused: BTreeSet<String>,
 }
 
 /// Why nobody is logged in.
@@ -85,61 +85,80 @@ impl Joinable {
             log_out(cluster).await?;
             return Err(reason);
         }
+        Ok(Self::of(cluster, &cluster.everywhere(), login).await)
+    }
+
+    /// Takes over a login that these HSMs have accepted.
+    pub(crate) async fn of(cluster: &mut Cluster, scope: &[usize], login: Login) -> Self {
         let joinable = Self { login, known: Mutex::default() };
-        joinable.get_tickets(cluster, &cluster.everywhere()).await?;
-        Ok(joinable)
+        joinable.get_tickets(cluster, scope).await;
+        joinable
+    }
+
+    pub(crate) fn login(&self) -> &Login {
+        &self.login
     }
 
     /// From now on the user has this password.
     pub fn set_password(&mut self, password: Secret) {
         self.login.password = password;
+        self.known = Mutex::default();
     }
 
-    /// Logs these connections in wherever nobody is logged in. An HSM that does not know the ticket gets the password: it was
-    /// restarted, or not reached before.
+    /// Logs these connections in wherever nobody is logged in.
     pub async fn join(&self, cluster: &mut Cluster) {
-        let by_ticket = self.without_login(cluster).into_iter().filter_map(|number| self.joining(number));
-        let by_ticket: Vec<_> = by_ticket.collect();
-        if !by_ticket.is_empty() {
-            let joined = cluster.start(&by_ticket).await;
-            cluster.finish(joined);
+        let without = cluster.servers().iter().filter(|server| server.login().is_none());
+        for number in without.map(Server::number).collect::<Vec<_>>() {
+            let _ = self.join_one(cluster, number).await;
         }
-        let by_password = self.without_login(cluster);
-        if by_password.is_empty() {
-            return;
+    }
+
+    /// Logs one connection in. An HSM that does not know the ticket gets the password, unless the ticket shows that it would
+    /// count as a wrong one. [`Refusal::LoginEnded`] means that the login is over, for the whole cluster.
+    pub(crate) async fn join_one(&self, cluster: &mut Cluster, number: usize) -> Answer<()> {
+        let id = hsm_id(cluster, number);
+        let own = self.known().tickets.get(&id).cloned();
+        if let Some(ticket) = own.clone().or_else(|| self.known().tickets.values().next().cloned()) {
+            let join = JoinLogin { user_type: self.login.user_type, name: self.login.name.clone(), ticket };
+            match ask_single(cluster, number, join).await {
+                Err(Failure::Refused(Refusal::LoginFailure | Refusal::OlderRelease)) => {}
+                Err(Failure::Refused(Refusal::PasswordChanged)) if own.is_some() => {
+                    return Err(Failure::Refused(Refusal::LoginEnded));
+                }
+                answer => return answer,
+            }
         }
-        let answers = ask(cluster, &by_password, self.login.clone()).await.unwrap_or_default();
-        let refused = answers.iter().filter(|(_, answer)| matches!(answer, Err(Failure::Refused(_))));
-        self.known().refused.extend(refused.map(|(number, _)| *number));
-        let accepted: Vec<_> =
-            answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(number, _)| *number).collect();
-        // Without tickets, the next connection gives the password again.
-        let _ = self.get_tickets(cluster, &accepted).await;
-    }
-
-    fn without_login(&self, cluster: &Cluster) -> Vec<usize> {
-        let known = self.known();
-        let servers = cluster.servers().iter().filter(|server| server.is_connected() && server.is_trusted());
-        let strange = servers.filter(|server| server.login().is_none()).map(Server::number);
-        strange.filter(|number| !known.refused.contains(number)).collect()
-    }
-
-    fn joining(&self, number: usize) -> Option<(usize, Question<JoinLogin>)> {
-        let ticket = self.known().tickets.get(&number).cloned()?;
-        let join = JoinLogin { user_type: self.login.user_type, name: self.login.name.clone(), ticket };
-        Some((number, Question::new(join).ok()?))
-    }
-
-    async fn get_tickets(&self, cluster: &mut Cluster, scope: &[usize]) -> Result<(), Unaskable> {
-        let answers = ask(cluster, scope, GetTicket).await?;
-        let tickets = answers.into_iter().filter_map(|(number, answer)| Some((number, answer.ok()?)));
-        self.known().tickets.extend(tickets);
+        if self.login.second_factor.is_some() {
+            return Err(Failure::Refused(Refusal::SecondFactorMissing));
+        }
+        let wrong = Err(Failure::Refused(Refusal::LoginFailure));
+        if self.known().refused.contains(&id) {
+            return wrong;
+        }
+        let answer = ask_single(cluster, number, self.login.clone()).await;
+        if answer == wrong {
+            self.known().refused.insert(id);
+        }
+        answer?;
+        self.get_tickets(cluster, &[number]).await;
         Ok(())
+    }
+
+    /// Without a ticket, the next connection gives the password again.
+    async fn get_tickets(&self, cluster: &mut Cluster, scope: &[usize]) {
+        let answers = ask(cluster, scope, GetTicket).await.unwrap_or_default();
+        let tickets =
+            answers.into_iter().filter_map(|(number, answer)| Some((hsm_id(cluster, number), answer.ok()?)));
+        self.known().tickets.extend(tickets);
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn hsm_id(cluster: &Cluster, number: usize) -> String {
+    cluster.servers().get(number).and_then(Server::hsm_id).unwrap_or_default().to_owned()
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Tokens, which others sign to approve an operation.
 
-use crate::ask::ask;
-use crate::cluster::{Cluster, Failure, Server, Unaskable};
-use protocol::quorum::{GetToken, Token};
+use crate::ask::{Answers, ask};
+use crate::cluster::{Cluster, Failure, Question, Server, Unaskable};
+use protocol::quorum::{ApproveToken, GetToken, Token};
 
 /// Why there is no token of an HSM.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -37,4 +37,45 @@ pub async fn get_tokens(
         )
     });
     Ok(checked.collect())
+}
+
+/// The answers to approvals, in their order. An HSM that failed is not asked about the later ones.
+#[derive(Default)]
+pub struct Submission {
+    /// Whether the HSMs would accept each.
+    pub rehearsed: Vec<Answers<()>>,
+    /// Empty if one was refused.
+    pub performed: Vec<Answers<()>>,
+}
+
+/// Submits signatures of tokens: all of them, or none if an HSM refuses one.
+///
+/// # Errors
+///
+/// If one cannot be sent to any HSM.
+pub async fn approve(
+    cluster: &mut Cluster,
+    scope: &[usize],
+    approvals: Vec<ApproveToken>,
+) -> Result<Submission, Unaskable> {
+    let files: Vec<_> = approvals.iter().map(|approval| approval.tokens.clone()).collect();
+    let questions: Vec<_> = approvals.into_iter().map(Question::new).collect::<Result<_, _>>()?;
+    let (mut willing, mut submission) = (scope.to_vec(), Submission::default());
+    let narrow = |answers: Vec<_>, willing: &mut Vec<usize>| {
+        let answers: Answers<()> = willing.iter().copied().zip(answers).collect();
+        willing.retain(|number| answers.contains(&(*number, Ok(()))));
+        answers
+    };
+    for question in &questions {
+        submission.rehearsed.push(narrow(cluster.rehearse(&willing, question).await, &mut willing));
+    }
+    if submission.rehearsed.iter().flatten().any(|(_, answer)| matches!(answer, Err(Failure::Refused(_)))) {
+        return Ok(submission);
+    }
+    for question in &questions {
+        submission.performed.push(narrow(cluster.perform(&willing, question).await, &mut willing));
+    }
+    cluster.approved.extend(files);
+    cluster.approved.dedup();
+    Ok(submission)
 }

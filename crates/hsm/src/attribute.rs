@@ -29,7 +29,8 @@ impl Decide for SetAttribute {
             Event::AttributeSet { handle, attribute, value }
         };
         let guards = if is_about_trust { case.guards(key) } else { Vec::new() };
-        Ok(Decided::new((), [set].into_iter().chain(guards).collect()))
+        let templates = case.hsm.templates_of_copy(handle, key).filter(|_| becomes_token);
+        Ok(Decided::new((), [set].into_iter().chain(templates).chain(guards).collect()))
     }
 }
 

@@ -136,6 +136,7 @@ impl Case<'_> {
     fn answer(&self, request: &Request) -> Ruling<Reply> {
         self.must_have_owner(request)?;
         self.permit(request)?;
+        self.must_mean_these_keys()?;
         let tokens = self.approvals(request)?;
         let mut decided = request.visit(self)?;
         // To insert a copy that equals what is there changes nothing, and costs no approvals.

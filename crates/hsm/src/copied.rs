@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::{Material, PasswordHash, QuorumKey};
 use protocol::attribute::Attributes;
 use protocol::key::KeyHandle;
+use protocol::key::KeyType;
 use protocol::key_templates::KeyTemplates;
+use protocol::release::{FIFTH, SEVENTH};
 use protocol::user::UserType;
 
 /// The content of a masked object. Users are named, as their numbers differ from HSM to HSM.
@@ -84,5 +86,14 @@ impl From<Read> for Copied {
                 Self::Key(CopiedKey { templates: Some(templates), ..key })
             }
         }
+    }
+}
+
+impl CopiedKey {
+    /// The first version whose HSMs can hold it; `None` if all that replicate can.
+    #[must_use]
+    pub fn since(&self) -> Option<u16> {
+        let is_of_fifth = self.attributes.key_type == KeyType::MlDsa || self.attributes.is_ed25519();
+        self.templates.as_ref().map(|_| SEVENTH).or(is_of_fifth.then_some(FIFTH))
     }
 }

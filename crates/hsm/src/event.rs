@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::OfferedCertificate;
 use super::audit::{AuditRecord, KeyRecord, Tallied};
 use super::done::Performed;
 use super::mutual_tls::MutualTlsChange;
@@ -102,6 +103,8 @@ pub enum Event {
     KeyTemplatesSet { handle: KeyHandle, templates: KeyTemplates },
     /// A copy of a key, which has just come, has the templates of the key. This is no change of its own.
     KeyTemplatesCopied { handle: KeyHandle, templates: KeyTemplates },
+    /// A certificate, or its removal, was replicated from another HSM.
+    CertificateFollowed(OfferedCertificate),
 }
 
 impl Event {
@@ -146,6 +149,7 @@ impl Event {
             | Self::MValueSet { .. }
             | Self::CertificateStored { .. }
             | Self::CertificateRemoved(_)
+            | Self::CertificateFollowed(_)
             | Self::MutualTlsChanged(_)
             | Self::KeyTemplatesSet { .. }
             | Self::KeyTemplatesCopied { .. } => true,

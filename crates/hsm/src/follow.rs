@@ -37,7 +37,7 @@ pub struct Followed {
     pub taken: Vec<KeyHandle>,
     /// Newer keys that it cannot have yet, and why: a user is missing, there is no room, or a session key has the handle.
     pub waiting: Vec<(KeyHandle, Refusal)>,
-    /// Keys that were changed on both HSMs since they were the same: both stay as they are.
+    /// Handles that name different keys on the two HSMs: both stay as they are.
     pub unordered: Vec<KeyHandle>,
 }
 
@@ -79,7 +79,7 @@ impl Hsm {
     /// The audit records of what it has offered. They name the AU, who copies keys in the original, too.
     #[must_use]
     pub fn offered(&self, handles: &[KeyHandle], now: u64) -> Vec<Event> {
-        let offer = |handle: &KeyHandle| (EXTRACT, *handle, KeyField::of(self.class_of(*handle)));
+        let offer = |handle: &KeyHandle| (EXTRACT, Some((*handle, KeyField::of(self.class_of(*handle)))));
         self.recorded(handles.iter().map(offer).collect(), now)
     }
 
@@ -90,15 +90,17 @@ impl Hsm {
         let (mut taken, mut waiting, mut unordered) = (Vec::new(), Vec::new(), Vec::new());
         let mut room = MAX_KEYS.saturating_sub(self.keys.len());
         let mut answered = BTreeSet::new();
-        for Offered { handle, version, past, performed, key } in offered {
-            match self.order(handle, version, Some(&past)) {
+        for offered in offered {
+            let handle = offered.handle;
+            let next = match self.order(handle, offered.version, Some(&offered.past)) {
                 Order::Known => continue,
-                Order::Unordered => {
-                    unordered.push(handle);
-                    continue;
-                }
-                Order::Newer => {}
-            }
+                Order::Unordered => self.merged(offered),
+                Order::Newer => Some(offered),
+            };
+            let Some(Offered { version, past, performed, key, .. }) = next else {
+                unordered.push(handle);
+                continue;
+            };
             let key = match key.map(|copied| self.taken(handle, &copied, &mut room)).transpose() {
                 Ok(key) => key,
                 Err(refusal) => {
@@ -109,7 +111,10 @@ impl Hsm {
             // A key that only counts more changes is no news to the audit log, nor is the end of one that was never here.
             if self.version(handle).map_or(key.is_some(), |own| own.state != version.state) {
                 let class = key.as_ref().map(|key| key.attributes.class).or(self.class_of(handle));
-                done.push((if key.is_some() { INSERT } else { DESTROY }, handle, KeyField::of(class)));
+                done.push((
+                    if key.is_some() { INSERT } else { DESTROY },
+                    Some((handle, KeyField::of(class))),
+                ));
             }
             let past = self.pasts.get(handle).map_or_else(|| past.clone(), |own| past.joined(own));
             taken.push(handle);
@@ -163,7 +168,11 @@ impl Hsm {
     }
 
     /// Records of the AU's deeds, between a login and a logout.
-    fn recorded(&self, deeds: Vec<(Opcode, KeyHandle, KeyField)>, now: u64) -> Vec<Event> {
+    pub(super) fn recorded(
+        &self,
+        deeds: Vec<(Opcode, Option<(KeyHandle, KeyField)>)>,
+        now: u64,
+    ) -> Vec<Event> {
         if deeds.is_empty() {
             return Vec::new();
         }
@@ -172,8 +181,7 @@ impl Hsm {
         let deed =
             |opcode, user, key| AuditedCommand { opcode, refusal: None, session: SessionId(0), user, key };
         let (login, logout) = (deed(LOGIN, au.clone(), None), deed(LOGOUT, au, None));
-        let deeds =
-            deeds.into_iter().map(|(opcode, handle, field)| deed(opcode, None, Some((handle, field))));
+        let deeds = deeds.into_iter().map(|(opcode, key)| deed(opcode, None, key));
         let mut head: AuditHead = self.audit.clone();
         let record = |deed| {
             let record = head.next(deed, now, self.reboots);

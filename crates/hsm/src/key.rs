@@ -85,6 +85,13 @@ impl Key {
         self.material.fingerprint == other.material.fingerprint
     }
 
+    /// Whether it can get this M value, which is set once.
+    pub(super) fn takes_quorum(&self, m: u8) -> bool {
+        let approvers = self.shared_with.len().saturating_add(1).min(MAX_SHARED);
+        let is_fit = self.attributes.token && self.attributes.class != KeyClass::Public && self.m_value < 2;
+        is_fit && (2..=approvers).contains(&m.into())
+    }
+
     fn lifetime(&self) -> Lifetime {
         if self.attributes.token { Lifetime::Token } else { Lifetime::Session }
     }
@@ -208,9 +215,7 @@ impl Decide for ShareKey {
 impl Decide for SetKeyQuorum {
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
         let (handle, key) = (self.handle, case.own_key(self.handle)?);
-        let approvers = key.shared_with.len().saturating_add(1).min(MAX_SHARED);
-        let is_fit = key.attributes.token && key.attributes.class != KeyClass::Public && key.m_value < 2;
-        if !is_fit || self.m < 2 || usize::from(self.m) > approvers {
+        if !key.takes_quorum(self.m) {
             return Err(Refusal::InvalidInput.into());
         }
         let key = Key { m_value: self.m, ..Key::clone(key) };

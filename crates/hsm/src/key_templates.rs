@@ -13,17 +13,7 @@ const MAX_BYTES: usize = 512;
 
 impl Decide for SetKeyTemplates {
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let key = case.own_key(self.handle)?;
-        let KeyTemplates { wrap, unwrap } = &self.templates;
-        let is_for_class = match key.attributes.class {
-            KeyClass::Public => unwrap.is_empty(),
-            KeyClass::Private => wrap.is_empty(),
-            KeyClass::Secret => true,
-        };
-        let is_fit = is_for_class && !self.templates.is_empty() && is_template(wrap) && is_template(unwrap);
-        if !is_fit || key.templates.is_some() {
-            return Err(Refusal::InvalidInput.into());
-        }
+        must_suit(&self.templates, case.own_key(self.handle)?)?;
         let (handle, templates) = (self.handle, self.templates.clone());
         Ok(Decided::done(Event::KeyTemplatesSet { handle, templates }))
     }
@@ -42,7 +32,7 @@ impl Hsm {
 
     /// The event that gives a copy of a key its templates: that of the key itself does not have them.
     pub(super) fn templates_of_copy(&self, handle: KeyHandle, copy: &Key) -> Option<Event> {
-        let present = self.keys.get(handle).ok().filter(|present| present.has_value_of(copy));
+        let present = self.keys.token(handle).ok().filter(|present| present.has_value_of(copy));
         let present = present.and_then(|present| present.templates.as_ref());
         let templates = owned(copy);
         (present != copy.templates.as_ref()).then_some(Event::KeyTemplatesCopied { handle, templates })
@@ -53,6 +43,17 @@ impl Key {
     pub(super) fn set_templates(&mut self, templates: &KeyTemplates) {
         self.templates = (!templates.is_empty()).then(|| Arc::new(templates.clone()));
     }
+}
+
+pub(super) fn must_suit(templates: &KeyTemplates, key: &Key) -> Result<(), Refusal> {
+    let KeyTemplates { wrap, unwrap } = templates;
+    let is_for_class = match key.attributes.class {
+        KeyClass::Public => unwrap.is_empty(),
+        KeyClass::Private => wrap.is_empty(),
+        KeyClass::Secret => true,
+    };
+    let is_fit = is_for_class && !templates.is_empty() && is_template(wrap) && is_template(unwrap);
+    if is_fit && key.templates.is_none() { Ok(()) } else { Err(Refusal::InvalidInput) }
 }
 
 fn owned(key: &Key) -> KeyTemplates {

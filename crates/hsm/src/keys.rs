@@ -6,8 +6,9 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
+use super::handles::NextIndex;
 use super::related_keys::RelatedKeys;
-use super::{FIRST_INDEX, Key, Material, SessionId};
+use super::{Key, Material, SessionId};
 use protocol::Refusal;
 use protocol::attribute::{Attribute, SetBy, Value};
 use protocol::key::{HANDLES_PER_NODE, KeyHandle, Sharing};
@@ -19,7 +20,7 @@ use protocol::user::UserId;
 #[serde(from = "Stored")]
 pub(super) struct Keys {
     token: OrdMap<KeyHandle, Arc<Key>>,
-    next_index: u32,
+    next_index: NextIndex,
     /// Decisions that an older copy of a key must not undo, by fingerprint: it would bring the key back as it was.
     marks: OrdMap<[u8; 32], Mark>,
     /// They end with their sessions, and are not stored.
@@ -34,7 +35,7 @@ pub(super) struct Keys {
 #[derive(Deserialize)]
 struct Stored {
     token: OrdMap<KeyHandle, Arc<Key>>,
-    next_index: u32,
+    next_index: NextIndex,
     marks: OrdMap<[u8; 32], Mark>,
 }
 
@@ -102,6 +103,11 @@ impl Keys {
         self.token.get(&handle).ok_or(Refusal::InvalidHandle)
     }
 
+    /// A token key that its creator has not committed yet.
+    pub(super) fn provisional(&self, handle: KeyHandle) -> Option<&Arc<Key>> {
+        self.session.get(&handle).map(|(_, key)| key).filter(|key| key.attributes.token)
+    }
+
     pub(super) fn owns_any(&self, user: UserId) -> bool {
         self.token.values().any(|key| key.owner == user)
             || self.session.values().any(|(_, key)| key.owner == user)
@@ -110,14 +116,8 @@ impl Keys {
     /// The next free ones of this node. A handle is reused only when all have been given once, so that a client that
     /// missed a deletion does not take another key for the old one.
     pub(super) fn handles(&self, node_id: u32, count: usize) -> Result<Vec<KeyHandle>, Refusal> {
-        let base = node_id.checked_mul(HANDLES_PER_NODE).ok_or(Refusal::TooManyKeys)?;
-        let next = self.next_index.clamp(FIRST_INDEX, HANDLES_PER_NODE);
-        let handles: Vec<_> = (next..HANDLES_PER_NODE)
-            .chain(FIRST_INDEX..next)
-            .map(|index| KeyHandle(base.saturating_add(index)))
-            .filter(|handle| self.get(*handle).is_err())
-            .take(count)
-            .collect();
+        let free = self.next_index.handles(node_id).filter(|handle| self.get(*handle).is_err());
+        let handles: Vec<_> = free.take(count).collect();
         if handles.len() == count { Ok(handles) } else { Err(Refusal::TooManyKeys) }
     }
 
@@ -148,8 +148,7 @@ impl Keys {
     /// Handles up to this one count as given, if it is one of this node: copies bring those of other nodes.
     pub(super) fn use_up(&mut self, node_id: u32, handle: KeyHandle) {
         if handle.0.checked_div(HANDLES_PER_NODE) == Some(node_id) {
-            let next = (handle.0 % HANDLES_PER_NODE).saturating_add(1);
-            self.next_index = self.next_index.max(next);
+            self.next_index = self.next_index.after(handle, || self.handles(node_id, 1) == Ok(vec![handle]));
         }
     }
 
@@ -283,7 +282,7 @@ impl Keys {
     /// handle comes after theirs.
     pub(super) fn move_to(&mut self, node_id: u32) {
         self.end_session(None);
-        self.next_index = 0;
+        self.next_index = NextIndex::default();
         for handle in self.token.keys().copied().collect::<Vec<_>>() {
             self.use_up(node_id, handle);
         }
@@ -308,6 +307,7 @@ impl Keys {
 
     pub(super) fn all(&self) -> impl Iterator<Item = (KeyHandle, &Key)> {
         let session = self.session.iter().map(|(handle, (_, key))| (*handle, key.as_ref()));
+        let session = session.filter(|(_, key)| !key.attributes.token);
         self.token.iter().map(|(handle, key)| (*handle, key.as_ref())).chain(session)
     }
 }

@@ -5,6 +5,7 @@
 //!
 //! The nouns are those of [`protocol`]: the rule of an operation is in the file of the same name.
 
+mod approval;
 mod attestation;
 mod attribute;
 pub mod audit;
@@ -15,23 +16,27 @@ mod cipher;
 mod compare;
 mod computation;
 mod copied;
+mod creation;
 mod derivation;
 mod device;
 mod done;
 mod event;
 mod follow;
+mod handles;
 mod hash;
 mod key;
 mod key_templates;
 mod keys;
 mod lost;
 mod masked;
+mod merge;
 mod mutual_tls;
 mod permission;
 mod public_key;
 mod quorum;
 mod random;
 mod related_keys;
+mod search;
 mod second_factor;
 mod session;
 mod signature;
@@ -54,6 +59,7 @@ use protocol::device::Member;
 use protocol::message::Round;
 use protocol::mutual_tls::MutualTls;
 use protocol::quorum::Service;
+use protocol::search::KeyRef;
 use protocol::user::UserId;
 use protocol::{Refusal, Reply, Request};
 
@@ -73,6 +79,7 @@ pub use quorum::QuorumKey;
 pub use second_factor::Challenge;
 pub use session::SessionId;
 pub use stored::{EVENTS, HsmWithoutCredentials, NotRead, SNAPSHOT};
+pub use stored_certificate::{CertificateVersion, OfferedCertificate};
 pub use token::MAX_TOKENS;
 pub use totals::Totals;
 pub use unlock::Unlock;
@@ -142,6 +149,8 @@ pub struct Env<'a> {
     pub certificates: &'a Certificates,
     /// The result of the work that an earlier decision on the same request needed.
     pub worked: Option<&'a Worked>,
+    /// The keys that the client means by the handles in its request.
+    pub keys: &'a [KeyRef],
 }
 
 /// The HSM's answer to a request.
@@ -202,7 +211,7 @@ impl Hsm {
             Event::LoggedIn { session, user } => self.log_in(*session, *user),
             Event::TicketGiven { session, hash } => self.sessions.give_ticket(*session, *hash),
             Event::LoginJoined { session, user } => self.join(*session, *user),
-            Event::LoggedOut(session) => self.close(*session),
+            Event::LoggedOut(session) => self.log_out(*session),
             Event::Performed(performed) => {
                 self.pasts.name(performed.id);
                 self.done.remember(performed.clone());
@@ -222,9 +231,7 @@ impl Hsm {
                 self.changing(&[*handle], |hsm| hsm.keys.set(*handle, *attribute, value));
             }
             Event::KeyFollowed { handle, key, past } => self.follow_key(*handle, key.as_ref(), past),
-            Event::DeletionsForgotten(handles) => {
-                handles.iter().for_each(|handle| self.pasts.forget(*handle));
-            }
+            Event::DeletionsForgotten(all) => all.iter().for_each(|handle| self.pasts.forget(*handle)),
             Event::QuorumKeySet { id, key } => self.set_quorum_key(*id, key.as_ref()),
             Event::MValueSet { service: Service::Cluster, m } => self.mutual_tls.m_value = *m,
             Event::MValueSet { service, m } => self.m_values.set(*service, *m),
@@ -241,6 +248,7 @@ impl Hsm {
             Event::ChallengeUsed(session) => self.challenges.remove(*session),
             Event::CertificateStored { id, certificate } => self.certificates.store(*id, certificate),
             Event::CertificateRemoved(id) => self.certificates.remove(*id),
+            Event::CertificateFollowed(offered) => self.certificates.follow(offered),
             Event::MutualTlsChanged(change) => self.change_mutual_tls(change),
             Event::KeyTemplatesSet { handle, templates } => self.set_templates(*handle, templates),
             Event::KeyTemplatesCopied { handle, templates } => self.keys.set_templates(*handle, templates),

@@ -157,7 +157,7 @@ impl Case<'_> {
 
     /// The key, if the caller may copy it.
     fn copyable(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
-        let key = self.hsm.keys.token(handle)?;
+        let key = self.hsm.keys.provisional(handle).map_or_else(|| self.hsm.keys.token(handle), Ok)?;
         self.must_manage(key.owner)?;
         let mut users = [&key.owner].into_iter().chain(&key.shared_with);
         let are_there = users.all(|user| self.hsm.users.contains_key(user));
@@ -192,7 +192,8 @@ impl Case<'_> {
             Some(present) => {
                 // A CU may own the copy, but not what is here.
                 self.must_manage(present.owner)?;
-                compared(handle, present, &key, existing)?
+                let compared = compared(handle, present, &key, existing)?;
+                if self.hsm.keys.provisional(handle).is_some() { Inserted::Created(handle) } else { compared }
             }
             None if self.hsm.keys.len() >= MAX_KEYS => return Err(Refusal::TooManyKeys),
             None => Inserted::Created(handle),

@@ -1,14 +1,13 @@
-//! Approvals by M of N users: M values, registered keys, and whether a request has its approvals.
+//! Approvals by M of N users: M values and registered keys.
 
 use serde::{Deserialize, Serialize};
 
-use super::permission::is_about;
 use super::public_key::PublicKey;
 use super::{Case, Decide, Decided, Event, Hsm, Ruling, User};
+use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::quorum::{GetMValue, MAX_REGISTRATION_TOKEN, RegisterQuorumKey, Service, SetMValue, Token};
 use protocol::user::{UserId, UserType};
-use protocol::{Access, Refusal, Request};
 
 /// A key that verifies what its user approves.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,48 +58,6 @@ impl MValues {
 
     fn highest(&self) -> u8 {
         self.user_management.max(self.misc_co)
-    }
-}
-
-/// The approval that a request needs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Needed {
-    pub(super) service: Service,
-    /// 0 if it is not about a key.
-    pub(super) key: KeyHandle,
-    /// Always more than 1.
-    pub(super) m: u8,
-}
-
-impl Case<'_> {
-    /// The tokens by which a request is approved: one for each approval that it needs.
-    pub(super) fn approvals(&self, request: &Request) -> Result<Vec<u32>, Refusal> {
-        let approved = |needed| self.approved_token(needed).ok_or(Refusal::MxnAuthFailed);
-        self.needed(request).into_iter().map(approved).collect()
-    }
-
-    fn needed(&self, request: &Request) -> Vec<Needed> {
-        let Some(service) = request.service() else { return Vec::new() };
-        // Nobody has to ask others for a new password of their own.
-        let is_own = self.user().is_ok_and(|(_, user)| is_about(request, user));
-        if is_own && request.access() == Access::OfficerOrSelf {
-            return Vec::new();
-        }
-        let keys = match service {
-            Service::UseKey | Service::ManageKey => [request.key(), request.other_key()],
-            Service::BackupByCu
-            | Service::BackupByCo
-            | Service::Cloning
-            | Service::UserManagement
-            | Service::MiscCo
-            | Service::Cluster => [Some(KeyHandle(0)), None],
-        };
-        if keys == [None, None] {
-            // An operation on a key that does not say which cannot be approved.
-            return vec![Needed { service, key: KeyHandle(0), m: u8::MAX }];
-        }
-        let needed = |key| self.hsm.m_of(service, key).map(|m| Needed { service, key, m });
-        keys.into_iter().flatten().filter_map(needed).collect()
     }
 }
 
@@ -376,7 +333,7 @@ mod tests {
             cluster_by_hardware: certificate(),
             owner: None,
         };
-        let env = &Env { now: 0, members: &[], max_connections: 1, certificates, worked: None };
+        let env = &Env { now: 0, members: &[], max_connections: 1, certificates, worked: None, keys: &[] };
         match (SetMValue { service, m }).decide(&Case { hsm, caller: SessionId(1), env }) {
             Ok(_) => Ok(()),
             Err(No::Refused(refusal)) => Err(refusal),

@@ -30,11 +30,6 @@ pub(super) struct Sessions {
 }
 
 impl Sessions {
-    pub(super) fn close(&mut self, session: SessionId) {
-        self.users.remove(&session);
-        self.tickets.remove(&session);
-    }
-
     pub(super) fn len(&self) -> usize {
         self.users.len()
     }
@@ -74,8 +69,10 @@ impl Decide for Logout {
 impl Decide for GetTicket {
     fn decide(&self, case: &Case<'_>) -> Ruling<Ticket> {
         let Some(Worked::Random(random)) = case.env.worked else { return Err(No::Needs(Work::Random)) };
-        let ticket = Ticket { session: case.caller.0, proof: SecretBytes::new(random.to_vec().into()) };
-        Ok(Decided::new(ticket, vec![Event::TicketGiven { session: case.caller, hash: sha256(random) }]))
+        let proof =
+            SecretBytes::new([random.as_slice(), stamp(case.user()?.1).as_flattened()].concat().into());
+        let given = Event::TicketGiven { session: case.caller, hash: sha256(proof.expose()) };
+        Ok(Decided::new(Ticket { session: case.caller.0, proof }, vec![given]))
     }
 }
 
@@ -83,24 +80,39 @@ impl Decide for GetTicket {
 impl Decide for JoinLogin {
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
         let Ticket { session, proof } = &self.ticket;
-        let given = case.hsm.sessions.tickets.get(&SessionId(*session));
-        let user = case
-            .hsm
-            .user_of(SessionId(*session))
-            .filter(|(_, user)| user.is_called(self.user_type, &self.name));
-        match user {
-            Some((user, _)) if given == Some(&sha256(proof.expose())) => {
+        let is_known = case.hsm.sessions.tickets.get(&SessionId(*session)) == Some(&sha256(proof.expose()));
+        let (named, user) =
+            case.hsm.find_user(self.user_type, &self.name).map_err(|_| Refusal::LoginFailure)?;
+        let [method, password] = stamp(user);
+        let given = proof.expose().get(32..).and_then(|given| given.strip_prefix(&method));
+        let is_stale = given.is_some_and(|given| sha256(given) != sha256(&password));
+        match case.hsm.user_of(SessionId(*session)) {
+            Some((user, _)) if is_known && user == named => {
                 Ok(Decided::done(Event::LoginJoined { session: case.caller, user }))
             }
+            None if is_known => Err(Refusal::LoginEnded.into()),
+            _ if is_stale => Err(Refusal::PasswordChanged.into()),
             _ => Err(Refusal::LoginFailure.into()),
         }
     }
 }
 
+/// How the user's password is hashed, and its hash. It is no help in guessing, as the salt is a secret of the clone family.
+fn stamp(user: &User) -> [[u8; 32]; 2] {
+    let hash = user.password.0.as_str();
+    [hash.rsplit_once('$').unwrap_or_default().0, hash].map(|part| sha256(part.as_bytes()))
+}
+
 impl Hsm {
     /// Forgets a session whose connection has ended.
     pub fn close(&mut self, session: SessionId) {
-        self.sessions.close(session);
+        self.sessions.tickets.remove(&session);
+        self.log_out(session);
+    }
+
+    /// The ticket stays, so that whoever presents it learns that this login was ended.
+    pub(super) fn log_out(&mut self, session: SessionId) {
+        self.sessions.users.remove(&session);
         self.tokens.end_session(session);
         self.challenges.remove(session);
         self.keys.end_session(Some(session));

@@ -24,9 +24,10 @@ use protocol::user::UserId;
 /// The format of the events of one decision. Number 1 stands for two layouts: `WithoutCredentials` and today's.
 pub const EVENTS: u8 = 2;
 
-/// The format of a snapshot: an [`Hsm`], the pasts of its keys, the certificates of programs, mutual TLS, and the templates
-/// of keys. Number 4 lacks the last of these, number 3 the last two, and so on; number 1 has two layouts as well.
-pub const SNAPSHOT: u8 = 5;
+/// The format of a snapshot: an [`Hsm`], the pasts of its keys, the certificates of programs, mutual TLS, the templates of
+/// keys, and the versions of certificates. Number 5 lacks the last of these, number 4 the last two, and so on; number 1 has
+/// two layouts as well.
+pub const SNAPSHOT: u8 = 6;
 
 /// Why something stored is not read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,17 +59,30 @@ impl Hsm {
     /// All that a snapshot holds.
     #[must_use]
     pub fn snapshot(&self) -> impl Serialize {
-        (self, &self.pasts, &self.certificates, &self.mutual_tls, self.keys.templates())
+        (
+            self,
+            &self.pasts,
+            &self.certificates,
+            &self.mutual_tls,
+            self.keys.templates(),
+            &self.certificates.changes,
+        )
     }
 
     /// Reads what [`snapshot`](Self::snapshot) gave, encoded.
     #[must_use]
     pub fn from_snapshot(bytes: &[u8]) -> Option<Self> {
-        let (hsm, pasts, certificates, mutual_tls, templates) =
-            whole::<(Self, Histories, StoredCertificates, MutualTls, Vec<(KeyHandle, KeyTemplates)>)>(bytes)?;
+        let (mut hsm, rest) = Self::take_format_5(bytes)?;
+        hsm.certificates.changes = whole(rest)?;
+        Some(hsm)
+    }
+
+    fn take_format_5(bytes: &[u8]) -> Option<(Self, &[u8])> {
+        let ((hsm, pasts, certificates, mutual_tls, templates), rest) =
+            take_from_bytes::<(Self, _, _, _, Vec<(KeyHandle, KeyTemplates)>)>(bytes).ok()?;
         let mut hsm = Self { pasts, certificates, mutual_tls, ..hsm };
         templates.iter().for_each(|(handle, templates)| hsm.keys.set_templates(*handle, templates));
-        Some(hsm)
+        Some((hsm, rest))
     }
 
     /// Reads a snapshot with its format.
@@ -79,6 +93,9 @@ impl Hsm {
     pub fn read_snapshot(stored: &[u8]) -> Result<Self, NotRead> {
         match stored.split_first() {
             Some((&SNAPSHOT, snapshot)) => Self::from_snapshot(snapshot),
+            Some((5, snapshot)) => {
+                Self::take_format_5(snapshot).filter(|(_, rest)| rest.is_empty()).map(|(hsm, _)| hsm)
+            }
             Some((4, snapshot)) => whole::<(Self, Histories, StoredCertificates, MutualTls)>(snapshot).map(
                 |(hsm, pasts, certificates, mutual_tls)| Self { pasts, certificates, mutual_tls, ..hsm },
             ),

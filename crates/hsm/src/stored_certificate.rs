@@ -1,11 +1,15 @@
 //! The rules for certificates that programs keep in an HSM.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::{Case, Decide, Decided, Event, Ruling};
+use super::audit::Opcode;
+use super::hash::sha256_of;
+use super::{Case, Decide, Decided, Event, Hsm, Ruling};
+use protocol::Operation;
 use protocol::Refusal;
 use protocol::stored_certificate::{
     CertificateId, ListCertificates, MAX_CERTIFICATES, MAX_PART, MAX_VALUE, ReadCertificate,
@@ -14,19 +18,97 @@ use protocol::stored_certificate::{
 
 /// All certificates of an HSM.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct StoredCertificates(OrdMap<CertificateId, Arc<StoredCertificate>>);
+pub(super) struct StoredCertificates {
+    all: OrdMap<CertificateId, Arc<StoredCertificate>>,
+    /// How often each was stored. The entry of a removed one is its tombstone. A snapshot has them apart.
+    #[serde(skip)]
+    pub(super) changes: OrdMap<CertificateId, u32>,
+}
+
+/// The greater of two versions wins: a removal, then the one with more changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum CertificateVersion {
+    /// The number of changes, and a hash of the content.
+    Stored(u32, [u8; 32]),
+    /// For good: a new certificate gets a new id.
+    Removed,
+}
+
+/// A certificate as another HSM has it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OfferedCertificate {
+    id: CertificateId,
+    changes: u32,
+    certificate: Option<Arc<StoredCertificate>>,
+}
+
+impl OfferedCertificate {
+    fn version(&self) -> CertificateVersion {
+        let stored = |certificate| {
+            CertificateVersion::Stored(self.changes, sha256_of(certificate).unwrap_or_default())
+        };
+        self.certificate.as_ref().map_or(CertificateVersion::Removed, stored)
+    }
+}
+
+impl Hsm {
+    /// The versions of all certificates, those of removed ones too.
+    #[must_use]
+    pub fn certificate_versions(&self) -> BTreeMap<CertificateId, CertificateVersion> {
+        let ids: BTreeSet<_> = self.certificates.all.keys().chain(self.certificates.changes.keys()).collect();
+        ids.into_iter().filter_map(|id| Some((*id, self.offer_certificate(*id)?.version()))).collect()
+    }
+
+    /// `None` if this HSM never had it.
+    #[must_use]
+    pub fn offer_certificate(&self, id: CertificateId) -> Option<OfferedCertificate> {
+        let (certificate, changes) =
+            (self.certificates.all.get(&id).cloned(), self.certificates.changes.get(&id).copied());
+        (certificate.is_some() || changes.is_some()).then(|| OfferedCertificate {
+            id,
+            changes: changes.unwrap_or_default(),
+            certificate,
+        })
+    }
+
+    /// Decides to take another HSM's version of a certificate, if that is the greater one.
+    #[must_use]
+    pub fn follow_certificate(&self, offered: OfferedCertificate, now: u64) -> Vec<Event> {
+        let own = self.offer_certificate(offered.id);
+        if own.as_ref().is_some_and(|own| own.version() >= offered.version()) {
+            return Vec::new();
+        }
+        let opcode =
+            if offered.certificate.is_some() { StoreCertificate::OPCODE } else { RemoveCertificate::OPCODE };
+        let is_news = own.and_then(|own| own.certificate) != offered.certificate;
+        let deeds = opcode.filter(|_| is_news).map(|opcode| (Opcode(opcode), None));
+        [Event::CertificateFollowed(offered)]
+            .into_iter()
+            .chain(self.recorded(deeds.into_iter().collect(), now))
+            .collect()
+    }
+}
 
 impl StoredCertificates {
     pub(super) fn store(&mut self, id: CertificateId, certificate: &StoredCertificate) {
-        self.0.insert(id, Arc::new(certificate.clone()));
+        let changes = self.changes.get(&id).map_or(1, |changes| changes.saturating_add(1));
+        self.follow(&OfferedCertificate { id, changes, certificate: Some(Arc::new(certificate.clone())) });
     }
 
     pub(super) fn remove(&mut self, id: CertificateId) {
-        self.0.remove(&id);
+        self.follow(&OfferedCertificate { id, changes: 0, certificate: None });
+    }
+
+    pub(super) fn follow(&mut self, OfferedCertificate { id, changes, certificate }: &OfferedCertificate) {
+        self.changes.insert(*id, *changes);
+        match certificate {
+            Some(certificate) => self.all.insert(*id, Arc::clone(certificate)),
+            None => self.all.remove(id),
+        };
     }
 
     fn get(&self, id: CertificateId) -> Result<&StoredCertificate, Refusal> {
-        self.0.get(&id).map(Arc::as_ref).ok_or(Refusal::InvalidHandle)
+        self.all.get(&id).map(Arc::as_ref).ok_or(Refusal::InvalidHandle)
     }
 }
 
@@ -48,7 +130,10 @@ impl Decide for StoreCertificate {
         if value.is_empty() || !is_short || parts.iter().any(|part| part.len() > MAX_PART) {
             return Err(Refusal::InvalidInput.into());
         }
-        let all = &case.hsm.certificates.0;
+        let all = &case.hsm.certificates.all;
+        if !all.contains_key(&self.id) && case.hsm.certificates.changes.contains_key(&self.id) {
+            return Err(Refusal::InvalidHandle.into());
+        }
         if all.len() >= MAX_CERTIFICATES && !all.contains_key(&self.id) {
             return Err(Refusal::TooManyCertificates.into());
         }
@@ -66,7 +151,7 @@ impl Decide for RemoveCertificate {
 
 impl Decide for ListCertificates {
     fn decide(&self, case: &Case<'_>) -> Ruling<Vec<CertificateId>> {
-        Ok(Decided::read(case.hsm.certificates.0.keys().copied().collect()))
+        Ok(Decided::read(case.hsm.certificates.all.keys().copied().collect()))
     }
 }
 

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::quorum::Needed;
+use super::approval::Needed;
 use super::{Case, Decide, Decided, Event, Hsm, Identity, No, PublicKey, Ruling, SessionId, Work, Worked};
 use protocol::Refusal;
 use protocol::key::KeyHandle;

@@ -3,7 +3,7 @@
 //! A state is a hash of all that syncKey copies, with users by name, so that equal keys have equal states on all HSMs
 //! of a cluster. A version is a state and the number of changes before it. Each key remembers its last versions: one
 //! HSM's version is newer than another's if it has the other's among those. A console makes a change on every HSM, so
-//! that all get the same new version; what changed differently on two sides of a cut has no order.
+//! that all get the same new version; what changed differently on two sides of a cut has no order, and is merged.
 
 use std::sync::Arc;
 
@@ -39,7 +39,7 @@ pub struct Version {
 pub struct History {
     /// How many changes it had.
     pub changes: u32,
-    /// The last versions before it, oldest first.
+    /// The first and the last versions before it, oldest first.
     pub versions: Vec<Version>,
     /// The client's operation that made the last change, if that changed nothing else.
     pub operation: Option<OperationId>,
@@ -65,15 +65,17 @@ pub(super) struct Histories {
     touched: Vec<KeyHandle>,
 }
 
-/// How many versions a key remembers. HSMs that are further apart than this have no order.
-const REMEMBERED: usize = 16;
+/// How many versions a key remembers, its first among them. HSMs that are further apart than this have no order.
+const REMEMBERED: usize = 256;
 
 impl History {
-    fn add(&mut self, version: Version) {
+    pub(super) fn add(&mut self, version: Version) {
         self.versions.retain(|known| *known != version);
         self.versions.push(version);
-        let old = self.versions.len().saturating_sub(REMEMBERED);
-        self.versions.drain(..old);
+        // The first one tells which key a deletion was about.
+        if self.versions.len() > REMEMBERED {
+            self.versions.remove(1);
+        }
     }
 
     /// The past of a version whose state another HSM has reached in another way.
@@ -175,7 +177,13 @@ impl Hsm {
         if own.state == theirs.state {
             return if own.changes >= theirs.changes { Order::Known } else { Order::Newer };
         }
-        let had = |past: Option<&History>, version| past.is_some_and(|past| past.versions.contains(&version));
+        // A copy from syncKey or a backup counts its changes from 0 again.
+        let is = |known: &Version, version: Version| {
+            *known == version || (version.changes == 0 && known.state == version.state)
+        };
+        let had = |past: Option<&History>, version| {
+            past.is_some_and(|past| past.versions.iter().any(|known| is(known, version)))
+        };
         if had(self.pasts.get(handle), theirs) {
             Order::Known
         } else if had(past, own) {
@@ -185,10 +193,13 @@ impl Hsm {
         }
     }
 
-    /// Whether both have the same keys and users, without a look at each: one is a copy of the other.
+    /// Whether both have the same keys, certificates and users, without a look at each: one is a copy of the other.
     #[must_use]
     pub fn has_keys_and_users_of(&self, other: &Self) -> bool {
-        self.pasts.is_same(&other.pasts) && self.keys.is_same(&other.keys) && self.users.ptr_eq(&other.users)
+        self.pasts.is_same(&other.pasts)
+            && self.keys.is_same(&other.keys)
+            && self.users.ptr_eq(&other.users)
+            && self.certificates.changes.ptr_eq(&other.certificates.changes)
     }
 
     fn state(&self, handle: KeyHandle) -> Option<State> {
@@ -199,7 +210,7 @@ impl Hsm {
         }
     }
 
-    fn state_of(&self, key: &Key) -> State {
+    pub(super) fn state_of(&self, key: &Key) -> State {
         let name = |id: &UserId| self.users.get(id).map(|user| (user.user_type, user.name.folded()));
         let mut sharers: Vec<_> = key.shared_with.iter().map(name).collect();
         sharers.sort();

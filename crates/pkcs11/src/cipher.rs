@@ -5,26 +5,26 @@ use cryptoki_sys::{
     CKM_DES3_CBC_PAD, CKM_DES3_ECB, CKM_RSA_PKCS, CKM_RSA_PKCS_OAEP, CKM_RSA_X_509,
 };
 
+use client::Key;
 use crypto::sealing::Recipient;
 use protocol::SecretBytes;
 use protocol::attribute::Attributes;
 use protocol::cipher::{CipherMechanism, Decrypt, Encrypt, MAX_DATA};
-use protocol::key::{KeyHandle, KeyType};
+use protocol::key::KeyType;
 use protocol::wrap::WrappedBytes;
 
 use crate::abi::{IV, IvBuffer, RawMechanism};
 pub(crate) use crate::blocks::Way;
 use crate::blocks::{Blocks, End};
 use crate::error::Error;
-use crate::mechanism::{CKM_CLOUDHSM_AES_GCM, PKCS1_PADDING, gcm, oaep};
-use crate::objects::Object;
+use crate::mechanism::{PKCS1_PADDING, gcm, oaep};
 use crate::slot::Slot;
+use crate::vendor::CKM_CLOUDHSM_AES_GCM;
 
 /// A key that a session encrypts or decrypts with.
 #[derive(Clone)]
 pub(crate) struct Cipher {
-    key: KeyHandle,
-    holders: Vec<usize>,
+    key: Key,
     way: Way,
     kind: Kind,
 }
@@ -61,7 +61,7 @@ enum Length {
 impl Cipher {
     pub(crate) fn begin(
         mechanism: &RawMechanism,
-        (object, key): (Object, &Attributes),
+        (object, key): (Key, &Attributes),
         way: Way,
     ) -> Result<Self, Error> {
         let modulus = key.modulus.as_ref().map_or(0, Vec::len);
@@ -90,7 +90,7 @@ impl Cipher {
             CKM_RSA_X_509 => whole(CipherMechanism::RsaRaw),
             _ => return Err(Error::MechanismInvalid),
         };
-        let cipher = Self { key: object.key, holders: object.holders, way, kind };
+        let cipher = Self { key: object, way, kind };
         if key.key_type != cipher.key_type() {
             return Err(Error::KeyType);
         }
@@ -131,18 +131,17 @@ impl Cipher {
 
     /// Takes a part of the data.
     pub(crate) fn update(&mut self, slot: &Slot, part: &[u8]) -> Result<Vec<u8>, Error> {
-        let Self { key, holders, way, kind } = self;
+        let Self { key, way, kind } = self;
         let Kind::Parts(blocks) = kind else { return Err(Error::MechanismInvalid) };
-        blocks.update(part, &|mechanism, blocks| compute(slot, (*key, holders), *way, mechanism, blocks))
+        blocks.update(part, &|mechanism, blocks| compute(slot, key, *way, mechanism, blocks))
     }
 
     /// Ends with the last part of the data, which may be all of it.
     pub(crate) fn finish(self, slot: &Slot, last: &[u8]) -> Result<Vec<u8>, Error> {
-        let Self { key, holders, way, kind } = self;
+        let Self { key, way, kind } = self;
         match kind {
             Kind::Parts(mut blocks) => {
-                let compute =
-                    |mechanism, blocks: &[u8]| compute(slot, (key, &holders), way, mechanism, blocks);
+                let compute = |mechanism, blocks: &[u8]| compute(slot, &key, way, mechanism, blocks);
                 let mut all = blocks.update(last, &compute)?;
                 all.extend(blocks.finish(&compute)?);
                 Ok(all)
@@ -151,7 +150,7 @@ impl Cipher {
                 let data = padded(&mechanism, length, last);
                 match way {
                     Way::Encrypt => {
-                        let encrypted = encrypt(slot, (key, &holders), mechanism, &data)?;
+                        let encrypted = encrypt(slot, &key, mechanism, &data)?;
                         match iv {
                             Iv::None | Iv::Given(_) => {}
                             Iv::InFront => return Ok([encrypted.iv, encrypted.bytes].concat()),
@@ -169,7 +168,7 @@ impl Cipher {
                             }
                             Iv::Given(iv) => (iv.to_vec(), data),
                         };
-                        decrypt(slot, (key, &holders), mechanism, WrappedBytes { bytes, iv })
+                        decrypt(slot, &key, mechanism, WrappedBytes { bytes, iv })
                     }
                 }
             }
@@ -207,12 +206,9 @@ fn padded(mechanism: &CipherMechanism, length: Length, data: &[u8]) -> Vec<u8> {
     [&vec![0; zeros], data].concat()
 }
 
-/// A key, and the HSMs that have it.
-type Held<'a> = (KeyHandle, &'a [usize]);
-
 fn compute(
     slot: &Slot,
-    key: Held<'_>,
+    key: &Key,
     way: Way,
     mechanism: CipherMechanism,
     blocks: &[u8],
@@ -225,25 +221,21 @@ fn compute(
     }
 }
 
-fn encrypt(
-    slot: &Slot,
-    (key, holders): Held<'_>,
-    mechanism: CipherMechanism,
-    data: &[u8],
-) -> Result<WrappedBytes, Error> {
+fn encrypt(slot: &Slot, key: &Key, mechanism: CipherMechanism, data: &[u8]) -> Result<WrappedBytes, Error> {
     let data = SecretBytes::new(data.to_vec().into());
-    slot.ask(holders, &Encrypt { key, mechanism, data })
+    slot.ask(&[key], Encrypt { key: key.handle, mechanism, data })
 }
 
 fn decrypt(
     slot: &Slot,
-    (key, holders): Held<'_>,
+    key: &Key,
     mechanism: CipherMechanism,
     encrypted: WrappedBytes,
 ) -> Result<Vec<u8>, Error> {
     let recipient = Recipient::new().map_err(|_| Error::Cryptography)?;
-    let decrypt = Decrypt { key, mechanism, encrypted, recipient: recipient.public_key().to_vec() };
-    let sealed = slot.ask(holders, &decrypt)?;
+    let decrypt =
+        Decrypt { key: key.handle, mechanism, encrypted, recipient: recipient.public_key().to_vec() };
+    let sealed = slot.ask(&[key], decrypt)?;
     let data = recipient.open(&sealed).map_err(|_| Error::BadReply)?;
     Ok(data.expose().to_vec())
 }

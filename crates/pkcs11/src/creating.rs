@@ -8,6 +8,7 @@ use zeroize::Zeroizing;
 
 use crypto::key_wrap::wrap_with_padding;
 use protocol::Refusal;
+use protocol::creation::KeySource;
 use protocol::flags::Flags;
 use protocol::key::{CreatePublicByTemplate, Hash, KeyClass, PublicKeyInfo};
 use protocol::wrap::{UnwrapByTemplate, WrappedBytes};
@@ -16,7 +17,7 @@ use protocol::wrapping::WrapMechanism;
 use crate::carrier::Carrier;
 use crate::encoding::{parts, public_key, value};
 use crate::error::Error;
-use crate::slot::{NewKeys, Slot};
+use crate::slot::Slot;
 use crate::template::Template;
 
 /// Makes a key with the value in the template. It may do only what the template says.
@@ -28,20 +29,25 @@ pub(crate) fn create(
     let (class, key_type) = (template.class()?, template.key_type()?);
     let new = template.for_new((class, key_type), Flags::default(), parts(class, key_type))?;
     let for_others = template.for_others((class, key_type))?;
-    let keys = || NewKeys { lifetime: new.lifetime, session, templates: vec![for_others.clone()] };
-    let made = if class == KeyClass::Public {
+    let [made] = if class == KeyClass::Public {
         let key = PublicKeyInfo(public_key(template, key_type)?);
         let create = CreatePublicByTemplate { key, template: new.clone() };
-        slot.create(None, create, |key| vec![*key], keys())?
+        slot.create(session, &[], KeySource::Public(create), [for_others])?
     } else {
         let value = value(template, key_type)?;
         let carried = |is_lost| {
-            let Carrier { holders, private_key, public_key } = slot.carrier(is_lost)?;
+            let Carrier { private_key, public_key } = slot.carrier(is_lost)?;
             let wrapped = WrappedBytes { bytes: encrypt(&public_key, &value)?, iv: Vec::new() };
             let (mechanism, template) = (WrapMechanism::RsaAes(Hash::Sha256), new.clone());
-            let unwrap =
-                UnwrapByTemplate { wrapping: private_key, mechanism, wrapped, class, key_type, template };
-            slot.create(Some(&holders), unwrap, |key| vec![*key], keys())
+            let unwrap = UnwrapByTemplate {
+                wrapping: private_key.handle,
+                mechanism,
+                wrapped,
+                class,
+                key_type,
+                template,
+            };
+            slot.create(session, &[&private_key], KeySource::Unwrap(unwrap), [for_others.clone()])
         };
         match carried(false) {
             // Its HSM was restarted.
@@ -49,7 +55,7 @@ pub(crate) fn create(
             made => made?,
         }
     };
-    made.first().copied().ok_or(Error::BadReply)
+    Ok(made)
 }
 
 /// As `CKM_RSA_AES_KEY_WRAP`: a random AES key by RSA-OAEP, and under it the value.

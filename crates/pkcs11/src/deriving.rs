@@ -9,16 +9,17 @@ use der::asn1::OctetStringRef;
 
 use protocol::attribute::Attributes;
 use protocol::cipher::MacMechanism;
+use protocol::creation::KeySource;
 use protocol::derivation::{Derivation, DeriveKey, X963};
 use protocol::flags::Flags;
 use protocol::key::{Curve, Hash, KeyClass, KeyType};
 
 use crate::abi::{EcdhParameters, RawMechanism};
 use crate::error::Error;
-use crate::mechanism::CKM_CLOUDHSM_SP800_108_COUNTER_KDF;
 use crate::signing;
-use crate::slot::{NewKeys, Slot};
+use crate::slot::Slot;
 use crate::template::Template;
+use crate::vendor::CKM_CLOUDHSM_SP800_108_COUNTER_KDF;
 
 /// Makes a key of another key. It may do only what its template says.
 pub(crate) fn derive(
@@ -44,24 +45,20 @@ pub(crate) fn derive(
     if matches!(derivation, Derivation::Agreement { kdf: None, .. }) {
         allow_bare(slot, template)?;
     }
-    let templates = vec![template.for_others((class, key_type))?];
+    let templates = [template.for_others((class, key_type))?];
     let template = template.for_new((class, key_type), Flags::default(), shape)?;
     if attributes.key_type != derivation.key_type() {
         return Err(Error::KeyType);
     }
-    if !attributes.derive {
-        return Err(Error::NotPermitted);
-    }
-    let keys = NewKeys { lifetime: template.lifetime, session, templates };
-    let derive = DeriveKey { base: base.key, derivation, key_type, bytes, template };
-    let made = slot.create(Some(&base.holders), derive, |key| vec![*key], keys)?;
-    made.first().copied().ok_or(Error::BadReply)
+    let derive = DeriveKey { base: base.handle, derivation, key_type, bytes, template };
+    let [made] = slot.create(session, &[&base], KeySource::Derive(derive), templates)?;
+    Ok(made)
 }
 
 /// Whether what both sides have in common may become a key as it is: as the original, if the configuration says so, and
 /// only an extractable one.
 fn allow_bare(slot: &Slot, template: &Template<'_>) -> Result<(), Error> {
-    if !slot.derives_bare() {
+    if !slot.derives_bare {
         return Err(Error::KdfNeeded);
     }
     if template.bytes(CKA_EXTRACTABLE) == Some(&[0]) { Err(Error::AttributeValueInvalid) } else { Ok(()) }

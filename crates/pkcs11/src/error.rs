@@ -14,8 +14,6 @@ use cryptoki_sys::{
     CKR_TEMPLATE_INCONSISTENT, CKR_USER_ALREADY_LOGGED_IN, CKR_USER_NOT_LOGGED_IN, CKR_USER_TYPE_INVALID,
 };
 
-use client::ask::NotDone;
-use client::cluster::{Failure, Unaskable};
 use protocol::Refusal;
 
 /// A line of the table gives an error its return value and its words.
@@ -31,7 +29,7 @@ macro_rules! errors {
             /// An HSM says no.
             #[error("{}", .0.text())]
             Refused(Refusal),
-            /// No HSM answers.
+            /// An HSM that is needed does not answer.
             #[error("{0}")]
             NoHsm(String),
             /// The caller has room for fewer bytes than this.
@@ -106,6 +104,11 @@ errors! {
 }
 
 impl Error {
+    /// For functions that take any object, and not only keys.
+    pub(crate) fn of_object(error: client::Error) -> Self {
+        if error.is_gone() { Self::ObjectHandle } else { error.into() }
+    }
+
     /// Whether an operator should hear of it: programs try out much that is simply not there.
     pub(crate) fn is_trouble(&self) -> bool {
         match self {
@@ -161,29 +164,13 @@ fn code_of(refusal: Refusal) -> CK_RV {
     CODES.iter().find(|(listed, _)| *listed == refusal).map_or(CKR_FUNCTION_FAILED, |(_, code)| *code)
 }
 
-impl From<NotDone> for Error {
-    /// A refusal decides: the other HSMs were only not reached.
-    fn from(reason: NotDone) -> Self {
-        let NotDone::Failed(failures) = &reason else { return Self::NoHsm(reason.to_string()) };
-        let refusal = failures.iter().find_map(|(_, failure)| match failure {
-            Failure::Refused(refusal) => Some(*refusal),
-            Failure::NotReached(_) | Failure::Interrupted | Failure::NoAnswer(_) | Failure::Limited => None,
-        });
-        refusal.map_or_else(|| Self::NoHsm(reason.to_string()), Self::Refused)
-    }
-}
-
-impl From<Failure> for Error {
-    fn from(failure: Failure) -> Self {
-        match failure {
-            Failure::Refused(refusal) => Self::Refused(refusal),
+impl From<client::Error> for Error {
+    fn from(error: client::Error) -> Self {
+        match error {
+            client::Error::Refused(refusal) => Self::Refused(refusal),
+            client::Error::Unaskable(reason) => Self::Refused(reason.refusal()),
+            client::Error::Unavailable => Self::FunctionFailed,
             other => Self::NoHsm(other.to_string()),
         }
-    }
-}
-
-impl From<Unaskable> for Error {
-    fn from(reason: Unaskable) -> Self {
-        Self::Refused(reason.refusal())
     }
 }

@@ -15,7 +15,7 @@ use protocol::random::MAX_RANDOM;
 use crate::abi::{Attribute, In, InArray, Out, OutArray, OutList, RawMechanism, functions};
 use crate::attributes::Content;
 use crate::buffer::count;
-use crate::certificates::{is_certificate, is_for_certificate};
+use crate::certificates::is_for_certificate;
 use crate::cipher::Way;
 use crate::error::Error;
 use crate::library::{self, library, session};
@@ -61,7 +61,7 @@ functions! {
     C_GetTokenInfo(id: CK_SLOT_ID, place: Out<CK_TOKEN_INFO>) {
         let library = library()?;
         let (number, slot) = library.slot(id)?;
-        place.write(info::token(slot.name(), library.count_sessions(number)))
+        place.write(info::token(&slot.serial, library.count_sessions(number)))
     };
     C_GetMechanismList(id: CK_SLOT_ID, list[length]: OutList<CK_MECHANISM_TYPE>) {
         library()?.slot(id)?;
@@ -106,7 +106,7 @@ functions! {
         let place = place.required()?;
         let template = Template::consistent(template?)?;
         if is_for_certificate(&template) {
-            return place.write(session.slot.certificates()?.create(session.slot.pool(), &template)?);
+            return place.write(certificates::create(&session.slot, &template)?);
         }
         place.write(creating::create(&session.slot, handle, &template)?)
     };
@@ -114,16 +114,13 @@ functions! {
     C_DestroyObject(handle: Session, key: Object) {
         let session = session(handle)?;
         session.must_write()?;
-        if is_certificate(key) {
-            return session.slot.certificates()?.remove(session.slot.pool(), key);
-        }
         session.slot.destroy(key)
     };
     C_GetObjectSize(_: Session, _: Object, _: Length) unsupported();
     C_GetAttributeValue(handle: Session, key: Object, asked[length]: OutArray<Attribute>) {
         let (slot, asked) = (&session(handle)?.slot, asked?.attributes()?);
-        if is_certificate(key) {
-            let certificate = slot.certificates()?.read(slot.pool(), key)?;
+        if let Some(id) = slot.certificate(key) {
+            let certificate = certificates::read(slot, id)?;
             let value = |kind| certificates::value(&certificate, kind).map(Content::Bytes);
             return attributes::answer(value, asked);
         }
@@ -133,10 +130,8 @@ functions! {
         let session = session(handle)?;
         session.must_write()?;
         // As the original, whose keys are changed by its consoles.
-        if !is_certificate(object) {
-            return unsupported();
-        }
-        session.slot.certificates()?.set(session.slot.pool(), object, &Template::consistent(template?)?)
+        let id = session.slot.certificate(object).ok_or(Error::NotSupported)?;
+        certificates::set(&session.slot, id, &Template::consistent(template?)?)
     };
     C_FindObjectsInit(handle: Session, template[length]: Attributes) {
         session(handle)?.find(&Criteria::new(Template::read(template?)?))

@@ -8,10 +8,10 @@
 //! | `library` | the state between `C_Initialize` and `C_Finalize`, which no forked child may touch |
 //! | `session` | an operation that several calls make together: a search, a digest, a signature |
 //! | `slot` | one cluster, and the login to it |
-//! | `objects` | the keys that the program knows by handles; `certificates` has the others |
-//! | `pool` | the connections of one cluster; `idle` has those that no thread uses |
+//! | `objects` | the keys and certificates that the program knows by handles |
 //!
-//! No thread runs here but the caller's. So a program may fork, exit or unload the library at any time.
+//! Members, connections, failover and all else about a cluster are [`client::Client`]'s. No thread runs but the caller's, and
+//! a resolver's if the configuration has host names. So a program may fork or exit at any time.
 
 pub mod abi;
 mod attributes;
@@ -28,7 +28,6 @@ mod encoding;
 mod error;
 pub mod exports;
 pub mod functions;
-mod idle;
 mod info;
 mod key_templates;
 mod library;
@@ -36,10 +35,10 @@ mod log;
 mod making;
 mod mechanism;
 mod objects;
-mod pool;
 mod session;
 mod setup;
 mod signing;
 mod slot;
 mod template;
+mod vendor;
 mod wrapping;

@@ -5,6 +5,7 @@
 //! process, and a child forgets it and begins anew.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{mem, process};
 
@@ -26,11 +27,10 @@ pub(crate) struct Library {
     sessions: Mutex<Sessions>,
 }
 
-#[derive(Default)]
-struct Sessions {
-    last: CK_SESSION_HANDLE,
-    open: BTreeMap<CK_SESSION_HANDLE, Arc<Session>>,
-}
+type Sessions = BTreeMap<CK_SESSION_HANDLE, Arc<Session>>;
+
+/// It outlasts `C_Finalize`, so that an old handle names no new session.
+static NEXT_SESSION: AtomicU64 = AtomicU64::new(1);
 
 /// The original's limit for a program.
 const MAX_SESSIONS: usize = 1024;
@@ -82,7 +82,7 @@ pub(crate) fn library() -> Result<Arc<Library>, Error> {
 
 /// An open session.
 pub(crate) fn session(handle: CK_SESSION_HANDLE) -> Result<Arc<Session>, Error> {
-    library()?.sessions().open.get(&handle).cloned().ok_or(Error::SessionHandle)
+    library()?.sessions().get(&handle).cloned().ok_or(Error::SessionHandle)
 }
 
 impl Library {
@@ -113,20 +113,19 @@ impl Library {
     pub(crate) fn open_session(&self, id: CK_SLOT_ID, is_writable: bool) -> Result<CK_SESSION_HANDLE, Error> {
         let (place, slot) = self.slot(id)?;
         let mut sessions = self.sessions();
-        if sessions.open.len() >= MAX_SESSIONS {
+        if sessions.len() >= MAX_SESSIONS {
             return Err(Error::SessionCount);
         }
-        sessions.last = sessions.last.saturating_add(1);
-        let handle = sessions.last;
-        sessions.open.insert(handle, Arc::new(Session::new(place, Arc::clone(slot), is_writable)));
+        let handle = NEXT_SESSION.fetch_add(1, Ordering::Relaxed);
+        sessions.insert(handle, Arc::new(Session::new(place, Arc::clone(slot), is_writable)));
         Ok(handle)
     }
 
     /// Ends a session and its keys. The last one of a slot takes the login with it.
     pub(crate) fn close_session(&self, handle: CK_SESSION_HANDLE) -> Result<(), Error> {
         let mut sessions = self.sessions();
-        let closed = sessions.open.remove(&handle).ok_or(Error::SessionHandle)?;
-        let is_last = !sessions.open.values().any(|other| other.place == closed.place);
+        let closed = sessions.remove(&handle).ok_or(Error::SessionHandle)?;
+        let is_last = !sessions.values().any(|other| other.place == closed.place);
         drop(sessions);
         if is_last && closed.slot.is_logged_in() {
             return closed.slot.log_out();
@@ -138,14 +137,14 @@ impl Library {
     /// Ends the sessions with a slot.
     pub(crate) fn close_all_sessions(&self, id: CK_SLOT_ID) -> Result<(), Error> {
         let (place, slot) = self.slot(id)?;
-        self.sessions().open.retain(|_, session| session.place != place);
+        self.sessions().retain(|_, session| session.place != place);
         if slot.is_logged_in() { slot.log_out() } else { Ok(()) }
     }
 
     /// How many sessions a slot has, and how many of them can write.
     pub(crate) fn count_sessions(&self, place: usize) -> (usize, usize) {
         let sessions = self.sessions();
-        let of_slot = || sessions.open.values().filter(|session| session.place == place);
+        let of_slot = || sessions.values().filter(|session| session.place == place);
         (of_slot().count(), of_slot().filter(|session| session.is_writable).count())
     }
 

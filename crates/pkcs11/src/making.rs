@@ -6,13 +6,13 @@ use cryptoki_sys::{
     CKM_GENERIC_SECRET_KEY_GEN, CKM_RSA_PKCS_KEY_PAIR_GEN, CKM_RSA_X9_31_KEY_PAIR_GEN,
 };
 
+use protocol::creation::KeySource;
 use protocol::flags::Flags;
-use protocol::key::{GenerateByTemplate, KeyClass, KeySpec, KeyTemplate, KeyType};
-use protocol::key_templates::KeyTemplates;
+use protocol::key::{GenerateByTemplate, KeyClass, KeySpec, KeyType};
 
 use crate::curve;
 use crate::error::Error;
-use crate::slot::{NewKeys, Slot};
+use crate::slot::Slot;
 use crate::template::Template;
 
 /// Makes a secret key. It may sign and verify unless its template says otherwise, and nothing else unless it says so.
@@ -35,8 +35,9 @@ pub(crate) fn key(
     let kind = (KeyClass::Secret, key_type);
     let for_others = template.for_others(kind)?;
     let template = template.for_new(kind, uses, shape)?;
-    let made = generate(slot, session, spec, vec![(template, for_others)])?;
-    made.first().copied().ok_or(Error::BadReply)
+    let generate = GenerateByTemplate { spec, templates: vec![template] };
+    let [made] = slot.create(session, &[], KeySource::Generate(generate), [for_others])?;
+    Ok(made)
 }
 
 /// Makes a pair, the public half first. Each half may do only what its template says.
@@ -66,20 +67,8 @@ pub(crate) fn pair(
     if public.lifetime != private.lifetime {
         return Err(Error::TemplateInconsistent);
     }
-    let made = generate(slot, session, spec, [public, private].into_iter().zip(for_others).collect())?;
-    <[_; 2]>::try_from(made).map_err(|_| Error::BadReply)
-}
-
-fn generate(
-    slot: &Slot,
-    session: CK_SESSION_HANDLE,
-    spec: KeySpec,
-    new: Vec<(KeyTemplate, KeyTemplates)>,
-) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
-    let (own, templates): (Vec<_>, Vec<_>) = new.into_iter().unzip();
-    let lifetime = own.first().ok_or(Error::BadReply)?.lifetime;
-    let generate = GenerateByTemplate { spec, templates: own };
-    slot.create(None, generate, Vec::clone, NewKeys { lifetime, session, templates })
+    let generate = GenerateByTemplate { spec, templates: vec![public, private] };
+    slot.create(session, &[], KeySource::Generate(generate), for_others)
 }
 
 fn rsa(template: &Template<'_>) -> Result<KeySpec, Error> {

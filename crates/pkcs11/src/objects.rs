@@ -1,74 +1,73 @@
-//! The keys that the program knows. Their handles are its own: it may not take those of HSMs for granted, and a session key
-//! is on one HSM only.
+//! The objects that the program knows. Their handles are its own, and none is given twice in the life of a process: not
+//! after a logout, not after `C_Finalize`, and not in another slot.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE};
 
+use client::Key;
 use protocol::attribute::Attributes;
-use protocol::key::KeyHandle;
+use protocol::search::KeyRef;
+use protocol::stored_certificate::CertificateId;
+
+static NEXT: AtomicU64 = AtomicU64::new(1);
 
 /// A key.
 #[derive(Clone, Debug)]
 pub(crate) struct Object {
-    pub(crate) key: KeyHandle,
-    /// The HSMs that had it when it was found.
-    pub(crate) holders: Vec<usize>,
-    /// As they were when the key was first used. The HSM knows the present ones, and refuses by them.
+    pub(crate) key: Key,
+    /// As they were last read. The HSM knows the present ones, and refuses by them.
     pub(crate) attributes: Option<Arc<Attributes>>,
     /// The session with which it ends.
     pub(crate) session: Option<CK_SESSION_HANDLE>,
 }
 
-/// All keys that were found or made, by the program's handles.
+/// All that was found or created in a slot.
 #[derive(Default)]
 pub(crate) struct Objects {
-    last: CK_OBJECT_HANDLE,
-    by_handle: BTreeMap<CK_OBJECT_HANDLE, Object>,
-    by_key: BTreeMap<KeyHandle, CK_OBJECT_HANDLE>,
+    pub(crate) keys: BTreeMap<CK_OBJECT_HANDLE, Object>,
+    by_id: BTreeMap<KeyRef, CK_OBJECT_HANDLE>,
+    pub(crate) certificates: BTreeMap<CK_OBJECT_HANDLE, CertificateId>,
 }
 
 impl Objects {
-    pub(crate) fn get(&self, handle: CK_OBJECT_HANDLE) -> Option<&Object> {
-        self.by_handle.get(&handle)
-    }
-
     /// The handle of a key: the one that it has, or a new one.
-    pub(crate) fn add(&mut self, object: Object) -> CK_OBJECT_HANDLE {
-        if let Some(handle) = self.by_key.get(&object.key).copied() {
-            if let Some(known) = self.by_handle.get_mut(&handle) {
-                known.holders = object.holders;
-            }
-            return handle;
-        }
-        self.last = self.last.saturating_add(1);
-        self.by_key.insert(object.key, self.last);
-        self.by_handle.insert(self.last, object);
-        self.last
+    pub(crate) fn add(&mut self, key: Key, session: Option<CK_SESSION_HANDLE>) -> CK_OBJECT_HANDLE {
+        let handle = *self.by_id.entry(key.id()).or_insert_with(next);
+        self.keys.entry(handle).or_insert(Object { key, attributes: None, session });
+        handle
     }
 
-    pub(crate) fn learn(&mut self, handle: CK_OBJECT_HANDLE, attributes: &Arc<Attributes>) {
-        if let Some(object) = self.by_handle.get_mut(&handle) {
-            object.attributes = Some(Arc::clone(attributes));
-        }
+    /// The handle of a certificate: the one that it has, or a new one.
+    pub(crate) fn add_certificate(&mut self, id: CertificateId) -> CK_OBJECT_HANDLE {
+        let known = self.certificates.iter().find(|(_, known)| **known == id);
+        let handle = known.map_or_else(next, |(handle, _)| *handle);
+        self.certificates.insert(handle, id);
+        handle
     }
 
     pub(crate) fn remove(&mut self, handle: CK_OBJECT_HANDLE) {
-        if let Some(object) = self.by_handle.remove(&handle) {
-            self.by_key.remove(&object.key);
+        self.certificates.remove(&handle);
+        if let Some(object) = self.keys.remove(&handle) {
+            self.by_id.remove(&object.key.id());
         }
     }
 
-    /// The keys that end with any session. Those of other programs are not here.
-    pub(crate) fn of_sessions(&self) -> Vec<CK_OBJECT_HANDLE> {
-        let ends = self.by_handle.iter().filter(|(_, object)| object.session.is_some());
-        ends.map(|(handle, _)| *handle).collect()
+    /// Certificates are public, and outlast a login.
+    pub(crate) fn forget_keys(&mut self) {
+        self.keys.clear();
+        self.by_id.clear();
     }
 
-    /// The keys that end with a session.
-    pub(crate) fn of_session(&self, session: CK_SESSION_HANDLE) -> Vec<CK_OBJECT_HANDLE> {
-        let ends = |(_, object): &(&CK_OBJECT_HANDLE, &Object)| object.session == Some(session);
-        self.by_handle.iter().filter(ends).map(|(handle, _)| *handle).collect()
+    /// The keys that end with one of these sessions. Those of other programs are not here.
+    pub(crate) fn of_sessions(&self, is_meant: impl Fn(CK_SESSION_HANDLE) -> bool) -> Vec<CK_OBJECT_HANDLE> {
+        let ends = self.keys.iter().filter(|(_, object)| object.session.is_some_and(&is_meant));
+        ends.map(|(handle, _)| *handle).collect()
     }
+}
+
+fn next() -> CK_OBJECT_HANDLE {
+    NEXT.fetch_add(1, Ordering::Relaxed)
 }

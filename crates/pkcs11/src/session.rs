@@ -8,6 +8,7 @@ use cryptoki_sys::{CK_MECHANISM_TYPE, CK_OBJECT_HANDLE};
 
 use crate::abi::RawMechanism;
 use crate::buffer::Room;
+use crate::certificates;
 use crate::cipher::{Cipher, Way};
 use crate::digest;
 use crate::error::Error;
@@ -48,7 +49,9 @@ impl Session {
     pub(crate) fn find(&self, criteria: &Criteria<'_>) -> Result<(), Error> {
         let mut active = self.active();
         must_be_free(active.found.as_ref())?;
-        active.found = Some(self.slot.find(criteria)?.into_iter());
+        let keys = if self.slot.is_logged_in() { self.slot.find_keys(criteria)? } else { Vec::new() };
+        active.found =
+            Some([keys, certificates::find(&self.slot, criteria.template())?].concat().into_iter());
         Ok(())
     }
 
@@ -129,8 +132,8 @@ impl Session {
     ) -> Result<(), Error> {
         let mut active = self.active();
         must_be_free(active.cipher(way).as_ref())?;
-        let (object, attributes) = self.slot.usable(key)?;
-        *active.cipher(way) = Some(Cipher::begin(mechanism, (object, &attributes), way)?);
+        *active.cipher(way) =
+            Some(self.slot.begin(key, |key, attributes| Cipher::begin(mechanism, (key, attributes), way))?);
         Ok(())
     }
 
@@ -185,8 +188,7 @@ impl Session {
         key: CK_OBJECT_HANDLE,
         purpose: Purpose,
     ) -> Result<Signing, Error> {
-        let (object, attributes) = self.slot.usable(key)?;
-        Signing::begin(mechanism, (object, &attributes), purpose)
+        self.slot.begin(key, |key, attributes| Signing::begin(mechanism, (key, attributes), purpose))
     }
 
     fn active(&self) -> MutexGuard<'_, Active> {

@@ -9,9 +9,9 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 
-use client::cluster::{Dial, Owner};
-use files::config::{Log, Pkcs11Cluster, Pkcs11Config, ServerConfig};
-use wire::anchor::Anchor;
+use client::Settings;
+use client::cluster::Owner;
+use files::config::{Log, Pkcs11Cluster, Pkcs11Config};
 
 use crate::error::Error;
 use crate::log;
@@ -34,13 +34,11 @@ pub(crate) struct Setup {
 /// How to reach a cluster.
 #[derive(Clone)]
 pub(crate) struct ClusterSetup {
-    pub(crate) dials: Vec<Dial>,
-    /// The HSMs that must have a token key before it is used.
-    pub(crate) minimum: usize,
+    pub(crate) id: String,
+    pub(crate) settings: Settings,
     pub(crate) stores_certificates: bool,
     /// Whether a common secret may become a key without a key derivation function.
     pub(crate) derives_bare: bool,
-    pub(crate) retries: bool,
 }
 
 impl Setup {
@@ -75,20 +73,15 @@ impl Setup {
 
 impl ClusterSetup {
     fn load(cluster: &Pkcs11Cluster) -> Result<Self, String> {
-        let dials = cluster.servers().iter().map(dial).collect::<Result<_, _>>()?;
-        let minimum = if cluster.needs_two_copies() { 2 } else { 1 };
+        let mut settings = Settings::of(cluster).map_err(|error| error.to_string())?;
+        for seed in &mut settings.seeds {
+            seed.owner = Owner::Known(seed.anchor().map_err(|error| error.to_string())?);
+        }
         Ok(Self {
-            dials,
-            minimum,
+            id: cluster.id().unwrap_or_default().to_owned(),
+            settings,
             stores_certificates: cluster.stores_certificates(),
             derives_bare: cluster.derives_bare(),
-            retries: cluster.retries(),
         })
     }
-}
-
-fn dial(server: &ServerConfig) -> Result<Dial, String> {
-    let anchor = Anchor::load(server.owner_cert_path()).map_err(|error| error.to_string())?;
-    let dial = Dial::new(server).map_err(|error| error.to_string())?;
-    Ok(Dial { owner: Owner::Known(anchor), ..dial })
 }

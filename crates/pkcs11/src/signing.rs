@@ -12,26 +12,26 @@ use cryptoki_sys::{
 
 use zeroize::Zeroizing;
 
+use client::Key;
 use crypto::ecdsa;
 use protocol::SecretBytes;
 use protocol::attribute::Attributes;
 use protocol::cipher::{Authenticate, MAX_DATA, MacMechanism, VerifyCode};
 use protocol::key::{
-    Hash, KeyClass, KeyHandle, KeyType, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify,
+    Hash, KeyClass, KeyType, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify,
 };
 
 use crate::abi::RawMechanism;
 use crate::buffer::count;
 use crate::digest;
 use crate::error::Error;
-use crate::mechanism::{CKM_CLOUDHSM_EDDSA, PKCS1_PADDING, mask};
-use crate::objects::Object;
+use crate::mechanism::{PKCS1_PADDING, mask};
 use crate::slot::Slot;
+use crate::vendor::CKM_CLOUDHSM_EDDSA;
 
 /// A signature or an authentication code that a session makes or checks.
 pub(crate) struct Signing {
-    key: KeyHandle,
-    holders: Vec<usize>,
+    key: Key,
     input: Input,
     /// The length of the signature.
     length: usize,
@@ -57,7 +57,7 @@ enum Input {
 impl Signing {
     pub(crate) fn begin(
         mechanism: &RawMechanism,
-        (object, key): (Object, &Attributes),
+        (object, key): (Key, &Attributes),
         purpose: Purpose,
     ) -> Result<Self, Error> {
         let input = Input::of(mechanism, purpose)?;
@@ -79,7 +79,7 @@ impl Signing {
             return Err(Error::NotPermitted);
         }
         let length = if let Input::Code(code, _) = &input { code.bytes() } else { length(key)? };
-        Ok(Self { key: object.key, holders: object.holders, input, length })
+        Ok(Self { key: object, input, length })
     }
 
     pub(crate) fn length(&self) -> usize {
@@ -104,15 +104,15 @@ impl Signing {
         if let Input::Code(..) = &self.input {
             self.update(last)?;
         }
-        let Self { key, holders, input, length } = self;
+        let Self { key, input, length } = self;
         let (mechanism, hash) = match input {
             Input::Code(mechanism, data) => {
                 let data = SecretBytes::new(data);
-                return Ok(slot.ask(&holders, &Authenticate { key, mechanism, data })?.0);
+                return Ok(slot.ask(&[&key], Authenticate { key: key.handle, mechanism, data })?.0);
             }
             input => hashed(input, last, length)?,
         };
-        let Signature(signature) = slot.ask(&holders, &Sign { handle: key, mechanism, hash })?;
+        let Signature(signature) = slot.ask(&[&key], Sign { handle: key.handle, mechanism, hash })?;
         let is_der = mechanism.scheme == SignScheme::Ecdsa;
         if is_der { ecdsa::numbers(&signature, length).ok_or(Error::BadReply) } else { Ok(signature) }
     }
@@ -125,11 +125,11 @@ impl Signing {
         if let Input::Code(..) = &self.input {
             self.update(last)?;
         }
-        let Self { key, holders, input, length } = self;
+        let Self { key, input, length } = self;
         let (mechanism, hash) = match input {
             Input::Code(mechanism, data) => {
                 let (data, code) = (SecretBytes::new(data), signature.to_vec());
-                return slot.ask(&holders, &VerifyCode { key, mechanism, data, code });
+                return slot.ask(&[&key], VerifyCode { key: key.handle, mechanism, data, code });
             }
             input => hashed(input, last, length)?,
         };
@@ -139,7 +139,7 @@ impl Signing {
         } else {
             signature.to_vec()
         };
-        slot.ask(&holders, &Verify { handle: key, mechanism, hash, signature })
+        slot.ask(&[&key], Verify { handle: key.handle, mechanism, hash, signature })
     }
 }
 

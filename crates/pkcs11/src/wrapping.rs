@@ -6,6 +6,7 @@ use cryptoki_sys::{
 };
 
 use protocol::Refusal;
+use protocol::creation::KeySource;
 use protocol::flags::Flags;
 use protocol::wrap::{UnwrapByTemplate, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
@@ -15,12 +16,13 @@ use crate::blocks::Way;
 use crate::buffer::Room;
 use crate::error::Error;
 use crate::key_templates::written;
-use crate::mechanism::{
-    CKM_CLOUDHSM_AES_GCM, CKM_CLOUDHSM_AES_KEY_WRAP_NO_PAD, CKM_CLOUDHSM_AES_KEY_WRAP_PKCS5_PAD,
-    CKM_CLOUDHSM_AES_KEY_WRAP_ZERO_PAD, gcm, oaep,
-};
-use crate::slot::{NewKeys, Slot};
+use crate::mechanism::{gcm, oaep};
+use crate::slot::Slot;
 use crate::template::Template;
+use crate::vendor::{
+    CKM_CLOUDHSM_AES_GCM, CKM_CLOUDHSM_AES_KEY_WRAP_NO_PAD, CKM_CLOUDHSM_AES_KEY_WRAP_PKCS5_PAD,
+    CKM_CLOUDHSM_AES_KEY_WRAP_ZERO_PAD,
+};
 
 /// Encrypts a key's value inside an HSM that has both keys.
 pub(crate) fn wrap(
@@ -33,8 +35,8 @@ pub(crate) fn wrap(
     let iv = (mechanism.kind() == CKM_AES_GCM).then(|| mechanism.iv_buffer()).transpose()?;
     let mechanism = read(mechanism, Way::Encrypt)?;
     let ((wrapping, _), (key, _)) = (slot.usable(wrapping)?, slot.usable(key)?);
-    let both: Vec<_> = key.holders.into_iter().filter(|holder| wrapping.holders.contains(holder)).collect();
-    let wrapped = slot.ask(&both, &WrapKey { handle: key.key, wrapping: wrapping.key, mechanism })?;
+    let wrapped =
+        slot.ask(&[&key, &wrapping], WrapKey { handle: key.handle, wrapping: wrapping.handle, mechanism })?;
     // A caller who only learns the length comes again, and needs an IV of zeros for that.
     room.must_fit(wrapped.bytes.len())?;
     if let Some(place) = iv {
@@ -57,14 +59,13 @@ pub(crate) fn unwrap(
     let (unwrapping, _) = slot.usable(unwrapping)?;
     let wrapped = WrappedBytes { bytes: bytes.to_vec(), iv };
     let make = |template: &Template<'_>| {
-        let templates = vec![template.for_others(kind)?];
+        let templates = [template.for_others(kind)?];
         let template = template.for_new(kind, Flags::default(), &[])?;
-        let keys = NewKeys { lifetime: template.lifetime, session, templates };
-        let (wrapping, mechanism, wrapped) = (unwrapping.key, mechanism.clone(), wrapped.clone());
+        let (wrapping, mechanism, wrapped) = (unwrapping.handle, mechanism.clone(), wrapped.clone());
         let unwrap = UnwrapByTemplate { wrapping, mechanism, wrapped, class, key_type, template };
-        slot.create(Some(&unwrapping.holders), unwrap, |key| vec![*key], keys)
+        slot.create(session, &[&unwrapping], KeySource::Unwrap(unwrap), templates)
     };
-    let made = match make(template) {
+    let [made] = match make(template) {
         Err(Error::Refused(Refusal::TemplateExcludesKey)) => {
             let mut wanted = written(&slot.templates(&unwrapping)?.unwrap);
             // The value has it, and no caller can give it.
@@ -76,7 +77,7 @@ pub(crate) fn unwrap(
         }
         made => made?,
     };
-    made.first().copied().ok_or(Error::BadReply)
+    Ok(made)
 }
 
 fn read(mechanism: &RawMechanism, way: Way) -> Result<WrapMechanism, Error> {

@@ -68,7 +68,7 @@ pub struct KeyPrints {
     pub keys: Vec<KeyPrint>,
     /// Whether this is the last page.
     pub is_last: bool,
-    /// The keys among them that were changed differently here and on another HSM of the cluster. They stay as they are.
+    /// The keys among them that replication cannot merge with what another HSM of the cluster has. They stay as they are.
     pub unordered: Vec<KeyHandle>,
 }
 

@@ -3,7 +3,7 @@
 //! [`operation`] is the table of everything that can be asked. The structs behind it are filed by noun: [`user`],
 //! [`session`], [`quorum`], [`second_factor`], [`key`], [`key_id`], [`key_templates`], [`attribute`], [`flags`], [`cipher`],
 //! [`derivation`], [`wrap`], [`wrapping`], [`wrapped_file`], [`masked`], [`compare`], [`attestation`], [`device`], [`certificate`],
-//! [`stored_certificate`], [`random`].
+//! [`stored_certificate`], [`random`], [`creation`], [`search`].
 //! [`message`] frames a question for the wire, [`refusal`] is the closed list of reasons to say no, and [`release`] says what
 //! older programs know.
 
@@ -14,6 +14,7 @@ pub mod byte_string;
 pub mod certificate;
 pub mod cipher;
 pub mod compare;
+pub mod creation;
 pub mod derivation;
 pub mod device;
 pub mod flags;
@@ -31,6 +32,7 @@ pub mod quorum;
 pub mod random;
 pub mod refusal;
 pub mod release;
+pub mod search;
 pub mod second_factor;
 mod secret;
 mod service;

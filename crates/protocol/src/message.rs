@@ -5,11 +5,16 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Effect;
+use super::key::KeyHandle;
+use super::quorum::Service;
+use super::search::KeyRef;
+use super::stored_certificate::CertificateId;
 use super::{Refusal, Reply, Request};
 
 /// The version of everything below, of the operations and of the refusals. A release that adds to them raises it, and says
 /// in [`release`](super::release) what is new.
-pub const VERSION: u16 = super::release::SEVENTH;
+pub const VERSION: u16 = super::release::EIGHTH;
 
 /// The flag that an HSM adds to the version in its hello when it calls another HSM.
 pub const MEMBER: u16 = 0x8000;
@@ -40,6 +45,58 @@ pub struct Call<R = Request> {
     pub round: Round,
     /// The question.
     pub request: R,
+}
+
+/// Conditions of a call. Since version 8 they follow it in the same frame, unless they are the default.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Terms {
+    /// The call is refused as of an invalid handle unless each of these handles names this key.
+    pub keys: Vec<KeyRef>,
+    /// For a rehearsal of a change that has a [`Resource`].
+    pub reservation: Option<Reservation>,
+}
+
+/// While one connection has reserved a resource, no other can. So conflicting changes have one order on all HSMs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Reservation {
+    /// Reserves it until the connection's next call ends, or for [`LEASE`].
+    Take,
+    /// The same, for a change that was rehearsed before.
+    Retake,
+    /// Gives it up; nothing is rehearsed.
+    Release,
+}
+
+/// After this time, another connection may take a reservation away.
+pub const LEASE: core::time::Duration = core::time::Duration::from_secs(5);
+
+/// Changes of the same resource conflict.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Resource {
+    /// Users, M values and mutual TLS, as one: new users take the next id, and M values depend on users.
+    Administration,
+    /// One key.
+    Key(KeyHandle),
+    /// One stored certificate.
+    Certificate(CertificateId),
+}
+
+impl Resource {
+    /// The one that a request changes; `None` if its order among others does not matter.
+    #[must_use]
+    pub fn of(request: &Request) -> Option<Self> {
+        match (request, request.service()) {
+            _ if request.effect() != Effect::Change => None,
+            (Request::StoreCertificate(store), _) => Some(Self::Certificate(store.id)),
+            (Request::RemoveCertificate(remove), _) => Some(Self::Certificate(remove.id)),
+            (Request::DeleteKey(_) | Request::SetAttribute(_), _) | (_, Some(Service::ManageKey)) => {
+                request.key().map(Self::Key)
+            }
+            (Request::RegisterQuorumKey(_), _) => Some(Self::Administration),
+            (_, service) => service.filter(|service| !service.is_of_key()).map(|_| Self::Administration),
+        }
+    }
 }
 
 /// The two rounds of a change.

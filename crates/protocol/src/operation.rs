@@ -22,6 +22,7 @@ use super::attribute::{Attributes, ReadAttributes, SetAttribute};
 use super::certificate::{Certificate, GetCertificate};
 use super::cipher::{Authenticate, Decrypt, Encrypt, VerifyCode};
 use super::compare::{KeyPrints, PrintKeys, PrintUsers, UserPrints};
+use super::creation::CreateKeys;
 use super::derivation::DeriveKey;
 use super::device::{
     DescribeHsm, DescribePartition, HsmDescription, ListMembers, Member, PartitionDescription,
@@ -44,6 +45,7 @@ use super::quorum::{
     Token, TokenRow,
 };
 use super::random::{GenerateRandom, RandomBytes};
+use super::search::{KeyRef, SearchKeys};
 use super::second_factor::{Digest, GetDigest};
 use super::session::{GetTicket, JoinLogin, Login, Logout, Ticket};
 use super::stored_certificate::{
@@ -266,7 +268,7 @@ operations! {
     DeleteTokens      -> (),                  LoggedIn,      Session, 0x1005, -;
     GetDigest         -> Digest,              Anyone,        Session, -,      -;
     Sign              -> Signature,           CryptoUser,    Session, -,      UseKey;
-    WrapKey           -> WrappedBytes,        CryptoUser,    Session, 0x1a,   UseKey;
+    WrapKey           -> WrappedBytes,        CryptoUser,    Session, 0x1a,   ManageKey;
     UnwrapKey         -> KeyHandle,           CryptoUser,    Change,  0x1b,   UseKey;
     WrapHost          -> WrappedBytes,        CryptoUser,    Session, 0x1e,   UseKey;
     UnwrapHost        -> Sealed,              CryptoUser,    Session, 0x1e,   UseKey;
@@ -303,4 +305,6 @@ operations! {
     DeriveKey         -> KeyHandle,           CryptoUser,    Change,  0x1010, UseKey;
     SetKeyTemplates   -> (),                  CryptoUser,    Change,  0x1011, ManageKey;
     ReadKeyTemplates  -> KeyTemplates,        CryptoUser,    None,    -,      -;
+    SearchKeys        -> Vec<KeyRef>,         CryptoUser,    None,    -,      -;
+    CreateKeys        -> Vec<KeyRef>,         CryptoUser,    Change,  0x17,   UseKey;
 }

@@ -193,6 +193,12 @@ refusals! {
     ClientCertificateNeeded = 0x1003d, "HSM Error: Only a connection with a client certificate can do this";
     /// The key that wraps or unwraps has a template for keys, and this one has other values.
     TemplateExcludesKey = 0x1003e, "HSM Error: The wrapping key's template does not allow this key";
+    /// Another client has reserved the same thing for a change.
+    Reserved = 0x1003f, "HSM Error: Another client is changing this, try again";
+    /// The user's password is not the one with which the ticket was got.
+    PasswordChanged = 0x10040, "HSM Error: The password has changed since this login";
+    /// The login that the ticket proves was ended, as by closeSessions.
+    LoginEnded = 0x10041, "HSM Error: This login was ended";
 }
 
 impl Refusal {

@@ -28,6 +28,9 @@ pub const SIXTH: u16 = 6;
 /// The version with templates that keys have for others.
 pub const SEVENTH: u16 = 7;
 
+/// The version with identities of keys, reservations, and keys that are created in one decision.
+pub const EIGHTH: u16 = 8;
+
 /// How many operations the first version has.
 const FIRST_OPERATIONS: usize = 30;
 
@@ -46,6 +49,9 @@ const FIFTH_OPERATIONS: usize = 64;
 /// How many operations the sixth version has.
 const SIXTH_OPERATIONS: usize = 65;
 
+/// How many operations the seventh version has.
+const SEVENTH_OPERATIONS: usize = 67;
+
 impl Request {
     /// The first version that has this request. Older HSMs hang up on it.
     #[must_use]
@@ -60,7 +66,8 @@ impl Request {
             Some(..FOURTH_OPERATIONS) => FOURTH,
             Some(..FIFTH_OPERATIONS) => FIFTH,
             Some(..SIXTH_OPERATIONS) => SIXTH,
-            Some(_) | None => SEVENTH,
+            Some(..SEVENTH_OPERATIONS) => SEVENTH,
+            Some(_) | None => EIGHTH,
         }
     }
 
@@ -127,6 +134,7 @@ impl Refusal {
             Self::CreatedAlready | Self::CreatedWithSecondFactor if version < SECOND => Self::UserExists,
             Self::DeletedAlready if version < SECOND => Self::NoSuchUser,
             Self::TemplateExcludesKey if version < SEVENTH => Self::KeyUnfit,
+            Self::PasswordChanged | Self::LoginEnded if version < EIGHTH => Self::LoginFailure,
             // All others answer operations that came with them.
             refusal => refusal,
         }
@@ -154,8 +162,8 @@ pub fn as_known_to(version: u16, answer: Result<Option<Reply>, Refusal>) -> Resu
 #[cfg(test)]
 mod tests {
     use super::{
-        FIFTH, FIFTH_OPERATIONS, FIRST, FIRST_OPERATIONS, FOURTH, FOURTH_OPERATIONS, SECOND,
-        SECOND_OPERATIONS, SEVENTH, SIXTH, SIXTH_OPERATIONS, THIRD, THIRD_OPERATIONS,
+        EIGHTH, FIFTH, FIFTH_OPERATIONS, FIRST, FIRST_OPERATIONS, FOURTH, FOURTH_OPERATIONS, SECOND,
+        SECOND_OPERATIONS, SEVENTH, SEVENTH_OPERATIONS, SIXTH, SIXTH_OPERATIONS, THIRD, THIRD_OPERATIONS,
     };
     use crate::cipher::{CipherMechanism, Encrypt};
     use crate::device::{DescribeHsm, DescribePartition};
@@ -166,14 +174,15 @@ mod tests {
     use crate::{Operation, Refusal, Request, SecretBytes};
 
     /// The numbers of operations and refusals in each version.
-    const SIZES: [(u16, usize, usize); 7] = [
+    const SIZES: [(u16, usize, usize); 8] = [
         (FIRST, FIRST_OPERATIONS, 54),
         (SECOND, SECOND_OPERATIONS, 63),
         (THIRD, THIRD_OPERATIONS, 63),
         (FOURTH, FOURTH_OPERATIONS, 64),
         (FIFTH, FIFTH_OPERATIONS, 68),
         (SIXTH, SIXTH_OPERATIONS, 68),
-        (SEVENTH, 67, 69),
+        (SEVENTH, SEVENTH_OPERATIONS, 69),
+        (EIGHTH, 69, 72),
     ];
 
     #[test]

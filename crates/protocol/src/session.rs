@@ -54,7 +54,8 @@ impl About for GetTicket {}
 pub struct Ticket {
     /// The session that got it.
     pub session: u32,
-    /// Random bytes.
+    /// Random bytes. Since version 8 a stamp of the password's hash follows, by which any HSM of the cluster tells whether
+    /// that password would still be accepted.
     pub proof: SecretBytes,
 }
 

@@ -15,6 +15,7 @@ use rustls::crypto::aws_lc_rs::sign::any_supported_type;
 use rustls_pki_types::PrivateKeyDer;
 use x509_parser::asn1_rs;
 use x509_parser::certificate::X509Certificate;
+use x509_parser::extensions::ParsedExtension;
 use x509_parser::prelude::FromDer;
 use x509_parser::x509::SubjectPublicKeyInfo;
 
@@ -200,4 +201,44 @@ fn algorithm_of_signed_part<'der>(signed: &mut SliceReader<'der>) -> Result<&'de
     // The signature covers the rest, so it cannot be altered.
     signed.drain(signed.remaining_len())?;
     Ok(algorithm)
+}
+
+/// Whether it is what `openssl x509 -req` of OpenSSL 3.0 makes, and webpki refuses.
+#[must_use]
+pub fn is_version_1(der: &[u8]) -> bool {
+    parse(der).is_ok_and(|certificate| certificate.version().0 == 0 && certificate.extensions().is_empty())
+}
+
+/// Whether a client's certificate of version 1 leads to a trusted CA, through the first few of `intermediates` in order.
+#[must_use]
+pub fn vouches_for_version_1(ca: &[u8], leaf: &[u8], intermediates: &[impl AsRef<[u8]>], now: i64) -> bool {
+    let (true, Ok(ca), Ok(mut subject)) = (is_version_1(leaf), parse(ca), parse(leaf)) else { return false };
+    let issues = |issuer: &X509Certificate<'_>, subject: &X509Certificate<'_>| {
+        // Constraints on names are not evaluated here, so a CA that has them vouches for nothing.
+        subject.issuer().as_raw() == issuer.subject().as_raw()
+            && matches!(issuer.name_constraints(), Ok(None))
+            && check_dates(subject, now).and_then(|()| check_signature(issuer.public_key(), subject)).is_ok()
+    };
+    for (below, next) in (0..6).zip(intermediates) {
+        match parse(next.as_ref()) {
+            Ok(next) if !issues(&ca, &subject) && may_issue(&next, below) && issues(&next, &subject) => {
+                subject = next;
+            }
+            _ => break,
+        }
+    }
+    issues(&ca, &subject)
+}
+
+/// Whether an intermediate certificate is a CA's for clients, with so many other CAs below it.
+fn may_issue(issuer: &X509Certificate<'_>, below: u32) -> bool {
+    issuer.is_ca()
+        && issuer.extensions().iter().all(|extension| match extension.parsed_extension() {
+            ParsedExtension::BasicConstraints(basic) => {
+                basic.path_len_constraint.is_none_or(|most| below <= most)
+            }
+            ParsedExtension::KeyUsage(usage) => usage.key_cert_sign(),
+            ParsedExtension::ExtendedKeyUsage(usage) => usage.client_auth,
+            _ => !extension.critical,
+        })
 }

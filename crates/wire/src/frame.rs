@@ -10,6 +10,8 @@ use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use zeroize::Zeroizing;
 
+use protocol::message::{Call, Terms};
+
 /// The largest first frame from either side: neither has authenticated yet.
 pub const MAX_HELLO: usize = 1024;
 
@@ -150,5 +152,30 @@ pub fn decode<T: DeserializeOwned>(frame: &[u8]) -> Result<T, Garbage> {
     match postcard::take_from_bytes(frame) {
         Ok((message, [])) => Ok(message),
         Ok(_) | Err(_) => Err(Garbage),
+    }
+}
+
+/// Appends its terms to an encoded call.
+///
+/// # Errors
+///
+/// [`Garbage`] if the frame would be too long.
+pub fn with_terms(call: Bytes, terms: &Terms) -> Result<Bytes, Garbage> {
+    if *terms == Terms::default() {
+        return Ok(call);
+    }
+    let frame = Zeroizing::new([call, encode(terms)?].concat());
+    if frame.len() <= MAX_CALL { Ok(Bytes::from_owner(frame)) } else { Err(Garbage) }
+}
+
+/// Reads a call and its terms.
+///
+/// # Errors
+///
+/// [`Garbage`] if the frame is anything else.
+pub fn decode_call(frame: &[u8]) -> Result<(Call, Terms), Garbage> {
+    match postcard::take_from_bytes(frame).map_err(|_| Garbage)? {
+        (call, []) => Ok((call, Terms::default())),
+        (call, terms) => Ok((call, decode(terms)?)),
     }
 }

@@ -37,7 +37,9 @@ pub enum Trust {
 pub fn client_config(trust: Trust, identity: Option<&TlsIdentity>) -> Result<ClientConfig, Unusable> {
     let config = trusting(trust)?;
     Ok(finished(match identity {
-        Some(identity) => config.with_client_auth_cert(identity.chain.clone(), identity.key.clone_key())?,
+        Some(identity) => {
+            config.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(certified(identity)?)))
+        }
         None => config.with_no_client_auth(),
     }))
 }
@@ -51,6 +53,18 @@ pub fn client_config(trust: Trust, identity: Option<&TlsIdentity>) -> Result<Cli
 pub fn member_config(anchor: Anchor, cluster: CertifiedKey) -> Result<ClientConfig, Error> {
     let resolver = Arc::new(SingleCertAndKey::from(cluster));
     Ok(finished(trusting(Trust::Owner(anchor))?.with_client_cert_resolver(resolver)))
+}
+
+/// rustls's own check of the pair cannot parse a certificate of version 1.
+fn certified(TlsIdentity { chain, key }: &TlsIdentity) -> Result<CertifiedKey, Unusable> {
+    let signer = aws_lc_rs::sign::any_supported_type(key)?;
+    let leaf = chain.first().ok_or(Error::NoCertificatesPresented)?;
+    certificate::parse(leaf).map_err(|_| Error::from(CertificateError::BadEncoding))?;
+    if certificate::is_about(leaf, key) {
+        Ok(CertifiedKey::new(chain.clone(), signer))
+    } else {
+        Err(Unusable::OtherKey)
+    }
 }
 
 fn trusting(trust: Trust) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, Error> {
@@ -223,7 +237,7 @@ impl ClientCertVerifier for ClientsAndMembers {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        if *certificate == self.cluster {
+        if *certificate == self.cluster || certificate::is_version_1(certificate) {
             let algorithms = aws_lc_rs::default_provider().signature_verification_algorithms;
             return verify_raw(message, certificate, signature, &algorithms);
         }

@@ -129,7 +129,7 @@ struct ClusterArguments {
     #[arg(long, value_name = "FILE")]
     hsm_ca_cert: Option<PathBuf>,
 
-    /// The client certificate, for HSMs that require one (PEM, X.509 version 3)
+    /// The client certificate, for HSMs that require one (PEM)
     #[arg(long, value_name = "FILE", requires = "client_key_hsm_tls_file")]
     client_cert_hsm_tls_file: Option<PathBuf>,
 

@@ -1,21 +1,15 @@
 //! `key delete`, `key set-attribute`, `key share` and `key unshare`
 
-use std::collections::BTreeMap;
-
 use clap::Args;
 use serde::Serialize;
 
-use super::make::ids;
-use super::{Chosen, attributes, holders};
+use super::{Chosen, Condition, attributes};
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::approval::Approved;
 use crate::cli::login::Role;
 use crate::cli::session::Session;
-use client::ask::Unchanged;
-use client::keys::{NotDeleted, delete};
-use protocol::key::{ShareKey, Sharing};
-use protocol::user::UserId;
-use protocol::{Refusal, attribute};
+use protocol::Refusal;
+use protocol::key::Sharing;
 
 #[derive(Args)]
 pub(super) struct Delete {
@@ -58,12 +52,8 @@ pub(super) struct Message {
 
 impl Delete {
     pub(super) fn run(&self, session: &mut Session<'_>) -> Answer {
-        let handle = self.chosen.find(session)?;
-        let deleted = session.core.watched(async |cluster| delete(cluster, handle).await);
-        session.changed(deleted.map_err(|error| match error {
-            NotDeleted::Unaskable(error) => Unchanged::Unaskable(error),
-            NotDeleted::NotFound(answers) | NotDeleted::Refused(answers) => Unchanged::Refused(answers),
-        }))?;
+        let key = Condition::single(session, &self.chosen.filter)?;
+        session.run(async |cluster| cluster.delete(&key).await)?;
         done(Message { message: "Key deleted successfully" })
     }
 }
@@ -71,12 +61,9 @@ impl Delete {
 impl SetAttribute {
     pub(super) fn run(&self, session: &mut Session<'_>) -> Answer {
         let (attribute, value) = attributes::change(&self.name, &self.value)?;
-        let handle = self.chosen.find(session)?;
+        let key = self.chosen.find(session)?;
         self.approved.hand_in(session)?;
-        // An admin, who may not use the key, does not learn where it is.
-        let is_owner = session.account().is_some_and(super::super::Account::is_crypto_user);
-        let scope = if is_owner { holders(session, handle)? } else { session.everywhere() };
-        session.change(&scope, attribute::SetAttribute { handle, attribute, value })?;
+        session.run(async |cluster| cluster.set_attribute(&key, attribute, value).await)?;
         done(Message { message: "Attribute set successfully" })
     }
 }
@@ -86,30 +73,18 @@ impl Share {
         if self.role != Role::CryptoUser {
             return Err(Failure::new("A key is shared with crypto-users only"));
         }
-        let handle = self.chosen.find(session)?;
+        let key = self.chosen.find(session)?;
         self.approved.hand_in(session)?;
-        // The same user may have another number on another HSM.
-        let mut by_id: BTreeMap<UserId, Vec<usize>> = BTreeMap::new();
-        for number in holders(session, handle)? {
-            for id in ids(session, number, std::slice::from_ref(&self.username))? {
-                by_id.entry(id).or_default().push(number);
-            }
-        }
-        for (id, scope) in by_id {
-            let shared = session.change(&scope, ShareKey { handle, users: vec![id], sharing });
-            let Failure(invalid) = Refusal::InvalidInput.into();
-            shared.map_err(|error| match sharing {
-                Sharing::Share if error.0 == invalid => {
-                    Failure::new("The key cannot be shared: it is public, a session's, the user's own, or shared with 7 users")
-                }
-                Sharing::Unshare if error.0 == invalid => Failure::new("The key is not shared with this user"),
-                _ => error,
-            })?;
-        }
-        let message = match sharing {
-            Sharing::Share => "Key shared successfully",
-            Sharing::Unshare => "Key unshared successfully",
+        let (message, invalid) = match sharing {
+            Sharing::Share => (
+                "Key shared successfully",
+                "The key cannot be shared: it is public, a session's, the user's own, or shared with 7 users",
+            ),
+            Sharing::Unshare => ("Key unshared successfully", "The key is not shared with this user"),
         };
+        let unknown = format!("User does not exist: crypto-user {}", self.username);
+        let words = [(Refusal::InvalidInput, invalid), (Refusal::NoSuchUser, &unknown)];
+        session.run_wording(&words, async |cluster| cluster.share(&key, &self.username, sharing).await)?;
         done(Message { message })
     }
 }

@@ -3,17 +3,17 @@
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use serde::Serialize;
 
+use super::Chosen;
 use super::attributes::{Setting, template};
 use super::change::Message;
 use super::make::{Users, make};
 use super::view::Key;
-use super::{Chosen, holders};
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::session::Session;
 use crate::key_file::{encode, fake_pem, key_reference, public_key};
-use client::ask::by_login;
 use files::{Readers, write};
 use protocol::attribute::ReadAttributes;
+use protocol::creation::KeySource;
 use protocol::key::{CreatePublicByTemplate, KeyClass, KeyType, Lifetime, PublicKeyInfo, ReadPublicKey};
 
 #[derive(Args)]
@@ -40,12 +40,12 @@ enum Encoding {
 
 impl GenerateFile {
     pub(super) fn run(&self, session: &mut Session<'_>) -> Answer {
-        let handle = self.chosen.find(session)?;
-        let holders = holders(session, handle)?;
-        let attributes = session.ask_one(&holders, ReadAttributes { handle })?;
+        let key = self.chosen.find(session)?;
+        let handle = key.handle;
+        let attributes = session.ask(&[&key], ReadAttributes { handle })?;
         let text = match self.encoding {
             Encoding::Pem if attributes.class == KeyClass::Public => {
-                let PublicKeyInfo(spki) = session.ask_one(&holders, ReadPublicKey { handle })?;
+                let PublicKeyInfo(spki) = session.ask(&[&key], ReadPublicKey { handle })?;
                 Some(encode("PUBLIC KEY", &spki))
             }
             Encoding::ReferencePem if attributes.class == KeyClass::Private => {
@@ -117,8 +117,7 @@ impl Import {
         }
         let template = template(KeyClass::Public, &label, Lifetime::Token, &attributes)?;
         let create = CreatePublicByTemplate { key: PublicKeyInfo(spki), template };
-        let (makers, users) = (by_login(&session.core.cluster), Users::default());
-        let made = make(session, &makers, create, |key| vec![*key], (&users, None))?;
+        let made = make(session, &[], KeySource::Public(create), (&Users::default(), None))?;
         done(KeyAndMessage { key: made.into_iter().next(), message: "Successfully imported key" })
     }
 }

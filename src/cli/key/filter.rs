@@ -4,12 +4,12 @@ use std::str::FromStr;
 
 use serde_json::Value;
 
-use super::view::{NAMES, Shown, bytes, class_name, type_name};
+use super::view::{NAMES, Shown, attributes, bytes, class_name, type_name};
 use crate::cli::answer::Failure;
 use crate::cli::session::Session;
-use client::keys::found_anywhere;
-use protocol::attribute::ReadAttributes;
-use protocol::key::{FindKeys, KeyClass, KeyHandle, KeyType, Lifetime, ListKeys};
+use client::Key;
+use protocol::key::{FindKeys, KeyClass, KeyHandle, KeyType, Lifetime};
+use protocol::search::SearchKeys;
 use protocol::{Refusal, key_id};
 
 /// A condition of a filter.
@@ -55,13 +55,10 @@ impl FromStr for Condition {
 
 impl Condition {
     /// The only key that fulfils the conditions.
-    pub(in crate::cli) fn single(
-        session: &mut Session<'_>,
-        conditions: &[Self],
-    ) -> Result<KeyHandle, Failure> {
+    pub(in crate::cli) fn single(session: &mut Session<'_>, conditions: &[Self]) -> Result<Key, Failure> {
         match Self::find(session, conditions)?.as_slice() {
             [] => Err(Failure::new("No key matches the filter")),
-            [handle] => Ok(*handle),
+            [key] => Ok(key.clone()),
             several => Err(Failure(format!(
                 "Key selection criteria matched {} keys. Refine selection criteria to select a single key.",
                 several.len()
@@ -69,44 +66,44 @@ impl Condition {
         }
     }
 
+    /// As [`single`](Self::single), if it passes the availability check. An admin cannot use a key, and needs none.
+    pub(in crate::cli) fn available(session: &mut Session<'_>, conditions: &[Self]) -> Result<Key, Failure> {
+        let mut key = Self::single(session, conditions)?;
+        if session.is_crypto_user() {
+            session.run(async |cluster| cluster.must_be_available(&mut key).await)?;
+        }
+        Ok(key)
+    }
+
     /// All keys that fulfil the conditions, in the order of their references.
-    pub(super) fn find(session: &mut Session<'_>, conditions: &[Self]) -> Result<Vec<KeyHandle>, Failure> {
-        let is_officer = !session.account().ok_or(Refusal::NotLoggedIn)?.is_crypto_user();
-        let everywhere = session.everywhere();
-        let mut found = if is_officer {
-            if conditions.iter().any(|condition| matches!(condition, Self::Attribute(..))) {
-                return Err(Failure::new("An admin sees no attributes, and chooses keys by key-reference"));
+    pub(super) fn find(session: &mut Session<'_>, conditions: &[Self]) -> Result<Vec<Key>, Failure> {
+        session.account().ok_or(Refusal::NotLoggedIn)?;
+        let search = match narrowed(conditions) {
+            Some(find) if session.is_crypto_user() => SearchKeys::Usable(find),
+            None if session.is_crypto_user() => return Ok(Vec::new()),
+            _ if conditions.iter().all(|condition| matches!(condition, Self::Reference(_))) => {
+                SearchKeys::All
             }
-            let lists = session.ask(&everywhere, ListKeys { user: None, hash: false })?;
-            let handles = |(number, list): (usize, protocol::key::KeyList)| {
-                (number, Ok(list.keys.into_iter().map(|(handle, _)| handle).collect()))
-            };
-            found_anywhere(&lists.into_iter().map(handles).collect())
-        } else {
-            let found = session.ask(&everywhere, narrowed(conditions))?;
-            found_anywhere(&found.into_iter().map(|(number, handles)| (number, Ok(handles))).collect())
+            _ => return Err(Failure::new("An admin sees no attributes, and chooses keys by key-reference")),
         };
-        found.retain(|handle| {
-            conditions.iter().all(|condition| !matches!(condition, Self::Reference(other) if other != handle))
-        });
-        // HSMs have compared these.
-        let open: Vec<_> = conditions
-            .iter()
-            .filter_map(|condition| match condition {
-                Self::Attribute(name, value) if !COMPARED.contains(&name.as_str()) => Some((name, value)),
-                Self::Attribute(..) | Self::Reference(_) => None,
-            })
-            .collect();
+        let mut found = session.run(async |cluster| cluster.find(&search).await)?;
+        let mut open = Vec::new();
+        for condition in conditions {
+            match condition {
+                Self::Reference(handle) => found.retain(|key| key.handle == *handle),
+                Self::Attribute(name, _) if COMPARED.contains(&name.as_str()) => {}
+                Self::Attribute(name, value) => open.push((name, value)),
+            }
+        }
         if open.is_empty() {
             return Ok(found);
         }
         let mut matching = Vec::new();
-        for handle in found {
-            let read = session.ask(&everywhere, ReadAttributes { handle })?;
-            let shown = read.first().map(|(_, attributes)| Shown::from(attributes));
-            let shown = serde_json::to_value(shown).unwrap_or_default();
+        for key in found {
+            let shown = serde_json::to_value(attributes(session, &key)?.as_ref().map(Shown::from))
+                .unwrap_or_default();
             if open.iter().all(|(name, value)| has(&shown, name, value)) {
-                matching.push(handle);
+                matching.push(key);
             }
         }
         Ok(matching)
@@ -116,22 +113,29 @@ impl Condition {
 /// The attributes that HSMs compare.
 const COMPARED: [&str; 5] = ["label", "id", "class", "key-type", "token"];
 
-fn narrowed(conditions: &[Condition]) -> FindKeys {
+/// `None` if one attribute would need two values.
+fn narrowed(conditions: &[Condition]) -> Option<FindKeys> {
     let mut find = FindKeys::default();
     for condition in conditions {
         let Condition::Attribute(name, value) = condition else { continue };
         match name.as_str() {
-            "label" => find.label = Some(value.clone()),
-            "id" => find.id = Some(key_id::text(&bytes(value).unwrap_or_else(|| value.clone().into_bytes()))),
-            "class" => find.class = class(value),
-            "key-type" => find.key_type = key_type(value),
-            "token" => {
-                find.lifetime = Some(if value == "true" { Lifetime::Token } else { Lifetime::Session });
-            }
+            "label" => require(&mut find.label, value.clone())?,
+            "id" => require(
+                &mut find.id,
+                key_id::text(&bytes(value).unwrap_or_else(|| value.clone().into_bytes())),
+            )?,
+            "class" => require(&mut find.class, class(value)?)?,
+            "key-type" => require(&mut find.key_type, key_type(value)?)?,
+            "token" if value == "true" => require(&mut find.lifetime, Lifetime::Token)?,
+            "token" => require(&mut find.lifetime, Lifetime::Session)?,
             _ => {}
         }
     }
-    find
+    Some(find)
+}
+
+fn require<T: PartialEq>(place: &mut Option<T>, value: T) -> Option<()> {
+    place.as_ref().is_none_or(|before| *before == value).then(|| *place = Some(value))
 }
 
 fn class(name: &str) -> Option<KeyClass> {

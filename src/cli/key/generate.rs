@@ -8,7 +8,7 @@ use super::make::{PrivateQuorum, Quorum, Users, make};
 use super::view::Key;
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::session::Session;
-use client::ask::by_login;
+use protocol::creation::KeySource;
 use protocol::key::{Curve, GenerateByTemplate, KeyClass, KeySpec, ParameterSet};
 
 /// `key generate-symmetric`
@@ -50,8 +50,7 @@ impl Symmetric {
         };
         let template = template(KeyClass::Secret, &new.label, new.users.lifetime(), &new.attributes)?;
         let generate = GenerateByTemplate { spec: spec(new.key_length_bytes), templates: vec![template] };
-        let (makers, wishes) = (by_login(&session.core.cluster), (&new.users, new.quorum.m()?));
-        let made = make(session, &makers, generate, Vec::clone, wishes)?;
+        let made = make(session, &[], KeySource::Generate(generate), (&new.users, new.quorum.m()?))?;
         done(OneKey { key: made.into_iter().next() })
     }
 }
@@ -187,8 +186,8 @@ impl Halves {
             template(KeyClass::Public, &self.public_label, lifetime, &self.public_attributes)?,
             template(KeyClass::Private, &self.private_label, lifetime, &self.private_attributes)?,
         ];
-        let (makers, wishes) = (by_login(&session.core.cluster), (&self.users, self.quorum.m()?));
-        let made = make(session, &makers, GenerateByTemplate { spec, templates }, Vec::clone, wishes)?;
+        let source = KeySource::Generate(GenerateByTemplate { spec, templates });
+        let made = make(session, &[], source, (&self.users, self.quorum.m()?))?;
         let mut made = made.into_iter();
         done(TwoKeys { public_key: made.next(), private_key: made.next() })
     }

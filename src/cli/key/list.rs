@@ -4,11 +4,9 @@ use clap::Args;
 use serde::Serialize;
 
 use super::Condition;
-use super::view::{Key, Names, reference, view};
-use crate::cli::answer::{Answer, Failure, done};
+use super::view::{Key, Names, attributes, reference, view};
+use crate::cli::answer::{Answer, done};
 use crate::cli::session::Session;
-use protocol::attribute::ReadAttributes;
-use protocol::key::KeyHandle;
 
 #[derive(Args)]
 pub(super) struct List {
@@ -55,34 +53,34 @@ struct Label {
 
 impl List {
     pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
-        if session.needs_two_copies() && session.everywhere().len() < 2 {
-            return Err(Failure::new(super::TOO_FEW));
+        if session.cluster().members().len() < session.cluster().settings().copies {
+            return Err(client::Error::Unavailable.into());
         }
         let found = Condition::find(session, &self.filter)?;
         let start = self.starting_token.unwrap_or_default();
-        let page = found.iter().skip(start).take(self.max_items);
-        let sees_attributes = session.account().is_some_and(super::super::Account::is_crypto_user);
         let names = if self.verbose { Some(Names::of(session)?) } else { None };
-        let row = |handle: &KeyHandle| match &names {
-            Some(names) if sees_attributes => Ok(Row::Whole(Box::new(view(session, names, *handle)?))),
-            _ => Ok(Row::Short {
-                key_reference: reference(*handle),
-                attributes: Label { label: if sees_attributes { label(session, *handle)? } else { None } },
-            }),
-        };
-        let matched_keys = page.map(row).collect::<Result<Vec<_>, Failure>>()?;
-        let (returned, end) = (matched_keys.len(), start.saturating_add(matched_keys.len()));
+        let (mut matched_keys, mut gone) = (Vec::new(), 0);
+        for key in found.iter().skip(start) {
+            if matched_keys.len() == self.max_items {
+                break;
+            }
+            let short =
+                |label| Row::Short { key_reference: reference(key.handle), attributes: Label { label } };
+            let row = match &names {
+                _ if !session.is_crypto_user() => Some(short(None)),
+                Some(names) => view(session, names, key)?.map(Box::new).map(Row::Whole),
+                None => attributes(session, key)?.map(|key| short(Some(key.label))),
+            };
+            gone += usize::from(row.is_none());
+            matched_keys.extend(row);
+        }
+        let (returned, end, total) =
+            (matched_keys.len(), start.saturating_add(matched_keys.len()), found.len() - gone);
         done(Page {
             matched_keys,
-            total_key_count: found.len(),
+            total_key_count: total,
             returned_key_count: returned,
-            next_token: (returned > 0 && end < found.len()).then(|| end.to_string()),
+            next_token: (returned > 0 && end < total).then(|| end.to_string()),
         })
     }
-}
-
-fn label(session: &mut Session<'_>, handle: KeyHandle) -> Result<Option<String>, Failure> {
-    let everywhere = session.everywhere();
-    let read = session.ask(&everywhere, ReadAttributes { handle })?;
-    Ok(read.into_iter().next().map(|(_, attributes)| attributes.label))
 }

@@ -1,16 +1,13 @@
-//! New keys: made on one HSM, given their users there, and copied to the others.
+//! New keys: who may use them, and how many approve that.
 
 use clap::Args;
 
-use super::TOO_FEW;
 use super::view::{Key, Names, view};
 use crate::cli::answer::Failure;
 use crate::cli::session::Session;
-use client::ask::{ask, ask_one};
-use client::keys::{Minimum, NotCreated, Reach, spread};
-use protocol::key::{DeleteKey, KeyHandle, Lifetime, SetKeyQuorum, ShareKey, Sharing};
-use protocol::user::{ListUsers, UserId, UserType};
-use protocol::{Operation, Refusal};
+use protocol::Refusal;
+use protocol::creation::{CreateKeys, KeySource, Property};
+use protocol::key::Lifetime;
 
 /// Who may use a new key, and for how long.
 #[derive(Default, Args)]
@@ -77,80 +74,29 @@ fn m(manage: Option<u8>, usage: Option<u8>) -> Result<Option<u8>, Failure> {
     }
 }
 
-/// Makes a key or a pair on the first of these HSMs that can be reached. `handles` reads the new handles in the reply; of a
-/// pair, the public half comes first.
-pub(super) fn make<O: Operation>(
+/// Creates a key or a pair, the public half first. `from` is the key that unwraps it.
+pub(super) fn make(
     session: &mut Session<'_>,
-    makers: &[usize],
-    operation: O,
-    handles: fn(&O::Reply) -> Vec<KeyHandle>,
+    from: &[&client::Key],
+    source: KeySource,
     (users, m): (&Users, Option<u8>),
 ) -> Result<Vec<Key>, Failure> {
-    let made = session.core.watched(async |cluster| ask_one(cluster, makers, operation).await);
-    let (maker, reply) = made.map_err(|error| session.not_done(error))?;
-    let handles = handles(&reply);
-    if let Err(why) = restrict(session, maker, handles.last().copied(), users, m) {
-        for handle in handles {
-            session.ask(&[maker], DeleteKey { handle })?;
-        }
-        return Err(why);
-    }
-    let reach = match users.lifetime() {
-        Lifetime::Session => Reach::OneHsm,
-        Lifetime::Token => {
-            Reach::AllHsms(Minimum { hsms: if session.needs_two_copies() { 2 } else { 1 }, timeout: None })
-        }
-    };
-    let spread =
-        session.core.watched(async |cluster| spread(cluster, maker, handles, reach, &mut |_| ()).await);
-    let created = spread.map_err(|error| match error {
-        NotCreated::TooFew { .. } => Failure::new(TOO_FEW),
-        NotCreated::NotMade(error) => session.not_done(error),
+    let (names, sharers) = (Names::of(session)?, &users.share_crypto_users);
+    let sharing = (!sharers.is_empty()).then(|| Property::SharedWith(sharers.clone()));
+    let mut properties = vec![Vec::new(); source.templates().len().saturating_sub(1)];
+    properties.push(sharing.into_iter().chain(m.map(Property::Quorum)).collect());
+    let unknown =
+        sharers.iter().find(|name| !names.has(name)).cloned().unwrap_or_else(|| sharers.join(" or "));
+    let unknown = format!("User does not exist: crypto-user {unknown}");
+    let too_high = format!(
+        "The quorum value {} is more than the users of the key, or more than 8",
+        m.unwrap_or_default()
+    );
+    let words = [(Refusal::NoSuchUser, unknown.as_str()), (Refusal::MValueInvalid, &too_high)];
+    let keys = session.run_wording(&words, async |cluster| {
+        cluster.create(from, &CreateKeys { source, properties }).await
     })?;
-    let names = Names::of(session)?;
-    created.handles.into_iter().map(|handle| view(session, &names, handle)).collect()
-}
-
-/// Shares a key on the HSM that made it, and has its use approved from then on. Copies bring both to the others.
-fn restrict(
-    session: &mut Session<'_>,
-    maker: usize,
-    handle: Option<KeyHandle>,
-    users: &Users,
-    m: Option<u8>,
-) -> Result<(), Failure> {
-    let Some(handle) = handle else { return Ok(()) };
-    if !users.share_crypto_users.is_empty() {
-        let ids = ids(session, maker, &users.share_crypto_users)?;
-        let share = ShareKey { handle, users: ids, sharing: Sharing::Share };
-        session.change(&[maker], share)?;
-    }
-    match m {
-        Some(m) => session.change(&[maker], SetKeyQuorum { handle, m }).map_err(|_| {
-            Failure(format!("The quorum value {m} is more than the users of the key, or more than 8"))
-        }),
-        None => Ok(()),
-    }
-}
-
-/// The numbers of crypto users on an HSM.
-pub(super) fn ids(
-    session: &mut Session<'_>,
-    number: usize,
-    names: &[String],
-) -> Result<Vec<UserId>, Failure> {
-    let answers = session.core.watched(async |cluster| ask(cluster, &[number], ListUsers).await)?;
-    let users = answers.into_iter().find_map(|(_, answer)| answer.ok()).unwrap_or_default();
-    let id = |name: &String| {
-        let is_named = |user: &&protocol::user::UserRow| {
-            user.user_type == UserType::Cu && user.name.eq_ignore_ascii_case(name)
-        };
-        let Failure(why) = Refusal::NoSuchUser.into();
-        users
-            .iter()
-            .find(is_named)
-            .map(|user| user.id)
-            .ok_or_else(|| Failure(format!("{why}: crypto-user {name}")))
-    };
-    names.iter().map(id).collect()
+    keys.iter()
+        .map(|key| view(session, &names, key)?.ok_or_else(|| Failure::new("No HSM has the key any more")))
+        .collect()
 }

@@ -21,8 +21,7 @@ pub(super) use wrap::given;
 
 use super::answer::{Answer, Failure};
 use super::session::Session;
-use client::ask::ask;
-use protocol::key::{DescribeKey, KeyHandle, Lifetime};
+use client::Key;
 
 /// `key`
 #[derive(Subcommand)]
@@ -90,27 +89,7 @@ pub(super) struct Chosen {
 }
 
 impl Chosen {
-    fn find(&self, session: &mut Session<'_>) -> Result<KeyHandle, Failure> {
-        Condition::single(session, &self.filter)
+    fn find(&self, session: &mut Session<'_>) -> Result<Key, Failure> {
+        Condition::available(session, &self.filter)
     }
-}
-
-/// The answer where too few HSMs have a key.
-const TOO_FEW: &str = "Cannot perform the requested key operation as the key must be available on at least 2 HSMs. \
-    Either increase the number of HSMs in the cluster, or disable the key availability check.";
-
-/// The HSMs that have a key which the user may use.
-pub(super) fn holders(session: &mut Session<'_>, handle: KeyHandle) -> Result<Vec<usize>, Failure> {
-    let everywhere = session.everywhere();
-    let answers =
-        session.core.watched(async |cluster| ask(cluster, &everywhere, DescribeKey { handle }).await)?;
-    let found = || answers.iter().filter_map(|(number, answer)| Some((*number, answer.as_ref().ok()?)));
-    if found().next().is_none() {
-        return Err(session.why(&answers).unwrap_or_else(|| Failure::new("No HSM was asked")));
-    }
-    let is_lasting = found().any(|(_, key)| key.lifetime == Lifetime::Token);
-    if is_lasting && session.needs_two_copies() && found().count() < 2 {
-        return Err(Failure::new(TOO_FEW));
-    }
-    Ok(found().map(|(number, _)| number).collect())
 }

@@ -7,6 +7,7 @@ use super::file::KeyAndMessage;
 use super::view::{Names, view};
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::session::Session;
+use client::Coverage;
 use protocol::masked::{Existing, ExtractKey, InsertKey, Place};
 
 #[derive(Args)]
@@ -30,21 +31,25 @@ impl Replicate {
     pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
         session.choose(Some(&self.source_cluster_id))?;
         session.connect()?;
-        let handle = Condition::single(session, &self.filter)?;
-        let everywhere = session.everywhere();
-        let copies = session.ask(&everywhere, ExtractKey { handle })?;
-        if copies.len() < everywhere.len() {
+        let key = Condition::single(session, &self.filter)?;
+        let copies =
+            session.run(async |cluster| cluster.ask_all(&[&key], ExtractKey { handle: key.handle }).await)?;
+        if copies.len() < session.cluster().members().len() {
             return Err(Failure::new("The selected key is not synchronized throughout the cluster"));
         }
         let object = copies.into_iter().next().map(|(_, object)| object);
         let object = object.ok_or_else(|| Failure::new("No HSM has the key"))?;
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
-        session.insert("Key", InsertKey { object, place: Place::SameHandle, existing: Existing::Replace })?;
-        let is_crypto_user = session.account().is_some_and(super::super::Account::is_crypto_user);
+        session.insert(
+            "Key",
+            InsertKey { object, place: Place::SameHandle, existing: Existing::Replace },
+            Coverage::Reachable,
+        )?;
+        let is_crypto_user = session.is_crypto_user();
         let key = if is_crypto_user {
             let names = Names::of(session)?;
-            Some(view(session, &names, handle)?)
+            view(session, &names, &key)?
         } else {
             None
         };

@@ -231,11 +231,14 @@ pub(super) struct Names(BTreeMap<(usize, UserId), String>);
 
 impl Names {
     pub(super) fn of(session: &mut Session<'_>) -> Result<Self, Failure> {
-        let everywhere = session.everywhere();
-        let users = session.ask(&everywhere, ListUsers)?.into_iter().flat_map(|(number, users)| {
+        let users = session.ask_all(ListUsers)?.into_iter().flat_map(|(number, users)| {
             users.into_iter().map(move |user| ((number, user.id), user.name.to_lowercase()))
         });
         Ok(Self(users.collect()))
+    }
+
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.0.values().any(|known| known.eq_ignore_ascii_case(name))
     }
 
     fn named(&self, number: usize, users: impl IntoIterator<Item = UserId>) -> BTreeSet<String> {
@@ -253,12 +256,22 @@ struct Copy {
 }
 
 /// Asks all HSMs about a key.
-pub(super) fn view(session: &mut Session<'_>, names: &Names, handle: KeyHandle) -> Result<Key, Failure> {
-    let everywhere = session.everywhere();
-    let described = session.ask(&everywhere, DescribeKey { handle })?;
-    let read: BTreeMap<_, _> = session.ask(&everywhere, ReadAttributes { handle })?.into_iter().collect();
+pub(super) fn view(
+    session: &mut Session<'_>,
+    names: &Names,
+    key: &client::Key,
+) -> Result<Option<Key>, Failure> {
+    let handle = key.handle;
+    let both = session.wait(async |cluster| {
+        Ok((
+            cluster.ask_all(&[key], DescribeKey { handle }).await?,
+            cluster.ask_all(&[key], ReadAttributes { handle }).await?,
+        ))
+    });
+    let Some((described, read)) = unless_gone(both)? else { return Ok(None) };
+    let read = BTreeMap::from_iter(read);
     let is_session_key = described.iter().any(|(_, key)| key.lifetime == Lifetime::Session);
-    let expected = if is_session_key { 1 } else { everywhere.len() };
+    let expected = if is_session_key { 1 } else { session.cluster().members().len() };
     let copy = |(number, key): &(usize, KeyDescription)| Copy {
         owners: names.named(*number, [key.owner]),
         sharers: names.named(*number, key.shared_with.iter().copied()),
@@ -278,8 +291,7 @@ pub(super) fn view(session: &mut Session<'_>, names: &Names, handle: KeyHandle) 
     let same = copies.iter().filter(|copy| Some(*copy) == copies.first()).count();
     // 1 is no quorum, too.
     let m = copies.iter().map(|copy| copy.m_value).max().filter(|m| *m > 1).unwrap_or_default();
-    let attributes = read.values().next().ok_or_else(|| Failure::new("No HSM has the key any more"))?;
-    Ok(Key {
+    Ok(read.values().next().map(|attributes| Key {
         key_reference: reference(handle),
         key_info: Info {
             key_owners: holders(|copy| &copy.owners),
@@ -288,5 +300,22 @@ pub(super) fn view(session: &mut Session<'_>, names: &Names, handle: KeyHandle) 
             cluster_coverage: coverage(same),
         },
         attributes: attributes.into(),
-    })
+    }))
+}
+
+pub(super) fn attributes(
+    session: &mut Session<'_>,
+    key: &client::Key,
+) -> Result<Option<Attributes>, Failure> {
+    unless_gone(
+        session.wait(async |cluster| cluster.ask(&[key], ReadAttributes { handle: key.handle }).await),
+    )
+}
+
+/// `None` for a key that another client has deleted or unshared since it was found.
+fn unless_gone<T>(read: Result<T, client::Error>) -> Result<Option<T>, Failure> {
+    match read {
+        Err(error) if error.is_gone() => Ok(None),
+        read => Ok(Some(read?)),
+    }
 }

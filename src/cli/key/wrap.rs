@@ -10,10 +10,11 @@ use super::generate::OneKey;
 use super::make::{Quorum, Users, make};
 use super::mechanism::{Mechanism, hexadecimal};
 use super::view::reference;
-use super::{Chosen, Condition, holders};
+use super::{Chosen, Condition};
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::approval::{Approved, hand_in};
 use crate::cli::session::Session;
+use protocol::creation::KeySource;
 use protocol::key::{KeyClass, KeyType};
 use protocol::wrap::{UnwrapByTemplate, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
@@ -57,15 +58,15 @@ struct WrappedByRsa {
 
 pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Answer {
     let (options, mechanism) = mechanism.parts()?;
-    let handle = Condition::single(session, &options.payload_filter)?;
-    let wrapping = Condition::single(session, &options.wrapping_filter)?;
+    let payload = Condition::available(session, &options.payload_filter)?;
+    let wrapper = Condition::available(session, &options.wrapping_filter)?;
     for approval in [&options.wrapping_approval, &options.payload_approval].into_iter().flatten() {
         hand_in(session, approval)?;
     }
-    let (mut both, others) = (holders(session, handle)?, holders(session, wrapping)?);
-    both.retain(|number| others.contains(number));
+    let (handle, wrapping) = (payload.handle, wrapper.handle);
     let is_by_rsa = matches!(mechanism, WrapMechanism::RsaAes(_) | WrapMechanism::RsaOaep(_));
-    let WrappedBytes { bytes, iv } = session.ask_one(&both, WrapKey { handle, wrapping, mechanism })?;
+    let WrappedBytes { bytes, iv } =
+        session.ask(&[&payload, &wrapper], WrapKey { handle, wrapping, mechanism })?;
     if let Some(path) = &options.path {
         write(path, &bytes, Readers::Everybody)
             .map_err(|error| Failure(format!("cannot write {path}: {error}")))?;
@@ -148,10 +149,10 @@ pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) ->
     let template = template(class, &options.label, options.users.lifetime(), &options.attributes)?;
     let wrapping = options.chosen.find(session)?;
     options.approved.hand_in(session)?;
-    let makers = holders(session, wrapping)?;
     let wrapped = WrappedBytes { bytes, iv };
-    let unwrap = UnwrapByTemplate { wrapping, mechanism, wrapped, class, key_type, template };
-    let made = make(session, &makers, unwrap, |key| vec![*key], (&options.users, options.quorum.m()?))?;
+    let unwrap =
+        UnwrapByTemplate { wrapping: wrapping.handle, mechanism, wrapped, class, key_type, template };
+    let made = make(session, &[&wrapping], KeySource::Unwrap(unwrap), (&options.users, options.quorum.m()?))?;
     done(OneKey { key: made.into_iter().next() })
 }
 

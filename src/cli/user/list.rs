@@ -47,8 +47,7 @@ pub(super) fn run(session: &mut Session<'_>) -> Answer {
 
 /// All users in the order of their ids, the appliance user last.
 pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, Failure> {
-    let everywhere = session.everywhere();
-    let (numbers, hsms): (Vec<_>, Vec<_>) = session.ask(&everywhere, ListUsers)?.into_iter().unzip();
+    let (numbers, hsms): (Vec<_>, Vec<_>) = session.ask_all(ListUsers)?.into_iter().unzip();
     let mut names: Vec<(UserType, String)> = Vec::new();
     for user in hsms.iter().flatten() {
         let name = (user.user_type, user.name.to_lowercase());
@@ -62,15 +61,16 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, Failure> {
             !users.iter().any(|user| user.user_type == *user_type && user.name.eq_ignore_ascii_case(name))
         };
         let lacking: Vec<&str> = names.iter().filter(lacks).map(|(_, name)| name.as_str()).collect();
-        if let Some(server) = session.core.cluster.servers().get(*number).filter(|_| !lacking.is_empty()) {
+        if !lacking.is_empty() {
+            let server = session.cluster().name(*number);
             let missing = format!(
                 "{server} lacks {}: repeat the command that created or deleted the user",
                 lacking.join(", ")
             );
-            session.core.console.advise(&missing);
+            session.console.advise(&missing);
         }
     }
-    Ok(names.into_iter().map(|name| row(name, &hsms, everywhere.len())).collect())
+    Ok(names.into_iter().map(|name| row(name, &hsms, session.cluster().members().len())).collect())
 }
 
 fn row((user_type, username): (UserType, String), hsms: &[Vec<UserRow>], count: usize) -> Row {

@@ -62,8 +62,7 @@ impl Named {
         &self,
         session: &mut Session<'_>,
     ) -> Result<BTreeMap<usize, Option<UserRow>>, Failure> {
-        let everywhere = session.everywhere();
-        let users = session.ask(&everywhere, ListUsers)?;
+        let users = session.ask_all(ListUsers)?;
         let own = |users: Vec<UserRow>| users.into_iter().find(|user| self.is(user));
         Ok(users.into_iter().map(|(number, users)| (number, own(users))).collect())
     }
@@ -148,12 +147,12 @@ impl Create {
         self.approved.hand_in(session)?;
         // A command that was done on some HSMs only is repeated for the others.
         let found = self.user.found(session)?;
-        let lacking = scope(session, |number| found.get(&number).is_none_or(Option::is_none));
-        if lacking.is_empty() {
+        let holding = numbers(&found, Option::is_some);
+        if holding == session.cluster().members() {
             return Err(Refusal::UserExists.into());
         }
         let (user_type, name) = (self.user.role.user_type(), self.user.username.to_lowercase());
-        session.change(&lacking, CreateUser { user_type, name, password, second_factor: None })?;
+        session.change(&holding, CreateUser { user_type, name, password, second_factor: None })?;
         done(self.user.shown())
     }
 }
@@ -162,12 +161,12 @@ impl Delete {
     fn run(self, session: &mut Session<'_>) -> Answer {
         self.approved.hand_in(session)?;
         let found = self.user.found(session)?;
-        if found.values().all(Option::is_none) {
+        let lacking = numbers(&found, Option::is_none);
+        if lacking == session.cluster().members() {
             return Err(Refusal::NoSuchUser.into());
         }
-        let holding = scope(session, |number| found.get(&number).is_none_or(Option::is_some));
         let (user_type, name) = (self.user.role.user_type(), self.user.username.clone());
-        session.change(&holding, DeleteUser { user_type, name })?;
+        session.change(&lacking, DeleteUser { user_type, name })?;
         done(self.user.shown())
     }
 }
@@ -189,7 +188,7 @@ impl ChangeOfPassword {
         let password = password::new(session, self.password)?;
         self.approved.hand_in(session)?;
         let (user_type, name) = (self.user.role.user_type(), self.user.username.clone());
-        session.change_password(ChangePassword { user_type, name, password, second_factor: None })?;
+        change_password_of(session, ChangePassword { user_type, name, password, second_factor: None })?;
         done(self.user.shown())
     }
 }
@@ -210,10 +209,10 @@ impl Replicate {
         if found.values().any(Option::is_none) {
             return Err(Failure::new("Specified user is inconsistent across the cluster"));
         }
-        let object = session.ask_one(&[number], ExtractUser { id })?;
+        let object = session.run(async |cluster| cluster.ask_member(number, ExtractUser { id }).await)?;
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
-        session.insert("User", InsertUser { object, existing: Existing::Replace })?;
+        session.insert("User", InsertUser { object, existing: Existing::Replace }, session.coverage)?;
         let user = list::users(session)?.into_iter().find(|user| user.is(&self.user));
         done(Replicated { user, message: "Successfully replicated user" })
     }
@@ -225,6 +224,12 @@ struct Replicated {
     message: &'static str,
 }
 
-fn scope(session: &Session<'_>, is_in: impl Fn(usize) -> bool) -> Vec<usize> {
-    session.everywhere().into_iter().filter(|number| is_in(*number)).collect()
+fn change_password_of(session: &mut Session<'_>, change: ChangePassword) -> Result<(), Failure> {
+    let coverage = session.coverage;
+    session.run(async |cluster| cluster.change_password(change, coverage).await)
+}
+
+/// The HSMs that have the user, or those that do not.
+fn numbers(found: &BTreeMap<usize, Option<UserRow>>, is_meant: fn(&Option<UserRow>) -> bool) -> Vec<usize> {
+    found.iter().filter(|(_, user)| is_meant(user)).map(|(number, _)| *number).collect()
 }

@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 
-use super::Named;
+use super::{Named, change_password_of};
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::approval::Approved;
 use crate::cli::login::User;
@@ -77,7 +77,7 @@ impl Command {
             }
         };
         approved.hand_in(session)?;
-        session.change_password(ChangePassword { user_type, name, password, second_factor })?;
+        change_password_of(session, ChangePassword { user_type, name, password, second_factor })?;
         done(user.shown())
     }
 }
@@ -85,8 +85,7 @@ impl Command {
 impl Quorum {
     pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
         let Self::TokenSign(Registering::Register { public_key, signed_token }) = self;
-        let Some((user_type, name)) =
-            session.account().map(|account| (account.user_type, account.name.clone()))
+        let Some((user_type, name)) = session.account().map(|account| (account.user_type, account.name))
         else {
             return Err(protocol::Refusal::NotLoggedIn.into());
         };
@@ -94,8 +93,7 @@ impl Quorum {
         let shown = User::new(&name, user_type);
         let register =
             RegisterQuorumKey { user_type, name, token, signature, public_key: load(&public_key)? };
-        let everywhere = session.everywhere();
-        session.change(&everywhere, register)?;
+        session.change(&[], register)?;
         done(shown)
     }
 }

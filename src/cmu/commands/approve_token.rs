@@ -3,8 +3,9 @@
 use crate::cmu::read::success;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
-use crate::signing::approval::{Approvals, Approver};
-use client::cluster::{Answer, Failure, Question};
+use crate::signing::approval::Approvals;
+use client::ask::Answers;
+use client::tokens::{Submission, approve};
 use protocol::quorum;
 
 pub(super) static COMMAND: Command = Command {
@@ -28,83 +29,45 @@ struct ApproveToken {
     file: String,
 }
 
-/// One approval, ready to be submitted.
-struct Ready {
-    question: Question<quorum::ApproveToken>,
-    /// How its failure lines name it.
-    name: String,
-}
-
 impl Action for ApproveToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let unreadable = |error| Stop::failed(format!("{}: {error}", self.file));
         let approvals = Approvals::load(&self.file).map_err(unreadable)?;
-        let ready = questions(&approvals)?;
         let scope = session.scope();
         session.reconnect(&scope);
-        let willing = rehearse(session, &ready, &scope)?;
-        submit(session, &ready, &scope, willing)
+        let Submission { rehearsed, performed } =
+            session.watched(async |cluster| approve(cluster, &scope, approvals.requests()).await)?;
+        report(session, &approvals, &rehearsed);
+        report(session, &approvals, &performed);
+        let done: Vec<_> = performed
+            .last()
+            .into_iter()
+            .flatten()
+            .filter(|(_, answer)| answer.is_ok())
+            .map(|(number, _)| *number)
+            .collect();
+        let success = success(session, COMMAND.name);
+        for number in &done {
+            session.tally.done::<quorum::ApproveToken>(*number, &());
+            let text = session.server(*number).map(&success).unwrap_or_default();
+            session.console.print(&text);
+        }
+        if done == scope { Ok(()) } else { Err(Stop::Servers) }
     }
-}
-
-fn questions(approvals: &Approvals) -> Result<Vec<Ready>, Stop> {
-    let question = |(approver, signature): &(Approver, Vec<u8>)| {
-        let operation = quorum::ApproveToken {
-            tokens: approvals.tokens.clone(),
-            user_type: approver.user_type,
-            name: approver.name.clone(),
-            signature: signature.clone(),
-        };
-        let name = format!("approval of {} by {} ({})", approvals.token_file, approver.name, approver.file);
-        Ok(Ready { question: Question::new(operation)?, name })
-    };
-    approvals.signed.iter().map(question).collect()
-}
-
-/// The servers that would accept every approval. If one of them refuses an approval, nothing is submitted anywhere:
-/// the token would be good for a change on some servers only. A server that does not answer does not stop the others.
-fn rehearse(session: &mut Session<'_>, ready: &[Ready], scope: &[usize]) -> Result<Vec<usize>, Stop> {
-    let (mut willing, mut is_refused) = (scope.to_vec(), false);
-    for Ready { question, name } in ready {
-        let answers = session.rehearse(&willing, question);
-        let failures = retain_successes(&mut willing, answers);
-        is_refused |= failures.iter().any(|(_, failure)| matches!(failure, Failure::Refused(_)));
-        print_failures(session, name, &failures);
-    }
-    if is_refused || willing.is_empty() { Err(Stop::Servers) } else { Ok(willing) }
-}
-
-fn submit(
-    session: &mut Session<'_>,
-    ready: &[Ready],
-    scope: &[usize],
-    mut willing: Vec<usize>,
-) -> Result<(), Stop> {
-    for Ready { question, name } in ready {
-        let answers = session.perform(&willing, question);
-        let failures = retain_successes(&mut willing, answers);
-        print_failures(session, name, &failures);
-    }
-    let success = success(session, COMMAND.name);
-    for number in &willing {
-        let text = session.server(*number).map(&success).unwrap_or_default();
-        session.console.print(&text);
-    }
-    if willing == scope { Ok(()) } else { Err(Stop::Servers) }
-}
-
-/// Removes the servers that failed from the list, and returns their failures.
-fn retain_successes(willing: &mut Vec<usize>, answers: Vec<Answer<()>>) -> Vec<(usize, Failure)> {
-    let failures = willing.iter().zip(answers).filter_map(|(number, answer)| Some((*number, answer.err()?)));
-    let failures: Vec<_> = failures.collect();
-    willing.retain(|server| failures.iter().all(|(number, _)| number != server));
-    failures
 }
 
 /// Names the approval even in server mode: there may be several.
-fn print_failures(session: &mut Session<'_>, name: &str, failures: &[(usize, Failure)]) {
-    for (number, failure) in failures {
-        let place = session.place(*number).map(|server| format!(" on {server}")).unwrap_or_default();
-        session.console.print(&format!("approveToken failed: {failure}\n{name} failed{place}\n"));
+fn report(session: &mut Session<'_>, approvals: &Approvals, round: &[Answers<()>]) {
+    for ((approver, _), answers) in approvals.signed.iter().zip(round) {
+        let name = format!("approval of {} by {} ({})", approvals.token_file, approver.name, approver.file);
+        for (number, answer) in answers {
+            let Err(failure) = answer else {
+                session.tally.willing(*number);
+                continue;
+            };
+            session.tally.failed(*number, failure);
+            let place = session.place(*number).map(|server| format!(" on {server}")).unwrap_or_default();
+            session.console.print(&format!("approveToken failed: {failure}\n{name} failed{place}\n"));
+        }
     }
 }

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::cmu::arguments::{OUTPUT_FILE, SERVER};
+use crate::cmu::compare::others::{self, Other};
 use crate::cmu::compare::{
     self, Gathered, Items, Left, Name, Part, Plan, brief, differences, gather, plan, servers, text,
 };
@@ -23,8 +24,8 @@ pub(super) static COMMAND: Command = Command {
 Compares the users and keys of all servers and shows what is not the same everywhere, and where: users with other
 credentials, second factor or registered key, or locked; keys with another owner, sharing, attributes or quorum, or
 another key under the same handle. Letters stand for values that are not shown. HSMs of one cluster bring each other's
-keys up to date, but not a key that was changed differently on both sides of a cut: it is marked, and stays so until a
-person decides, by syncKey or syncHSM. Nothing is changed. With a source server, the command also prints the lines
+keys and certificates up to date. A handle that they cannot merge is marked, and stays so until a person decides, by
+deleteKey, syncKey or syncHSM. Nothing is changed. With a source server, the command also prints the lines
 that make the others like it, owners before their keys, and what they leave to a person; they delete nothing. With an
 output file, these lines are written there. Run them with --yes, after loginHSM: a syncUser or syncKey that replaces
 something asks first. If more differs than fits a person's screen, the command shows how many users and keys differ in
@@ -33,7 +34,8 @@ which way; with full, it names them all, as it does for scripts.
 Credentials are compared by keyed hashes of their hashes. The key is the clone family's and never leaves an HSM, so
 that nobody can try passwords, and HSMs of another family cannot be compared. Passwords that an earlier release has
 hashed, or HSMs with another cost, count as different (hashed apart) until they are changed or copied. A CO compares
-all users and keys, a CU their own keys. The exit code is 4 if anything differs.",
+all users and keys, a CU their own keys. Stored certificates, trust anchors and user IDs are compared, too. The exit
+code is 4 if anything but a user ID differs.",
     example: "compareHSM 0",
     permission: Some(Permission::of::<PrintKeys>()),
     build: |given| {
@@ -62,13 +64,14 @@ impl Action for CompareHsm {
             return Err(no_such_server(session, number));
         }
         let scope = session.scope();
-        let gathered = gather(session, &scope, source)?;
+        let mut gathered = gather(session, &scope, source)?;
+        let certificates = others::certificates(session, &mut gathered)?;
         let screen = session.console.screen().filter(|_| !self.is_full).map(|screen| Screen {
             // The other part is for the plan, or for what else is said.
             rows: if source.is_some() { screen.rows / 2 } else { screen.rows.saturating_sub(8) },
             ..screen
         });
-        let result = compare(session, &gathered, screen);
+        let result = compare(session, &gathered, &certificates, screen);
         if let Some(source) = source {
             let plans = plans(session, &gathered, source)?;
             session.tally.report("plan", || plans.iter().map(Plan::row).collect());
@@ -86,16 +89,31 @@ impl Action for CompareHsm {
                 .console
                 .advise(&format!("To make the others like server {right}: server {right}, then syncHSM all"));
         }
-        result
+        if certificates.is_empty() {
+            return result;
+        }
+        session.console.print("compareHSM: certificates or mTLS settings differ\n");
+        result.and(Err(Stop::Different))
     }
 }
 
 /// Compares all servers, and prints how they differ: in full, or as much as fits a screen.
-fn compare(session: &mut Session<'_>, gathered: &Gathered, screen: Option<Screen>) -> Result<(), Stop> {
+fn compare(
+    session: &mut Session<'_>,
+    gathered: &Gathered,
+    certificates: &[Other],
+    screen: Option<Screen>,
+) -> Result<(), Stop> {
     let all: Vec<_> = gathered.holdings.iter().collect();
     let differences = differences(&all);
     let text = screen.map_or_else(|| text(&differences), |screen| brief(&differences, screen));
     session.console.list(&text);
+    let ids = others::user_ids(gathered);
+    let others: Vec<_> = certificates.iter().chain(&ids).collect();
+    if !others.is_empty() {
+        session.console.list(&others.iter().map(|other| other.line()).collect::<String>());
+        session.tally.report("other_differences", || others.iter().map(|other| other.row()).collect());
+    }
     for (number, failure) in &gathered.missing {
         let place = session.server(*number).map(ToString::to_string).unwrap_or_default();
         let why = match failure {

@@ -5,6 +5,7 @@ mod brief;
 mod difference;
 mod gather;
 mod holdings;
+pub(super) mod others;
 mod plan;
 mod ranges;
 

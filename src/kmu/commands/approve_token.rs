@@ -2,10 +2,12 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
+use crate::kmu::session::Refused;
 use crate::kmu::session::states;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::{Action, Build, Code, Command, Session, State};
 use crate::signing::approval::{Approvals, Approver};
+use client::tokens::{Submission, approve};
 use protocol::quorum;
 
 pub(super) static COMMAND: Command = Command {
@@ -34,28 +36,21 @@ impl Action for ApproveToken {
         let unreadable = |error| Stop::failed(line(&format!("{}: {error}", self.file)));
         let approvals = Approvals::load(&self.file).map_err(unreadable)?;
         let scope = session.everywhere();
-        // First all rehearsals: nothing is submitted unless every node accepts every approval.
-        for (approver, signature) in &approvals.signed {
-            let rehearsed = session.rehearse(&scope, operation(&approvals, approver, signature));
-            rehearsed.map_err(|refused| not_taken(session.build, approver, &refused.against()))?;
-        }
-        let mut last = Vec::new();
-        for (approver, signature) in &approvals.signed {
-            last = states(&session.perform(&scope, operation(&approvals, approver, signature)));
-            if Code::of_all(&last) != Code::SUCCESS {
-                return Err(not_taken(session.build, approver, &last));
+        let submitted = session.watched(async |cluster| approve(cluster, &scope, approvals.requests()).await);
+        let Submission { rehearsed, performed } = match submitted {
+            Ok(submission) => submission,
+            Err(error) => return session.build.ended(CALL, error.refusal().into(), &[]),
+        };
+        let (is_refused, mut last) = (performed.is_empty(), Vec::new());
+        for ((approver, _), answers) in
+            approvals.signed.iter().cycle().zip(rehearsed.into_iter().chain(performed))
+        {
+            last = states(&session.noted(answers));
+            if last.iter().any(|(_, code)| *code != Code::SUCCESS && !(is_refused && code.is_of_cluster())) {
+                return Err(not_taken(session.build, approver, &Refused(last).against()));
             }
         }
         session.build.ended(CALL, Code::of_all(&last), &last)
-    }
-}
-
-fn operation(approvals: &Approvals, approver: &Approver, signature: &[u8]) -> quorum::ApproveToken {
-    quorum::ApproveToken {
-        tokens: approvals.tokens.clone(),
-        user_type: approver.user_type,
-        name: approver.name.clone(),
-        signature: signature.to_vec(),
     }
 }
 

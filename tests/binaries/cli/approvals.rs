@@ -146,6 +146,7 @@ fn a_key_is_used_with_the_approval_of_its_users() {
     desk.sign("use", "alice", "crypto-user");
     desk.sign("use", "bob", "crypto-user");
     let signature = session.done(&format!("{sign} --approval use"))["signature"].as_str().unwrap().to_owned();
+    assert_eq!(session.done("quorum token-sign list")["tokens"], json!([]), "no HSM has a token left");
     let verify = "crypto verify rsa-pkcs --hash-function sha256 --data aGVsbG8=";
     session
         .done(&format!("{verify} --signature {signature} --key-filter attr.label=q attr.class=public-key"));

@@ -2,6 +2,7 @@
 
 mod approvals;
 mod keys;
+mod members;
 mod mtls;
 mod published;
 mod replicate;
@@ -43,6 +44,14 @@ impl Desk {
             assert_eq!(desk.done(ADMIN, &create), json!({ "username": name, "role": role }));
         }
         desk
+    }
+
+    /// With a process for each HSM: the first stays, and the others are returned.
+    fn apart(nodes: u32) -> (Self, Vec<Process>) {
+        let Self { cluster, home, _daemon: together } = Self::new(nodes);
+        drop(together);
+        let others = (1..nodes).map(|node| cluster.run_hsm(node)).collect();
+        (Self { _daemon: cluster.run_hsm(0), cluster, home }, others)
     }
 
     fn program(&self, arguments: &[&str]) -> Command {

@@ -2,12 +2,13 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use serde_json::{Value, json};
 
 use super::{ADMIN, ALICE, Desk};
 use crate::certificates::openssl;
-use crate::process::text;
+use crate::process::{console, keys, run, text};
 use crate::test_keys::rsa_key;
 
 /// Makes a CA for clients, `ca.crt` and `ca.key`; for another name it has another key.
@@ -92,4 +93,38 @@ fn only_clients_with_a_certificate_connect_once_that_is_required() {
     let gone = json!({ "message": "Trust anchor with reference 0x01 deregistered successfully" });
     assert_eq!(desk.done(ADMIN, &deregister), gone);
     assert_eq!(desk.refused(ADMIN, &deregister), "No trust anchor has the reference 0x01");
+}
+
+#[test]
+fn client_certificates_of_version_1_work_in_all_front_ends() {
+    let desk = Desk::new(2);
+    let home = desk.home.path();
+    for name in ["ca", "direct", "chained", "forged", "rogue"] {
+        fs::copy(format!("tests/keys/version_1/{name}.crt"), home.join(format!("{name}.crt"))).unwrap();
+    }
+    let key = fs::canonicalize("tests/keys/version_1/client.key").unwrap();
+    let present = |name: &str| {
+        let certificate = home.join(format!("{name}.crt"));
+        desk.cluster.configure("certificate", text(&certificate));
+        desk.cluster.configure("pkey", text(&key));
+        desk.cluster.configure_applications(|cluster| {
+            (cluster["client_cert_path"], cluster["client_key_path"]) = (json!(certificate), json!(key));
+        });
+    };
+    present("direct");
+    desk.done(ADMIN, &["cluster", "mtls", "register-trust-anchor", "--path", "ca.crt"]);
+    desk.done(ADMIN, &["cluster", "mtls", "set-enforcement", "--level", "cluster"]);
+    let library = std::env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so");
+    for (name, is_accepted) in [("direct", true), ("chained", true), ("forged", false), ("rogue", false)] {
+        present(name);
+        let mut tool = Command::new("pkcs11-tool");
+        tool.args(["--module", text(&library), "--list-slots"])
+            .env("CLOUDHSM_CONFIG_FILENAME", desk.cluster.path("cloudhsm-pkcs11.cfg"));
+        let config = desk.cluster.config();
+        for mut program in
+            [desk.program(&["user", "list"]), console(&[text(&config)]), keys(&[text(&config)]), tool]
+        {
+            assert_eq!(run(&mut program, "listUsers\n").code == Some(0), is_accepted, "{name}: {program:?}");
+        }
+    }
 }

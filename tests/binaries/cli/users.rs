@@ -90,7 +90,7 @@ fn a_command_that_missed_an_hsm_is_repeated() {
             cli(&["user", "create", "--username", "eve", "--role", "crypto-user", "--password", "crypto123"]);
         program.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg"));
         program.env("CLOUDHSM_ROLE", ADMIN.0).env("CLOUDHSM_PIN", format!("{}:{}", ADMIN.1, ADMIN.2));
-        let ended = run(&mut program, "");
+        let ended = run(program.arg("--allow-unreachable"), "");
         assert_eq!(ended.code, Some(code), "{}", ended.stdout);
         serde_json::from_str(&ended.stdout).unwrap()
     };
@@ -112,7 +112,7 @@ fn an_activation_that_missed_an_hsm_is_repeated() {
     let cluster = Cluster::new(2);
     let _first = cluster.run_hsm(0);
     let activate = |code: i32| -> Value {
-        let mut program = cli(&["cluster", "activate", "--password", "officer123"]);
+        let mut program = cli(&["cluster", "activate", "--password", "officer123", "--allow-unreachable"]);
         let ended = run(program.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "");
         assert_eq!(ended.code, Some(code), "{}", ended.stdout);
         serde_json::from_str(&ended.stdout).unwrap()

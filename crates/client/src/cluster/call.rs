@@ -11,8 +11,10 @@ use futures_util::future::join_all;
 use super::login::LoginEffect;
 use super::round::{Perform, RoundKind};
 use super::{Answer, Cluster, Dial, Failure, Question};
-use protocol::message::Response;
+use protocol::message::{Reservation, Response, Terms};
+use protocol::release::EIGHTH;
 use protocol::{Access, Operation, Refusal};
+use wire::frame::with_terms;
 use wire::link::Link;
 
 /// The result of a call.
@@ -35,6 +37,7 @@ pub(super) type Calling = Pin<Box<dyn Future<Output = Heard> + Send>>;
 /// A question, as far as a call has to know it.
 struct Asked {
     call: Bytes,
+    terms: Terms,
     access: Access,
     login: LoginEffect,
     since: u16,
@@ -63,12 +66,22 @@ impl Cluster {
         number: usize,
         question: &Question<O>,
     ) -> Calling {
+        self.call_reserving::<O, K>(number, question, None)
+    }
+
+    pub(super) fn call_reserving<O: Operation, K: RoundKind<O>>(
+        &mut self,
+        number: usize,
+        question: &Question<O>,
+        reservation: Option<Reservation>,
+    ) -> Calling {
+        let terms = Terms { keys: question.keys.clone(), reservation };
         let (call, login, since) = (K::call(question), question.login.clone(), question.since);
-        self.send(number, Asked { call, access: O::ACCESS, login, since, silence: K::silence })
+        self.send(number, Asked { call, terms, access: O::ACCESS, login, since, silence: K::silence })
     }
 
     fn send(&mut self, number: usize, asked: Asked) -> Calling {
-        let Asked { call, access, login, since, silence } = asked;
+        let Asked { call, terms, access, login, since, silence } = asked;
         let taken = self.take_link(number, access);
         let (limits, interrupt, pending) = (self.limits, self.interrupt.clone(), self.pending());
         let answered = async move {
@@ -80,6 +93,9 @@ impl Cluster {
             if link.version() < since {
                 return (Some(link), Err(Failure::Refused(Refusal::OlderRelease)));
             }
+            let Ok(call) = (if link.version() < EIGHTH { Ok(call) } else { with_terms(call, &terms) }) else {
+                return (Some(link), Err(Failure::Refused(Refusal::InvalidInput)));
+            };
             // On every failure below the link is dropped with its connection.
             let interrupted = || (None, Err(Failure::interrupted(silence(&"interrupted"))));
             if interrupt.is_raised() {
@@ -106,6 +122,8 @@ impl Cluster {
     pub(super) fn end<R>(&mut self, called: Called<R>) -> Answer<R> {
         let Called { number, link, login, answer } = called;
         if let Some(server) = self.servers.get_mut(number) {
+            self.was_logged_out |=
+                server.login().is_some() && matches!(answer, Err(Failure::Refused(Refusal::NotLoggedIn)));
             server.take_back(link, answer.is_ok().then_some(&login));
         }
         answer
@@ -127,6 +145,20 @@ impl Cluster {
 }
 
 impl Heard {
+    /// Stands in for a call that is still under way.
+    pub(super) fn overdue(number: usize, failure: Failure) -> Self {
+        Self { number, link: None, login: LoginEffect::Unchanged, answer: Err(failure) }
+    }
+
+    pub(super) fn is_answered(&self) -> bool {
+        self.answer.is_ok()
+    }
+
+    /// The remains of an answer that nobody waits for any more.
+    pub(super) fn late(self) -> (Option<Link>, LoginEffect) {
+        (self.link, if matches!(self.answer, Ok(Ok(_))) { self.login } else { LoginEffect::Unchanged })
+    }
+
     /// Reads the response as one to this question in this round.
     pub(super) fn understood<O: Operation, K: RoundKind<O>>(self) -> Called<K::Reply> {
         let Self { number, link, login, answer } = self;

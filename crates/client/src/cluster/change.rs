@@ -1,8 +1,12 @@
 //! A change on every server of a scope or on none: all rehearse it before any performs it.
 
+use std::mem::replace;
+use std::time::Instant;
+
 use super::round::{Perform, Rehearse, RoundKind};
-use super::{Answer, Cluster, Failure, Question, Reconnected, Server};
+use super::{Answer, Cluster, Failure, Patience, Question, Reconnected, Server};
 use protocol::Operation;
+use protocol::message::{LEASE, Reservation};
 
 /// Decides what to do about failures while a change is made, and receives reports on each server.
 ///
@@ -45,6 +49,8 @@ pub enum Choice {
 #[derive(Debug, Default)]
 pub struct Agreement {
     willing: Vec<usize>,
+    /// Since when they have reserved the change, if they still do.
+    reserved: Option<Instant>,
     missing: Vec<(usize, Failure)>,
 }
 
@@ -95,13 +101,23 @@ impl Cluster {
         question: &Question<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> Agreement {
-        let answers = self.rehearse(scope, question).await;
+        self.agree_reserving(scope, question, supervisor, Reservation::Take).await
+    }
+
+    async fn agree_reserving<O: Operation>(
+        &mut self,
+        scope: &[usize],
+        question: &Question<O>,
+        supervisor: &mut impl Supervisor<O>,
+        how: Reservation,
+    ) -> Agreement {
+        let (answers, reserved) = self.reserve(scope, question, how).await;
         for (number, answer) in scope.iter().zip(&answers) {
             if let Some(server) = self.servers.get(*number) {
                 supervisor.rehearsed(server, answer.as_ref().copied());
             }
         }
-        let (mut agreement, mut is_vetoed) = (Agreement::default(), false);
+        let (mut agreement, mut is_vetoed) = (Agreement { reserved, ..Agreement::default() }, false);
         for (number, answer) in scope.iter().copied().zip(answers) {
             match self.settle::<O, Rehearse>(number, answer, question, supervisor).await {
                 Ok(()) => {
@@ -128,13 +144,26 @@ impl Cluster {
     /// Each of them is reported, whatever the supervisor chooses about another one.
     pub async fn carry_out<O: Operation>(
         &mut self,
-        agreement: Agreement,
+        mut agreement: Agreement,
         question: &Question<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> Changed {
-        let Agreement { willing, missing } = agreement;
+        agreement.reserved = agreement.reserved.filter(|since| since.elapsed() < LEASE / 2);
+        while self.needs_order(question)
+            && agreement.reserved.is_none()
+            && !agreement.willing.is_empty()
+            && !self.interrupt.is_raised()
+        {
+            let again =
+                self.agree_reserving(&agreement.willing, question, supervisor, Reservation::Retake).await;
+            agreement = again.after(agreement);
+        }
+        let Agreement { willing, missing, .. } = agreement;
         let mut changed = Changed { missing, ..Changed::default() };
+        // Giving up early would only leave the outcome in doubt.
+        let patience = replace(&mut self.patience, Patience::Full);
         let answers = self.perform(&willing, question).await;
+        self.patience = patience;
         // The servers were asked all at once, so `Stop` cannot keep the change from any of them. After an interrupt,
         // too, the operator must learn which servers made it.
         for (number, answer) in willing.into_iter().zip(answers) {

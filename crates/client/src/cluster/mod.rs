@@ -5,7 +5,8 @@
 //! [`Cluster::change`] asks in two rounds, similar to prepare and commit. First every server *rehearses*: it decides and changes nothing. The servers
 //! *perform* only when all have agreed, or the caller's [`Supervisor`] has left out those that have not. Only the
 //! network can fail between the two rounds. Each change has an id, and a server that has already made the change of an
-//! id repeats its answer, so asking again is safe.
+//! id repeats its answer, so asking again is safe. The first round also *reserves* what is changed, so that the changes of
+//! several clients have one order on all servers.
 //!
 //! A server that dies, stalls or answers garbage yields an answer, too: a [`Failure`]. Its connection is dropped;
 //! [`Cluster::reconnect`] makes a new one, on which nobody is logged in.
@@ -16,13 +17,16 @@ mod change;
 mod earlier;
 mod login;
 mod members;
+mod patience;
 mod pending;
 mod question;
+mod reservation;
 mod round;
 mod server;
 mod unlisted;
 mod users;
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,6 +34,7 @@ use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::task::yield_now;
+use tokio::time::Sleep;
 
 use crate::interrupt::Interrupt;
 use protocol::Operation;
@@ -48,15 +53,24 @@ pub use server::{Dial, Limitation, Opened, Owner, Server};
 pub use unlisted::{Clusters, Unlisted, unlisted};
 pub use users::proven_users;
 
+pub(crate) use patience::Patience;
+
 use call::{Calling, Heard};
 use round::{Perform, Rehearse, RoundKind};
 
 /// All servers that the console manages, connected or not.
 pub struct Cluster {
-    servers: Vec<Server>,
+    pub(crate) servers: Vec<Server>,
     limits: Limits,
     interrupt: Interrupt,
     pending: Pending,
+    pub(crate) patience: Patience,
+    /// Times the patience. It stays set between calls, as to put it off is quicker than to set one.
+    timer: Option<Pin<Box<Sleep>>>,
+    /// An HSM has ended a login on a connection that is still open.
+    pub(crate) was_logged_out: bool,
+    /// The token files whose approvals were submitted, and may be unused.
+    pub(crate) approved: Vec<Vec<u8>>,
 }
 
 /// How reconnecting to a server went.
@@ -76,8 +90,18 @@ impl Cluster {
     /// The servers of a configuration, not connected yet.
     #[must_use]
     pub fn new(dials: Vec<Dial>, limits: Limits, interrupt: Interrupt) -> Self {
-        let servers = dials.into_iter().enumerate().map(|(number, dial)| Server::new(number, dial)).collect();
-        Self { servers, limits, interrupt, pending: Pending::default() }
+        let servers =
+            dials.into_iter().enumerate().map(|(number, dial)| Server::new(number, Arc::new(dial))).collect();
+        Self {
+            servers,
+            limits,
+            interrupt,
+            pending: Pending::default(),
+            patience: Patience::Full,
+            timer: None,
+            was_logged_out: false,
+            approved: Vec::new(),
+        }
     }
 
     /// Limits how long a call may take from now on, and returns the limit until now.
@@ -269,7 +293,7 @@ impl Cluster {
         question: &Question<O>,
     ) -> Vec<Answer<K::Reply>> {
         let calls: Vec<_> = scope.iter().map(|number| self.call::<O, K>(*number, question)).collect();
-        let called = join_all(calls).await;
+        let called = self.gather(scope, calls, K::silence).await;
         called.into_iter().map(|heard| self.end(heard.understood::<O, K>())).collect()
     }
 

@@ -7,7 +7,8 @@ use bytes::Bytes;
 
 use super::login::LoginEffect;
 use protocol::masked::MAX_BATCH_BYTES;
-use protocol::message::{Call, OperationId, Round};
+use protocol::message::{Call, OperationId, Resource, Round};
+use protocol::search::KeyRef;
 use protocol::{Operation, Refusal, Request};
 use wire::frame::{self, Garbage, MAX_BATCH_CALL, MAX_CALL};
 
@@ -25,6 +26,9 @@ pub struct Question<O> {
     pub(super) login: LoginEffect,
     /// The first version of the protocol that has it.
     pub(super) since: u16,
+    pub(super) keys: Vec<KeyRef>,
+    /// Whether it conflicts with other clients' changes of the same thing.
+    pub(super) is_ordered: bool,
     operation: PhantomData<O>,
 }
 
@@ -73,6 +77,13 @@ impl<O: Operation> Question<O> {
         if perform.len() > limit {
             return Err(Unaskable::TooLong);
         }
-        Ok(Self { id, rehearse, perform, login, since, operation: PhantomData })
+        let is_ordered = Resource::of(&request).is_some();
+        Ok(Self { id, rehearse, perform, login, since, keys: Vec::new(), is_ordered, operation: PhantomData })
+    }
+
+    /// Has HSMs refuse it unless these handles still name these keys. Those of earlier releases cannot check that.
+    #[must_use]
+    pub fn about(self, keys: impl IntoIterator<Item = KeyRef>) -> Self {
+        Self { keys: keys.into_iter().collect(), ..self }
     }
 }

@@ -4,6 +4,8 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use tokio::task::JoinHandle;
+
 use super::login::{LoggedIn, LoginEffect};
 use files::config::ServerConfig;
 use wire::Limits;
@@ -69,6 +71,8 @@ pub struct Server {
     standing: Standing,
     hsm_id: Option<String>,
     login: Option<LoggedIn>,
+    /// A call that has the link, and that nobody waits for.
+    pub(super) overdue: Option<JoinHandle<(Option<Link>, LoginEffect)>>,
 }
 
 /// The result of the last attempt to connect.
@@ -139,9 +143,9 @@ impl Dial {
 }
 
 impl Server {
-    pub(super) fn new(number: usize, dial: Dial) -> Self {
+    pub(crate) fn new(number: usize, dial: Arc<Dial>) -> Self {
         let standing = Standing::Down("not connected yet".to_owned());
-        Self { number, dial: Arc::new(dial), link: None, standing, hsm_id: None, login: None }
+        Self { number, dial, overdue: None, link: None, standing, hsm_id: None, login: None }
     }
 
     /// The server's place in the configuration, counted from 0.
@@ -227,6 +231,15 @@ impl Server {
             self.login = None;
             self.hsm_id = Some(link.hsm_id().to_owned());
         }
+    }
+
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.overdue.is_some()
+    }
+
+    /// The certificate that it has presented, in DER.
+    pub(crate) fn certificate(&mut self) -> Option<Vec<u8>> {
+        self.link.as_mut()?.certificate()
     }
 
     pub(super) fn take_link(&mut self) -> Option<Link> {

@@ -1,7 +1,9 @@
 //! `cloudhsm-pkcs11.cfg`: the configuration of the PKCS #11 library, in the layout that the original's tool writes.
 
 use std::fs;
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -72,6 +74,9 @@ struct Options {
     /// `off` has the library ask an HSM only once.
     #[serde(skip_serializing_if = "Option::is_none")]
     default_retry_mode: Option<String>,
+    /// Not an option of the original.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failover_timeout_ms: Option<NonZeroU32>,
 }
 
 /// Where the library writes what went wrong.
@@ -144,6 +149,7 @@ impl Pkcs11Config {
                 enable_certificate_storage: true,
                 enable_ecdh_without_kdf: false,
                 default_retry_mode: None,
+                failover_timeout_ms: None,
             },
         };
         Self {
@@ -195,6 +201,12 @@ impl Pkcs11Cluster {
     #[must_use]
     pub fn retries(&self) -> bool {
         self.options.default_retry_mode.as_deref() != Some("off")
+    }
+
+    /// How long to wait for an HSM before another is asked, if that is configured.
+    #[must_use]
+    pub fn failover_timeout(&self) -> Option<Duration> {
+        self.options.failover_timeout_ms.map(|limit| Duration::from_millis(limit.get().into()))
     }
 
     fn server(&self, Address { hostname, port, .. }: &Address) -> ServerConfig {

@@ -63,6 +63,7 @@ impl Published {
             max_connections: self.max_connections,
             certificates: &self.certificates,
             worked: attempt.worked.as_ref(),
+            keys: &attempt.keys,
         }
     }
 }
@@ -108,7 +109,7 @@ mod tests {
         let published = Published::without_certificates(&Hsm::default());
         let decide = |request: Request, round| {
             let (request, caller) = (Arc::new(request), SessionId(1));
-            published.decide(&Attempt { request, round, caller, worked: None })
+            published.decide(&Attempt { request, round, caller, worked: None, keys: Vec::new() })
         };
         let perform = Round::Perform(OperationId(1));
         assert!(matches!(decide(ListUsers.into_request(), perform), Some(Verdict::Reply(_))));

@@ -14,7 +14,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use super::fault::Fault;
 use super::plan::{Plan, STALL};
 use protocol::Reply;
-use protocol::message::Response;
+use protocol::message::{Reservation, Response, Terms};
 use wire::frame::{self, Frames, MAX_ANSWER, MAX_BATCH_CALL, frames};
 use wire::verifier::{Trust, client_config};
 
@@ -63,6 +63,12 @@ where
     }
     // The HSM may hang up while nobody asks it anything.
     let call = tokio::select! { call = client.next() => call?.ok()?, _ = hsm.next() => return None };
+    // These depend on timing, and a script's "after 2" must always mean the same call.
+    if let Ok((_, Terms { reservation: Some(Reservation::Retake | Reservation::Release), .. })) =
+        frame::decode_call(&call)
+    {
+        return client.send(ask(hsm, call).await?).await.ok();
+    }
     let Some(fault) = plan.due(|_| true) else {
         let answer = ask(hsm, call).await?;
         plan.count_down();

@@ -1,6 +1,7 @@
 //! The called end of an exchange. It gives nothing to a caller who has not proved to be a member of this cluster.
 
 use std::io;
+use std::sync::Arc;
 
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -11,9 +12,10 @@ use super::membership::EXPORTER;
 use super::message::{Ask, Deletion, Met, Proof, Told, TurnedAway, Who};
 use super::view::View;
 use super::{PeerGroup, pull};
-use hsm::{Copied, Version};
+use hsm::{Copied, CopiedKey, Offered, Version};
 use protocol::key::KeyHandle;
 use wire::frame::{self, Frames, Garbage, MAX_CALL, MAX_HELLO};
+use wire::link::{Address, Link};
 
 type Connection = Frames<TlsStream<TcpStream>>;
 
@@ -87,7 +89,9 @@ impl PeerGroup {
                 let (versions, deletions) = self.bucket(&view, number, &named, caller);
                 Some(Told::Bucket(versions, deletions))
             }
-            Ask::Keys(handles) => self.keys(&view, &handles, replica).await,
+            Ask::Keys(handles) => self.keys(&view, &handles, caller, replica).await,
+            Ask::Certificates => Some(Told::Certificates(view.hsm.certificate_versions())),
+            Ask::Certificate(id) => view.hsm.offer_certificate(id).map(Told::Certificate),
         }
     }
 
@@ -105,9 +109,16 @@ impl PeerGroup {
         (view.bucket(number).collect(), own.into_iter().chain(settled).collect())
     }
 
-    async fn keys(&self, view: &View, handles: &[KeyHandle], replica: &Replica) -> Option<Told> {
+    async fn keys(&self, view: &View, handles: &[KeyHandle], caller: u32, replica: &Replica) -> Option<Told> {
         let handles = handles.get(..pull::BATCH.min(handles.len()))?;
-        let offered = view.hsm.offer(handles);
+        let mut offered = view.hsm.offer(handles);
+        let since = |offered: &Offered<CopiedKey>| offered.key.as_ref().and_then(CopiedKey::since);
+        // A member drops the whole batch for one key that it cannot read.
+        if offered.iter().any(|offered| since(offered).is_some())
+            && let Some(version) = self.version_of(caller, replica).await
+        {
+            offered.retain(|offered| since(offered) <= Some(version));
+        }
         let named = offered.iter().filter(|offered| offered.key.is_some());
         let named: Vec<_> = named.map(|offered| offered.handle).collect();
         let masked = replica.worker.with_vault(move |vault| {
@@ -117,6 +128,16 @@ impl PeerGroup {
         let masked = masked.await?.ok()?;
         replica.engine.by_owner(move |hsm, now| Ok(hsm.offered(&named, now))).await.ok()?;
         Some(Told::Keys(masked))
+    }
+
+    /// A member's hello has no version, but its welcome to a client has.
+    async fn version_of(&self, node_id: u32, replica: &Replica) -> Option<u16> {
+        let member = self.membership.others.iter().find(|member| member.node_id == node_id)?;
+        let address = Address::Named(member.hostname.clone(), member.port);
+        let link = Link::open(&address, Arc::clone(&self.membership.tls), &replica.limits).await.ok()?;
+        let version = link.version();
+        link.close(&replica.limits).await;
+        Some(version)
     }
 }
 

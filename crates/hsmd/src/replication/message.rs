@@ -3,13 +3,14 @@
 //! The frames, the hello and the welcome are those of clients. Then comes one [`Proof`] with its answer, and if their
 //! digests differ as many questions as the caller likes, each with one answer.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::view::Digest;
-use hsm::{Offered, Version};
+use hsm::{CertificateVersion, Offered, OfferedCertificate, Version};
 use protocol::key::KeyHandle;
+use protocol::stored_certificate::CertificateId;
 
 /// The version in the hello of a member. No client ever has it.
 pub(crate) const PEER: u16 = 0x8001;
@@ -52,6 +53,10 @@ pub(super) enum Ask {
     Bucket(u32, Vec<Deletion>),
     /// For keys.
     Keys(Vec<KeyHandle>),
+    /// For the versions of certificates, of a member that has a bucket for them.
+    Certificates,
+    /// For one of them.
+    Certificate(CertificateId),
 }
 
 /// Its answer.
@@ -61,6 +66,8 @@ pub(super) enum Told {
     Bucket(Vec<(KeyHandle, Version)>, Vec<Deletion>),
     /// The keys are masked objects.
     Keys(Vec<Offered<Vec<u8>>>),
+    Certificates(BTreeMap<CertificateId, CertificateVersion>),
+    Certificate(OfferedCertificate),
 }
 
 /// A deleted key, and the members that are known to have seen that.

@@ -75,7 +75,7 @@ pub struct Figures {
     pub followed: u64,
     /// Keys that another member has in a newer version.
     pub behind: usize,
-    /// Keys that were changed differently on this HSM and on another one.
+    /// Keys that cannot be merged with another HSM's under the same handle.
     pub unordered: usize,
     /// Members that did not answer last time.
     pub unreached: usize,
@@ -107,7 +107,7 @@ impl PeerTable {
         }
     }
 
-    /// Keys that were changed differently on this HSM and on another one, and stay as they are.
+    /// Keys that cannot be merged with another HSM's under the same handle, and stay as they are.
     #[must_use]
     pub fn unordered(&self) -> BTreeSet<KeyHandle> {
         self.members.values().flat_map(|peer| &peer.unordered).copied().collect()

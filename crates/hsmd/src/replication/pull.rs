@@ -12,7 +12,7 @@ use super::PeerGroup;
 use super::Replica;
 use super::membership::EXPORTER;
 use super::message::{Ask, Met, PEER, Told, TurnedAway};
-use super::view::{Digest, View};
+use super::view::{BUCKETS, Digest, View};
 use hsm::{Copied, CopiedKey, Followed, Hsm, Offered, Order};
 use protocol::Refusal;
 use protocol::device::Member;
@@ -158,8 +158,11 @@ impl Exchange<'_> {
     /// The keys that the other has in a version that this HSM never had.
     async fn wanted(&mut self, view: &View) -> Result<Vec<KeyHandle>, ExchangeError> {
         let Told::Buckets(theirs) = self.ask(&Ask::Buckets).await? else { return Err(Garbage.into()) };
+        if theirs.len() > BUCKETS as usize && theirs.last() != view.buckets.last() {
+            self.take_certificates(view).await?;
+        }
         let mut wanted = Vec::new();
-        for (number, (own, theirs)) in (0..).zip(view.buckets.iter().zip(theirs)) {
+        for (number, (own, theirs)) in (0..BUCKETS).zip(view.buckets.iter().zip(theirs)) {
             if *own == theirs {
                 continue;
             }
@@ -177,15 +180,29 @@ impl Exchange<'_> {
         Ok(wanted)
     }
 
+    async fn take_certificates(&mut self, view: &View) -> Result<(), ExchangeError> {
+        let Told::Certificates(theirs) = self.ask(&Ask::Certificates).await? else {
+            return Err(Garbage.into());
+        };
+        let own = view.hsm.certificate_versions();
+        for (id, _) in theirs.into_iter().filter(|(id, version)| Some(version) > own.get(id)) {
+            let Told::Certificate(offered) = self.ask(&Ask::Certificate(id)).await? else {
+                return Err(Garbage.into());
+            };
+            let change = move |hsm: &Hsm, now| Ok(hsm.follow_certificate(offered, now));
+            self.replica.engine.by_owner(change).await.map_err(ExchangeError::Refused)?;
+        }
+        Ok(())
+    }
+
     async fn take(&mut self, wanted: Vec<KeyHandle>) -> Result<Exchanged, ExchangeError> {
         let mut exchanged = Exchanged::default();
         exchanged.behind.extend(wanted.iter().map(|handle| (*handle, None)));
         for batch in wanted.chunks(BATCH) {
             // Monitoring sees how far it is.
             self.following.board().peer(self.peer).progress(&exchanged.behind);
-            let offered = match self.ask(&Ask::Keys(batch.to_vec())).await? {
-                Told::Keys(offered) => offered,
-                Told::Buckets(_) | Told::Bucket(..) => return Err(Garbage.into()),
+            let Told::Keys(offered) = self.ask(&Ask::Keys(batch.to_vec())).await? else {
+                return Err(Garbage.into());
             };
             let Taken { taken, waiting, unordered } = self.follow(offered).await?;
             exchanged.behind.retain(|handle, _| !batch.contains(handle));

@@ -129,7 +129,7 @@ impl PeerGroup {
         }
         let changed: Vec<_> = unordered.difference(&peer.unordered).collect();
         for handle in changed.iter().take(NAMED) {
-            tracing::warn!(%hsm_id, node, key = %handle, "changed on both HSMs: it stays as it is");
+            tracing::warn!(%hsm_id, node, key = %handle, "changed on both HSMs: it stays as it is, as they may be different keys");
         }
         if waiting.len() > NAMED || changed.len() > NAMED {
             let (waiting, changed) = (behind.len(), unordered.len());

@@ -30,7 +30,10 @@ impl View {
         let versions: BTreeMap<_, _> =
             hsm.versions().map(|(handle, version)| ((bucket(handle), handle), version)).collect();
         let all = |number| versions.range((number, KeyHandle(0))..=(number, KeyHandle(u32::MAX)));
-        let buckets: Vec<Digest> = (0..BUCKETS).map(|number| digest(all(number))).collect();
+        let mut buckets: Vec<Digest> = (0..BUCKETS).map(|number| digest(all(number))).collect();
+        // One more bucket, which earlier releases overlook.
+        let certificates = hsm.certificate_versions();
+        buckets.extend((!certificates.is_empty()).then(|| digest(certificates.iter())));
         Self { root: digest(buckets.iter()), number, buckets, versions, hsm }
     }
 

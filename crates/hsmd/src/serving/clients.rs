@@ -8,24 +8,33 @@ use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signat
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme,
+};
 
 use crate::engine::TrustedClients;
 use protocol::certificate::Certificate;
+use wire::certificate::{is_version_1, vouches_for_version_1};
 
 /// Accepts certificates by the CA of the settings, and by the trust anchors that officers have registered. Those change while
 /// the HSM runs, so each handshake looks at them anew.
 pub(super) struct Clients {
     registered: TrustedClients,
     /// The CA of the settings, which requires a certificate.
-    of_settings: Option<Arc<dyn ClientCertVerifier>>,
+    of_settings: Option<ClientCas>,
     provider: Arc<CryptoProvider>,
+}
+
+/// The CAs that `client_ca` names.
+pub(super) struct ClientCas {
+    pub(super) certificates: Vec<CertificateDer<'static>>,
+    pub(super) verifier: Arc<dyn ClientCertVerifier>,
 }
 
 impl Clients {
     pub(super) fn new(
         registered: TrustedClients,
-        of_settings: Option<Arc<dyn ClientCertVerifier>>,
+        of_settings: Option<ClientCas>,
         provider: Arc<CryptoProvider>,
     ) -> Self {
         Self { registered, of_settings, provider }
@@ -57,7 +66,19 @@ impl Clients {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         let of_settings = self.of_settings.as_ref();
-        match of_settings.map(|verifier| verifier.verify_client_cert(end_entity, intermediates, now)) {
+        if is_version_1(end_entity) {
+            let (anchors, now) =
+                (self.registered.now().trust_anchors, i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
+            let registered =
+                anchors.iter().filter_map(|anchor| anchor.chain.first()).map(|ca| ca.0.as_slice());
+            let mut cas =
+                of_settings.iter().flat_map(|cas| &cas.certificates).map(AsRef::as_ref).chain(registered);
+            let is_known = cas.any(|ca| vouches_for_version_1(ca, end_entity, intermediates, now));
+            return is_known
+                .then(ClientCertVerified::assertion)
+                .ok_or(CertificateError::UnknownIssuer.into());
+        }
+        match of_settings.map(|cas| cas.verifier.verify_client_cert(end_entity, intermediates, now)) {
             Some(Ok(verified)) => Ok(verified),
             // The registered CAs are asked, too, if there are any.
             Some(Err(error)) if self.registered.now().trust_anchors.is_empty() => Err(error),
@@ -85,7 +106,7 @@ impl ClientCertVerifier for Clients {
 
     /// Hints for clients with several certificates. Registered CAs may change at any time, and are not among them.
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        self.of_settings.as_ref().map_or(&[], |verifier| verifier.root_hint_subjects())
+        self.of_settings.as_ref().map_or(&[], |cas| cas.verifier.root_hint_subjects())
     }
 
     /// While no certificate is required, one of an unknown CA is as good as none: programs present what they are configured

@@ -10,6 +10,7 @@ mod clients;
 pub mod control;
 pub mod probe;
 pub mod requests;
+mod reservations;
 pub mod run;
 pub mod server;
 mod session;

@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::control::Control;
 use super::requests::Requests;
+use super::reservations::Reservations;
 use super::server;
 use super::shared::Shared;
 use super::throttle::Throttle;
@@ -103,9 +104,7 @@ impl Running {
     pub async fn start_with(folder: &Path, start: Start) -> Result<Self, RunError> {
         let Start { listen, clock, max_connections: places } = start;
         let Folder { settings, store, hsm, key, certificates, vault } = Folder::open(folder)?;
-        for warning in &settings.warnings {
-            tracing::warn!("{warning}");
-        }
+        settings.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         let address = listen.unwrap_or(settings.listen);
         let client_ca = settings.client_ca.as_ref().map(|file| folder.join(file));
         let tls = Tls::new(&key, &certificates, client_ca.as_deref())?;
@@ -140,6 +139,7 @@ impl Running {
             max_idle: max_idle_seconds.map(|seconds| Duration::from_secs(seconds.into())),
             troubles: Throttle::default(),
             requests: Requests::default(),
+            reservations: Reservations::default(),
             part: Arc::new(part),
         });
         let weak = Arc::downgrade(&shared);

@@ -11,14 +11,16 @@ use tokio::time::timeout;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 
+use super::reservations::Reserved;
 use super::shared::Shared;
 use super::unauthenticated::{Guest, Stage};
 use crate::engine::Attempt;
 use crate::engine::hash_queue::Recent;
 use crate::replication;
 use hsm::{SessionId, Verdict, Work};
-use protocol::message::{Call, Hello, Response, Round, VERSION, Welcome};
+use protocol::message::{Call, Hello, Reservation, Response, Round, Terms, VERSION, Welcome};
 use protocol::release::{FIRST, as_known_to};
+use protocol::search::KeyRef;
 use protocol::{Effect, Refusal, Reply, Request};
 use wire::frame::{self, Frames, MAX_BATCH_CALL, MAX_CALL, MAX_HELLO, frames};
 
@@ -147,14 +149,16 @@ async fn serve_calls(
     Client { session, version, has_certificate }: Client,
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
-    let mut hashes = Recent::default();
+    let (mut hashes, mut reserved) = (Recent::default(), None);
     loop {
         let frame = tokio::select! {
             frame = next_call(frames, shared, guest) => frame?,
             () = stop.cancelled() => return Ok(()),
         };
         let Some(frame) = frame else { return Ok(()) };
-        let call: Call = frame::decode(&frame)?;
+        let (call, mut terms) = frame::decode_call(&frame)?;
+        // Strangers must not hold others up.
+        terms.reservation = terms.reservation.filter(|_| guest.time_left(shared.without_login).is_none());
         if frame.len() > MAX_CALL && !matches!(call.request, Request::InsertKeys(_)) {
             return Err(frame::Garbage.into());
         }
@@ -163,7 +167,7 @@ async fn serve_calls(
         let mut answer = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
             Err(Refusal::ClientCertificateNeeded)
         } else {
-            answer(call, shared, session, &mut hashes).await
+            answer_in_order((call, terms), shared, session, &mut hashes, &mut reserved).await
         };
         if let (Ok(Some(Reply::PrintKeys(page))), Some(following)) = (&mut answer, shared.part.now()) {
             following.mark(page);
@@ -228,14 +232,44 @@ fn closed_is_none(frame: io::Result<Bytes>) -> Result<Option<Bytes>, SessionErro
     }
 }
 
+/// Takes, redeems or releases the connection's reservation around a call. Any call ends the one before it.
+async fn answer_in_order<'a>(
+    (call, terms): (Call, Terms),
+    shared: &'a Shared,
+    session: SessionId,
+    hashes: &mut Recent,
+    reserved: &mut Option<Reserved<'a>>,
+) -> Response {
+    let before = reserved.take().filter(|_| call.round != Round::Rehearse);
+    let now = match (before, terms.reservation) {
+        (Some(before), _) => before.redeem(&call.request)?,
+        (None, Some(Reservation::Take | Reservation::Retake)) => {
+            shared.reservations.take(&call.request, session)?
+        }
+        (None, Some(Reservation::Release)) => return Ok(None),
+        (None, None) => None,
+    };
+    let answer = answer(call, &terms.keys, shared, session, hashes).await;
+    *reserved = now.filter(|_| answer == Ok(None));
+    answer
+}
+
 /// Decides a call; where that needs slow work, does the work and decides again with its result. The engine does not
 /// wait meanwhile.
-async fn answer(call: Call, shared: &Shared, session: SessionId, hashes: &mut Recent) -> Response {
+async fn answer(
+    call: Call,
+    keys: &[KeyRef],
+    shared: &Shared,
+    session: SessionId,
+    hashes: &mut Recent,
+) -> Response {
     let Call { round, request } = call;
     let request = Arc::new(request);
     let mut worked = None;
     for _ in 0..MAX_WORK {
-        let attempt = Attempt { request: Arc::clone(&request), round, caller: session, worked };
+        shared.reservations.wait_if_login(&request).await;
+        let attempt =
+            Attempt { request: Arc::clone(&request), round, keys: keys.to_vec(), caller: session, worked };
         match (shared.engine.decide(attempt).await, round) {
             (Verdict::Refused(refusal), _) => return Err(refusal),
             (Verdict::Reply(_), Round::Rehearse) => return Ok(None),

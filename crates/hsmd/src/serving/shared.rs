@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 
 use super::requests::Requests;
+use super::reservations::Reservations;
 use super::throttle::Throttle;
 use super::tls::Acceptor;
 use super::unauthenticated::Strangers;
@@ -34,6 +35,7 @@ pub struct Shared {
     /// For what clients do wrong, as anyone can.
     pub troubles: Throttle,
     pub requests: Requests,
+    pub(crate) reservations: Reservations,
     pub part: Arc<Replication>,
 }
 

@@ -12,7 +12,7 @@ use rustls::version::TLS13;
 use rustls::{RootCertStore, ServerConfig};
 use tokio_rustls::TlsAcceptor;
 
-use super::clients::Clients;
+use super::clients::{ClientCas, Clients};
 use crate::engine::TrustedClients;
 use crate::storage::folder::{CA, CERTIFICATE, FolderError, HARDWARE_SIGNED, KEY};
 use hsm::Certificates;
@@ -47,7 +47,7 @@ pub(super) struct Tls {
     presented: CertifiedKey,
     /// The cluster's certificate, by which its other HSMs are known.
     cluster: Option<CertificateDer<'static>>,
-    client_ca: Option<Arc<dyn ClientCertVerifier>>,
+    client_ca: Option<ClientCas>,
 }
 
 /// TLS that is ready for connections, and whose certificates it accepts.
@@ -93,13 +93,14 @@ impl Tls {
     }
 }
 
-fn load_clients(ca: &Path, provider: Arc<CryptoProvider>) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
+fn load_clients(ca: &Path, provider: Arc<CryptoProvider>) -> Result<ClientCas, TlsError> {
     let mut roots = RootCertStore::empty();
-    for certificate in pem_file::load_chain(ca)? {
+    let certificates = pem_file::load_chain(ca)?;
+    for certificate in certificates.clone() {
         roots.add(certificate)?;
     }
     let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
-    verifier.map_err(|error| TlsError::ClientCa(error.to_string()))
+    Ok(ClientCas { certificates, verifier: verifier.map_err(|error| TlsError::ClientCa(error.to_string()))? })
 }
 
 /// The certificates that the HSM presents: the owner's for the cluster's key, or the maker's chain before that.

@@ -66,7 +66,7 @@ const NUMBERS: [Number; 20] = [
     ),
     gauge(
         "keys_unordered",
-        "Keys changed differently here and on another member.",
+        "Handles that name another key on another member.",
         Origin::Sight(|sight| sight.following.unordered as u64),
     ),
     gauge(

@@ -12,7 +12,7 @@ use cryptoki_sys::{
 use super::{In, slice_at};
 use crate::buffer::count;
 use crate::error::Error;
-use crate::mechanism::{CKM_CLOUDHSM_AES_GCM, CKM_CLOUDHSM_SP800_108_COUNTER_KDF};
+use crate::vendor::{CKM_CLOUDHSM_AES_GCM, CKM_CLOUDHSM_SP800_108_COUNTER_KDF};
 
 /// The length of an IV of AES-GCM.
 pub(crate) const IV: usize = 12;

@@ -1,0 +1,234 @@
+//! Finding, changing and deleting keys.
+
+use std::collections::BTreeMap;
+
+use super::{Connection, Coverage, Effort, question};
+use crate::ask::Answers;
+use crate::cluster::{Failure, Question};
+use crate::{Error, Settings};
+use protocol::attribute::{Attribute, SetAttribute, Value};
+use protocol::key::{
+    DeleteKey, DescribeKey, FindHeldKeys, KeyDescription, KeyHandle, Lifetime, ListKeys, ShareKey, Sharing,
+};
+use protocol::search::{KeyRef, SearchKeys};
+use protocol::user::{ListUsers, UserId, UserRow, UserType};
+use protocol::{Operation, Refusal};
+
+/// A key that was found or created. A request with it never reaches another key that has the same handle.
+#[derive(Clone, Debug)]
+pub struct Key {
+    /// The HSMs' handle.
+    pub handle: KeyHandle,
+    /// `None` if only HSMs of earlier releases have it.
+    pub(super) identity: Option<[u8; 16]>,
+    /// Where it was last seen.
+    pub(super) holders: Vec<usize>,
+    /// Whether it is known to be a session key, which never moves.
+    pub(super) is_pinned: bool,
+}
+
+impl Key {
+    /// Equal for two finds of the same key.
+    #[must_use]
+    pub fn id(&self) -> KeyRef {
+        KeyRef { handle: self.handle, identity: self.identity.unwrap_or_default() }
+    }
+
+    /// Whether it has passed [the availability check](Connection::must_be_available).
+    #[must_use]
+    pub fn is_available(&self, settings: &Settings) -> bool {
+        self.is_pinned || self.holders.len() >= settings.copies
+    }
+
+    pub(super) fn reference(&self) -> Option<KeyRef> {
+        self.identity.map(|_| self.id())
+    }
+
+    pub(super) fn may_be_on(&self, number: usize) -> bool {
+        !self.is_pinned || self.holders.contains(&number)
+    }
+}
+
+impl Connection {
+    /// The keys that any member finds, in the order of their handles.
+    ///
+    /// # Errors
+    ///
+    /// If no member has searched.
+    pub async fn find(&mut self, search: &SearchKeys) -> Result<Vec<Key>, Error> {
+        let mut answers = Answers::<Vec<_>>::new();
+        for (number, answer) in self.fan_out(&Question::new(search.clone())?, Effort::Routine).await {
+            answers.push((
+                number,
+                match answer {
+                    Err(Failure::Refused(Refusal::OlderRelease)) => Ok(self
+                        .find_handles(number, search)
+                        .await?
+                        .into_iter()
+                        .map(|handle| (handle, None))
+                        .collect()),
+                    answer => answer
+                        .map(|keys| keys.into_iter().map(|key| (key.handle, Some(key.identity))).collect()),
+                },
+            ));
+        }
+        let mut found = BTreeMap::<_, Vec<Key>>::new();
+        for (number, (handle, identity)) in self
+            .replies(&[], answers)?
+            .into_iter()
+            .flat_map(|(number, keys)| keys.into_iter().map(move |key| (number, key)))
+        {
+            let with_handle = found.entry(handle).or_default();
+            match with_handle
+                .iter_mut()
+                .find(|key| key.identity.zip(identity).is_none_or(|(one, other)| one == other))
+            {
+                Some(key) => {
+                    key.identity = key.identity.or(identity);
+                    key.holders.push(number);
+                }
+                None => with_handle.push(Key { handle, identity, holders: vec![number], is_pinned: false }),
+            }
+        }
+        Ok(found.into_values().flatten().collect())
+    }
+
+    /// The availability check: a token key is used only once enough HSMs have had it, so that the loss of one loses no data.
+    ///
+    /// # Errors
+    ///
+    /// If too few have it, also at a second look.
+    pub async fn must_be_available(&mut self, key: &mut Key) -> Result<(), Error> {
+        for effort in [Effort::Fresh, Effort::Thorough] {
+            if !key.is_available(self.settings()) {
+                let answers = self.locate(key, effort).await?;
+                let found = self.replies(&[key], answers)?;
+                key.is_pinned = found.iter().any(|(_, found)| found.lifetime == Lifetime::Session);
+                key.holders = found.into_iter().map(|(number, _)| number).collect();
+            }
+        }
+        if key.is_available(self.settings()) { Ok(()) } else { Err(Error::Unavailable) }
+    }
+
+    /// Whether an HSM that has the key answers promptly now.
+    pub async fn reaches(&mut self, key: &Key) -> bool {
+        self.prepare(Effort::Fresh).await;
+        key.holders.iter().any(|number| self.is_ready(*number))
+    }
+
+    /// Deletes a key. Members that miss this learn it from the others.
+    ///
+    /// # Errors
+    ///
+    /// Unless it is known to be gone from every member.
+    pub async fn delete(&mut self, key: &Key) -> Result<(), Error> {
+        let delete = DeleteKey { handle: key.handle };
+        if key.is_pinned {
+            self.ask(&[key], delete).await
+        } else {
+            self.change_key(key, delete).await.map(drop)
+        }
+    }
+
+    /// Sets an attribute. A session key that becomes a token key is copied to all members.
+    ///
+    /// # Errors
+    ///
+    /// Unless every member has the change.
+    pub async fn set_attribute(
+        &mut self,
+        key: &Key,
+        attribute: Attribute,
+        value: Value,
+    ) -> Result<(), Error> {
+        let holders = self.change_key(key, SetAttribute { handle: key.handle, attribute, value }).await?;
+        let (Attribute::Token, Some(holder)) = (attribute, holders.first()) else { return Ok(()) };
+        let insert = self.extract(*holder, vec![key.handle]).await?;
+        let answers = self.insert(&self.members(), &insert).await;
+        self.outcome(&answers)
+    }
+
+    /// Lets a crypto user use a key, or withdraws that.
+    ///
+    /// # Errors
+    ///
+    /// Unless every member has the change.
+    pub async fn share(&mut self, key: &Key, user: &str, sharing: Sharing) -> Result<(), Error> {
+        let copies = self.possible_holders(key).await?;
+        let scope: Vec<_> = copies.keys().copied().collect();
+        // The same user may have another id on another HSM.
+        let (mut by_id, mut answers) = (BTreeMap::<_, Vec<_>>::new(), Answers::new());
+        for (number, users) in self.round(&scope, &Question::new(ListUsers)?).await {
+            let lacks =
+                |id| matches!(copies.get(&number), Some(Some(copy)) if !copy.shared_with.contains(&id));
+            match users.map(|users| user_id(&users, user)) {
+                // An unshare that missed an HSM is repeated for that one.
+                Ok(Ok(id)) if sharing == Sharing::Unshare && lacks(id) => answers.push((number, Ok(()))),
+                Ok(id) => by_id.entry(id?).or_default().push(number),
+                Err(failure) => answers.push((number, Err(failure))),
+            }
+        }
+        if by_id.is_empty() {
+            return self.outcome(&answers).and(Err(Error::Refused(Refusal::InvalidInput)));
+        }
+        for (group, (id, scope)) in by_id.into_iter().enumerate() {
+            let share = question(&[key], ShareKey { handle: key.handle, users: vec![id], sharing })?;
+            match self.change_on(&scope, &share, Coverage::Reachable).await {
+                Err(Error::Refused(refusal)) if group > 0 => {
+                    answers.extend(scope.into_iter().map(|number| (number, Err(Failure::Refused(refusal)))));
+                }
+                changed => answers.extend(changed?),
+            }
+        }
+        self.outcome(&answers)
+    }
+
+    /// Returns the members that have made the change.
+    async fn change_key<O: Operation>(&mut self, key: &Key, operation: O) -> Result<Vec<usize>, Error> {
+        let scope: Vec<_> = self.possible_holders(key).await?.into_keys().collect();
+        let answers = self.change_on(&scope, &question(&[key], operation)?, Coverage::Reachable).await?;
+        self.outcome(&answers).map(|()| scope)
+    }
+
+    /// A token key may be on every member that does not deny it. A session key is only where it is found.
+    async fn possible_holders(
+        &mut self,
+        key: &Key,
+    ) -> Result<BTreeMap<usize, Option<KeyDescription>>, Error> {
+        let mut answers = self.locate(key, Effort::Fresh).await?;
+        let is_session_key = answers
+            .iter()
+            .any(|(_, answer)| answer.as_ref().is_ok_and(|key| key.lifetime == Lifetime::Session));
+        answers.retain(|(_, answer)| {
+            answer.is_ok() || !(is_session_key || *answer == Err(Failure::Refused(Refusal::InvalidHandle)))
+        });
+        if answers.is_empty() {
+            return Err(Error::Refused(Refusal::InvalidHandle));
+        }
+        Ok(answers.into_iter().map(|(number, answer)| (number, answer.ok())).collect())
+    }
+
+    async fn locate(&mut self, key: &Key, effort: Effort) -> Result<Answers<KeyDescription>, Error> {
+        Ok(self.fan_out(&question(&[key], DescribeKey { handle: key.handle })?, effort).await)
+    }
+
+    /// The search of an HSM that knows no identities.
+    async fn find_handles(&mut self, number: usize, search: &SearchKeys) -> Result<Vec<KeyHandle>, Error> {
+        let found = match search.clone() {
+            SearchKeys::Usable(find) => self.ask_member(number, find).await,
+            SearchKeys::Held(find) => self.ask_member(number, FindHeldKeys { find }).await,
+            SearchKeys::All => {
+                let list = self.ask_member(number, ListKeys { user: None, hash: false }).await;
+                list.map(|list| list.keys.into_iter().map(|(handle, _)| handle).collect())
+            }
+        };
+        // It has no keys of a type that it does not know.
+        if matches!(found, Err(Error::Refused(Refusal::OlderRelease))) { Ok(Vec::new()) } else { found }
+    }
+}
+
+pub(super) fn user_id(users: &[UserRow], name: &str) -> Result<UserId, Error> {
+    let user =
+        users.iter().find(|user| user.user_type == UserType::Cu && user.name.eq_ignore_ascii_case(name));
+    user.map(|user| user.id).ok_or(Error::Refused(Refusal::NoSuchUser))
+}

@@ -1,0 +1,142 @@
+//! The login of a client, and the approvals that it holds.
+
+use std::sync::Arc;
+
+use super::{Connection, Coverage, Effort};
+use crate::Error;
+use crate::cluster::{Failure, LoggedIn, Question};
+use crate::login::Joinable;
+use crate::tokens::{self, NoToken};
+use protocol::Refusal;
+use protocol::quorum::{ApproveToken, GetToken, Token};
+use protocol::session::{Login, Logout};
+use protocol::user::ChangePassword;
+
+impl Connection {
+    /// Logs all connections of the client in, in the place of an earlier login.
+    ///
+    /// # Errors
+    ///
+    /// If a member refuses, or none answers. Then nobody is logged in.
+    pub async fn log_in(&mut self, login: Login) -> Result<(), Error> {
+        // The links stay: a second factor is good only on those that got its digests.
+        self.forget_login();
+        let answers = self.fan_out(&Question::new(login.clone())?, Effort::Fresh).await;
+        let accepted: Vec<_> =
+            answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(number, _)| *number).collect();
+        let decides = |refusal: &Refusal| !super::is_local(*refusal);
+        if accepted.is_empty()
+            || answers
+                .iter()
+                .any(|(_, answer)| matches!(answer, Err(Failure::Refused(refusal)) if decides(refusal)))
+        {
+            self.log_out().await?;
+            return Err(self.missed(&answers).refusal_or(Error::Unreachable));
+        }
+        for number in self.cluster.everywhere().into_iter().filter(|number| !accepted.contains(number)) {
+            // It may still have the earlier login.
+            self.cluster.detach(number);
+        }
+        self.remember(login, &accepted).await;
+        Ok(())
+    }
+
+    /// Ends the login of all connections of the client.
+    ///
+    /// # Errors
+    ///
+    /// If the request cannot be sent to any HSM.
+    pub async fn log_out(&mut self) -> Result<(), Error> {
+        self.forget_login();
+        self.round(&self.members(), &Question::new(Logout)?).await;
+        self.hang_up_on_absent();
+        Ok(())
+    }
+
+    /// The user who is logged in.
+    #[must_use]
+    pub fn user(&self) -> Option<LoggedIn> {
+        let joinable = self.shared.state().login.clone()?;
+        Some(LoggedIn { user_type: joinable.login().user_type, name: joinable.login().name.to_lowercase() })
+    }
+
+    /// Changes a password. If it is the user's own, new connections log in with the new one.
+    ///
+    /// # Errors
+    ///
+    /// As [`change`](Self::change).
+    pub async fn change_password(&mut self, change: ChangePassword, coverage: Coverage) -> Result<(), Error> {
+        let ChangePassword { user_type, name, password, .. } = change.clone();
+        let changed = self.change(&[], change, coverage).await;
+        let is_own = self.user() == Some(LoggedIn { user_type, name: name.to_lowercase() });
+        if is_own && matches!(changed, Ok(()) | Err(Error::Partial { .. })) {
+            let (ready, _) = self.split::<()>(&self.members());
+            self.remember(Login { user_type, name, password, second_factor: None }, &ready).await;
+        }
+        changed
+    }
+
+    /// Gets a token from each member that answers; for a key, from those that have it.
+    ///
+    /// # Errors
+    ///
+    /// If there is none.
+    pub async fn tokens(&mut self, keys: &[&super::Key], request: &GetToken) -> Result<Vec<Token>, Error> {
+        let (mut ready, mut answers) = self.split(&self.members());
+        ready.retain(|number| super::is_holder(keys, *number));
+        let got = tokens::get_tokens(self.fan(), &ready, request).await?;
+        self.take_stock();
+        let failure = |why| match why {
+            NoToken::Failed(failure) => failure,
+            NoToken::Foreign => Failure::NotReached(why.to_string()),
+        };
+        answers.extend(got.into_iter().map(|(number, token)| (number, token.map_err(failure))));
+        Ok(self.replies(keys, answers)?.into_iter().map(|(_, token)| token).collect())
+    }
+
+    /// Submits a signature of this connection's tokens. One that is there already counts once.
+    ///
+    /// # Errors
+    ///
+    /// If a member refuses it.
+    pub async fn approve(&mut self, approval: ApproveToken) -> Result<(), Error> {
+        let (ready, _) = self.split::<()>(&self.members());
+        let submission = tokens::approve(self.fan(), &ready, vec![approval]).await?;
+        self.take_stock();
+        match self
+            .missed(&[submission.rehearsed, submission.performed].concat().concat())
+            .refusal_or(Error::Unreachable)
+        {
+            Error::Refused(refusal) if refusal != Refusal::AlreadyApproved => Err(Error::Refused(refusal)),
+            // The operation itself reports the HSMs that do not answer.
+            _ => Ok(()),
+        }
+    }
+
+    /// An HSM has ended the login that this connection has.
+    pub(super) fn end_login(&mut self) {
+        let mut state = self.shared.state();
+        if state.epoch == self.epoch && state.login.is_some() {
+            tracing::warn!(
+                "logged out: an officer has closed the user's sessions, or the password has changed"
+            );
+            state.end_login();
+        }
+    }
+
+    /// Ends the login for the other connections.
+    fn forget_login(&mut self) {
+        let mut state = self.shared.state();
+        if state.epoch == self.epoch && state.login.is_some() {
+            self.epoch = self.epoch.wrapping_add(1);
+            self.probes.clear();
+        }
+        state.end_login();
+    }
+
+    async fn remember(&mut self, login: Login, accepted: &[usize]) {
+        let joinable = Joinable::of(self.fan(), accepted, login).await;
+        self.shared.state().login = Some(Arc::new(joinable));
+        self.take_stock();
+    }
+}

@@ -1,0 +1,86 @@
+//! The client of one cluster: its members, its login, and a pool of connections.
+//!
+//! A thread takes a connection for a call, and drives it by itself. Connections are kept until a logout: a session key lives
+//! as long as the connection that created it.
+
+use std::sync::Arc;
+
+use tokio::runtime::{Builder, Runtime};
+
+use crate::Settings;
+use crate::cluster::Failure;
+use crate::idle::{Idle, Lent};
+use crate::interrupt::Interrupt;
+use crate::state::Shared;
+use crate::{Connection, Error, Missed};
+
+/// A cluster as one HSM, for any number of threads. It starts no thread of its own.
+pub struct Client {
+    shared: Arc<Shared>,
+    idle: Idle<(Connection, Runtime)>,
+}
+
+impl Client {
+    /// It connects when it is first used.
+    #[must_use]
+    pub fn new(settings: Settings) -> Self {
+        Self { shared: Arc::new(Shared::new(settings)), idle: Idle::new() }
+    }
+
+    /// Lends a connection of the pool, and blocks until the work is done.
+    ///
+    /// # Errors
+    ///
+    /// Those of the work.
+    pub fn run<T>(&self, work: impl AsyncFnOnce(&mut Connection) -> Result<T, Error>) -> Result<T, Error> {
+        let mut lent = self.idle.take().map_or_else(|| self.grow(), Ok)?;
+        let (connection, runtime) = &mut lent.connection;
+        let result = runtime.block_on(work(connection));
+        self.idle.put_back(lent);
+        result
+    }
+
+    /// A connection outside the pool, for a caller with a runtime of its own.
+    #[must_use]
+    pub fn connection(&self, interrupt: Interrupt) -> Connection {
+        let mut state = self.shared.state();
+        let number = state.connections;
+        state.connections = number.wrapping_add(1);
+        Connection::new(Arc::clone(&self.shared), number, interrupt)
+    }
+
+    /// Those that it was made with.
+    #[must_use]
+    pub fn settings(&self) -> &Settings {
+        &self.shared.settings
+    }
+
+    /// Whether a login holds. It ends when an HSM says that it was ended, or that the password has changed.
+    #[must_use]
+    pub fn is_logged_in(&self) -> bool {
+        self.shared.state().login.is_some()
+    }
+
+    /// The public key in the cluster's certificate, once an HSM has answered.
+    #[must_use]
+    pub fn cluster_key(&self) -> Option<Vec<u8>> {
+        self.shared.state().membership.cluster_key.clone()
+    }
+
+    /// Ends the login, and closes the pool's connections. Those in use are closed after their call.
+    pub fn close(&self) {
+        self.shared.state().end_login();
+        for (mut connection, runtime) in self.idle.clear() {
+            runtime.block_on(connection.close());
+        }
+    }
+
+    fn grow(&self) -> Result<Lent<(Connection, Runtime)>, Error> {
+        let failed = |error: std::io::Error| {
+            Missed(vec![("all servers".to_owned(), Failure::NotReached(error.to_string()))])
+        };
+        let runtime =
+            Builder::new_current_thread().enable_all().build().map_err(failed).map_err(Error::Unreachable)?;
+        Ok(self.idle.lend((self.connection(Interrupt::default()), runtime)))
+    }
+}

@@ -1,0 +1,50 @@
+//! The settings of a client.
+
+use std::time::Duration;
+
+use crate::cluster::Dial;
+use files::config::Pkcs11Cluster;
+use wire::pem_file::PemError;
+
+/// How to reach a cluster, and what to demand of it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Settings {
+    /// Addresses of any of its HSMs. The others are discovered.
+    pub seeds: Vec<Dial>,
+    /// How many HSMs must have a token key for it to be created or used.
+    pub copies: usize,
+    /// Whether a request that got no answer is sent again.
+    pub retries: bool,
+    /// How long an HSM is waited for while another could answer.
+    pub failover_timeout: Duration,
+}
+
+impl Settings {
+    /// With the defaults of a configuration.
+    #[must_use]
+    pub fn new(seeds: Vec<Dial>) -> Self {
+        Self { seeds, copies: 2, retries: true, failover_timeout: Duration::from_secs(2) }
+    }
+
+    /// Reads those of a cluster in `cloudhsm-pkcs11.cfg` or `cloudhsm-cli.cfg`.
+    ///
+    /// # Errors
+    ///
+    /// If its client certificate cannot be used.
+    pub fn of(cluster: &Pkcs11Cluster) -> Result<Self, PemError> {
+        let usual = Self::new(cluster.servers().iter().map(Dial::new).collect::<Result<_, _>>()?);
+        Ok(Self {
+            copies: if cluster.needs_two_copies() { 2 } else { 1 },
+            retries: cluster.retries(),
+            failover_timeout: cluster.failover_timeout().unwrap_or(usual.failover_timeout),
+            ..usual
+        })
+    }
+
+    /// For a development cluster, of which these are all HSMs: a single one is enough for a key.
+    #[must_use]
+    pub fn of_all(members: Vec<Dial>) -> Self {
+        Self { copies: members.len().min(2), ..Self::new(members) }
+    }
+}

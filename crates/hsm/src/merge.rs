@@ -1,0 +1,65 @@
+//! Two versions of a key that have no order become one. Deletion and revocation win.
+//!
+//! The result is the same on either HSM, and newer than both versions, so all HSMs converge.
+
+use super::{CopiedKey, History, Hsm, Offered, State, Version};
+
+impl Hsm {
+    /// The successor of an offered version and this HSM's; `None` if they are of different keys with one handle.
+    pub(super) fn merged(&self, theirs: Offered<CopiedKey>) -> Option<Offered<CopiedKey>> {
+        let handle = theirs.handle;
+        let own = self.offer(&[handle]).pop()?;
+        let (later, earlier) = if own.version > theirs.version { (own, theirs) } else { (theirs, own) };
+        let key = match (&later.key, &earlier.key) {
+            (Some(later), Some(earlier)) => Some(restricted(later.clone(), earlier)?),
+            _ if deletes(&later, &earlier) || deletes(&earlier, &later) => None,
+            _ => return None,
+        };
+        let state =
+            key.as_ref().map_or(Some(State::DELETED), |key| Some(self.state_of(&self.resolve(key).ok()?)))?;
+        let changes = later.version.changes.saturating_add(1);
+        let mut past = History { changes, operation: None, ..later.past.joined(&earlier.past) };
+        past.add(earlier.version);
+        past.add(later.version);
+        Some(Offered { handle, version: Version { changes, state }, past, performed: None, key })
+    }
+}
+
+/// Whether a tombstone is of this key, and not older than a deletion after which the key was restored.
+fn deletes(tombstone: &Offered<CopiedKey>, key: &Offered<CopiedKey>) -> bool {
+    let restored =
+        key.past.versions.iter().filter(|past| past.state == State::DELETED).map(|past| past.changes).max();
+    let is_since = |version: &&Version| Some(version.changes) > restored;
+    let is_common =
+        |version: &Version| tombstone.past.versions.iter().any(|past| past.state == version.state);
+    tombstone.key.is_none()
+        && is_since(&&tombstone.version)
+        && key.past.versions.iter().chain([&key.version]).filter(is_since).any(is_common)
+}
+
+/// A key that allows only what both versions allow.
+fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
+    if key.material.fingerprint != other.material.fingerprint
+        || !key.owner.1.eq_ignore_ascii_case(&other.owner.1)
+    {
+        return None;
+    }
+    key.shared_with
+        .retain(|(_, name)| other.shared_with.iter().any(|(_, also)| also.eq_ignore_ascii_case(name)));
+    key.m_value = key.m_value.max(other.m_value);
+    key.approved = key.approved.max(other.approved);
+    key.templates = key.templates.or_else(|| other.templates.clone());
+    let (own, other) = (&mut key.attributes, &other.attributes);
+    own.encrypt &= other.encrypt;
+    own.decrypt &= other.decrypt;
+    own.wrap &= other.wrap;
+    own.unwrap &= other.unwrap;
+    own.sign &= other.sign;
+    own.verify &= other.verify;
+    own.derive &= other.derive;
+    own.extractable &= other.extractable;
+    own.destroyable &= other.destroyable;
+    own.trusted &= other.trusted;
+    own.wrap_with_trusted |= other.wrap_with_trusted;
+    Some(key)
+}

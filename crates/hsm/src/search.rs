@@ -1,0 +1,43 @@
+//! The identities of keys.
+
+use super::hash::sha256_of;
+use super::{Case, Decide, Decided, Hsm, Key, Ruling};
+use protocol::Refusal;
+use protocol::key::{FindHeldKeys, KeyHandle};
+use protocol::search::{KeyRef, SearchKeys};
+
+impl Decide for SearchKeys {
+    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<KeyRef>> {
+        let handles = match self {
+            Self::Usable(find) => find.decide(case)?.reply,
+            Self::Held(find) => FindHeldKeys { find: find.clone() }.decide(case)?.reply,
+            Self::All => case.hsm.keys.tokens().map(|(handle, _)| *handle).collect(),
+        };
+        let found = handles.into_iter().map(|handle| case.hsm.key_ref(handle));
+        Ok(Decided::read(found.collect::<Result<_, _>>()?))
+    }
+}
+
+impl Case<'_> {
+    /// Refuses a call whose handles name other keys than its client remembers. Strangers learn nothing of keys.
+    pub(super) fn must_mean_these_keys(&self) -> Result<(), Refusal> {
+        let is_meant = |key: &KeyRef| self.user().is_ok() && self.hsm.key_ref(key.handle) == Ok(*key);
+        if self.env.keys.iter().all(is_meant) { Ok(()) } else { Err(Refusal::InvalidHandle) }
+    }
+}
+
+impl Hsm {
+    pub(super) fn key_ref(&self, handle: KeyHandle) -> Result<KeyRef, Refusal> {
+        self.keys.get(handle).map(|key| KeyRef { handle, identity: self.identity_of(handle, key) })
+    }
+
+    /// Programs import equal values. So a session key is never the same as a token key, or as one from before a restart.
+    pub(super) fn identity_of(&self, handle: KeyHandle, key: &Key) -> [u8; 16] {
+        let owner = self.users.get(&key.owner).map(|user| user.name.folded());
+        let boot = (!key.attributes.token).then_some(self.reboots);
+        let fixed =
+            (handle, key.material.fingerprint, key.attributes.class, key.attributes.key_type, owner, boot);
+        // These types can always be encoded.
+        sha256_of(&fixed).unwrap_or_default().first_chunk().copied().unwrap_or_default()
+    }
+}

@@ -1,0 +1,126 @@
+//! Differences that syncHSM does not repair: certificates, mutual TLS, and the ids of users.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value, json};
+
+use super::{Gathered, servers};
+use crate::cmu::session::Session;
+use crate::cmu::stop::Stop;
+use crate::foreign::shown;
+use client::ask::ask;
+use client::cluster::Failure;
+use protocol::mutual_tls::DescribeMutualTls;
+use protocol::stored_certificate::{ListCertificates, ReadCertificate};
+use protocol::{Operation, Refusal};
+
+/// Something that is not the same on all servers.
+pub(in crate::cmu) struct Other {
+    what: String,
+    /// Each of its values, and the servers that have that.
+    values: Vec<(String, Vec<usize>)>,
+}
+
+impl Other {
+    pub(in crate::cmu) fn line(&self) -> String {
+        let values: Vec<_> =
+            self.values.iter().map(|(value, on)| format!("{value} on {}", servers(on))).collect();
+        format!("{}: {}\n", self.what, values.join("; "))
+    }
+
+    pub(in crate::cmu) fn row(&self) -> Value {
+        let values: Vec<_> =
+            self.values.iter().map(|(value, on)| json!({ "value": value, "servers": on })).collect();
+        json!({ "what": self.what, "values": values })
+    }
+
+    /// `None` if all are equal. `name` gets each value with a letter of its own.
+    fn of<T: PartialEq>(
+        what: String,
+        all: impl Iterator<Item = (usize, T)>,
+        name: impl Fn(T, char) -> String,
+    ) -> Option<Self> {
+        let mut groups: Vec<(T, Vec<usize>)> = Vec::new();
+        for (number, value) in all {
+            match groups.iter_mut().find(|(known, _)| *known == value) {
+                Some((_, on)) => on.push(number),
+                None => groups.push((value, vec![number])),
+            }
+        }
+        let values: Vec<_> =
+            groups.into_iter().zip('A'..).map(|((value, on), letter)| (name(value, letter), on)).collect();
+        (values.len() > 1).then_some(Self { what, values })
+    }
+}
+
+/// Users with several ids. That does no harm, except that shareKey takes an id.
+pub(in crate::cmu) fn user_ids(gathered: &Gathered) -> Vec<Other> {
+    let mut ids = BTreeMap::<_, Vec<_>>::new();
+    for one in gathered.holdings.iter().filter(|one| one.shows_users()) {
+        one.users.iter().for_each(|(name, user)| ids.entry(name).or_default().push((one.number, user.id)));
+    }
+    ids.into_iter()
+        .filter_map(|(name, all)| {
+            Other::of(format!("User ID of {name}"), all.into_iter(), |id, _| id.0.to_string())
+        })
+        .collect()
+}
+
+/// Stored certificates, trust anchors, and whether clients need a certificate.
+pub(in crate::cmu) fn certificates(
+    session: &mut Session<'_>,
+    gathered: &mut Gathered,
+) -> Result<Vec<Other>, Stop> {
+    let mut found = Vec::new();
+    let ids = read(session, gathered, ListCertificates)?.into_values().flatten().flatten();
+    for id in ids.collect::<BTreeSet<_>>() {
+        let all = read(session, gathered, ReadCertificate { id })?;
+        let label = all.values().flatten().next().map(|first| shown(&first.label)).unwrap_or_default();
+        found.extend(Other::of(format!("Certificate \"{label}\""), all.into_iter(), lettered));
+    }
+    let all: Vec<_> = read(session, gathered, DescribeMutualTls)?
+        .into_iter()
+        .map(|(number, tls)| (number, tls.unwrap_or_default()))
+        .collect();
+    for reference in all
+        .iter()
+        .flat_map(|(_, tls)| &tls.trust_anchors)
+        .map(|anchor| anchor.reference)
+        .collect::<BTreeSet<_>>()
+    {
+        let anchors = all.iter().map(|(number, tls)| {
+            (*number, tls.trust_anchors.iter().find(|anchor| anchor.reference == reference))
+        });
+        found.extend(Other::of(format!("Trust anchor {reference:#04x}"), anchors, lettered));
+    }
+    let levels = all.iter().map(|(number, tls)| (*number, if tls.is_enforced { "cluster" } else { "none" }));
+    found.extend(Other::of("mTLS enforcement".to_owned(), levels, |level, _| level.to_owned()));
+    Ok(found)
+}
+
+fn lettered<T>(value: Option<T>, letter: char) -> String {
+    value.map_or_else(|| "missing".to_owned(), |_| format!("content {letter}"))
+}
+
+/// `None` for a server that has no such thing. One that fails is no longer compared.
+fn read<O: Operation>(
+    session: &mut Session<'_>,
+    gathered: &mut Gathered,
+    operation: O,
+) -> Result<BTreeMap<usize, Option<O::Reply>>, Stop> {
+    let scope: Vec<_> = gathered.holdings.iter().map(|one| one.number).collect();
+    let mut read = BTreeMap::new();
+    for (number, answer) in session.watched(async |cluster| ask(cluster, &scope, operation).await)? {
+        match answer {
+            Ok(_) | Err(Failure::Refused(Refusal::InvalidHandle | Refusal::OlderRelease)) => {
+                read.insert(number, answer.ok());
+            }
+            Err(failure) => {
+                session.tally.failed(number, &failure);
+                gathered.holdings.retain(|one| one.number != number);
+                gathered.missing.push((number, failure));
+            }
+        }
+    }
+    Ok(read)
+}

@@ -1,0 +1,70 @@
+//! Two clients that change the same password, and the same label, at the same moment.
+
+use std::thread;
+
+use ::client::{Client, Connection, Coverage, Error};
+use protocol::Secret;
+use protocol::attribute::{Attribute, Value};
+use protocol::compare::PrintUsers;
+use protocol::user::{ChangePassword, UserType};
+
+use super::owner::find;
+use crate::signer::create;
+
+pub(super) struct Rivals {
+    officers: [Client; 2],
+    owners: [Client; 2],
+    races: usize,
+}
+
+impl Rivals {
+    pub(super) fn new(client: impl Fn(usize, UserType, &str) -> Client) -> Self {
+        let officers = [1, 2].map(|number| client(number, UserType::Co, "admin"));
+        let owners = [1, 2].map(|number| client(number, UserType::Cu, "alice"));
+        owners[0].run(async |cluster| create(cluster, "contested", Vec::new()).await).unwrap();
+        Self { officers, owners, races: 0 }
+    }
+
+    /// Whether both changed the password. Then all HSMs must have the same one; the label has to converge in the end.
+    pub(super) fn race(&mut self) -> bool {
+        self.races += 1;
+        self.both(&self.owners, async |cluster, label| {
+            let Some(key) = find(cluster, "contested").await?.pop() else { return Ok(()) };
+            cluster.set_attribute(&key, Attribute::Label, Value::Text(label)).await
+        });
+        let changed = self.both(&self.officers, async |cluster, password| {
+            let change = ChangePassword {
+                user_type: UserType::Cu,
+                name: "carol".to_owned(),
+                password: Secret::new(password),
+                second_factor: None,
+            };
+            cluster.change_password(change, Coverage::All).await.map(|()| cluster.members())
+        });
+        // Only while both know the same three: an HSM that joins has missed the change.
+        let [Some(members), Some(others)] = changed else { return false };
+        let mut users =
+            self.officers[0].run(async |cluster| cluster.ask_all(&[], PrintUsers).await).unwrap_or_default();
+        users.retain(|(number, _)| members.contains(number) && members.len() == others.len());
+        assert!(
+            users.windows(2).all(|pair| pair[0].1 == pair[1].1),
+            "two successful changes left two passwords"
+        );
+        true
+    }
+
+    fn both<T: Send>(
+        &self,
+        clients: &[Client; 2],
+        change: impl AsyncFn(&mut Connection, String) -> Result<T, Error> + Sync,
+    ) -> [Option<T>; 2] {
+        let run = |number: usize| {
+            clients[number]
+                .run(async |cluster| change(cluster, format!("value-{number}-{}", self.races)).await)
+                .ok()
+        };
+        thread::scope(|scope| {
+            [scope.spawn(|| run(0)), scope.spawn(|| run(1))].map(|rival| rival.join().unwrap())
+        })
+    }
+}
