@@ -93,6 +93,8 @@ fn nothing_is_acknowledged_on_the_word_of_the_page_cache() {
                 daemon.kill();
                 fs::remove_file(&failing).unwrap();
                 (daemon, console) = start();
+                // redb may shrink the file after a sync.
+                wait_until(|| fs::read(&disk).unwrap().starts_with(&fs::read(&store).unwrap()));
             } else {
                 fs::remove_file(&failing).unwrap();
             }

@@ -96,6 +96,10 @@ pub(super) fn make(
     let keys = session.run_wording(&words, async |cluster| {
         cluster.create(from, &CreateKeys { source, properties }).await
     })?;
+    for number in keys.first().map(|key| session.cluster().lacking(key)).unwrap_or_default() {
+        let server = session.cluster().name(number);
+        session.console.advise(&format!("{server} lacks the new key until it replicates it"));
+    }
     keys.iter()
         .map(|key| view(session, &names, key)?.ok_or_else(|| Failure::new("No HSM has the key any more")))
         .collect()

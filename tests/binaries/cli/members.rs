@@ -72,8 +72,13 @@ fn no_change_that_would_miss_an_hsm_is_a_success() {
         desk.refused(ADMIN, &words(&format!("{deregister} --allow-unreachable")))
             .starts_with("Done on 2 of 3")
     );
+    let mut create = desk.program(&words(&format!("{AES} late")));
+    create.env("CLOUDHSM_ROLE", ALICE.0).env("CLOUDHSM_PIN", format!("{}:{}", ALICE.1, ALICE.2));
+    let warning = run(&mut create, "").with_code(0).stderr;
+    assert!(warning.contains("server 2(") && warning.contains("lacks the new key"), "{warning}");
     others.push(desk.cluster.run_hsm(2));
     desk.done(ALICE, &unshare);
+    desk.done(ALICE, &words("key delete --filter attr.label=late"));
     assert_eq!(desk.done(BOB, &words("key list"))["total_key_count"], 0);
     let compared = officer(&desk.cluster, "compareHSM").with_code(4).stdout;
     assert!(

@@ -110,6 +110,12 @@ impl Connection {
         if key.is_available(self.settings()) { Ok(()) } else { Err(Error::Unavailable) }
     }
 
+    /// The members on which a token key was not last seen.
+    #[must_use]
+    pub fn lacking(&self, key: &Key) -> Vec<usize> {
+        self.members().into_iter().filter(|number| !key.is_pinned && !key.holders.contains(number)).collect()
+    }
+
     /// Whether an HSM that has the key answers promptly now.
     pub async fn reaches(&mut self, key: &Key) -> bool {
         self.prepare(Effort::Fresh).await;
