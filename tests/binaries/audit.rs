@@ -167,7 +167,7 @@ fn records_have_the_originals_lines() {
     };
     assert_eq!(records[0], success("CN_INIT_TOKEN (0x1)", "Log type : MINIMAL_LOG_ENTRY (0)\n"));
     let unknown = "CN_LOGIN (0xd)\n\
-        Response : 157:HSM Error: user isn't initialized or user with this name doesn't exist\n\
+        Response : 206:HSM Error: This user doesn't exist\n\
         Log type : MGMT_USER_DETAILS_LOG (2)\n\
         User Name : ExampleUser\n\
         User Type : CN_CRYPTO_USER (1)\n";
@@ -178,7 +178,7 @@ fn records_have_the_originals_lines() {
             unknown.to_owned(),
             of_alice("CN_LOGIN (0xd)"),
             of_keys("CN_GENERATE_KEY_PAIR (0x19)", 7, 6),
-            of_keys("CN_DESTROY_OBJECT (0x11)", 0, 6),
+            of_keys("CN_DESTROY_OBJECT (0x11)", 6, 0),
             of_alice("CN_LOGOUT (0xe)"),
         ]
     );

@@ -178,3 +178,15 @@ fn a_list_skips_keys_that_vanish_meanwhile() {
     deleting.join().unwrap();
     assert_eq!(lister.done("key list")["total_key_count"], 0);
 }
+
+#[test]
+fn the_audit_log_names_both_handles_of_a_new_pair() {
+    let desk = Desk::new(1);
+    desk.done(
+        ALICE,
+        &words("key generate-asymmetric-pair ec --curve secp256r1 --public-label a --private-label b"),
+    );
+    let log = run(&mut hsmd(&["audit", text(&desk.cluster.path("hsm0"))]), "").with_code(0).stdout;
+    let record = log.split("Opcode : ").find(|record| record.starts_with("CN_GENERATE_KEY_PAIR")).unwrap();
+    assert!(record.contains("Priv/Secret Key Handle : 7\nPublic Key Handle : 6\n"), "{log}");
+}

@@ -54,13 +54,19 @@ impl Hsm {
 impl Case<'_> {
     /// The field for a key that the request is about, or that one of its events makes.
     pub(super) fn field(&self, key: KeyHandle, request: &Request, events: &[Event]) -> KeyField {
+        // As in the original's log, also for a public key.
+        if let Request::DeleteKey(_) = request {
+            return KeyField::Private;
+        }
         let made = |event: &Event| {
             let Event::KeyCreated { handle, key, .. } = event else { return None };
             Some((*handle, key.attributes.class))
         };
         let made: Vec<_> = events.iter().filter_map(made).collect();
-        // Only this request makes two keys, the public half first, and records them together.
-        if let (Request::GenerateKey(_), [_, (private, _)]) = (request, made.as_slice()) {
+        // Only these requests make two keys, the public half first, and record them together.
+        if let (Request::GenerateKey(_) | Request::CreateKeys(_), [_, (private, _)]) =
+            (request, made.as_slice())
+        {
             return KeyField::PublicOf(*private);
         }
         let class = made.iter().find(|(handle, _)| *handle == key).map(|(_, class)| *class);

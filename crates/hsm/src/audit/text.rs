@@ -6,24 +6,17 @@ use data_encoding::HEXLOWER;
 use time::OffsetDateTime;
 
 use super::{AuditRecord, Opcode};
+use protocol::Operation;
 use protocol::key::ShareKey;
-use protocol::session::Login;
-use protocol::{Operation, Refusal};
 
 /// As many bytes has the text of a record at most, if no strangers are in it.
 const FIELDS: usize = 512;
 
 const SUCCESS: (u32, &str) = (0, "HSM Return: SUCCESS");
 
-/// The original's record of a login with an unknown name. Its consoles are told [`Refusal::NoSuchUser`].
-const UNKNOWN_LOGIN: (u32, &str) =
-    (157, "HSM Error: user isn't initialized or user with this name doesn't exist");
-
 impl fmt::Display for AuditRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let is_login = Some(self.opcode.0) == Login::OPCODE;
-        let is_unknown = is_login && self.refusal == Some(Refusal::NoSuchUser);
-        self.write(f, if is_unknown { UNKNOWN_LOGIN } else { self.response() })?;
+        self.write(f)?;
         // The original has a record for each command.
         let several = self.tally.as_ref().filter(|tally| tally.count > 1);
         several.map_or(Ok(()), |tally| tally.fmt(f))
@@ -43,7 +36,7 @@ impl AuditRecord {
         // With room for all of it: a text that grows is copied, and what it leaves is wiped.
         let mut fields = String::with_capacity(FIELDS);
         // A text takes whatever is written to it.
-        let _ = self.write(&mut fields, self.response());
+        let _ = self.write(&mut fields);
         if let Some(tally) = &self.tally {
             let _ = write!(fields, "{tally}");
         }
@@ -54,15 +47,12 @@ impl AuditRecord {
         fields
     }
 
-    fn response(&self) -> (u32, &'static str) {
-        self.refusal.map_or(SUCCESS, |refusal| (refusal.code(), refusal.logged()))
-    }
-
     fn is_share(&self) -> bool {
         self.user.is_none() && Some(self.opcode.0) == ShareKey::OPCODE
     }
 
-    fn write(&self, to: &mut impl Write, (code, meaning): (u32, &str)) -> fmt::Result {
+    fn write(&self, to: &mut impl Write) -> fmt::Result {
+        let (code, meaning) = self.refusal.map_or(SUCCESS, |refusal| (refusal.code(), refusal.logged()));
         writeln!(to, "Time: {}, usecs:{}", clock(self.time), self.time)?;
         writeln!(to, "Sequence No : {:#x}", self.sequence)?;
         writeln!(to, "Reboot counter : {:#x}", self.reboots)?;
@@ -182,7 +172,7 @@ mod tests {
         }
     }
 
-    /// The samples of the guide's page on audit logs.
+    /// The samples of the guide's page on audit logs, with the response to an unknown name that logs have since 2019.
     #[test]
     fn the_originals_logins_come_out_as_they_stand() {
         let user = |name: &str| Some((UserType::Cu, name.to_owned()));
@@ -194,7 +184,7 @@ mod tests {
                 Command Type(hex) : CN_MGMT_CMD (0x0)\n\
                 Opcode : CN_LOGIN (0xd)\n\
                 Session Handle : 0xc008002\n\
-                Response : 157:HSM Error: user isn't initialized or user with this name doesn't exist\n\
+                Response : 206:HSM Error: This user doesn't exist\n\
                 Log type : MGMT_USER_DETAILS_LOG (2)\n\
                 User Name : ExampleUser\n\
                 User Type : CN_CRYPTO_USER (1)\n",
