@@ -96,7 +96,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
 
     /// The same, without the lines that answer a question which was not asked.
     #[must_use]
-    pub(super) fn skipping(self, is_answer: IsAnswer) -> Self {
+    pub(crate) fn skipping(self, is_answer: IsAnswer) -> Self {
         Self { is_answer, ..self }
     }
 

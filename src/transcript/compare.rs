@@ -5,6 +5,8 @@ use std::collections::HashMap;
 
 use similar::{Algorithm, DiffOp, capture_diff_slices};
 
+use super::advice::reworded;
+
 /// The line that stands for [`CAUTION`].
 const SHORTHAND: &str = "[caution]\n";
 
@@ -41,10 +43,12 @@ pub fn with_wildcards(expected: &str, printed: &str) -> String {
 }
 
 /// As [`with_wildcards`], for a file that a person has saved. A terminal makes blanks of tabs when text is copied, and
-/// editors and git hooks remove blanks at the end of lines: so lines match if their words do.
+/// editors and git hooks remove blanks at the end of lines: so lines match if their words do. Repair advice may have
+/// the wording of another release.
 #[must_use]
 pub fn as_saved(expected: &str, printed: &str) -> String {
-    merge(expected, printed, Blanks::AsSaved)
+    let merged = merge(expected, printed, Blanks::AsSaved);
+    if merged == expected { merged } else { merge(expected, &reworded(expected, printed), Blanks::AsSaved) }
 }
 
 /// The words of a line, with one blank between them.

@@ -15,6 +15,9 @@ const QUESTIONS: [&str; 9] = [
     "\t\tEnter the boolean attribute value (0 or 1):",
 ];
 
+/// The remark by which a transcript asks for the questions of a script, which are fewer than the original's.
+pub(super) const AS_SCRIPT: &str = "# questions: as in a script";
+
 /// The prompt of key_mgmt_util.
 const KEY_TOOL: &str = "Command:";
 

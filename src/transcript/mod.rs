@@ -9,6 +9,7 @@
 //! [`as_saved`] or [`with_wildcards`] finds what the console did otherwise, and [`diff()`] shows that. [`record`] makes a
 //! transcript of a script, which has no prompts.
 
+mod advice;
 mod compare;
 mod diff;
 mod line;
@@ -23,7 +24,7 @@ use std::rc::Rc;
 
 use tokio::runtime::Runtime;
 
-use crate::cmu::Session;
+use crate::cmu::{Caution, Session};
 use crate::shell::{self, OnError, Unreachable};
 use client::cluster::Cluster;
 use client::interrupt::Interrupt;
@@ -76,10 +77,32 @@ pub fn play(
 /// Plays a script, as if it came from a pipe, and writes the session down as a transcript.
 #[must_use]
 pub fn record(script: &str, cluster: Cluster, interrupt: Interrupt, runtime: Rc<Runtime>) -> Played {
-    let mut recorder = Recorder::new(script);
+    let mut recorder = Recorder::new(script, None);
     let text = recorder.text();
     run(Session::new(&mut recorder, cluster, interrupt, runtime), &text, &[]);
     recorder.finish()
+}
+
+/// As [`record`], with a stage for the script's directions.
+///
+/// # Errors
+///
+/// The first stage direction that was not obeyed, and why.
+pub fn record_on(
+    script: &str,
+    mut stage: impl Stage,
+    caution: Caution,
+    cluster: Cluster,
+    interrupt: Interrupt,
+    runtime: Rc<Runtime>,
+) -> Result<Played, String> {
+    let mut recorder = Recorder::new(script, Some(&mut stage));
+    recorder.read_remarks();
+    let text = recorder.text();
+    let mut session = Session::new(&mut recorder, cluster, interrupt, runtime);
+    session.caution = caution;
+    run(session, &text, &[]);
+    recorder.trouble.take().map_or_else(|| Ok(recorder.finish()), Err)
 }
 
 /// Runs a session whose console writes to `text`; `head` is what stands above the first prompt of its transcript.

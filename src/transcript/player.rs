@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
-use super::line::{command, direction, is_remark, is_typed, redacted};
+use super::line::{AS_SCRIPT, command, direction, is_remark, is_typed, redacted};
 use super::{Played, Unplayed};
 use crate::console::{Console, Input};
 use protocol::Secret;
@@ -25,6 +25,7 @@ pub trait Stage {
 /// Plays a transcript.
 pub struct Player<S> {
     lines: Vec<String>,
+    is_script: bool,
     /// How many lines were typed, shown or passed over.
     next: usize,
     unplayed: Vec<Unplayed>,
@@ -42,6 +43,7 @@ impl<S: Stage> Player<S> {
     pub fn new(transcript: &str, stage: S) -> Self {
         Self {
             lines: transcript.lines().map(str::to_owned).collect(),
+            is_script: transcript.lines().any(|line| line.trim_end() == AS_SCRIPT),
             next: 0,
             unplayed: Vec::new(),
             end: None,
@@ -192,6 +194,10 @@ impl<S: Stage> Console for Player<S> {
 
     fn print(&mut self, text: &str) {
         self.text.borrow_mut().push_str(text);
+    }
+
+    fn expects_the_original(&self) -> bool {
+        !self.is_script
     }
 
     fn is_lost(&self) -> bool {

@@ -1,18 +1,23 @@
 //! The console of a script whose session becomes a transcript.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::io::{self, Read, Sink};
 use std::rc::Rc;
 
-use super::line::is_remark;
-use super::{Played, Unplayed};
-use crate::cmu::COMMANDS;
+use super::line::{AS_SCRIPT, direction, is_remark};
+use super::{Played, Stage, Unplayed};
+use crate::cmu::{COMMANDS, is_answer};
 use crate::command::split;
 use crate::console::{Console, EchoedBy, Input, Script};
 use protocol::Secret;
 
 /// Lets a [`Script`] take its lines as from a pipe, and writes them down behind the prompts.
-pub(super) struct Recorder {
+pub(super) struct Recorder<'a> {
+    stage: Option<&'a mut dyn Stage>,
+    /// The first direction that was not obeyed, and why.
+    pub(super) trouble: Option<String>,
+    /// Whether it has mattered that scripts are asked less.
+    was_asked_less: Cell<bool>,
     script: Script<Feed, Sink>,
     lines: Vec<String>,
     /// How many lines the script has read.
@@ -33,13 +38,17 @@ struct Feed {
     rest: Vec<u8>,
 }
 
-impl Recorder {
-    pub(super) fn new(script: &str) -> Self {
+impl<'a> Recorder<'a> {
+    pub(super) fn new(script: &str, stage: Option<&'a mut dyn Stage>) -> Self {
         let lines: Vec<String> = script.lines().map(str::to_owned).collect();
         let read = Rc::default();
         let feed = Feed { lines: lines.clone(), read: Rc::clone(&read), rest: Vec::new() };
         Self {
-            script: Script::new(feed, io::sink(), str::to_owned, EchoedBy::Console),
+            stage,
+            trouble: None,
+            was_asked_less: Cell::default(),
+            script: Script::new(feed, io::sink(), |line| COMMANDS.redact(line), EchoedBy::Console)
+                .skipping(is_answer),
             lines,
             read,
             noted: 0,
@@ -54,22 +63,49 @@ impl Recorder {
         Rc::clone(&self.text)
     }
 
+    /// Obeys the directions above the first command before the session starts, as the player will.
+    pub(super) fn read_remarks(&mut self) {
+        self.note(
+            self.lines
+                .iter()
+                .take_while(|line| line.trim().is_empty() || is_remark(line.trim_start()))
+                .count(),
+        );
+    }
+
     pub(super) fn finish(mut self) -> Played {
         if let Some(end) = self.end {
             self.text.borrow_mut().truncate(end);
         }
-        self.note(self.lines.len());
+        self.note_rest();
+        if self.was_asked_less.get() {
+            self.text.borrow_mut().insert_str(0, &format!("{AS_SCRIPT}\n"));
+        }
         Played { text: self.text.take(), unplayed: self.unplayed }
     }
 
-    /// Writes down what became of the lines up to this one: remarks stay, others were passed over.
+    /// Writes down the lines after the last command, where a direction comes too late.
+    fn note_rest(&mut self) {
+        self.stage = None;
+        self.note(self.lines.len());
+    }
+
+    /// Writes down what became of the lines up to this one: remarks stay, directions are obeyed, others were passed over.
     fn note(&mut self, until: usize) {
-        for at in self.noted..until {
-            let Some(line) = self.lines.get(at) else { break };
-            if is_remark(line.trim_start()) {
-                self.text.borrow_mut().push_str(&format!("{}\n", line.trim_start()));
-            } else if !line.trim().is_empty() {
-                self.unplayed.push(Unplayed { number: at.saturating_add(1), line: without_secrets(line) });
+        for (number, line) in (1..=until).zip(&self.lines).skip(self.noted) {
+            let line = line.trim_start();
+            if is_remark(line) {
+                self.text.borrow_mut().push_str(&format!("{line}\n"));
+            } else if !line.is_empty() && !is_answer(line) {
+                self.unplayed.push(Unplayed { number, line: without_secrets(line) });
+            }
+            let Some(direction) = direction(line) else { continue };
+            match self.stage.as_mut().map(|stage| stage.direct(direction)) {
+                Some(Ok(shown)) => self.text.borrow_mut().push_str(&shown),
+                Some(Err(why)) => {
+                    self.trouble.get_or_insert_with(|| format!("{line}: {why}"));
+                }
+                None => self.unplayed.push(Unplayed { number, line: line.to_owned() }),
             }
         }
         self.noted = self.noted.max(until);
@@ -117,12 +153,12 @@ impl Read for Feed {
     }
 }
 
-impl Console for Recorder {
+impl Console for Recorder<'_> {
     fn line(&mut self, prompt: &str) -> Input<String> {
         let input = self.script.line(prompt);
         if matches!(input, Input::Ended) {
             // Remarks at the end of the script belong to the text.
-            self.note(self.lines.len());
+            self.note_rest();
             self.end = Some(self.text.borrow().len());
         }
         self.wrote(prompt, by_ref(&input));
@@ -133,6 +169,20 @@ impl Console for Recorder {
         let input = self.script.answer(question);
         self.wrote(question, by_ref(&input));
         input
+    }
+
+    fn choose(&mut self, question: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
+        let input = self.script.choose(question, is_answer);
+        match &input {
+            Some(input) => self.wrote(question, by_ref(input)),
+            None => self.print(question),
+        }
+        input
+    }
+
+    fn expects_the_original(&self) -> bool {
+        self.was_asked_less.set(true);
+        self.script.expects_the_original()
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {

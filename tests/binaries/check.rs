@@ -3,6 +3,9 @@
 use std::fs;
 use std::path::PathBuf;
 
+use proptest::collection::vec;
+use proptest::sample::select;
+use proptest::test_runner::Config;
 use tempfile::TempDir;
 
 use crate::process::{Ended, console, run, text};
@@ -223,6 +226,73 @@ fn wrong_usage_and_what_cannot_be_played_are_told_apart_from_differences() {
         let wrong = check(arguments).with_code(2);
         assert!(wrong.stderr.contains(why) && wrong.stdout.is_empty(), "{}", wrong.stderr);
     }
+}
+
+#[test]
+fn transcripts_of_earlier_releases_pass_while_their_outcome_holds() {
+    for name in ["590d861-runbook", "2e34779-server_dies", "91ca691-server_dies"] {
+        let path = format!("tests/earlier/{name}.transcript");
+        check(&["--dev", "2", &path]).with_code(0);
+        let saved = fs::read_to_string(path).unwrap();
+        for outcome in ["To repair server 1", "may have been done on server 1"]
+            .into_iter()
+            .filter(|outcome| saved.contains(outcome))
+        {
+            let altered = Kept::new(&saved.replace(outcome, &outcome.replace('1', "0")));
+            check(&["--dev", "2", altered.path()]).with_code(1);
+        }
+    }
+}
+
+const ACTIVATION: &str = "loginHSM PRECO admin password\nchangePswd PRECO admin officer1\ny\n";
+
+#[test]
+fn record_obeys_directions() {
+    let script = format!("{ACTIVATION}#! server 1 dies after 1\ncreateUser CU alice crypto12\nI\n");
+    let recorded = run(&mut console(&["record", "--dev", "2", "--yes", "-"]), &script).with_code(0).stdout;
+    assert!(recorded.contains("createUser may have been done on server 1"), "{recorded}");
+    check(&["--dev", "2", Kept::new(&recorded).path()]).with_code(0);
+    run(&mut console(&["record", "--dev", "2", "-"]), "#! server 1 dances\nlistUsers\n").with_code(2);
+}
+
+const STEPS: [&str; 12] = [
+    "createUser CU alice crypto12\ny",
+    "createUser CU alice crypto12",
+    "createUser CU bob short\ny",
+    "createUser CU no-name crypto12\ny",
+    "deleteUser CU alice",
+    "deleteUser CU bob\nI",
+    "changePswd CU alice crypto34\nn",
+    "server 1\ncreateUser CU bob crypto12\ny\nexit",
+    "R",
+    "A",
+    "# a remark",
+    "listUsers",
+];
+
+proptest::proptest! {
+    #![proptest_config(Config { cases: 16, max_shrink_iters: 30, failure_persistence: None, ..Config::default() })]
+
+    #[test]
+    fn record_equals_the_pipe_and_check_accepts_it(steps in vec(select(&STEPS), 1..12), yes: bool) {
+        let script = format!("{ACTIVATION}{}\nlistUsers\nquit\n", steps.join("\n"));
+        let options: &[&str] = if yes { &["--dev", "2", "--yes"] } else { &["--dev", "2"] };
+        let piped = run(&mut console(options), &script).stdout;
+        let recorded = run(console(&["record", "-"]).args(options), &script).with_code(0).stdout;
+        assert_eq!(session(&recorded), session(&piped));
+        check(&["--dev", "2", Kept::new(&recorded).path()]).with_code(0);
+    }
+}
+
+/// The lines from the first prompt on, without remarks and passwords.
+fn session(text: &str) -> Vec<String> {
+    let lines = text
+        .lines()
+        .skip_while(|line| !line.starts_with("aws-cloudhsm>"))
+        .filter(|line| !line.starts_with('#'));
+    lines
+        .map(|line| line.split(' ').take(if line.contains('>') { 3 } else { usize::MAX }).collect())
+        .collect()
 }
 
 /// A file that goes with its test.

@@ -358,12 +358,14 @@ fn objects(ended: &Ended) -> Vec<Value> {
     ended.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
-/// Prints each line that the schema does not allow, and why.
+/// Prints each line that the schema does not allow, and why. It names all fields of today, and allows new ones.
 const VALIDATE: &str = "
 import json, sys
 from jsonschema import Draft202012Validator
-schema = Draft202012Validator(json.load(open(sys.argv[1])))
+published = open(sys.argv[1]).read()
+lenient = Draft202012Validator(json.loads(published))
+strict = Draft202012Validator(json.loads(published.replace('Properties\": true', 'Properties\": false')))
 for line in sys.stdin:
-    for error in schema.iter_errors(json.loads(line)):
+    for error in [*strict.iter_errors(json.loads(line)), *lenient.iter_errors({**json.loads(line), 'new': 1})]:
         print(line, error.message)
 ";

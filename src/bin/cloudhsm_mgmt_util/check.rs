@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use cloudhsm::cmu::Caution;
 use cloudhsm::plural::counted;
 use cloudhsm::shell::code;
 use cloudhsm::transcript::{self, Kind, Saved};
@@ -81,7 +82,7 @@ impl CheckArguments {
         let expected = &file.saved.text;
         let (unplayed, printed) = match file.saved.kind() {
             Kind::Script => {
-                let played = record(&self.hsms, file)?;
+                let played = record(&self.hsms, file, Caution::Asked)?;
                 (played.unplayed, Saved::read(&played.text).text)
             }
             Kind::Transcript | Kind::Other => {

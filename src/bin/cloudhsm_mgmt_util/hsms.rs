@@ -6,6 +6,7 @@ use std::rc::Rc;
 use clap::Args;
 use client::cluster::{Cluster, Dial};
 use client::interrupt::Interrupt;
+use cloudhsm::cmu::Caution;
 use cloudhsm::console;
 use cloudhsm::dev::{Dev, Faults};
 use cloudhsm::transcript::{self, Played, Stage};
@@ -35,23 +36,21 @@ impl Hsms {
 
     /// Plays a transcript.
     pub(crate) fn play(&self, transcript: &str) -> Result<Played, String> {
-        let has_directions = transcript.lines().any(|line| line.starts_with("#! "));
-        let faults = if has_directions { Faults::OnPurpose } else { Faults::None };
-        self.run(faults, |dev, cluster, interrupt, runtime| {
+        self.run(transcript, |dev, cluster, interrupt, runtime| {
             transcript::play(transcript, DevStage(dev), cluster, interrupt, runtime)
         })?
     }
 
     /// Plays a script.
-    pub(crate) fn record(&self, script: &str) -> Result<Played, String> {
-        self.run(Faults::None, |_, cluster, interrupt, runtime| {
-            transcript::record(script, cluster, interrupt, runtime)
-        })
+    pub(crate) fn record(&self, script: &str, caution: Caution) -> Result<Played, String> {
+        self.run(script, |dev, cluster, interrupt, runtime| {
+            transcript::record_on(script, DevStage(dev), caution, cluster, interrupt, runtime)
+        })?
     }
 
     fn run<T>(
         &self,
-        faults: Faults,
+        lines: &str,
         play: impl FnOnce(Option<&Dev>, Cluster, Interrupt, Rc<Runtime>) -> T,
     ) -> Result<T, String> {
         let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(text)?);
@@ -62,6 +61,8 @@ impl Hsms {
                 (config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?, None)
             }
             None => {
+                let has_directions = lines.lines().any(|line| line.trim_start().starts_with("#! "));
+                let faults = if has_directions { Faults::OnPurpose } else { Faults::None };
                 let mut dev = Dev::start(self.dev, None, faults).map_err(text)?;
                 (std::mem::take(&mut dev.dials), Some(dev))
             }
