@@ -156,7 +156,7 @@ fn records_name_operations_and_keys() {
     lab.ask(ALICE, DeleteKey { handle: copy }).unwrap();
     assert_eq!(recorded(&lab), Some((0x11, (copy, none))));
     lab.ask(ALICE, DeleteKey { handle: pair[0] }).unwrap();
-    assert_eq!(recorded(&lab), Some((0x11, (none, pair[0]))));
+    assert_eq!(recorded(&lab), Some((0x11, (pair[0], none))));
 }
 
 #[test]
