@@ -108,6 +108,15 @@ pub fn successor(name: &str) -> Option<Successor> {
     SUCCESSORS.iter().find(|(old, _)| *old == name).map(|(_, successor)| *successor)
 }
 
+/// The old commands that a line for `cloudhsm-cli` replaces, each with the name of the new command.
+pub(crate) fn predecessors(line: &str) -> impl Iterator<Item = (&'static str, String)> {
+    SUCCESSORS.iter().filter_map(move |(old, successor)| {
+        let Is(new) = successor else { return None };
+        let name: Vec<_> = new.split(' ').take_while(|word| !word.starts_with(['-', '<'])).collect();
+        line.split_whitespace().take(name.len()).eq(name.iter().copied()).then(|| (*old, name.join(" ")))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::{SUCCESSORS, successor};

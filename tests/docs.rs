@@ -47,6 +47,18 @@ fn the_new_tool_has_a_table_of_old_commands() {
     check_below("docs/cloudhsm-cli.md", &table);
 }
 
+#[test]
+fn the_restrictions_are_those_of_the_policy_table() {
+    let mut table =
+        "\n| Operation | Rejected by | Instead | Evidence |\n| --- | --- | --- | --- |\n".to_owned();
+    for row in hsm::RESTRICTIONS {
+        let types: Vec<_> = row.types.iter().map(ToString::to_string).collect();
+        table +=
+            &format!("| {} | {} | {} | {} |\n", row.operation, types.join(", "), row.remedy, row.evidence);
+    }
+    check_below("docs/cluster-types.md", &table);
+}
+
 fn names<A: ?Sized>(table: &Table<A>) -> Vec<&'static str> {
     table.iter().map(|command| command.name).collect()
 }

@@ -30,13 +30,14 @@ mod redis;
 mod rounds;
 mod signing;
 mod soft_hsm;
+mod test_suite;
 
 use rounds::Row;
 
 /// A comparison, and the word that selects it.
 type Named = (&'static str, fn() -> Vec<Row>);
 
-const COMPARISONS: [Named; 10] = [
+const COMPARISONS: [Named; 11] = [
     ("one_shot", one_shot::compare),
     ("piped", piped::compare),
     ("listing", listing::compare),
@@ -47,6 +48,7 @@ const COMPARISONS: [Named; 10] = [
     ("memory", memory::compare),
     ("signing", signing::compare),
     ("objects", objects::compare),
+    ("test_suite", test_suite::compare),
 ];
 
 fn main() {

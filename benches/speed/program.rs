@@ -15,6 +15,7 @@ use cryptoki::types::AuthPin;
 
 use super::hsms::Hsms;
 use super::soft_hsm::{PIN, SoftHsm};
+use super::test_suite;
 use super::{objects, signing};
 
 /// The word by which this program is such a one, as a process has a library once.
@@ -43,6 +44,13 @@ impl Program {
         let mut program = Command::new(env::current_exe().unwrap());
         program.env("CLOUDHSM_CONFIG_FILENAME", hsms.path().join("cluster/cloudhsm-pkcs11.cfg"));
         Self::start(&mut program, library().to_str().unwrap(), "alice:alicepw1", work)
+    }
+
+    /// With our library and a cluster of its own.
+    pub(crate) fn under_exec(work: &[&str]) -> Self {
+        let mut program = Command::new(env!("CARGO_BIN_EXE_hsmd"));
+        program.arg("exec").arg(env::current_exe().unwrap());
+        Self::start(&mut program, library().to_str().unwrap(), "app:password1", work)
     }
 
     /// One that uses SoftHSM, which computes in the program itself.
@@ -111,6 +119,7 @@ pub(crate) fn serve(words: &[String]) {
     let library = Library { pkcs11, slot, session, pin: AuthPin::new(pin.as_str().into()) };
     library.log_in();
     let mut work = match work {
+        [suite, operation] if suite == test_suite::SUITE => test_suite::work(&library, operation),
         [kind, threads] => signing::work(&library, kind, threads.parse().unwrap()),
         [first] if first == signing::FIRST => signing::first(&library),
         [what] => objects::work(&library, what),

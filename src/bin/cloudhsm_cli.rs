@@ -32,6 +32,8 @@ static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 /// Every answer is a JSON object on standard output; questions go to standard error.
 #[derive(Parser)]
 #[command(name = "cloudhsm-cli", version, after_help = MORE, arg_required_else_help = true)]
+#[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]))]
+#[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 struct Arguments {
     /// The configuration file [default: $CLOUDHSM_CONFIG_FILENAME, or /opt/cloudhsm/etc/cloudhsm-cli.cfg]
     #[arg(long, value_name = "FILE", global = true, value_hint = clap::ValueHint::FilePath)]
@@ -44,6 +46,9 @@ struct Arguments {
     /// Run a development cluster of N HSMs inside this program
     #[arg(long, value_name = "N", conflicts_with = "config")]
     dev: Option<u32>,
+
+    #[command(flatten)]
+    kind: cloudhsm::dev::TypeArguments,
 
     /// The cluster, if several are configured
     #[arg(long, value_name = "CLUSTER_ID", global = true)]
@@ -102,7 +107,8 @@ type ExitError = (u8, String);
 type Cluster = (Option<String>, Settings);
 
 fn main() -> ExitCode {
-    let arguments = Arguments::parse_from(arguments(password));
+    let arguments = Arguments::try_parse_from(arguments(password))
+        .unwrap_or_else(|error| cloudhsm::cli::with_successor(error).exit());
     console::start_log();
     let ran = match (arguments.generate, arguments.mode.is_some()) {
         (Some(artifact), _) => generate(Arguments::command(), artifact, ManualSection::Commands, &[])
@@ -156,13 +162,16 @@ fn open(is_interactive: bool, interrupt: &Interrupt) -> io::Result<Box<dyn Conso
 /// The configured clusters, or a development cluster.
 fn members(arguments: &Arguments) -> Result<(Vec<Cluster>, Option<Dev>), ExitError> {
     if arguments.dev.is_some() || arguments.dev_dir.is_some() {
-        let mut dev = Dev::start(arguments.dev, arguments.dev_dir.as_deref(), Faults::None).map_err(wrong)?;
+        let mut dev =
+            Dev::start_as(arguments.kind, arguments.dev, arguments.dev_dir.as_deref(), Faults::None)
+                .map_err(wrong)?;
         let dials = std::mem::take(&mut dev.dials);
         return Ok((vec![(None, Settings::of_all(dials))], Some(dev)));
     }
     let named = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
     let path = arguments.config.clone().or(named);
-    let config = Pkcs11Config::load(path.as_deref().unwrap_or(Path::new(DEFAULT_CONFIG))).map_err(wrong)?;
+    let config = Pkcs11Config::load(path.as_deref().unwrap_or(Path::new(DEFAULT_CONFIG)))
+        .map_err(|error| wrong(cloudhsm::configure::no_config(&error)))?;
     console::warn(PROGRAM, config.warnings());
     let member = |cluster: &files::config::Pkcs11Cluster| {
         Ok((cluster.id().map(str::to_owned), Settings::of(cluster).map_err(wrong)?))

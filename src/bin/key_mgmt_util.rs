@@ -38,6 +38,8 @@ static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 /// `singlecmd` runs one and exits. Diagnostics go to standard error; RUST_LOG=debug shows more.
 #[derive(Parser)]
 #[command(name = "key_mgmt_util", version, after_help = EXIT_CODES, override_usage = USAGE)]
+#[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]))]
+#[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 struct Arguments {
     /// Use the development cluster in this folder; it is created if there is none, and started if it does not run
     #[arg(long, value_name = "DIR")]
@@ -46,6 +48,9 @@ struct Arguments {
     /// Run a development cluster of N HSMs (3 by default) inside this program
     #[arg(long, value_name = "N", num_args = 0..=1)]
     dev: Option<Option<u32>>,
+
+    #[command(flatten)]
+    kind: cloudhsm::dev::TypeArguments,
 
     /// Let this go wrong on purpose, such as 'server 1 dies after 2'; can be repeated
     #[arg(long = "fault", value_name = "FAULT")]
@@ -282,7 +287,9 @@ fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Resu
         return open_dev(arguments);
     }
     let path = config.unwrap_or(Path::new(DEFAULT_CONFIG));
-    let no_config = |error| wrong(format!("{error}{}", way_out(&[path.display().to_string()])));
+    let no_config = |error| {
+        wrong(format!("{}{}", cloudhsm::configure::no_config(&error), way_out(&[path.display().to_string()])))
+    };
     let config = KeyConfig::load(path).map_err(no_config)?;
     console::warn(PROGRAM, config.warnings());
     let dials = match &config {
@@ -305,7 +312,7 @@ fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Resu
 fn open_dev(arguments: &Arguments) -> Result<Target, ExitError> {
     let folder = arguments.dev_dir.as_deref();
     let faults = Faults::of(&arguments.faults);
-    let mut dev = Dev::start(arguments.dev.flatten(), folder, faults).map_err(wrong)?;
+    let mut dev = Dev::start_as(arguments.kind, arguments.dev.flatten(), folder, faults).map_err(wrong)?;
     if !dev.is_joined() {
         advise(dev.dials.len(), folder);
     }

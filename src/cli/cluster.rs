@@ -83,19 +83,20 @@ struct Hsm {
     firmware_version_minor: String,
     firmware_build_number: String,
     firmware_id: &'static str,
-    fips_state: &'static str,
+    fips_state: String,
 }
 
 fn hsm_info(session: &mut Session<'_>) -> Answer {
     let hsms = session.ask_all(DescribeHsm)?;
-    done(Hsms { hsms: hsms.into_iter().map(|(_, hsm)| hsm.into()).collect() })
+    let cluster_type = session.run(async |cluster| Ok(cluster.cluster_type()))?;
+    done(Hsms { hsms: hsms.into_iter().map(|(_, hsm)| Hsm::new(hsm, cluster_type)).collect() })
 }
 
-impl From<HsmDescription> for Hsm {
-    fn from(hsm: HsmDescription) -> Self {
+impl Hsm {
+    fn new(hsm: HsmDescription, cluster_type: protocol::ClusterType) -> Self {
         Self {
             vendor: "Marvell Semiconductors, Inc.",
-            model: "NITROX-III CNN35XX-NFBE",
+            model: cluster_type.model(),
             serial_number: hsm.serial_number,
             hardware_version_major: "3",
             hardware_version_minor: "0",
@@ -103,7 +104,7 @@ impl From<HsmDescription> for Hsm {
             firmware_version_minor: hsm.firmware.1.to_string(),
             firmware_build_number: hsm.build.to_string(),
             firmware_id: concat!("hsmd-", env!("CARGO_PKG_VERSION")),
-            fips_state: "2 [FIPS mode with single factor authentication]",
+            fips_state: cluster_type.fips_state(),
         }
     }
 }

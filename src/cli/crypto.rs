@@ -300,7 +300,13 @@ fn sign(session: &mut Session<'_>, mechanism: Mechanism<Signing>) -> Answer {
     let key = Condition::available(session, &key_filter)?;
     let handle = key.handle;
     approved.hand_in(session)?;
-    let Signature(mut signature) = session.ask(&[&key], Sign { handle, mechanism, hash })?;
+    let mut sign = Sign { handle, mechanism, hash };
+    if mechanism.scheme == SignScheme::Ecdsa
+        && session.run(async |cluster| Ok(cluster.settings().allows_weak_ecdsa))?
+    {
+        sign = sign.into_raw_ecdsa(length(session, &key)? / 2);
+    }
+    let Signature(mut signature) = session.ask(&[&key], sign)?;
     if mechanism.scheme == SignScheme::Ecdsa {
         let length = length(session, &key)?;
         let numbers = ecdsa::numbers(&signature, length);

@@ -1,9 +1,10 @@
 //! The lines of a session: the same commands as on the program's command line, and `quit`.
 
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Parser, Subcommand};
 
 use super::Command;
+use crate::successor::{Successor, successor};
 
 /// The commands of a session: the same as on the command line, and quit
 #[derive(Parser)]
@@ -39,5 +40,20 @@ pub enum LineCommand {
 pub fn read(line: &str) -> Result<Line, (bool, String)> {
     let words =
         shlex::split(line).ok_or_else(|| (false, "error: a quotation mark is missing\n".to_owned()))?;
-    Line::try_parse_from(words).map_err(|error| (error.kind() == ErrorKind::DisplayHelp, error.to_string()))
+    Line::try_parse_from(words)
+        .map_err(with_successor)
+        .map_err(|error| (error.kind() == ErrorKind::DisplayHelp, error.to_string()))
+}
+
+/// Adds a tip to the error for an unknown command, if that is a command of the old tools.
+#[must_use]
+pub fn with_successor(mut error: clap::Error) -> clap::Error {
+    let Some(old) = error.get(ContextKind::InvalidSubcommand).map(ToString::to_string) else { return error };
+    let tip = match successor(&old) {
+        Some(Successor::Is(new)) => format!("{old} is a command of the Client SDK 3 tools; here, use: {new}"),
+        Some(Successor::Gone(instead)) => format!("{old} is a command of the Client SDK 3 tools; {instead}"),
+        None => return error,
+    };
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    error
 }

@@ -140,7 +140,7 @@ fn advise_of_lockout(session: &mut Session<'_>, user_type: UserType, name: &str)
     let user = nearest_to_lockout(&hsms, user_type, name).map(|(_, user)| user);
     let who = format!("{} {}", role(user_type), shown(name));
     if let Some(advice) = user.and_then(|user| tries_left(user, &who)) {
-        session.console.advise(&advice);
+        session.console.hint(&advice);
     }
 }
 

@@ -28,7 +28,7 @@ use clap::Subcommand;
 
 pub use answer::{Answer, Failure, text};
 pub use language::language;
-pub use line::{Line, LineCommand, read};
+pub use line::{Line, LineCommand, read, with_successor};
 pub use session::{Account, Member, Session};
 
 /// A command, as it stands behind the program's name or on a line of a session.

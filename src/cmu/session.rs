@@ -211,15 +211,22 @@ impl<'a> Session<'a> {
             self.console.blame(&line);
         }
         if matches!(stop, Stop::Unchanged) {
-            self.console.advise(NOTHING_CHANGED);
+            self.console.hint(NOTHING_CHANGED);
         }
         if let Some(advice) = advice(self, command, arguments) {
-            self.console.advise(&advice);
+            self.console.hint(&advice);
         }
         if let Some(remark) = self.remark.take() {
-            self.console.advise(&remark);
+            self.console.hint(&remark);
         }
         outcome
+    }
+
+    /// Names the way out of limited commands mode, if the session has started in it.
+    pub fn hint_at_limited_mode(&mut self) {
+        if let Some(advice) = super::advice::of_scope(self) {
+            self.console.hint(&advice);
+        }
     }
 
     /// The arguments, and if only the password is missing, the flag that has a person asked for it.

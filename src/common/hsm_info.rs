@@ -1,10 +1,11 @@
 //! An HSM's report about itself. Label, model and device numbers are those of the original hardware.
 
 use crate::foreign::shown;
+use protocol::ClusterType;
 use protocol::device::HsmDescription;
 
 /// The lines of one HSM below a title that names it.
-pub(crate) fn hsm_info(place: &str, hsm: &HsmDescription) -> String {
+pub(crate) fn hsm_info(place: &str, hsm: &HsmDescription, cluster_type: ClusterType) -> String {
     let fields = |fields: &[(&str, &str)]| -> String {
         fields.iter().map(|(label, value)| format!("\t{label:<21}:{value}\n")).collect()
     };
@@ -12,11 +13,11 @@ pub(crate) fn hsm_info(place: &str, hsm: &HsmDescription) -> String {
     let (major, minor) = (hsm.firmware.0.to_string(), format!("{:02}", hsm.firmware.1));
     [
         format!("\t\t*** {place} HSM Info ***\n"),
-        fields(&[("Label", "cavium"), ("Model", "NITROX-III CNN35XX-NFBE")]),
+        fields(&[("Label", "cavium"), ("Model", cluster_type.model())]),
         fields(&[
             ("Serial Number", &shown(&hsm.serial_number)),
             ("HSM Flags", "0"),
-            ("FIPS state", "2 [FIPS mode with single factor authentication]"),
+            ("FIPS state", &cluster_type.fips_state()),
         ]),
         fields(&[
             ("Manufacturer ID", " "),

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::CONSOLE_FILE;
 use client::cluster::{Clusters, Unlisted};
+use files::config::ConfigError;
 use protocol::message::PORT;
 
 /// One line with their names and how to add them. The command that does it would remove the HSMs of other clusters.
@@ -36,4 +37,17 @@ pub fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String 
         command.push_str(&format!(" --cmu-config {}", path.display()));
     }
     command
+}
+
+/// Why a configuration cannot be read; for a missing one, with the ways to get one.
+#[must_use]
+pub fn no_config(error: &ConfigError) -> String {
+    match error {
+        ConfigError::Unreadable(file) if file.is_missing() => format!(
+            "{error}\n\
+             `hsmd cluster init --dir DIR` creates a cluster with its configuration files, and `configure --cluster DIR` \
+             installs them; to try the program without one, pass --dev 3"
+        ),
+        _ => error.to_string(),
+    }
 }

@@ -6,7 +6,10 @@ use std::path::Path;
 use super::client_file::ClientFile;
 use super::console_file::ConsoleFile;
 use super::replace::{Change, CurrentFile, ReplaceError};
-use super::{CLIENT_FILE, CONSOLE_FILE, ConfigureError, Files, Plan, path_text, warnings};
+use super::{
+    CLIENT_FILE, CONSOLE_FILE, ConfigTemplate, ConfigureError, Files, Pkcs11Settings, Plan, WhichCluster,
+    path_text, warnings,
+};
 use files::unreadable;
 
 /// The names that `hsmd cluster init` gives, and the original's package.
@@ -14,8 +17,8 @@ const CONSOLE: &str = "cloudhsm_mgmt_util.cfg";
 const OWNER: &str = "customerCA.crt";
 
 impl Files {
-    /// Copies the console's file and the CA certificate, and names the first HSM in the client's file. Files that are
-    /// missing are made.
+    /// Copies the console's file and the CA certificate, names the first HSM in the client's file, and all in those of the
+    /// PKCS #11 library and `cloudhsm-cli`. Files that are missing are created.
     pub(super) fn copy_cluster(&self, cluster: &Path) -> Result<Plan, ConfigureError> {
         let source = cluster.join(CONSOLE);
         if !source.exists() {
@@ -34,11 +37,25 @@ impl Files {
 
         let client = client.map(|path| ClientFile::open_or_make(path.to_owned())).transpose()?;
         let warnings = warnings(client.as_ref(), Some(&source));
+        let servers = source.addresses();
         // First what the others name.
         let owner = CurrentFile::open_or_make(owner, "")?.replace_by(&certificate, Change::Whole)?;
         let client = client.map(|file| file.name_cluster(source.first(), &owner_path)).transpose()?;
         let console = console.map(|path| source.copy_to(path.to_owned(), &owner_path)).transpose()?;
-        Ok(Plan { warnings, replacements: [Some(owner), client, console].into_iter().flatten().collect() })
+        let mut replacements: Vec<_> = [Some(owner), client, console].into_iter().flatten().collect();
+        for (name, template) in
+            [("cloudhsm-pkcs11.cfg", ConfigTemplate::Pkcs11), ("cloudhsm-cli.cfg", ConfigTemplate::Cli)]
+        {
+            let settings = Pkcs11Settings {
+                servers: servers.clone(),
+                ca_file: Some(folder.join(OWNER)),
+                needs_two_copies: (servers.len() < 2).then_some(false),
+                ..Pkcs11Settings::default()
+            };
+            let file = CurrentFile::open_or_make(folder.join(name), template.text())?;
+            replacements.extend(settings.apply_to(file, WhichCluster::First)?.replacements);
+        }
+        Ok(Plan { warnings, replacements })
     }
 
     /// The places of the client's file and of the console's.

@@ -85,6 +85,12 @@ impl ConsoleFile {
         &self.model.server
     }
 
+    /// The addresses of the enabled servers.
+    pub(super) fn addresses(&self) -> Vec<HostPort> {
+        let enabled = self.entries.iter().map(|entry| &entry.server).filter(|server| server.is_enabled());
+        enabled.map(|server| HostPort { hostname: server.hostname.clone(), port: server.port }).collect()
+    }
+
     /// The same servers in another file, with another path of the CA certificate.
     pub(super) fn copy_to(self, path: PathBuf, owner: &str) -> Result<Replacement, ConfigureError> {
         let text = |entry: &ServerEntry| {

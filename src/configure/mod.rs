@@ -25,7 +25,7 @@ use wire::identity::TlsIdentity;
 use wire::pem_file::PemError;
 use wire::verifier::{self, Unusable};
 
-pub use advice::{advice, update_command};
+pub use advice::{advice, no_config, update_command};
 pub use pkcs11_file::{CLI_FILE, PKCS11_FILE, Pkcs11Settings, WhichCluster, remove_cluster};
 pub use replace::{ReplaceError, Replacement};
 pub use template::ConfigTemplate;

@@ -65,8 +65,12 @@ impl Pkcs11Settings {
         template: ConfigTemplate,
         which: WhichCluster,
     ) -> Result<Plan, ConfigureError> {
+        self.apply_to(CurrentFile::open(file, template)?, which)
+    }
+
+    pub(super) fn apply_to(self, file: CurrentFile, which: WhichCluster) -> Result<Plan, ConfigureError> {
         let (values, logging) = (self.of_cluster()?, self.logging);
-        edit(file, template, &logging, |_, clusters| {
+        edit(file, &logging, |_, clusters| {
             if which == WhichCluster::New {
                 clusters.push(NEW_CLUSTER.to_owned());
             }
@@ -127,7 +131,7 @@ pub fn remove_cluster(
     template: ConfigTemplate,
     cluster_id: &str,
 ) -> Result<Plan, ConfigureError> {
-    edit(file, template, &[], |path, clusters| {
+    edit(CurrentFile::open(file, template)?, &[], |path, clusters| {
         let has_id = |cluster: &String| {
             let cluster: Value = serde_json::from_str(&blanked(cluster)).unwrap_or_default();
             cluster.pointer("/cluster/cluster_id").and_then(Value::as_str) == Some(cluster_id)
@@ -145,12 +149,10 @@ pub fn remove_cluster(
 
 /// Edits the clusters of a file, each as it is written, and the log's settings.
 fn edit(
-    file: PathBuf,
-    template: ConfigTemplate,
+    file: CurrentFile,
     logging: &[(&'static str, String)],
     change: impl FnOnce(&Path, &mut Vec<String>) -> Result<(), ConfigureError>,
 ) -> Result<Plan, ConfigureError> {
-    let file = CurrentFile::open(file, template)?;
     let config = Pkcs11Config::from_text(file.path(), file.text())?;
     let mut document = Document::of(file.path(), file.text())?;
     let mut clusters = document.elements("clusters");

@@ -82,6 +82,11 @@ pub trait Console {
     /// a script has them on standard error.
     fn advise(&mut self, _what: &str) {}
 
+    /// Advice after a failure. A terminal shows it even before it knows that a person is typing.
+    fn hint(&mut self, what: &str) {
+        self.advise(what);
+    }
+
     /// Whether the other end may be a program that was written for the original, and waits for each of its questions. People
     /// and scripts are asked less.
     fn expects_the_original(&self) -> bool {

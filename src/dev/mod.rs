@@ -5,7 +5,13 @@
 //!
 //! Several programs can use a cluster that is kept in a folder: the first one runs the HSMs, and ends after the others.
 
+mod cluster_type;
+mod error;
 mod sharing;
+mod throwaway;
+
+pub use cluster_type::{NoSuchMode, TypeArguments};
+pub use error::DevError;
 
 use std::fs::{self, File};
 use std::io;
@@ -16,21 +22,19 @@ use std::time::Duration;
 
 use tokio::runtime::{Builder, Runtime};
 
-use crate::plural::counted;
 use client::cluster::{Dial, Opened, Owner};
-use files::config::{Config, ConfigError, ServerConfig};
-use files::without_number;
+use files::config::{Config, ServerConfig};
 use hsmd::faults::{self, DirectError, Directed, Direction, StartError};
 use hsmd::provisioning::init::{self, InitError, Names, NewCluster};
 use hsmd::provisioning::pki::Vouching;
 use hsmd::serving::run::Running;
-use hsmd::storage::folder::{self, CONFIG, FolderError};
+use hsmd::storage::folder::{self, CONFIG};
 use hsmd::storage::settings::HashCost;
+use protocol::ClusterType;
 use protocol::message::PORT;
 use wire::Limits;
-use wire::anchor::{Anchor, AnchorError};
+use wire::anchor::Anchor;
 use wire::link::Address;
-use wire::pem_file::PemError;
 
 /// A cluster that runs until it is stopped.
 pub struct Dev {
@@ -38,6 +42,7 @@ pub struct Dev {
     pub config: Config,
     /// How to connect to the HSMs.
     pub dials: Vec<Dial>,
+    cluster_type: ClusterType,
     role: Role,
 }
 
@@ -74,42 +79,6 @@ pub enum Faults {
     OnPurpose,
 }
 
-/// Why there is no development cluster.
-#[derive(Debug, thiserror::Error)]
-pub enum DevError {
-    /// The cluster could not be made.
-    #[error(transparent)]
-    Init(#[from] InitError),
-    /// The folder does not hold a cluster.
-    #[error(transparent)]
-    Folder(#[from] FolderError),
-    /// The HSM in this folder does not start.
-    #[error("{folder}: {1}", folder = .0.display())]
-    Run(PathBuf, StartError),
-    /// The configuration in the folder cannot be used.
-    #[error(transparent)]
-    Config(#[from] ConfigError),
-    /// The client certificate of the configuration cannot be used.
-    #[error(transparent)]
-    Identity(#[from] PemError),
-    /// The cluster's CA certificate cannot be used.
-    #[error(transparent)]
-    Anchor(#[from] AnchorError),
-    /// The folder cannot be shared with other programs.
-    #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
-    Sharing(PathBuf, io::Error),
-    /// The system has no threads for the HSMs.
-    #[error("no threads for the HSMs: {error}", error = without_number(.0))]
-    Threads(io::Error),
-    /// There is no place for temporary files.
-    #[error("no temporary folder: {error}", error = without_number(.0))]
-    Temporary(io::Error),
-    /// A kept cluster has the size it was made with.
-    #[error("{}: the cluster there has {}, not {wanted}", folder.display(), counted(*found, "HSM"))]
-    #[expect(missing_docs, reason = "the names say it")]
-    OtherSize { folder: PathBuf, found: usize, wanted: u32 },
-}
-
 /// The HSMs are named 127.0.1.1, 127.0.1.2 and so on.
 const NET: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 0);
 
@@ -126,30 +95,45 @@ impl Dev {
     ///
     /// If it cannot be made, started or joined.
     pub fn start(nodes: Option<u32>, folder: Option<&Path>, faults: Faults) -> Result<Self, DevError> {
-        // Without a folder, the hashes are gone with this program, and so is every reason to make them slow.
-        let password_hash = if folder.is_some() { HashCost::default() } else { HashCost::LEAST };
-        let new = NewCluster {
-            nodes: nodes.unwrap_or(DEFAULT_NODES),
-            net: NET,
-            port: PORT,
-            names: Names::Numbered,
-            password_hash,
-            vouching: Vouching::MadeHere,
-        };
+        Self::start_as(TypeArguments::default(), nodes, folder, faults)
+    }
+
+    /// As [`start`](Self::start), with an HSM type and a mode.
+    ///
+    /// # Errors
+    ///
+    /// As there, and if the folder holds a cluster of a different type.
+    pub fn start_as(
+        kind: TypeArguments,
+        nodes: Option<u32>,
+        folder: Option<&Path>,
+        faults: Faults,
+    ) -> Result<Self, DevError> {
+        let wanted = kind.chosen()?;
         if let Some(folder) = folder {
-            return Self::share(folder, nodes, &new, faults);
+            let dev = Self::share(folder, nodes, wanted, faults)?;
+            let found = dev.cluster_type;
+            let Some(wanted) = wanted.filter(|wanted| *wanted != found) else { return Ok(dev) };
+            dev.stop();
+            return Err(DevError::OtherType { folder: folder.to_owned(), found, wanted });
         }
         let temporary =
             tempfile::Builder::new().prefix("cloudhsm-dev-").tempdir().map_err(DevError::Temporary)?;
         let folder = temporary.path().join("cluster");
-        init::cluster(&folder, &new)?;
+        // The hashes are gone with this program, and so is every reason to make them slow.
+        init_if_absent(&folder, nodes, wanted, HashCost::LEAST)?;
         // Removed at once: the HSMs have their files open, and nothing stays however this program ends.
         Self::run(&folder, nodes, faults, &[]).inspect(|_| drop(temporary))
     }
 
     /// Joins the program that runs the HSMs of a folder, or runs them for others to join.
-    fn share(folder: &Path, nodes: Option<u32>, new: &NewCluster, faults: Faults) -> Result<Self, DevError> {
-        match init_if_absent(folder, new) {
+    fn share(
+        folder: &Path,
+        nodes: Option<u32>,
+        cluster_type: Option<ClusterType>,
+        faults: Faults,
+    ) -> Result<Self, DevError> {
+        match init_if_absent(folder, nodes, cluster_type, HashCost::default()) {
             // Another program has made it just now.
             Err(_) if !is_absent_or_empty(folder) => {}
             made => made?,
@@ -159,6 +143,9 @@ impl Dev {
         let sockets = sharing::read_sockets(folder);
         if let Some(joined) = Self::join(folder, nodes, &sockets)? {
             return Ok(joined);
+        }
+        for hsm in folder::hsm_folders(folder)? {
+            sharing::make_private(&hsm).map_err(failed)?;
         }
         // On the same sockets as before, if they are free: programs that used the HSMs of a killed one find them again.
         let mut dev = Self::run(folder, nodes, faults, &sockets)?;
@@ -181,13 +168,11 @@ impl Dev {
         // A killed program leaves its sockets' addresses behind, and by now its ports may be another program's: only an HSM
         // of this cluster can prove the cluster's key.
         let runtime = Builder::new_current_thread().enable_all().build().map_err(DevError::Threads)?;
-        if !runtime.block_on(is_any_there(&dials)) {
-            return Ok(None);
-        }
+        let Some(cluster_type) = runtime.block_on(type_of_any(&dials)) else { return Ok(None) };
         must_have(folder, nodes, dials.len())?;
         let borrowed = sharing::borrow(folder);
         let role = Role::Borrows(borrowed.map_err(|error| DevError::Sharing(folder.to_owned(), error))?);
-        Ok(Some(Self { config, dials, role }))
+        Ok(Some(Self { config, dials, cluster_type, role }))
     }
 
     /// Whether another program runs the HSMs.
@@ -292,19 +277,22 @@ impl Dev {
             running.push(started);
             directed.extend(front);
         }
-        Ok(Self { config, dials, role: Role::Runs(Hsms { threads, running, directed }, None) })
+        let cluster_type =
+            running.iter().find_map(Running::engine).map(|hsm| hsm.cluster_type()).unwrap_or_default();
+        Ok(Self { config, dials, cluster_type, role: Role::Runs(Hsms { threads, running, directed }, None) })
     }
 }
 
-async fn is_any_there(dials: &[Dial]) -> bool {
+async fn type_of_any(dials: &[Dial]) -> Option<ClusterType> {
     let limits = Limits::default();
     for dial in dials {
         if let Opened::Trusted(link) = dial.open(&limits).await {
+            let cluster_type = link.cluster_type();
             link.close(&limits).await;
-            return true;
+            return Some(cluster_type);
         }
     }
-    false
+    None
 }
 
 fn must_have(folder: &Path, wanted: Option<u32>, found: usize) -> Result<(), DevError> {
@@ -333,11 +321,24 @@ fn dial(socket: SocketAddr, server: &ServerConfig) -> Result<Dial, DevError> {
     Ok(Dial { address: Address::Socket(socket), owner, ..Dial::new(server)? })
 }
 
-fn init_if_absent(folder: &Path, new: &NewCluster) -> Result<(), InitError> {
-    if is_absent_or_empty(folder) {
-        init::cluster(folder, new)?;
+fn init_if_absent(
+    folder: &Path,
+    nodes: Option<u32>,
+    cluster_type: Option<ClusterType>,
+    password_hash: HashCost,
+) -> Result<(), InitError> {
+    if !is_absent_or_empty(folder) {
+        return Ok(());
     }
-    Ok(())
+    let (nodes, names, vouching) = (nodes.unwrap_or(DEFAULT_NODES), Names::Numbered, Vouching::MadeHere);
+    let mut options = init::Options::default();
+    options.cluster_type = cluster_type;
+    init::cluster_with(
+        folder,
+        &NewCluster { nodes, net: NET, port: PORT, names, password_hash, vouching },
+        &options,
+    )
+    .map(drop)
 }
 
 fn is_absent_or_empty(folder: &Path) -> bool {

@@ -7,6 +7,7 @@
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::net::SocketAddr;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use hsmd::storage::folder::CONFIG;
@@ -51,4 +52,16 @@ pub(super) fn take_turn(folder: &Path) -> io::Result<File> {
     let turn = File::open(folder)?;
     let _ = turn.lock();
     Ok(turn)
+}
+
+/// Restores the permissions of an HSM's directory, which git does not keep.
+pub(super) fn make_private(hsm: &Path) -> io::Result<()> {
+    let files = fs::read_dir(hsm)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+    for path in files.into_iter().chain([hsm.to_owned()]).filter(|path| !path.is_symlink()) {
+        let mode = fs::metadata(&path)?.permissions().mode();
+        if mode & 0o077 != 0 {
+            fs::set_permissions(&path, fs::Permissions::from_mode(mode & 0o700))?;
+        }
+    }
+    Ok(())
 }

@@ -14,7 +14,15 @@ pub(super) fn blame(command: &str, session: &Session<'_>, text: &str) -> String 
 
 /// The meaning of the returned code, or else the first line.
 fn reason(text: &str) -> Option<&str> {
+    // A call can succeed on one node and fail on the others.
+    let is_bad_node = |line: &&str| line.trim_start().starts_with("Node id") && !line.ends_with("SUCCESS");
     let returned = text.lines().find(|line| line.contains(" returned: "));
+    if returned.is_some_and(|line| line.ends_with("SUCCESS")) {
+        let later = || {
+            text.lines().rev().find(|line| !line.trim().is_empty()).filter(|line| !line.ends_with("SUCCESS"))
+        };
+        return text.lines().find(is_bad_node).or_else(later).map(str::trim);
+    }
     if let Some((_, meaning)) = returned.and_then(|line| line.split_once(" : ")) {
         return Some(without_kind(meaning));
     }

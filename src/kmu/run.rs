@@ -40,7 +40,7 @@ pub fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
                         session.console.blame(&blame);
                     }
                     if let Some(advice) = advice(session, command, arguments) {
-                        session.console.advise(&advice);
+                        session.console.hint(&advice);
                     }
                     outcome
                 }

@@ -11,8 +11,7 @@ const INITIALIZED: &str = "
 
 \tsession_handle 1000000 
 
-\tCurrent FIPS mode is: 00000002
-";
+\tCurrent FIPS mode is: ";
 
 /// Connects to all nodes. `false` if the session must not begin, because no node can be trusted or two are the same
 /// HSM.
@@ -31,6 +30,9 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
     };
     session.wait(async |cluster, _| cluster.open(&scope, |_| (), after).await);
     session.print(&problems);
+    if let Some(remedy) = session.cluster.servers().iter().find_map(|server| server.limitation()?.remedy()) {
+        session.console.hint(&remedy);
+    }
     // A copy would go to the HSM that made the key, and count as a second node that holds it.
     let twice = session.cluster.twice_the_same().map(|(one, other)| format!("{one} and {other}"));
     if let Some(both) = twice {
@@ -41,7 +43,9 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         session.print("\nConnection to every server failed, exiting...\n");
         return false;
     }
-    session.print(INITIALIZED);
+    let connected = session.cluster.servers().iter().find(|server| server.is_trusted());
+    let mode = connected.map(Server::cluster_type).unwrap_or_default().fips_mode();
+    session.print(&format!("{INITIALIZED}{mode:08}\n"));
     true
 }
 

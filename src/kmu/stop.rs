@@ -28,7 +28,7 @@ impl Stop {
         match (self, cause) {
             (Self::Failed(text), Some(cause)) => {
                 session.print(&text);
-                session.console.advise(&cause);
+                session.console.hint(&cause);
                 Self::Failed(String::new())
             }
             (stop, _) => stop,

@@ -45,6 +45,10 @@ impl Shell for Session<'_> {
                 }
                 if !is_help {
                     self.console.blame(text.lines().next().unwrap_or_default());
+                    let tip = text.lines().rev().find_map(|line| line.trim_start().strip_prefix("tip: "));
+                    if let Some(tip) = tip.filter(|tip| tip.contains("SDK 3") && !console::is_at_terminal()) {
+                        self.console.hint(tip);
+                    }
                 }
                 if is_help { Outcome::Done } else { Outcome::Failed }
             }

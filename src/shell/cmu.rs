@@ -28,8 +28,10 @@ impl Shell for Session<'_> {
             Err(unknown) => {
                 self.console.print(&format!("{unknown}\n"));
                 self.console.blame(&unknown.without_word());
-                if let Some(advice) = stray::advice(word, Prompt::Console) {
-                    self.console.advise(&advice);
+                if let Some(advice) =
+                    stray::advice(word, Prompt::Console).or_else(|| stray::from_cli(line, Prompt::Console))
+                {
+                    self.console.hint(&advice);
                 }
                 ("", Outcome::Failed)
             }

@@ -24,9 +24,10 @@ impl Shell for Session<'_> {
         let outcome = run_line(self, line);
         if let Some((word, _)) = split(line)
             && COMMANDS.find(word).is_err()
-            && let Some(advice) = stray::advice(word, Prompt::Keys)
+            && let Some(advice) =
+                stray::advice(word, Prompt::Keys).or_else(|| stray::from_cli(line, Prompt::Keys))
         {
-            self.console.advise(&advice);
+            self.console.hint(&advice);
         }
         outcome
     }

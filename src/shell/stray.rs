@@ -1,6 +1,7 @@
 //! Words that are typed at the wrong place: at another tool's prompt, with the prompt before them, or in a shell.
 
 use crate::command::{Command, Need};
+use crate::successor::predecessors;
 use crate::{cmu, kmu};
 
 /// Where a word was typed.
@@ -67,6 +68,21 @@ fn is_after_prompt(word: &str, end: &str) -> bool {
 
 fn named(mut commands: impl Iterator<Item = &'static str>, word: &str, tool: &str) -> Option<String> {
     commands.find(|name| *name == word).map(|name| format!("{name} is a command of {tool}"))
+}
+
+/// Names this tool's equivalent of a line that is meant for `cloudhsm-cli`.
+pub(super) fn from_cli(line: &str, at: Prompt) -> Option<String> {
+    let is_here = |name: &str| match at {
+        Prompt::Console => cmu::COMMANDS.iter().any(|command| command.name == name),
+        Prompt::Keys => kmu::COMMANDS.iter().any(|command| command.name == name),
+    };
+    let (old, new) = predecessors(line).min_by_key(|(old, _)| !is_here(old))?;
+    let tool = match at {
+        _ if is_here(old) => "here",
+        Prompt::Console => "in key_mgmt_util",
+        Prompt::Keys => "in cloudhsm_mgmt_util",
+    };
+    Some(format!("{new} is a command of cloudhsm-cli; {tool}, use {old}"))
 }
 
 #[cfg(test)]

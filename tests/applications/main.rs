@@ -13,10 +13,14 @@ mod cluster;
 mod process;
 
 mod certificates;
+mod cluster_types;
+mod dead_ends;
 mod failures;
 mod long_running;
 mod programs;
+mod shell;
 mod stories;
+mod test_suites;
 
 use std::env;
 use std::path::{Path, PathBuf};

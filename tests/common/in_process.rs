@@ -155,6 +155,7 @@ impl TestCluster {
             What::Restarts => self.restart(number).await,
             What::Lacks(lost) => self.hsms[number].as_ref().unwrap().lose(lost.clone()).await.unwrap(),
             What::ClockAhead(time) => self.clock.advance(*time),
+            What::Condition(_) => panic!("{direction}: only a development cluster obeys this"),
         }
     }
 

@@ -23,6 +23,7 @@ mod model;
 mod officers;
 mod permissions;
 mod quorum;
+mod quotas;
 mod repeated;
 mod replication;
 mod rules;

@@ -89,3 +89,23 @@ async fn a_day_after_the_change_there_is_no_way_back() {
     assert_eq!(refusal, "HsmType hsm2m.medium cannot be changed to hsm1.medium.");
     desk.account.unwrap().close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_hsms_of_a_new_hsm2m_cluster_enforce_its_mode() {
+    use protocol::ClusterType::{Hsm2mFips, Hsm2mNonFips, Unrestricted};
+    let mut desk = Desk::open().await;
+    for (hsm_type, mode, enforced) in [
+        ("hsm2m.medium", "FIPS", Hsm2mFips),
+        ("hsm2m.medium", "NON_FIPS", Hsm2mNonFips),
+        ("hsm1.medium", "FIPS", Unrestricted),
+    ] {
+        let input = json!({"HsmType": hsm_type, "Mode": mode, "SubnetIds": ["subnet-0123abcd"]});
+        let cluster = &desk.call(Operation::CreateCluster, input).await["Cluster"];
+        let (id, zones) =
+            (cluster["ClusterId"].as_str().unwrap(), cluster["SubnetMapping"].as_object().unwrap());
+        let hsm = desk.new_hsm(id, zones.keys().next().unwrap()).await;
+        desk.initialize(id).await;
+        desk.reopen().await;
+        assert_eq!(desk.console(hsm["EniIp"].as_str().unwrap()).await.servers()[0].cluster_type(), enforced);
+    }
+}

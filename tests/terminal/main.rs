@@ -13,6 +13,7 @@ mod completion;
 mod copying;
 #[path = "../common/filling.rs"]
 mod filling;
+mod hints;
 mod history;
 mod keys;
 mod officers;

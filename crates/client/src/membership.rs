@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::cluster::Dial;
+use protocol::ClusterType;
 use protocol::device::Member;
 use wire::link::Address;
 
@@ -37,6 +38,7 @@ pub(crate) struct Seen {
     /// The first release does not tell it.
     pub(crate) node_id: Option<u32>,
     pub(crate) cluster_key: Vec<u8>,
+    pub(crate) cluster_type: ClusterType,
     pub(crate) members: Vec<Member>,
 }
 
@@ -64,6 +66,11 @@ impl Membership {
             self.members.contains(number) || (!is_whole && endpoint.listed.is_none())
         };
         self.endpoints.iter().enumerate().filter(is_worth).map(|(number, _)| number).collect()
+    }
+
+    pub(crate) fn cluster_type(&self) -> ClusterType {
+        let seen = self.members.iter().find_map(|number| self.endpoints.get(*number)?.seen.as_ref());
+        seen.map(|seen| seen.cluster_type).unwrap_or_default()
     }
 
     pub(crate) fn is(&self, number: usize, health: &Health) -> bool {

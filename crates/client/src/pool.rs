@@ -67,6 +67,12 @@ impl Client {
         self.shared.state().membership.cluster_key.clone()
     }
 
+    /// The cluster's type, once an HSM has answered.
+    #[must_use]
+    pub fn cluster_type(&self) -> protocol::ClusterType {
+        self.shared.state().membership.cluster_type()
+    }
+
     /// Ends the login, and closes the pool's connections. Those in use are closed after their call.
     pub fn close(&self) {
         self.shared.state().end_login();

@@ -14,17 +14,25 @@ pub struct Settings {
     pub seeds: Vec<Dial>,
     /// How many HSMs must have a token key for it to be created or used.
     pub copies: usize,
-    /// Whether a request that got no answer is sent again.
+    /// Whether a request that got no answer, or was throttled, is sent again.
     pub retries: bool,
     /// How long an HSM is waited for while another could answer.
     pub failover_timeout: Duration,
+    /// Whether ECDSA may sign a hash that is weaker than the curve in FIPS mode.
+    pub allows_weak_ecdsa: bool,
 }
 
 impl Settings {
     /// With the defaults of a configuration.
     #[must_use]
     pub fn new(seeds: Vec<Dial>) -> Self {
-        Self { seeds, copies: 2, retries: true, failover_timeout: Duration::from_secs(2) }
+        Self {
+            seeds,
+            copies: 2,
+            retries: true,
+            failover_timeout: Duration::from_secs(2),
+            allows_weak_ecdsa: false,
+        }
     }
 
     /// Reads those of a cluster in `cloudhsm-pkcs11.cfg` or `cloudhsm-cli.cfg`.
@@ -37,6 +45,7 @@ impl Settings {
         Ok(Self {
             copies: if cluster.needs_two_copies() { 2 } else { 1 },
             retries: cluster.retries(),
+            allows_weak_ecdsa: cluster.allows_weak_ecdsa(),
             failover_timeout: cluster.failover_timeout().unwrap_or(usual.failover_timeout),
             ..usual
         })

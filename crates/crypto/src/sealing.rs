@@ -3,6 +3,10 @@
 //!
 //! Both sides make a key pair for the one answer (ECDH on P-256), derive a key from what they agree on (HKDF-SHA256),
 //! and use it once (AES-256-GCM).
+//!
+//! That is for exported keys. Decrypted application data is sealed with a [`OneTimeKey`] that the request carries, which
+//! saves four curve operations for each call. It stays out of a log of replies, and is otherwise as well protected as the
+//! plaintext of an encryption request: by TLS.
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::agreement::{self, ECDH_P256, PrivateKey, UnparsedPublicKey};
@@ -11,6 +15,7 @@ use aws_lc_rs::hkdf::{HKDF_SHA256, Salt};
 use zeroize::Zeroizing;
 
 use protocol::SecretBytes;
+use protocol::cipher::ONE_TIME_KEY;
 use protocol::wrap::Sealed;
 
 /// One who waits for an answer.
@@ -55,11 +60,52 @@ impl Recipient {
     ///
     /// If they were altered, or are for somebody else.
     pub fn open(&self, sealed: &Sealed) -> Result<SecretBytes, SealFailed> {
-        let key = agree(&self.private, &sealed.sender, [&sealed.sender, &self.public])?;
-        let mut bytes = Zeroizing::new(sealed.sealed.clone());
-        let length = key.open_in_place(nonce(), Aad::empty(), bytes.as_mut_slice())?.len();
-        bytes.truncate(length);
-        Ok(SecretBytes::new(bytes))
+        open(&agree(&self.private, &sealed.sender, [&sealed.sender, &self.public])?, sealed.sealed.clone())
+            .map(|bytes| SecretBytes::new(bytes.into()))
+    }
+}
+
+/// A random AES key for one request.
+pub struct OneTimeKey(Zeroizing<[u8; ONE_TIME_KEY]>);
+
+impl OneTimeKey {
+    /// Generates one.
+    ///
+    /// # Errors
+    ///
+    /// If there are no random numbers.
+    pub fn new() -> Result<Self, SealFailed> {
+        let mut key = Zeroizing::new([0; ONE_TIME_KEY]);
+        aws_lc_rs::rand::fill(key.as_mut_slice())?;
+        Ok(Self(key))
+    }
+
+    /// For the request.
+    #[must_use]
+    pub fn expose(&self) -> &[u8] {
+        self.0.as_slice()
+    }
+
+    /// The plaintext of the reply.
+    ///
+    /// # Errors
+    ///
+    /// If it was altered, or sealed with a different key.
+    pub fn open(self, sealed: Sealed) -> Result<Vec<u8>, SealFailed> {
+        open(&aes(self.expose())?, sealed.sealed)
+    }
+}
+
+/// Seals application data with a [`OneTimeKey`], or as [`seal`] does for clients that send a public key.
+///
+/// # Errors
+///
+/// If the recipient is neither.
+pub fn seal_data(recipient: &[u8], bytes: &[u8]) -> Result<Sealed, SealFailed> {
+    if recipient.len() == ONE_TIME_KEY {
+        seal_with(&aes(recipient)?, Vec::new(), bytes)
+    } else {
+        seal(recipient, bytes)
     }
 }
 
@@ -70,12 +116,25 @@ impl Recipient {
 /// If it is not a point on P-256, or the library fails.
 pub fn seal(recipient: &[u8], bytes: &[u8]) -> Result<Sealed, SealFailed> {
     let Recipient { private, public } = Recipient::new()?;
-    let key = agree(&private, recipient, [&public, recipient])?;
+    seal_with(&agree(&private, recipient, [&public, recipient])?, public, bytes)
+}
+
+fn aes(key: &[u8]) -> Result<LessSafeKey, SealFailed> {
+    Ok(LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key)?))
+}
+
+fn open(key: &LessSafeKey, mut bytes: Vec<u8>) -> Result<Vec<u8>, SealFailed> {
+    let length = key.open_in_place(nonce(), Aad::empty(), &mut bytes)?.len();
+    bytes.truncate(length);
+    Ok(bytes)
+}
+
+fn seal_with(key: &LessSafeKey, sender: Vec<u8>, bytes: &[u8]) -> Result<Sealed, SealFailed> {
     // With room for the tag, the vector never grows: growing would leave a copy of the plaintext in freed memory.
     let mut sealed = Vec::with_capacity(bytes.len().saturating_add(AES_256_GCM.tag_len()));
     sealed.extend_from_slice(bytes);
     key.seal_in_place_append_tag(nonce(), Aad::empty(), &mut sealed)?;
-    Ok(Sealed { sender: public, sealed })
+    Ok(Sealed { sender, sealed })
 }
 
 /// Both public keys go into the derived key: an answer opens only as what it was sealed as.

@@ -138,7 +138,13 @@ impl Case<'_> {
         self.permit(request)?;
         self.must_mean_these_keys()?;
         let tokens = self.approvals(request)?;
-        let mut decided = request.visit(self)?;
+        let ruling = request.visit(self);
+        match &ruling {
+            Ok(decided) => self.hsm.enforce_policy(request, &decided.events)?,
+            Err(No::Needs(_)) => self.hsm.enforce_policy(request, &[])?,
+            Err(No::Refused(_) | No::LoginFailed(..)) => {}
+        }
+        let mut decided = ruling?;
         // To insert a copy that equals what is there changes nothing, and costs no approvals.
         let is_used = request.effect() != Effect::Change || !decided.events.is_empty();
         decided.events.extend(tokens.into_iter().filter(|_| is_used).map(Event::TokenRemoved));

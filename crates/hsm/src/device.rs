@@ -1,6 +1,6 @@
 //! The rules for questions about the HSM itself and its cluster.
 
-use super::{Case, Decide, Decided, MAX_KEYS, MAX_USERS, Ruling};
+use super::{Case, Decide, Decided, Ruling};
 use protocol::device::{
     DescribeHsm, DescribePartition, HsmDescription, ListMembers, Member, PartitionDescription,
 };
@@ -34,13 +34,14 @@ impl Decide for ListMembers {
 impl Decide for DescribePartition {
     fn decide(&self, case: &Case<'_>) -> Ruling<PartitionDescription> {
         let hsm = case.hsm;
+        let (max_users, max_keys) = hsm.quotas();
         let token_keys = hsm.keys.tokens().count();
         Ok(Decided::read(PartitionDescription {
             name: hsm.identity.hsm_id.clone(),
             node_id: hsm.identity.node_id,
-            max_users: number(MAX_USERS),
-            available_users: number(MAX_USERS.saturating_sub(hsm.users.len())),
-            max_keys: number(MAX_KEYS),
+            max_users: number(max_users),
+            available_users: number(max_users.saturating_sub(hsm.users.len())),
+            max_keys: number(max_keys),
             token_keys: number(token_keys),
             session_keys: number(hsm.keys.len().saturating_sub(token_keys)),
             sessions: number(hsm.sessions.len()),

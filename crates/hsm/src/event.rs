@@ -105,6 +105,8 @@ pub enum Event {
     KeyTemplatesCopied { handle: KeyHandle, templates: KeyTemplates },
     /// A certificate, or its removal, was replicated from another HSM.
     CertificateFollowed(OfferedCertificate),
+    /// The HSM enforces the restrictions of this type from now on.
+    TypeSet(protocol::ClusterType),
 }
 
 impl Event {
@@ -127,6 +129,7 @@ impl Event {
             | Self::TicketGiven { .. }
             | Self::LoginJoined { .. } => false,
             Self::Made(_)
+            | Self::TypeSet(_)
             | Self::Started
             | Self::UserCreated { .. }
             | Self::UserDeleted(_)

@@ -32,6 +32,7 @@ mod masked;
 mod merge;
 mod mutual_tls;
 mod permission;
+mod policy;
 mod public_key;
 mod quorum;
 mod random;
@@ -61,7 +62,7 @@ use protocol::mutual_tls::MutualTls;
 use protocol::quorum::Service;
 use protocol::search::KeyRef;
 use protocol::user::UserId;
-use protocol::{Refusal, Reply, Request};
+use protocol::{ClusterType, Refusal, Reply, Request};
 
 pub use audit_counts::{AlikeCommands, AuditCounts};
 pub use certificate::{Certificates, OwnerCertificates};
@@ -74,6 +75,7 @@ pub use follow::{Followed, Offered};
 pub use key::{FIRST_INDEX, Key, MAX_KEYS, Wrapped};
 pub use lost::Lost;
 pub use mutual_tls::MutualTlsChange;
+pub use policy::{RESTRICTIONS, Restriction};
 pub use public_key::PublicKey;
 pub use quorum::QuorumKey;
 pub use second_factor::Challenge;
@@ -118,6 +120,8 @@ pub struct Hsm {
     certificates: StoredCertificates,
     #[serde(skip)]
     mutual_tls: MutualTls,
+    #[serde(skip)]
+    cluster_type: ClusterType,
     #[serde(skip)]
     sessions: Sessions,
     #[serde(skip)]
@@ -201,6 +205,7 @@ impl Hsm {
     pub fn apply(&mut self, event: &Event) {
         match event {
             Event::Made(identity) => self.identity = identity.clone(),
+            Event::TypeSet(cluster_type) => self.cluster_type = *cluster_type,
             Event::Started => self.start(),
             Event::UserCreated { id, user } => self.insert_user(*id, user.clone()),
             Event::UserDeleted(id) => self.remove_user(*id),
@@ -296,6 +301,7 @@ impl Hsm {
             pasts: Histories::default(),
             certificates: self.certificates.clone(),
             mutual_tls: self.mutual_tls.clone(),
+            cluster_type: self.cluster_type,
             sessions: Sessions::default(),
             tokens: Tokens::default(),
             challenges: Challenges::default(),

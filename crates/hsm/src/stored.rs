@@ -25,9 +25,9 @@ use protocol::user::UserId;
 pub const EVENTS: u8 = 2;
 
 /// The format of a snapshot: an [`Hsm`], the pasts of its keys, the certificates of programs, mutual TLS, the templates of
-/// keys, and the versions of certificates. Number 5 lacks the last of these, number 4 the last two, and so on; number 1 has
-/// two layouts as well.
-pub const SNAPSHOT: u8 = 6;
+/// keys, the versions of certificates, and the cluster type. Number 6 lacks the last of these, number 5 the last two, and so
+/// on; number 1 has two layouts as well.
+pub const SNAPSHOT: u8 = 7;
 
 /// Why something stored is not read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,6 +66,7 @@ impl Hsm {
             &self.mutual_tls,
             self.keys.templates(),
             &self.certificates.changes,
+            self.cluster_type,
         )
     }
 
@@ -73,7 +74,8 @@ impl Hsm {
     #[must_use]
     pub fn from_snapshot(bytes: &[u8]) -> Option<Self> {
         let (mut hsm, rest) = Self::take_format_5(bytes)?;
-        hsm.certificates.changes = whole(rest)?;
+        (hsm.certificates.changes, hsm.cluster_type) =
+            whole(rest).or_else(|| Some((whole(rest)?, hsm.cluster_type)))?;
         Some(hsm)
     }
 
@@ -92,7 +94,7 @@ impl Hsm {
     /// Why not.
     pub fn read_snapshot(stored: &[u8]) -> Result<Self, NotRead> {
         match stored.split_first() {
-            Some((&SNAPSHOT, snapshot)) => Self::from_snapshot(snapshot),
+            Some((6 | &SNAPSHOT, snapshot)) => Self::from_snapshot(snapshot),
             Some((5, snapshot)) => {
                 Self::take_format_5(snapshot).filter(|(_, rest)| rest.is_empty()).map(|(hsm, _)| hsm)
             }

@@ -15,7 +15,12 @@ impl Hsm {
         let deed =
             AuditedCommand { opcode: OPCODE, refusal: None, session: SessionId(0), user: None, key: None };
         let record = Event::Recorded(self.audit.next(deed, now, self.reboots));
-        let mut hsm = Self { keys: self.keys.emptied(), reboots: self.reboots, ..Self::default() };
+        let mut hsm = Self {
+            keys: self.keys.emptied(),
+            reboots: self.reboots,
+            cluster_type: self.cluster_type,
+            ..Self::default()
+        };
         first.iter().chain([&record]).for_each(|event| hsm.apply(event));
         (hsm, record)
     }

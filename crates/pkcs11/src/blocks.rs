@@ -91,7 +91,9 @@ impl Blocks {
     /// Sends blocks through an HSM, as many at a time as it takes.
     fn pass(&mut self, blocks: &[u8], compute: Compute<'_>) -> Result<Vec<u8>, Error> {
         let mut passed = Vec::with_capacity(blocks.len());
-        for some in blocks.chunks(MAX_DATA) {
+        // AWS limits the length of a call for unpadded CBC only. The HSM cannot tell the two apart, so padded data stays below it.
+        let piece = if self.end == End::Padding { 16_272 } else { MAX_DATA };
+        for some in blocks.chunks(piece) {
             let out = compute(self.mechanism.clone(), some)?;
             let encrypted = if self.way == Way::Encrypt { &out } else { some };
             go_on(&mut self.mechanism, encrypted);

@@ -1,37 +1,39 @@
-//! The pair that carries a program's keys into the HSMs: they are encrypted by its public half, and only one HSM has the
-//! other.
+//! The transport key for imports. An HSM accepts secret and private keys only by unwrapping them, so it first encrypts
+//! the value with a session key of its own.
 
 use client::{Connection, Error, Key};
-use protocol::Refusal;
+use protocol::cipher::{CipherMechanism, Encrypt};
 use protocol::creation::{CreateKeys, KeySource};
 use protocol::flags::Flags;
-use protocol::key::{GenerateByTemplate, KeySpec, KeyTemplate, Lifetime, ReadPublicKey};
+use protocol::key::{GenerateByTemplate, KeySpec, KeyTemplate, Lifetime};
+use protocol::wrapping::{Gcm, WrapMechanism};
+use protocol::{Refusal, SecretBytes};
 
-/// A pair for this session of the program.
+/// An AES key that lasts for one login. It cannot decrypt or be extracted.
 #[derive(Clone)]
 pub(crate) struct Carrier {
-    pub(crate) private_key: Key,
-    /// A SubjectPublicKeyInfo.
-    pub(crate) public_key: Vec<u8>,
+    pub(crate) key: Key,
 }
 
 impl Carrier {
     pub(crate) async fn make(cluster: &mut Connection) -> Result<Self, Error> {
-        let half = |flags| KeyTemplate {
+        let template = KeyTemplate {
             label: String::new(),
             id: String::new(),
-            flags,
+            flags: Flags { encrypt: true, unwrap: true, ..Flags::default() },
             extractable: false,
             lifetime: Lifetime::Session,
         };
-        let templates = vec![half(Flags::default()), half(Flags { unwrap: true, ..Flags::default() })];
-        let generate = GenerateByTemplate { spec: KeySpec::Rsa { bits: 2048 }, templates };
-        let pair = cluster
-            .create(&[], &CreateKeys { source: KeySource::Generate(generate), properties: Vec::new() })
-            .await?;
-        let [public, private_key] =
-            <[Key; 2]>::try_from(pair).map_err(|_| Error::Refused(Refusal::InvalidHandle))?;
-        let public_key = cluster.ask(&[&public], ReadPublicKey { handle: public.handle }).await?.0;
-        Ok(Self { private_key, public_key })
+        let generate = GenerateByTemplate { spec: KeySpec::Aes { bytes: 32 }, templates: vec![template] };
+        let create = CreateKeys { source: KeySource::Generate(generate), properties: Vec::new() };
+        let key = cluster.create(&[], &create).await?.pop();
+        Ok(Self { key: key.ok_or(Error::Refused(Refusal::InvalidHandle))? })
+    }
+
+    /// The request that encrypts a value, and the mechanism that unwraps the result.
+    pub(crate) fn wrap(&self, value: &[u8]) -> (Encrypt, WrapMechanism) {
+        let (mechanism, data) =
+            (CipherMechanism::AesGcm(Gcm::default()), SecretBytes::new(value.to_vec().into()));
+        (Encrypt { key: self.key.handle, mechanism, data }, WrapMechanism::AesGcm(Gcm::default()))
     }
 }

@@ -6,7 +6,7 @@ use cryptoki_sys::{
 };
 
 use client::Key;
-use crypto::sealing::Recipient;
+use crypto::sealing::{OneTimeKey, Recipient};
 use protocol::SecretBytes;
 use protocol::attribute::Attributes;
 use protocol::cipher::{CipherMechanism, Decrypt, Encrypt, MAX_DATA};
@@ -168,7 +168,7 @@ impl Cipher {
                             }
                             Iv::Given(iv) => (iv.to_vec(), data),
                         };
-                        decrypt(slot, &key, mechanism, WrappedBytes { bytes, iv })
+                        decrypt(slot, &key, &mechanism, &WrappedBytes { bytes, iv })
                     }
                 }
             }
@@ -216,7 +216,7 @@ fn compute(
     match way {
         Way::Encrypt => encrypt(slot, key, mechanism, blocks).map(|encrypted| encrypted.bytes),
         Way::Decrypt => {
-            decrypt(slot, key, mechanism, WrappedBytes { bytes: blocks.to_vec(), iv: Vec::new() })
+            decrypt(slot, key, &mechanism, &WrappedBytes { bytes: blocks.to_vec(), iv: Vec::new() })
         }
     }
 }
@@ -229,13 +229,20 @@ fn encrypt(slot: &Slot, key: &Key, mechanism: CipherMechanism, data: &[u8]) -> R
 fn decrypt(
     slot: &Slot,
     key: &Key,
-    mechanism: CipherMechanism,
-    encrypted: WrappedBytes,
+    mechanism: &CipherMechanism,
+    encrypted: &WrappedBytes,
 ) -> Result<Vec<u8>, Error> {
-    let recipient = Recipient::new().map_err(|_| Error::Cryptography)?;
-    let decrypt =
-        Decrypt { key: key.handle, mechanism, encrypted, recipient: recipient.public_key().to_vec() };
-    let sealed = slot.ask(&[key], decrypt)?;
-    let data = recipient.open(&sealed).map_err(|_| Error::BadReply)?;
-    Ok(data.expose().to_vec())
+    let ask = |recipient: &[u8]| {
+        let (mechanism, encrypted) = (mechanism.clone(), encrypted.clone());
+        slot.ask(&[key], Decrypt { key: key.handle, mechanism, encrypted, recipient: recipient.to_vec() })
+    };
+    let one_time_key = OneTimeKey::new().map_err(|_| Error::Cryptography)?;
+    let opened = match ask(one_time_key.expose()) {
+        Err(Error::Refused(protocol::Refusal::OlderRelease)) => {
+            let recipient = Recipient::new().map_err(|_| Error::Cryptography)?;
+            recipient.open(&ask(recipient.public_key())?).map(|data| data.expose().to_vec())
+        }
+        sealed => one_time_key.open(sealed?),
+    };
+    opened.map_err(|_| Error::BadReply)
 }

@@ -1,20 +1,13 @@
-//! Keys that a program brings: `C_CreateObject`. Their values are encrypted before they leave the program, for a key that
-//! only an HSM has.
+//! Keys that a program brings: `C_CreateObject`.
 
-use aws_lc_rs::rand;
-use aws_lc_rs::rsa::{OAEP_SHA256_MGF1SHA256, OaepPublicEncryptingKey, PublicEncryptingKey};
 use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE};
-use zeroize::Zeroizing;
 
-use crypto::key_wrap::wrap_with_padding;
 use protocol::Refusal;
 use protocol::creation::KeySource;
 use protocol::flags::Flags;
-use protocol::key::{CreatePublicByTemplate, Hash, KeyClass, PublicKeyInfo};
-use protocol::wrap::{UnwrapByTemplate, WrappedBytes};
-use protocol::wrapping::WrapMechanism;
+use protocol::key::{CreatePublicByTemplate, KeyClass, PublicKeyInfo};
+use protocol::wrap::UnwrapByTemplate;
 
-use crate::carrier::Carrier;
 use crate::encoding::{parts, public_key, value};
 use crate::error::Error;
 use crate::slot::Slot;
@@ -36,18 +29,18 @@ pub(crate) fn create(
     } else {
         let value = value(template, key_type)?;
         let carried = |is_lost| {
-            let Carrier { private_key, public_key } = slot.carrier(is_lost)?;
-            let wrapped = WrappedBytes { bytes: encrypt(&public_key, &value)?, iv: Vec::new() };
-            let (mechanism, template) = (WrapMechanism::RsaAes(Hash::Sha256), new.clone());
+            let carrier = slot.carrier(is_lost)?;
+            let (encrypt, mechanism) = carrier.wrap(&value);
+            let (wrapped, template) = (slot.ask(&[&carrier.key], encrypt)?, new.clone());
             let unwrap = UnwrapByTemplate {
-                wrapping: private_key.handle,
+                wrapping: carrier.key.handle,
                 mechanism,
                 wrapped,
                 class,
                 key_type,
                 template,
             };
-            slot.create(session, &[&private_key], KeySource::Unwrap(unwrap), [for_others.clone()])
+            slot.create(session, &[&carrier.key], KeySource::Unwrap(unwrap), [for_others.clone()])
         };
         match carried(false) {
             // Its HSM was restarted.
@@ -56,17 +49,4 @@ pub(crate) fn create(
         }
     };
     Ok(made)
-}
-
-/// As `CKM_RSA_AES_KEY_WRAP`: a random AES key by RSA-OAEP, and under it the value.
-fn encrypt(spki: &[u8], value: &[u8]) -> Result<Vec<u8>, Error> {
-    let failed = |_| Error::Cryptography;
-    let mut key = Zeroizing::new([0; 32]);
-    rand::fill(key.as_mut_slice()).map_err(failed)?;
-    let public = PublicEncryptingKey::from_der(spki).map_err(|_| Error::BadReply)?;
-    let mut encrypted = vec![0; public.key_size_bytes()];
-    let oaep = OaepPublicEncryptingKey::new(public).map_err(failed)?;
-    oaep.encrypt(&OAEP_SHA256_MGF1SHA256, key.as_slice(), &mut encrypted, None).map_err(failed)?;
-    let wrapped = wrap_with_padding(key.as_slice(), value).map_err(|_| Error::AttributeValueInvalid)?;
-    Ok([encrypted, wrapped].concat())
 }

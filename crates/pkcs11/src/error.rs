@@ -156,6 +156,9 @@ const CODES: &[(Refusal, CK_RV)] = &[
     (Refusal::MxnAuthFailed, CKR_FUNCTION_REJECTED),
     (Refusal::TooManyKeys, CKR_DEVICE_MEMORY),
     (Refusal::TooManyCertificates, CKR_FUNCTION_FAILED),
+    (Refusal::RsaPkcs1InFipsMode, CKR_ENCRYPTED_DATA_INVALID),
+    (Refusal::DataTooLong, CKR_DATA_LEN_RANGE),
+    (Refusal::DuplicateKeyId, CKR_ATTRIBUTE_VALUE_INVALID),
     (Refusal::StoreFailure, CKR_DEVICE_ERROR),
     (Refusal::ShuttingDown, CKR_DEVICE_ERROR),
 ];

@@ -61,7 +61,7 @@ functions! {
     C_GetTokenInfo(id: CK_SLOT_ID, place: Out<CK_TOKEN_INFO>) {
         let library = library()?;
         let (number, slot) = library.slot(id)?;
-        place.write(info::token(&slot.serial, library.count_sessions(number)))
+        place.write(info::token(&slot.serial, slot.client.cluster_type().token_model(), library.count_sessions(number)))
     };
     C_GetMechanismList(id: CK_SLOT_ID, list[length]: OutList<CK_MECHANISM_TYPE>) {
         library()?.slot(id)?;

@@ -39,11 +39,11 @@ const FIRMWARE: CK_VERSION = CK_VERSION { major: 10, minor: 23 };
 const FLAGS: CK_FLAGS = CKF_RNG | CKF_LOGIN_REQUIRED | CKF_USER_PIN_INITIALIZED | CKF_TOKEN_INITIALIZED;
 
 /// `sessions` are all, and those that can write.
-pub(crate) fn token(serial: &str, (sessions, writing): (usize, usize)) -> CK_TOKEN_INFO {
+pub(crate) fn token(serial: &str, model: &str, (sessions, writing): (usize, usize)) -> CK_TOKEN_INFO {
     CK_TOKEN_INFO {
         label: padded("hsm1"),
         manufacturerID: padded(MAKER),
-        model: padded("LS2"),
+        model: padded(model),
         serialNumber: padded(serial),
         flags: FLAGS,
         ulMaxSessionCount: 1024,

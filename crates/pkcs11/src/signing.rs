@@ -105,6 +105,7 @@ impl Signing {
             self.update(last)?;
         }
         let Self { key, input, length } = self;
+        let is_raw = matches!(input, Input::Whole(_, None)) || slot.client.settings().allows_weak_ecdsa;
         let (mechanism, hash) = match input {
             Input::Code(mechanism, data) => {
                 let data = SecretBytes::new(data);
@@ -112,7 +113,9 @@ impl Signing {
             }
             input => hashed(input, last, length)?,
         };
-        let Signature(signature) = slot.ask(&[&key], Sign { handle: key.handle, mechanism, hash })?;
+        let sign = Sign { handle: key.handle, mechanism, hash };
+        let Signature(signature) =
+            slot.ask(&[&key], if is_raw { sign.into_raw_ecdsa(length / 2) } else { sign })?;
         let is_der = mechanism.scheme == SignScheme::Ecdsa;
         if is_der { ecdsa::numbers(&signature, length).ok_or(Error::BadReply) } else { Ok(signature) }
     }

@@ -119,11 +119,11 @@ impl Slot {
         Ok(found)
     }
 
-    /// The pair that carries keys into the HSMs. A new one is made for the first key, and if its HSM has lost it or is away.
+    /// The key that carries keys into the HSMs. A new one is made for the first key, and if its HSM has lost it or is away.
     pub(crate) fn carrier(&self, is_lost: bool) -> Result<Carrier, Error> {
         let known = lock(&self.carrier).clone().filter(|_| !is_lost);
         let carrier = self.client.run(async |cluster| match known {
-            Some(known) if cluster.reaches(&known.private_key).await => Ok(known),
+            Some(known) if cluster.reaches(&known.key).await => Ok(known),
             Some(_) | None => Carrier::make(cluster).await,
         })?;
         Ok(lock(&self.carrier).insert(carrier).clone())

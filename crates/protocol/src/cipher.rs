@@ -14,6 +14,9 @@ use super::wrapping::Gcm;
 /// An HSM takes no more data than this at once.
 pub const MAX_DATA: usize = 16 * 1024;
 
+/// The length of a [`Decrypt::recipient`] that is an AES key for the one reply, and not a public key.
+pub const ONE_TIME_KEY: usize = 32;
+
 /// Encrypts data.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Encrypt {

@@ -13,6 +13,7 @@ pub mod attribute;
 pub mod byte_string;
 pub mod certificate;
 pub mod cipher;
+mod cluster_type;
 pub mod compare;
 pub mod creation;
 pub mod derivation;
@@ -47,6 +48,7 @@ pub mod wrapped_file;
 pub mod wrapping;
 
 pub use about::{About, Access};
+pub use cluster_type::ClusterType;
 pub use operation::{Effect, Operation, Reply, Request, Visit};
 pub use refusal::Refusal;
 pub use secret::{Secret, SecretBytes};

@@ -14,7 +14,7 @@ use super::{Refusal, Reply, Request};
 
 /// The version of everything below, of the operations and of the refusals. A release that adds to them raises it, and says
 /// in [`release`](super::release) what is new.
-pub const VERSION: u16 = super::release::EIGHTH;
+pub const VERSION: u16 = super::release::NINTH;
 
 /// The flag that an HSM adds to the version in its hello when it calls another HSM.
 pub const MEMBER: u16 = 0x8000;
@@ -29,7 +29,7 @@ pub struct Hello {
     pub version: u16,
 }
 
-/// The HSM's first frame.
+/// The HSM's first frame. Since version 9 its [`ClusterType`](super::ClusterType) follows, unless that is the default.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Welcome {
     /// The client's version, which both speak from now on; or the HSM's, if that is older: then the HSM hangs up.

@@ -199,6 +199,20 @@ refusals! {
     PasswordChanged = 0x10040, "HSM Error: The password has changed since this login";
     /// The login that the ticket proves was ended, as by closeSessions.
     LoginEnded = 0x10041, "HSM Error: This login was ended";
+    /// The HSM is throttling. The request can be sent again.
+    Busy = 0xbb, "HSM Error: HSM is already busy generating the keys(or random bytes) for another request.";
+    /// The cluster's type forbids it, as it does the next five.
+    NotInFipsMode = 0x10050, "HSM Error: FIPS mode does not allow Ed25519, 3DES key generation or 3DES encryption";
+    /// Signatures with this padding are allowed.
+    RsaPkcs1InFipsMode = 0x10051, "HSM Error: FIPS mode does not allow RSA PKCS #1 v1.5 encryption, use OAEP";
+    /// An ECDSA signature of a hash that is weaker than the curve.
+    WeakHash = 0x10052, "HSM Error: Digest security strength is weaker than the key security strength";
+    /// hsm1.medium lacks the feature.
+    NeedsHsm2m = 0x10053, "HSM Error: This operation needs HSM type hsm2m.medium";
+    /// One call has more data than the mechanism allows.
+    DataTooLong = 0x10054, "HSM Error: The data is longer than this mechanism allows in one call";
+    /// Another key of the same class has the id.
+    DuplicateKeyId = 0x10055, "HSM Error: Another key has this id";
 }
 
 impl Refusal {

@@ -3,6 +3,7 @@
 //! A client says its version first, and the HSM speaks that. An HSM of an earlier release says its own and hangs up; then
 //! the client comes again as one of that release, and asks it only what it knows.
 
+use super::cipher::ONE_TIME_KEY;
 use super::key::{Curve, Hash, KeySpec, KeyType, SignScheme};
 use super::quorum::{DeleteTokens, Service};
 use super::{Refusal, Reply, Request};
@@ -31,6 +32,9 @@ pub const SEVENTH: u16 = 7;
 /// The version with identities of keys, reservations, and keys that are created in one decision.
 pub const EIGHTH: u16 = 8;
 
+/// The version with cluster types, throttling, and replies sealed with a one-time key.
+pub const NINTH: u16 = 9;
+
 /// How many operations the first version has.
 const FIRST_OPERATIONS: usize = 30;
 
@@ -57,6 +61,9 @@ impl Request {
     #[must_use]
     pub fn since(&self) -> u16 {
         match Self::NAMES.iter().position(|name| *name == self.name()) {
+            Some(_) if matches!(self, Self::Decrypt(decrypt) if decrypt.recipient.len() == ONE_TIME_KEY) => {
+                NINTH
+            }
             Some(_) if self.has_value_of_fifth() => FIFTH,
             Some(_) if self.has_cipher_of_sixth() => SIXTH,
             Some(..SECOND_OPERATIONS) if self.has_scheme_of_third() => THIRD,
@@ -135,6 +142,13 @@ impl Refusal {
             Self::DeletedAlready if version < SECOND => Self::NoSuchUser,
             Self::TemplateExcludesKey if version < SEVENTH => Self::KeyUnfit,
             Self::PasswordChanged | Self::LoginEnded if version < EIGHTH => Self::LoginFailure,
+            Self::Busy if version < NINTH => Self::OutOfResources,
+            Self::NotInFipsMode | Self::RsaPkcs1InFipsMode | Self::WeakHash | Self::NeedsHsm2m
+                if version < NINTH =>
+            {
+                Self::PolicyViolation
+            }
+            Self::DataTooLong | Self::DuplicateKeyId if version < NINTH => Self::InvalidInput,
             // All others answer operations that came with them.
             refusal => refusal,
         }

@@ -23,7 +23,10 @@ impl Secret {
 
 /// A key's value on its way into an HSM, or what came out: wiped from memory when dropped, without `Debug`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SecretBytes(Zeroizing<Vec<u8>>);
+pub struct SecretBytes(
+    #[serde(serialize_with = "super::byte_string::serialize", deserialize_with = "wiped_on_drop")]
+    Zeroizing<Vec<u8>>,
+);
 
 impl SecretBytes {
     /// Takes over the bytes. If the caller has copies, the caller wipes them.
@@ -37,6 +40,10 @@ impl SecretBytes {
     pub fn expose(&self) -> &[u8] {
         &self.0
     }
+}
+
+fn wiped_on_drop<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Zeroizing<Vec<u8>>, D::Error> {
+    super::byte_string::deserialize(deserializer).map(Zeroizing::new)
 }
 
 #[cfg(test)]

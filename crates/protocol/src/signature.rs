@@ -17,6 +17,24 @@ pub struct Sign {
     pub hash: Vec<u8>,
 }
 
+impl Sign {
+    /// The same ECDSA signature, requested without naming a hash function that is weaker than the curve, whose order has
+    /// this many bytes. ECDSA reads the hash as a number, which leading zeros do not change.
+    #[must_use]
+    pub fn into_raw_ecdsa(mut self, order: usize) -> Self {
+        let widest = [Hash::Sha512, Hash::Sha384, Hash::Sha256, Hash::Sha224]
+            .into_iter()
+            .find(|hash| hash.bytes() <= order);
+        if self.mechanism.scheme == SignScheme::Ecdsa
+            && let Some(widest) = widest
+            && let Some(zeros) = widest.bytes().checked_sub(self.hash.len())
+        {
+            (self.mechanism.hash, self.hash) = (widest, [vec![0; zeros], self.hash].concat());
+        }
+        self
+    }
+}
+
 impl About for Sign {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)

@@ -121,6 +121,7 @@ pub const MAX_HOST_DATA: usize = 4096;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WrappedBytes {
     /// The encrypted value.
+    #[serde(with = "super::byte_string")]
     pub bytes: Vec<u8>,
     /// The IV that the HSM drew, if the mechanism keeps it apart; else empty.
     pub iv: Vec<u8>,
@@ -132,5 +133,6 @@ pub struct Sealed {
     /// The HSM's public key for this answer: an uncompressed point on P-256.
     pub sender: Vec<u8>,
     /// The bytes, by AES-256-GCM under the key that both sides agree on.
+    #[serde(with = "super::byte_string")]
     pub sealed: Vec<u8>,
 }

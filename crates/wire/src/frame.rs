@@ -174,8 +174,19 @@ pub fn with_terms(call: Bytes, terms: &Terms) -> Result<Bytes, Garbage> {
 ///
 /// [`Garbage`] if the frame is anything else.
 pub fn decode_call(frame: &[u8]) -> Result<(Call, Terms), Garbage> {
+    decode_with_trailer(frame)
+}
+
+/// Reads a message and the trailer that later protocol versions may append to it.
+///
+/// # Errors
+///
+/// [`Garbage`] if the frame is anything else.
+pub fn decode_with_trailer<M: DeserializeOwned, T: DeserializeOwned + Default>(
+    frame: &[u8],
+) -> Result<(M, T), Garbage> {
     match postcard::take_from_bytes(frame).map_err(|_| Garbage)? {
-        (call, []) => Ok((call, Terms::default())),
-        (call, terms) => Ok((call, decode(terms)?)),
+        (message, []) => Ok((message, T::default())),
+        (message, trailer) => Ok((message, decode(trailer)?)),
     }
 }

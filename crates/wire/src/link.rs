@@ -22,7 +22,7 @@ use files::without_number;
 use protocol::device::DescribePartition;
 use protocol::message::{Call, Hello, MEMBER, Response, Round, VERSION, Welcome};
 use protocol::release::{FIRST, SECOND};
-use protocol::{Operation, Request};
+use protocol::{ClusterType, Operation, Request};
 
 /// Where an HSM listens.
 #[derive(Clone, Debug)]
@@ -42,6 +42,7 @@ pub struct Link {
     frames: Box<Frames<TlsStream<Quiet>>>,
     timer: Timer,
     hsm_id: String,
+    cluster_type: ClusterType,
     version: u16,
 }
 
@@ -142,15 +143,21 @@ impl Link {
         let tls =
             within("TLS handshake", limits.handshake, handshake).await?.map_err(|error| tls_error(&error))?;
         let mut frames = Box::new(frames(tls, MAX_HELLO));
-        let hsm_id = within("hello", limits.hello, greet(&mut frames, version)).await??;
+        let (hsm_id, cluster_type) = within("hello", limits.hello, greet(&mut frames, version)).await??;
         frames.set_limit(MAX_ANSWER);
-        Ok(Self { frames, timer: Timer::new(limits), hsm_id, version })
+        Ok(Self { frames, timer: Timer::new(limits), hsm_id, cluster_type, version })
     }
 
     /// The id that the HSM gave, such as `hsm-udw0tkfg1ab`.
     #[must_use]
     pub fn hsm_id(&self) -> &str {
         &self.hsm_id
+    }
+
+    /// The type that the HSM announced.
+    #[must_use]
+    pub fn cluster_type(&self) -> ClusterType {
+        self.cluster_type
     }
 
     /// The version of the protocol that the HSM knows.
@@ -213,11 +220,14 @@ async fn connect(address: &Address) -> io::Result<TcpStream> {
     }
 }
 
-async fn greet(frames: &mut Frames<TlsStream<Quiet>>, version: u16) -> Result<String, OpenError> {
+async fn greet(
+    frames: &mut Frames<TlsStream<Quiet>>,
+    version: u16,
+) -> Result<(String, ClusterType), OpenError> {
     let sent = frames.send(frame::encode(&Hello { version })?).await;
     // A write that failed says only that the connection is broken; the TLS alert that says why is still to be read.
-    let welcome: Welcome = match (frames.next().await, sent) {
-        (Some(Ok(frame)), _) => frame::decode(&frame)?,
+    let (welcome, cluster_type): (Welcome, _) = match (frames.next().await, sent) {
+        (Some(Ok(frame)), _) => frame::decode_with_trailer(&frame)?,
         (Some(Err(error)), _) => return Err(tls_error(&error)),
         (None, Err(error)) => return Err(tls_error(&error)),
         (None, Ok(())) => return Err(OpenError::Closed),
@@ -228,7 +238,7 @@ async fn greet(frames: &mut Frames<TlsStream<Quiet>>, version: u16) -> Result<St
     if welcome.hsm_id.is_empty() || !welcome.hsm_id.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(OpenError::NotAnHsm(Garbage));
     }
-    Ok(welcome.hsm_id)
+    Ok((welcome.hsm_id, cluster_type))
 }
 
 async fn exchange<T: DeserializeOwned>(

@@ -22,14 +22,14 @@ use crate::translate::TranslateArguments;
 /// Reads commands from the terminal or, one per line, from standard input, and sends each to every HSM of the
 /// configuration. Diagnostics go to standard error; RUST_LOG=debug shows more.
 #[derive(Parser)]
-#[command(name = "cloudhsm_mgmt_util", version, after_help = EXIT_CODES, group = ArgGroup::new("cluster").required(true))]
+#[command(name = "cloudhsm_mgmt_util", version, after_help = EXIT_CODES, group = ArgGroup::new("cluster").required(true).multiple(true))]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
     pub(crate) other: Option<Other>,
 
     /// The configuration file, such as /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg
-    #[arg(group = "cluster", value_name = "CONFIG")]
+    #[arg(group = "cluster", value_name = "CONFIG", conflicts_with_all = ["dev", "dev_dir", "hsm_type", "cluster_mode"])]
     pub(crate) config: Option<PathBuf>,
 
     /// Run a development cluster of N HSMs (3 by default) inside this program, instead of a configuration
@@ -37,11 +37,14 @@ pub(crate) struct Arguments {
     pub(crate) dev: Option<Option<u32>>,
 
     /// Keep the development cluster in this folder across runs; several programs can use it at once
-    #[arg(long, value_name = "DIR", requires = "dev")]
+    #[arg(long, value_name = "DIR", group = "cluster")]
     pub(crate) dev_dir: Option<PathBuf>,
 
+    #[command(flatten)]
+    pub(crate) kind: cloudhsm::dev::TypeArguments,
+
     /// Let this go wrong on purpose, such as 'server 1 dies after 2'; can be repeated
-    #[arg(long = "fault", value_name = "FAULT", requires = "dev", conflicts_with = "config")]
+    #[arg(long = "fault", value_name = "FAULT", conflicts_with = "config")]
     pub(crate) faults: Vec<Direction>,
 
     /// Go on without servers that cannot be reached, unless none can; each command names them

@@ -25,13 +25,14 @@ use client::cluster::{Cluster, Dial, proven_users, unlisted};
 use client::interrupt::Interrupt;
 use cloudhsm::cmu::{COMMANDS, Caution, OnRefusal, Session, is_answer};
 use cloudhsm::command::Known;
-use cloudhsm::configure::advice;
+use cloudhsm::configure::{advice, no_config};
 use cloudhsm::console::{self, Language, Output};
 use cloudhsm::dev::{Dev, Faults};
 use cloudhsm::generate::{Artifact, ManualSection, generate};
 use cloudhsm::plural::counted;
 use cloudhsm::shell::{self, Unreachable, code};
 use files::config::Config;
+use protocol::user::UserType;
 use tokio::runtime::{Builder, Runtime};
 use zeroizing_alloc::ZeroAlloc;
 
@@ -70,12 +71,12 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
     let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(text)?);
     let (config, dials, dev) = match &arguments.config {
         Some(path) => {
-            let config = Config::load(path).map_err(text)?;
+            let config = Config::load(path).map_err(|error| no_config(&error))?;
             console::warn(PROGRAM, config.warnings());
             let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
             (config, dials, None)
         }
-        None => start_dev(arguments)?,
+        None => start_dev(arguments, &runtime)?,
     };
     ask_for_users(&known, dials.clone(), Rc::clone(&runtime));
     let cluster = Cluster::new(dials, arguments.limits(), interrupt.clone());
@@ -86,6 +87,7 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
     let code = if shell::start_up(&mut session, config.sets_e2e(), unreachable) {
         if let Some(path) = &arguments.config {
             warn(&mut session, &config, path);
+            session.hint_at_limited_mode();
         }
         shell::run(&mut session, arguments.on_error()).report(PROGRAM, arguments.operator())
     } else {
@@ -138,27 +140,31 @@ fn prepare(session: &mut Session<'_>, arguments: &Arguments) {
     }
 }
 
-fn start_dev(arguments: &Arguments) -> Result<(Config, Vec<Dial>, Option<Dev>), String> {
+fn start_dev(arguments: &Arguments, runtime: &Runtime) -> Result<(Config, Vec<Dial>, Option<Dev>), String> {
     let folder = arguments.dev_dir.as_deref();
     let faults = Faults::of(&arguments.faults);
-    let mut dev = Dev::start(arguments.dev.flatten(), folder, faults).map_err(text)?;
-    advise(&dev, folder);
+    let mut dev = Dev::start_as(arguments.kind, arguments.dev.flatten(), folder, faults).map_err(text)?;
+    advise(&dev, folder, runtime);
     dev.direct_all(&arguments.faults, console::report)?;
     Ok((dev.config.clone(), std::mem::take(&mut dev.dials), Some(dev)))
 }
 
 /// Prints what to type first.
-fn advise(dev: &Dev, folder: Option<&Path>) {
+fn advise(dev: &Dev, folder: Option<&Path>, runtime: &Runtime) {
     let kept = match folder {
         Some(folder) => format!("kept in {}", folder.display()),
         None => "gone when this program ends".to_owned(),
     };
     let (hsms, program) = (counted(dev.dials.len(), "HSM"), if dev.is_joined() { "another" } else { "this" });
+    let users = folder.map(|_| runtime.block_on(proven_users(&dev.dials, PATIENCE))).unwrap_or_default();
+    let activation = if users.iter().flatten().flatten().any(|user| user.user_type == UserType::Co) {
+        ""
+    } else {
+        "New HSMs are activated by: loginHSM PRECO admin password\n\
+         and then:                  changePswd PRECO admin <new password>\n"
+    };
     console::report(&format!(
-        "Development cluster: {hsms} in {program} program, {kept}.\n\
-         New HSMs are activated by: loginHSM PRECO admin password\n\
-         and then:                  changePswd PRECO admin <new password>\n\
-         help lists the commands.\n"
+        "Development cluster: {hsms} in {program} program, {kept}.\n{activation}help lists the commands.\n"
     ));
 }
 

@@ -4,21 +4,24 @@ use std::env;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{self, Command};
+use std::sync::Arc;
 
 use client::ask::{Unchanged, change};
 use client::cluster::Cluster;
 use client::interrupt::Interrupt;
 use client::login::{log_in, outcome};
-use cloudhsm::dev::{Dev, Faults};
-use files::config::{Config, Pkcs11Config, ServerConfig};
+use cloudhsm::dev::{Dev, TypeArguments};
 use protocol::Secret;
 use protocol::session::Login;
 use protocol::user::{ChangePassword, CreateUser, UserType};
 use serde::Serialize;
 use wire::Limits;
-use wire::link::Address;
 
 use super::{ignore_signals, runtime, text};
+use cloudhsm::console::report;
+use cloudhsm::plural::counted;
+use hsmd::engine::Violations;
+use hsmd::provisioning::client_files::configs;
 
 /// The users of the cluster. It is on this machine alone, and gone with the program.
 const OFFICER: (&str, &str) = ("admin", "password1");
@@ -31,16 +34,30 @@ The program's environment:
   CLOUDHSM_CONFIG_FILENAME  its configuration
   CLOUDHSM_PIN              user:password of a crypto user
   CLOUDHSM_ROLE             crypto-user, for cloudhsm-cli
-  CLOUDHSM_CONSOLE_CONFIG   for cloudhsm_mgmt_util, with the CO admin, password1";
+  CLOUDHSM_CONSOLE_CONFIG   for cloudhsm_mgmt_util, with the CO admin, password1
+  CLOUDHSM_CLUSTER_DIR      the cluster's directory, for `hsmd fault`";
+
+#[derive(clap::Args)]
+pub(crate) struct Exec {
+    /// The number of HSMs
+    #[arg(long, default_value_t = 2)]
+    nodes: u32,
+    #[command(flatten)]
+    kind: TypeArguments,
+    /// The program and its arguments
+    #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true, value_name = "PROGRAM")]
+    command: Vec<String>,
+}
 
 /// Runs a program, and exits as it does.
-pub(crate) fn exec(nodes: u32, command: &[String]) -> Result<(), String> {
+pub(crate) fn exec(Exec { nodes, kind, command }: Exec) -> Result<(), String> {
     let (program, arguments) = command.split_first().ok_or("a program is missing")?;
     // Ctrl-C ends the program, which this one outlives.
     ignore_signals()?;
     let home = tempfile::Builder::new().prefix("hsmd-exec-").tempdir().map_err(text)?;
     let folder = home.path().join("cluster");
-    let dev = Dev::start(Some(nodes), Some(&folder), Faults::None).map_err(text)?;
+    let violations = Arc::default();
+    let dev = Dev::start_throwaway(kind, nodes, &folder, &violations).map_err(text)?;
     let [console, applications] = write_configs(&dev, &folder)?;
     create_users(&dev)?;
 
@@ -48,12 +65,17 @@ pub(crate) fn exec(nodes: u32, command: &[String]) -> Result<(), String> {
     child.args(arguments);
     child.env("CLOUDHSM_CONFIG_FILENAME", &applications).env("CLOUDHSM_PIN", format!("{}:{}", PIN.0, PIN.1));
     child.env("CLOUDHSM_CONSOLE_CONFIG", &console).env("CLOUDHSM_ROLE", "crypto-user");
-    if let Some(library) = library() {
-        child.env("PKCS11_MODULE_PATH", library);
+    child.env(super::fault::DIRECTORY, &folder);
+    match library() {
+        Ok(library) => drop(child.env("PKCS11_MODULE_PATH", library)),
+        Err(warning) => report(&warning),
     }
     let ended = child.status().map_err(|error| format!("{program}: {}", files::without_number(&error)));
     dev.stop();
     drop(home);
+    if matches!(kind.chosen(), Ok(None)) {
+        report_violations(&violations);
+    }
     match ended?.code() {
         Some(0) => Ok(()),
         // As a shell says it of a program that a signal ended.
@@ -61,18 +83,30 @@ pub(crate) fn exec(nodes: u32, command: &[String]) -> Result<(), String> {
     }
 }
 
+fn report_violations(violations: &Violations) {
+    let counts = violations.counts();
+    if counts.is_empty() {
+        return;
+    }
+    report(
+        "hsmd: AWS CloudHSM would have rejected these requests (--hsm-type and --mode reject them here too):",
+    );
+    for (row, count) in counts {
+        let types: Vec<_> = row.types.iter().map(ToString::to_string).collect();
+        let requests = counted(usize::try_from(count).unwrap_or(usize::MAX), "request");
+        report(&format!(
+            "  {}: {requests}\n    rejected by: {}\n    instead: {}",
+            row.operation,
+            types.join(", "),
+            row.remedy
+        ));
+    }
+}
+
 /// Writes the configurations of the consoles and of the PKCS #11 library, with the ports that the system chose.
 fn write_configs(dev: &Dev, folder: &Path) -> Result<[PathBuf; 2], String> {
-    let sockets = dev.dials.iter().filter_map(|dial| match &dial.address {
-        Address::Socket(socket) => Some((socket.ip().to_string(), socket.port())),
-        Address::Named(..) => None,
-    });
-    let (sockets, ca): (Vec<_>, _) = (sockets.collect(), folder.join("customerCA.crt"));
-    let servers = sockets.iter().map(|(hostname, port)| ServerConfig::new(hostname, *port, &ca));
-    Ok([
-        write(folder.join("console.cfg"), &Config::of(servers))?,
-        write(folder.join("applications.cfg"), &Pkcs11Config::of(&sockets, &ca))?,
-    ])
+    let (console, applications) = configs(&dev.members(), folder);
+    Ok([write(folder.join("console.cfg"), &console)?, write(folder.join("applications.cfg"), &applications)?])
 }
 
 fn write(path: PathBuf, config: &impl Serialize) -> Result<PathBuf, String> {
@@ -122,11 +156,18 @@ fn done<R>(changed: Result<client::ask::Answers<R>, Unchanged<R>>) -> Result<(),
 }
 
 /// The PKCS #11 library: beside this program, as cargo builds it, or where the package puts it.
-fn library() -> Option<PathBuf> {
-    let program = env::current_exe().ok()?;
-    let folder = program.parent()?;
-    let name = "libcloudhsm_pkcs11.so";
+fn library() -> Result<PathBuf, String> {
+    let program = env::current_exe().unwrap_or_default();
+    let name = format!("libcloudhsm_pkcs11{}", env::consts::DLL_SUFFIX);
     // Installed beside the programs, or as cargo leaves it after a build for tests.
-    let places = [folder.join(name), folder.join("../lib").join(name), folder.join("deps").join(name)];
-    places.into_iter().find(|path| path.exists())
+    let places = ["", "../lib", "deps"].map(|place| program.with_file_name(place).join(&name));
+    places.iter().find(|path| path.exists()).cloned().ok_or_else(|| {
+        let [beside, installed, _] = places.each_ref().map(|path| path.display());
+        let effect = env::var("PKCS11_MODULE_PATH")
+            .map_or_else(|_| "is not set".to_owned(), |other| format!("still names {other}"));
+        format!(
+            "hsmd: warning: no PKCS #11 library at {beside} or {installed}, so PKCS11_MODULE_PATH {effect}\n\
+             `cargo install` omits it: run `cargo build --release`, and copy target/release/{name} there"
+        )
+    })
 }

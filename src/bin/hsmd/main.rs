@@ -1,15 +1,17 @@
 //! The software HSM.
 
 mod audit;
+mod cluster;
 mod daemon;
 mod exec;
+mod fault;
 mod next;
 mod service;
 
 use std::alloc::System;
 use std::fmt::Display;
 use std::io::{Write, stderr, stdin};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::panic;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -25,10 +27,7 @@ use daemon::Options;
 use hsm::Unlock;
 use hsmd::faults::Direction;
 use hsmd::provisioning::backup::{self, Backup};
-use hsmd::provisioning::clone::clone_cluster;
-use hsmd::provisioning::init::{self, Names, NewCluster};
-use hsmd::provisioning::initialize::{Given, Signed, Source, initialize};
-use hsmd::provisioning::pki::Vouching;
+use hsmd::provisioning::init::{self};
 use hsmd::provisioning::unlock;
 use hsmd::provisioning::zeroize::Doomed;
 use hsmd::storage::settings::HashCost;
@@ -90,7 +89,7 @@ enum Command {
     },
     /// Make and initialize whole clusters
     #[command(subcommand)]
-    Cluster(Cluster),
+    Cluster(cluster::Cluster),
     /// Serve all HSMs of a cluster's folder, or the one in an HSM's folder, until SIGTERM or SIGINT
     Run {
         /// A cluster's folder, or an HSM's
@@ -117,14 +116,10 @@ enum Command {
     Service(service::Service),
     /// Run a program, such as a test suite, with a cluster of its own that is gone afterwards
     #[command(after_help = exec::VARIABLES)]
-    Exec {
-        /// How many HSMs
-        #[arg(long, default_value_t = 2)]
-        nodes: u32,
-        /// The program and its arguments
-        #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true, value_name = "PROGRAM")]
-        command: Vec<String>,
-    },
+    Exec(exec::Exec),
+    /// Inject a fault into a running HSM, or end it
+    #[command(after_help = fault::FAULTS)]
+    Fault(fault::Fault),
     /// Write an encrypted backup of one HSM, running or stopped
     Backup {
         /// The HSM's folder
@@ -172,52 +167,6 @@ enum Command {
     },
 }
 
-#[derive(Subcommand)]
-enum Cluster {
-    /// Make the folder of a new cluster: its HSMs, its CA or CSR, and the console's configuration
-    Init {
-        /// The folder to make
-        #[arg(long)]
-        dir: PathBuf,
-        /// How many HSMs
-        #[arg(long, default_value_t = 3)]
-        nodes: u32,
-        /// The HSMs get the addresses after this one
-        #[arg(long, default_value_t = Ipv4Addr::new(127, 0, 1, 0))]
-        net: Ipv4Addr,
-        /// Their port
-        #[arg(long, default_value_t = 2225)]
-        port: u16,
-        /// Make no CA, but a CSR for the cluster's owner to sign; see `hsmd cluster initialize`
-        #[arg(long)]
-        csr: bool,
-        /// Clone the HSM in this backup: the same users, keys and CA
-        #[arg(long, value_name = "FILE", conflicts_with = "csr")]
-        from_backup: Option<PathBuf>,
-        /// The file with the backup's key [default: the backup's name and .key]
-        #[arg(long, requires = "from_backup")]
-        key_file: Option<PathBuf>,
-        /// The node id of the clone's first HSM; each HSM of a clone family needs another [default: after the original's]
-        #[arg(long, requires = "from_backup")]
-        first_node: Option<u32>,
-    },
-    /// Install the certificate that the owner's CA made from the CSR; the cluster must be stopped
-    Initialize {
-        /// The cluster's folder
-        #[arg(long)]
-        dir: PathBuf,
-        /// The certificate that the owner's CA made from the CSR (PEM)
-        #[arg(long, required_unless_present = "member", requires = "trust_anchor")]
-        signed_cert: Option<PathBuf>,
-        /// The owner's CA, customerCA.crt: self-signed, RSA-2048 or RSA-4096 (PEM)
-        #[arg(long, requires = "signed_cert")]
-        trust_anchor: Option<PathBuf>,
-        /// The folder of another HSM of the cluster, which has both certificates: for one HSM that was zeroized
-        #[arg(long, value_name = "HSM_DIR", conflicts_with_all = ["signed_cert", "trust_anchor"])]
-        member: Option<PathBuf>,
-    },
-}
-
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     start_log(arguments.log_format);
@@ -241,13 +190,14 @@ fn main() -> ExitCode {
 fn carry_out(command: Command) -> Result<(), String> {
     match command {
         Command::Init { dir, listen, node_id } => init_one(&dir, listen, node_id),
-        Command::Cluster(command) => cluster(command),
+        Command::Cluster(command) => cluster::carry_out(command),
         Command::Backup { dir, out, key_file } => write_backup(&dir, &out, key_file),
         Command::CheckBackup { file, key_file } => check_backup(&file, key_file),
         Command::Run { dir, listen, metrics, faults } => run(&dir, Options { listen, metrics, faults }),
         Command::Wait { dir, timeout } => ready::wait(&dir, Duration::from_secs(timeout)).map_err(text),
         Command::Service(service) => service::carry_out(service),
-        Command::Exec { nodes, command } => exec::exec(nodes, &command),
+        Command::Exec(exec) => exec::exec(exec),
+        Command::Fault(fault) => fault::inject(fault),
         Command::Audit { command: Some(command), .. } => audit::carry_out(command),
         Command::Audit { command: None, dir, json } => audit::print_log(&dir.unwrap_or_default(), json),
         Command::Unlock { dir, user_type, name } => unlock(&dir, &user_type, name),
@@ -302,39 +252,6 @@ fn init_one(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), String> 
     next::run_and_log_in("Made", dir, Users::New)
 }
 
-fn cluster(command: Cluster) -> Result<(), String> {
-    ignore_signals()?;
-    match command {
-        Cluster::Init { dir, nodes, net, port, csr, from_backup, key_file, first_node } => {
-            let vouching = if csr { Vouching::SignsCsr } else { Vouching::MadeHere };
-            let (names, password_hash) = (Names::Random, HashCost::default());
-            let new = NewCluster { nodes, net, port, names, password_hash, vouching };
-            if let Some(file) = from_backup {
-                let backup = read_backup(&file, key_file)?;
-                clone_cluster(&dir, &new, &backup, first_node).map_err(text)?;
-                next::warn_of_shared_addresses(&dir, &backup.settings.members);
-                return next::run_and_log_in("Made", &dir, Users::OfBackup);
-            }
-            match init::cluster(&dir, &new).map_err(text)? {
-                Some(csr) => next::sign(&dir, &csr),
-                None => next::run_and_log_in("Made", &dir, Users::New),
-            }
-        }
-        Cluster::Initialize { dir, signed_cert, trust_anchor, member } => {
-            let signed = match (signed_cert, trust_anchor, member) {
-                (Some(certificate), Some(trust_anchor), _) => Signed {
-                    certificate: Given::file(certificate),
-                    trust_anchor: Given::file(trust_anchor),
-                    from: Source::Owner,
-                },
-                (_, _, member) => Signed::by_member(&member.unwrap_or_default()),
-            };
-            initialize(&dir, &signed).map_err(text)?;
-            next::run_and_log_in("Initialized", &dir, Users::New)
-        }
-    }
-}
-
 fn write_backup(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(), String> {
     let key_file = key_file.unwrap_or_else(|| backup::key_file(out));
     Backup::of(dir).and_then(|backup| backup.write(out, &key_file)).map_err(text)?;
@@ -374,7 +291,6 @@ fn unlock(dir: &Path, user_type: &str, name: String) -> Result<(), String> {
 }
 
 fn zeroize(dir: &Path) -> Result<(), String> {
-    ignore_signals()?;
     let doomed = Doomed::open(dir).map_err(text)?;
     let hsm_id = doomed.hsm_id().to_owned();
     print(&format!(
@@ -386,6 +302,7 @@ fn zeroize(dir: &Path) -> Result<(), String> {
     if typed.trim() != hsm_id {
         return Err(format!("not zeroized: that is not {hsm_id}"));
     }
+    ignore_signals()?;
     doomed.zeroize().map_err(text)?;
     print(&format!("Zeroized {hsm_id}\n"))
 }

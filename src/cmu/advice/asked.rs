@@ -4,7 +4,7 @@ use crate::cmu::arguments::{KEY_HANDLE, USER_NAME, USER_TYPE};
 use crate::cmu::{COMMANDS, Command};
 use crate::command::{Argument, Given, Kind};
 use protocol::key::KeyHandle;
-use protocol::user::UserType;
+use protocol::user::{UserId, UserType};
 
 /// A command, with what its arguments name.
 pub(super) struct Asked<'l> {
@@ -12,6 +12,8 @@ pub(super) struct Asked<'l> {
     /// The type and the name, if the command takes both.
     pub(super) user: Option<(UserType, &'l str)>,
     pub(super) key: Option<KeyHandle>,
+    /// The users that a key is to be shared with, or no longer.
+    pub(super) sharers: Vec<UserId>,
 }
 
 impl<'l> Asked<'l> {
@@ -24,7 +26,10 @@ impl<'l> Asked<'l> {
         };
         let user = word(&USER_TYPE).map(UserType::parse).zip(word(&USER_NAME));
         let key = word(&KEY_HANDLE).and_then(|word| word.parse().ok()).map(KeyHandle);
-        Self { command, user, key }
+        let ids = command.arguments.iter().find(|argument| argument.kind == Kind::UserIds);
+        let sharers =
+            given.as_ref().zip(ids).and_then(|(given, ids)| given.users(ids).ok()).unwrap_or_default();
+        Self { command, user, key, sharers }
     }
 
     /// The line to type if it was about this user; a password is asked for.

@@ -9,6 +9,9 @@ mod approvals;
 mod asked;
 mod owner;
 mod refusals;
+mod sharing;
+
+pub(super) use self::owner::of_scope;
 
 use self::asked::Asked;
 use self::refusals::{WayOut, way_out};
@@ -23,7 +26,7 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
         return None;
     }
     let asked = Asked::read(command, arguments);
-    let Some((failure, servers)) = first_failure(session) else { return owner::of_scope(session) };
+    let Some((failure, servers)) = first_failure(session) else { return of_scope(session) };
     match failure {
         Failure::Refused(refusal) => after(session, &asked, way_out(refusal), &servers),
         Failure::Limited => owner::needed(session, *servers.first()?),
@@ -49,7 +52,8 @@ fn after(session: &mut Session<'_>, asked: &Asked<'_>, way_out: WayOut, servers:
     match way_out {
         WayOut::Said => None,
         WayOut::Line(line) => Some(line.to_owned()),
-        WayOut::Help => Some(format!("help {} says what it takes", asked.command.name)),
+        WayOut::Help => sharing::obstacle(session, asked, servers)
+            .or_else(|| Some(format!("help {} says what it takes", asked.command.name))),
         WayOut::LogIn => Some(account::log_in(asked)),
         WayOut::LogInAsAnother => Some(account::log_in_as_another(session, asked, *servers.first()?)),
         WayOut::Account => account::after_login(session, asked, servers),

@@ -7,7 +7,7 @@ use protocol::certificate::{CertificateKind, GetCertificate};
 use wire::certificate::Distrust;
 
 /// For a command that has asked no server, such as `enable_e2e`.
-pub(super) fn of_scope(session: &mut Session<'_>) -> Option<String> {
+pub(in crate::cmu) fn of_scope(session: &mut Session<'_>) -> Option<String> {
     let is_limited = |number: &usize| {
         session.server(*number).is_some_and(|server| server.is_connected() && server.limitation().is_some())
     };

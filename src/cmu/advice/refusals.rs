@@ -67,10 +67,12 @@ pub(super) fn way_out(refusal: Refusal) -> WayOut {
         R::DigestUnsigned => Line("Sign the file as it is now: cloudhsm_mgmt_util sign"),
         R::OlderRelease => Line("Update the program of the HSM, and start it again"),
         R::Reserved => Line("Repeat the command when the other client is done"),
-R::ShuttingDown => Line("Repeat the command when the HSM runs again"),
+        R::ShuttingDown => Line("Repeat the command when the HSM runs again"),
 
         R::UserExists
-        | R::PasswordChanged | R::LoginEnded | R::PasswordLength
+        | R::PasswordChanged
+        | R::LoginEnded
+        | R::PasswordLength
         | R::TooManyUsers
         | R::StoreFailure
         | R::OperationIdReused
@@ -95,6 +97,13 @@ R::ShuttingDown => Line("Repeat the command when the HSM runs again"),
         // No command of the console uses keys.
         R::KeyNotDestroyable
         | R::KeyUnfit
+        | R::Busy
+        | R::NotInFipsMode
+        | R::RsaPkcs1InFipsMode
+        | R::WeakHash
+        | R::NeedsHsm2m
+        | R::DataTooLong
+        | R::DuplicateKeyId
         | R::BadSignature
         | R::KeyNotExtractable
         | R::TrustedKeyNeeded

@@ -27,7 +27,7 @@ impl Action for GetHsmInfo {
             session.console.print(&format!("Getting HSM Info on {nodes} nodes\n"));
         }
         read(session, COMMAND.name, DescribeHsm, |server, hsm| {
-            hsm_info(&format!("Server {}", server.number()), &hsm)
+            hsm_info(&format!("Server {}", server.number()), &hsm, server.cluster_type())
         })
     }
 }

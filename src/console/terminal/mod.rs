@@ -14,6 +14,7 @@
 
 mod editor;
 mod face;
+mod hints;
 mod history;
 mod keyboard;
 mod secrets;
@@ -298,6 +299,14 @@ impl Console for Terminal {
         match self.reader {
             Reader::Anybody => {}
             Reader::Person => self.print(&format!("{what}\n")),
+        }
+    }
+
+    fn hint(&mut self, what: &str) {
+        match self.reader {
+            _ if !hints::are_wanted() => {}
+            Reader::Anybody => hints::lines(what).for_each(|line| super::report(&line)),
+            Reader::Person => self.advise(what),
         }
     }
 

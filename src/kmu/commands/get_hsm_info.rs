@@ -24,8 +24,11 @@ impl Action for GetHsmInfo {
         let answers = session.perform(&session.everywhere(), DescribeHsm);
         let mut text = String::new();
         for (node, hsm) in &answers {
-            if let Ok(hsm) = hsm {
-                text.push_str(&format!("\n{}", hsm_info(&format!("Node {node}"), hsm)));
+            if let (Ok(hsm), Some(server)) = (hsm, session.cluster.servers().get(*node)) {
+                text.push_str(&format!(
+                    "\n{}",
+                    hsm_info(&format!("Node {node}"), hsm, server.cluster_type())
+                ));
             }
         }
         let states = states(&answers);

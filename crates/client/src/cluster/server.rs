@@ -8,6 +8,7 @@ use tokio::task::JoinHandle;
 
 use super::login::{LoggedIn, LoginEffect};
 use files::config::ServerConfig;
+use protocol::ClusterType;
 use wire::Limits;
 use wire::anchor::{Anchor, AnchorError};
 use wire::certificate::Distrust;
@@ -70,6 +71,7 @@ pub struct Server {
     link: Option<Link>,
     standing: Standing,
     hsm_id: Option<String>,
+    cluster_type: ClusterType,
     login: Option<LoggedIn>,
     /// A call that has the link, and that nobody waits for.
     pub(super) overdue: Option<JoinHandle<(Option<Link>, LoginEffect)>>,
@@ -80,6 +82,15 @@ enum Standing {
     Trusted,
     Limited(Limitation),
     Down(String),
+}
+
+impl Limitation {
+    /// The next step, if the CA certificate is missing. The original's message does not name the path.
+    #[must_use]
+    pub fn remedy(&self) -> Option<String> {
+        let Self::NoAnchor(AnchorError::Missing(path)) = self else { return None };
+        Some(format!("copy the cluster's customerCA.crt to {}", path.display()))
+    }
 }
 
 impl Dial {
@@ -145,7 +156,16 @@ impl Dial {
 impl Server {
     pub(crate) fn new(number: usize, dial: Arc<Dial>) -> Self {
         let standing = Standing::Down("not connected yet".to_owned());
-        Self { number, dial, overdue: None, link: None, standing, hsm_id: None, login: None }
+        Self {
+            number,
+            dial,
+            overdue: None,
+            link: None,
+            standing,
+            hsm_id: None,
+            cluster_type: ClusterType::default(),
+            login: None,
+        }
     }
 
     /// The server's place in the configuration, counted from 0.
@@ -170,6 +190,12 @@ impl Server {
     #[must_use]
     pub fn hsm_id(&self) -> Option<&str> {
         self.hsm_id.as_deref()
+    }
+
+    /// The type that the HSM announced when it was last connected.
+    #[must_use]
+    pub fn cluster_type(&self) -> ClusterType {
+        self.cluster_type
     }
 
     /// The user who is logged in there, or was when the connection was lost.
@@ -229,6 +255,7 @@ impl Server {
         // to log in again.
         if let Some(link) = &self.link {
             self.login = None;
+            self.cluster_type = link.cluster_type();
             self.hsm_id = Some(link.hsm_id().to_owned());
         }
     }

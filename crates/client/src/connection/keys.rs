@@ -118,7 +118,7 @@ impl Connection {
 
     /// Whether an HSM that has the key answers promptly now.
     pub async fn reaches(&mut self, key: &Key) -> bool {
-        self.prepare(Effort::Fresh).await;
+        self.prepare(Effort::Routine).await;
         key.holders.iter().any(|number| self.is_ready(*number))
     }
 

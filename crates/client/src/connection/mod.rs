@@ -11,6 +11,7 @@ mod probe;
 use std::collections::BTreeMap;
 use std::mem::take;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::ask::{Answers, NotDone, ask_one_this, not_asked};
 use crate::cluster::{Cluster, Failure, Patience, Pending, Question, Server};
@@ -79,6 +80,12 @@ impl Connection {
         format!("server {number}({})", name.unwrap_or_default())
     }
 
+    /// The cluster's type, once an HSM has answered.
+    #[must_use]
+    pub fn cluster_type(&self) -> protocol::ClusterType {
+        self.shared.state().membership.cluster_type()
+    }
+
     /// Those of its client.
     #[must_use]
     pub fn settings(&self) -> &Settings {
@@ -130,8 +137,26 @@ impl Connection {
         self.cluster.close().await;
     }
 
-    /// The one failover loop. Where keys were last seen is only a hint: every member is asked before a call fails.
+    /// Retries a throttled request three times, with exponential backoff, as AWS's retry mode `standard` does.
     async fn fail_over<O: Operation>(
+        &mut self,
+        keys: &[&Key],
+        question: &Question<O>,
+        pace: Pace,
+    ) -> Result<(usize, O::Reply), Error> {
+        let mut pauses = [50, 100, 200].map(Duration::from_millis).into_iter();
+        loop {
+            match (self.try_members(keys, question, pace).await, pauses.next()) {
+                (Err(Error::Refused(Refusal::Busy)), Some(pause)) if self.settings().retries => {
+                    tokio::time::sleep(pause).await;
+                }
+                (result, _) => return result,
+            }
+        }
+    }
+
+    /// The one failover loop. Where keys were last seen is only a hint: every member is asked before a call fails.
+    async fn try_members<O: Operation>(
         &mut self,
         keys: &[&Key],
         question: &Question<O>,
@@ -151,6 +176,7 @@ impl Connection {
                 let failure = match self.attempt(number, question, is_hedged && self.settings().retries).await
                 {
                     Some(Ok(reply)) => return Ok((number, reply)),
+                    Some(Err(busy @ Failure::Refused(Refusal::Busy))) if self.settings().retries => busy,
                     Some(Err(Failure::Refused(refusal))) if !is_local(refusal) => {
                         return Err(Error::Refused(refusal));
                     }

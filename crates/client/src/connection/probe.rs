@@ -233,10 +233,12 @@ async fn probe(mut alone: Cluster, number: usize, shared: Arc<Shared>) -> Probed
 async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> Answer<Seen> {
     let server = alone.servers.get_mut(number).ok_or(Failure::Interrupted)?;
     if let Some(limitation) = server.limitation() {
-        return Err(Failure::NotReached(limitation.to_string()));
+        let remedy = limitation.remedy().map(|remedy| format!("; {remedy}")).unwrap_or_default();
+        return Err(Failure::NotReached(format!("{limitation}{remedy}")));
     }
     let (hsm_id, presented) =
         (server.hsm_id().unwrap_or_default().to_owned(), server.certificate().unwrap_or_default());
+    let cluster_type = server.cluster_type();
     let members = ask_single(alone, number, ListMembers).await?;
     let before = shared.state().membership.endpoints.get(number).and_then(|endpoint| endpoint.seen.clone());
     let node_id = match before.filter(|before| before.hsm_id == hsm_id) {
@@ -261,5 +263,5 @@ async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> Answer
     if is_foreign {
         return Err(Failure::NotReached(format!("{hsm_id} of another cluster is at this address")));
     }
-    Ok(Seen { hsm_id, node_id, cluster_key, members })
+    Ok(Seen { hsm_id, node_id, cluster_key, cluster_type, members })
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::format::{Format, explain};
 use super::lenient::Lenient;
+use super::relocation::relocate;
 use super::warning::{Oddity, Warning};
 use crate::{Text, UnreadableFile, unreadable};
 use protocol::message::PORT;
@@ -17,6 +18,8 @@ pub struct Config {
     #[serde(default)]
     scard: Scard,
     servers: Vec<ServerConfig>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    created_in: Option<PathBuf>,
     #[serde(skip)]
     warnings: Vec<Warning>,
 }
@@ -111,7 +114,7 @@ impl Config {
         Self::from_text(path, &Text::decode(&content).map_err(unreadable(path))?)
     }
 
-    /// Parses a file's text; `path` is only for the error.
+    /// Parses a file's text; `path` is for errors and relative paths.
     ///
     /// # Errors
     ///
@@ -126,6 +129,9 @@ impl Config {
             let twice = Oddity::Twice { hostname: server.hostname.clone(), port: server.port };
             lenient.add("servers", index, twice);
         }
+        for e2e in config.servers.iter_mut().filter_map(|server| server.e2e_encryption.as_mut()) {
+            relocate(&mut e2e.owner_cert_path, config.created_in.as_deref(), path);
+        }
         config.warnings = lenient.warnings(path);
         if config.servers().next().is_none() {
             return Err(ConfigError::NoServer(path.to_owned()));
@@ -136,13 +142,19 @@ impl Config {
     /// A configuration of these servers.
     pub fn of(servers: impl IntoIterator<Item = ServerConfig>) -> Self {
         let servers = servers.into_iter().collect();
-        Self { scard: Scard::default(), servers, warnings: Vec::new() }
+        Self { scard: Scard::default(), servers, created_in: None, warnings: Vec::new() }
     }
 
     /// The enabled servers, in the order of their numbers. One that is listed twice is one server.
     pub fn servers(&self) -> impl Iterator<Item = &ServerConfig> {
         let enabled = self.servers.iter().enumerate().filter(|(_, server)| server.is_enabled());
         enabled.filter(|(index, _)| !self.is_twice(*index)).map(|(_, server)| server)
+    }
+
+    /// Makes the paths below this directory relative to the file, wherever it is read from.
+    #[must_use]
+    pub fn created_in(self, directory: &Path) -> Self {
+        Self { created_in: Some(directory.to_owned()), ..self }
     }
 
     /// Things that the file should not have.

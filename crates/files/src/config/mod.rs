@@ -5,6 +5,7 @@ mod console;
 mod format;
 mod lenient;
 mod pkcs11;
+mod relocation;
 mod warning;
 
 pub use client::{ClientConfig, KeyConfig};

@@ -11,6 +11,7 @@ use super::client::DAEMON_PORT;
 use super::console::{ConfigError, ServerConfig};
 use super::format::{Format, explain};
 use super::lenient;
+use super::relocation::relocate;
 use super::warning::Warning;
 use crate::{Text, unreadable};
 use protocol::message::PORT;
@@ -22,6 +23,8 @@ pub struct Pkcs11Config {
     /// The library's log.
     #[serde(default)]
     pub logging: Log,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    created_in: Option<PathBuf>,
     #[serde(skip)]
     warnings: Vec<Warning>,
 }
@@ -71,6 +74,8 @@ struct Options {
     /// Off by default, too.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     enable_ecdh_without_kdf: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    enable_ecdsa_with_weak_hash_function: bool,
     /// `off` has the library ask an HSM only once.
     #[serde(skip_serializing_if = "Option::is_none")]
     default_retry_mode: Option<String>,
@@ -107,21 +112,30 @@ impl Pkcs11Config {
         Self::from_text(path, &Text::decode(&content).map_err(unreadable(path))?)
     }
 
-    /// Parses a file's text; `path` is only for the error.
+    /// Parses a file's text; `path` is for errors and relative paths.
     ///
     /// # Errors
     ///
     /// If it is not a configuration with an enabled server in each cluster.
     pub fn from_text(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let read = lenient::read::<Self>(path, text);
-        let (config, warnings) = read.map_err(|message| {
+        let (mut config, warnings) = read.map_err(|message| {
             ConfigError::Invalid(path.to_owned(), explain(text, &[Format::Pkcs11], message))
         })?;
         let has_server = |cluster: &Pkcs11Cluster| cluster.servers.iter().any(|server| server.enable);
         if config.clusters.is_empty() || !config.clusters().all(has_server) {
             return Err(ConfigError::NoServer(path.to_owned()));
         }
+        for Entry { cluster, .. } in &mut config.clusters {
+            relocate(&mut cluster.hsm_ca_file, config.created_in.as_deref(), path);
+        }
         Ok(Self { warnings, ..config })
+    }
+
+    /// Makes the paths below this directory relative to the file, wherever it is read from.
+    #[must_use]
+    pub fn created_in(self, directory: &Path) -> Self {
+        Self { created_in: Some(directory.to_owned()), ..self }
     }
 
     /// Things that the file should not have.
@@ -147,14 +161,13 @@ impl Pkcs11Config {
             options: Options {
                 disable_key_availability_check: servers.len() < 2,
                 enable_certificate_storage: true,
-                enable_ecdh_without_kdf: false,
-                default_retry_mode: None,
-                failover_timeout_ms: None,
+                ..Options::default()
             },
         };
         Self {
             clusters: vec![Entry { kind: hsm1(), cluster }],
             logging: Log::default(),
+            created_in: None,
             warnings: Vec::new(),
         }
     }
@@ -195,6 +208,12 @@ impl Pkcs11Cluster {
     #[must_use]
     pub fn derives_bare(&self) -> bool {
         self.options.enable_ecdh_without_kdf
+    }
+
+    /// Whether ECDSA may sign a hash that is weaker than the curve in FIPS mode.
+    #[must_use]
+    pub fn allows_weak_ecdsa(&self) -> bool {
+        self.options.enable_ecdsa_with_weak_hash_function
     }
 
     /// Whether an HSM that does not answer is asked again.

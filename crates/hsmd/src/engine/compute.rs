@@ -9,7 +9,7 @@ use crate::cryptography::keys::{self, Fresh};
 use crate::cryptography::signing::{self, NotVerified};
 use crate::cryptography::wrapping::{NotWrapped, WrappingKey, unwrap, unwrap_key, wrap};
 use crate::storage::vault::Vault;
-use crypto::sealing::seal;
+use crypto::sealing::{seal, seal_data};
 use hsm::{Computation, Computed, Material, NewKey};
 use protocol::Refusal;
 use protocol::key::{KeyType, PublicKeyInfo, SignScheme};
@@ -53,7 +53,7 @@ pub fn compute(vault: &Vault, what: &Computation) -> Result<Computed, Refusal> {
         }
         Computation::Decrypt { key, mechanism, encrypted, recipient } => {
             let data = data::decrypt(mechanism, &open(vault, key)?, encrypted).map_err(|_| NOT_UNWRAPPED)?;
-            seal(recipient, &data).map(Computed::Sealed).map_err(|_| Refusal::InvalidInput)
+            seal_data(recipient, &data).map(Computed::Sealed).map_err(|_| Refusal::InvalidInput)
         }
         Computation::Authenticate { key, mechanism, data } => {
             let code = data::authenticate(*mechanism, &open(vault, key)?, data.expose());

@@ -157,6 +157,7 @@ impl Core {
             attempt.caller,
             &self.published.env(&self.members, &attempt),
         );
+        self.published.count_violations(hsm, &attempt, &decision);
         let Decision { verdict, mut events, by_stranger } = decision;
         if let (Some(deed), Some(address)) = (by_stranger, self.open.get(&attempt.caller)) {
             self.strangers.note(deed, *address);

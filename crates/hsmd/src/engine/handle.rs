@@ -75,6 +75,17 @@ impl Engine {
         TrustedClients(Arc::clone(&self.published))
     }
 
+    /// The type whose restrictions the HSM enforces.
+    #[must_use]
+    pub fn cluster_type(&self) -> protocol::ClusterType {
+        self.published.cluster_type()
+    }
+
+    /// Counts violations from now on. Only the first call has an effect.
+    pub fn count_violations(&self, violations: &Arc<super::Violations>) {
+        self.published.violations.get_or_init(|| Arc::clone(violations));
+    }
+
     /// Opens a session for a client; `None` if the HSM is stopping.
     pub async fn open(&self, client: IpAddr) -> Option<SessionId> {
         let (sender, receiver) = oneshot::channel();

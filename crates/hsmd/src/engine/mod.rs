@@ -19,7 +19,10 @@ mod shared_store;
 pub mod status;
 mod store_recovery;
 mod task;
+mod violations;
 pub mod worker;
 
 pub use attempt::Attempt;
 pub use handle::{Engine, TrustedClients};
+
+pub use violations::Violations;

@@ -3,13 +3,15 @@
 //! Its `core` publishes every state after it is durable and before anybody is answered from it. So whoever has an answer
 //! finds what it says, and nobody sees what a crash could undo.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 
+use super::Violations;
 use super::attempt::Attempt;
 use super::clock::Clock;
 use hsm::{Certificates, Decision, Env, Hsm, Verdict};
+use protocol::ClusterType;
 use protocol::device::Member;
 use protocol::message::Round;
 use protocol::mutual_tls::MutualTls;
@@ -22,6 +24,8 @@ pub(super) struct Published {
     pub(super) max_connections: u32,
     pub(super) certificates: Certificates,
     pub(super) clock: Clock,
+    /// Set only if somebody reads them: counting can take a pass over all keys.
+    pub(super) violations: OnceLock<Arc<Violations>>,
 }
 
 impl Published {
@@ -33,7 +37,7 @@ impl Published {
         clock: Clock,
     ) -> Self {
         let state = ArcSwap::from_pointee((hsm.clone(), Arc::clone(members)));
-        Self { state, max_connections, certificates, clock }
+        Self { state, max_connections, certificates, clock, violations: OnceLock::new() }
     }
 
     pub(super) fn publish(&self, hsm: &Hsm, members: &Arc<[Member]>) {
@@ -52,8 +56,20 @@ impl Published {
         let (hsm, members) = &**self.state.load();
         let decision =
             hsm.decide(&attempt.request, attempt.round, attempt.caller, &self.env(members, attempt));
-        let Decision { verdict, events, by_stranger } = decision;
-        (events.is_empty() && by_stranger.is_none()).then_some(verdict)
+        (decision.events.is_empty() && decision.by_stranger.is_none()).then(|| {
+            self.count_violations(hsm, attempt, &decision);
+            decision.verdict
+        })
+    }
+
+    pub(super) fn cluster_type(&self) -> ClusterType {
+        self.state.load().0.cluster_type()
+    }
+
+    pub(super) fn count_violations(&self, hsm: &Hsm, attempt: &Attempt, decision: &Decision) {
+        if let Some(violations) = self.violations.get() {
+            violations.count(hsm, attempt, decision);
+        }
     }
 
     pub(super) fn env<'a>(&'a self, members: &'a [Member], attempt: &'a Attempt) -> Env<'a> {

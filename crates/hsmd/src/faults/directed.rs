@@ -6,6 +6,7 @@ use std::sync::Weak;
 
 use super::{Direction, Relay, RelayError, What};
 use crate::engine::clock::Clock;
+use crate::serving::condition::Condition;
 use crate::serving::run::{RunError, Running, lose};
 use crate::serving::shared::Shared;
 use protocol::Refusal;
@@ -81,7 +82,12 @@ impl Directed {
     }
 
     async fn obey(&self, what: &What) -> Result<(), DirectError> {
+        if let Some(condition) = what.condition() {
+            self.hsm.upgrade().ok_or(RelayError::Stopped)?.gate.set(condition);
+        }
         match what {
+            What::Condition(Condition::Down) => self.relay.hang_up().await,
+            What::Condition(_) => {}
             What::Door(door) => self.relay.set_door(*door).await?,
             What::Fault(calls, fault) => self.relay.fail_after(*calls, *fault),
             What::Restarts => self.relay.hang_up().await,

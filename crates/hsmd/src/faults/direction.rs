@@ -5,6 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use super::{Door, Fault};
+use crate::serving::condition::Condition;
 use hsm::Lost;
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
@@ -32,6 +33,8 @@ pub enum What {
     Lacks(Lost),
     /// `clock +10 minutes`, `server 1 clock +1 day`
     ClockAhead(Duration),
+    /// `server 1 is down`, `hangs`, `is slow by 200 ms`, `is busy`, `is busy for 3`
+    Condition(Condition),
 }
 
 /// Words that are no direction.
@@ -39,9 +42,21 @@ pub enum What {
 #[error(
     "{0}: not a fault; they are: server N refuses | stalls | is no HSM | has another key | is back | restarts | \
      lacks TYPE NAME | lacks key HANDLE | clock +N minutes (hours, days); and server N dies | stalls | hangs up | \
-     loses an answer | sends garbage after N"
+     loses an answer | sends garbage after N; and server N is down | hangs | is slow by N ms | is busy | is busy for N"
 )]
 pub struct NoDirection(String);
+
+impl What {
+    /// The part that the HSM does itself, without a relay.
+    #[must_use]
+    pub fn condition(&self) -> Option<Condition> {
+        match self {
+            Self::Condition(condition) => Some(*condition),
+            Self::Door(Door::Open) => Some(Condition::Up),
+            Self::Door(_) | Self::Fault(..) | Self::Restarts | Self::Lacks(_) | Self::ClockAhead(_) => None,
+        }
+    }
+}
 
 impl fmt::Display for Direction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -55,6 +70,7 @@ impl FromStr for Direction {
     fn from_str(text: &str) -> Result<Self, NoDirection> {
         let words: Vec<&str> = text.split_whitespace().collect();
         let (server, rest) = match words.as_slice() {
+            ["server", "all", rest @ ..] => (Some(None), rest),
             ["server", number, rest @ ..] => (number.parse().ok().map(Some), rest),
             rest @ ["clock", ..] => (Some(None), rest),
             _ => (None, [].as_slice()),
@@ -73,6 +89,13 @@ fn what(words: &[&str]) -> Option<What> {
             UserType::Unknown => return None,
             user_type => What::Lacks(Lost::User(user_type, (*name).to_owned())),
         },
+        ["is", "down"] => What::Condition(Condition::Down),
+        ["hangs"] => What::Condition(Condition::Hung),
+        ["is", "slow", "by", delay, "ms"] => {
+            What::Condition(Condition::Slow(Duration::from_millis(delay.parse().ok()?)))
+        }
+        ["is", "busy"] => What::Condition(Condition::Busy(None)),
+        ["is", "busy", "for", requests] => What::Condition(Condition::Busy(Some(requests.parse().ok()?))),
         ["restarts"] => What::Restarts,
         [words @ .., "after", calls] => What::Fault(calls.parse().ok()?, Fault::parse(&words.join(" "))?),
         words => What::Door(Door::parse(&words.join(" "))?),

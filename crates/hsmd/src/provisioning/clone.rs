@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use super::backup::Backup;
-use super::init::{InitError, MAX_NODES, NewCluster, identity, listen_address, members, write_configs};
+use super::client_files::write_configs;
+use super::init::{InitError, MAX_NODES, NewCluster, Options, identity, members};
 use super::pki::{Hardware, Maker};
 use crate::engine::clock::Clock;
 use crate::storage::folder::{
@@ -13,8 +14,8 @@ use crate::storage::private_files::{WriteError, make_folder, make_private, new_f
 use crate::storage::settings::Settings;
 use crate::storage::store::Store;
 use crate::storage::vault::{CryptoFailed, random_key};
-use hsm::Identity;
 use hsm::audit::AuditRecord;
+use hsm::{Event, Identity};
 use protocol::key::HANDLES_PER_NODE;
 
 /// Makes the folder of a cloned cluster. Its HSMs have ids of their own, and node ids from `first_node` on, by default
@@ -31,6 +32,37 @@ pub fn clone_cluster(
     backup: &Backup,
     first_node: Option<u32>,
 ) -> Result<(), InitError> {
+    create_clone(dir, new, backup, first_node, &Options::default())
+}
+
+/// As [`clone_cluster`], with options.
+///
+/// # Errors
+///
+/// As there, and if the backup cannot be restored to the type.
+pub fn clone_cluster_with(
+    dir: &Path,
+    new: &NewCluster,
+    backup: &mut Backup,
+    first_node: Option<u32>,
+    options: &Options,
+) -> Result<(), InitError> {
+    let original = backup.hsm.cluster_type();
+    let wanted = options.cluster_type.unwrap_or(original);
+    if !original.restores_to(wanted) {
+        return Err(InitError::OtherType(original, wanted));
+    }
+    backup.hsm.apply(&Event::TypeSet(wanted));
+    create_clone(dir, new, backup, first_node, options)
+}
+
+fn create_clone(
+    dir: &Path,
+    new: &NewCluster,
+    backup: &Backup,
+    first_node: Option<u32>,
+    options: &Options,
+) -> Result<(), InitError> {
     if !(1..=MAX_NODES).contains(&new.nodes) {
         return Err(InitError::Nodes(new.nodes));
     }
@@ -44,7 +76,7 @@ pub fn clone_cluster(
     if let Some(taken) = original.iter().find(|member| made.contains(&member.node_id)) {
         return Err(InitError::NodeTaken(taken.node_id, after));
     }
-    let mut members = members(new)?;
+    let mut members = members(new, options)?;
     members.iter_mut().for_each(|member| member.node_id = member.node_id.saturating_add(first));
     let hsms = members.iter().map(|member| identity(new.names, member.node_id));
     let hsms: Vec<Identity> = hsms.collect::<Result<_, _>>()?;
@@ -55,13 +87,13 @@ pub fn clone_cluster(
         {
             let folder = work.join(format!("hsm{number}"));
             make_folder(&folder)?;
-            let (listen, members) = (listen_address(member)?, members.clone());
+            let (listen, members) = (options.listen_address(member)?, members.clone());
             let settings = Settings { listen, members, ..backup.settings.clone() };
             fill(&folder, &identity, &settings, backup, &maker, hardware)?;
         }
         let ca = backup.files.get(CA).map(|ca| ca.as_slice());
         write(&work.join(CA), ca.unwrap_or_default())?;
-        write_configs(work, &members, place)
+        Ok(write_configs(work, &members, place)?)
     })
 }
 

@@ -6,23 +6,22 @@ use std::path::{Path, PathBuf};
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::rand;
 
+use super::client_files::write_configs;
 use super::pki::{ClusterPki, Hardware, OwnerPki, Vouching};
 use crate::engine::clock::Clock;
 use crate::storage::folder::{
-    CA, CERTIFICATE, CONFIG, CSR, FAMILY, HARDWARE, HARDWARE_SIGNED, KEY, MANUFACTURER_ROOT, MASTER,
-    PKCS11_CONFIG, SETTINGS, STORE,
+    CA, CERTIFICATE, CSR, FAMILY, HARDWARE, HARDWARE_SIGNED, KEY, MANUFACTURER_ROOT, MASTER, SETTINGS, STORE,
 };
 use crate::storage::password::{BadCost, Hasher, Memory};
 use crate::storage::private_files::{WriteError, make_folder, make_private, new_folder, write, write_json};
 use crate::storage::settings::{HashCost, Settings};
 use crate::storage::store::{Store, StoreError};
 use crate::storage::vault::{Family, Vault, random_key};
-use files::config::{Config, Pkcs11Config, ServerConfig};
 use hsm::audit::AuditRecord;
 use hsm::{Event, FIRST_PASSWORD, Identity, PasswordHash, User, UserName};
 use protocol::device::Member;
 use protocol::user::{UserId, UserType};
-use protocol::{Refusal, Secret};
+use protocol::{ClusterType, Refusal, Secret};
 
 /// The most HSMs of a cluster.
 pub const MAX_NODES: u32 = 32;
@@ -42,6 +41,30 @@ pub struct NewCluster {
     pub names: Names,
     pub password_hash: HashCost,
     pub vouching: Vouching,
+}
+
+/// Optional parameters of a new cluster.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// By default it is unrestricted, or as the backup that it is cloned from.
+    pub cluster_type: Option<ClusterType>,
+    /// The one host name or address of all HSMs, which then have consecutive ports.
+    pub host: Option<String>,
+}
+
+impl Options {
+    /// A host that is not the loopback may be a container's name or a mapped address, to which nobody can bind.
+    pub(super) fn listen_address(&self, member: &Member) -> Result<SocketAddr, InitError> {
+        let Some(host) = &self.host else { return listen_address(member) };
+        let address = match host.parse::<IpAddr>() {
+            Ok(address) if address.is_loopback() => address,
+            Ok(IpAddr::V6(_)) => std::net::Ipv6Addr::UNSPECIFIED.into(),
+            _ if host.eq_ignore_ascii_case("localhost") => Ipv4Addr::LOCALHOST.into(),
+            _ => Ipv4Addr::UNSPECIFIED.into(),
+        };
+        Ok(SocketAddr::new(address, member.port))
+    }
 }
 
 /// How HSMs get their ids and serial numbers.
@@ -77,6 +100,10 @@ pub enum InitError {
     Cost(#[from] BadCost),
     #[error("the first users cannot be made: {}", .0.text())]
     Users(Refusal),
+    #[error("{0}: not enough ports after this one")]
+    Ports(u16),
+    #[error("a backup of {0} cannot be restored to {1}")]
+    OtherType(ClusterType, ClusterType),
 }
 
 /// Makes a cluster's folder: a folder for each HSM, the console's configuration, and the owner's CA or the CSR for
@@ -86,10 +113,19 @@ pub enum InitError {
 ///
 /// If a file cannot be written or a key made. Then nothing is left at `dir`.
 pub fn cluster(dir: &Path, new: &NewCluster) -> Result<Option<PathBuf>, InitError> {
+    cluster_with(dir, new, &Options::default())
+}
+
+/// As [`cluster`], with options.
+///
+/// # Errors
+///
+/// As there.
+pub fn cluster_with(dir: &Path, new: &NewCluster, options: &Options) -> Result<Option<PathBuf>, InitError> {
     if !(1..=MAX_NODES).contains(&new.nodes) {
         return Err(InitError::Nodes(new.nodes));
     }
-    let members = members(new)?;
+    let members = members(new, options)?;
     let hsms = members.iter().map(|member| identity(new.names, member.node_id));
     let hsms: Vec<Identity> = hsms.collect::<Result<_, _>>()?;
     let pki = make_pki(&hsms, new.vouching)?;
@@ -98,7 +134,12 @@ pub fn cluster(dir: &Path, new: &NewCluster) -> Result<Option<PathBuf>, InitErro
         for ((member, identity), hardware) in members.iter().zip(&hsms).zip(&pki.hardware) {
             let folder = work.join(format!("hsm{}", member.node_id));
             make_folder(&folder)?;
-            let hsm = NewHsm { listen: listen_address(member)?, identity, hardware };
+            let hsm = NewHsm {
+                listen: options.listen_address(member)?,
+                identity,
+                hardware,
+                cluster_type: options.cluster_type,
+            };
             fill(&folder, &hsm, &members, new, &pki, &family)?;
         }
         write_configs(work, &members, place)?;
@@ -138,7 +179,7 @@ pub fn hsm(dir: &Path, listen: SocketAddr, node_id: u32, password_hash: HashCost
         if let (Some(hardware), OwnerPki::Ca { ca_key, .. }) = (pki.hardware.first(), &pki.owner) {
             fill(
                 work,
-                &NewHsm { listen, identity: &identity, hardware },
+                &NewHsm { listen, identity: &identity, hardware, cluster_type: None },
                 &members,
                 &new,
                 &pki,
@@ -146,7 +187,7 @@ pub fn hsm(dir: &Path, listen: SocketAddr, node_id: u32, password_hash: HashCost
             )?;
             keep_ca_key(work, ca_key)?;
         }
-        write_configs(work, &members, place)
+        Ok(write_configs(work, &members, place)?)
     })
 }
 
@@ -155,11 +196,17 @@ pub(super) struct NewHsm<'a> {
     pub(super) listen: SocketAddr,
     pub(super) identity: &'a Identity,
     pub(super) hardware: &'a Hardware,
+    pub(super) cluster_type: Option<ClusterType>,
 }
 
-pub(super) fn members(new: &NewCluster) -> Result<Vec<Member>, InitError> {
+pub(super) fn members(new: &NewCluster, options: &Options) -> Result<Vec<Member>, InitError> {
     (0..new.nodes)
         .map(|node_id| {
+            if let Some(hostname) = options.host.clone() {
+                let port =
+                    u16::try_from(u32::from(new.port) + node_id).map_err(|_| InitError::Ports(new.port))?;
+                return Ok(Member { node_id, hostname, port });
+            }
             let address = u32::from(new.net).checked_add(node_id.saturating_add(1));
             let hostname = Ipv4Addr::from(address.ok_or(InitError::Net(new.net))?).to_string();
             Ok(Member { node_id, hostname, port: new.port })
@@ -200,6 +247,7 @@ pub(super) fn fill(
     let store = folder.join(STORE);
     let vault = Vault::new(&master, family).map_err(|error| InitError::Key(error.to_string()))?;
     let mut history = first_history(hsm.identity.clone(), &vault)?;
+    history.extend(hsm.cluster_type.map(Event::TypeSet));
     history.push(AuditRecord::first(Clock::default().now()).into());
     Store::create(&store, &history)?;
     Ok(make_private(&store)?)
@@ -265,15 +313,6 @@ fn names(names: Names, node_id: u32) -> Result<(String, u32), InitError> {
         Names::Numbered => node_id.saturating_add(1),
     };
     Ok((hash.as_ref().iter().take(11).map(letter).collect(), serial))
-}
-
-/// Writes the configurations of the consoles and of the PKCS #11 library. `place` is where the folder will be.
-pub(super) fn write_configs(work: &Path, members: &[Member], place: &Path) -> Result<(), InitError> {
-    let ca = place.join(CA);
-    let server = |member: &Member| ServerConfig::new(&member.hostname, member.port, &ca);
-    write_json(&work.join(CONFIG), &Config::of(members.iter().map(server)))?;
-    let addresses: Vec<_> = members.iter().map(|member| (member.hostname.clone(), member.port)).collect();
-    Ok(write_json(&work.join(PKCS11_CONFIG), &Pkcs11Config::of(&addresses, &ca))?)
 }
 
 fn keep_ca_key(folder: &Path, ca_key: &str) -> Result<(), InitError> {

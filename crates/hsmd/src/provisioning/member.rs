@@ -30,7 +30,7 @@ pub fn first(
     let pki = make_pki(std::slice::from_ref(identity), vouching)?;
     new_folder(dir, |work, _| {
         let Some(hardware) = pki.hardware.first() else { return Ok(()) };
-        let hsm = NewHsm { listen, identity, hardware };
+        let hsm = NewHsm { listen, identity, hardware, cluster_type: None };
         fill(work, &hsm, std::slice::from_ref(member), &new, &pki, &new_family()?)
     })
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 use zeroize::Zeroizing;
 
+use super::condition::{Condition, Gate};
 use super::socket::{self, Socket, encode};
 use crate::engine::Engine;
 use crate::storage::store;
@@ -28,13 +29,15 @@ pub enum Ask {
     /// To drop the audit log's records up to the second head, as a piece from the first one on has them: for a
     /// `Result<(), String>`.
     Prune(AuditHead, AuditHead),
+    /// To inject a fault: for `true`, once it is in effect.
+    SetCondition(Condition),
 }
 
 /// How long an asker waits.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// A listening socket; its file is removed when this is dropped.
-pub struct Control(Socket);
+pub struct Control(Socket, Option<Gate>);
 
 impl Control {
     /// Listens in the folder of an HSM whose store this process has open.
@@ -43,24 +46,33 @@ impl Control {
     ///
     /// If the socket cannot be created.
     pub fn listen(folder: &Path) -> io::Result<Self> {
-        Socket::listen(folder).map(Self)
+        Socket::listen(folder).map(|socket| Self(socket, None))
+    }
+
+    pub(super) fn with_gate(self, gate: Gate) -> Self {
+        Self(self.0, Some(gate))
     }
 
     /// Answers whoever connects.
     pub async fn serve(self, engine: Engine, stop: CancellationToken) {
         let answer = move |ask| {
-            let engine = engine.clone();
-            async move { answer(ask, &engine).await }
+            let (engine, gate) = (engine.clone(), self.1.clone());
+            async move { answer(ask, &engine, gate).await }
         };
         self.0.serve(answer, stop).await;
     }
 }
 
 /// `None` if the HSM is stopping.
-async fn answer(ask: Ask, engine: &Engine) -> Option<Zeroizing<Vec<u8>>> {
+async fn answer(ask: Ask, engine: &Engine, gate: Option<Gate>) -> Option<Zeroizing<Vec<u8>>> {
     match ask {
         Ask::Snapshot => encode(&store::snapshot(&engine.snapshot().await?).ok()?),
         Ask::Unlock(user) => encode(&engine.by_owner(move |hsm, now| hsm.unlock(&user, now)).await),
+        Ask::SetCondition(condition) => {
+            gate?.set(condition);
+            tracing::info!(?condition, "fault injected");
+            encode(&true)
+        }
         Ask::AuditPart(after) => {
             let part = engine
                 .with_store(move |store| store.audit_part(after).map_err(|error| error.to_string()))

@@ -4,9 +4,10 @@
 //! speaks frames on each. [`tls`] presents the
 //! HSM's certificate, and `clients` says whose certificates it accepts. The [`engine`](crate::engine) decides.
 //! [`requests`] counts what was done, a [`probe`] looks at the HSM from outside, and [`control`] serves the owner of the
-//! folder.
+//! folder, who can inject a fault as the [`condition`] of the HSM.
 
 mod clients;
+pub mod condition;
 pub mod control;
 pub mod probe;
 pub mod requests;

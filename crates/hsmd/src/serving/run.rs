@@ -10,6 +10,7 @@ use tokio::sync::Semaphore;
 use tokio::task;
 use tokio_util::sync::CancellationToken;
 
+use super::condition::Gate;
 use super::control::Control;
 use super::requests::Requests;
 use super::reservations::Reservations;
@@ -140,18 +141,12 @@ impl Running {
             troubles: Throttle::default(),
             requests: Requests::default(),
             reservations: Reservations::default(),
+            gate: Gate::default(),
             part: Arc::new(part),
         });
         let weak = Arc::downgrade(&shared);
         let stop = CancellationToken::new();
-        let control = match Control::listen(folder) {
-            Ok(control) => Some(tokio::spawn(control.serve(shared.engine.clone(), stop.clone()))),
-            // For one, a socket's path is limited to about 100 bytes. The HSM serves all the same.
-            Err(error) => {
-                tracing::warn!(%hsm_id, %error, "no backup, audit or unlock of this HSM while it runs");
-                None
-            }
-        };
+        let control = serve_owner(folder, &shared, &stop);
         let serving = tokio::spawn(server::serve(listener, shared, stop.clone()));
         let serving_elsewhere = Vec::new();
         Ok(Self { hsm_id, address, shared: weak, stop, serving, serving_elsewhere, engine: ended, control })
@@ -219,7 +214,14 @@ impl Running {
     /// its settings, so this is only for an HSM that its cluster's other HSMs reach where they say.
     pub fn follow_keys(&self) {
         if let Some(shared) = self.shared.upgrade() {
-            tokio::spawn(self.stop.clone().run_until_cancelled_owned(go_round(shared.replica())));
+            let (replica, gate) = (shared.replica(), shared.gate.clone());
+            tokio::spawn(self.stop.clone().run_until_cancelled_owned(async move {
+                // An HSM that is back starts over, and so asks every member at once.
+                loop {
+                    gate.online().await;
+                    tokio::select! { () = go_round(replica.clone()) => return, () = gate.offline() => {} }
+                }
+            }));
         }
     }
 
@@ -243,4 +245,14 @@ impl Running {
 pub(crate) async fn lose(hsm: &Weak<Shared>, lost: Lost) -> Result<(), Refusal> {
     let shared = hsm.upgrade().ok_or(Refusal::ShuttingDown)?;
     shared.engine.by_owner(move |hsm, _| hsm.lose(&lost)).await
+}
+
+fn serve_owner(folder: &Path, shared: &Shared, stop: &CancellationToken) -> Option<task::JoinHandle<()>> {
+    // For one, a socket's path is limited to about 100 bytes. The HSM serves all the same.
+    let control = Control::listen(folder).inspect_err(|error| {
+        tracing::warn!(hsm_id = %shared.hsm_id, %error, "no backup, audit or unlock of this HSM while it runs");
+    });
+    Some(tokio::spawn(
+        control.ok()?.with_gate(shared.gate.clone()).serve(shared.engine.clone(), stop.clone()),
+    ))
 }

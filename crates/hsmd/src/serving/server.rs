@@ -146,6 +146,7 @@ async fn connection(
     let handshake = tokio::select! {
         done = timeout(shared.limits.handshake, handshake(tcp, &guest, shared)) => done,
         () = pushed_out.cancelled() => return,
+        () = shared.gate.outage() => return,
         () = stop.cancelled() => return,
     };
     match handshake {
@@ -169,6 +170,7 @@ async fn handshake(
     guest: &Guest,
     shared: &Shared,
 ) -> Result<TlsStream<TcpStream>, (io::Error, TcpStream)> {
+    shared.gate.online().await;
     if let Err(error) = tcp.readable().await {
         return Err((error, tcp));
     }

@@ -19,9 +19,9 @@ use crate::engine::hash_queue::Recent;
 use crate::replication;
 use hsm::{SessionId, Verdict, Work};
 use protocol::message::{Call, Hello, Reservation, Response, Round, Terms, VERSION, Welcome};
-use protocol::release::{FIRST, as_known_to};
+use protocol::release::{FIRST, NINTH, as_known_to};
 use protocol::search::KeyRef;
-use protocol::{Effect, Refusal, Reply, Request};
+use protocol::{ClusterType, Effect, Refusal, Reply, Request};
 use wire::frame::{self, Frames, MAX_BATCH_CALL, MAX_CALL, MAX_HELLO, frames};
 
 /// Why the HSM ended a connection.
@@ -93,8 +93,10 @@ pub(super) async fn serve(
     };
     let Some(session) = shared.engine.open(client).await else { return Ok(()) };
     let served = tokio::select! {
-        served = serve_calls(&mut frames, guest, shared, Client { session, version, has_certificate }, stop) => served,
+        biased;
+        () = shared.gate.outage() => Ok(()),
         () = pushed_out.cancelled() => Err(SessionError::PushedOut),
+        served = serve_calls(&mut frames, guest, shared, Client { session, version, has_certificate }, stop) => served,
     };
     shared.engine.close(session).await;
     // The client may be gone already, or may not read.
@@ -120,6 +122,7 @@ async fn serve_member(
     guest.logged_in();
     tokio::select! {
         answered = replication::answer(frames, &replica, member) => Ok(answered?),
+        () = shared.gate.offline() => Ok(()),
         () = stop.cancelled() => Ok(()),
     }
 }
@@ -133,7 +136,11 @@ async fn greet(frames: &mut Frames<TlsStream<TcpStream>>, shared: &Shared) -> Re
         _ => VERSION,
     };
     let welcome = Welcome { version, hsm_id: shared.hsm_id.clone() };
-    frames.send(frame::encode(&welcome)?).await?;
+    let cluster_type = shared.engine.cluster_type();
+    let has_trailer = (NINTH..=VERSION).contains(&hello.version) && cluster_type != ClusterType::Unrestricted;
+    frames
+        .send(if has_trailer { frame::encode(&(welcome, cluster_type))? } else { frame::encode(&welcome)? })
+        .await?;
     frames.set_limit(MAX_CALL);
     match hello.version {
         FIRST..=VERSION => Ok(Caller::Client(version)),
@@ -215,7 +222,10 @@ async fn next_call(
         let limit = [left, idle_left].into_iter().flatten().fold(shared.limits.call, Duration::min);
         let has_begun = frames.has_begun();
         match timeout(limit, frames.next()).await {
-            Ok(Some(frame)) => return closed_is_none(frame),
+            Ok(Some(frame)) => {
+                shared.gate.delay().await;
+                return closed_is_none(frame);
+            }
             Ok(None) => return Ok(None),
             Err(_) if has_begun => return Err(SessionError::HalfACall),
             Err(_) => {}
@@ -240,6 +250,7 @@ async fn answer_in_order<'a>(
     hashes: &mut Recent,
     reserved: &mut Option<Reserved<'a>>,
 ) -> Response {
+    shared.gate.throttle(&call.request)?;
     let before = reserved.take().filter(|_| call.round != Round::Rehearse);
     let now = match (before, terms.reservation) {
         (Some(before), _) => before.redeem(&call.request)?,

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::sync::Semaphore;
 
+use super::condition::Gate;
 use super::requests::Requests;
 use super::reservations::Reservations;
 use super::throttle::Throttle;
@@ -36,6 +37,7 @@ pub struct Shared {
     pub troubles: Throttle,
     pub requests: Requests,
     pub(crate) reservations: Reservations,
+    pub(crate) gate: Gate,
     pub part: Arc<Replication>,
 }
 

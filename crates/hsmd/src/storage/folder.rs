@@ -77,7 +77,7 @@ pub enum FolderError {
     Cluster(PathBuf),
     #[error("{folder}: incomplete: {1} is missing; copy it back, or the whole folder", folder = .0.display())]
     HalfMade(PathBuf, String),
-    #[error("{path}: accessible by other users (mode {1:03o}); run `chmod go= {path}`", path = .0.display())]
+    #[error("{path}: accessible by other users (mode {1:03o}); run `chmod go= {path}`, or `chmod -R go=` on the directory of a cluster that was copied or checked out", path = .0.display())]
     Open(PathBuf, u32),
     /// `hsmd.json` is wrong; the message has the path of the key.
     #[error("{path}: {1}", path = .0.display())]

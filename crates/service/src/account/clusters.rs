@@ -7,7 +7,7 @@ use super::backup_files::{Copies, read_backup};
 use super::backups::retention;
 use super::core::{Core, blocking};
 use super::file::private_folder;
-use super::hsm_types::mode;
+use super::hsm_types::{enforced, mode};
 use super::ids::{fresh, fresh_hex};
 use super::net::free_net;
 use super::paging::{Place, page};
@@ -51,6 +51,7 @@ impl Core {
             phase: origin.phase,
             step: (Step::Create, now),
             retention_days,
+            enforced: enforced(&input.hsm_type, mode),
             hsm_type: input.hsm_type,
             rollback: None,
             mode,

@@ -14,6 +14,7 @@ use crate::model::names::{ClusterId, HsmId, HsmType, Region};
 use hsm::Identity;
 use hsmd::provisioning::backup::Backup as Content;
 use hsmd::provisioning::member;
+use protocol::ClusterType;
 
 /// The types of HSM that the guide knows.
 const OLD: &str = "hsm1.medium";
@@ -215,4 +216,12 @@ pub(super) fn mode(
         return Err(Failure::InvalidRequest(reason));
     }
     Ok(mode)
+}
+
+/// The type that the HSMs of a new cluster enforce.
+pub(super) fn enforced(hsm_type: &HsmType, mode: ClusterMode) -> Option<ClusterType> {
+    (hsm_type.as_str() == NEW).then_some(match mode {
+        ClusterMode::Fips => ClusterType::Hsm2mFips,
+        ClusterMode::NonFips => ClusterType::Hsm2mNonFips,
+    })
 }

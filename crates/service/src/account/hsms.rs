@@ -15,6 +15,7 @@ use hsmd::engine::clock::Clock;
 use hsmd::serving::probe::Probe;
 use hsmd::serving::run::{RunError, Running};
 use protocol::device::Member;
+use protocol::{ClusterType, Refusal};
 
 /// All HSMs that should run.
 pub(super) struct Units {
@@ -60,6 +61,12 @@ impl Units {
         if let Some(Unit::Running(running)) = self.all().get(id) {
             running.follow_keys_in(cluster.as_str());
         }
+    }
+
+    /// Makes a running HSM enforce a type, durably.
+    pub(super) async fn set_type(&self, id: &HsmId, cluster_type: ClusterType) -> Result<(), Refusal> {
+        let engine = self.engine(id).ok_or(Refusal::ShuttingDown)?;
+        engine.by_owner(move |_, _| Ok(vec![hsm::Event::TypeSet(cluster_type)])).await
     }
 
     async fn begin(&self, folder: &Path) -> Result<Running, RunError> {

@@ -66,6 +66,11 @@ impl Core {
             Ok(backup) => backup,
             Err(reason) => return self.undone(&hsm_id, Failure::Service(reason)).await,
         };
+        if let Some(cluster_type) = cluster.enforced
+            && let Err(refusal) = self.units.set_type(&hsm_id, cluster_type).await
+        {
+            return self.undone(&hsm_id, Failure::internal(refusal.text())).await;
+        }
         // From now on, as with `--pace` it is in progress for a while.
         let record = Hsm { created: self.now(), ..record };
         let committed = self.commit(|state| add(state, &id, (hsm_id.clone(), record), backup)).await;

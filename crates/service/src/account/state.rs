@@ -45,6 +45,10 @@ pub(super) struct Cluster {
     /// From the old type to a new one: until when that can be undone.
     pub(super) rollback: Option<Rollback>,
     pub(super) mode: ClusterMode,
+    /// The type that its HSMs enforce. Clusters of earlier releases have none. Neither have those created as hsm1.medium,
+    /// which serve scripts from before AWS's restrictions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) enforced: Option<protocol::ClusterType>,
     pub(super) network_type: NetworkType,
     pub(super) security_group: String,
     pub(super) subnets: BTreeMap<AvailabilityZone, SubnetId>,

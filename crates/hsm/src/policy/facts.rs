@@ -1,0 +1,153 @@
+//! The conditions of the policy table. Those about keys look at the keys that a request would create, so that they cover
+//! every way to create one.
+
+use crate::{Event, Hsm};
+use protocol::Request;
+use protocol::attribute::{Attribute, Attributes};
+use protocol::cipher::{Authenticate, CipherMechanism, Decrypt, Encrypt, MacMechanism, VerifyCode};
+use protocol::creation::{CreateKeys, KeySource};
+use protocol::key::{Hash, KeyClass, KeyHandle, KeyType, Sign, SignScheme, Verify};
+use protocol::quorum::Service;
+use protocol::wrap::{UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey};
+use protocol::wrapping::WrapMechanism;
+
+/// A request that is otherwise allowed.
+pub(super) struct Facts<'a> {
+    pub(super) hsm: &'a Hsm,
+    pub(super) request: &'a Request,
+    /// Its effects, not applied yet. Empty while they depend on work that is still to be done.
+    pub(super) events: &'a [Event],
+}
+
+impl Facts<'_> {
+    pub(super) fn is_copy(&self) -> bool {
+        matches!(self.request, Request::InsertKey(_) | Request::InsertKeys(_))
+    }
+
+    pub(super) fn new_keys(&self) -> impl Iterator<Item = &Attributes> {
+        self.events.iter().filter_map(|event| match event {
+            Event::KeyCreated { handle, key, .. } | Event::KeyFollowed { handle, key: Some(key), .. } => {
+                self.key(*handle).is_none().then_some(&key.attributes)
+            }
+            _ => None,
+        })
+    }
+
+    pub(super) fn signature_key(&self) -> Option<&Attributes> {
+        let (Request::Sign(Sign { handle, .. }) | Request::Verify(Verify { handle, .. })) = self.request
+        else {
+            return None;
+        };
+        self.key(*handle)
+    }
+
+    pub(super) fn encrypts_with_triple_des(&self) -> bool {
+        matches!(self.request, Request::Encrypt(encrypt) if encrypt.mechanism.key_type() == KeyType::TripleDes)
+    }
+
+    pub(super) fn uses_rsa_pkcs1_encryption(&self) -> bool {
+        match self.request {
+            Request::WrapKey(WrapKey { mechanism, .. })
+            | Request::WrapHost(WrapHost { mechanism, .. })
+            | Request::UnwrapHost(UnwrapHost { mechanism, .. })
+            | Request::UnwrapKey(UnwrapKey { mechanism, .. })
+            | Request::UnwrapByTemplate(UnwrapByTemplate { mechanism, .. })
+            | Request::CreateKeys(CreateKeys {
+                source: KeySource::Unwrap(UnwrapByTemplate { mechanism, .. }),
+                ..
+            }) => *mechanism == WrapMechanism::RsaPkcs,
+            _ => matches!(self.cipher(), Some((CipherMechanism::RsaPkcs, _))),
+        }
+    }
+
+    /// By NIST SP 800-57, a hash and a curve both have half their length as security strength, 256 bits at most.
+    pub(super) fn signs_weak_hash(&self) -> bool {
+        let Request::Sign(Sign { mechanism, .. }) = self.request else { return false };
+        let curve_bits = self.signature_key().and_then(|key| key.modulus_bits).unwrap_or_default();
+        mechanism.scheme == SignScheme::Ecdsa && mechanism.hash.bytes() * 8 < curve_bits.min(512) as usize
+    }
+
+    pub(super) fn exceeds_gcm_limit(&self) -> bool {
+        matches!(self.cipher(), Some((CipherMechanism::AesGcm(_), length)) if length > 16_224)
+    }
+
+    pub(super) fn exceeds_cbc_limit(&self) -> bool {
+        match self.cipher() {
+            Some((CipherMechanism::AesCbc(_), length)) => length > 16_272,
+            Some((CipherMechanism::TripleDesCbc(_), length)) => length > 16_280,
+            _ => false,
+        }
+    }
+
+    pub(super) fn exceeds_hmac_limit(&self) -> bool {
+        let (Request::Authenticate(Authenticate { mechanism, data, .. })
+        | Request::VerifyCode(VerifyCode { mechanism, data, .. })) = self.request
+        else {
+            return false;
+        };
+        let limit = match mechanism {
+            MacMechanism::Hmac(Hash::Sha1 | Hash::Sha256) => 16_288,
+            MacMechanism::Hmac(Hash::Sha224) => 16_256,
+            MacMechanism::Hmac(Hash::Sha384 | Hash::Sha512) => 16_224,
+            MacMechanism::AesCmac => return false,
+        };
+        data.expose().len() > limit
+    }
+
+    pub(super) fn exceeds_keys(&self, quota: usize) -> bool {
+        self.new_keys().count() > quota.saturating_sub(self.hsm.keys.len())
+    }
+
+    pub(super) fn exceeds_asymmetric_keys(&self, quota: usize) -> bool {
+        let is_private = |key: &&Attributes| key.class == KeyClass::Private;
+        let new = self.new_keys().filter(is_private).count();
+        // The first two conditions spare most requests a pass over all keys.
+        new > 0 && self.exceeds_keys(quota) && self.old_keys().filter(is_private).count() + new > quota
+    }
+
+    pub(super) fn exceeds_users(&self, quota: usize) -> bool {
+        let is_new = |event: &Event| matches!(event, Event::UserCreated { id, .. } if !self.hsm.users.contains_key(id));
+        // A dry run hashes no password, so it has no events.
+        let adds_user = matches!(self.request, Request::CreateUser(_)) || self.events.iter().any(is_new);
+        adds_user && self.hsm.users.len() >= quota
+    }
+
+    pub(super) fn configures_mutual_tls(&self) -> bool {
+        self.request.service() == Some(Service::Cluster)
+            || matches!(self.request, Request::SetMValue(set) if set.service == Service::Cluster)
+    }
+
+    pub(super) fn sets_attribute_fixed_on_hsm1(&self) -> bool {
+        let Request::SetAttribute(set) = self.request else { return false };
+        let is_rsa = self.key(set.handle).is_some_and(|key| key.key_type == KeyType::Rsa);
+        matches!(set.attribute, Attribute::Id | Attribute::Extractable)
+            || (set.attribute == Attribute::Derive && is_rsa)
+    }
+
+    /// Copies are exempt: a key that one member has accepted must reach the others.
+    pub(super) fn repeats_key_id(&self) -> bool {
+        let is_taken =
+            |new: &Attributes| self.old_keys().any(|old| old.id == new.id && old.class == new.class);
+        !self.is_copy() && self.new_keys().any(|new| !new.id.is_empty() && is_taken(new))
+    }
+
+    /// The mechanism, and the length of the plaintext.
+    fn cipher(&self) -> Option<(&CipherMechanism, usize)> {
+        match self.request {
+            Request::Encrypt(Encrypt { mechanism, data, .. }) => Some((mechanism, data.expose().len())),
+            Request::Decrypt(Decrypt { mechanism, encrypted, .. }) => {
+                let tag = if let CipherMechanism::AesGcm(gcm) = mechanism { gcm.tag.bytes() } else { 0 };
+                Some((mechanism, encrypted.bytes.len().saturating_sub(tag)))
+            }
+            _ => None,
+        }
+    }
+
+    fn old_keys(&self) -> impl Iterator<Item = &Attributes> {
+        self.hsm.keys.all().map(|(_, key)| &key.attributes)
+    }
+
+    fn key(&self, handle: KeyHandle) -> Option<&Attributes> {
+        self.hsm.keys.get(handle).ok().map(|key| &key.attributes)
+    }
+}

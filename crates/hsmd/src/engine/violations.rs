@@ -1,0 +1,51 @@
+//! Counts the requests that an unrestricted HSM performed and that a cluster at AWS would have rejected.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use super::Attempt;
+use hsm::{Decision, Hsm, RESTRICTIONS, Restriction, Verdict};
+use protocol::Request;
+use protocol::message::{Resource, Round};
+
+/// The counts for all HSMs of a cluster, by [`Restriction::operation`].
+#[derive(Default)]
+pub struct Violations(Mutex<BTreeMap<&'static str, Count>>);
+
+#[derive(Default)]
+struct Count {
+    /// Requests that go to one HSM.
+    single: u64,
+    /// Changes that go to every HSM, by node id. They count once.
+    replicated: BTreeMap<u32, u64>,
+}
+
+impl Violations {
+    /// The violated restrictions in the order of the policy table, each with its number of requests.
+    #[must_use]
+    pub fn counts(&self) -> Vec<(&'static Restriction, u64)> {
+        let counts = self.lock();
+        let total = |count: &Count| count.single + count.replicated.values().max().unwrap_or(&0);
+        RESTRICTIONS.iter().filter_map(|row| Some((row, total(counts.get(row.operation)?)))).collect()
+    }
+
+    pub(super) fn count(&self, hsm: &Hsm, Attempt { request, round, .. }: &Attempt, decision: &Decision) {
+        let is_performed = matches!((round, &decision.verdict), (Round::Perform(_), Verdict::Reply(_)));
+        // A copy of a key was counted where the key was created.
+        if !is_performed || matches!(**request, Request::InsertKey(_) | Request::InsertKeys(_)) {
+            return;
+        }
+        for row in hsm.violations(request, &decision.events) {
+            let mut counts = self.lock();
+            let count = counts.entry(row.operation).or_default();
+            match Resource::of(request) {
+                Some(_) => *count.replicated.entry(hsm.identity().node_id).or_default() += 1,
+                None => count.single += 1,
+            }
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<&'static str, Count>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,73 @@
+//! The files that clients need to reach a cluster. None of them is secret.
+
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use crate::storage::folder::{CA, CONFIG, CSR, FolderError, PKCS11_CONFIG, hsm_folders, read_settings};
+use crate::storage::private_files::{WriteError, replace, replace_json, write_json};
+use files::config::{Config, Pkcs11Config, ServerConfig};
+use files::{unreadable, without_number};
+use protocol::device::Member;
+
+/// Why no client bundle was written.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages say it")]
+pub enum BundleError {
+    #[error(transparent)]
+    Cluster(#[from] FolderError),
+    #[error("{}: the cluster is not initialized; see `hsmd cluster initialize`", .0.display())]
+    NotInitialized(PathBuf),
+    #[error("{}: this directory holds an HSM's secrets; write the bundle to a different one", .0.display())]
+    HoldsSecrets(PathBuf),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+    #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
+    Io(PathBuf, io::Error),
+}
+
+const CLI_CONFIG: &str = "cloudhsm-cli.cfg";
+const CLIENT_CONFIG: &str = "cloudhsm_client.cfg";
+
+/// Writes the CA certificate and the configurations of all clients, readable by everyone and valid at any path.
+///
+/// # Errors
+///
+/// If the cluster cannot be read, or a file written.
+pub fn write_bundle(cluster: &Path, out: &Path) -> Result<(), BundleError> {
+    let hsm = hsm_folders(cluster)?.into_iter().next().unwrap_or_default();
+    if hsm.join(CSR).exists() {
+        return Err(BundleError::NotInitialized(cluster.to_owned()));
+    }
+    if hsm_folders(out).is_ok() {
+        return Err(BundleError::HoldsSecrets(out.to_owned()));
+    }
+    let ca = fs::read(hsm.join(CA)).map_err(unreadable(&hsm.join(CA))).map_err(FolderError::from)?;
+    let (console, applications) = configs(&read_settings(&hsm)?.members, Path::new("."));
+    let failed = |error| BundleError::Io(out.to_owned(), error);
+    fs::create_dir_all(out).map_err(failed)?;
+    replace(&out.join(CA), &ca)?;
+    // `key_mgmt_util` accepts the console's format under the name that it reads by default.
+    [CONFIG, CLIENT_CONFIG].iter().try_for_each(|name| replace_json(&out.join(name), &console))?;
+    [PKCS11_CONFIG, CLI_CONFIG].iter().try_for_each(|name| replace_json(&out.join(name), &applications))?;
+    let publish = |name| fs::set_permissions(out.join(name), Permissions::from_mode(0o644));
+    [CA, CONFIG, CLIENT_CONFIG, PKCS11_CONFIG, CLI_CONFIG].into_iter().try_for_each(publish).map_err(failed)
+}
+
+/// The configurations of the consoles and of the PKCS #11 library, for a directory that also has the CA certificate.
+#[must_use]
+pub fn configs(members: &[Member], directory: &Path) -> (Config, Pkcs11Config) {
+    let ca = directory.join(CA);
+    let servers = members.iter().map(|member| ServerConfig::new(&member.hostname, member.port, &ca));
+    let addresses: Vec<_> = members.iter().map(|member| (member.hostname.clone(), member.port)).collect();
+    (Config::of(servers).created_in(directory), Pkcs11Config::of(&addresses, &ca).created_in(directory))
+}
+
+/// Writes them into a new cluster's directory. `place` is where that will be.
+pub(super) fn write_configs(work: &Path, members: &[Member], place: &Path) -> Result<(), WriteError> {
+    let (console, applications) = configs(members, place);
+    write_json(&work.join(CONFIG), &console)?;
+    write_json(&work.join(PKCS11_CONFIG), &applications)
+}

@@ -1,0 +1,58 @@
+//! Why a development cluster does not start.
+
+use std::io;
+use std::path::PathBuf;
+
+use super::NoSuchMode;
+use crate::plural::counted;
+use files::config::ConfigError;
+use files::without_number;
+use hsmd::faults::StartError;
+use hsmd::provisioning::init::InitError;
+use hsmd::storage::folder::FolderError;
+use protocol::ClusterType;
+use wire::anchor::AnchorError;
+use wire::pem_file::PemError;
+
+/// Why there is no development cluster.
+#[derive(Debug, thiserror::Error)]
+pub enum DevError {
+    /// The cluster could not be made.
+    #[error(transparent)]
+    Init(#[from] InitError),
+    /// The folder does not hold a cluster.
+    #[error(transparent)]
+    Folder(#[from] FolderError),
+    /// The HSM in this folder does not start.
+    #[error("{folder}: {1}", folder = .0.display())]
+    Run(PathBuf, StartError),
+    /// The configuration in the folder cannot be used.
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    /// The client certificate of the configuration cannot be used.
+    #[error(transparent)]
+    Identity(#[from] PemError),
+    /// The cluster's CA certificate cannot be used.
+    #[error(transparent)]
+    Anchor(#[from] AnchorError),
+    /// The folder cannot be shared with other programs.
+    #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
+    Sharing(PathBuf, io::Error),
+    /// The system has no threads for the HSMs.
+    #[error("no threads for the HSMs: {error}", error = without_number(.0))]
+    Threads(io::Error),
+    /// There is no place for temporary files.
+    #[error("no temporary folder: {error}", error = without_number(.0))]
+    Temporary(io::Error),
+    /// A kept cluster has the size it was made with.
+    #[error("{}: the cluster there has {}, not {wanted}", folder.display(), counted(*found, "HSM"))]
+    #[expect(missing_docs, reason = "the names say it")]
+    OtherSize { folder: PathBuf, found: usize, wanted: u32 },
+    /// The type of a cluster is fixed when it is created.
+    #[error("{}: the cluster there is {found}, not {wanted}", folder.display())]
+    #[expect(missing_docs, reason = "the names say it")]
+    OtherType { folder: PathBuf, found: ClusterType, wanted: ClusterType },
+    /// The type lacks the mode.
+    #[error(transparent)]
+    Mode(#[from] NoSuchMode),
+}

@@ -1,0 +1,33 @@
+//! Shell scripts that use the programs as a user's test suite does.
+
+use std::env;
+use std::path::Path;
+use std::process::Command;
+
+use crate::process::{Ended, run};
+
+/// Runs a script in an empty directory, with the programs in `PATH`. Any failed command fails the test; `fails COMMAND`
+/// expects a failure.
+#[track_caller]
+pub(crate) fn shell(script: &str) -> Ended {
+    under("", script)
+}
+
+/// The same under `hsmd exec` with these options.
+#[track_caller]
+pub(crate) fn exec(options: &str, script: &str) -> Ended {
+    under(&format!("hsmd exec {options} -- env PKCS11_MODULE_PATH=\"$LIBRARY\""), script)
+}
+
+#[track_caller]
+fn under(wrapper: &str, script: &str) -> Ended {
+    let home = tempfile::tempdir().unwrap();
+    let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
+    let prelude = r#"fails() { if "$@"; then return 1; fi; }; trap 'echo "failed: $BASH_COMMAND" >&2' ERR
+        trap 'kill $(jobs -p) 2>/dev/null || :' EXIT"#;
+    let mut bash = Command::new("bash");
+    bash.args(["-c", &format!("exec {wrapper} bash -euc \"$0\""), &format!("{prelude}\n{script}")]);
+    bash.env("PATH", format!("{}:{}:/usr/sbin", programs.display(), env::var("PATH").unwrap()));
+    bash.env("PROJECT", env!("CARGO_MANIFEST_DIR")).env("LIBRARY", crate::library());
+    run(bash.current_dir(home.path()), "").with_code(0)
+}

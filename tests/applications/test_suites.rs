@@ -1,0 +1,108 @@
+//! A test suite sets up its cluster, breaks it, moves it, and reaches it from another container.
+
+use std::process::Command;
+
+use crate::shell::{exec, shell};
+
+const AES: &str = "cloudhsm-cli key generate-symmetric aes --key-length-bytes 32 --label";
+
+#[test]
+fn the_example_of_failover_and_throttling_passes() {
+    let ended = exec("--nodes 3", r#"python3 "$PROJECT/examples/test_faults.py""#);
+    assert!(ended.stderr.contains("Ran 2 tests"), "{}", ended.stderr);
+}
+
+#[test]
+fn retry_mode_off_and_the_old_tool_report_throttling_at_once() {
+    let ended = exec(
+        "",
+        &format!(
+            r#"jq '.clusters[0].cluster.options.default_retry_mode = "off"' "$CLOUDHSM_CONFIG_FILENAME" >off.cfg
+        hsmd fault server all is busy for 1
+        fails {AES} lost --config off.cfg
+        {AES} kept --config off.cfg
+        hsmd fault server all is busy
+        fails key_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" singlecmd loginHSM -u CU -s app -p password1 genSymKey -t 31 -s 32 -l x
+        cloudhsm-cli key list | jq -e '.data.total_key_count == 1'"#
+        ),
+    );
+    assert!(ended.stdout.contains("Response Code: 187"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("0xbb : HSM Error: HSM is already busy"), "{}", ended.stdout);
+}
+
+#[test]
+fn an_hsm_that_is_back_replicates_the_keys_that_it_missed() {
+    let ended = exec(
+        "--nodes 3",
+        &format!(
+            r#"hsmd fault server 2 is down
+        {AES} missed
+        fails key_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" singlecmd loginHSM -u CU -s app -p password1 genSymKey -t 31 -s 32 -l x
+        hsmd fault server 2 is back
+        until cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" -c 'loginHSM CO admin password1' -c compareHSM; do sleep 0.2; done"#
+        ),
+    );
+    assert!(ended.stderr.contains("genSymKey failed: Node id 2"), "{}", ended.stderr);
+}
+
+#[test]
+fn a_slow_hsm_exceeds_a_timeout_and_wrong_faults_are_explained() {
+    let ended = exec(
+        "",
+        r#"list() { cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" -c listUsers "$@"; }
+        hsmd fault server 1 is slow by 3000 ms
+        fails list --timeout 1
+        hsmd fault server 1 is slow by 10 ms
+        list 2>warnings
+        test ! -s warnings
+        fails hsmd fault server 2 is down
+        fails hsmd fault server 1 dies after 2
+        hsmd cluster init --nodes 1 --dir stopped
+        fails hsmd fault --dir stopped server 0 hangs
+        hsmd fault server all hangs"#,
+    );
+    for reason in ["there is no server 2", "not a fault for a running HSM", "the HSM is not running"] {
+        assert!(ended.stderr.contains(reason), "{}", ended.stderr);
+    }
+}
+
+#[test]
+fn many_processes_log_in_at_once() {
+    let ended = exec(
+        "",
+        r#"seq 128 | xargs -P 128 -I N pkcs11-tool --module "$PKCS11_MODULE_PATH" --login --pin "$CLOUDHSM_PIN" --list-objects"#,
+    );
+    assert_eq!(ended.stderr.matches("Using slot").count(), 128);
+}
+
+#[test]
+fn a_checkout_uses_its_own_certificate_and_a_copied_file_the_original() {
+    let (net, port) = crate::cluster::unused_net();
+    shell(&format!(
+        "hsmd cluster init --dir first --nodes 1 --host {net}.1 --port {port}
+        cloudhsm-cli --dev-dir first cluster activate --password password1
+        (cd first; git init -q; git add .; git -c user.name=test -c user.email=test@example.com commit -qm cluster)
+        git clone -q first checkout
+        mv first moved
+        hsmd cluster init --dir first --nodes 1 --host {net}.2 --port {port}
+        cloudhsm_mgmt_util --dev-dir checkout -c 'loginHSM CO admin password1' 2>banner
+        fails grep activated banner
+        hsmd run checkout & hsmd run first & hsmd wait checkout; hsmd wait first
+        cloudhsm_mgmt_util checkout/cloudhsm_mgmt_util.cfg -c 'loginHSM CO admin password1'
+        cloudhsm-cli --config moved/cloudhsm-pkcs11.cfg user list
+        cp first/cloudhsm_mgmt_util.cfg moved/customerCA.crt .
+        cloudhsm_mgmt_util cloudhsm_mgmt_util.cfg -c 'loginHSM PRECO admin password'"
+    ));
+}
+
+#[test]
+fn a_client_in_another_network_namespace_needs_only_the_bundle() {
+    let probe = Command::new("unshare").args(["--map-root-user", "--net", "true"]).status();
+    if !probe.is_ok_and(|status| status.success()) {
+        assert!(std::env::var_os("CI").is_none(), "CI must allow network namespaces");
+        return;
+    }
+    let ended =
+        shell(r#"unshare --map-root-user --net bash -eu "$PROJECT/tests/applications/two_containers.sh""#);
+    assert!(ended.stdout.contains(r#""cluster-coverage": "full""#), "{}", ended.stdout);
+}

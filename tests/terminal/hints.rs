@@ -1,0 +1,51 @@
+//! Hints for someone who only pastes, which an expect script must be able to ignore.
+
+use std::process::Command;
+
+use crate::session::{PROMPT, Session, console};
+
+/// The output of each line.
+fn paste(variables: &[(&str, &str)]) -> [String; 4] {
+    let mut session = Session::start_with(&console(), variables);
+    session.wait_for(PROMPT);
+    ["loginHSM PRECO admin wrong123", "getKeyInfo 6", "listUsers nobody", "loginHSM PRECO admin password"]
+        .map(|line| {
+            session.send(&format!("{line}\r"));
+            session.wait_for(PROMPT)
+        })
+}
+
+#[test]
+fn hints_follow_failures_from_the_first_command_and_change_nothing_else() {
+    let plain = paste(&[("TERM", "xterm"), ("CLOUDHSM_HINTS", "off")]);
+    assert_eq!(paste(&[("TERM", "dumb")]), plain);
+    assert_eq!(paste(&[("TERM", "")]), plain);
+    let hints = [
+        "hint: 4 tries are left, then PRECO admin is locked out\r\n",
+        "hint: Log in first: loginHSM CU USER-NAME -hpswd\r\n",
+        "",
+        "",
+    ];
+    for ((shown, plain), hint) in paste(&[("TERM", "xterm")]).into_iter().zip(plain).zip(hints) {
+        assert_eq!(shown, plain + hint);
+    }
+}
+
+#[test]
+fn ctrl_c_ends_the_prompt_of_zeroize() {
+    let (hsmd, home) = (env!("CARGO_BIN_EXE_hsmd"), tempfile::tempdir().unwrap());
+    let dir = home.path().join("hsm").display().to_string();
+    assert!(Command::new(hsmd).args(["init", &dir]).output().unwrap().status.success());
+    let mut session = Session::start(&[hsmd, "zeroize", &dir].map(str::to_owned), "xterm");
+    session.wait_for("Type its id");
+    session.send("\x03");
+    assert!(!session.wait_for_end().success());
+    assert!(
+        Command::new(hsmd)
+            .args(["backup", &dir, "--out", &format!("{dir}.backup")])
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
+}
