@@ -1,5 +1,8 @@
-//! README.md, CONTRIBUTING.md, SECURITY.md and docs/ are true: every command in a block runs as it stands there, the
-//! output that a page shows is what was printed, and links lead somewhere.
+//! README.md, the other top-level pages and every file in docs/ are true: every command in a block runs as written,
+//! the output that a page shows is what was printed, and links lead somewhere.
+//!
+//! Pages assume an installation: the programs under test are in `PATH`, and stand in for those in `/opt/cloudhsm/bin`,
+//! as the library under test does for `/opt/cloudhsm/lib/libcloudhsm_pkcs11.so`.
 //!
 //! A page is a story: its `sh` blocks run in order, in one shell. A `text` block is what the block above it prints,
 //! where a line `…` stands for lines that are left out. A `console` block is a session as a person types it.

@@ -61,7 +61,7 @@ fn end(block: usize) -> String {
 
 /// No two pages get the same, in this process or soon in another one.
 fn place_number(page: usize) -> u32 {
-    std::process::id().wrapping_mul(32).wrapping_add(u32::try_from(page).unwrap()) % 6000
+    std::process::id().wrapping_mul(64).wrapping_add(u32::try_from(page).unwrap()) % 6000
 }
 
 /// Files and addresses that are not those of the documentation.
@@ -84,6 +84,7 @@ impl Place {
         }
         here = here.replace("/tmp/", &format!("{}/", self.home));
         here = here.replace("/opt/cloudhsm/bin/", "").replace(ETC, &format!("{}{ETC}", self.home));
+        here = here.replace("/opt/cloudhsm/lib/libcloudhsm_pkcs11.so", &library());
         here.replace("$PWD/target/release/libcloudhsm_pkcs11.so", &library())
     }
 
