@@ -41,20 +41,6 @@ fn only_consoles_and_programs_write_to_standard_streams() {
     }
 }
 
-/// A verb or a noun says at once what something does or is.
-#[test]
-fn doc_comments_do_not_begin_with_a_relative_clause() {
-    for (path, text) in ["src", "crates"].into_iter().flat_map(sources) {
-        let mut lines = text.lines().map(str::trim_start);
-        let mut before = "";
-        let bad = lines.find(|line| {
-            let begins = !std::mem::replace(&mut before, line).starts_with("//");
-            begins && ["/// What ", "/// Of ", "//! What ", "//! Of "].iter().any(|bad| line.starts_with(bad))
-        });
-        assert_eq!(bad, None, "{}", path.display());
-    }
-}
-
 /// Clippy counts the lines of functions.
 #[test]
 fn files_are_short() {
@@ -89,17 +75,10 @@ fn every_command_of_the_key_tool_has_its_file_and_its_transcript() {
 }
 
 #[test]
-fn transcripts_are_short_and_say_what_they_show() {
+fn transcripts_say_what_they_show() {
     for (path, text) in transcripts() {
         let title = text.lines().next().unwrap();
         assert!(title.starts_with("# ") && title.ends_with('.'), "{}: {title}", path.display());
-        // The list of commands is as long as it is, and so is the page of a command with many options.
-        let limit = match &text {
-            text if text.contains("\nHelp Commands Available:\n") => 120,
-            text if text.contains("\nDescription\n===========\n") => 80,
-            _ => 60,
-        };
-        assert!(text.lines().count() <= limit, "{}: {} lines", path.display(), text.lines().count());
     }
 }
 

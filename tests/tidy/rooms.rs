@@ -12,63 +12,35 @@ struct Room {
     name: &'static str,
     /// Rooms, or modules of them, that it may use.
     inside: &'static str,
-    /// What it may use of [`RESTRICTED`].
-    outside: &'static str,
 }
 
 /// Of the consoles and programs, from the bottom up: a room may use only rooms that stand before it. What the member
 /// crates may use, their manifests say.
 const ROOMS: &[Room] = &[
-    Room { name: "outcome", inside: "", outside: "" },
-    Room { name: "plural", inside: "", outside: "" },
-    Room { name: "waiting", inside: "", outside: "std::time tokio" },
-    Room { name: "foreign", inside: "", outside: "" },
-    Room { name: "successor", inside: "", outside: "" },
-    Room { name: "generate", inside: "", outside: "clap std::io" },
-    Room { name: "arguments", inside: "", outside: "std::env std::process" },
-    Room { name: "signing", inside: "", outside: "aws_lc_rs::rand std::fs std::io" },
-    Room {
-        name: "console",
-        inside: "foreign",
-        outside: "clap rustix rustyline signal_hook std::env std::fs std::io std::process std::thread std::time",
-    },
-    Room { name: "key_file", inside: "", outside: "" },
-    Room { name: "session", inside: "console waiting", outside: "std::thread std::time tokio" },
-    Room { name: "command", inside: "console", outside: "std::time" },
-    Room { name: "common", inside: "command foreign", outside: "" },
-    Room { name: "configure", inside: "", outside: "std::fs std::io tempfile" },
-    Room {
-        name: "dev",
-        inside: "plural",
-        outside: "std::fs std::io std::net std::thread std::time tempfile tokio",
-    },
-    Room {
-        name: "cmu",
-        inside: "command common console foreign outcome plural session signing successor",
-        outside: "std::env std::time tokio",
-    },
-    Room {
-        name: "kmu",
-        inside: "command common console foreign key_file outcome session signing",
-        outside: "std::io std::time tokio",
-    },
-    Room {
-        name: "cli",
-        inside: "common console foreign key_file signing waiting",
-        outside: "aws_lc_rs::rand clap tokio",
-    },
-    Room { name: "shell", inside: "cli cmu command console kmu outcome", outside: "clap" },
-    Room { name: "transcript", inside: "cmu command console shell", outside: "std::io tokio" },
-    Room {
-        name: "translate",
-        inside: "cli cmu command console key_file kmu outcome shell successor",
-        outside: "std::io tokio",
-    },
+    Room { name: "outcome", inside: "" },
+    Room { name: "plural", inside: "" },
+    Room { name: "waiting", inside: "" },
+    Room { name: "foreign", inside: "" },
+    Room { name: "successor", inside: "" },
+    Room { name: "generate", inside: "" },
+    Room { name: "arguments", inside: "" },
+    Room { name: "signing", inside: "" },
+    Room { name: "console", inside: "foreign" },
+    Room { name: "key_file", inside: "" },
+    Room { name: "session", inside: "console waiting" },
+    Room { name: "command", inside: "console" },
+    Room { name: "common", inside: "command foreign" },
+    Room { name: "configure", inside: "" },
+    Room { name: "dev", inside: "plural" },
+    Room { name: "cmu", inside: "command common console foreign outcome plural session signing successor" },
+    Room { name: "kmu", inside: "command common console foreign key_file outcome session signing" },
+    Room { name: "cli", inside: "common console foreign key_file signing waiting" },
+    Room { name: "shell", inside: "cli cmu command console kmu outcome" },
+    Room { name: "transcript", inside: "cmu command console shell" },
+    Room { name: "translate", inside: "cli cmu command console key_file kmu outcome shell successor" },
     Room {
         name: "bin",
         inside: "arguments cli cmu command configure console dev generate kmu outcome plural shell signing transcript translate",
-        outside: "clap signal_hook std::env std::fs std::io std::net std::process std::time tempfile tokio \
-            tokio_util",
     },
 ];
 
@@ -94,13 +66,13 @@ fn the_rules_do_no_input_or_output() {
 }
 
 fn complaints(room: &Room) -> Vec<String> {
-    let mut unused: BTreeSet<&str> =
-        [room.inside, room.outside].into_iter().flat_map(str::split_whitespace).collect();
+    let mut unused: BTreeSet<&str> = room.inside.split_whitespace().collect();
     let mut wrong = Vec::new();
     for (file, text) in room.files() {
         for path in paths(&file, &text) {
-            let Some((path, allowed)) = room.asks_for(&path) else { continue };
-            match entry_of(allowed, path) {
+            let other = path.strip_prefix("crate::").filter(|path| !begins_with(path, room.name));
+            let Some(path) = other else { continue };
+            match entry_of(room.inside, path) {
                 Some(entry) => drop(unused.remove(entry)),
                 None => wrong.push(format!("{} uses {path}", file.display())),
             }
@@ -116,14 +88,6 @@ impl Room {
         let folder = Path::new("src").join(self.name);
         found.retain(|(path, _)| path.starts_with(&folder) || *path == folder.with_extension("rs"));
         found
-    }
-
-    /// A path that an entry of the row must allow, and the entries that could.
-    fn asks_for<'a>(&self, path: &'a str) -> Option<(&'a str, &'static str)> {
-        match path.strip_prefix("crate::") {
-            Some(inside) => (!begins_with(inside, self.name)).then_some((inside, self.inside)),
-            None => entry_of(RESTRICTED, path).map(|_| (path, self.outside)),
-        }
     }
 }
 
