@@ -25,15 +25,15 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 use wire::Limits;
 
-/// Reports when the HSMs of a cluster are reached
+/// Stands in for the CloudHSM client daemon in startup scripts
 ///
-/// Connects to the HSMs of the client's or the console's configuration file, and prints `libevmulti_init: Ready !` once
-/// one of them has answered and proved that it belongs to the cluster. It then stays, and reports which HSMs go and
-/// come back, until SIGTERM or SIGINT. key_mgmt_util does not need it: it connects to the HSMs itself.
+/// Connects to the HSMs in the configuration file, and prints `libevmulti_init: Ready !` once one of them has responded
+/// and authenticated as a member of the cluster. It then reports HSMs that disconnect or reconnect, until SIGTERM or
+/// SIGINT. No other program needs it: each connects to the HSMs directly.
 #[derive(Parser)]
 #[command(name = "cloudhsm_client", version, after_help = EXIT_CODES)]
 struct Arguments {
-    /// The client's or the console's configuration file
+    /// Configuration file: cloudhsm_client.cfg or cloudhsm_mgmt_util.cfg
     #[arg(default_value = "/opt/cloudhsm/etc/cloudhsm_client.cfg")]
     config: PathBuf,
 
@@ -44,9 +44,9 @@ struct Arguments {
 
 const EXIT_CODES: &str = "\
 Exit codes:
-  0  ended by SIGTERM or SIGINT
+  0  stopped by SIGTERM or SIGINT
   1  standard output cannot be written
-  2  wrong usage or configuration";
+  2  usage or configuration error";
 
 /// The name in error messages.
 const PROGRAM: &str = "cloudhsm_client";

@@ -14,7 +14,7 @@ use protocol::quorum::{ApproveToken, ListTokens, Token};
 /// The option that several commands share.
 #[derive(Args)]
 pub(super) struct Approved {
-    /// The file with the signatures of those who approve this
+    /// Quorum token file, signed by the approvers
     #[arg(long, value_hint = clap::ValueHint::FilePath)]
     approval: Option<String>,
 }

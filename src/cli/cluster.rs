@@ -15,15 +15,15 @@ use protocol::user::{ChangePassword, ListUsers, UserRow, UserType};
 /// `cluster`
 #[derive(Subcommand)]
 pub enum Command {
-    /// Give the first admin a password, which makes a new cluster usable
+    /// Activate a new cluster by setting the first admin's password
     Activate {
-        /// The new password; without it you are asked
+        /// New password; prompted for if omitted
         #[arg(long, value_parser = password::parse)]
         password: Option<Secret>,
     },
-    /// List make and firmware of each HSM
+    /// Show the model and firmware of each HSM
     HsmInfo,
-    /// Manage mutual TLS: which clients may connect
+    /// Manage mutual TLS (client certificates)
     #[command(subcommand)]
     Mtls(Mtls),
 }

@@ -30,17 +30,17 @@ pub enum Command {
 /// How to sign.
 #[derive(Subcommand)]
 pub enum Mechanism<T: Args> {
-    /// With an EC key; the signature is both numbers, one after the other
+    /// ECDSA; the signature is r and s, concatenated
     Ecdsa(Simple<T>),
-    /// With an Ed25519 key, of the data itself
+    /// Ed25519 (PureEdDSA)
     Ed25519(Whole<T>),
-    /// With an Ed25519 key, of a hash
+    /// Ed25519ph (HashEdDSA)
     Ed25519ph(Prehashed<T>),
-    /// With an ML-DSA key
+    /// ML-DSA (FIPS 204)
     MlDsa(MlDsa<T>),
-    /// With an RSA key, PKCS #1 v1.5
+    /// RSA with PKCS #1 v1.5 padding
     RsaPkcs(Simple<T>),
-    /// With an RSA key, PSS
+    /// RSA with PSS padding
     RsaPkcsPss(Pss<T>),
 }
 
@@ -60,10 +60,10 @@ pub struct Pss<T: Args> {
     input: Input,
     #[command(flatten)]
     hashing: Hashing,
-    /// The mask generation function, with the same hash
+    /// Mask generation function; must match the hash function
     #[arg(long)]
     mgf: Mgf,
-    /// The length of the salt, in bytes
+    /// Salt length in bytes
     #[arg(long)]
     salt_length: u16,
     #[command(flatten)]
@@ -82,10 +82,10 @@ pub struct Whole<T: Args> {
 pub struct Prehashed<T: Args> {
     #[command(flatten)]
     input: Input,
-    /// The hash function
+    /// Hash function
     #[arg(long)]
     hash_function: Sha512,
-    /// Whether the data is still to be hashed
+    /// Whether the data is a message or its digest
     #[arg(long)]
     data_type: DataType,
     #[command(flatten)]
@@ -96,10 +96,10 @@ pub struct Prehashed<T: Args> {
 pub struct MlDsa<T: Args> {
     #[command(flatten)]
     input: Input,
-    /// The hash function
+    /// Hash function
     #[arg(long)]
     hash_function: Shake256,
-    /// The form of the data
+    /// Whether the data is a message or its µ value
     #[arg(long)]
     data_type: MlDsaData,
     #[command(flatten)]
@@ -109,32 +109,32 @@ pub struct MlDsa<T: Args> {
 /// The key, and what it signs.
 #[derive(Args)]
 struct Input {
-    /// The key: key-reference=0x…, or attr.NAME=VALUE, all of which must hold
+    /// Select the key by key-reference=0x… or attr.NAME=VALUE; all conditions must match
     #[arg(long, required = true, num_args = 0.., value_name = "FILTER")]
     key_filter: Vec<Condition>,
-    /// The file with the data
+    /// File to read the data from
     #[arg(long, required_unless_present = "data", conflicts_with = "data", value_hint = ValueHint::FilePath)]
     data_path: Option<String>,
-    /// The data, in Base64
+    /// Data, Base64-encoded
     #[arg(long)]
     data: Option<String>,
 }
 
 #[derive(Args)]
 struct Hashing {
-    /// The hash function
+    /// Hash function
     #[arg(long)]
     hash_function: HashFunction,
-    /// Whether the data is still to be hashed
+    /// Whether the data is a message or its digest
     #[arg(long, default_value = "raw")]
     data_type: DataType,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum DataType {
-    /// It is
+    /// The message itself
     Raw,
-    /// It is a hash; for rsa-pkcs, a DigestInfo in DER
+    /// A digest; for rsa-pkcs, a DER-encoded DigestInfo
     Digest,
 }
 
@@ -150,9 +150,9 @@ enum Shake256 {
 
 #[derive(Clone, Copy, ValueEnum)]
 enum MlDsaData {
-    /// The data itself
+    /// The message itself
     Raw,
-    /// The 64 bytes that FIPS 204 calls µ, made of the data and the public key
+    /// The 64-byte µ of FIPS 204, computed from the message and the public key
     ExternalMu,
 }
 
@@ -164,10 +164,10 @@ pub struct Signing {
 
 #[derive(Args)]
 pub struct Verifying {
-    /// The file with the signature
+    /// File to read the signature from
     #[arg(long, required_unless_present = "signature", conflicts_with = "signature", value_hint = ValueHint::FilePath)]
     signature_path: Option<String>,
-    /// The signature, in Base64
+    /// Signature, Base64-encoded
     #[arg(long)]
     signature: Option<String>,
 }

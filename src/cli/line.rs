@@ -10,10 +10,10 @@ use crate::successor::{Successor, successor};
 #[derive(Parser)]
 #[command(name = "cloudhsm-cli", no_binary_name = true, disable_version_flag = true)]
 pub struct Line {
-    /// The cluster, if several are configured
+    /// Cluster to use, if several are configured
     #[arg(long, global = true)]
     pub cluster_id: Option<String>,
-    /// Change users, quorum values and mTLS even though an HSM does not answer
+    /// Change users, quorum values and mTLS settings even if an HSM is unreachable
     #[arg(long, global = true)]
     pub allow_unreachable: bool,
     /// The command.

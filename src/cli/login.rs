@@ -60,13 +60,13 @@ impl User {
 /// `login`
 #[derive(Args)]
 pub struct Login {
-    /// The user's name
+    /// User name
     #[arg(long)]
     username: String,
-    /// The user's role
+    /// Role of the user
     #[arg(long)]
     role: Role,
-    /// The user's password; without it you are asked
+    /// Password; prompted for if omitted
     #[arg(long, value_parser = password::parse)]
     password: Option<Secret>,
     #[command(subcommand)]
@@ -75,9 +75,9 @@ pub struct Login {
 
 #[derive(Subcommand)]
 enum SecondFactor {
-    /// Log in with a second factor: a file of digests that you sign
+    /// Log in with multi-factor authentication (MFA), by signing a token file
     MfaTokenSign {
-        /// The file to write the digests to
+        /// Token file to write
         #[arg(long, value_hint = clap::ValueHint::FilePath)]
         token: String,
     },

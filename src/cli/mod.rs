@@ -34,7 +34,7 @@ pub use session::{Account, Member, Session};
 /// A command, as it stands behind the program's name or on a line of a session.
 #[derive(Subcommand)]
 pub enum Command {
-    /// Activate the cluster, and see its HSMs
+    /// Activate, inspect and configure the cluster
     #[command(subcommand)]
     Cluster(cluster::Command),
     /// Log in
@@ -44,13 +44,13 @@ pub enum Command {
     /// Manage users
     #[command(subcommand)]
     User(user::Command),
-    /// Have several users approve operations
+    /// Manage quorum (M of N) authentication
     #[command(subcommand)]
     Quorum(quorum::Command),
-    /// Make and manage keys
+    /// Generate and manage keys
     #[command(subcommand)]
     Key(key::Command),
-    /// Sign, and verify signatures
+    /// Sign data and verify signatures
     #[command(subcommand)]
     Crypto(crypto::Command),
 }

@@ -21,7 +21,7 @@ use protocol::quorum::{DeleteTokens, GetToken, ListTokens, Service, SetMValue, T
 /// `quorum`
 #[derive(Subcommand)]
 pub enum Command {
-    /// Approvals are signatures of tokens
+    /// Manage quorum tokens and quorum values
     #[command(subcommand)]
     TokenSign(TokenSign),
 }
@@ -29,66 +29,66 @@ pub enum Command {
 /// `quorum token-sign`
 #[derive(Subcommand)]
 pub enum TokenSign {
-    /// Get a token for one operation, or to register a key
+    /// Generate a token for one operation, or for registering a public key
     Generate(Generate),
     /// List all tokens
     List,
     /// Delete tokens
     Delete {
-        /// Whose
+        /// Whose tokens to delete
         #[arg(long)]
         scope: Scope,
     },
-    /// List how many admins have to approve operations
+    /// List the number of admin approvals that each service requires
     ListQuorumValues,
-    /// Set how many admins have to approve operations
+    /// Set the number of admin approvals that a service requires
     SetQuorumValue(SetQuorumValue),
 }
 
 #[derive(Args)]
 pub(super) struct Generate {
-    /// The operations that it is good for
+    /// Service that the token is valid for
     #[arg(long)]
     service: TokenService,
-    /// The file to write it to
+    /// Token file to write
     #[arg(long, value_hint = clap::ValueHint::FilePath)]
     token: String,
-    /// The key that it is about, for the services of keys
+    /// Select the key, for key-usage and key-management
     #[arg(long, num_args = 0..)]
     filter: Vec<Condition>,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
 enum TokenService {
-    /// Managing users
+    /// User management
     User,
-    /// Setting quorum values
+    /// Changes to quorum values
     Quorum,
-    /// Managing mutual TLS
+    /// Mutual TLS management
     Cluster,
-    /// Registering a key for approvals
+    /// Registration of a quorum public key
     Registration,
-    /// Using a key
+    /// Use of a key
     KeyUsage,
-    /// Changing, sharing and wrapping a key
+    /// Changing, sharing or wrapping a key
     KeyManagement,
 }
 
 /// Whose tokens are deleted.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Scope {
-    /// Your own
+    /// Your own tokens
     User,
-    /// Those of all users
+    /// The tokens of all users
     All,
 }
 
 #[derive(Args)]
 pub(super) struct SetQuorumValue {
-    /// The operations that need approval
+    /// Service that requires approval
     #[arg(long)]
     service: AdminService,
-    /// How many admins, 2 to 8
+    /// Number of approvals, 2 to 8
     #[arg(long)]
     value: u8,
     #[command(flatten)]
@@ -97,11 +97,11 @@ pub(super) struct SetQuorumValue {
 
 #[derive(Clone, Copy, ValueEnum)]
 enum AdminService {
-    /// Managing users
+    /// User management
     User,
-    /// Setting quorum values
+    /// Changes to quorum values
     Quorum,
-    /// Managing mutual TLS
+    /// Mutual TLS management
     Cluster,
 }
 

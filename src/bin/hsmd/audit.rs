@@ -12,23 +12,23 @@ use super::{ignore_signals, print, text};
 
 #[derive(Subcommand)]
 pub(crate) enum Audit {
-    /// Write the log to a new file, as JSON lines that can be verified without the HSM
+    /// Export the log to a new file of JSON lines, which can be verified without the HSM
     Export {
-        /// The HSM's folder
+        /// Data directory of the HSM
         dir: PathBuf,
-        /// The file to make
+        /// File to create
         file: PathBuf,
     },
-    /// Drop the records that an exported file holds from the HSM's log
+    /// Remove the records in an exported file from the HSM's log
     Prune {
-        /// The HSM's folder
+        /// Data directory of the HSM
         dir: PathBuf,
-        /// The exported file
+        /// File written by `hsmd audit export`
         file: PathBuf,
     },
     /// Verify exported files, and that no record is missing between them
     Verify {
-        /// Exported files, oldest first; an HSM's folder may follow them
+        /// Exported files, oldest first, optionally followed by the HSM's data directory
         #[arg(required = true, value_name = "FILE")]
         pieces: Vec<PathBuf>,
     },

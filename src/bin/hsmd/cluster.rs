@@ -17,15 +17,15 @@ use super::{ignore_signals, print, read_backup, text};
 
 #[derive(Subcommand)]
 pub(crate) enum Cluster {
-    /// Make the folder of a new cluster: its HSMs, its CA or CSR, and the console's configuration
+    /// Create a cluster directory: the HSMs, a CA or CSR, and the client configuration files
     Init {
-        /// The folder to make
+        /// Directory to create
         #[arg(long)]
         dir: PathBuf,
-        /// How many HSMs
+        /// Number of HSMs
         #[arg(long, default_value_t = 3)]
         nodes: u32,
-        /// The HSMs get the addresses after this one
+        /// Base address; the HSMs get the addresses that follow it
         #[arg(long, default_value_t = Ipv4Addr::new(127, 0, 1, 0))]
         net: Ipv4Addr,
         /// Put all HSMs on this host, on consecutive ports; they listen on all interfaces unless it is the loopback
@@ -33,43 +33,43 @@ pub(crate) enum Cluster {
         host: Option<String>,
         #[command(flatten)]
         kind: TypeArguments,
-        /// Their port, or with --host the first one
+        /// Port of the HSMs; with --host, the first port
         #[arg(long, default_value_t = 2225)]
         port: u16,
-        /// Make no CA, but a CSR for the cluster's owner to sign; see `hsmd cluster initialize`
+        /// Create a CSR for your own CA to sign, instead of a new CA; see `hsmd cluster initialize`
         #[arg(long)]
         csr: bool,
-        /// Clone the HSM in this backup: the same users, keys and CA
+        /// Create a clone from this backup, with the same users, keys and CA
         #[arg(long, value_name = "FILE", conflicts_with = "csr")]
         from_backup: Option<PathBuf>,
-        /// The file with the backup's key [default: the backup's name and .key]
+        /// Encryption key file of the backup [default: the backup's path plus .key]
         #[arg(long, requires = "from_backup")]
         key_file: Option<PathBuf>,
-        /// The node id of the clone's first HSM; each HSM of a clone family needs another [default: after the original's]
+        /// First node ID of the clone; IDs must be unique in a clone family [default: after the source cluster's]
         #[arg(long, requires = "from_backup")]
         first_node: Option<u32>,
     },
     /// Write the CA certificate and the client configurations, without secrets, for another host or container
     Bundle {
-        /// The cluster's directory
+        /// Cluster directory
         #[arg(long)]
         dir: PathBuf,
-        /// The directory to write to
+        /// Output directory
         #[arg(long)]
         out: PathBuf,
     },
-    /// Install the certificate that the owner's CA made from the CSR; the cluster must be stopped
+    /// Install the cluster certificate that your CA issued from the CSR; the cluster must be stopped
     Initialize {
-        /// The cluster's folder
+        /// Cluster directory
         #[arg(long)]
         dir: PathBuf,
-        /// The certificate that the owner's CA made from the CSR (PEM)
+        /// Cluster certificate issued from the CSR (PEM)
         #[arg(long, required_unless_present = "member", requires = "trust_anchor")]
         signed_cert: Option<PathBuf>,
-        /// The owner's CA, customerCA.crt: self-signed, RSA-2048 or RSA-4096 (PEM)
+        /// CA certificate, customerCA.crt: self-signed, RSA-2048 or RSA-4096 (PEM)
         #[arg(long, requires = "signed_cert")]
         trust_anchor: Option<PathBuf>,
-        /// The folder of another HSM of the cluster, which has both certificates: for one HSM that was zeroized
+        /// Copy both certificates from this HSM of the same cluster, to rejoin a zeroized HSM
         #[arg(long, value_name = "HSM_DIR", conflicts_with_all = ["signed_cert", "trust_anchor"])]
         member: Option<PathBuf>,
     },

@@ -19,11 +19,11 @@ Faults, where N is an HSM's number (from 0) or `all`:
   server N hangs                keep connections open, and stop responding
   server N is slow by MS ms     delay every response
   server N is busy [for COUNT]  throttle cryptographic requests with code 187: all, or the next COUNT
-  server N is back              end the fault";
+  server N is back              clear the fault";
 
 #[derive(clap::Args)]
 pub(crate) struct Fault {
-    /// The directory of the cluster [default: $CLOUDHSM_CLUSTER_DIR, which `hsmd exec` sets]
+    /// Cluster directory [default: $CLOUDHSM_CLUSTER_DIR, which `hsmd exec` sets]
     #[arg(long)]
     dir: Option<PathBuf>,
     /// The fault, such as: server 1 is down

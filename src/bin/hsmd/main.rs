@@ -45,7 +45,7 @@ use zeroizing_alloc::ZeroAlloc;
 #[global_allocator]
 static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 
-/// A software HSM for the CloudHSM management console
+/// A software HSM for the CloudHSM tools and PKCS #11 applications
 #[derive(Parser)]
 #[command(name = "hsmd", version, after_help = EXIT_CODES, arg_required_else_help = true)]
 #[command(override_usage = "hsmd [OPTIONS] <COMMAND>\n       hsmd --generate <KIND>")]
@@ -62,9 +62,10 @@ struct Arguments {
 
 const EXIT_CODES: &str = "\
 Exit codes:
-  0  done; `run` and `service`: stopped by SIGTERM or SIGINT
-  1  failed
-  2  wrong usage";
+  0  success; for `run` and `service`, stopped by SIGTERM or SIGINT
+  1  failure
+  2  usage error
+`exec` exits with the exit code of its program.";
 
 #[derive(Clone, Copy, ValueEnum)]
 enum LogFormat {
@@ -76,66 +77,66 @@ enum LogFormat {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Make the data folder of one new HSM, which is a cluster of its own
+    /// Create the data directory of a single-HSM cluster
     Init {
-        /// The folder to make
+        /// Directory to create
         dir: PathBuf,
-        /// Where the HSM will listen
+        /// Address and port for the HSM to listen on
         #[arg(long, default_value = "127.0.1.1:2225")]
         listen: SocketAddr,
-        /// The HSM's node id: the high part of its key handles
+        /// Node ID, which forms the high bits of the HSM's key handles
         #[arg(long, default_value_t = 0)]
         node_id: u32,
     },
-    /// Make and initialize whole clusters
+    /// Create and initialize clusters
     #[command(subcommand)]
     Cluster(cluster::Cluster),
-    /// Serve all HSMs of a cluster's folder, or the one in an HSM's folder, until SIGTERM or SIGINT
+    /// Run all HSMs of a cluster, or a single HSM, until SIGTERM or SIGINT
     Run {
-        /// A cluster's folder, or an HSM's
+        /// Cluster directory, or the data directory of one HSM
         dir: PathBuf,
-        /// Listen on this address instead of the one in the settings (one HSM only)
+        /// Listen on this address instead of the one in hsmd.json (single HSM only)
         #[arg(long)]
         listen: Option<SocketAddr>,
         /// Serve /metrics and /health over plain HTTP, on 127.0.0.1:9225 if no address is given
         #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:9225")]
         metrics: Option<SocketAddr>,
-        /// Let this go wrong on purpose, such as 'server 1 dies after 2'; can be repeated
+        /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
         #[arg(long = "fault", value_name = "FAULT")]
         faults: Vec<Direction>,
     },
-    /// Wait until the HSMs that `hsmd run` serves take connections, or until `hsmd service` does, and exit
+    /// Wait until `hsmd run` or `hsmd service` accepts connections
     Wait {
-        /// The folder that the other hsmd was given
+        /// Directory that was passed to `hsmd run` or `hsmd service`
         dir: PathBuf,
-        /// Give up after this time
+        /// Maximum time to wait
         #[arg(long, value_name = "SECONDS", default_value_t = 60)]
         timeout: u64,
     },
-    /// Serve an AWS account, its HSMs among it, to the `aws cloudhsmv2` commands and SDKs, until SIGTERM or SIGINT
+    /// Emulate the CloudHSM API for `aws cloudhsmv2` and the AWS SDKs, until SIGTERM or SIGINT
     Service(service::Service),
-    /// Run a program, such as a test suite, with a cluster of its own that is gone afterwards
+    /// Run a program, such as a test suite, against a temporary cluster
     #[command(after_help = exec::VARIABLES)]
     Exec(exec::Exec),
-    /// Inject a fault into a running HSM, or end it
+    /// Inject a fault into a running HSM, or clear the fault
     #[command(after_help = fault::FAULTS)]
     Fault(fault::Fault),
     /// Write an encrypted backup of one HSM, running or stopped
     Backup {
-        /// The HSM's folder
+        /// Data directory of the HSM
         dir: PathBuf,
-        /// The file to make
+        /// File to create
         #[arg(long)]
         out: PathBuf,
-        /// The file with the backup's key, made if it does not exist [default: the backup's name and .key]
+        /// Encryption key file, created if it does not exist [default: the backup's path plus .key]
         #[arg(long)]
         key_file: Option<PathBuf>,
     },
     /// Verify a backup without restoring it
     CheckBackup {
-        /// The backup
+        /// Backup file
         file: PathBuf,
-        /// The file with its key [default: the backup's name and .key]
+        /// Encryption key file [default: the backup's path plus .key]
         #[arg(long)]
         key_file: Option<PathBuf>,
     },
@@ -144,7 +145,7 @@ enum Command {
     Audit {
         #[command(subcommand)]
         command: Option<audit::Audit>,
-        /// The HSM's folder
+        /// Data directory of the HSM
         #[arg(required = true)]
         dir: Option<PathBuf>,
         /// Print one JSON object per line
@@ -153,16 +154,16 @@ enum Command {
     },
     /// Unlock a user who is locked out, on one HSM, running or stopped; the audit log records it
     Unlock {
-        /// The HSM's folder
+        /// Data directory of the HSM
         dir: PathBuf,
-        /// CO, CU or PRECO
+        /// User type: CO, CU or PRECO
         user_type: String,
-        /// The user's name
+        /// User name
         name: String,
     },
-    /// Remove all users and keys of one stopped HSM, and the owner's certificates; asks for the HSM's id
+    /// Erase the users, keys and owner certificates of a stopped HSM; prompts for the HSM's ID
     Zeroize {
-        /// The HSM's folder
+        /// Data directory of the HSM
         dir: PathBuf,
     },
 }

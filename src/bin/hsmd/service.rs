@@ -18,46 +18,45 @@ use super::{print, runtime, text};
 pub(crate) struct Service {
     #[command(subcommand)]
     command: Option<Command>,
-    /// The account's folder, made if it is missing
+    /// Account directory, created if it does not exist
     #[arg(long, required_unless_present = "check")]
     dir: Option<PathBuf>,
-    /// Where the API is served
+    /// Address and port of the API
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:4225")]
     listen: SocketAddr,
-    /// Answer only requests signed with a key of this file, in the format of ~/.aws/credentials; required unless
+    /// Accept only requests signed with a key in this file (format of ~/.aws/credentials); required unless
     /// --listen is a loopback address
     #[arg(long, value_name = "FILE")]
     credentials: Option<PathBuf>,
-    /// The region of requests that are not signed
+    /// Region for unsigned requests
     #[arg(long, default_value = "us-east-1", value_parser = Region::parse)]
     region: Region,
-    /// How many seconds each state in progress lasts
+    /// Duration of each in-progress state
     #[arg(long, value_name = "SECONDS", default_value_t = 0)]
     pace: u64,
-    /// The port of all HSMs; each has an address of its own
+    /// Port of the HSMs, each of which has its own address
     #[arg(long, default_value_t = 2225)]
     port: u16,
-    /// Where other machines reach the HSMs: ports of all interfaces, as for a container. The HSM at 127.10.1.4 gets the
-    /// first one
+    /// Also expose the HSMs on these ports of all interfaces, such as in a container. The HSM at 127.10.1.4 gets the
+    /// first port
     #[arg(long, value_name = "FIRST-LAST", value_parser = Ports::parse)]
     hsm_ports: Option<Ports>,
-    /// The Availability Zone of a subnet, such as subnet-0e358c43=us-east-1b; once for each subnet that has to be in a certain
-    /// one
+    /// Assign a subnet to an Availability Zone, such as subnet-0e358c43=us-east-1b; can be repeated
     #[arg(long = "subnet", value_name = "SUBNET=ZONE", value_parser = subnet_in_zone)]
     subnets: Vec<(SubnetId, AvailabilityZone)>,
-    /// Ask the service at --listen for its health, and exit
+    /// Check the health of the service at --listen, and exit
     #[arg(long, conflicts_with_all = ["dir", "credentials"])]
     check: bool,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    /// Back up a cluster of the running service now, and print the backup's id
+    /// Back up a cluster of the running service, and print the backup ID
     Backup {
-        /// The account's folder
+        /// Account directory
         #[arg(long)]
         dir: PathBuf,
-        /// The cluster's id
+        /// Cluster ID
         #[arg(value_parser = ClusterId::parse)]
         cluster: ClusterId,
     },

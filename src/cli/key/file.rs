@@ -20,17 +20,17 @@ use protocol::key::{CreatePublicByTemplate, KeyClass, KeyType, Lifetime, PublicK
 pub(super) struct GenerateFile {
     #[command(flatten)]
     chosen: Chosen,
-    /// The kind of file
+    /// Output format
     #[arg(long)]
     encoding: Encoding,
-    /// The file, which is replaced
+    /// Output file; overwritten if it exists
     #[arg(long, value_hint = ValueHint::FilePath)]
     path: String,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Encoding {
-    /// A reference to a private key, in the form of one
+    /// A reference to a private key, formatted as a private key
     ReferencePem,
     /// A reference to a private Ed25519 or ML-DSA key
     CloudhsmReferencePem,
@@ -72,22 +72,22 @@ impl GenerateFile {
 /// `key import`
 #[derive(Subcommand)]
 pub enum Import {
-    /// From a file in PEM
+    /// Import a public key from a PEM file
     Pem(ImportPem),
 }
 
 #[derive(Args)]
 pub(super) struct ImportPem {
-    /// The file
+    /// PEM file to import
     #[arg(long, value_hint = ValueHint::FilePath)]
     path: String,
-    /// The key's label
+    /// Label of the key
     #[arg(long)]
     label: String,
-    /// The kind of key in the file
+    /// Type and class of the key in the file
     #[arg(long)]
     key_type_class: PublicKind,
-    /// Other attributes, such as verify=true
+    /// Additional attributes, such as verify=true
     #[arg(long, num_args = 0.., value_name = "NAME=VALUE")]
     attributes: Vec<Setting>,
 }

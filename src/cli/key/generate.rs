@@ -14,21 +14,21 @@ use protocol::key::{Curve, GenerateByTemplate, KeyClass, KeySpec, ParameterSet};
 /// `key generate-symmetric`
 #[derive(Subcommand)]
 pub enum Symmetric {
-    /// Make an AES key of 16, 24 or 32 bytes
+    /// Generate an AES key of 16, 24 or 32 bytes
     Aes(SecretKey),
-    /// Make a generic secret, for HMAC
+    /// Generate a generic secret, for HMAC
     GenericSecret(SecretKey),
 }
 
 #[derive(Args)]
 pub(super) struct SecretKey {
-    /// The key's label, which need not be unique
+    /// Label of the key; need not be unique
     #[arg(long)]
     label: String,
-    /// The key's length
+    /// Key length in bytes
     #[arg(long)]
     key_length_bytes: u32,
-    /// Other attributes, such as encrypt=true
+    /// Additional attributes, such as encrypt=true
     #[arg(long, num_args = 0.., value_name = "NAME=VALUE")]
     attributes: Vec<Setting>,
     #[command(flatten)]
@@ -58,26 +58,26 @@ impl Symmetric {
 /// `key generate-asymmetric-pair`
 #[derive(Subcommand)]
 pub enum Pair {
-    /// Make an RSA pair
+    /// Generate an RSA key pair
     Rsa(Rsa),
-    /// Make an elliptic curve pair
+    /// Generate an elliptic curve key pair
     Ec(Ec),
-    /// Make an ML-DSA pair, whose signatures a quantum computer does not forge
+    /// Generate an ML-DSA key pair, for post-quantum signatures
     MlDsa(MlDsa),
 }
 
 #[derive(Args)]
 pub(super) struct Halves {
-    /// The public key's label
+    /// Label of the public key
     #[arg(long)]
     public_label: String,
-    /// The private key's label
+    /// Label of the private key
     #[arg(long)]
     private_label: String,
-    /// Other attributes of the public key, such as verify=true
+    /// Additional attributes of the public key, such as verify=true
     #[arg(long, num_args = 0.., value_name = "NAME=VALUE")]
     public_attributes: Vec<Setting>,
-    /// Other attributes of the private key, such as sign=true
+    /// Additional attributes of the private key, such as sign=true
     #[arg(long, num_args = 0.., value_name = "NAME=VALUE")]
     private_attributes: Vec<Setting>,
     #[command(flatten)]
@@ -90,10 +90,10 @@ pub(super) struct Halves {
 pub(super) struct Rsa {
     #[command(flatten)]
     halves: Halves,
-    /// 2048 to 4096, in steps of 256
+    /// Modulus size: 2048 to 4096, in steps of 256
     #[arg(long)]
     modulus_size_bits: u32,
-    /// An odd number from 65537 on
+    /// Public exponent: an odd number, at least 65537
     #[arg(long)]
     public_exponent: u32,
 }
@@ -102,7 +102,7 @@ pub(super) struct Rsa {
 pub(super) struct Ec {
     #[command(flatten)]
     halves: Halves,
-    /// The curve
+    /// Elliptic curve
     #[arg(long)]
     curve: CurveName,
 }
@@ -111,7 +111,7 @@ pub(super) struct Ec {
 pub(super) struct MlDsa {
     #[command(flatten)]
     halves: Halves,
-    /// The parameter set
+    /// ML-DSA parameter set
     #[arg(long)]
     mldsa_algorithm: Algorithm,
 }

@@ -10,16 +10,16 @@ use crate::cli::session::Session;
 
 #[derive(Args)]
 pub(super) struct List {
-    /// Only these keys: key-reference=0x…, or attr.NAME=VALUE, all of which must hold
+    /// Select keys by key-reference=0x… or attr.NAME=VALUE; all conditions must match
     #[arg(long, num_args = 0..)]
     filter: Vec<Condition>,
-    /// The length of a page
+    /// Maximum number of keys to return
     #[arg(long, default_value_t = 10)]
     max_items: usize,
-    /// Where the page begins: the next_token of the one before
+    /// Continue a listing from the next_token of the previous response
     #[arg(long)]
     starting_token: Option<usize>,
-    /// Show users and all attributes, too
+    /// Include the users and all attributes of each key
     #[arg(short, long)]
     verbose: bool,
 }

@@ -12,10 +12,10 @@ use protocol::key::Lifetime;
 /// Who may use a new key, and for how long.
 #[derive(Default, Args)]
 pub(super) struct Users {
-    /// Make a key of this session, which ends with it
+    /// Create a session key, which is deleted when the session ends
     #[arg(long)]
     session: bool,
-    /// Crypto users who may use the secret or private key, too
+    /// Crypto users to share the secret or private key with
     #[arg(long, num_args = 0..)]
     share_crypto_users: Vec<String>,
 }
@@ -29,10 +29,10 @@ impl Users {
 /// How many users have to approve what is done with a key.
 #[derive(Args)]
 pub(super) struct Quorum {
-    /// How many users approve its management, 2 to 8
+    /// Approvals required to manage the key, 2 to 8
     #[arg(long)]
     manage_key_quorum_value: Option<u8>,
-    /// How many users approve its use, 2 to 8
+    /// Approvals required to use the key, 2 to 8
     #[arg(long)]
     use_key_quorum_value: Option<u8>,
 }
@@ -40,10 +40,10 @@ pub(super) struct Quorum {
 /// The same for a pair.
 #[derive(Args)]
 pub(super) struct PrivateQuorum {
-    /// How many users approve the management of the private key, 2 to 8
+    /// Approvals required to manage the private key, 2 to 8
     #[arg(long)]
     manage_private_key_quorum_value: Option<u8>,
-    /// How many users approve the use of the private key, 2 to 8
+    /// Approvals required to use the private key, 2 to 8
     #[arg(long)]
     use_private_key_quorum_value: Option<u8>,
 }

@@ -10,21 +10,21 @@ use protocol::wrapping::{Gcm, TagLength, WrapMechanism};
 /// A mechanism, with the options that all of a command's have.
 #[derive(Subcommand)]
 pub enum Mechanism<T: Args> {
-    /// AES-GCM; the IV is apart
+    /// AES-GCM, with the IV separate from the wrapped key
     AesGcm(WithGcm<T>),
     /// AES key wrap (RFC 3394)
     AesNoPad(Only<T>),
-    /// PKCS #5 padding, then AES key wrap
+    /// AES key wrap with PKCS #5 padding
     AesPkcs5Pad(Only<T>),
     /// AES key wrap with padding (RFC 5649)
     AesZeroPad(Only<T>),
-    /// AES-GCM; the IV comes first
+    /// AES-GCM, with the IV prepended to the wrapped key
     CloudhsmAesGcm(WithGcm<T>),
-    /// An AES key by RSA-OAEP, and by that the key
+    /// AES key wrap under a temporary key, which is wrapped with RSA-OAEP
     RsaAes(WithHash<T>),
     /// RSA-OAEP
     RsaOaep(WithHash<T>),
-    /// RSA, PKCS #1 v1.5
+    /// RSA with PKCS #1 v1.5 padding
     RsaPkcs(Only<T>),
 }
 
@@ -38,10 +38,10 @@ pub struct Only<T: Args> {
 pub struct WithGcm<T: Args> {
     #[command(flatten)]
     all: T,
-    /// The length of the tag: 64 to 128, in steps of 8
+    /// Tag length: 64 to 128, in steps of 8
     #[arg(long)]
     tag_length_bits: u16,
-    /// Additional authenticated data: 0x and hexadecimal digits
+    /// Additional authenticated data, in hexadecimal with a 0x prefix
     #[arg(long)]
     aad: Option<String>,
 }
@@ -50,10 +50,10 @@ pub struct WithGcm<T: Args> {
 pub struct WithHash<T: Args> {
     #[command(flatten)]
     all: T,
-    /// The hash function
+    /// Hash function
     #[arg(long)]
     hash_function: HashFunction,
-    /// The mask generation function, with the same hash
+    /// Mask generation function; must match the hash function
     #[arg(long)]
     mgf: Mgf,
 }

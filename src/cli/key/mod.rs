@@ -26,33 +26,33 @@ use client::Key;
 /// `key`
 #[derive(Subcommand)]
 pub enum Command {
-    /// Delete a key; the other half of a pair stays
+    /// Delete a key; the other key of a pair is kept
     Delete(change::Delete),
-    /// Make a pair of keys
+    /// Generate a key pair
     #[command(subcommand)]
     GenerateAsymmetricPair(generate::Pair),
-    /// Make a secret key
+    /// Generate a symmetric key
     #[command(subcommand)]
     GenerateSymmetric(generate::Symmetric),
     /// Write a public key, or a reference to a private one, to a file
     GenerateFile(file::GenerateFile),
-    /// Take in a public key
+    /// Import a public key
     #[command(subcommand)]
     Import(file::Import),
-    /// List the keys that the user may use
+    /// List the keys available to the logged-in user
     List(list::List),
-    /// Copy a key to a clone of the cluster
+    /// Replicate a key to a cloned cluster
     Replicate(replicate::Replicate),
     /// Change an attribute of a key
     SetAttribute(change::SetAttribute),
-    /// Let another user use a key
+    /// Share a key with another crypto user
     Share(change::Share),
-    /// Let another user no longer use a key
+    /// Stop sharing a key
     Unshare(change::Share),
-    /// Encrypt a key with another one, and put it out
+    /// Export a key, encrypted under a wrapping key
     #[command(subcommand)]
     Wrap(mechanism::Mechanism<wrap::Wrap>),
-    /// Make a key of an encrypted one
+    /// Unwrap a key into the cluster
     #[command(subcommand)]
     Unwrap(mechanism::Mechanism<wrap::Unwrap>),
 }
@@ -83,7 +83,7 @@ impl Command {
 /// One key, which the filter must choose.
 #[derive(Args)]
 pub(super) struct Chosen {
-    /// The key: key-reference=0x…, or attr.NAME=VALUE, all of which must hold
+    /// Select the key by key-reference=0x… or attr.NAME=VALUE; all conditions must match
     #[arg(long, required = true, num_args = 0..)]
     filter: Vec<Condition>,
 }

@@ -21,19 +21,19 @@ use protocol::wrapping::WrapMechanism;
 
 #[derive(Args)]
 pub struct Wrap {
-    /// The key that is encrypted
+    /// Select the key to wrap
     #[arg(long, required = true, num_args = 0.., value_name = "FILTER")]
     payload_filter: Vec<Condition>,
-    /// The key that encrypts it
+    /// Select the wrapping key
     #[arg(long, required = true, num_args = 0.., value_name = "FILTER")]
     wrapping_filter: Vec<Condition>,
-    /// A file for the encrypted key
+    /// File to write the wrapped key to
     #[arg(long, value_hint = ValueHint::FilePath)]
     path: Option<String>,
-    /// The file with the signatures of those who approve the use of the key that encrypts
+    /// Signed quorum token file for the wrapping key (key-usage)
     #[arg(long, value_hint = ValueHint::FilePath)]
     wrapping_approval: Option<String>,
-    /// The file with the signatures of those who approve that the other key is put out
+    /// Signed quorum token file for the key to wrap (key-management)
     #[arg(long, value_hint = ValueHint::FilePath)]
     payload_approval: Option<String>,
 }
@@ -84,22 +84,22 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Ans
 pub struct Unwrap {
     #[command(flatten)]
     chosen: Chosen,
-    /// The kind of the encrypted key
+    /// Type and class of the wrapped key
     #[arg(long)]
     key_type_class: WrappedKind,
-    /// The new key's label
+    /// Label of the new key
     #[arg(long)]
     label: String,
-    /// The file with the encrypted key
+    /// File to read the wrapped key from
     #[arg(long, required_unless_present = "data", conflicts_with = "data", value_hint = ValueHint::FilePath)]
     data_path: Option<String>,
-    /// The encrypted key, in Base64
+    /// Wrapped key, Base64-encoded
     #[arg(long)]
     data: Option<String>,
-    /// Other attributes of the new key, such as encrypt=true
+    /// Additional attributes of the new key, such as encrypt=true
     #[arg(long, num_args = 0.., value_name = "NAME=VALUE")]
     attributes: Vec<Setting>,
-    /// For aes-gcm: the IV that the wrapping returned
+    /// For aes-gcm: the IV that `key wrap` returned
     #[arg(long)]
     iv: Option<String>,
     #[command(flatten)]

@@ -25,25 +25,25 @@ pub enum Command {
     Delete(Delete),
     /// List all users
     List,
-    /// Give a user another password, which also unlocks the user
+    /// Change a user's password, which also unlocks the user
     ChangePassword(ChangeOfPassword),
-    /// Set or remove a user's second factor
+    /// Set up or remove multi-factor authentication (MFA)
     #[command(subcommand)]
     ChangeMfa(second_factor::Command),
-    /// Register the key by which a user approves operations
+    /// Register a public key for quorum authentication
     #[command(subcommand)]
     ChangeQuorum(second_factor::Quorum),
-    /// Copy a user to a clone of the cluster
+    /// Replicate a user to a cloned cluster
     Replicate(Replicate),
 }
 
 /// A user who is named by role, too.
 #[derive(Args)]
 pub(super) struct Named {
-    /// The user's name
+    /// User name
     #[arg(long)]
     pub(super) username: String,
-    /// The user's role
+    /// Role of the user
     #[arg(long)]
     pub(super) role: Role,
 }
@@ -72,7 +72,7 @@ impl Named {
 pub(super) struct Create {
     #[command(flatten)]
     user: Named,
-    /// The password; without it you are asked
+    /// Password; prompted for if omitted
     #[arg(long, value_parser = password::parse)]
     password: Option<Secret>,
     #[command(flatten)]
@@ -91,15 +91,15 @@ pub(super) struct Delete {
 pub(super) struct ChangeOfPassword {
     #[command(flatten)]
     user: Named,
-    /// The new password; without it you are asked
+    /// New password; prompted for if omitted
     #[arg(long, value_parser = password::parse)]
     password: Option<Secret>,
     #[command(flatten)]
     approved: Approved,
-    /// Remove the user's second factor, too, and with it the key for approvals
+    /// Also remove MFA, and with it the quorum public key
     #[arg(long, value_name = "true", num_args = 0..=1, default_missing_value = "true")]
     deregister_mfa: Option<bool>,
-    /// Remove the user's key for approvals, too
+    /// Also remove the quorum public key
     #[arg(long, value_name = "true", num_args = 0..=1, default_missing_value = "true")]
     deregister_quorum: Option<bool>,
 }
@@ -108,10 +108,10 @@ pub(super) struct ChangeOfPassword {
 pub(super) struct Replicate {
     #[command(flatten)]
     user: Named,
-    /// The cluster that has the user
+    /// Cluster to copy the user from
     #[arg(long)]
     source_cluster_id: String,
-    /// The clone that gets a copy
+    /// Cloned cluster to copy the user to
     #[arg(long)]
     destination_cluster_id: String,
 }

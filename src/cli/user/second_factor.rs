@@ -18,7 +18,7 @@ use protocol::user::ChangePassword;
 /// `user change-mfa`
 #[derive(Subcommand)]
 pub enum Command {
-    /// Have the user sign digests to log in, or no longer
+    /// Require signed tokens at login, or stop requiring them
     TokenSign(TokenSign),
 }
 
@@ -26,16 +26,16 @@ pub enum Command {
 pub(super) struct TokenSign {
     #[command(flatten)]
     user: Named,
-    /// The user's new password; without it you are asked
+    /// New password; prompted for if omitted
     #[arg(long, value_parser = password::parse)]
     change_password: Option<Secret>,
-    /// The file to write the digests to, which the user signs
+    /// Token file to write, for the user to sign
     #[arg(long, required_unless_present = "deregister", value_hint = clap::ValueHint::FilePath)]
     token: Option<String>,
-    /// Remove the second factor, and with it the key for approvals
+    /// Remove MFA, and with it the quorum public key
     #[arg(long, conflicts_with = "token")]
     deregister: bool,
-    /// Accepted: both are one key
+    /// Accepted for compatibility; the MFA key is always the quorum key
     #[arg(long)]
     change_quorum: bool,
     #[command(flatten)]
@@ -45,19 +45,19 @@ pub(super) struct TokenSign {
 /// `user change-quorum`
 #[derive(Subcommand)]
 pub enum Quorum {
-    /// Approvals are signatures
+    /// Approve operations by signing tokens
     #[command(subcommand)]
     TokenSign(Registering),
 }
 
 #[derive(Subcommand)]
 pub enum Registering {
-    /// Register your public key
+    /// Register your public key for quorum authentication
     Register {
-        /// The public key (PEM)
+        /// Public key file (PEM)
         #[arg(long, value_hint = clap::ValueHint::FilePath)]
         public_key: String,
-        /// The file of `quorum token-sign generate --service registration`, signed
+        /// Signed token file from `quorum token-sign generate --service registration`
         #[arg(long, value_hint = clap::ValueHint::FilePath)]
         signed_token: String,
     },
