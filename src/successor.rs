@@ -11,24 +11,29 @@ pub enum Successor {
 
 use Successor::{Gone, Is};
 
-const ONE_SERVER: Successor = Gone("no command is for one server");
-const CERTIFICATES: Successor = Gone("aws cloudhsmv2 describe-clusters has the certificates");
-const TO_A_CLONE: Successor =
-    Gone("a command that failed is repeated; to a clone: user replicate, key replicate");
-const PLAIN_OUT: Successor = Gone("no key goes out plain: key wrap encrypts it for an RSA public key");
+const ONE_SERVER: Successor = Gone("commands always address the whole cluster");
+const CERTIFICATES: Successor = Gone("get the certificates from `aws cloudhsmv2 describe-clusters`");
+const TO_A_CLONE: Successor = Gone(
+    "within a cluster, rerun the failed command; between clones, use `user replicate` or `key replicate`",
+);
+const PLAIN_OUT: Successor =
+    Gone("keys are not exported in plaintext; use `key wrap` with an RSA public key");
 const PLAIN_IN: Successor =
-    Gone("no key comes in plain: key unwrap takes one that an RSA public key encrypts");
+    Gone("keys are not imported in plaintext; encrypt the key with an RSA public key, then use `key unwrap`");
 const ONE_KEY: Successor = Is("key list --verbose --filter key-reference=<handle>");
 
 /// Both tools' commands; one that both have does the same in both.
 const SUCCESSORS: &[(&str, Successor)] = &[
-    ("Error2String", Gone("answers have words in place of codes")),
-    ("IsValidKeyHandlefile", Gone("key generate-file writes such files")),
-    ("aesWrapUnwrap", Gone("cloudhsm-cli encrypts no files")),
-    ("approveToken", Gone("the command that needs the approvals takes them: --approval <token-file>")),
+    ("Error2String", Gone("errors are reported as text, not as codes")),
+    (
+        "IsValidKeyHandlefile",
+        Gone("key reference files cannot be inspected; `key generate-file` creates them"),
+    ),
+    ("aesWrapUnwrap", Gone("files cannot be encrypted; use the PKCS #11 library")),
+    ("approveToken", Gone("pass the signed token file to the command that needs it, with `--approval`")),
     ("changePswd", Is("user change-password --username <user-name> --role <role>")),
-    ("closeSessions", Gone("cloudhsm-cli ends no sessions of others")),
-    ("compareHSM", Gone("user list and key list --verbose call inconsistent what differs")),
+    ("closeSessions", Gone("the sessions of other users cannot be closed")),
+    ("compareHSM", Gone("`user list` and `key list --verbose` report differences as inconsistent")),
     ("createUser", Is("user create --username <user-name> --role <role>")),
     ("delToken", Is("quorum token-sign delete --scope user")),
     ("deleteKey", Is("key delete --filter key-reference=<handle>")),
@@ -45,9 +50,9 @@ const SUCCESSORS: &[(&str, Successor)] = &[
     ("findAllKeys", Is("key list")),
     ("findKey", Is("key list --filter attr.<name>=<value>")),
     ("findSingleKey", ONE_KEY),
-    ("genDSAKeyPair", Gone("there are no DSA keys")),
+    ("genDSAKeyPair", Gone("DSA keys are not supported")),
     ("genECCKeyPair", Is("key generate-asymmetric-pair ec --curve <curve>")),
-    ("genPBEKey", Gone("no key is made of a password")),
+    ("genPBEKey", Gone("password-based keys are not supported")),
     ("genRSAKeyPair", Is("key generate-asymmetric-pair rsa --modulus-size-bits <modulus length>")),
     ("genSymKey", Is("key generate-symmetric aes --key-length-bytes <key-size>")),
     ("getAttribute", ONE_KEY),
@@ -69,12 +74,12 @@ const SUCCESSORS: &[(&str, Successor)] = &[
     ("importPubKey", Is("key import pem --path <key-file> --label <label> --key-type-class <class>")),
     ("info", ONE_SERVER),
     ("insertMaskedObject", TO_A_CLONE),
-    ("listAttributes", Gone("its manual lists them")),
-    ("listECCCurveIds", Gone("curves have names: key generate-asymmetric-pair ec --help")),
+    ("listAttributes", Gone("`key list --verbose` shows attributes by name")),
+    ("listECCCurveIds", Gone("curves are selected by name; see `key generate-asymmetric-pair ec --help`")),
     ("listTokens", Is("quorum token-sign list")),
     ("listUsers", Is("user list")),
     ("loginHSM", Is("login --username <user-name> --role <role>")),
-    ("loginStatus", Gone("with several clusters, the prompt says who is logged in")),
+    ("loginStatus", Gone("with several clusters, the prompt shows the logged-in user")),
     ("logoutHSM", Is("logout")),
     ("quit", Is("quit")),
     (

@@ -81,10 +81,32 @@ pub fn page(command: &Command) -> String {
         description = fold(&command.description.replace('\n', " "), COLUMNS, 0),
         syntax = command.syntax(),
         example = command.example,
-        demands = demands(command.permission),
-        today = today(command.name),
+        demands = match command.name {
+            // These send no request, but they reconnect.
+            "enable_e2e" | "info" | "server" => "Who: anyone, even in limited commands mode\n".to_owned(),
+            _ => demands(command.permission),
+        },
+        today = recorded_reason(command.name)
+            .map_or_else(|| today(command.name), |why| format!("Not in cloudhsm-cli: {why}\n")),
     );
     fold(&page, COLUMNS, 8)
+}
+
+/// Why a command has no successor, in the wording that users' transcripts of `help` compare.
+fn recorded_reason(name: &str) -> Option<&'static str> {
+    Some(match name {
+        "approveToken" => "the command that needs the approvals takes them: --approval <token-file>",
+        "closeSessions" => "cloudhsm-cli ends no sessions of others",
+        "compareHSM" => "user list and key list --verbose call inconsistent what differs",
+        // Unlike the `exit` of key_mgmt_util, this one only leaves server mode.
+        "exit" | "getClusterInfo" | "info" | "server" => "no command is for one server",
+        "getCert" => "aws cloudhsmv2 describe-clusters has the certificates",
+        "listAttributes" => "its manual lists them",
+        "syncHSM" | "syncKey" | "syncUser" => {
+            "a command that failed is repeated; to a clone: user replicate, key replicate"
+        }
+        _ => return None,
+    })
 }
 
 /// The same in `cloudhsm-cli`.

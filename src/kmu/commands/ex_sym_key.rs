@@ -14,8 +14,8 @@ pub(super) static COMMAND: Command = Command {
     summary: "Exports a Symmetric key",
     description: "\
 Writes the value of one of your extractable symmetric keys to a file, in plaintext. The HSM encrypts it with the
-wrapping key, and decrypts it for you alone; with -wk the tool decrypts it. If others must approve the use of a key,
-each step uses up an approved token of service 5 (USE_KEY).",
+wrapping key, and decrypts it for you alone; with -wk the tool decrypts it. If the key has an M value, this uses up
+an approved token of service 6 (MANAGE_KEY); if the wrapping key has one, each step uses up one of service 5 (USE_KEY).",
     example: "exSymKey -k 8 -w 6 -out aes256_H8.key",
     permission: Some(Permission::of::<WrapKey>()),
     build: |given| {

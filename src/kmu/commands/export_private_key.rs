@@ -15,8 +15,8 @@ pub(super) static COMMAND: Command = Command {
     summary: "Exports RSA/DSA/EC private key",
     description: "\
 Writes one of your extractable private keys to a file, in PEM (PKCS #8), in plaintext. The HSM encrypts it with the
-wrapping key, and decrypts it for you alone; with -wk the tool decrypts it. If others must approve the use of a key,
-each step uses up an approved token of service 5 (USE_KEY).",
+wrapping key, and decrypts it for you alone; with -wk the tool decrypts it. If the key has an M value, this uses up
+an approved token of service 6 (MANAGE_KEY); if the wrapping key has one, each step uses up one of service 5 (USE_KEY).",
     example: "exportPrivateKey -k 15 -w 16 -out exportKey.pem",
     permission: Some(Permission::of::<WrapKey>()),
     build: |given| {

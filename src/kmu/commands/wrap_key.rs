@@ -22,8 +22,8 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Writes one of your extractable secret or private keys to a file, encrypted with another key inside the HSM. A header
 before the encrypted bytes says how unWrapKey gets the key back: mechanism, class, type, label, id and uses; but not
-who shares the key nor its M value, so that a copy needs no approvals. If others must approve the use of a key, this
-uses up an approved token of service 5 (USE_KEY).",
+who shares the key nor its M value, so that a copy needs no approvals. If the key has an M value, this
+uses up an approved token of service 6 (MANAGE_KEY); if the wrapping key has one, a token of service 5 or 6.",
     example: "wrapKey -k 7 -w 6 -out key.wrapped -m 4",
     permission: Some(Permission::of::<Operation>()),
     build: |given| {
