@@ -24,10 +24,6 @@ use page::Page;
 const NOT_RUN: &[(&str, &str)] = &[
     ("cargo build --release", "cargo has built the programs under test"),
     ("export PATH=\"$PWD/target/release:$PATH\"", "the programs under test are in the path already"),
-    (
-        "export PATH=\"$PWD/target/release:/tmp/aws/bin:$PATH\"",
-        "the programs under test are in the path already",
-    ),
     ("export PATH=\"/opt/cloudhsm/bin:$PATH\"", "the programs under test are in the path already"),
     ("tests/run", "runs this test"),
     (".ci/run", "runs this test"),
@@ -68,8 +64,6 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("/opt/cloudhsm/bin/hsmd cluster init --dir /var/lib/hsmd", "packaging/try-installed runs it"),
     ("systemctl enable --now hsmd", "packaging/try-installed runs it"),
     ("cargo install cargo-fuzz --locked", "changes the machine"),
-    ("python3 -m venv /tmp/aws", "tests/run installs awscli"),
-    ("/tmp/aws/bin/pip install awscli", "tests/run installs it"),
     ("pip install python-pkcs11", "tests/run installs it"),
     ("examples/recovery/with-aws.sh", "tests/aws/main.rs runs it"),
     ("fuzz/run wire -max_total_time=240", "takes minutes"),

@@ -1,5 +1,6 @@
 //! Plays the commands of a page, with the programs under test and on addresses of its own.
 
+use std::fs;
 use std::path::Path;
 use std::process::Command;
 
@@ -35,6 +36,12 @@ const UNNAMED: [(&str, &str); 2] = [
     ("key_mgmt_util singlecmd", "key_mgmt_util /opt/cloudhsm/etc/cloudhsm_client.cfg singlecmd"),
 ];
 
+/// Ends each page's script: a reader must be able to go on with any other page in the same shell.
+const LEAVES_NO_STATE: &str = r#"
+[ "$PWD" = "$began_in" ] || { echo "the page ends in $PWD; add: cd -" >&2; exit 1; }
+[ -z "$(jobs -rp)" ] || { echo "the page leaves a job running: $(jobs -r)" >&2; exit 1; }
+"#;
+
 /// Runs those lines of a page that `runs` names, and returns what each of its blocks printed.
 pub(crate) fn play(number: usize, page: &Page, runs: impl Fn(&str) -> bool) -> Vec<String> {
     let home = tempfile::tempdir().unwrap();
@@ -45,7 +52,10 @@ pub(crate) fn play(number: usize, page: &Page, runs: impl Fn(&str) -> bool) -> V
     });
     let script: String =
         scripts.enumerate().map(|(block, script)| format!("{script}echo {}", end(block))).collect();
-    let mut printed = place.documented(&run(&script));
+    let mut printed = place.documented(&run(&format!("{script}{LEAVES_NO_STATE}")));
+    let mut left = fs::read_dir(home.path()).unwrap().map(|entry| entry.unwrap().path());
+    let left = left.find(|path| path.is_dir() && !path.ends_with("opt"));
+    assert!(left.is_none(), "{}: leaves a directory behind: {left:?}", page.path);
     let mut blocks = Vec::new();
     for block in 0..page.blocks.len() {
         let (before, after) = printed.split_once(&end(block)).unwrap();
@@ -108,7 +118,7 @@ impl Place {
 
 fn with_net(line: &str) -> String {
     match line.strip_prefix("hsmd cluster init ") {
-        Some(options) if !options.contains("--net ") => {
+        Some(options) if !options.contains("--net ") && !options.contains("--host ") => {
             format!("hsmd cluster init --net 127.0.1.0 {options}\n")
         }
         Some(_) | None => format!("{line}\n"),
@@ -119,7 +129,8 @@ fn with_net(line: &str) -> String {
 fn run(script: &str) -> String {
     let path = format!("{}:{}", folder().display(), std::env::var("PATH").unwrap());
     // A daemon left behind would hold the output open, and this test up. `kill %1` wants job control.
-    let script = format!("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n{FUNCTIONS}{script}");
+    let script =
+        format!("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\nbegan_in=$PWD\n{FUNCTIONS}{script}");
     let ran = Command::new("bash").args(["-emc", &script]).env("PATH", path).output().unwrap();
     let (stdout, stderr) = (String::from_utf8(ran.stdout).unwrap(), String::from_utf8(ran.stderr).unwrap());
     assert!(ran.status.success(), "{script}\n{stdout}{stderr}");
