@@ -6,6 +6,9 @@
 
 use std::fs;
 
+use clap::CommandFactory;
+use clap::builder::PossibleValue;
+use cloudhsm::cli::Line;
 use cloudhsm::command::{Command, Table};
 use cloudhsm::successor::{Successor, successor};
 use cloudhsm::transcript::diff;
@@ -36,15 +39,72 @@ fn the_new_tool_has_a_table_of_old_commands() {
     ] {
         table.push_str(&format!("\n| `{tool}` | `cloudhsm-cli` |\n| --- | --- |\n"));
         for name in names {
-            let today = match successor(name) {
+            // The console's `exit` leaves server mode.
+            let is_console_exit = (tool, name) == ("cloudhsm_mgmt_util", "exit");
+            let today = match successor(if is_console_exit { "server" } else { name }) {
                 Some(Successor::Is(command)) => format!("`{command}`"),
-                Some(Successor::Gone(why)) => format!("none: {why}"),
+                Some(Successor::Gone(why)) => format!("No equivalent: {why}"),
                 None => String::new(),
             };
             table.push_str(&format!("| [{name}]({page}#{}) | {today} |\n", name.to_lowercase()));
         }
     }
     check_below("docs/cloudhsm-cli.md", &table);
+}
+
+#[test]
+fn the_new_tool_has_its_reference() {
+    let (mut index, mut sections) =
+        ("\n| Command | Description |\n| --- | --- |\n".to_owned(), String::new());
+    for (name, command) in leaves("", &Line::command()) {
+        let about = command.get_about().unwrap();
+        index += &format!("| [{name}](#{}) | {about} |\n", name.replace(' ', "-"));
+        sections += &format!("\n## {name}\n\n{about}.\n{}", options(&command));
+    }
+    check_below("docs/cloudhsm-cli-reference.md", &(index + &sections));
+}
+
+/// The commands that can be run, with their full names.
+fn leaves(prefix: &str, parent: &clap::Command) -> Vec<(String, clap::Command)> {
+    let mut found = Vec::new();
+    for command in parent.get_subcommands().filter(|command| !command.is_hide_set()) {
+        let name = format!("{prefix}{}", command.get_name());
+        if !command.is_subcommand_required_set() {
+            found.push((name.clone(), command.clone()));
+        }
+        found.extend(leaves(&format!("{name} "), command));
+    }
+    found
+}
+
+fn options(command: &clap::Command) -> String {
+    let mut command = command.clone().disable_help_flag(true);
+    command.build();
+    let mut rows = String::new();
+    for option in command.get_arguments().filter(|option| !option.is_hide_set()) {
+        let mut text = format!("{}.", option.get_help().unwrap());
+        if option.get_action().takes_values() {
+            let values = option.get_possible_values().into_iter().filter(|value| !value.is_hide_set());
+            let values: Vec<_> = values.map(|value| value_text(&value)).collect();
+            if !values.is_empty() {
+                text += &format!(" Values: {}.", values.join(", "));
+            }
+            if let Some(default) = option.get_default_values().first() {
+                text += &format!(" Default: `{}`.", default.display());
+            }
+        }
+        let required = if option.is_required_set() { "yes" } else { "no" };
+        rows += &format!("| `{option}` | {required} | {text} |\n");
+    }
+    if rows.is_empty() {
+        return rows;
+    }
+    format!("\n| Option | Required | Description |\n| --- | --- | --- |\n{rows}")
+}
+
+fn value_text(value: &PossibleValue) -> String {
+    let help = value.get_help().map(|help| format!(" ({help})"));
+    format!("`{}`{}", value.get_name(), help.unwrap_or_default())
 }
 
 #[test]
@@ -84,14 +144,14 @@ fn check_below(path: &str, below: &str) {
 }
 
 fn index<A: ?Sized>(table: &Table<A>) -> String {
-    let mut index = "\n| command | |\n| --- | --- |\n".to_owned();
+    let mut index = "\n| Command | Description |\n| --- | --- |\n".to_owned();
     for group in table.groups {
         if !group.title.is_empty() {
             let lines = group.title.trim().split("\n\n").map(|line| line.trim().trim_end_matches(':'));
             index.push_str(&format!("| **{}** | |\n", lines.collect::<Vec<_>>().join(": ")));
         }
         for Command { name, summary, .. } in group.commands {
-            let summary = summary.lines().next().unwrap();
+            let summary = summary.split_whitespace().collect::<Vec<_>>().join(" ");
             index.push_str(&format!("| [{name}](#{}) | {summary} |\n", name.to_lowercase()));
         }
     }
