@@ -18,7 +18,7 @@ Faults, where N is an HSM's number (from 0) or `all`:
   server N is down              close all connections, and reject new ones
   server N hangs                keep connections open, and stop responding
   server N is slow by MS ms     delay every response
-  server N is busy [for COUNT]  throttle cryptographic requests with code 187: all, or the next COUNT
+  server N is busy [for COUNT]  throttle all cryptographic requests, or the next COUNT (code 187)
   server N is back              clear the fault";
 
 #[derive(clap::Args)]
