@@ -55,6 +55,7 @@ impl From<Refusal> for Failure {
     /// The words of programs that scripts know, or those of the consoles without what stands before them.
     fn from(refusal: Refusal) -> Self {
         let why = match refusal {
+            Refusal::Busy => "Received error response code from Server. Response Code: 187",
             Refusal::UserExists => "User already exists",
             Refusal::NoSuchUser => "User does not exist",
             Refusal::LoginFailure => "Wrong password",

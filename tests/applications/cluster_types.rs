@@ -30,7 +30,8 @@ fn the_default_rejects_nothing_and_counts_each_request_once() {
     assert_eq!(ended.stdout, "");
     for row in hsm::RESTRICTIONS.iter().filter(|row| !row.operation.starts_with("More than")) {
         let count = match row.refusal {
-            protocol::Refusal::RsaPkcs1InFipsMode => "4 requests",
+            // C_WrapKey asks an HSM for the length, too.
+            protocol::Refusal::RsaPkcs1InFipsMode => "5 requests",
             protocol::Refusal::WeakHash => "2 requests",
             _ => "1 request",
         };

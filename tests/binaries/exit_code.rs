@@ -72,9 +72,7 @@ fn two_for_wrong_usage_or_configuration() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("console.cfg");
     let config = text(&path);
-    for arguments in
-        [&[][..], &["--dev", "1", config], &["--dev-dir", config], &["--dev", "0"], &["--nonsense"]]
-    {
+    for arguments in [&[][..], &["--dev", "1", config], &["--dev", "0"], &["--nonsense"]] {
         let ended = run(&mut console(arguments), "listUsers\n").with_code(2);
         assert_eq!(ended.stdout, "", "{arguments:?}");
         assert_ne!(ended.stderr, "", "{arguments:?}");

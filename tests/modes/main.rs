@@ -60,8 +60,11 @@ fn every_mode_agrees_on_text_outcome_and_exit_code() {
         }
         for mode in [Mode::Typed, Mode::Burst] {
             let same = mode.run(&cluster, &lines);
+            // Only a terminal gets hints.
+            let text: String =
+                same.text.split_inclusive('\n').filter(|line| !line.starts_with("hint: ")).collect();
             // Who sat there has seen what failed.
-            assert_eq!((same.text, same.code), (piped.text.clone(), 0), "{mode:?}");
+            assert_eq!((text, same.code), (piped.text.clone(), 0), "{mode:?}");
         }
         let json = Mode::Json.run(&cluster, &lines);
         assert_eq!(json.code, code, "{}", json.text);

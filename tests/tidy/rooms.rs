@@ -34,8 +34,8 @@ const ROOMS: &[Room] = &[
     Room { name: "dev", inside: "plural" },
     Room { name: "cmu", inside: "command common console foreign outcome plural session signing successor" },
     Room { name: "kmu", inside: "command common console foreign key_file outcome session signing" },
-    Room { name: "cli", inside: "common console foreign key_file signing waiting" },
-    Room { name: "shell", inside: "cli cmu command console kmu outcome" },
+    Room { name: "cli", inside: "common console foreign key_file signing successor waiting" },
+    Room { name: "shell", inside: "cli cmu command console kmu outcome successor" },
     Room { name: "transcript", inside: "cmu command console shell" },
     Room { name: "translate", inside: "cli cmu command console key_file kmu outcome shell successor" },
     Room {

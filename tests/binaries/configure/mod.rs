@@ -193,7 +193,9 @@ fn a_clusters_configuration_goes_where_scripts_look_for_it() {
     let owner = etc.join("customerCA.crt");
     let (owner, client_name, cmu_name) = (owner.display(), client.display(), cmu.display());
     let announced = format!(
-        "Updating {owner}\nUpdating server config in {client_name}\nUpdating server config in {cmu_name}\n"
+        "Updating {owner}\nUpdating server config in {client_name}\nUpdating server config in {cmu_name}\n\
+         Updating {0}/cloudhsm-pkcs11.cfg\nUpdating {0}/cloudhsm-cli.cfg\n",
+        etc.display()
     );
     assert_eq!(copy().stdout, announced);
     // Nothing leads back to the cluster's folder.
@@ -208,11 +210,11 @@ fn a_clusters_configuration_goes_where_scripts_look_for_it() {
 
     copy();
     let names = || fs::read_dir(&etc).unwrap().count();
-    assert_eq!(names(), 3, "nothing was replaced by itself");
+    assert_eq!(names(), 5, "nothing was replaced by itself");
     fs::write(&cmu, "not a configuration").unwrap();
     copy();
     assert_eq!(fs::read_to_string(etc.join("cloudhsm_mgmt_util.cfg.bak")).unwrap(), "not a configuration");
-    assert_eq!(names(), 4);
+    assert_eq!(names(), 6);
     let refused = run(configure(&["--cluster", text(&etc.join("absent"))]).args(files), "").with_code(1);
     assert!(refused.stderr.contains("not the folder of a cluster"), "{}", refused.stderr);
 }
