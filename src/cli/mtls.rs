@@ -20,21 +20,21 @@ use wire::pem_file::load_chain;
 /// `cluster mtls`
 #[derive(Subcommand)]
 pub enum Mtls {
-    /// Have a CA vouch for clients
+    /// Register a trust anchor for mTLS
     RegisterTrustAnchor(Register),
-    /// List the CAs that vouch for clients
+    /// List the trust anchors for mTLS
     ListTrustAnchors,
-    /// No longer have a CA vouch for clients
+    /// Deregister a trust anchor
     DeregisterTrustAnchor(Deregister),
-    /// Say whether clients need a certificate
+    /// Show whether the cluster requires client certificates
     GetEnforcement,
-    /// Require client certificates, or no longer
+    /// Set whether the cluster requires client certificates
     SetEnforcement(SetEnforcement),
 }
 
 #[derive(Args)]
 pub(super) struct Register {
-    /// The CA's certificate in PEM; below it, those of the CAs above
+    /// PEM file with the CA certificate, followed by its issuers up to the root
     #[arg(long, value_hint = ValueHint::FilePath)]
     path: String,
     #[command(flatten)]
@@ -43,7 +43,7 @@ pub(super) struct Register {
 
 #[derive(Args)]
 pub(super) struct Deregister {
-    /// The number that list-trust-anchors shows
+    /// Certificate reference, as shown by list-trust-anchors
     #[arg(long, required = true, num_args = 1.., value_parser = number)]
     certificate_reference: Vec<u32>,
     #[command(flatten)]
@@ -52,7 +52,7 @@ pub(super) struct Deregister {
 
 #[derive(Args)]
 pub(super) struct SetEnforcement {
-    /// Whom it is required of
+    /// Enforcement level
     #[arg(long)]
     level: Level,
     #[command(flatten)]
@@ -61,9 +61,9 @@ pub(super) struct SetEnforcement {
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Level {
-    /// Nobody
+    /// Client certificates are optional
     None,
-    /// All clients of the cluster
+    /// Every client must present a certificate
     Cluster,
 }
 
@@ -157,6 +157,10 @@ impl Register {
         approved.hand_in(session)?;
         let found: Vec<_> =
             describe(session)?.into_iter().flat_map(|(_, found)| found.trust_anchors).collect();
+        // A command that missed an HSM is repeated for that one.
+        if found.iter().filter(|anchor| anchor.chain == chain).count() >= session.cluster().members().len() {
+            return Err(Failure::new("Invalid Certificate: Trust anchor already exists."));
+        }
         let known = found.iter().find(|anchor| anchor.chain == chain).map(|anchor| anchor.reference);
         let is_free = |reference: &u32| found.iter().all(|anchor| anchor.reference != *reference);
         let reference = known.or_else(|| (1..).find(is_free)).unwrap_or_default();

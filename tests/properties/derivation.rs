@@ -44,7 +44,7 @@ fn only_the_owner_of_a_key_for_it_derives_others() {
     if let Derivation::Counter { mechanism, .. } = &mut of_a_secret.derivation {
         *mechanism = MacMechanism::Hmac(Hash::Sha256);
     }
-    assert_eq!(try_as(&mut lab, ALICE, of_a_secret), Err(Refusal::KeyUnfit), "it is an AES key");
+    assert_eq!(try_as(&mut lab, ALICE, of_a_secret), Ok(()), "HMAC takes an AES key here");
     assert_eq!(try_as(&mut lab, ALICE, derive(base, &[0; MAX_INFO])), Ok(()));
     assert_eq!(try_as(&mut lab, ALICE, derive(base, &[0; MAX_INFO + 1])), Err(Refusal::InvalidInput));
     assert_eq!(DeriveKey::SERVICE, Some(Service::UseKey), "with the approvals that the key needs");

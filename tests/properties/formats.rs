@@ -89,7 +89,7 @@ fn operations_keep_their_order() {
         GetTicket JoinLogin GenerateByTemplate FindHeldKeys UnwrapByTemplate Encrypt Decrypt Authenticate VerifyCode \
         CreatePublicByTemplate StoreCertificate RemoveCertificate ListCertificates ReadCertificate GenerateRandom \
         SetKeyQuorum DescribeMutualTls RegisterTrustAnchor DeregisterTrustAnchor SetMutualTls DeriveKey SetKeyTemplates \
-        ReadKeyTemplates";
+        ReadKeyTemplates SearchKeys CreateKeys AmendKey InspectKey";
     assert!(Request::NAMES.join(" ").starts_with(expected));
 }
 
@@ -109,6 +109,9 @@ fn changes_keep_their_order() {
         (Event::MutualTlsChanged(MutualTlsChange::Enforced(true)), "1e0201"),
         (Event::KeyTemplatesSet { handle: KeyHandle(6), templates: templates() }, "1f060108000100"),
         (Event::KeyTemplatesCopied { handle: KeyHandle(6), templates: templates() }, "20060108000100"),
+        (Event::TypeSet(protocol::ClusterType::Hsm2mNonFips), "2203"),
+        (Event::KeyFrozen(KeyHandle(6)), "2306"),
+        (Event::KeyCameFrozen(KeyHandle(6)), "2406"),
     ] {
         assert_eq!(hex(&change), bytes);
     }
@@ -129,9 +132,19 @@ fn the_past_of_a_key_is_as_other_members_have_it() {
     let third = format!("{second}00");
     let fourth = format!("{third}000000");
     let fifth = format!("{fourth}00");
-    assert_eq!(snapshot, format!("{fifth}00"), "no certificates, no trust anchors, no templates");
-    for earlier in [format!("02{second}"), format!("03{third}"), format!("04{fourth}"), format!("05{fifth}")]
-    {
+    let sixth = format!("{fifth}00");
+    assert_eq!(
+        snapshot,
+        format!("{sixth}0000"),
+        "no certificates, trust anchors, templates, type or unmodifiable keys"
+    );
+    for earlier in [
+        format!("02{second}"),
+        format!("03{third}"),
+        format!("04{fourth}"),
+        format!("05{fifth}"),
+        format!("06{sixth}"),
+    ] {
         assert!(Hsm::read_snapshot(&bytes(&earlier)).is_ok_and(|hsm| hex(&hsm.snapshot()) == snapshot));
     }
 }

@@ -2,11 +2,12 @@
 
 use hsm::{Event, Hsm};
 use protocol::Refusal;
+use protocol::amendment::{AmendKey, Amendment};
 use protocol::attribute::{Attribute, Value};
 use protocol::flags::Flags;
 use protocol::key::{GenerateByTemplate, KeyHandle, KeyTemplate, SetKeyQuorum};
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates, Values};
-use protocol::masked::{Existing, InsertKey, Inserted, Place};
+use protocol::masked::{Existing, ExtractKey, InsertKey, Inserted, Place};
 use protocol::wrap::UnwrapByTemplate;
 use protocol::wrapping::WrapMechanism;
 use wire::frame::{decode, encode};
@@ -57,6 +58,28 @@ fn an_unwrapped_key_has_the_values_of_the_template() {
         };
         assert_eq!(lab.ask(ALICE, unwrap).map(|_| ()), expected);
     }
+}
+
+#[test]
+fn an_older_copy_does_not_undo_an_amendment() {
+    let mut lab = KeyUsers::new();
+    let (wrapping, handle) = (lab.make_aes(ALICE), lab.make_aes(ALICE));
+    let object = lab.ask(ALICE, ExtractKey { handle }).unwrap();
+    for amendment in [Amendment::Unextractable, Amendment::Unmodifiable] {
+        assert_eq!(
+            lab.ask(BOB, AmendKey { handle, amendment: amendment.clone() }),
+            Err(Refusal::KeyAccessDenied)
+        );
+        lab.ask(ALICE, AmendKey { handle, amendment }).unwrap();
+        lab.ask(
+            ALICE,
+            InsertKey { object: object.clone(), place: Place::SameHandle, existing: Existing::Replace },
+        )
+        .unwrap();
+        assert_eq!(lab.wrap(ALICE, handle, wrapping), Err(Refusal::KeyNotExtractable));
+    }
+    assert_eq!(lab.set(ALICE, handle, Attribute::Encrypt, 0), Err(Refusal::AttributeReadOnly));
+    lab.set(OFFICER, handle, Attribute::Trusted, 1).unwrap();
 }
 
 /// Only a CO makes a key trusted.

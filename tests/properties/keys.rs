@@ -362,5 +362,6 @@ pub(crate) fn attributes(class: KeyClass) -> Attributes {
         modulus: None,
         modulus_bits: None,
         public_exponent: None,
+        unmodifiable: false,
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use hsm::{SessionId, Verdict};
+use protocol::amendment::{AmendKey, Amendment, InspectKey};
 use protocol::attestation::Attest;
 use protocol::attribute::{Attribute, ReadAttributes, SetAttribute, Value};
 use protocol::certificate::{CertificateKind, GetCertificate};
@@ -156,6 +157,8 @@ fn of_keys() -> Vec<Row> {
         (Request::FindHeldKeys(FindHeldKeys::default()), &[CU]),
         (Request::DescribeKey(DescribeKey { handle }), &[CU]),
         (Request::ReadAttributes(ReadAttributes { handle }), &[CU]),
+        (Request::InspectKey(InspectKey { handle }), &[CO, CU, AU]),
+        (Request::AmendKey(AmendKey { handle, amendment: Amendment::Unmodifiable }), &[CU]),
         (set(Attribute::Encrypt), &[CU]),
         (set(Attribute::Trusted), &[CO]),
         (Request::ShareKey(ShareKey { handle, users, sharing }), &[CU]),

@@ -47,6 +47,6 @@ fn hsm1_rejects_user_251_in_the_dry_run_and_keeps_its_type() {
 
     let snapshot = postcard::to_stdvec(&world.hsm.snapshot()).unwrap();
     assert_eq!(Hsm::from_snapshot(&snapshot).unwrap().cluster_type(), ClusterType::Hsm1);
-    let format_6 = Hsm::read_snapshot(&[&[6], &snapshot[..snapshot.len() - 1]].concat()).unwrap();
+    let format_6 = Hsm::read_snapshot(&[&[6], &snapshot[..snapshot.len() - 2]].concat()).unwrap();
     assert_eq!((format_6.cluster_type(), format_6.counts()), (ClusterType::Unrestricted, (250, 0)));
 }

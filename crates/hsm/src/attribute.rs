@@ -1,13 +1,42 @@
 //! The rules for the attributes of keys.
 
+use super::keys::Keys;
 use super::{Case, Decide, Decided, Event, Key, Ruling};
 use protocol::Refusal;
+use protocol::amendment::{AmendKey, Amendment, InspectKey, KeyDetails};
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, SetBy, Value};
-use protocol::key::{KeyHandle, MAX_TEXT};
+use protocol::key::{KeyClass, KeyHandle, MAX_ID, MAX_TEXT};
 
 impl Decide for ReadAttributes {
     fn decide(&self, case: &Case<'_>) -> Ruling<Attributes> {
         Ok(Decided::read(case.usable_key(self.handle)?.attributes.clone()))
+    }
+}
+
+impl Decide for InspectKey {
+    fn decide(&self, case: &Case<'_>) -> Ruling<KeyDetails> {
+        let key = if case.is_overseer() {
+            case.hsm.keys.token(self.handle)?
+        } else {
+            case.usable_key(self.handle)?
+        };
+        Ok(Decided::read(KeyDetails::new(key.description(), key.attributes.clone())))
+    }
+}
+
+impl Decide for AmendKey {
+    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
+        let (handle, key) = (self.handle, &case.own_key(self.handle)?.attributes);
+        let set = |attribute, value| Event::AttributeSet { handle, attribute, value };
+        Ok(Decided::done(match &self.amendment {
+            Amendment::Unmodifiable => Event::KeyFrozen(handle),
+            _ if key.unmodifiable => return Err(Refusal::AttributeReadOnly.into()),
+            Amendment::Id(id) if id.len() <= MAX_ID => set(Attribute::Id, Value::Text(id.clone())),
+            Amendment::Unextractable if key.class != KeyClass::Public => {
+                set(Attribute::Extractable, Value::Byte(0))
+            }
+            _ => return Err(Refusal::InvalidInput.into()),
+        }))
     }
 }
 
@@ -18,6 +47,12 @@ impl Decide for SetAttribute {
             SetBy::Owner => case.own_key(self.handle)?,
             SetBy::Nobody => return Err(Refusal::AttributeReadOnly.into()),
         };
+        // A CO can still withdraw trust, and a client that closes a session can still delete its keys.
+        let is_exempt = self.attribute == Attribute::Trusted
+            || (self.attribute == Attribute::Destroyable && !key.attributes.token);
+        if key.attributes.unmodifiable && !is_exempt {
+            return Err(Refusal::AttributeReadOnly.into());
+        }
         let after = apply(self, &key.attributes).ok_or(Refusal::InvalidInput)?;
         let (handle, attribute, value) = (self.handle, self.attribute, self.value.clone());
         let becomes_token = after.token && !key.attributes.token;
@@ -29,8 +64,19 @@ impl Decide for SetAttribute {
             Event::AttributeSet { handle, attribute, value }
         };
         let guards = if is_about_trust { case.guards(key) } else { Vec::new() };
-        let templates = case.hsm.templates_of_copy(handle, key).filter(|_| becomes_token);
+        let templates = case.hsm.rest_of_copy(handle, key).filter(|_| becomes_token);
         Ok(Decided::new((), [set].into_iter().chain(templates).chain(guards).collect()))
+    }
+}
+
+impl Keys {
+    pub(super) fn freeze(&mut self, handle: KeyHandle) {
+        self.change(handle, |key| key.attributes.unmodifiable = true);
+    }
+
+    /// The unmodifiable token keys.
+    pub(super) fn frozen(&self) -> Vec<KeyHandle> {
+        self.tokens().filter(|(_, key)| key.attributes.unmodifiable).map(|(handle, _)| *handle).collect()
     }
 }
 

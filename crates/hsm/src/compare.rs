@@ -103,6 +103,7 @@ impl Made {
         if let Some(templates) = &key.templates {
             *buffer = postcard::to_extend(templates, std::mem::take(buffer)).unwrap_or_default();
         }
+        buffer.extend(key.attributes.unmodifiable.then_some(1));
         Self { handle, value, attributes: short(buffer), size: buffer.len() }
     }
 }

@@ -9,7 +9,7 @@ use protocol::attribute::Attributes;
 use protocol::key::KeyHandle;
 use protocol::key::KeyType;
 use protocol::key_templates::KeyTemplates;
-use protocol::release::{FIFTH, SEVENTH};
+use protocol::release::{FIFTH, NINTH, SEVENTH};
 use protocol::user::UserType;
 
 /// The content of a masked object. Users are named, as their numbers differ from HSM to HSM.
@@ -48,12 +48,14 @@ pub struct CopiedUser {
     pub quorum_key: Option<QuorumKey>,
 }
 
-/// The format. An HSM of an earlier release does not read a key with templates: it would use the key without them.
+/// The format. An HSM of an earlier release does not read a key with templates, or an unmodifiable one: it would use the
+/// key without its restrictions.
 #[derive(Serialize)]
 enum Written<'a> {
     Key(&'a CopiedKey),
     User(&'a CopiedUser),
     KeyWithTemplates(&'a CopiedKey, &'a KeyTemplates),
+    UnmodifiableKey(&'a CopiedKey, Option<&'a KeyTemplates>),
 }
 
 /// As [`Written`].
@@ -62,11 +64,15 @@ enum Read {
     Key(CopiedKey),
     User(CopiedUser),
     KeyWithTemplates(CopiedKey, Arc<KeyTemplates>),
+    UnmodifiableKey(CopiedKey, Option<Arc<KeyTemplates>>),
 }
 
 impl Serialize for Copied {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let written = match self {
+            Self::Key(key) if key.attributes.unmodifiable => {
+                Written::UnmodifiableKey(key, key.templates.as_deref())
+            }
             Self::Key(key) => match &key.templates {
                 None => Written::Key(key),
                 Some(templates) => Written::KeyWithTemplates(key, templates),
@@ -85,6 +91,10 @@ impl From<Read> for Copied {
             Read::KeyWithTemplates(key, templates) => {
                 Self::Key(CopiedKey { templates: Some(templates), ..key })
             }
+            Read::UnmodifiableKey(mut key, templates) => {
+                key.attributes.unmodifiable = true;
+                Self::Key(CopiedKey { templates, ..key })
+            }
         }
     }
 }
@@ -94,6 +104,10 @@ impl CopiedKey {
     #[must_use]
     pub fn since(&self) -> Option<u16> {
         let is_of_fifth = self.attributes.key_type == KeyType::MlDsa || self.attributes.is_ed25519();
-        self.templates.as_ref().map(|_| SEVENTH).or(is_of_fifth.then_some(FIFTH))
+        self.attributes
+            .unmodifiable
+            .then_some(NINTH)
+            .or(self.templates.as_ref().map(|_| SEVENTH))
+            .or(is_of_fifth.then_some(FIFTH))
     }
 }

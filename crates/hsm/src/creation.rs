@@ -28,7 +28,7 @@ impl Decide for CreateKeys {
                 case.hsm.give(&mut key, property)?;
             }
             created.push(KeyRef { handle, identity: case.hsm.identity_of(handle, &key) });
-            let templates = case.hsm.templates_of_copy(handle, &key);
+            let templates = case.hsm.rest_of_copy(handle, &key);
             events.push(Event::KeyCreated { handle, key, session: Some(case.caller) });
             events.extend(templates);
         }
@@ -55,6 +55,7 @@ impl Hsm {
                 must_suit(templates, key)?;
                 key.set_templates(templates);
             }
+            Property::Unmodifiable => key.attributes.unmodifiable = true,
         }
         Ok(())
     }

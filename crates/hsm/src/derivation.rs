@@ -8,7 +8,7 @@ use super::{Case, Computation, Computed, Decide, NewKey, Ruling};
 use protocol::Refusal;
 use protocol::attribute::Attributes;
 use protocol::derivation::{Derivation, DeriveKey, MAX_INFO};
-use protocol::key::{KeyClass, KeyHandle, KeyType, Template};
+use protocol::key::{KeyClass, KeyHandle, Template};
 
 /// Somebody who may use a shorter key can find its value by trying all: byte after byte, as a derived key often begins as
 /// a shorter one does.
@@ -21,7 +21,8 @@ impl Decide for DeriveKey {
         let base = case.own_key(self.base)?;
         let is_guarded = case.hsm.keys.is_guarded(base);
         if !base.attributes.derive
-            || (base.attributes.class, base.attributes.key_type) != kind_of_base(&self.derivation)
+            || base.attributes.class == KeyClass::Public
+            || !self.derivation.accepts(base.attributes.key_type)
             || (is_guarded && self.bytes < SHORTEST_GUARDED)
         {
             return Err(Refusal::KeyUnfit.into());
@@ -55,13 +56,4 @@ fn must_fit(derivation: &Derivation) -> Result<(), Refusal> {
         Derivation::Counter { before, after, .. } => [before.len(), after.len()],
     };
     if parts.iter().all(|length| *length <= MAX_INFO) { Ok(()) } else { Err(Refusal::InvalidInput) }
-}
-
-/// The kind of key that it starts from.
-fn kind_of_base(derivation: &Derivation) -> (KeyClass, KeyType) {
-    let class = match derivation {
-        Derivation::Agreement { .. } => KeyClass::Private,
-        Derivation::Counter { .. } => KeyClass::Secret,
-    };
-    (class, derivation.key_type())
 }

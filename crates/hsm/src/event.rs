@@ -107,6 +107,10 @@ pub enum Event {
     CertificateFollowed(OfferedCertificate),
     /// The HSM enforces the restrictions of this type from now on.
     TypeSet(protocol::ClusterType),
+    /// A key is unmodifiable from now on.
+    KeyFrozen(KeyHandle),
+    /// A key that has just come is unmodifiable, which its own event cannot say. This is no change of its own.
+    KeyCameFrozen(KeyHandle),
 }
 
 impl Event {
@@ -130,6 +134,8 @@ impl Event {
             | Self::LoginJoined { .. } => false,
             Self::Made(_)
             | Self::TypeSet(_)
+            | Self::KeyFrozen(_)
+            | Self::KeyCameFrozen(_)
             | Self::Started
             | Self::UserCreated { .. }
             | Self::UserDeleted(_)

@@ -92,6 +92,15 @@ impl Key {
         is_fit && (2..=approvers).contains(&m.into())
     }
 
+    pub(super) fn description(&self) -> KeyDescription {
+        KeyDescription {
+            owner: self.owner,
+            shared_with: self.shared_with.iter().copied().collect(),
+            lifetime: self.lifetime(),
+            m_value: self.m_value,
+        }
+    }
+
     fn lifetime(&self) -> Lifetime {
         if self.attributes.token { Lifetime::Token } else { Lifetime::Session }
     }
@@ -184,13 +193,7 @@ impl Decide for FindHeldKeys {
 
 impl Decide for DescribeKey {
     fn decide(&self, case: &Case<'_>) -> Ruling<KeyDescription> {
-        let key = case.usable_key(self.handle)?;
-        Ok(Decided::read(KeyDescription {
-            owner: key.owner,
-            shared_with: key.shared_with.iter().copied().collect(),
-            lifetime: key.lifetime(),
-            m_value: key.m_value,
-        }))
+        Ok(Decided::read(case.usable_key(self.handle)?.description()))
     }
 }
 

@@ -13,7 +13,11 @@ const MAX_BYTES: usize = 512;
 
 impl Decide for SetKeyTemplates {
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        must_suit(&self.templates, case.own_key(self.handle)?)?;
+        let key = case.own_key(self.handle)?;
+        if key.attributes.unmodifiable {
+            return Err(Refusal::AttributeReadOnly.into());
+        }
+        must_suit(&self.templates, key)?;
         let (handle, templates) = (self.handle, self.templates.clone());
         Ok(Decided::done(Event::KeyTemplatesSet { handle, templates }))
     }
@@ -30,12 +34,14 @@ impl Hsm {
         self.changing(&[handle], |hsm| hsm.keys.set_templates(handle, templates));
     }
 
-    /// The event that gives a copy of a key its templates: that of the key itself does not have them.
-    pub(super) fn templates_of_copy(&self, handle: KeyHandle, copy: &Key) -> Option<Event> {
+    /// The events that complete a copy of a key: its own event has neither its templates nor whether it is modifiable.
+    pub(super) fn rest_of_copy(&self, handle: KeyHandle, copy: &Key) -> impl Iterator<Item = Event> + use<> {
         let present = self.keys.token(handle).ok().filter(|present| present.has_value_of(copy));
         let present = present.and_then(|present| present.templates.as_ref());
         let templates = owned(copy);
-        (present != copy.templates.as_ref()).then_some(Event::KeyTemplatesCopied { handle, templates })
+        let templates =
+            (present != copy.templates.as_ref()).then_some(Event::KeyTemplatesCopied { handle, templates });
+        templates.into_iter().chain(copy.attributes.unmodifiable.then_some(Event::KeyCameFrozen(handle)))
     }
 }
 

@@ -125,15 +125,15 @@ impl Keys {
         self.token.len().saturating_add(self.session.len())
     }
 
-    pub(super) fn insert(&mut self, handle: KeyHandle, key: Key, session: Option<SessionId>) {
+    pub(super) fn insert(&mut self, handle: KeyHandle, mut key: Key, session: Option<SessionId>) {
         let replaced = self.get(handle).ok().cloned();
         if let Some(replaced) = &replaced {
             self.related.remove(handle, replaced);
         }
-        // The event of a key does not have them.
-        let templates =
-            replaced.filter(|replaced| replaced.has_value_of(&key)).and_then(|of| of.templates.clone());
-        let key = Key { templates, ..key };
+        // The event of a key does not have these two.
+        let same = replaced.filter(|replaced| replaced.has_value_of(&key));
+        key.attributes.unmodifiable = same.as_ref().is_some_and(|same| same.attributes.unmodifiable);
+        key.templates = same.and_then(|same| same.templates.clone());
         self.related.add(handle, &key);
         match session {
             None => {
@@ -249,7 +249,7 @@ impl Keys {
         self.change(handle, |key| {
             // The rule has tried it.
             let _ = key.attributes.set(attribute, value);
-            if attribute.set_by() == SetBy::Owner {
+            if attribute.set_by() != SetBy::Officer {
                 count_approval(key);
             }
         });
@@ -288,7 +288,7 @@ impl Keys {
         }
     }
 
-    fn change(&mut self, handle: KeyHandle, how: impl FnOnce(&mut Key)) {
+    pub(super) fn change(&mut self, handle: KeyHandle, how: impl FnOnce(&mut Key)) {
         let session = self.session.get_mut(&handle).map(|(_, key)| key);
         let Some(key) = self.token.get_mut(&handle).or(session) else { return };
         self.related.remove(handle, key);

@@ -255,6 +255,8 @@ impl Hsm {
             Event::CertificateRemoved(id) => self.certificates.remove(*id),
             Event::CertificateFollowed(offered) => self.certificates.follow(offered),
             Event::MutualTlsChanged(change) => self.change_mutual_tls(change),
+            Event::KeyFrozen(handle) => self.changing(&[*handle], |hsm| hsm.keys.freeze(*handle)),
+            Event::KeyCameFrozen(handle) => self.keys.freeze(*handle),
             Event::KeyTemplatesSet { handle, templates } => self.set_templates(*handle, templates),
             Event::KeyTemplatesCopied { handle, templates } => self.keys.set_templates(*handle, templates),
         }

@@ -200,7 +200,7 @@ impl Case<'_> {
         };
         let events = match inserted {
             Inserted::Created(_) | Inserted::Replaced(_) => {
-                let templates = self.hsm.templates_of_copy(handle, &key);
+                let templates = self.hsm.rest_of_copy(handle, &key);
                 [Event::KeyCreated { handle, key, session: None }].into_iter().chain(templates).collect()
             }
             Inserted::Equal(_) | Inserted::Differs(..) => Vec::new(),
@@ -268,6 +268,12 @@ impl Hsm {
 fn keep_what_others_decide(key: &mut Key, present: Option<&Arc<Key>>) {
     key.m_value = present.map_or(key.m_value, |present| present.m_value.max(key.m_value));
     key.attributes.trusted = present.is_some_and(|present| present.attributes.trusted);
+    if let Some(present) = present {
+        key.attributes.extractable &= present.attributes.extractable;
+        if present.attributes.unmodifiable {
+            key.attributes = present.attributes.clone();
+        }
+    }
     key.templates = present.and_then(|present| present.templates.clone()).or(key.templates.take());
 }
 

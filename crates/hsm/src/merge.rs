@@ -59,6 +59,7 @@ fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
     own.derive &= other.derive;
     own.extractable &= other.extractable;
     own.destroyable &= other.destroyable;
+    own.unmodifiable |= other.unmodifiable;
     own.trusted &= other.trusted;
     own.wrap_with_trusted |= other.wrap_with_trusted;
     Some(key)

@@ -25,8 +25,8 @@ use protocol::user::UserId;
 pub const EVENTS: u8 = 2;
 
 /// The format of a snapshot: an [`Hsm`], the pasts of its keys, the certificates of programs, mutual TLS, the templates of
-/// keys, the versions of certificates, and the cluster type. Number 6 lacks the last of these, number 5 the last two, and so
-/// on; number 1 has two layouts as well.
+/// keys, the versions of certificates, and the cluster type with the unmodifiable keys. Number 6 lacks the last of these,
+/// number 5 the last two, and so on; number 1 has two layouts as well.
 pub const SNAPSHOT: u8 = 7;
 
 /// Why something stored is not read.
@@ -66,7 +66,7 @@ impl Hsm {
             &self.mutual_tls,
             self.keys.templates(),
             &self.certificates.changes,
-            self.cluster_type,
+            (self.cluster_type, self.keys.frozen()),
         )
     }
 
@@ -74,8 +74,10 @@ impl Hsm {
     #[must_use]
     pub fn from_snapshot(bytes: &[u8]) -> Option<Self> {
         let (mut hsm, rest) = Self::take_format_5(bytes)?;
-        (hsm.certificates.changes, hsm.cluster_type) =
-            whole(rest).or_else(|| Some((whole(rest)?, hsm.cluster_type)))?;
+        let frozen: Vec<KeyHandle>;
+        (hsm.certificates.changes, (hsm.cluster_type, frozen)) =
+            whole(rest).or_else(|| Some((whole(rest)?, Default::default())))?;
+        frozen.into_iter().for_each(|handle| hsm.keys.freeze(handle));
         Some(hsm)
     }
 

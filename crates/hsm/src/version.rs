@@ -221,7 +221,7 @@ impl Hsm {
             .templates
             .as_ref()
             .map_or_else(|| sha256_of(&told), |templates| sha256_of(&(&told, templates)));
-        let hash = hash.unwrap_or_default();
+        let hash = if key.attributes.unmodifiable { sha256_of(&hash) } else { hash }.unwrap_or_default();
         State(hash.first_chunk().copied().unwrap_or_default())
     }
 }

@@ -95,6 +95,9 @@ pub struct Attributes {
     pub modulus_bits: Option<u32>,
     /// An RSA key's.
     pub public_exponent: Option<Vec<u8>>,
+    /// `CKA_MODIFIABLE` is false. The encoding is older and lacks it: [`InspectKey`](super::amendment::InspectKey) reads it.
+    #[serde(skip)]
+    pub unmodifiable: bool,
 }
 
 impl Attributes {
@@ -268,10 +271,11 @@ impl Attributes {
         }
     }
 
-    /// Sets a flag or the label; `None` if the attribute is neither or cannot have this value.
+    /// Sets a flag, the label or the id; `None` if the attribute is none of these or cannot have this value.
     pub fn set(&mut self, attribute: Attribute, value: &Value) -> Option<()> {
         match value {
             Value::Text(text) if attribute == Attribute::Label => self.label.clone_from(text),
+            Value::Text(text) if attribute == Attribute::Id => self.id.clone_from(text),
             Value::Byte(flag @ (0 | 1)) => *self.flag_mut(attribute)? = *flag == 1,
             Value::Text(_) | Value::Byte(_) | Value::Number(_) | Value::Bytes(_) => return None,
         }
@@ -322,7 +326,7 @@ mod tests {
     use crate::flags::tests::with_all;
 
     #[test]
-    fn only_flags_and_the_label_are_set() {
+    fn only_flags_and_texts_are_set() {
         let before = with_all();
         let set = |attribute, value: Value| {
             let mut attributes = before.clone();
@@ -333,7 +337,7 @@ mod tests {
         assert_eq!(set(Attribute::Encrypt, Value::Byte(0)).map(|set| set.encrypt), Some(false));
         assert_eq!(set(Attribute::Encrypt, Value::Byte(1)), Some(before.clone()));
         for (attribute, value) in [
-            (Attribute::Id, text()),
+            (Attribute::Id, Value::Byte(1)),
             (Attribute::Encrypt, text()),
             (Attribute::Encrypt, Value::Byte(2)),
             (Attribute::Label, Value::Byte(1)),

@@ -42,6 +42,8 @@ pub enum Property {
     Quorum(u8),
     /// Its templates for the keys that it wraps and unwraps.
     Templates(KeyTemplates),
+    /// Its owner cannot change its attributes.
+    Unmodifiable,
 }
 
 impl KeySource {

@@ -65,7 +65,13 @@ pub struct X963 {
 }
 
 impl Derivation {
-    /// The type of key that it needs.
+    /// Whether a base key of this type fits. HMAC takes an AES key here, although it signs with none.
+    #[must_use]
+    pub fn accepts(&self, key_type: KeyType) -> bool {
+        key_type == self.key_type() || (key_type == KeyType::Aes && matches!(self, Self::Counter { .. }))
+    }
+
+    /// The type of key that its mechanism is defined for.
     #[must_use]
     pub fn key_type(&self) -> KeyType {
         match self {

@@ -111,6 +111,7 @@ pub(super) mod tests {
             modulus: None,
             modulus_bits: None,
             public_exponent: None,
+            unmodifiable: false,
         }
     }
 }

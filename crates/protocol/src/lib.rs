@@ -3,11 +3,12 @@
 //! [`operation`] is the table of everything that can be asked. The structs behind it are filed by noun: [`user`],
 //! [`session`], [`quorum`], [`second_factor`], [`key`], [`key_id`], [`key_templates`], [`attribute`], [`flags`], [`cipher`],
 //! [`derivation`], [`wrap`], [`wrapping`], [`wrapped_file`], [`masked`], [`compare`], [`attestation`], [`device`], [`certificate`],
-//! [`stored_certificate`], [`random`], [`creation`], [`search`].
+//! [`stored_certificate`], [`random`], [`creation`], [`search`], [`amendment`].
 //! [`message`] frames a question for the wire, [`refusal`] is the closed list of reasons to say no, and [`release`] says what
 //! older programs know.
 
 mod about;
+pub mod amendment;
 pub mod attestation;
 pub mod attribute;
 pub mod byte_string;

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::Secret;
 use super::about::About;
 pub use super::about::Access;
+use super::amendment::{AmendKey, InspectKey, KeyDetails};
 use super::attestation::{Attest, Attestation};
 use super::attribute::{Attributes, ReadAttributes, SetAttribute};
 use super::certificate::{Certificate, GetCertificate};
@@ -307,4 +308,6 @@ operations! {
     ReadKeyTemplates  -> KeyTemplates,        CryptoUser,    None,    -,      -;
     SearchKeys        -> Vec<KeyRef>,         CryptoUser,    None,    -,      -;
     CreateKeys        -> Vec<KeyRef>,         CryptoUser,    Change,  0x17,   UseKey;
+    AmendKey          -> (),                  CryptoUser,    Change,  0x1f,   ManageKey;
+    InspectKey        -> KeyDetails,          User,          None,    -,      -;
 }

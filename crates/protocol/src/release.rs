@@ -4,6 +4,7 @@
 //! the client comes again as one of that release, and asks it only what it knows.
 
 use super::cipher::ONE_TIME_KEY;
+use super::creation::Property;
 use super::key::{Curve, Hash, KeySpec, KeyType, SignScheme};
 use super::quorum::{DeleteTokens, Service};
 use super::{Refusal, Reply, Request};
@@ -32,7 +33,7 @@ pub const SEVENTH: u16 = 7;
 /// The version with identities of keys, reservations, and keys that are created in one decision.
 pub const EIGHTH: u16 = 8;
 
-/// The version with cluster types, throttling, and replies sealed with a one-time key.
+/// The version with cluster types, throttling, unmodifiable keys, and replies sealed with a one-time key.
 pub const NINTH: u16 = 9;
 
 /// How many operations the first version has.
@@ -56,14 +57,15 @@ const SIXTH_OPERATIONS: usize = 65;
 /// How many operations the seventh version has.
 const SEVENTH_OPERATIONS: usize = 67;
 
+/// How many operations the eighth version has.
+const EIGHTH_OPERATIONS: usize = 69;
+
 impl Request {
     /// The first version that has this request. Older HSMs hang up on it.
     #[must_use]
     pub fn since(&self) -> u16 {
         match Self::NAMES.iter().position(|name| *name == self.name()) {
-            Some(_) if matches!(self, Self::Decrypt(decrypt) if decrypt.recipient.len() == ONE_TIME_KEY) => {
-                NINTH
-            }
+            Some(_) if self.has_value_of_ninth() => NINTH,
             Some(_) if self.has_value_of_fifth() => FIFTH,
             Some(_) if self.has_cipher_of_sixth() => SIXTH,
             Some(..SECOND_OPERATIONS) if self.has_scheme_of_third() => THIRD,
@@ -74,7 +76,19 @@ impl Request {
             Some(..FIFTH_OPERATIONS) => FIFTH,
             Some(..SIXTH_OPERATIONS) => SIXTH,
             Some(..SEVENTH_OPERATIONS) => SEVENTH,
-            Some(_) | None => EIGHTH,
+            Some(..EIGHTH_OPERATIONS) => EIGHTH,
+            Some(_) | None => NINTH,
+        }
+    }
+
+    /// Whether an operation of an earlier version asks for what came with the ninth.
+    fn has_value_of_ninth(&self) -> bool {
+        match self {
+            Self::Decrypt(decrypt) => decrypt.recipient.len() == ONE_TIME_KEY,
+            Self::CreateKeys(create) => {
+                create.properties.iter().flatten().any(|property| matches!(property, Property::Unmodifiable))
+            }
+            _ => false,
         }
     }
 
@@ -176,8 +190,9 @@ pub fn as_known_to(version: u16, answer: Result<Option<Reply>, Refusal>) -> Resu
 #[cfg(test)]
 mod tests {
     use super::{
-        EIGHTH, FIFTH, FIFTH_OPERATIONS, FIRST, FIRST_OPERATIONS, FOURTH, FOURTH_OPERATIONS, SECOND,
-        SECOND_OPERATIONS, SEVENTH, SEVENTH_OPERATIONS, SIXTH, SIXTH_OPERATIONS, THIRD, THIRD_OPERATIONS,
+        EIGHTH, EIGHTH_OPERATIONS, FIFTH, FIFTH_OPERATIONS, FIRST, FIRST_OPERATIONS, FOURTH,
+        FOURTH_OPERATIONS, NINTH, SECOND, SECOND_OPERATIONS, SEVENTH, SEVENTH_OPERATIONS, SIXTH,
+        SIXTH_OPERATIONS, THIRD, THIRD_OPERATIONS,
     };
     use crate::cipher::{CipherMechanism, Encrypt};
     use crate::device::{DescribeHsm, DescribePartition};
@@ -188,7 +203,7 @@ mod tests {
     use crate::{Operation, Refusal, Request, SecretBytes};
 
     /// The numbers of operations and refusals in each version.
-    const SIZES: [(u16, usize, usize); 8] = [
+    const SIZES: [(u16, usize, usize); 9] = [
         (FIRST, FIRST_OPERATIONS, 54),
         (SECOND, SECOND_OPERATIONS, 63),
         (THIRD, THIRD_OPERATIONS, 63),
@@ -196,7 +211,8 @@ mod tests {
         (FIFTH, FIFTH_OPERATIONS, 68),
         (SIXTH, SIXTH_OPERATIONS, 68),
         (SEVENTH, SEVENTH_OPERATIONS, 69),
-        (EIGHTH, 69, 72),
+        (EIGHTH, EIGHTH_OPERATIONS, 72),
+        (NINTH, 71, 79),
     ];
 
     #[test]

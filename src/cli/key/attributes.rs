@@ -5,6 +5,7 @@ use std::str::FromStr;
 use super::view::{NAMES, bytes};
 use crate::cli::answer::Failure;
 use crate::common::too_long;
+use protocol::amendment::Amendment;
 use protocol::attribute::{Attribute, SetBy, Value};
 use protocol::flags::Flags;
 use protocol::key::{KeyClass, KeyTemplate, Lifetime};
@@ -47,9 +48,7 @@ pub(super) fn template(
     for Setting { name, value } in settings {
         let fixed = || cannot_be_set(name, value);
         if name == "id" {
-            let id = bytes(value)
-                .ok_or_else(|| Failure(format!("id is {value:?}, and must be 0x and hexadecimal digits")))?;
-            new.id = key_id::text(&id);
+            new.id = self::id(value)?;
             continue;
         }
         let is_set = flag(value).ok_or_else(fixed)?;
@@ -59,11 +58,22 @@ pub(super) fn template(
             new.lifetime = if is_set { Lifetime::Token } else { Lifetime::Session };
         } else if let Some(place) = a_use(&mut new.flags, name, class) {
             *place = is_set;
-        } else if usual(name, class) != Some(is_set) {
+        } else if name != "modifiable" && usual(name, class) != Some(is_set) {
             return Err(fixed());
         }
     }
     Ok(new)
+}
+
+/// Whether they say `modifiable=false`, for which a template has no place.
+pub(super) fn are_unmodifiable(settings: &[Setting]) -> bool {
+    settings.iter().rfind(|setting| setting.name == "modifiable").and_then(|setting| flag(&setting.value))
+        == Some(false)
+}
+
+fn id(value: &str) -> Result<String, Failure> {
+    let id = bytes(value).map(|id| key_id::text(&id));
+    id.ok_or_else(|| Failure(format!("id is {value:?}, and must be 0x and hexadecimal digits")))
 }
 
 fn cannot_be_set(name: &str, value: &str) -> Failure {
@@ -96,12 +106,21 @@ fn a_use<'a>(flags: &'a mut Flags, name: &str, class: KeyClass) -> Option<&'a mu
 /// The value that every new key has, for those who name it.
 fn usual(name: &str, class: KeyClass) -> Option<bool> {
     match name {
-        "private" | "modifiable" => Some(true),
-        "extractable" => Some(true),
+        "private" | "extractable" => Some(true),
         "sensitive" => Some(class != KeyClass::Public),
         "trusted" | "wrap" | "unwrap" => Some(false),
         _ => None,
     }
+}
+
+/// The change of an existing key, if it is one that the old consoles cannot make.
+pub(super) fn amendment(name: &str, value: &str) -> Result<Option<Amendment>, Failure> {
+    Ok(match (name, flag(value)) {
+        ("id", _) => Some(Amendment::Id(id(value)?)),
+        ("extractable", Some(false)) => Some(Amendment::Unextractable),
+        ("modifiable", Some(false)) => Some(Amendment::Unmodifiable),
+        _ => None,
+    })
 }
 
 /// The attribute of a key that is there, and its new value.

@@ -21,10 +21,10 @@ pub(super) struct Delete {
 pub(super) struct SetAttribute {
     #[command(flatten)]
     chosen: Chosen,
-    /// The attribute
+    /// Name of the attribute to set
     #[arg(long)]
     name: String,
-    /// Its new value: true, false, or a label
+    /// New value: true, false, a label, or an id such as 0x01
     #[arg(long)]
     value: String,
     #[command(flatten)]
@@ -35,10 +35,10 @@ pub(super) struct SetAttribute {
 pub(super) struct Share {
     #[command(flatten)]
     chosen: Chosen,
-    /// The other user
+    /// Name of the user
     #[arg(long)]
     username: String,
-    /// The other user's role
+    /// Role of the user
     #[arg(long)]
     role: Role,
     #[command(flatten)]
@@ -60,11 +60,20 @@ impl Delete {
 
 impl SetAttribute {
     pub(super) fn run(&self, session: &mut Session<'_>) -> Answer {
-        let (attribute, value) = attributes::change(&self.name, &self.value)?;
-        let key = self.chosen.find(session)?;
-        self.approved.hand_in(session)?;
-        session.run(async |cluster| cluster.set_attribute(&key, attribute, value).await)?;
+        if let Some(amendment) = attributes::amendment(&self.name, &self.value)? {
+            let key = self.approved_key(session)?;
+            session.run(async |cluster| cluster.amend(&key, amendment).await)?;
+        } else {
+            let (attribute, value) = attributes::change(&self.name, &self.value)?;
+            let key = self.approved_key(session)?;
+            session.run(async |cluster| cluster.set_attribute(&key, attribute, value).await)?;
+        }
         done(Message { message: "Attribute set successfully" })
+    }
+
+    fn approved_key(&self, session: &mut Session<'_>) -> Result<client::Key, Failure> {
+        let key = self.chosen.find(session)?;
+        self.approved.hand_in(session).map(|_| key)
     }
 }
 

@@ -117,7 +117,8 @@ impl Import {
         }
         let template = template(KeyClass::Public, &label, Lifetime::Token, &attributes)?;
         let create = CreatePublicByTemplate { key: PublicKeyInfo(spki), template };
-        let made = make(session, &[], KeySource::Public(create), (&Users::default(), None))?;
+        let made =
+            make(session, &[], (KeySource::Public(create), &[&attributes]), (&Users::default(), None))?;
         done(KeyAndMessage { key: made.into_iter().next(), message: "Successfully imported key" })
     }
 }

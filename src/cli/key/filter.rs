@@ -27,13 +27,13 @@ impl FromStr for Condition {
     fn from_str(word: &str) -> Result<Self, String> {
         let wrong = || format!("{word:?} is neither key-reference=NUMBER nor attr.NAME=VALUE");
         let (name, value) = word.split_once('=').ok_or_else(wrong)?;
-        if name == "key-reference" {
+        if matches!(name, "key-reference" | "attr.key-reference") {
             let number = match value.strip_prefix("0x") {
                 Some(digits) => u64::from_str_radix(digits, 16).ok(),
                 None => value.parse().ok(),
             };
             // One that no key can have finds none.
-            let number = number.ok_or_else(|| format!("{value:?} is no number"))?;
+            let number = number.ok_or_else(|| format!("{value:?} is not a number"))?;
             return Ok(Self::Reference(KeyHandle(u32::try_from(number).unwrap_or(u32::MAX))));
         }
         let name = name.strip_prefix("attr.").ok_or_else(wrong)?;
@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn conditions_are_read_as_people_write_them() {
         let reference = |number| Ok(Condition::Reference(KeyHandle(number)));
-        for word in ["key-reference=0x000000000000001f", "key-reference=0x1f", "key-reference=31"] {
+        for word in ["key-reference=0x000000000000001f", "attr.key-reference=0x1f", "key-reference=31"] {
             assert_eq!(word.parse(), reference(31));
         }
         let label = Condition::Attribute("label".to_owned(), "a=b".to_owned());

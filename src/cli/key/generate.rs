@@ -50,7 +50,12 @@ impl Symmetric {
         };
         let template = template(KeyClass::Secret, &new.label, new.users.lifetime(), &new.attributes)?;
         let generate = GenerateByTemplate { spec: spec(new.key_length_bytes), templates: vec![template] };
-        let made = make(session, &[], KeySource::Generate(generate), (&new.users, new.quorum.m()?))?;
+        let made = make(
+            session,
+            &[],
+            (KeySource::Generate(generate), &[&new.attributes]),
+            (&new.users, new.quorum.m()?),
+        )?;
         done(OneKey { key: made.into_iter().next() })
     }
 }
@@ -187,7 +192,8 @@ impl Halves {
             template(KeyClass::Private, &self.private_label, lifetime, &self.private_attributes)?,
         ];
         let source = KeySource::Generate(GenerateByTemplate { spec, templates });
-        let made = make(session, &[], source, (&self.users, self.quorum.m()?))?;
+        let settings = [self.public_attributes.as_slice(), &self.private_attributes];
+        let made = make(session, &[], (source, &settings), (&self.users, self.quorum.m()?))?;
         let mut made = made.into_iter();
         done(TwoKeys { public_key: made.next(), private_key: made.next() })
     }

@@ -2,6 +2,7 @@
 
 use clap::Args;
 
+use super::attributes::{Setting, are_unmodifiable};
 use super::view::{Key, Names, view};
 use crate::cli::answer::Failure;
 use crate::cli::session::Session;
@@ -74,17 +75,21 @@ fn m(manage: Option<u8>, usage: Option<u8>) -> Result<Option<u8>, Failure> {
     }
 }
 
-/// Creates a key or a pair, the public half first. `from` is the key that unwraps it.
+/// Creates a key or a pair, the public half first, each with its settings. `from` is the key that unwraps it.
 pub(super) fn make(
     session: &mut Session<'_>,
     from: &[&client::Key],
-    source: KeySource,
+    (source, settings): (KeySource, &[&[Setting]]),
     (users, m): (&Users, Option<u8>),
 ) -> Result<Vec<Key>, Failure> {
     let (names, sharers) = (Names::of(session)?, &users.share_crypto_users);
     let sharing = (!sharers.is_empty()).then(|| Property::SharedWith(sharers.clone()));
-    let mut properties = vec![Vec::new(); source.templates().len().saturating_sub(1)];
-    properties.push(sharing.into_iter().chain(m.map(Property::Quorum)).collect());
+    let of_key =
+        |settings: &&[Setting]| Vec::from_iter(are_unmodifiable(settings).then_some(Property::Unmodifiable));
+    let mut properties: Vec<_> = settings.iter().map(of_key).collect();
+    if let Some(last) = properties.last_mut() {
+        last.extend(sharing.into_iter().chain(m.map(Property::Quorum)));
+    }
     let unknown =
         sharers.iter().find(|name| !names.has(name)).cloned().unwrap_or_else(|| sharers.join(" or "));
     let unknown = format!("User does not exist: crypto-user {unknown}");

@@ -12,13 +12,13 @@ use protocol::masked::{Existing, ExtractKey, InsertKey, Place};
 
 #[derive(Args)]
 pub(in crate::cli) struct Replicate {
-    /// The key: key-reference=0x…, or attr.NAME=VALUE, all of which must hold
+    /// Key to replicate: key-reference=0x…, or attr.NAME=VALUE conditions that must all match
     #[arg(long, required = true, num_args = 0..)]
     filter: Vec<Condition>,
-    /// The cluster that has the key
+    /// ID of the source cluster
     #[arg(long)]
     source_cluster_id: String,
-    /// The clone that gets a copy
+    /// ID of the destination cluster, a clone of the source
     #[arg(long)]
     destination_cluster_id: String,
 }
@@ -46,12 +46,11 @@ impl Replicate {
             InsertKey { object, place: Place::SameHandle, existing: Existing::Replace },
             Coverage::Reachable,
         )?;
-        let is_crypto_user = session.is_crypto_user();
-        let key = if is_crypto_user {
-            let names = Names::of(session)?;
-            view(session, &names, &key)?
-        } else {
-            None
+        let names = Names::of(session)?;
+        let key = match view(session, &names, &key) {
+            // HSMs of earlier releases show an admin no attributes.
+            Err(_) if !session.is_crypto_user() => None,
+            shown => shown?,
         };
         done(KeyAndMessage { key, message: "Successfully replicated key" })
     }

@@ -9,10 +9,8 @@ use serde::Serialize;
 
 use crate::cli::answer::Failure;
 use crate::cli::session::Session;
-use protocol::attribute::{Attributes, ReadAttributes};
-use protocol::key::{
-    Curve, DescribeKey, KeyClass, KeyDescription, KeyHandle, KeyType, Lifetime, ParameterSet,
-};
+use protocol::attribute::Attributes;
+use protocol::key::{Curve, KeyClass, KeyDescription, KeyHandle, KeyType, Lifetime, ParameterSet};
 use protocol::key_id;
 use protocol::user::{ListUsers, UserId};
 
@@ -179,7 +177,7 @@ impl From<&Attributes> for Shown {
             destroyable: key.destroyable,
             extractable: key.extractable,
             local: key.local,
-            modifiable: true,
+            modifiable: !key.unmodifiable,
             never_extractable: key.never_extractable,
             private: true,
             mldsa_algorithm: ParameterSet::of_length(key.value_len)
@@ -252,7 +250,7 @@ struct Copy {
     owners: BTreeSet<String>,
     sharers: BTreeSet<String>,
     m_value: u8,
-    attributes: Option<Attributes>,
+    attributes: Attributes,
 }
 
 /// Asks all HSMs about a key.
@@ -261,22 +259,15 @@ pub(super) fn view(
     names: &Names,
     key: &client::Key,
 ) -> Result<Option<Key>, Failure> {
-    let handle = key.handle;
-    let both = session.wait(async |cluster| {
-        Ok((
-            cluster.ask_all(&[key], DescribeKey { handle }).await?,
-            cluster.ask_all(&[key], ReadAttributes { handle }).await?,
-        ))
-    });
-    let Some((described, read)) = unless_gone(both)? else { return Ok(None) };
-    let read = BTreeMap::from_iter(read);
-    let is_session_key = described.iter().any(|(_, key)| key.lifetime == Lifetime::Session);
+    let inspected = session.wait(async |cluster| cluster.inspect(key).await);
+    let Some(described) = unless_gone(inspected)? else { return Ok(None) };
+    let is_session_key = described.iter().any(|(_, (key, _))| key.lifetime == Lifetime::Session);
     let expected = if is_session_key { 1 } else { session.cluster().members().len() };
-    let copy = |(number, key): &(usize, KeyDescription)| Copy {
+    let copy = |(number, (key, attributes)): &(usize, (KeyDescription, Attributes))| Copy {
         owners: names.named(*number, [key.owner]),
         sharers: names.named(*number, key.shared_with.iter().copied()),
         m_value: key.m_value,
-        attributes: read.get(number).cloned(),
+        attributes: attributes.clone(),
     };
     let copies: Vec<Copy> = described.iter().map(copy).collect();
     let coverage = |count: usize| if count >= expected { "full" } else { "inconsistent" };
@@ -291,8 +282,8 @@ pub(super) fn view(
     let same = copies.iter().filter(|copy| Some(*copy) == copies.first()).count();
     // 1 is no quorum, too.
     let m = copies.iter().map(|copy| copy.m_value).max().filter(|m| *m > 1).unwrap_or_default();
-    Ok(read.values().next().map(|attributes| Key {
-        key_reference: reference(handle),
+    Ok(copies.first().map(|Copy { attributes, .. }| Key {
+        key_reference: reference(key.handle),
         key_info: Info {
             key_owners: holders(|copy| &copy.owners),
             shared_users: holders(|copy| &copy.sharers),
@@ -307,9 +298,7 @@ pub(super) fn attributes(
     session: &mut Session<'_>,
     key: &client::Key,
 ) -> Result<Option<Attributes>, Failure> {
-    unless_gone(
-        session.wait(async |cluster| cluster.ask(&[key], ReadAttributes { handle: key.handle }).await),
-    )
+    unless_gone(session.wait(async |cluster| cluster.attributes(key).await))
 }
 
 /// `None` for a key that another client has deleted or unshared since it was found.

@@ -152,7 +152,8 @@ pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) ->
     let wrapped = WrappedBytes { bytes, iv };
     let unwrap =
         UnwrapByTemplate { wrapping: wrapping.handle, mechanism, wrapped, class, key_type, template };
-    let made = make(session, &[&wrapping], KeySource::Unwrap(unwrap), (&options.users, options.quorum.m()?))?;
+    let users = (&options.users, options.quorum.m()?);
+    let made = make(session, &[&wrapping], (KeySource::Unwrap(unwrap), &[&options.attributes]), users)?;
     done(OneKey { key: made.into_iter().next() })
 }
 

@@ -126,6 +126,7 @@ OBJ_ATTR_NEVER_EXTRACTABLE\n0x00\n";
             modulus: Some(vec![0xbb, 0x93, 0x01, 0xcc]),
             modulus_bits: Some(2048),
             public_exponent: Some(vec![1, 0, 1]),
+            unmodifiable: false,
         };
         assert_eq!(dump(&key), GUIDE);
     }

@@ -61,9 +61,8 @@ fn only_clients_with_a_certificate_connect_once_that_is_required() {
     assert!(desk.refused(ALICE, &register("ca.crt")).contains("not for the role"));
     let ca = fs::read_to_string(home.join("ca.crt")).unwrap();
     let anchor = json!({ "certificate-reference": "0x01", "certificate": ca, "cluster-coverage": "full" });
-    for _ in 0..2 {
-        assert_eq!(desk.done(ADMIN, &register("ca.crt")), json!({ "trust_anchor": anchor }));
-    }
+    assert_eq!(desk.done(ADMIN, &register("ca.crt")), json!({ "trust_anchor": anchor }));
+    assert_eq!(desk.refused(ADMIN, &register("ca.crt")), "Invalid Certificate: Trust anchor already exists.");
     let list = ["cluster", "mtls", "list-trust-anchors"];
     assert_eq!(desk.done(("", "", ""), &list), json!({ "trust_anchors": [anchor] }));
     // Whoever has no certificate would be locked out.

@@ -45,6 +45,7 @@ fn a_clone_gets_users_and_keys_of_the_original() {
     assert_eq!(replicated["message"], "Successfully replicated user");
     let replicated = session.done(&format!("key replicate --filter key-reference=6 {way}"));
     assert_eq!(replicated["message"], "Successfully replicated key");
+    assert_eq!(replicated["key"]["attributes"]["label"], "moved");
     let west = ["key", "list", "--cluster-id", "cluster-west"];
     let found = desk.done(ALICE, &west);
     assert_eq!(

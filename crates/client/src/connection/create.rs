@@ -6,6 +6,7 @@ use super::{Connection, Effort, Key, Pace, question};
 use crate::Error;
 use crate::ask::Answers;
 use crate::cluster::{Failure, Question};
+use protocol::amendment::{AmendKey, Amendment};
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::{DeleteKey, KeyHandle, KeySpec, Lifetime, SetKeyQuorum, ShareKey, Sharing};
 use protocol::key_templates::SetKeyTemplates;
@@ -132,6 +133,9 @@ impl Connection {
                 let all = self.ask_member(maker, ListUsers).await?;
                 let users = names.iter().map(|name| user_id(&all, name)).collect::<Result<_, _>>()?;
                 self.ask_member(maker, ShareKey { handle, users, sharing: Sharing::Share }).await
+            }
+            Property::Unmodifiable => {
+                self.ask_member(maker, AmendKey { handle, amendment: Amendment::Unmodifiable }).await
             }
             Property::Quorum(m) => self.ask_member(maker, SetKeyQuorum { handle, m }).await,
             Property::Templates(templates) => {

@@ -6,7 +6,8 @@ use super::{Connection, Coverage, Effort, question};
 use crate::ask::Answers;
 use crate::cluster::{Failure, Question};
 use crate::{Error, Settings};
-use protocol::attribute::{Attribute, SetAttribute, Value};
+use protocol::amendment::{AmendKey, Amendment, InspectKey, KeyDetails};
+use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, Value};
 use protocol::key::{
     DeleteKey, DescribeKey, FindHeldKeys, KeyDescription, KeyHandle, Lifetime, ListKeys, ShareKey, Sharing,
 };
@@ -152,6 +153,50 @@ impl Connection {
         let insert = self.extract(*holder, vec![key.handle]).await?;
         let answers = self.insert(&self.members(), &insert).await;
         self.outcome(&answers)
+    }
+
+    /// Changes the id, or makes the key unextractable or unmodifiable.
+    ///
+    /// # Errors
+    ///
+    /// Unless every member has the change.
+    pub async fn amend(&mut self, key: &Key, amendment: Amendment) -> Result<(), Error> {
+        self.change_key(key, AmendKey { handle: key.handle, amendment }).await.map(drop)
+    }
+
+    /// Reads the attributes from one member.
+    ///
+    /// # Errors
+    ///
+    /// If none has the key.
+    pub async fn attributes(&mut self, key: &Key) -> Result<Attributes, Error> {
+        let handle = key.handle;
+        match self.ask(&[key], InspectKey { handle }).await {
+            Err(Error::Refused(Refusal::OlderRelease)) => self.ask(&[key], ReadAttributes { handle }).await,
+            details => Ok(details?.into_parts().1),
+        }
+    }
+
+    /// The users and attributes of a key on each member that has it.
+    ///
+    /// # Errors
+    ///
+    /// If none has it.
+    pub async fn inspect(&mut self, key: &Key) -> Result<Vec<(usize, (KeyDescription, Attributes))>, Error> {
+        let (handle, mut answers) = (key.handle, Answers::new());
+        for (number, answer) in self.fan_out(&question(&[key], InspectKey { handle })?, Effort::Routine).await
+        {
+            if answer != Err(Failure::Refused(Refusal::OlderRelease)) {
+                answers.push((number, answer.map(KeyDetails::into_parts)));
+                continue;
+            }
+            let described = self.round(&[number], &question(&[key], DescribeKey { handle })?).await;
+            let read = self.round(&[number], &question(&[key], ReadAttributes { handle })?).await;
+            for ((_, description), (_, attributes)) in described.into_iter().zip(read) {
+                answers.push((number, description.and_then(|description| Ok((description, attributes?)))));
+            }
+        }
+        self.replies(&[key], answers)
     }
 
     /// Lets a crypto user use a key, or withdraws that.

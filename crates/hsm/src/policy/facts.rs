@@ -3,6 +3,7 @@
 
 use crate::{Event, Hsm};
 use protocol::Request;
+use protocol::amendment::Amendment;
 use protocol::attribute::{Attribute, Attributes};
 use protocol::cipher::{Authenticate, CipherMechanism, Decrypt, Encrypt, MacMechanism, VerifyCode};
 use protocol::creation::{CreateKeys, KeySource};
@@ -118,10 +119,13 @@ impl Facts<'_> {
     }
 
     pub(super) fn sets_attribute_fixed_on_hsm1(&self) -> bool {
-        let Request::SetAttribute(set) = self.request else { return false };
-        let is_rsa = self.key(set.handle).is_some_and(|key| key.key_type == KeyType::Rsa);
-        matches!(set.attribute, Attribute::Id | Attribute::Extractable)
-            || (set.attribute == Attribute::Derive && is_rsa)
+        match self.request {
+            Request::SetAttribute(set) if set.attribute == Attribute::Derive => {
+                self.key(set.handle).is_some_and(|key| key.key_type == KeyType::Rsa)
+            }
+            Request::AmendKey(amend) => amend.amendment != Amendment::Unmodifiable,
+            _ => false,
+        }
     }
 
     /// Copies are exempt: a key that one member has accepted must reach the others.

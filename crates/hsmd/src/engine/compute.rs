@@ -12,7 +12,7 @@ use crate::storage::vault::Vault;
 use crypto::sealing::{seal, seal_data};
 use hsm::{Computation, Computed, Material, NewKey};
 use protocol::Refusal;
-use protocol::key::{KeyType, PublicKeyInfo, SignScheme};
+use protocol::key::{KeyClass, KeyType, PublicKeyInfo, SignScheme};
 use protocol::wrapping::WrapMechanism;
 
 /// Computes something with the values of keys.
@@ -95,7 +95,10 @@ pub(super) fn is_quick(what: &Computation) -> bool {
         | Computation::Authenticate { .. }
         | Computation::VerifyCode { .. }
         | Computation::Random(_) => true,
-        Computation::Unwrap { .. } | Computation::TakeInPublic(_) | Computation::Derive { .. } => false,
+        Computation::Unwrap { mechanism, class, .. } => {
+            mechanism.key_type() == KeyType::Aes && *class == KeyClass::Secret
+        }
+        Computation::TakeInPublic(_) | Computation::Derive { .. } => false,
     }
 }
 

@@ -60,6 +60,7 @@ pub(super) fn blank(class: KeyClass, key_type: KeyType) -> Attributes {
         modulus: None,
         modulus_bits: None,
         public_exponent: None,
+        unmodifiable: false,
     }
 }
 
