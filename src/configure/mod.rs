@@ -245,5 +245,8 @@ pub fn hostname(word: &str) -> Result<String, String> {
     if word.is_empty() || word.starts_with('-') || !word.bytes().all(is_part) {
         return Err("an IP address or a host name".to_owned());
     }
+    if word.contains(':') && word.parse::<std::net::Ipv6Addr>().is_err() {
+        return Err("an address without a port; pass the port with --port".to_owned());
+    }
     Ok(word.to_owned())
 }

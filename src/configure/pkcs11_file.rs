@@ -40,6 +40,8 @@ pub struct Pkcs11Settings {
     pub validates_keys: Option<bool>,
     /// Whether an HSM that does not answer is asked again: `off` or `standard`.
     pub retry_mode: Option<String>,
+    /// Further keys of `options`, and their values.
+    pub options: Vec<(&'static str, Value)>,
     /// Keys of `logging`, and their values.
     pub logging: Vec<(&'static str, String)>,
 }
@@ -69,7 +71,7 @@ impl Pkcs11Settings {
     }
 
     pub(super) fn apply_to(self, file: CurrentFile, which: WhichCluster) -> Result<Plan, ConfigureError> {
-        let (values, logging) = (self.of_cluster()?, self.logging);
+        let (values, options, logging) = (self.of_cluster()?, self.options, self.logging);
         edit(file, &logging, |_, clusters| {
             if which == WhichCluster::New {
                 clusters.push(NEW_CLUSTER.to_owned());
@@ -79,6 +81,9 @@ impl Pkcs11Settings {
                 let mut cluster = Document::new(edited);
                 for (key, value) in &values {
                     cluster.set(&[&["cluster"], *key].concat(), value);
+                }
+                for (key, value) in &options {
+                    cluster.set(&["cluster", "options", key], value);
                 }
                 *edited = cluster.to_string();
             }

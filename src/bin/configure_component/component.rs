@@ -9,6 +9,7 @@ use cloudhsm::configure::{ConfigTemplate, HostPort, Pkcs11Settings, WhichCluster
 use cloudhsm::console;
 use cloudhsm::generate::{Artifact, ManualSection, generate};
 use protocol::message::PORT;
+use serde_json::Value;
 use service::describe::Asked;
 use service::model::names::{ClusterId, Region};
 
@@ -23,8 +24,6 @@ pub(crate) struct Tool {
 }
 
 /// Writes settings into a configuration
-///
-/// Everything else in the file stays. It is replaced whole or not at all, with a backup beside it (.bak, .bak2, …).
 #[derive(Parser)]
 #[command(version)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
@@ -33,71 +32,93 @@ pub(crate) struct Tool {
     "enable_key_availability_check", "disable_certificate_storage", "enable_certificate_storage",
     "disable_ecdh_without_kdf", "enable_ecdh_without_kdf", "disable_validate_key_at_init",
     "enable_validate_key_at_init", "default_retry_mode", "log_level", "log_type", "log_file", "log_rotation", "generate",
+    "disable_ecdsa_with_weak_hash_function", "enable_ecdsa_with_weak_hash_function", "disable_sdk3_token",
+    "enable_sdk3_token", "aes_key_wrap_mapping",
 ]))]
 struct Arguments {
     #[command(subcommand)]
     command: Option<Change>,
 
-    /// The addresses of the cluster's HSMs, in place of those in the file
+    /// Addresses of the cluster's HSMs, without ports; they replace those in the file
     #[arg(short = 'a', value_name = "IP", num_args = 1.., value_parser = hostname, conflicts_with = "cluster_id")]
     ip: Vec<String>,
 
     #[command(flatten)]
     cluster: ClusterArguments,
 
-    /// Use token keys that only one HSM has
+    /// Allow token keys that exist on only one HSM
     #[arg(long, conflicts_with = "enable_key_availability_check")]
     disable_key_availability_check: bool,
 
-    /// Use token keys only if two HSMs have them, as by default
+    /// Require a token key to exist on two HSMs before it is used (default)
     #[arg(long)]
     enable_key_availability_check: bool,
 
-    /// Keep no certificates in the HSMs, as by default
+    /// Do not store certificates in the HSMs (default)
     #[arg(long, conflicts_with = "enable_certificate_storage")]
     disable_certificate_storage: bool,
 
-    /// Let programs keep certificates in the HSMs
+    /// Allow applications to store certificates in the HSMs
     #[arg(long)]
     enable_certificate_storage: bool,
 
-    /// Derive keys by ECDH only with a key derivation function, as by default
+    /// Require a key derivation function for ECDH (default)
     #[arg(long, conflicts_with = "enable_ecdh_without_kdf")]
     disable_ecdh_without_kdf: bool,
 
-    /// Let programs derive keys by ECDH without a key derivation function
+    /// Allow ECDH without a key derivation function (CKD_NULL)
     #[arg(long)]
     enable_ecdh_without_kdf: bool,
 
-    /// Accepted as the original's option: this library asks once for each key
+    /// Reject ECDSA signing with a hash weaker than the curve in FIPS mode (default)
+    #[arg(long, conflicts_with = "enable_ecdsa_with_weak_hash_function")]
+    disable_ecdsa_with_weak_hash_function: bool,
+
+    /// Allow ECDSA signing with a hash weaker than the curve in FIPS mode
+    #[arg(long)]
+    enable_ecdsa_with_weak_hash_function: bool,
+
+    /// Present the token of Client SDK 5: label hsm1, slot 0x2000000000000001 (default)
+    #[arg(long, conflicts_with = "enable_sdk3_token")]
+    disable_sdk3_token: bool,
+
+    /// Present the token of Client SDK 3: label cavium, slot 1
+    #[arg(long)]
+    enable_sdk3_token: bool,
+
+    /// Padding of CKM_AES_KEY_WRAP; none rejects it and CKM_AES_KEY_WRAP_PAD
+    #[arg(long, value_name = "PADDING", value_parser = PossibleValuesParser::new(["none", "no-pad", "pkcs5-pad"]))]
+    aes_key_wrap_mapping: Option<String>,
+
+    /// Accepted for compatibility; the library reads a key's attributes once
     #[arg(long, conflicts_with = "enable_validate_key_at_init")]
     disable_validate_key_at_init: bool,
 
-    /// Accepted, too
+    /// Accepted for compatibility
     #[arg(long)]
     enable_validate_key_at_init: bool,
 
-    /// Whether an HSM that does not answer is asked again
+    /// Whether throttled and unanswered requests are retried
     #[arg(long, value_name = "MODE", value_parser = PossibleValuesParser::new(["off", "standard"]))]
     default_retry_mode: Option<String>,
 
-    /// How much is written down
+    /// Log verbosity
     #[arg(long, value_name = "LEVEL", value_parser = PossibleValuesParser::new(["error", "warn", "info", "debug", "trace"]))]
     log_level: Option<String>,
 
-    /// Where: term is standard error
+    /// Log destination; term is standard error
     #[arg(long, value_name = "TYPE", value_parser = PossibleValuesParser::new(["term", "file"]))]
     log_type: Option<String>,
 
-    /// The file for --log-type file
+    /// Log file; implies --log-type file
     #[arg(long, value_name = "FILE")]
     log_file: Option<String>,
 
-    /// How often a new log file begins, with its date at the end of its name
+    /// Log rotation interval; the date is appended to the file name
     #[arg(long, value_name = "INTERVAL", value_parser = PossibleValuesParser::new(["never", "hourly", "daily", "weekly"]))]
     log_rotation: Option<String>,
 
-    /// The file to edit
+    /// Configuration file to edit
     #[arg(long, value_name = "FILE", global = true)]
     config: Option<PathBuf>,
 
@@ -109,19 +130,19 @@ struct Arguments {
 /// The settings of one cluster.
 #[derive(Args)]
 struct ClusterArguments {
-    /// Ask `hsmd service` for the addresses of this cluster's HSMs
+    /// Look up the addresses of this cluster's HSMs in `hsmd service`
     #[arg(long, value_name = "ID", value_parser = ClusterId::parse)]
     cluster_id: Option<ClusterId>,
 
-    /// The cluster's region [default: that of the environment, or us-east-1]
+    /// Region of the cluster [default: from the environment, or us-east-1]
     #[arg(long, requires = "cluster_id", value_parser = Region::parse)]
     region: Option<Region>,
 
-    /// Where the service is [default: that of the environment, or http://127.0.0.1:4225]
+    /// Endpoint of the service [default: from the environment, or http://127.0.0.1:4225]
     #[arg(long, value_name = "URL", requires = "cluster_id")]
     endpoint: Option<String>,
 
-    /// The HSMs' port
+    /// Port of the HSMs
     #[arg(long, default_value_t = PORT, value_parser = clap::value_parser!(u16).range(1..))]
     port: u16,
 
@@ -130,20 +151,30 @@ struct ClusterArguments {
     hsm_ca_cert: Option<PathBuf>,
 
     /// The client certificate, for HSMs that require one (PEM)
-    #[arg(long, value_name = "FILE", requires = "client_key_hsm_tls_file")]
+    #[arg(
+        long,
+        visible_alias = "server-client-cert-file",
+        value_name = "FILE",
+        requires = "client_key_hsm_tls_file"
+    )]
     client_cert_hsm_tls_file: Option<PathBuf>,
 
-    /// Its private key (PEM, without a pass phrase)
-    #[arg(long, value_name = "FILE", requires = "client_cert_hsm_tls_file")]
+    /// Private key of the client certificate (PEM, without a passphrase)
+    #[arg(
+        long,
+        visible_alias = "server-client-key-file",
+        value_name = "FILE",
+        requires = "client_cert_hsm_tls_file"
+    )]
     client_key_hsm_tls_file: Option<PathBuf>,
 }
 
 #[derive(Subcommand)]
 enum Change {
-    /// Add a cluster, and with it a slot; --cluster-id names it
+    /// Add a cluster as a new slot
     #[command(mut_arg("cluster_id", |id| id.required(true)))]
     AddCluster(ClusterArguments),
-    /// Remove a cluster that was added, and its slot
+    /// Remove a cluster and its slot
     RemoveCluster {
         /// The cluster's id
         #[arg(long, value_name = "ID")]
@@ -162,8 +193,8 @@ fn more(tool: &Tool) -> String {
 
 Exit codes:
   0  done, or there was nothing to do
-  1  failed, and the file is as it was
-  2  wrong usage",
+  1  failed; the file is unchanged
+  2  usage error",
         template.word()
     )
 }
@@ -184,16 +215,20 @@ fn command(tool: &Tool) -> Command {
         "enable_certificate_storage",
         "disable_ecdh_without_kdf",
         "enable_ecdh_without_kdf",
+        "disable_sdk3_token",
+        "enable_sdk3_token",
+        "aes_key_wrap_mapping",
     ];
     let command =
         others.into_iter().fold(command, |command, other| command.mut_arg(other, |other| other.hide(true)));
     ["log_level", "log_type", "log_file", "log_rotation"].into_iter().fold(command, |command, log| {
-        command
-            .mut_arg(log, |log| log.help("Accepted as the original's option: RUST_LOG says what is logged"))
+        command.mut_arg(log, |log| {
+            log.help("Accepted for compatibility; cloudhsm-cli logs to standard error, as RUST_LOG selects")
+        })
     })
 }
 
-const STAYS: &str = "Everything else in the file stays. It is replaced whole or not at all, with a backup beside it \
+const STAYS: &str = "Other settings are preserved. The file is replaced atomically, and a backup is kept beside it \
     (.bak, .bak2, …).";
 
 /// The program.
@@ -213,49 +248,66 @@ pub(crate) fn configure(tool: &Tool) -> ExitCode {
 }
 
 fn carry_out(tool: &Tool, arguments: Arguments) -> Result<(), String> {
-    let file = arguments.config.unwrap_or_else(|| tool.file.into());
+    let file = arguments.config.clone().unwrap_or_else(|| tool.file.into());
     let plan = match arguments.command {
         Some(Change::AddCluster(cluster)) => {
             let settings = cluster.settings(Vec::new())?;
             settings.prepare(file, tool.template, WhichCluster::New)
         }
         Some(Change::RemoveCluster { cluster_id }) => remove_cluster(file, tool.template, &cluster_id),
-        None => {
-            let switched = |on: bool, off: bool| (on || off).then_some(on);
-            let logging = [
-                ("log_level", arguments.log_level),
-                ("log_type", arguments.log_type),
-                ("log_file", arguments.log_file),
-                ("log_interval", arguments.log_rotation),
-            ];
-            let settings = Pkcs11Settings {
-                needs_two_copies: switched(
-                    arguments.enable_key_availability_check,
-                    arguments.disable_key_availability_check,
-                ),
-                stores_certificates: switched(
-                    arguments.enable_certificate_storage,
-                    arguments.disable_certificate_storage,
-                ),
-                derives_bare: switched(arguments.enable_ecdh_without_kdf, arguments.disable_ecdh_without_kdf),
-                validates_keys: switched(
-                    arguments.enable_validate_key_at_init,
-                    arguments.disable_validate_key_at_init,
-                ),
-                retry_mode: arguments.default_retry_mode,
-                logging: logging.into_iter().filter_map(|(key, value)| Some((key, value?))).collect(),
-                ..arguments.cluster.settings(arguments.ip)?
-            };
-            settings.prepare(file, tool.template, WhichCluster::First)
-        }
+        None => first_cluster(arguments)?.prepare(file, tool.template, WhichCluster::First),
     };
     let plan = plan.map_err(|error| error.to_string())?;
     console::warn(tool.name, &plan.warnings);
     for replacement in plan.replacements {
-        console::put(replacement.announcement().as_bytes()).map_err(|error| error.to_string())?;
+        // Scripts parse the standard output that configure-cli shares with cloudhsm-cli.
+        if tool.template != ConfigTemplate::Cli {
+            console::put(replacement.announcement().as_bytes()).map_err(|error| error.to_string())?;
+        }
         replacement.make().map_err(|error| error.to_string())?;
     }
     Ok(())
+}
+
+/// The settings of a command line without a subcommand.
+fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, String> {
+    let switched = |on: bool, off: bool| (on || off).then_some(on);
+    let weak = switched(
+        arguments.enable_ecdsa_with_weak_hash_function,
+        arguments.disable_ecdsa_with_weak_hash_function,
+    );
+    let sdk3 = switched(arguments.enable_sdk3_token, arguments.disable_sdk3_token);
+    let options = [
+        ("enable_ecdsa_with_weak_hash_function", weak.map(Value::from)),
+        ("enable_sdk3_token", sdk3.map(Value::from)),
+        ("aes_key_wrap_mapping", arguments.aes_key_wrap_mapping.map(Value::from)),
+    ];
+    let implied_type = arguments.log_file.as_ref().map(|_| "file".to_owned());
+    let logging = [
+        ("log_level", arguments.log_level),
+        ("log_type", arguments.log_type.or(implied_type)),
+        ("log_file", arguments.log_file),
+        ("log_interval", arguments.log_rotation),
+    ];
+    Ok(Pkcs11Settings {
+        needs_two_copies: switched(
+            arguments.enable_key_availability_check,
+            arguments.disable_key_availability_check,
+        ),
+        stores_certificates: switched(
+            arguments.enable_certificate_storage,
+            arguments.disable_certificate_storage,
+        ),
+        derives_bare: switched(arguments.enable_ecdh_without_kdf, arguments.disable_ecdh_without_kdf),
+        validates_keys: switched(
+            arguments.enable_validate_key_at_init,
+            arguments.disable_validate_key_at_init,
+        ),
+        retry_mode: arguments.default_retry_mode,
+        options: options.into_iter().filter_map(|(key, value)| Some((key, value?))).collect(),
+        logging: logging.into_iter().filter_map(|(key, value)| Some((key, value?))).collect(),
+        ..arguments.cluster.settings(arguments.ip)?
+    })
 }
 
 impl ClusterArguments {

@@ -11,5 +11,5 @@ mod warning;
 pub use client::{ClientConfig, KeyConfig};
 pub use console::{Config, ConfigError, ServerConfig};
 pub use lenient::{blanked, read};
-pub use pkcs11::{Log, Pkcs11Cluster, Pkcs11Config};
+pub use pkcs11::{KeyWrapMapping, Log, Pkcs11Cluster, Pkcs11Config};
 pub use warning::{Oddity, Warning};

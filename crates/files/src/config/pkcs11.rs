@@ -51,6 +51,11 @@ pub struct Pkcs11Cluster {
     client_cert_path: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     client_key_path: Option<PathBuf>,
+    /// Other names of the last two. A file may have both.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    client_cert_hsm_tls_path: Option<PathBuf>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    client_key_hsm_tls_path: Option<PathBuf>,
     #[serde(default)]
     options: Options,
 }
@@ -82,13 +87,31 @@ struct Options {
     /// Not an option of the original.
     #[serde(skip_serializing_if = "Option::is_none")]
     failover_timeout_ms: Option<NonZeroU32>,
+    /// Nor is this.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    enable_sdk3_token: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    aes_key_wrap_mapping: Option<KeyWrapMapping>,
+}
+
+/// The meaning of `CKM_AES_KEY_WRAP`. Unless that is `None`, `CKM_AES_KEY_WRAP_PAD` is RFC 5649.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum KeyWrapMapping {
+    /// Both are rejected, as in Client SDK 5.
+    None,
+    /// RFC 3394, as in the standard.
+    NoPad,
+    /// RFC 3394 over PKCS #5 padding, as in Client SDK 3.
+    Pkcs5Pad,
 }
 
 /// Where the library writes what went wrong.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Log {
-    /// `term` is standard error, and so is everything but `file`.
+    /// `term` is standard error, and so is any other value but `file`, the default if there is a `log_file`.
     #[serde(skip_serializing_if = "Option::is_none")]
     log_type: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -158,6 +181,8 @@ impl Pkcs11Config {
             servers: servers.iter().map(address).collect(),
             client_cert_path: None,
             client_key_path: None,
+            client_cert_hsm_tls_path: None,
+            client_key_hsm_tls_path: None,
             options: Options {
                 disable_key_availability_check: servers.len() < 2,
                 enable_certificate_storage: true,
@@ -216,6 +241,19 @@ impl Pkcs11Cluster {
         self.options.enable_ecdsa_with_weak_hash_function
     }
 
+    /// Whether the token has the label and slot id of Client SDK 3.
+    #[must_use]
+    pub fn has_sdk3_token(&self) -> bool {
+        self.options.enable_sdk3_token
+    }
+
+    /// By default that of the SDK whose token it has.
+    #[must_use]
+    pub fn key_wrap_mapping(&self) -> KeyWrapMapping {
+        let of_sdk = if self.has_sdk3_token() { KeyWrapMapping::Pkcs5Pad } else { KeyWrapMapping::None };
+        self.options.aes_key_wrap_mapping.unwrap_or(of_sdk)
+    }
+
     /// Whether an HSM that does not answer is asked again.
     #[must_use]
     pub fn retries(&self) -> bool {
@@ -232,8 +270,11 @@ impl Pkcs11Cluster {
         // The port of the original's HSMs.
         let port = if *port == DAEMON_PORT { PORT } else { *port };
         let mut server = ServerConfig::new(hostname, port, &self.hsm_ca_file);
-        server.certificate = self.client_cert_path.clone().unwrap_or_default();
-        server.pkey = self.client_key_path.clone().unwrap_or_default();
+        let first = |paths: [&Option<PathBuf>; 2]| {
+            paths.into_iter().flatten().find(|path| !path.as_os_str().is_empty()).cloned().unwrap_or_default()
+        };
+        server.certificate = first([&self.client_cert_path, &self.client_cert_hsm_tls_path]);
+        server.pkey = first([&self.client_key_path, &self.client_key_hsm_tls_path]);
         server
     }
 }
@@ -242,7 +283,7 @@ impl Log {
     /// The file to write to; `None` is standard error.
     #[must_use]
     pub fn file(&self) -> Option<&Path> {
-        self.log_file.as_deref().filter(|_| self.log_type.as_deref() == Some("file"))
+        self.log_file.as_deref().filter(|_| self.log_type.as_deref().is_none_or(|kind| kind == "file"))
     }
 }
 
@@ -300,6 +341,18 @@ mod tests {
             servers.iter().map(|server| (server.hostname.as_str(), server.port)).collect();
         assert_eq!(addresses, [("10.0.1.2", 2225), ("10.0.1.3", 2226)]);
         assert!(servers.iter().all(|server| server.owner_cert_path() == "/opt/cloudhsm/etc/customerCA.crt"));
+    }
+
+    #[test]
+    fn a_client_certificate_has_two_keys_and_a_log_file_needs_no_type() {
+        let config = load(
+            r#"{"clusters": [{"cluster": {"hsm_ca_file": "ca", "servers": [{"hostname": "a"}], "client_cert_path": "",
+                "client_cert_hsm_tls_path": "crt", "client_key_hsm_tls_path": "key"}}], "logging": {"log_file": "log"}}"#,
+        )
+        .unwrap();
+        let server = config.clusters().next().unwrap().servers().remove(0);
+        assert_eq!((server.certificate, server.pkey), ("crt".into(), "key".into()));
+        assert_eq!(config.logging.file(), Some(Path::new("log")));
     }
 
     #[test]
