@@ -102,7 +102,7 @@ fn one_hsm_is_enough_only_if_the_configuration_says_so() {
     .unwrap();
     let refused = story(name, &cluster).end();
     assert_ne!(refused.code, Some(0), "{}", refused.stdout);
-    assert!(refused.stderr.contains("only 1 HSMs had the key"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("does not meet the availability requirements"), "{}", refused.stderr);
 }
 
 /// The program runs on while bob decides who may use his keys, and how many have to approve it.

@@ -14,6 +14,7 @@ mod process;
 
 mod certificates;
 mod cluster_types;
+mod conformance;
 mod dead_ends;
 mod failures;
 mod long_running;

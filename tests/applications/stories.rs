@@ -259,7 +259,7 @@ fn a_counter_makes_a_key_of_a_secret() {
     };
     let key = derive(MechanismType::SHA256_HMAC, 3).unwrap();
     let hmac = |key: &[u8], data: &[u8]| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), data);
-    let expected = hmac(b"Jefe", b"\x00\x00\x00\x01for data\x01\x00");
+    let expected = hmac(b"Jefe", b"\x00\x00\x00\x01for data\x00\x01\x00");
     let code = session.sign(&Mechanism::Sha256Hmac, key, b"an order").unwrap();
     assert_eq!(code, hmac(expected.as_ref(), b"an order").as_ref());
     refused(derive(MechanismType::SHA256, 3), RvError::MechanismParamInvalid);

@@ -6,20 +6,21 @@ use cryptoki_sys::{
     CKA_EXPONENT_1, CKA_EXPONENT_2, CKA_EXTRACTABLE, CKA_ID, CKA_KEY_TYPE, CKA_LABEL, CKA_LOCAL,
     CKA_MODIFIABLE, CKA_MODULUS, CKA_MODULUS_BITS, CKA_NEVER_EXTRACTABLE, CKA_PRIME_1, CKA_PRIME_2,
     CKA_PRIVATE, CKA_PRIVATE_EXPONENT, CKA_PUBLIC_EXPONENT, CKA_SENSITIVE, CKA_SIGN, CKA_SIGN_RECOVER,
-    CKA_TOKEN, CKA_TRUSTED, CKA_UNWRAP, CKA_VALUE, CKA_VALUE_LEN, CKA_VERIFY, CKA_VERIFY_RECOVER, CKA_WRAP,
-    CKA_WRAP_WITH_TRUSTED,
+    CKA_TOKEN, CKA_TRUSTED, CKA_UNWRAP, CKA_UNWRAP_TEMPLATE, CKA_VALUE, CKA_VALUE_LEN, CKA_VERIFY,
+    CKA_VERIFY_RECOVER, CKA_WRAP, CKA_WRAP_TEMPLATE, CKA_WRAP_WITH_TRUSTED,
 };
 use der::Encode;
 use der::asn1::OctetStringRef;
 
 use protocol::attribute::Attributes;
-use protocol::key::{KeyClass, KeyType};
+use protocol::key::{KeyClass, KeyType, ParameterSet};
 use protocol::key_id;
 
 use crate::abi::{Attribute, AttributeOut};
 use crate::buffer::count;
 use crate::curve;
 use crate::error::Error;
+use crate::vendor::CKA_CLOUDHSM_PARAMETER_SET;
 
 /// The value of an attribute.
 pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
@@ -36,7 +37,14 @@ pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>
         CKA_CLASS => number(key.class.number()),
         CKA_KEY_TYPE => number(key.key_type.number()),
         CKA_TOKEN => flag(key.token),
-        CKA_PRIVATE | CKA_MODIFIABLE => flag(true),
+        CKA_PRIVATE => flag(true),
+        CKA_MODIFIABLE => flag(!key.unmodifiable),
+        CKA_CLOUDHSM_PARAMETER_SET if key.key_type == KeyType::MlDsa => {
+            let set = (1..)
+                .zip(ParameterSet::ALL)
+                .find(|(_, set)| Some(*set) == ParameterSet::of_length(key.value_len));
+            number(set.ok_or(Error::BadReply)?.0)
+        }
         CKA_LABEL => Ok(key.label.clone().into_bytes()),
         CKA_ID => Ok(key_id::bytes(&key.id)),
         CKA_TRUSTED => flag(key.trusted),
@@ -66,6 +74,30 @@ pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>
         CKA_ALWAYS_SENSITIVE => flag(key.always_sensitive),
         CKA_WRAP_WITH_TRUSTED => flag(key.wrap_with_trusted),
         _ => Err(Error::AttributeTypeInvalid),
+    }
+}
+
+/// Whether only keys of other classes have this flag.
+pub(crate) fn is_of_other_class(kind: CK_ATTRIBUTE_TYPE, class: KeyClass) -> bool {
+    match class {
+        KeyClass::Public => matches!(kind, CKA_DECRYPT | CKA_SIGN | CKA_SIGN_RECOVER | CKA_UNWRAP),
+        KeyClass::Private => {
+            matches!(kind, CKA_ENCRYPT | CKA_VERIFY | CKA_VERIFY_RECOVER | CKA_WRAP | CKA_TRUSTED)
+        }
+        KeyClass::Secret => matches!(kind, CKA_SIGN_RECOVER | CKA_VERIFY_RECOVER),
+    }
+}
+
+/// Whether AWS's tables deny a key an attribute that can be read from an unrestricted cluster.
+pub(crate) fn is_unreadable_at_aws(kind: CK_ATTRIBUTE_TYPE, key: &Attributes) -> bool {
+    match kind {
+        CKA_ALWAYS_SENSITIVE => key.class == KeyClass::Secret,
+        CKA_CHECK_VALUE => key.key_type == KeyType::MlDsa,
+        CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE => key.key_type == KeyType::GenericSecret,
+        CKA_VALUE => key.key_type == KeyType::Rsa,
+        CKA_PRIVATE_EXPONENT | CKA_PRIME_1 | CKA_PRIME_2 | CKA_EXPONENT_1 | CKA_EXPONENT_2
+        | CKA_COEFFICIENT => key.key_type != KeyType::Rsa,
+        _ => is_of_other_class(kind, key.class),
     }
 }
 
@@ -115,7 +147,7 @@ pub(crate) fn answer(
         });
         attribute
             .report(kind, answered.as_ref().map_or(CK_UNAVAILABLE_INFORMATION, |length| count(*length)))?;
-        result = result.and(answered.map(drop));
+        result = result.and(answered.map(drop).map_err(|error| error.at(kind)));
     }
     result
 }

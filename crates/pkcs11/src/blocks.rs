@@ -28,6 +28,8 @@ pub(crate) struct Blocks {
     end: End,
     way: Way,
     waiting: Vec<u8>,
+    /// The blocks until a counter overflows.
+    left: u128,
 }
 
 /// Has an HSM encrypt or decrypt some blocks.
@@ -35,7 +37,11 @@ type Compute<'a> = &'a dyn Fn(CipherMechanism, &[u8]) -> Result<Vec<u8>, Error>;
 
 impl Blocks {
     pub(crate) fn new(mechanism: CipherMechanism, end: End, way: Way) -> Self {
-        Self { mechanism, end, way, waiting: Vec::new() }
+        Self { mechanism, end, way, waiting: Vec::new(), left: u128::MAX }
+    }
+
+    pub(crate) fn at_most(self, blocks: u128) -> Self {
+        Self { left: blocks, ..self }
     }
 
     pub(crate) fn mechanism(&self) -> &CipherMechanism {
@@ -58,6 +64,11 @@ impl Blocks {
     /// Takes a part of the data.
     pub(crate) fn update(&mut self, part: &[u8], compute: Compute<'_>) -> Result<Vec<u8>, Error> {
         let length = self.length_of(part.len());
+        // Bulk data is not copied first.
+        if let (true, Some((whole, rest))) = (self.waiting.is_empty(), part.split_at_checked(length)) {
+            self.waiting = rest.to_vec();
+            return self.pass(whole, compute);
+        }
         self.waiting.extend_from_slice(part);
         let rest = self.waiting.split_off(length);
         let whole = std::mem::replace(&mut self.waiting, rest);
@@ -90,7 +101,11 @@ impl Blocks {
 
     /// Sends blocks through an HSM, as many at a time as it takes.
     fn pass(&mut self, blocks: &[u8], compute: Compute<'_>) -> Result<Vec<u8>, Error> {
-        let mut passed = Vec::with_capacity(blocks.len());
+        let left = self.left.checked_sub(blocks.len().div_ceil(self.mechanism.block()) as u128);
+        self.left =
+            left.ok_or_else(|| Error::DataLength.about("the counter of ulCounterBits would overflow"))?;
+        // With room for the final block.
+        let mut passed = Vec::with_capacity(blocks.len().saturating_add(self.mechanism.block()));
         // AWS limits the length of a call for unpadded CBC only. The HSM cannot tell the two apart, so padded data stays below it.
         let piece = if self.end == End::Padding { 16_272 } else { MAX_DATA };
         for some in blocks.chunks(piece) {

@@ -24,9 +24,8 @@ pub(crate) fn create(slot: &Slot, template: &Template<'_>) -> Result<CK_OBJECT_H
     if !slot.stores_certificates {
         return Err(Error::NoCertificates);
     }
-    if ![CKA_CERTIFICATE_TYPE, CKA_SUBJECT, CKA_VALUE].into_iter().all(|kind| template.bytes(kind).is_some())
-    {
-        return Err(Error::TemplateIncomplete);
+    for kind in [CKA_CERTIFICATE_TYPE, CKA_SUBJECT, CKA_VALUE] {
+        template.required(kind)?;
     }
     let mut certificate = StoredCertificate::default();
     change(&mut certificate, template)?;
@@ -70,7 +69,7 @@ fn change(certificate: &mut StoredCertificate, template: &Template<'_>) -> Resul
         let given = template.bytes(kind).unwrap_or_default();
         let place = match kind {
             CKA_LABEL => {
-                let label = std::str::from_utf8(given).map_err(|_| Error::AttributeValueInvalid)?;
+                let label = std::str::from_utf8(given).map_err(|_| Error::AttributeValueInvalid.at(kind))?;
                 label.clone_into(&mut certificate.label);
                 continue;
             }
@@ -82,9 +81,11 @@ fn change(certificate: &mut StoredCertificate, template: &Template<'_>) -> Resul
             CKA_END_DATE => &mut certificate.end_date,
             CKA_PUBLIC_KEY_INFO => &mut certificate.public_key_info,
             CKA_VALUE => &mut certificate.value,
-            CKA_CHECK_VALUE => return Err(Error::AttributeReadOnly),
-            kind if value(certificate, kind).map_err(|_| Error::TemplateInconsistent)? == given => continue,
-            _ => return Err(Error::AttributeValueInvalid),
+            CKA_CHECK_VALUE => return Err(Error::AttributeReadOnly.at(kind)),
+            kind if value(certificate, kind).map_err(|_| Error::misplaced(kind).at(kind))? == given => {
+                continue;
+            }
+            _ => return Err(Error::AttributeValueInvalid.at(kind)),
         };
         given.clone_into(place);
     }

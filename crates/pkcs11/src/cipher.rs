@@ -1,8 +1,9 @@
 //! Encryption and decryption of data. All of it goes through an HSM.
 
 use cryptoki_sys::{
-    CK_AES_CTR_PARAMS, CKM_AES_CBC, CKM_AES_CBC_PAD, CKM_AES_CTR, CKM_AES_ECB, CKM_AES_GCM, CKM_DES3_CBC,
-    CKM_DES3_CBC_PAD, CKM_DES3_ECB, CKM_RSA_PKCS, CKM_RSA_PKCS_OAEP, CKM_RSA_X_509,
+    CK_AES_CTR_PARAMS, CKA_DECRYPT, CKA_ENCRYPT, CKM_AES_CBC, CKM_AES_CBC_PAD, CKM_AES_CTR, CKM_AES_ECB,
+    CKM_AES_GCM, CKM_DES3_CBC, CKM_DES3_CBC_PAD, CKM_DES3_ECB, CKM_RSA_PKCS, CKM_RSA_PKCS_OAEP,
+    CKM_RSA_X_509,
 };
 
 use client::Key;
@@ -60,6 +61,7 @@ enum Length {
 
 impl Cipher {
     pub(crate) fn begin(
+        slot: &Slot,
         mechanism: &RawMechanism,
         (object, key): (Key, &Attributes),
         way: Way,
@@ -69,7 +71,7 @@ impl Cipher {
         let blocks = |mechanism, end| Kind::Parts(Blocks::new(mechanism, end, way));
         let kind = match mechanism.kind() {
             CKM_AES_GCM | CKM_CLOUDHSM_AES_GCM => {
-                let gcm = gcm(mechanism, way)?;
+                let gcm = gcm(slot, mechanism, way)?;
                 let tag = gcm.tag.bytes();
                 let (iv, longer) = match mechanism.kind() {
                     CKM_AES_GCM if way == Way::Encrypt => (Iv::Wanted(mechanism.iv_buffer()?), tag),
@@ -81,7 +83,7 @@ impl Cipher {
             CKM_AES_ECB => blocks(CipherMechanism::AesEcb, End::Bare),
             CKM_AES_CBC => blocks(CipherMechanism::AesCbc(mechanism.parameter()?), End::Bare),
             CKM_AES_CBC_PAD => blocks(CipherMechanism::AesCbc(mechanism.parameter()?), End::Padding),
-            CKM_AES_CTR => blocks(CipherMechanism::AesCtr(counter(mechanism.parameter()?)?), End::Bare),
+            CKM_AES_CTR => Kind::Parts(counter(mechanism.parameter()?, way)?),
             CKM_DES3_ECB => blocks(CipherMechanism::TripleDesEcb, End::Bare),
             CKM_DES3_CBC => blocks(CipherMechanism::TripleDesCbc(mechanism.parameter()?), End::Bare),
             CKM_DES3_CBC_PAD => blocks(CipherMechanism::TripleDesCbc(mechanism.parameter()?), End::Padding),
@@ -94,8 +96,9 @@ impl Cipher {
         if key.key_type != cipher.key_type() {
             return Err(Error::KeyType);
         }
-        let is_allowed = if way == Way::Encrypt { key.encrypt } else { key.decrypt };
-        if is_allowed { Ok(cipher) } else { Err(Error::NotPermitted) }
+        let (is_allowed, usage) =
+            if way == Way::Encrypt { (key.encrypt, CKA_ENCRYPT) } else { (key.decrypt, CKA_DECRYPT) };
+        if is_allowed { Ok(cipher) } else { Err(Error::NotPermitted.at(usage)) }
     }
 
     /// The most bytes that come out if this is all of the data.
@@ -125,14 +128,14 @@ impl Cipher {
 
     /// How many bytes come out for a part of this length; at the end, the most that are left.
     pub(crate) fn length_of_part(&self, part: Option<usize>) -> Result<usize, Error> {
-        let Kind::Parts(blocks) = &self.kind else { return Err(Error::MechanismInvalid) };
+        let Kind::Parts(blocks) = &self.kind else { return Err(Error::SinglePartOnly) };
         Ok(part.map_or_else(|| blocks.length_of_rest(), |part| blocks.length_of(part)))
     }
 
     /// Takes a part of the data.
     pub(crate) fn update(&mut self, slot: &Slot, part: &[u8]) -> Result<Vec<u8>, Error> {
         let Self { key, way, kind } = self;
-        let Kind::Parts(blocks) = kind else { return Err(Error::MechanismInvalid) };
+        let Kind::Parts(blocks) = kind else { return Err(Error::SinglePartOnly) };
         blocks.update(part, &|mechanism, blocks| compute(slot, key, *way, mechanism, blocks))
     }
 
@@ -183,9 +186,17 @@ impl Cipher {
     }
 }
 
-/// The first counter. HSMs count in all bits of it.
-fn counter(parameters: CK_AES_CTR_PARAMS) -> Result<[u8; 16], Error> {
-    if parameters.ulCounterBits == 128 { Ok(parameters.cb) } else { Err(Error::MechanismParameter) }
+/// HSMs count in all 128 bits. That gives the same blocks as a shorter counter until this overflows, which is an error.
+fn counter(
+    CK_AES_CTR_PARAMS { ulCounterBits: bits, cb }: CK_AES_CTR_PARAMS,
+    way: Way,
+) -> Result<Blocks, Error> {
+    let blocks = Blocks::new(CipherMechanism::AesCtr(cb), End::Bare, way);
+    match bits {
+        128 => Ok(blocks),
+        1..128 => Ok(blocks.at_most((1 << bits) - u128::from_be_bytes(cb) % (1 << bits))),
+        _ => Err(Error::parameter("ulCounterBits must be 1 to 128")),
+    }
 }
 
 /// The fewest bytes that RSA adds to the data.

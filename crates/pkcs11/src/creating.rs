@@ -4,7 +4,6 @@ use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE};
 
 use protocol::Refusal;
 use protocol::creation::KeySource;
-use protocol::flags::Flags;
 use protocol::key::{CreatePublicByTemplate, KeyClass, PublicKeyInfo};
 use protocol::wrap::UnwrapByTemplate;
 
@@ -20,12 +19,12 @@ pub(crate) fn create(
     template: &Template<'_>,
 ) -> Result<CK_OBJECT_HANDLE, Error> {
     let (class, key_type) = (template.class()?, template.key_type()?);
-    let new = template.for_new((class, key_type), Flags::default(), parts(class, key_type))?;
-    let for_others = template.for_others((class, key_type))?;
+    let new = template.for_import(slot.checks(), (class, key_type), parts(class, key_type))?;
+    let properties = template.properties((class, key_type))?;
     let [made] = if class == KeyClass::Public {
         let key = PublicKeyInfo(public_key(template, key_type)?);
         let create = CreatePublicByTemplate { key, template: new.clone() };
-        slot.create(session, &[], KeySource::Public(create), [for_others])?
+        slot.create(session, &[], KeySource::Public(create), [properties])?
     } else {
         let value = value(template, key_type)?;
         let carried = |is_lost| {
@@ -40,7 +39,7 @@ pub(crate) fn create(
                 key_type,
                 template,
             };
-            slot.create(session, &[&carrier.key], KeySource::Unwrap(unwrap), [for_others.clone()])
+            slot.create(session, &[&carrier.key], KeySource::Unwrap(unwrap), [properties.clone()])
         };
         match carried(false) {
             // Its HSM was restarted.

@@ -1,20 +1,19 @@
-//! Why a call fails: a return value for the program, and words for the log.
+//! Why a call fails: a return value for the program, and the cause and remedy for the log.
 
-use cryptoki_sys::{
-    CK_RV, CKR_ACTION_PROHIBITED, CKR_ARGUMENTS_BAD, CKR_ATTRIBUTE_READ_ONLY, CKR_ATTRIBUTE_SENSITIVE,
-    CKR_ATTRIBUTE_TYPE_INVALID, CKR_ATTRIBUTE_VALUE_INVALID, CKR_BUFFER_TOO_SMALL, CKR_CANT_LOCK,
-    CKR_CRYPTOKI_ALREADY_INITIALIZED, CKR_CRYPTOKI_NOT_INITIALIZED, CKR_DATA_INVALID, CKR_DATA_LEN_RANGE,
-    CKR_DEVICE_ERROR, CKR_DEVICE_MEMORY, CKR_ENCRYPTED_DATA_INVALID, CKR_ENCRYPTED_DATA_LEN_RANGE,
-    CKR_FUNCTION_FAILED, CKR_FUNCTION_NOT_SUPPORTED, CKR_FUNCTION_REJECTED, CKR_GENERAL_ERROR,
-    CKR_KEY_FUNCTION_NOT_PERMITTED, CKR_KEY_HANDLE_INVALID, CKR_KEY_NOT_WRAPPABLE, CKR_KEY_TYPE_INCONSISTENT,
-    CKR_KEY_UNEXTRACTABLE, CKR_MECHANISM_INVALID, CKR_MECHANISM_PARAM_INVALID, CKR_OBJECT_HANDLE_INVALID,
-    CKR_OPERATION_ACTIVE, CKR_OPERATION_NOT_INITIALIZED, CKR_PIN_INCORRECT, CKR_PIN_LOCKED,
-    CKR_SESSION_COUNT, CKR_SESSION_HANDLE_INVALID, CKR_SESSION_PARALLEL_NOT_SUPPORTED, CKR_SESSION_READ_ONLY,
-    CKR_SIGNATURE_INVALID, CKR_SIGNATURE_LEN_RANGE, CKR_SLOT_ID_INVALID, CKR_TEMPLATE_INCOMPLETE,
-    CKR_TEMPLATE_INCONSISTENT, CKR_USER_ALREADY_LOGGED_IN, CKR_USER_NOT_LOGGED_IN, CKR_USER_TYPE_INVALID,
-};
+use std::fmt::Display;
+
+use cryptoki_sys::*;
 
 use protocol::Refusal;
+
+use crate::names;
+
+/// A return value and its name.
+macro_rules! code {
+    ($code:ident) => {
+        ($code, stringify!($code))
+    };
+}
 
 /// A line of the table gives an error its return value and its words.
 macro_rules! errors {
@@ -27,26 +26,36 @@ macro_rules! errors {
             #[error("{0}")]
             NotConfigured(String),
             /// An HSM says no.
-            #[error("{}", .0.text())]
+            #[error("{}; {}", .0.text().trim_end_matches('.'), explain(*.0).1)]
             Refused(Refusal),
             /// An HSM that is needed does not answer.
-            #[error("{0}")]
+            #[error("{0}; check that the HSMs are running and reachable, then repeat the call")]
             NoHsm(String),
             /// The caller has room for fewer bytes than this.
-            #[error("the buffer is shorter than {0} bytes")]
+            #[error("the buffer is too short; repeat the call with room for {0} elements")]
             TooShort(usize),
+            /// This key fails the availability check.
+            #[error(
+                "{0} does not meet the availability requirements - The key must be available on at least 2 HSMs before \
+                 being used. Add an HSM, or run configure-pkcs11 --disable-key-availability-check"
+            )]
+            Unavailable(String),
+            /// An error, with the attribute, mechanism or parameter at fault.
+            #[error("{0}: {1}")]
+            About(String, Box<Self>),
         }
 
         impl Error {
-            /// The value that the function returns.
-            #[must_use]
-            pub fn code(&self) -> CK_RV {
+            /// The value that the function returns, and its name.
+            pub(crate) fn named_code(&self) -> (CK_RV, &'static str) {
                 match self {
-                    $(Self::$name => $code,)*
-                    Self::NotConfigured(_) => CKR_GENERAL_ERROR,
-                    Self::Refused(refusal) => code_of(*refusal),
-                    Self::NoHsm(_) => CKR_DEVICE_ERROR,
-                    Self::TooShort(_) => CKR_BUFFER_TOO_SMALL,
+                    $(Self::$name => code!($code),)*
+                    Self::NotConfigured(_) => code!(CKR_GENERAL_ERROR),
+                    Self::Refused(refusal) => explain(*refusal).0,
+                    Self::NoHsm(_) => code!(CKR_DEVICE_ERROR),
+                    Self::TooShort(_) => code!(CKR_BUFFER_TOO_SMALL),
+                    Self::Unavailable(_) => code!(CKR_FUNCTION_FAILED),
+                    Self::About(_, error) => error.named_code(),
                 }
             }
         }
@@ -54,117 +63,152 @@ macro_rules! errors {
 }
 
 errors! {
-    ActionProhibited = CKR_ACTION_PROHIBITED, "the key is not destroyable";
-    AlreadyInitialized = CKR_CRYPTOKI_ALREADY_INITIALIZED, "C_Initialize was called before";
-    AlreadyLoggedIn = CKR_USER_ALREADY_LOGGED_IN, "a user is logged in already";
-    ArgumentsBad = CKR_ARGUMENTS_BAD, "a pointer is missing, or a length is impossible";
-    AttributeReadOnly = CKR_ATTRIBUTE_READ_ONLY, "the HSM alone sets this attribute";
-    AttributeSensitive = CKR_ATTRIBUTE_SENSITIVE, "this value does not leave the HSM";
-    AttributeTypeInvalid = CKR_ATTRIBUTE_TYPE_INVALID, "keys of this kind do not have this attribute";
-    AttributeValueInvalid = CKR_ATTRIBUTE_VALUE_INVALID, "the attribute cannot have this value";
-    BadReply = CKR_DEVICE_ERROR, "an HSM's reply does not fit the request";
-    CantLock = CKR_CANT_LOCK, "the library uses the system's locks, not the program's";
-    Cryptography = CKR_GENERAL_ERROR, "AWS-LC failed, as it does without random numbers or memory";
-    DataInvalid = CKR_DATA_INVALID, "the data is not a DigestInfo of a known hash";
-    DataLength = CKR_DATA_LEN_RANGE, "the data is too long, too short, or not as long as a hash";
-    EncryptedData = CKR_ENCRYPTED_DATA_INVALID, "the encrypted data was altered, or another key encrypted it";
-    EncryptedDataLength = CKR_ENCRYPTED_DATA_LEN_RANGE, "encrypted data has another length";
-    FunctionFailed = CKR_FUNCTION_FAILED, "the key must be available on at least 2 HSMs before being used; \
-        \"disable_key_availability_check\": true in cloudhsm-pkcs11.cfg allows one";
-    IvNotZero = CKR_MECHANISM_PARAM_INVALID, "Iv invalid. Reason: Expect IV to be all 0; the HSM generates the IV, and \
-        writes it there";
-    KeyFixed = CKR_ATTRIBUTE_VALUE_INVALID, "HSMs hold only keys with CKA_PRIVATE, CKA_MODIFIABLE and CKA_SENSITIVE, and \
-        without CKA_TRUSTED; pkcs11-tool needs --private for it";
-    KdfNeeded = CKR_MECHANISM_PARAM_INVALID, "CKD_NULL is allowed only with \"enable_ecdh_without_kdf\": true in \
-        cloudhsm-pkcs11.cfg";
-    KeyHandle = CKR_KEY_HANDLE_INVALID, "no key has this handle";
-    KeyType = CKR_KEY_TYPE_INCONSISTENT, "the mechanism is for another type of key";
-    MechanismInvalid = CKR_MECHANISM_INVALID, "the mechanism is not offered for this";
-    MechanismParameter = CKR_MECHANISM_PARAM_INVALID, "the mechanism's parameter is wrong";
-    NoCertificates = CKR_ATTRIBUTE_VALUE_INVALID, "certificates are kept only with \"enable_certificate_storage\": true in \
-        cloudhsm-pkcs11.cfg";
-    NotInitialized = CKR_CRYPTOKI_NOT_INITIALIZED, "C_Initialize was not called in this process";
-    NotLoggedIn = CKR_USER_NOT_LOGGED_IN, "nobody is logged in";
-    NotPermitted = CKR_KEY_FUNCTION_NOT_PERMITTED, "the key's attributes do not permit this";
-    NotSupported = CKR_FUNCTION_NOT_SUPPORTED, "the library does not have this function";
-    ObjectHandle = CKR_OBJECT_HANDLE_INVALID, "no object has this handle";
-    OperationActive = CKR_OPERATION_ACTIVE, "the session has not finished an earlier operation of this kind";
-    OperationNotInitialized = CKR_OPERATION_NOT_INITIALIZED, "the session has not begun such an operation";
-    Panic = CKR_GENERAL_ERROR, "a fault of this library; standard error has the place";
-    PinIncorrect = CKR_PIN_INCORRECT, "the PIN is not `user:password` of a crypto user";
-    SessionCount = CKR_SESSION_COUNT, "the program has 1,024 sessions open";
-    SessionHandle = CKR_SESSION_HANDLE_INVALID, "no session has this handle";
-    SessionNotSerial = CKR_SESSION_PARALLEL_NOT_SUPPORTED, "C_OpenSession needs the flag CKF_SERIAL_SESSION";
-    SessionReadOnly = CKR_SESSION_READ_ONLY, "the session is read-only";
-    SignatureLength = CKR_SIGNATURE_LEN_RANGE, "a signature by this key has another length";
-    SlotId = CKR_SLOT_ID_INVALID, "no slot has this id";
-    TemplateIncomplete = CKR_TEMPLATE_INCOMPLETE, "the template lacks an attribute that such a key needs";
-    TemplateInconsistent = CKR_TEMPLATE_INCONSISTENT, "the template's attributes do not go together";
-    UserType = CKR_USER_TYPE_INVALID, "only CKU_USER can log in";
+    AlreadyInitialized = CKR_CRYPTOKI_ALREADY_INITIALIZED, "the library is already initialized; call C_Initialize once \
+        per process";
+    AlreadyLoggedIn = CKR_USER_ALREADY_LOGGED_IN, "a login covers all sessions of the slot; call C_Logout to change \
+        the user";
+    ArgumentsBad = CKR_ARGUMENTS_BAD, "a pointer is null or a length is impossible; check the arguments";
+    AttributeReadOnly = CKR_ATTRIBUTE_READ_ONLY, "only the HSM sets this attribute; remove it from the template";
+    AttributeSensitive = CKR_ATTRIBUTE_SENSITIVE, "this value cannot be read; export the key with C_WrapKey";
+    AttributeTypeInvalid = CKR_ATTRIBUTE_TYPE_INVALID, "this object has no such attribute; leave it out";
+    AttributeValueInvalid = CKR_ATTRIBUTE_VALUE_INVALID, "invalid or unsupported value; check its length and encoding";
+    BadReply = CKR_DEVICE_ERROR, "an HSM's response does not match the request; check the HSM's log";
+    Callback = CKR_ARGUMENTS_BAD, "BP000: Notify callback function is not supported, please pass in NULL_PTR for both \
+        pApplication and Notify";
+    CantLock = CKR_CANT_LOCK, "the library cannot use the application's mutexes; set CKF_OS_LOCKING_OK";
+    Cryptography = CKR_GENERAL_ERROR, "AWS-LC failed; check the system's memory and random number source";
+    DataLength = CKR_DATA_LEN_RANGE, "the data has the wrong length for this mechanism and key; pass whole blocks, a \
+        digest, or less data";
+    EncryptedData = CKR_ENCRYPTED_DATA_INVALID, "the padding is invalid; check the key, the IV and the ciphertext";
+    EncryptedDataLength = CKR_ENCRYPTED_DATA_LEN_RANGE, "the ciphertext has the wrong length; pass all of it";
+    IvNotZero = CKR_MECHANISM_PARAM_INVALID, "Iv invalid. Reason: Expect IV to be all 0; pass 12 zero bytes, which the \
+        HSM overwrites with the IV that it generates";
+    KdfNeeded = CKR_MECHANISM_PARAM_INVALID, "CKD_NULL is disabled; choose a KDF, or run configure-pkcs11 \
+        --enable-ecdh-without-kdf";
+    KeyHandle = CKR_KEY_HANDLE_INVALID, "no key has this handle; search again after a logout, and keep the session of \
+        a session key open";
+    KeyType = CKR_KEY_TYPE_INCONSISTENT, "the mechanism does not support this key type or curve; use a matching key";
+    MechanismInvalid = CKR_MECHANISM_INVALID, "the mechanism is not supported for this function; see C_GetMechanismList \
+        and C_GetMechanismInfo";
+    MechanismParameter = CKR_MECHANISM_PARAM_INVALID, "correct the mechanism's parameter";
+    NoCertificates = CKR_ATTRIBUTE_VALUE_INVALID, "certificate storage is disabled; run configure-pkcs11 \
+        --enable-certificate-storage";
+    NotInitialized = CKR_CRYPTOKI_NOT_INITIALIZED, "call C_Initialize first, also in a forked child";
+    NotLoggedIn = CKR_USER_NOT_LOGGED_IN, "call C_Login first";
+    NotPermitted = CKR_KEY_FUNCTION_NOT_PERMITTED, "this usage attribute is false; set it in the key's template, or with \
+        cloudhsm-cli key set-attribute";
+    NotPrivate = CKR_ATTRIBUTE_VALUE_INVALID, "must be true, also for a public key; pkcs11-tool needs --private";
+    NotSensitive = CKR_ATTRIBUTE_VALUE_INVALID, "must be true; pkcs11-tool needs --sensitive";
+    NotSupported = CKR_FUNCTION_NOT_SUPPORTED, "Client SDK 5 does not support this function; manage users and key \
+        attributes with cloudhsm-cli";
+    ObjectHandle = CKR_OBJECT_HANDLE_INVALID, "no object has this handle; search for the object again";
+    OperationActive = CKR_OPERATION_ACTIVE, "an operation of this kind is active; finish it, or use one session per \
+        thread";
+    OperationNotInitialized = CKR_OPERATION_NOT_INITIALIZED, "no such operation is active; call its Init function, also \
+        after an error";
+    Panic = CKR_GENERAL_ERROR, "a bug in this library; report the message on standard error";
+    PinIncorrect = CKR_PIN_INCORRECT, "pass `user:password` of a crypto user as the PIN";
+    SessionCount = CKR_SESSION_COUNT, "the process has 1,024 open sessions; close or reuse one";
+    SessionHandle = CKR_SESSION_HANDLE_INVALID, "no session has this handle; call C_OpenSession";
+    SessionNotSerial = CKR_SESSION_PARALLEL_NOT_SUPPORTED, "pass CKF_SERIAL_SESSION to C_OpenSession";
+    SessionReadOnly = CKR_SESSION_READ_ONLY, "pass CKF_RW_SESSION to C_OpenSession, also for session keys";
+    SignatureLength = CKR_SIGNATURE_LEN_RANGE, "the signature has the wrong length for this key; pass ECDSA's as r and \
+        s, not in DER";
+    SinglePartAfterUpdate = CKR_OPERATION_ACTIVE, "a multi-part operation must end with its Final function";
+    SinglePartOnly = CKR_MECHANISM_INVALID, "the mechanism is single-part only; pass all data in one call, without Update";
+    SlotId = CKR_SLOT_ID_INVALID, "no slot has this id; use the 64-bit id from C_GetSlotList";
+    TemplateIncomplete = CKR_TEMPLATE_INCOMPLETE, "add this attribute to the template";
+    TemplateInconsistent = CKR_TEMPLATE_INCONSISTENT, "conflicts with the kind of object or with another attribute; \
+        remove or correct it";
+    Trusted = CKR_ATTRIBUTE_VALUE_INVALID, "only an admin can mark a key as trusted; use cloudhsm-cli key set-attribute";
+    UserType = CKR_USER_TYPE_INVALID, "log in as CKU_USER";
 }
 
 impl Error {
+    /// The value that the function returns.
+    #[must_use]
+    pub fn code(&self) -> CK_RV {
+        self.named_code().0
+    }
+
     /// For functions that take any object, and not only keys.
     pub(crate) fn of_object(error: client::Error) -> Self {
         if error.is_gone() { Self::ObjectHandle } else { error.into() }
     }
 
-    /// Whether an operator should hear of it: programs try out much that is simply not there.
-    pub(crate) fn is_trouble(&self) -> bool {
-        match self {
-            Self::NotConfigured(_)
-            | Self::Refused(_)
-            | Self::NoHsm(_)
-            | Self::FunctionFailed
-            | Self::BadReply
-            | Self::Cryptography
-            | Self::Panic => true,
-            // Nobody logs in or makes a key only to see whether it is possible.
-            Self::PinIncorrect
-            | Self::NoCertificates
-            | Self::KdfNeeded
-            | Self::IvNotZero
-            | Self::KeyFixed
-            | Self::AttributeValueInvalid
-            | Self::AttributeReadOnly
-            | Self::TemplateIncomplete
-            | Self::TemplateInconsistent => true,
-            _ => false,
+    /// For an attribute that has no place in a template.
+    pub(crate) fn misplaced(kind: CK_ATTRIBUTE_TYPE) -> Self {
+        names::attribute(kind).map_or(Self::AttributeTypeInvalid, |_| Self::TemplateInconsistent)
+    }
+
+    /// For a mechanism's parameter that breaks this rule.
+    pub(crate) fn parameter(rule: impl Display) -> Self {
+        Self::MechanismParameter.about(rule)
+    }
+
+    /// Names the attribute at fault.
+    pub(crate) fn at(self, kind: CK_ATTRIBUTE_TYPE) -> Self {
+        self.about(names::attribute(kind).map_or_else(|| format!("attribute {kind:#x}"), str::to_owned))
+    }
+
+    /// Names anything else. A short buffer stays as it is, because its length goes to the caller.
+    pub(crate) fn about(self, subject: impl Display) -> Self {
+        if matches!(self, Self::TooShort(_)) {
+            self
+        } else {
+            Self::About(subject.to_string(), Box::new(self))
         }
     }
 }
 
-/// The return values for an HSM's refusals. All others are a function that failed.
-const CODES: &[(Refusal, CK_RV)] = &[
-    (Refusal::LoginFailure, CKR_PIN_INCORRECT),
-    (Refusal::NoSuchUser, CKR_PIN_INCORRECT),
-    (Refusal::UserLockedOut, CKR_PIN_LOCKED),
-    (Refusal::InvalidInput, CKR_ARGUMENTS_BAD),
-    (Refusal::NotLoggedIn, CKR_USER_NOT_LOGGED_IN),
-    (Refusal::InvalidHandle, CKR_KEY_HANDLE_INVALID),
-    (Refusal::KeyAccessDenied, CKR_KEY_HANDLE_INVALID),
-    (Refusal::PolicyViolation, CKR_ATTRIBUTE_VALUE_INVALID),
-    (Refusal::KeyNotDestroyable, CKR_ACTION_PROHIBITED),
-    (Refusal::KeyUnfit, CKR_KEY_FUNCTION_NOT_PERMITTED),
-    // The standard has it so.
-    (Refusal::TemplateExcludesKey, CKR_KEY_HANDLE_INVALID),
-    (Refusal::TrustedKeyDecrypts, CKR_KEY_FUNCTION_NOT_PERMITTED),
-    (Refusal::KeyNotExtractable, CKR_KEY_UNEXTRACTABLE),
-    (Refusal::TrustedKeyNeeded, CKR_KEY_NOT_WRAPPABLE),
-    (Refusal::WrappedKeyInvalid, CKR_ENCRYPTED_DATA_INVALID),
-    (Refusal::BadSignature, CKR_SIGNATURE_INVALID),
-    (Refusal::MxnAuthFailed, CKR_FUNCTION_REJECTED),
-    (Refusal::TooManyKeys, CKR_DEVICE_MEMORY),
-    (Refusal::TooManyCertificates, CKR_FUNCTION_FAILED),
-    (Refusal::RsaPkcs1InFipsMode, CKR_ENCRYPTED_DATA_INVALID),
-    (Refusal::DataTooLong, CKR_DATA_LEN_RANGE),
-    (Refusal::DuplicateKeyId, CKR_ATTRIBUTE_VALUE_INVALID),
-    (Refusal::StoreFailure, CKR_DEVICE_ERROR),
-    (Refusal::ShuttingDown, CKR_DEVICE_ERROR),
-];
-
-fn code_of(refusal: Refusal) -> CK_RV {
-    CODES.iter().find(|(listed, _)| *listed == refusal).map_or(CKR_FUNCTION_FAILED, |(_, code)| *code)
+/// The return value for an HSM's refusal, and the remedy.
+fn explain(refusal: Refusal) -> ((CK_RV, &'static str), &'static str) {
+    use Refusal::*;
+    const SIZES: &str = "check CKA_VALUE_LEN, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT or the key's value against \
+        C_GetMechanismInfo";
+    const USAGE: &str =
+        "check the key's type and its CKA_WRAP, CKA_UNWRAP, CKA_DERIVE or other usage attribute";
+    const BUSY: &str = "Received error response code from Server. Response Code: 187; This operation is already in \
+        progress. Internal error code: 0x000000BB; retry with backoff";
+    const WEAK: &str = "use a longer hash, or run configure-pkcs11 --enable-ecdsa-with-weak-hash-function";
+    match refusal {
+        LoginFailure | NoSuchUser => {
+            (code!(CKR_PIN_INCORRECT), "pass `user:password` of a crypto user as the PIN")
+        }
+        UserLockedOut => (code!(CKR_PIN_LOCKED), "have an admin reset the password"),
+        InvalidInput => (code!(CKR_ARGUMENTS_BAD), "check the lengths of the data, CKA_LABEL and CKA_ID"),
+        NotLoggedIn => (code!(CKR_USER_NOT_LOGGED_IN), "call C_Login"),
+        InvalidHandle | KeyAccessDenied => {
+            (code!(CKR_KEY_HANDLE_INVALID), "search for the key again, as its owner")
+        }
+        PolicyViolation => (code!(CKR_ATTRIBUTE_VALUE_INVALID), SIZES),
+        KeyNotDestroyable => {
+            (code!(CKR_ACTION_PROHIBITED), "set CKA_DESTROYABLE with cloudhsm-cli key set-attribute")
+        }
+        KeyUnfit => (code!(CKR_KEY_FUNCTION_NOT_PERMITTED), USAGE),
+        // The standard has it so.
+        TemplateExcludesKey => (code!(CKR_KEY_HANDLE_INVALID), "check the wrapping key's CKA_WRAP_TEMPLATE"),
+        TrustedKeyDecrypts => (code!(CKR_KEY_FUNCTION_NOT_PERMITTED), "use a separate key for data"),
+        KeyNotExtractable => (code!(CKR_KEY_UNEXTRACTABLE), "create the key with CKA_EXTRACTABLE"),
+        TrustedKeyNeeded => (code!(CKR_KEY_NOT_WRAPPABLE), "wrap it with a key that has CKA_TRUSTED"),
+        WrappedKeyInvalid => {
+            (code!(CKR_ENCRYPTED_DATA_INVALID), "check the key, the IV, the AAD and the ciphertext")
+        }
+        BadSignature => (code!(CKR_SIGNATURE_INVALID), "check the key, the mechanism and the data"),
+        MxnAuthFailed => (code!(CKR_FUNCTION_REJECTED), "use a key without a quorum value"),
+        TooManyKeys => (code!(CKR_DEVICE_MEMORY), "delete unused keys"),
+        RsaPkcs1InFipsMode => (code!(CKR_ENCRYPTED_DATA_INVALID), "choose CKM_RSA_PKCS_OAEP"),
+        DataTooLong => (code!(CKR_DATA_LEN_RANGE), "pass at most 16,224 bytes"),
+        DuplicateKeyId => (code!(CKR_ATTRIBUTE_VALUE_INVALID), "choose a unique CKA_ID"),
+        StoreFailure | ShuttingDown => (code!(CKR_DEVICE_ERROR), "check the HSM's log, then repeat the call"),
+        TooManyCertificates => (code!(CKR_FUNCTION_FAILED), "delete unused certificates"),
+        Busy => (code!(CKR_FUNCTION_FAILED), BUSY),
+        WeakHash => (code!(CKR_FUNCTION_FAILED), WEAK),
+        NotInFipsMode => (code!(CKR_FUNCTION_FAILED), "use AES or ECDSA, or a NON_FIPS cluster"),
+        NeedsHsm2m => (code!(CKR_FUNCTION_FAILED), "use a cluster of that type"),
+        OlderRelease => (code!(CKR_FUNCTION_FAILED), "upgrade hsmd"),
+        _ => (code!(CKR_FUNCTION_FAILED), "check the HSM's log"),
+    }
 }
 
 impl From<client::Error> for Error {
@@ -172,7 +216,7 @@ impl From<client::Error> for Error {
         match error {
             client::Error::Refused(refusal) => Self::Refused(refusal),
             client::Error::Unaskable(reason) => Self::Refused(reason.refusal()),
-            client::Error::Unavailable => Self::FunctionFailed,
+            client::Error::Unavailable => Self::Unavailable("The key".to_owned()),
             other => Self::NoHsm(other.to_string()),
         }
     }

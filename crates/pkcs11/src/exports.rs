@@ -1,13 +1,13 @@
-//! The names by which a program finds the library's functions, all others by the first of them.
+//! The entry points through which a program gets the list of functions.
 #![expect(
     unsafe_code,
     reason = "exporting a name is an unsafe attribute: another library could have the same"
 )]
 
-use cryptoki_sys::{CK_FLAGS, CK_RV, CK_ULONG, CK_VERSION};
+use cryptoki_sys::{CK_FLAGS, CK_RV, CK_ULONG, CK_VERSION, CKR_ARGUMENTS_BAD};
 
 use crate::abi::{Array, In, InText, Out, OutList};
-use crate::error::Error;
+pub use crate::functions::C_GetFunctionList;
 use crate::functions::{FUNCTIONS, Functions, guarded};
 
 /// `CK_INTERFACE`: a name, a version of the functions, and flags.
@@ -24,12 +24,6 @@ const NAME: &[u8; 8] = b"PKCS 11\0";
 
 static INTERFACE: Interface = Interface { name: NAME, functions: &FUNCTIONS, flags: 0 };
 
-/// Hands over all functions. A program looks for this name.
-#[unsafe(no_mangle)]
-pub extern "C" fn C_GetFunctionList(list: Out<&'static Functions>) -> CK_RV {
-    guarded("C_GetFunctionList", || list.write(&FUNCTIONS))
-}
-
 /// As [`C_GetFunctionList`], for programs that know PKCS #11 3.0: they would find another library's without it.
 #[unsafe(no_mangle)]
 pub extern "C" fn C_GetInterface(
@@ -45,7 +39,8 @@ pub extern "C" fn C_GetInterface(
     let is_ours = name.text().is_none_or(|name| name.to_bytes_with_nul() == NAME)
         && version.read().ok().is_none_or(has_version)
         && flags == 0;
-    guarded("C_GetInterface", || if is_ours { interface.write(&INTERFACE) } else { Err(Error::ArgumentsBad) })
+    // Not logged: programs ask for each version in turn.
+    if is_ours { guarded("C_GetInterface", || interface.write(&INTERFACE)) } else { CKR_ARGUMENTS_BAD }
 }
 
 /// Lists the one interface.

@@ -19,9 +19,10 @@ use crate::certificates::is_for_certificate;
 use crate::cipher::Way;
 use crate::error::Error;
 use crate::library::{self, library, session};
-use crate::mechanism::{self, MECHANISMS};
+use crate::mechanism::{self, with};
+use crate::session::{Operation, Step};
 use crate::template::{Criteria, Template};
-use crate::{attributes, certificates, creating, deriving, info, key_templates, making, wrapping};
+use crate::{attributes, certificates, creating, deriving, info, key_templates, log, making, wrapping};
 
 type Session = CK_SESSION_HANDLE;
 type Object = CK_OBJECT_HANDLE;
@@ -36,13 +37,9 @@ type Opaque<'call> = In<'call, u8>;
 pub(crate) fn guarded(name: &str, function: impl FnOnce() -> Result<(), Error>) -> CK_RV {
     let result = catch_unwind(AssertUnwindSafe(function)).unwrap_or(Err(Error::Panic));
     let Err(error) = result else { return CKR_OK };
-    let code = error.code();
-    if error.is_trouble() {
-        tracing::warn!("{name} failed, returning {code:#010x}: {error}");
-    } else {
-        tracing::debug!("{name} failed, returning {code:#010x}: {error}");
-    }
-    code
+    // A thread that is exiting may have lost what the log needs.
+    let _ = catch_unwind(AssertUnwindSafe(|| log::failure(name, &error)));
+    error.code()
 }
 
 functions! {
@@ -61,15 +58,14 @@ functions! {
     C_GetTokenInfo(id: CK_SLOT_ID, place: Out<CK_TOKEN_INFO>) {
         let library = library()?;
         let (number, slot) = library.slot(id)?;
-        place.write(info::token(&slot.serial, slot.client.cluster_type().token_model(), library.count_sessions(number)))
+        place.write(info::token(slot, library.count_sessions(number)))
     };
     C_GetMechanismList(id: CK_SLOT_ID, list[length]: OutList<CK_MECHANISM_TYPE>) {
-        library()?.slot(id)?;
-        list?.put(Ok(MECHANISMS.iter().map(|(kind, ..)| *kind).collect()))
+        let kinds = mechanism::list(library()?.slot(id)?.1);
+        list?.put(Ok(kinds))
     };
     C_GetMechanismInfo(id: CK_SLOT_ID, kind: CK_MECHANISM_TYPE, place: Out<CK_MECHANISM_INFO>) {
-        library()?.slot(id)?;
-        place.write(mechanism::info(kind)?)
+        place.write(mechanism::info(library()?.slot(id)?.1, kind)?)
     };
     C_InitToken(_: CK_SLOT_ID, _: Bytes, _: CK_ULONG, _: Bytes) unsupported();
     C_InitPIN(_: Session, _: Bytes, _: CK_ULONG) unsupported();
@@ -79,16 +75,16 @@ functions! {
             return Err(Error::SessionNotSerial);
         }
         // As the original: it calls nobody back.
-        if !application.is_null() || !notify.is_null() || place.is_null() {
-            return Err(Error::ArgumentsBad);
+        if !application.is_null() || !notify.is_null() {
+            return Err(Error::Callback);
         }
-        place.write(library()?.open_session(id, flags & CKF_RW_SESSION != 0)?)
+        place.required()?.write(library()?.open_session(id, flags & CKF_RW_SESSION != 0)?)
     };
     C_CloseSession(handle: Session) library()?.close_session(handle);
     C_CloseAllSessions(id: CK_SLOT_ID) library()?.close_all_sessions(id);
     C_GetSessionInfo(handle: Session, place: Out<CK_SESSION_INFO>) {
         let session = session(handle)?;
-        place.write(info::session(library::slot_id(session.place), session.is_writable, session.slot.is_logged_in()))
+        place.write(info::session(session.slot.id(session.place), session.is_writable, session.slot.is_logged_in()))
     };
     C_GetOperationState(_: Session, _: Buffer, _: Length) unsupported();
     C_SetOperationState(_: Session, _: Bytes, _: CK_ULONG, _: Object, _: Object) unsupported();
@@ -148,87 +144,112 @@ functions! {
     };
     C_FindObjectsFinal(handle: Session) session(handle)?.end_find();
     C_EncryptInit(handle: Session, mechanism: Mechanism, key: Object) {
-        session(handle)?.begin_cipher(&mechanism.read()?, key, Way::Encrypt)
+        let session = session(handle)?;
+        with(&mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Way::Encrypt))
     };
     C_Encrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
-        let (session, data, out) = (session(handle)?, data?, out?);
-        let result = session.cipher(Way::Encrypt, data, out.room());
-        out.put(result)
+        session(handle)?.step(Operation::Encrypt, Step::Single, |session| {
+            let out = out?;
+            let result = session.cipher(Way::Encrypt, data?, out.room());
+            out.put(result)
+        })
     };
     C_EncryptUpdate(handle: Session, part[length]: Bytes, out[out_length]: Buffer) {
-        let (session, part, out) = (session(handle)?, part?, out?);
-        let result = session.update_cipher(Way::Encrypt, part, out.room());
-        out.put(result)
+        session(handle)?.step(Operation::Encrypt, Step::Update, |session| {
+            let out = out?;
+            let result = session.update_cipher(Way::Encrypt, part?, out.room());
+            out.put(result)
+        })
     };
     C_EncryptFinal(handle: Session, out[out_length]: Buffer) {
-        let (session, out) = (session(handle)?, out?);
-        let result = session.finish_cipher(Way::Encrypt, out.room());
-        out.put(result)
+        session(handle)?.step(Operation::Encrypt, Step::Final, |session| {
+            let out = out?;
+            let result = session.finish_cipher(Way::Encrypt, out.room());
+            out.put(result)
+        })
     };
     C_DecryptInit(handle: Session, mechanism: Mechanism, key: Object) {
-        session(handle)?.begin_cipher(&mechanism.read()?, key, Way::Decrypt)
+        let session = session(handle)?;
+        with(&mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Way::Decrypt))
     };
     C_Decrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
-        let (session, data, out) = (session(handle)?, data?, out?);
-        let result = session.cipher(Way::Decrypt, data, out.room());
-        out.put(result)
+        session(handle)?.step(Operation::Decrypt, Step::Single, |session| {
+            let out = out?;
+            let result = session.cipher(Way::Decrypt, data?, out.room());
+            out.put(result)
+        })
     };
     C_DecryptUpdate(handle: Session, part[length]: Bytes, out[out_length]: Buffer) {
-        let (session, part, out) = (session(handle)?, part?, out?);
-        let result = session.update_cipher(Way::Decrypt, part, out.room());
-        out.put(result)
+        session(handle)?.step(Operation::Decrypt, Step::Update, |session| {
+            let out = out?;
+            let result = session.update_cipher(Way::Decrypt, part?, out.room());
+            out.put(result)
+        })
     };
     C_DecryptFinal(handle: Session, out[out_length]: Buffer) {
-        let (session, out) = (session(handle)?, out?);
-        let result = session.finish_cipher(Way::Decrypt, out.room());
-        out.put(result)
+        session(handle)?.step(Operation::Decrypt, Step::Final, |session| {
+            let out = out?;
+            let result = session.finish_cipher(Way::Decrypt, out.room());
+            out.put(result)
+        })
     };
     C_DigestInit(handle: Session, mechanism: Mechanism) {
-        session(handle)?.begin_digest(mechanism.read()?.kind())
+        let session = session(handle)?;
+        with(&mechanism.read()?, |mechanism| session.begin_digest(mechanism.kind()))
     };
     C_Digest(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
-        let (session, data, out) = (session(handle)?, data?, out?);
-        let result = session.digest(data, out.room());
-        out.put(result)
+        session(handle)?.step(Operation::Digest, Step::Single, |session| {
+            let out = out?;
+            let result = session.digest(data?, out.room());
+            out.put(result)
+        })
     };
     C_DigestUpdate(handle: Session, part[length]: Bytes) {
-        session(handle)?.update_digest(part?)
+        session(handle)?.step(Operation::Digest, Step::Update, |session| session.update_digest(part?))
     };
     C_DigestKey(_: Session, _: Object) unsupported();
     C_DigestFinal(handle: Session, out[out_length]: Buffer) {
-        let (session, out) = (session(handle)?, out?);
-        let result = session.digest(&[], out.room());
-        out.put(result)
+        session(handle)?.step(Operation::Digest, Step::Final, |session| {
+            let out = out?;
+            let result = session.digest(&[], out.room());
+            out.put(result)
+        })
     };
     C_SignInit(handle: Session, mechanism: Mechanism, key: Object) {
-        session(handle)?.begin_sign(&mechanism.read()?, key)
+        let session = session(handle)?;
+        with(&mechanism.read()?, |mechanism| session.begin_sign(mechanism, key))
     };
     C_Sign(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
-        let (session, data, out) = (session(handle)?, data?, out?);
-        let result = session.sign(data, out.room());
-        out.put(result)
+        session(handle)?.step(Operation::Sign, Step::Single, |session| {
+            let out = out?;
+            let result = session.sign(data?, out.room());
+            out.put(result)
+        })
     };
     C_SignUpdate(handle: Session, part[length]: Bytes) {
-        session(handle)?.update_sign(part?)
+        session(handle)?.step(Operation::Sign, Step::Update, |session| session.update_sign(part?))
     };
     C_SignFinal(handle: Session, out[out_length]: Buffer) {
-        let (session, out) = (session(handle)?, out?);
-        let result = session.sign(&[], out.room());
-        out.put(result)
+        session(handle)?.step(Operation::Sign, Step::Final, |session| {
+            let out = out?;
+            let result = session.sign(&[], out.room());
+            out.put(result)
+        })
     };
     C_SignRecoverInit(_: Session, _: Mechanism, _: Object) unsupported();
     C_SignRecover(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
     C_VerifyInit(handle: Session, mechanism: Mechanism, key: Object) {
-        session(handle)?.begin_verify(&mechanism.read()?, key)
+        let session = session(handle)?;
+        with(&mechanism.read()?, |mechanism| session.begin_verify(mechanism, key))
     };
     C_Verify(handle: Session, data[length]: Bytes, signature[signature_length]: Bytes) {
-        session(handle)?.verify(data?, signature?)
+        session(handle)?.step(Operation::Verify, Step::Single, |session| session.verify(data?, signature?))
     };
     C_VerifyUpdate(handle: Session, part[length]: Bytes) {
-        session(handle)?.update_verify(part?)
+        session(handle)?.step(Operation::Verify, Step::Update, |session| session.update_verify(part?))
     };
     C_VerifyFinal(handle: Session, signature[length]: Bytes) {
-        session(handle)?.verify(&[], signature?)
+        session(handle)?.step(Operation::Verify, Step::Final, |session| session.verify(&[], signature?))
     };
     C_VerifyRecoverInit(_: Session, _: Mechanism, _: Object) unsupported();
     C_VerifyRecover(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
@@ -244,7 +265,7 @@ functions! {
         let place = place.required()?;
         let mechanism = mechanism.read()?;
         let template = Template::consistent(template?)?;
-        place.write(making::key(&session.slot, handle, mechanism.kind(), &template)?)
+        place.write(with(&mechanism, |by| making::key(&session.slot, handle, by.kind(), &template))?)
     };
     C_GenerateKeyPair(
         handle: Session, mechanism: Mechanism,
@@ -258,14 +279,14 @@ functions! {
         let mechanism = mechanism.read()?;
         let public = Template::consistent(public?)?;
         let private = Template::consistent(private?)?;
-        let [public, private] = making::pair(&session.slot, handle, mechanism.kind(), &public, &private)?;
+        let [public, private] = with(&mechanism, |by| making::pair(&session.slot, handle, by.kind(), &public, &private))?;
         public_place.write(public).and(private_place.write(private))
     };
     C_WrapKey(
         handle: Session, mechanism: Mechanism, wrapping: Object, key: Object, out[out_length]: Buffer
     ) {
         let (session, mechanism, out) = (session(handle)?, mechanism.read()?, out?);
-        let result = wrapping::wrap(&session.slot, &mechanism, wrapping, key, out.room());
+        let result = with(&mechanism, |by| wrapping::wrap(&session.slot, by, wrapping, key, out.room()));
         out.put(result)
     };
     C_UnwrapKey(
@@ -277,7 +298,7 @@ functions! {
         let place = place.required()?;
         let mechanism = mechanism.read()?;
         let (wrapped, template) = (wrapped?, Template::consistent(template?)?);
-        place.write(wrapping::unwrap(&session.slot, handle, (&mechanism, unwrapping), wrapped, &template)?)
+        place.write(with(&mechanism, |by| wrapping::unwrap(&session.slot, handle, (by, unwrapping), wrapped, &template))?)
     };
     C_DeriveKey(
         handle: Session, mechanism: Mechanism, base: Object, template[length]: Attributes,
@@ -288,7 +309,7 @@ functions! {
         let place = place.required()?;
         let mechanism = mechanism.read()?;
         let template = Template::consistent(template?)?;
-        place.write(deriving::derive(&session.slot, handle, (&mechanism, base), &template)?)
+        place.write(with(&mechanism, |by| deriving::derive(&session.slot, handle, (by, base), &template))?)
     };
     C_SeedRandom(_: Session, _: Bytes, _: CK_ULONG) unsupported();
     C_GenerateRandom(handle: Session, out[length]: OutArray<CK_BYTE>) {

@@ -8,6 +8,7 @@ use cryptoki_sys::{
 };
 
 use crate::buffer::count;
+use crate::slot::Slot;
 
 const MAKER: &str = "CloudHSM";
 
@@ -39,12 +40,12 @@ const FIRMWARE: CK_VERSION = CK_VERSION { major: 10, minor: 23 };
 const FLAGS: CK_FLAGS = CKF_RNG | CKF_LOGIN_REQUIRED | CKF_USER_PIN_INITIALIZED | CKF_TOKEN_INITIALIZED;
 
 /// `sessions` are all, and those that can write.
-pub(crate) fn token(serial: &str, model: &str, (sessions, writing): (usize, usize)) -> CK_TOKEN_INFO {
+pub(crate) fn token(slot: &Slot, (sessions, writing): (usize, usize)) -> CK_TOKEN_INFO {
     CK_TOKEN_INFO {
-        label: padded("hsm1"),
+        label: padded(if slot.has_sdk3_token { "cavium" } else { "hsm1" }),
         manufacturerID: padded(MAKER),
-        model: padded(model),
-        serialNumber: padded(serial),
+        model: padded(slot.client.cluster_type().token_model()),
+        serialNumber: padded(&slot.serial),
         flags: FLAGS,
         ulMaxSessionCount: 1024,
         ulSessionCount: count(sessions),

@@ -1,11 +1,15 @@
 //! Templates that a key has for others: `CKA_WRAP_TEMPLATE` and `CKA_UNWRAP_TEMPLATE`.
 
 use cryptoki_sys::{
-    CK_ATTRIBUTE_TYPE, CK_OBJECT_HANDLE, CK_ULONG, CKA_MODIFIABLE, CKA_UNWRAP_TEMPLATE, CKA_WRAP_TEMPLATE,
+    CK_ATTRIBUTE_TYPE, CK_OBJECT_HANDLE, CK_ULONG, CKA_MODIFIABLE, CKA_UNWRAP_TEMPLATE, CKA_VALUE,
+    CKA_WRAP_TEMPLATE,
 };
+use der::Decode;
+use pkcs8::spki::SubjectPublicKeyInfoRef;
 
 use protocol::attribute::{Attribute, Value};
-use protocol::key::{KeyClass, KeyType};
+use protocol::creation::Property;
+use protocol::key::{KeyClass, KeyType, ReadPublicKey};
 use protocol::key_id;
 use protocol::key_templates::{KeyTemplates, Values};
 
@@ -15,19 +19,28 @@ use crate::slot::Slot;
 use crate::template::{self, Template};
 
 impl Template<'_> {
-    /// The templates that a new key of this class and type gets for others.
-    pub(crate) fn for_others(&self, (class, key_type): (KeyClass, KeyType)) -> Result<KeyTemplates, Error> {
+    /// The restrictions of a new key of this class and type that a [`protocol::key::KeyTemplate`] cannot express.
+    pub(crate) fn properties(&self, key: (KeyClass, KeyType)) -> Result<Vec<Property>, Error> {
+        let templates = Some(self.for_others(key)?).filter(|templates| !templates.is_empty());
+        let unmodifiable = (self.bytes(CKA_MODIFIABLE) == Some(&[0])).then_some(Property::Unmodifiable);
+        Ok(templates.map(Property::Templates).into_iter().chain(unmodifiable).collect())
+    }
+
+    /// The templates that it gets for others.
+    fn for_others(&self, (class, key_type): (KeyClass, KeyType)) -> Result<KeyTemplates, Error> {
         let mut templates = KeyTemplates::default();
         for (kind, values) in self.nested() {
             let place = match (*kind, class) {
-                _ if key_type == KeyType::GenericSecret => return Err(Error::TemplateInconsistent),
+                _ if key_type == KeyType::GenericSecret => return Err(Error::TemplateInconsistent.at(*kind)),
                 (CKA_WRAP_TEMPLATE, KeyClass::Public | KeyClass::Secret) => &mut templates.wrap,
                 (CKA_UNWRAP_TEMPLATE, KeyClass::Private | KeyClass::Secret) => &mut templates.unwrap,
-                _ => return Err(Error::TemplateInconsistent),
+                _ => return Err(Error::TemplateInconsistent.at(*kind)),
             };
-            // All keys have it.
+            // HSMs do not compare it.
             let values = values.iter().filter(|(kind, value)| (*kind, *value) != (CKA_MODIFIABLE, &[1]));
-            *place = values.map(|(kind, value)| read(*kind, value)).collect::<Result<_, _>>()?;
+            *place = values
+                .map(|(kind, value)| read(*kind, value).map_err(|error| error.at(*kind)))
+                .collect::<Result<_, _>>()?;
         }
         Ok(templates)
     }
@@ -44,7 +57,16 @@ pub(crate) fn reader(
         let templates = slot.templates(&object)?;
         Ok(if kind == CKA_WRAP_TEMPLATE { templates.wrap } else { templates.unwrap })
     };
+    let is_strict = slot.is_strict();
     Ok(move |kind| match (kind, key.class) {
+        _ if is_strict && attributes::is_unreadable_at_aws(kind, &key) => Err(Error::AttributeTypeInvalid),
+        (CKA_VALUE, KeyClass::Public) if key.key_type == KeyType::MlDsa => {
+            let (object, _) = slot.object(handle)?;
+            let info = slot.ask(&[&object], ReadPublicKey { handle: object.handle })?;
+            Ok(Content::Bytes(
+                SubjectPublicKeyInfoRef::from_der(&info.0)?.subject_public_key.raw_bytes().to_vec(),
+            ))
+        }
         (CKA_WRAP_TEMPLATE, KeyClass::Private) | (CKA_UNWRAP_TEMPLATE, KeyClass::Public) => {
             Err(Error::AttributeTypeInvalid)
         }
@@ -56,7 +78,7 @@ pub(crate) fn reader(
 /// A value as HSMs have it.
 fn read(kind: CK_ATTRIBUTE_TYPE, value: &[u8]) -> Result<(Attribute, Value), Error> {
     let attribute =
-        u32::try_from(kind).ok().and_then(Attribute::numbered).ok_or(Error::TemplateInconsistent)?;
+        u32::try_from(kind).ok().and_then(Attribute::numbered).ok_or_else(|| Error::misplaced(kind))?;
     let value = match attribute {
         Attribute::Class | Attribute::KeyType => {
             Value::Byte(u8::try_from(template::number(value)?).map_err(|_| Error::AttributeValueInvalid)?)

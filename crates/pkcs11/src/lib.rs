@@ -1,6 +1,6 @@
 //! `libcloudhsm_pkcs11.so`: programs that know PKCS #11 use the HSMs of a cluster.
 //!
-//! A program loads the library and finds the [`functions`] by its [`exports`]. What it hands over by pointers becomes slices
+//! A program loads the library and finds the [`functions`] by name or by its [`exports`]. What it hands over by pointers becomes slices
 //! in [`abi`], and nothing below that is `unsafe`. From there on a call goes down:
 //!
 //! | | |
@@ -34,6 +34,7 @@ mod library;
 mod log;
 mod making;
 mod mechanism;
+mod names;
 mod objects;
 mod session;
 mod setup;

@@ -35,9 +35,6 @@ static NEXT_SESSION: AtomicU64 = AtomicU64::new(1);
 /// The original's limit for a program.
 const MAX_SESSIONS: usize = 1024;
 
-/// The id of the first slot, as the original has it.
-const FIRST_SLOT: CK_SLOT_ID = 0x2000_0000_0000_0001;
-
 /// Reads the configuration, and connects to every cluster in it.
 pub(crate) fn initialize(arguments: Option<CK_C_INITIALIZE_ARGS>) -> Result<(), Error> {
     if let Some(arguments) = arguments {
@@ -101,13 +98,12 @@ impl Library {
 
     /// The ids of the slots, in order.
     pub(crate) fn slot_ids(&self) -> Vec<CK_SLOT_ID> {
-        (FIRST_SLOT..).zip(&self.slots).map(|(id, _)| id).collect()
+        self.slots.iter().enumerate().map(|(place, slot)| slot.id(place)).collect()
     }
 
     /// The number of a slot, and the slot.
     pub(crate) fn slot(&self, id: CK_SLOT_ID) -> Result<(usize, &Arc<Slot>), Error> {
-        let place = id.checked_sub(FIRST_SLOT).and_then(|place| usize::try_from(place).ok());
-        place.and_then(|place| Some((place, self.slots.get(place)?))).ok_or(Error::SlotId)
+        self.slots.iter().enumerate().find(|(place, slot)| slot.id(*place) == id).ok_or(Error::SlotId)
     }
 
     pub(crate) fn open_session(&self, id: CK_SLOT_ID, is_writable: bool) -> Result<CK_SESSION_HANDLE, Error> {
@@ -151,9 +147,4 @@ impl Library {
     fn sessions(&self) -> MutexGuard<'_, Sessions> {
         self.sessions.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// The id of the slot with this number.
-pub(crate) fn slot_id(place: usize) -> CK_SLOT_ID {
-    FIRST_SLOT.saturating_add(crate::buffer::count(place))
 }

@@ -1,19 +1,20 @@
 //! New keys: `C_GenerateKey` and `C_GenerateKeyPair`.
 
 use cryptoki_sys::{
-    CK_MECHANISM_TYPE, CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_EC_PARAMS, CKA_MODULUS_BITS,
+    CK_MECHANISM_TYPE, CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_DERIVE, CKA_EC_PARAMS, CKA_MODULUS_BITS,
     CKA_PUBLIC_EXPONENT, CKA_VALUE_LEN, CKM_AES_KEY_GEN, CKM_DES3_KEY_GEN, CKM_EC_KEY_PAIR_GEN,
     CKM_GENERIC_SECRET_KEY_GEN, CKM_RSA_PKCS_KEY_PAIR_GEN, CKM_RSA_X9_31_KEY_PAIR_GEN,
 };
 
 use protocol::creation::KeySource;
 use protocol::flags::Flags;
-use protocol::key::{GenerateByTemplate, KeyClass, KeySpec, KeyType};
+use protocol::key::{Curve, GenerateByTemplate, KeyClass, KeySpec, KeyType, ParameterSet};
 
 use crate::curve;
 use crate::error::Error;
 use crate::slot::Slot;
-use crate::template::Template;
+use crate::template::{CIPHER_USES, Template, number};
+use crate::vendor::{CKA_CLOUDHSM_PARAMETER_SET, CKM_CLOUDHSM_ML_DSA_KEY_PAIR_GEN};
 
 /// Makes a secret key. It may sign and verify unless its template says otherwise, and nothing else unless it says so.
 pub(crate) fn key(
@@ -33,10 +34,10 @@ pub(crate) fn key(
     let uses = Flags { sign: true, verify: true, ..Flags::default() };
     let shape: &[_] = if key_type == KeyType::TripleDes { &[] } else { &[CKA_VALUE_LEN] };
     let kind = (KeyClass::Secret, key_type);
-    let for_others = template.for_others(kind)?;
-    let template = template.for_new(kind, uses, shape)?;
+    let properties = template.properties(kind)?;
+    let template = template.for_new(slot.checks(), kind, uses, shape)?;
     let generate = GenerateByTemplate { spec, templates: vec![template] };
-    let [made] = slot.create(session, &[], KeySource::Generate(generate), [for_others])?;
+    let [made] = slot.create(session, &[], KeySource::Generate(generate), [properties])?;
     Ok(made)
 }
 
@@ -53,27 +54,44 @@ pub(crate) fn pair(
             (KeyType::Rsa, rsa(public)?, &[CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT])
         }
         CKM_EC_KEY_PAIR_GEN => {
-            let parameters = public.bytes(CKA_EC_PARAMS).ok_or(Error::TemplateIncomplete)?;
-            let curve = curve::with_parameters(parameters).ok_or(Error::AttributeValueInvalid)?;
+            let curve = public.parsed(CKA_EC_PARAMS, curve::with_parameters)?;
+            if curve == Curve::Ed25519 && slot.is_strict() {
+                public.must_not_set(&CIPHER_USES).and(private.must_not_set(&CIPHER_USES))?;
+            }
             (KeyType::Ec, KeySpec::Ec(curve), &[CKA_EC_PARAMS])
+        }
+        CKM_CLOUDHSM_ML_DSA_KEY_PAIR_GEN => {
+            (KeyType::MlDsa, ml_dsa(public, private)?, &[CKA_CLOUDHSM_PARAMETER_SET])
         }
         _ => return Err(Error::MechanismInvalid),
     };
+    let private_shape = if key_type == KeyType::MlDsa { shape } else { &[] };
     let (of_public, of_private) = ((KeyClass::Public, key_type), (KeyClass::Private, key_type));
-    let for_others = [public.for_others(of_public)?, private.for_others(of_private)?];
-    let public = public.for_new(of_public, Flags::default(), shape)?;
-    let private = private.for_new(of_private, Flags::default(), &[])?;
+    let properties = [public.properties(of_public)?, private.properties(of_private)?];
+    let public = public.for_new(slot.checks(), of_public, Flags::default(), shape)?;
+    let private = private.for_new(slot.checks(), of_private, Flags::default(), private_shape)?;
     // They go to other HSMs together, or stay together on one.
     if public.lifetime != private.lifetime {
-        return Err(Error::TemplateInconsistent);
+        return Err(Error::TemplateInconsistent.about("CKA_TOKEN differs between the two keys"));
     }
     let generate = GenerateByTemplate { spec, templates: vec![public, private] };
-    slot.create(session, &[], KeySource::Generate(generate), for_others)
+    slot.create(session, &[], KeySource::Generate(generate), properties)
 }
 
 fn rsa(template: &Template<'_>) -> Result<KeySpec, Error> {
-    let exponent = template.bytes(CKA_PUBLIC_EXPONENT).ok_or(Error::TemplateIncomplete)?;
     let digit = |number: u32, byte: &u8| number.checked_mul(256)?.checked_add(u32::from(*byte));
-    let exponent = exponent.iter().try_fold(0, digit).ok_or(Error::AttributeValueInvalid)?;
+    let exponent = template.parsed(CKA_PUBLIC_EXPONENT, |exponent| exponent.iter().try_fold(0, digit))?;
     Ok(KeySpec::RsaWithExponent { bits: template.number(CKA_MODULUS_BITS)?, exponent })
+}
+
+fn ml_dsa(public: &Template<'_>, private: &Template<'_>) -> Result<KeySpec, Error> {
+    for template in [public, private] {
+        template.must_not_set(&CIPHER_USES).and(template.must_not_set(&[CKA_DERIVE]))?;
+    }
+    let kind = CKA_CLOUDHSM_PARAMETER_SET;
+    if public.bytes(kind).zip(private.bytes(kind)).is_some_and(|(one, other)| one != other) {
+        return Err(Error::TemplateInconsistent.at(kind));
+    }
+    let set = |value| (1..).zip(ParameterSet::ALL).find(|(known, _)| number(value).ok() == Some(*known));
+    Ok(KeySpec::MlDsa(public.parsed(kind, set)?.1))
 }

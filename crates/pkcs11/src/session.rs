@@ -1,5 +1,6 @@
 //! A session: the operations that a program makes in several calls.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::vec::IntoIter;
 
@@ -34,6 +35,26 @@ struct Active {
     verifying: Option<Signing>,
     encrypting: Option<Cipher>,
     decrypting: Option<Cipher>,
+    /// Those that have had a part of their data.
+    updated: BTreeSet<Operation>,
+}
+
+/// The kinds of operation that take data. A session can have one of each.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Operation {
+    Digest,
+    Sign,
+    Verify,
+    Encrypt,
+    Decrypt,
+}
+
+/// A call after an operation's `Init`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Step {
+    Single,
+    Update,
+    Final,
 }
 
 impl Session {
@@ -44,6 +65,25 @@ impl Session {
     /// Refuses to make or delete keys in a read-only session.
     pub(crate) fn must_write(&self) -> Result<(), Error> {
         if self.is_writable { Ok(()) } else { Err(Error::SessionReadOnly) }
+    }
+
+    /// Runs a call of an operation. As PKCS #11 demands, any error but a short buffer ends the operation.
+    pub(crate) fn step(
+        &self,
+        operation: Operation,
+        step: Step,
+        call: impl FnOnce(&Self) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let is_mixed =
+            step == Step::Single && self.active().updated.contains(&operation) && self.slot.is_strict();
+        let result = if is_mixed { Err(Error::SinglePartAfterUpdate) } else { call(self) };
+        let mut active = self.active();
+        match &result {
+            Ok(()) if step == Step::Update => _ = active.updated.insert(operation),
+            Ok(()) | Err(Error::TooShort(_)) if active.has(operation) => {}
+            Ok(()) | Err(_) => active.end(operation),
+        }
+        result
     }
 
     pub(crate) fn find(&self, criteria: &Criteria<'_>) -> Result<(), Error> {
@@ -100,7 +140,7 @@ impl Session {
     }
 
     pub(crate) fn update_sign(&self, part: &[u8]) -> Result<(), Error> {
-        update(&mut self.active().signing, part)
+        self.active().signing.as_mut().ok_or(Error::OperationNotInitialized)?.update(part)
     }
 
     pub(crate) fn sign(&self, last: &[u8], room: Room) -> Result<Vec<u8>, Error> {
@@ -116,7 +156,7 @@ impl Session {
     }
 
     pub(crate) fn update_verify(&self, part: &[u8]) -> Result<(), Error> {
-        update(&mut self.active().verifying, part)
+        self.active().verifying.as_mut().ok_or(Error::OperationNotInitialized)?.update(part)
     }
 
     pub(crate) fn verify(&self, last: &[u8], signature: &[u8]) -> Result<(), Error> {
@@ -133,7 +173,9 @@ impl Session {
         let mut active = self.active();
         must_be_free(active.cipher(way).as_ref())?;
         *active.cipher(way) =
-            Some(self.slot.begin(key, |key, attributes| Cipher::begin(mechanism, (key, attributes), way))?);
+            Some(self.slot.begin(key, |key, attributes| {
+                Cipher::begin(&self.slot, mechanism, (key, attributes), way)
+            })?);
         Ok(())
     }
 
@@ -197,6 +239,27 @@ impl Session {
 }
 
 impl Active {
+    fn has(&self, operation: Operation) -> bool {
+        match operation {
+            Operation::Digest => self.hashing.is_some(),
+            Operation::Sign => self.signing.is_some(),
+            Operation::Verify => self.verifying.is_some(),
+            Operation::Encrypt => self.encrypting.is_some(),
+            Operation::Decrypt => self.decrypting.is_some(),
+        }
+    }
+
+    fn end(&mut self, operation: Operation) {
+        self.updated.remove(&operation);
+        match operation {
+            Operation::Digest => self.hashing = None,
+            Operation::Sign => self.signing = None,
+            Operation::Verify => self.verifying = None,
+            Operation::Encrypt => self.encrypting = None,
+            Operation::Decrypt => self.decrypting = None,
+        }
+    }
+
     fn cipher(&mut self, way: Way) -> &mut Option<Cipher> {
         match way {
             Way::Encrypt => &mut self.encrypting,
@@ -209,16 +272,8 @@ fn must_be_free<T>(operation: Option<&T>) -> Result<(), Error> {
     if operation.is_none() { Ok(()) } else { Err(Error::OperationActive) }
 }
 
-/// Takes an operation to end it. A buffer that is too short leaves it as it is; any other error ends it, too.
+/// Takes an operation to end it, unless the check fails.
 fn take<T>(operation: &mut Option<T>, fits: impl FnOnce(&T) -> Result<(), Error>) -> Result<T, Error> {
-    match fits(operation.as_ref().ok_or(Error::OperationNotInitialized)?) {
-        Err(short @ Error::TooShort(_)) => Err(short),
-        checked => checked.and(operation.take().ok_or(Error::OperationNotInitialized)),
-    }
-}
-
-/// A failure ends the operation.
-fn update(signing: &mut Option<Signing>, part: &[u8]) -> Result<(), Error> {
-    let updated = signing.as_mut().ok_or(Error::OperationNotInitialized)?.update(part);
-    updated.inspect_err(|_| *signing = None)
+    operation.as_ref().map(fits).transpose()?;
+    operation.take().ok_or(Error::OperationNotInitialized)
 }

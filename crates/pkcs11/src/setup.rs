@@ -11,7 +11,7 @@ use arc_swap::ArcSwapOption;
 
 use client::Settings;
 use client::cluster::Owner;
-use files::config::{Log, Pkcs11Cluster, Pkcs11Config};
+use files::config::{KeyWrapMapping, Log, Pkcs11Cluster, Pkcs11Config};
 
 use crate::error::Error;
 use crate::log;
@@ -39,6 +39,8 @@ pub(crate) struct ClusterSetup {
     pub(crate) stores_certificates: bool,
     /// Whether a common secret may become a key without a key derivation function.
     pub(crate) derives_bare: bool,
+    pub(crate) has_sdk3_token: bool,
+    pub(crate) key_wrap_mapping: KeyWrapMapping,
 }
 
 impl Setup {
@@ -62,8 +64,9 @@ impl Setup {
 
     fn load(path: &Path) -> Result<Self, String> {
         let config = Pkcs11Config::load(path);
-        let config = config
-            .map_err(|error| format!("{error}; the variable {VARIABLE} can name another configuration"))?;
+        let config = config.map_err(|error| {
+            format!("{error}; the variable {VARIABLE} can name a different configuration")
+        })?;
         log::start(&config.logging);
         config.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
         let clusters = config.clusters().map(ClusterSetup::load).collect::<Result<_, _>>()?;
@@ -82,6 +85,8 @@ impl ClusterSetup {
             settings,
             stores_certificates: cluster.stores_certificates(),
             derives_bare: cluster.derives_bare(),
+            has_sdk3_token: cluster.has_sdk3_token(),
+            key_wrap_mapping: cluster.key_wrap_mapping(),
         })
     }
 }

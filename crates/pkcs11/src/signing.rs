@@ -2,12 +2,12 @@
 
 use aws_lc_rs::digest::Context;
 use cryptoki_sys::{
-    CK_MECHANISM_TYPE, CK_RSA_PKCS_PSS_PARAMS, CKM_AES_CMAC, CKM_ECDSA, CKM_ECDSA_SHA1, CKM_ECDSA_SHA224,
-    CKM_ECDSA_SHA256, CKM_ECDSA_SHA384, CKM_ECDSA_SHA512, CKM_RSA_PKCS, CKM_RSA_PKCS_PSS, CKM_RSA_X_509,
-    CKM_SHA_1_HMAC, CKM_SHA1_RSA_PKCS, CKM_SHA1_RSA_PKCS_PSS, CKM_SHA224_HMAC, CKM_SHA224_RSA_PKCS,
-    CKM_SHA224_RSA_PKCS_PSS, CKM_SHA256_HMAC, CKM_SHA256_RSA_PKCS, CKM_SHA256_RSA_PKCS_PSS, CKM_SHA384_HMAC,
-    CKM_SHA384_RSA_PKCS, CKM_SHA384_RSA_PKCS_PSS, CKM_SHA512_HMAC, CKM_SHA512_RSA_PKCS,
-    CKM_SHA512_RSA_PKCS_PSS,
+    CK_MECHANISM_TYPE, CK_RSA_PKCS_PSS_PARAMS, CKA_SIGN, CKA_VERIFY, CKM_AES_CMAC, CKM_ECDSA, CKM_ECDSA_SHA1,
+    CKM_ECDSA_SHA224, CKM_ECDSA_SHA256, CKM_ECDSA_SHA384, CKM_ECDSA_SHA512, CKM_RSA_PKCS, CKM_RSA_PKCS_PSS,
+    CKM_RSA_X_509, CKM_SHA_1_HMAC, CKM_SHA1_RSA_PKCS, CKM_SHA1_RSA_PKCS_PSS, CKM_SHA224_HMAC,
+    CKM_SHA224_RSA_PKCS, CKM_SHA224_RSA_PKCS_PSS, CKM_SHA256_HMAC, CKM_SHA256_RSA_PKCS,
+    CKM_SHA256_RSA_PKCS_PSS, CKM_SHA384_HMAC, CKM_SHA384_RSA_PKCS, CKM_SHA384_RSA_PKCS_PSS, CKM_SHA512_HMAC,
+    CKM_SHA512_RSA_PKCS, CKM_SHA512_RSA_PKCS_PSS,
 };
 
 use zeroize::Zeroizing;
@@ -18,7 +18,7 @@ use protocol::SecretBytes;
 use protocol::attribute::Attributes;
 use protocol::cipher::{Authenticate, MAX_DATA, MacMechanism, VerifyCode};
 use protocol::key::{
-    Hash, KeyClass, KeyType, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify,
+    Hash, KeyClass, KeyType, MAX_MESSAGE, ParameterSet, Sign, SignMechanism, SignScheme, Signature, Verify,
 };
 
 use crate::abi::RawMechanism;
@@ -27,7 +27,7 @@ use crate::digest;
 use crate::error::Error;
 use crate::mechanism::{PKCS1_PADDING, mask};
 use crate::slot::Slot;
-use crate::vendor::CKM_CLOUDHSM_EDDSA;
+use crate::vendor::{CKM_CLOUDHSM_EDDSA, CKM_CLOUDHSM_EXT_MU_ML_DSA, CKM_CLOUDHSM_ML_DSA};
 
 /// A signature or an authentication code that a session makes or checks.
 pub(crate) struct Signing {
@@ -74,9 +74,10 @@ impl Signing {
         if key.key_type != key_type || key.is_ed25519() != is_edwards {
             return Err(Error::KeyType);
         }
-        let is_allowed = if purpose == Purpose::Sign { key.sign } else { key.verify };
+        let (is_allowed, usage) =
+            if purpose == Purpose::Sign { (key.sign, CKA_SIGN) } else { (key.verify, CKA_VERIFY) };
         if key.class != class || !is_allowed {
-            return Err(Error::NotPermitted);
+            return Err(Error::NotPermitted.at(usage));
         }
         let length = if let Input::Code(code, _) = &input { code.bytes() } else { length(key)? };
         Ok(Self { key: object, input, length })
@@ -94,7 +95,7 @@ impl Signing {
                 return Err(Error::DataLength);
             }
             Input::Code(_, data) => data.extend_from_slice(part),
-            Input::Whole(..) => return Err(Error::MechanismInvalid),
+            Input::Whole(..) => return Err(Error::SinglePartOnly),
         }
         Ok(())
     }
@@ -152,6 +153,9 @@ impl Input {
             return Ok(Self::Code(code, Zeroizing::default()));
         }
         let (scheme, hash) = scheme(mechanism.kind()).ok_or(Error::MechanismInvalid)?;
+        if scheme.key_type() == KeyType::MlDsa && mechanism.has_parameter() {
+            return Err(Error::parameter("pParameter must be NULL, because a context is not supported"));
+        }
         let (scheme, salted) =
             if scheme == SignScheme::RsaPss { pss(mechanism, hash, purpose)? } else { (scheme, None) };
         Ok(match hash {
@@ -197,6 +201,8 @@ fn scheme(mechanism: CK_MECHANISM_TYPE) -> Option<(SignScheme, Option<Hash>)> {
         CKM_ECDSA_SHA384 => (SignScheme::Ecdsa, Some(Hash::Sha384)),
         CKM_ECDSA_SHA512 => (SignScheme::Ecdsa, Some(Hash::Sha512)),
         CKM_CLOUDHSM_EDDSA => (SignScheme::Ed25519, None),
+        CKM_CLOUDHSM_ML_DSA => (SignScheme::MlDsa, None),
+        CKM_CLOUDHSM_EXT_MU_ML_DSA => (SignScheme::MlDsaMu, None),
         _ => return None,
     })
 }
@@ -209,11 +215,13 @@ fn pss(
 ) -> Result<(SignScheme, Option<Hash>), Error> {
     let parameters: CK_RSA_PKCS_PSS_PARAMS = mechanism.parameter()?;
     let hash = digest::function(parameters.hashAlg).filter(|hash| own.is_none_or(|own| own == *hash));
-    let hash = hash.filter(|hash| parameters.mgf == mask(*hash)).ok_or(Error::MechanismParameter)?;
+    let hash = hash
+        .filter(|hash| parameters.mgf == mask(*hash))
+        .ok_or_else(|| Error::parameter("hashAlg and mgf must use the hash of the mechanism"))?;
     if purpose == Purpose::Sign && parameters.sLen == count(hash.bytes()) {
         return Ok((SignScheme::RsaPss, Some(hash)));
     }
-    let salt = u16::try_from(parameters.sLen).map_err(|_| Error::MechanismParameter)?;
+    let salt = u16::try_from(parameters.sLen).map_err(|_| Error::parameter("sLen is too long"))?;
     Ok((SignScheme::RsaPssWithSalt(salt), Some(hash)))
 }
 
@@ -230,11 +238,14 @@ fn hashed(input: Input, last: &[u8], length: usize) -> Result<(SignMechanism, Ve
             return Err(Error::DataLength);
         }
         Input::Whole(SignScheme::RsaPkcs, None) => return Ok(digest_info(last)),
-        Input::Whole(SignScheme::Ed25519, None) if last.len() > MAX_MESSAGE => {
+        Input::Whole(SignScheme::Ed25519 | SignScheme::MlDsa, None) if last.len() > MAX_MESSAGE => {
             return Err(Error::DataLength);
         }
+        Input::Whole(scheme @ SignScheme::MlDsaMu, None) => {
+            (SignMechanism { scheme, hash: Hash::Sha512 }, last.to_vec())
+        }
         // The HSM ignores the function.
-        Input::Whole(scheme @ SignScheme::Ed25519, None) => {
+        Input::Whole(scheme @ (SignScheme::Ed25519 | SignScheme::MlDsa), None) => {
             return Ok((SignMechanism { scheme, hash: Hash::Sha512 }, last.to_vec()));
         }
         Input::Whole(scheme, None) => {
@@ -281,6 +292,13 @@ fn digest_info(data: &[u8]) -> (SignMechanism, Vec<u8>) {
 
 /// The length of a signature: an RSA key's modulus, or two numbers as long as the curve's order.
 fn length(key: &Attributes) -> Result<usize, Error> {
+    if key.key_type == KeyType::MlDsa {
+        return Ok(match ParameterSet::of_length(key.value_len).ok_or(Error::KeyType)? {
+            ParameterSet::MlDsa44 => 2420,
+            ParameterSet::MlDsa65 => 3309,
+            ParameterSet::MlDsa87 => 4627,
+        });
+    }
     let bits = key.modulus_bits.and_then(|bits| usize::try_from(bits).ok()).ok_or(Error::KeyType)?;
     let bytes = bits.div_ceil(8);
     Ok(if key.key_type == KeyType::Ec { bytes.saturating_mul(2) } else { bytes })

@@ -3,10 +3,11 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use aws_lc_rs::digest::{SHA256, digest};
-use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE};
+use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CK_SLOT_ID, CKR_KEY_FUNCTION_NOT_PERMITTED};
 
 use client::{Client, Key};
-use protocol::attribute::{Attributes, ReadAttributes};
+use files::config::KeyWrapMapping;
+use protocol::attribute::{Attribute, Attributes, Value};
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::Lifetime;
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates};
@@ -15,13 +16,14 @@ use protocol::search::SearchKeys;
 use protocol::session::Login;
 use protocol::stored_certificate::CertificateId;
 use protocol::user::UserType;
-use protocol::{Operation, Refusal, Secret, SecretBytes};
+use protocol::{ClusterType, Operation, Refusal, Secret, SecretBytes};
 
+use crate::buffer::count;
 use crate::carrier::Carrier;
 use crate::error::Error;
 use crate::objects::{Object, Objects};
 use crate::setup::ClusterSetup;
-use crate::template::Criteria;
+use crate::template::{Checks, Criteria};
 
 /// One cluster.
 pub(crate) struct Slot {
@@ -31,6 +33,8 @@ pub(crate) struct Slot {
     /// Whether `CKD_NULL` is allowed.
     pub(crate) derives_bare: bool,
     pub(crate) stores_certificates: bool,
+    pub(crate) has_sdk3_token: bool,
+    pub(crate) key_wrap_mapping: KeyWrapMapping,
     objects: Mutex<Objects>,
     carrier: Mutex<Option<Carrier>>,
     /// Held by the one thread that logs in or out.
@@ -39,15 +43,45 @@ pub(crate) struct Slot {
 
 impl Slot {
     /// Connects to a cluster of the configuration.
-    pub(crate) fn connect(
-        ClusterSetup { id, settings, stores_certificates, derives_bare }: ClusterSetup,
-    ) -> Result<Self, Error> {
+    pub(crate) fn connect(setup: ClusterSetup) -> Result<Self, Error> {
+        let ClusterSetup {
+            id,
+            settings,
+            stores_certificates,
+            derives_bare,
+            has_sdk3_token,
+            key_wrap_mapping,
+        } = setup;
         let client = Client::new(settings);
         client.run(async |cluster| cluster.connect().await)?;
         let hash = digest(&SHA256, &[client.cluster_key().unwrap_or_default(), id.into_bytes()].concat());
         let serial = hash.as_ref().iter().take(8).map(|byte| format!("{byte:02x}")).collect();
         let (objects, carrier, logging) = Default::default();
-        Ok(Self { client, serial, derives_bare, stores_certificates, objects, carrier, logging })
+        Ok(Self {
+            client,
+            serial,
+            derives_bare,
+            stores_certificates,
+            has_sdk3_token,
+            key_wrap_mapping,
+            objects,
+            carrier,
+            logging,
+        })
+    }
+
+    /// Its id, if it has this place in the configuration.
+    pub(crate) fn id(&self, place: usize) -> CK_SLOT_ID {
+        let first: CK_SLOT_ID = if self.has_sdk3_token { 1 } else { 0x2000_0000_0000_0001 };
+        first.saturating_add(count(place))
+    }
+
+    pub(crate) fn checks(&self) -> Checks {
+        if self.client.cluster_type() == ClusterType::Unrestricted { Checks::Lenient } else { Checks::Strict }
+    }
+
+    pub(crate) fn is_strict(&self) -> bool {
+        self.checks() == Checks::Strict
     }
 
     /// Random bytes of an HSM.
@@ -142,7 +176,12 @@ impl Slot {
             other => other,
         })?;
         if !key.is_available(self.client.settings()) {
-            self.client.run(async |cluster| cluster.must_be_available(&mut key).await)?;
+            match self.client.run(async |cluster| cluster.must_be_available(&mut key).await) {
+                Err(client::Error::Unavailable) => {
+                    return Err(Error::Unavailable(format!("Key {}", key.handle.0)));
+                }
+                checked => checked?,
+            }
             self.objects().keys.entry(handle).and_modify(|object| object.key = key.clone());
         }
         Ok((key, attributes))
@@ -156,7 +195,9 @@ impl Slot {
     ) -> Result<T, Error> {
         let (key, attributes) = self.usable(handle)?;
         match begin(key.clone(), &attributes) {
-            Err(Error::NotPermitted) => begin(key, &*self.attributes(handle)?),
+            Err(error) if error.code() == CKR_KEY_FUNCTION_NOT_PERMITTED => {
+                begin(key, &*self.attributes(handle)?)
+            }
             begun => begun,
         }
     }
@@ -164,9 +205,7 @@ impl Slot {
     /// The attributes of a key as they are now.
     pub(crate) fn attributes(&self, handle: CK_OBJECT_HANDLE) -> Result<Arc<Attributes>, Error> {
         let key = self.known(handle)?.key;
-        let read = self
-            .client
-            .run(async |cluster| cluster.ask(&[&key], ReadAttributes { handle: key.handle }).await);
+        let read = self.client.run(async |cluster| cluster.attributes(&key).await);
         let attributes = Arc::new(read.map_err(Error::of_object)?);
         self.objects()
             .keys
@@ -189,20 +228,24 @@ impl Slot {
         Ok(self.client.run(async |cluster| cluster.ask(keys, operation).await)?)
     }
 
-    /// Creates keys, each with its templates for others. Session keys end with `session`.
+    /// Creates keys, each with its properties. Session keys end with `session`.
     pub(crate) fn create<const N: usize>(
         &self,
         session: CK_SESSION_HANDLE,
         from: &[&Key],
         source: KeySource,
-        templates: [KeyTemplates; N],
+        properties: [Vec<Property>; N],
     ) -> Result<[CK_OBJECT_HANDLE; N], Error> {
         let session =
             source.templates().iter().any(|new| new.lifetime == Lifetime::Session).then_some(session);
-        let properties =
-            templates.map(|each| Vec::from_iter((!each.is_empty()).then_some(Property::Templates(each))));
         let create = CreateKeys { source, properties: properties.into() };
-        let keys = self.client.run(async |cluster| cluster.create(from, &create).await)?;
+        let keys = self.client.run(async |cluster| match cluster.create(from, &create).await {
+            // No HSM is missing: the cluster is too small.
+            Err(client::Error::TooFewCopies(_)) if cluster.members().len() < 2 => {
+                Err(client::Error::Unavailable)
+            }
+            created => created,
+        })?;
         let keys = <[Key; N]>::try_from(keys).map_err(|_| Error::BadReply)?;
         let handles = keys.map(|key| self.objects().add(key, session));
         if session.is_some() {
@@ -232,7 +275,13 @@ impl Slot {
     pub(crate) fn end_session(&self, session: CK_SESSION_HANDLE) {
         let ended = self.objects().of_sessions(|of| of == session);
         for handle in ended {
-            match self.destroy(handle) {
+            let destroyed = match self.destroy(handle) {
+                Err(Error::Refused(Refusal::KeyNotDestroyable)) => {
+                    self.make_destroyable(handle).and_then(|()| self.destroy(handle))
+                }
+                destroyed => destroyed,
+            };
+            match destroyed {
                 Ok(()) | Err(Error::ObjectHandle | Error::Refused(Refusal::NotLoggedIn)) => {}
                 Err(error) => tracing::warn!("a session key stays until the program ends: {error}"),
             }
@@ -247,6 +296,17 @@ impl Slot {
 
     pub(crate) fn objects(&self) -> MutexGuard<'_, Objects> {
         lock(&self.objects)
+    }
+
+    /// Not for a key that has become a token key: that one outlives its session.
+    fn make_destroyable(&self, handle: CK_OBJECT_HANDLE) -> Result<(), Error> {
+        if self.attributes(handle)?.token {
+            return Err(Error::ObjectHandle);
+        }
+        let key = self.known(handle)?.key;
+        Ok(self
+            .client
+            .run(async |cluster| cluster.set_attribute(&key, Attribute::Destroyable, Value::Byte(1)).await)?)
     }
 
     fn known(&self, handle: CK_OBJECT_HANDLE) -> Result<Object, Error> {

@@ -6,7 +6,8 @@ use cryptoki_sys::{
     CK_ATTRIBUTE_TYPE, CK_ULONG, CKA_ALWAYS_SENSITIVE, CKA_CHECK_VALUE, CKA_CLASS, CKA_DECRYPT, CKA_DERIVE,
     CKA_DESTROYABLE, CKA_ENCRYPT, CKA_EXTRACTABLE, CKA_ID, CKA_KEY_GEN_MECHANISM, CKA_KEY_TYPE, CKA_LABEL,
     CKA_LOCAL, CKA_MODIFIABLE, CKA_MODULUS, CKA_NEVER_EXTRACTABLE, CKA_PRIVATE, CKA_SENSITIVE, CKA_SIGN,
-    CKA_TOKEN, CKA_TRUSTED, CKA_UNWRAP, CKA_VERIFY, CKA_WRAP, CKA_WRAP_WITH_TRUSTED,
+    CKA_SIGN_RECOVER, CKA_TOKEN, CKA_TRUSTED, CKA_UNWRAP, CKA_VERIFY, CKA_VERIFY_RECOVER, CKA_WRAP,
+    CKA_WRAP_WITH_TRUSTED,
 };
 
 use protocol::attribute::Attributes;
@@ -17,6 +18,13 @@ use protocol::key_id;
 use crate::abi::{Attribute, is_template};
 use crate::attributes;
 use crate::error::Error;
+
+/// Whether arguments are checked as AWS's library checks them. Only clusters with a type opt in to that.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Checks {
+    Lenient,
+    Strict,
+}
 
 /// A template: attributes and their values.
 pub(crate) struct Template<'a> {
@@ -44,10 +52,10 @@ impl<'a> Template<'a> {
     /// As [`read`](Self::read), for an object that is made or changed: it cannot get two values for one attribute.
     pub(crate) fn consistent(attributes: &'a [Attribute]) -> Result<Self, Error> {
         let template = Self::read(attributes)?;
-        let is_consistent = agree(&template.values)
-            && agree(&template.nested)
-            && template.nested.iter().all(|(_, values)| agree(values));
-        must_be(is_consistent, Error::TemplateInconsistent).map(|()| template)
+        let conflict = conflict(&template.values)
+            .or_else(|| conflict(&template.nested))
+            .or_else(|| template.nested.iter().find_map(|(_, values)| conflict(values)));
+        conflict.map_or(Ok(template), |kind| Err(Error::TemplateInconsistent.at(kind)))
     }
 
     /// The attributes that it names.
@@ -69,7 +77,9 @@ impl<'a> Template<'a> {
         for (kind, value) in more {
             match self.bytes(*kind) {
                 None => values.push((*kind, value)),
-                Some(given) => must_be(given == value, Error::TemplateInconsistent)?,
+                Some(given) => {
+                    must_be(given == value, Error::TemplateInconsistent).map_err(|error| error.at(*kind))?
+                }
             }
         }
         Ok(Template { values, nested: self.nested.clone() })
@@ -85,70 +95,127 @@ impl<'a> Template<'a> {
         self.values.iter().find(|(given, _)| *given == kind).map(|(_, value)| *value)
     }
 
-    /// A number that such a key needs.
+    /// The value of an attribute that such an object needs.
+    pub(crate) fn required(&self, kind: CK_ATTRIBUTE_TYPE) -> Result<&'a [u8], Error> {
+        self.bytes(kind).ok_or_else(|| Error::TemplateIncomplete.at(kind))
+    }
+
+    /// The same, parsed.
+    pub(crate) fn parsed<T>(
+        &self,
+        kind: CK_ATTRIBUTE_TYPE,
+        parse: impl FnOnce(&'a [u8]) -> Option<T>,
+    ) -> Result<T, Error> {
+        parse(self.required(kind)?).ok_or_else(|| Error::AttributeValueInvalid.at(kind))
+    }
+
     pub(crate) fn number(&self, kind: CK_ATTRIBUTE_TYPE) -> Result<u32, Error> {
-        number(self.bytes(kind).ok_or(Error::TemplateIncomplete)?)
+        self.parsed(kind, |value| number(value).ok())
     }
 
     pub(crate) fn class(&self) -> Result<KeyClass, Error> {
-        class(self.bytes(CKA_CLASS).ok_or(Error::TemplateIncomplete)?).ok_or(Error::AttributeValueInvalid)
+        self.parsed(CKA_CLASS, class)
     }
 
     pub(crate) fn key_type(&self) -> Result<KeyType, Error> {
-        key_type(self.bytes(CKA_KEY_TYPE).ok_or(Error::TemplateIncomplete)?)
-            .ok_or(Error::AttributeValueInvalid)
+        self.parsed(CKA_KEY_TYPE, key_type)
     }
 
     /// The choices for a new key of this class and type. `flags` are its uses by default; `shape` are the attributes that
     /// the caller has read.
     pub(crate) fn for_new(
         &self,
-        (class, key_type): (KeyClass, KeyType),
+        checks: Checks,
+        key: (KeyClass, KeyType),
         flags: Flags,
         shape: &[CK_ATTRIBUTE_TYPE],
     ) -> Result<KeyTemplate, Error> {
         let (label, id, lifetime) = (String::new(), String::new(), Lifetime::Session);
-        let mut new = KeyTemplate {
-            label,
-            id,
-            flags: Flags { destroyable: true, ..flags },
-            extractable: true,
-            lifetime,
-        };
-        for (kind, value) in &self.values {
-            match *kind {
-                CKA_CLASS => must_be(self.class()? == class, Error::TemplateInconsistent)?,
-                CKA_KEY_TYPE => must_be(self.key_type()? == key_type, Error::TemplateInconsistent)?,
-                CKA_LABEL => new.label = text(value)?.to_owned(),
-                CKA_ID => new.id = key_id::text(value),
-                CKA_TOKEN => new.lifetime = if flag(value)? { Lifetime::Token } else { Lifetime::Session },
-                // HSMs keep no other keys; only a CO makes one trusted.
-                CKA_PRIVATE | CKA_MODIFIABLE => must_be(flag(value)?, Error::KeyFixed)?,
-                CKA_TRUSTED => must_be(!flag(value)?, Error::KeyFixed)?,
-                CKA_SENSITIVE if class != KeyClass::Public => must_be(flag(value)?, Error::KeyFixed)?,
-                CKA_EXTRACTABLE if class != KeyClass::Public => new.extractable = flag(value)?,
-                CKA_LOCAL
-                | CKA_ALWAYS_SENSITIVE
-                | CKA_NEVER_EXTRACTABLE
-                | CKA_CHECK_VALUE
-                | CKA_KEY_GEN_MECHANISM => {
-                    return Err(Error::AttributeReadOnly);
-                }
-                kind if shape.contains(&kind) => {}
-                kind => {
-                    *a_use(&mut new.flags, kind, (class, key_type)).ok_or(Error::TemplateInconsistent)? =
-                        flag(value)?;
-                }
-            }
+        let flags = Flags { destroyable: true, ..flags };
+        let mut new = KeyTemplate { label, id, flags, extractable: true, lifetime };
+        for (kind, value) in self.values.iter().filter(|(kind, _)| !shape.contains(kind)) {
+            let is_lacking = checks == Checks::Strict && attributes::is_of_other_class(*kind, key.0);
+            let applied = if is_lacking {
+                Err(Error::TemplateInconsistent)
+            } else {
+                apply(&mut new, key, *kind, value)
+            };
+            applied.map_err(|error| error.at(*kind))?;
         }
         Ok(new)
     }
+
+    /// The same for a key that is imported or unwrapped.
+    pub(crate) fn for_import(
+        &self,
+        checks: Checks,
+        key: (KeyClass, KeyType),
+        shape: &[CK_ATTRIBUTE_TYPE],
+    ) -> Result<KeyTemplate, Error> {
+        if key.1 == KeyType::Ec && checks == Checks::Strict {
+            self.must_not_set(&CIPHER_USES)?;
+        }
+        self.for_new(checks, key, Flags::default(), shape)
+    }
+
+    /// Refuses a template in which one of these flags is true.
+    pub(crate) fn must_not_set(&self, kinds: &[CK_ATTRIBUTE_TYPE]) -> Result<(), Error> {
+        let set = kinds.iter().find(|kind| self.bytes(**kind) == Some(&[1]));
+        set.map_or(Ok(()), |kind| Err(Error::TemplateInconsistent.at(*kind)))
+    }
 }
 
-/// Whether each attribute that is repeated has the same value.
-fn agree<T: PartialEq>(values: &[(CK_ATTRIBUTE_TYPE, T)]) -> bool {
+/// The uses that keys for signatures lack.
+pub(crate) const CIPHER_USES: [CK_ATTRIBUTE_TYPE; 4] = [CKA_ENCRYPT, CKA_DECRYPT, CKA_WRAP, CKA_UNWRAP];
+
+/// Applies one attribute to the choices for a new key.
+fn apply(
+    new: &mut KeyTemplate,
+    key: (KeyClass, KeyType),
+    kind: CK_ATTRIBUTE_TYPE,
+    value: &[u8],
+) -> Result<(), Error> {
+    let invalid = Error::AttributeValueInvalid;
+    match kind {
+        CKA_CLASS => must_be(class(value).ok_or(invalid)? == key.0, Error::TemplateInconsistent)?,
+        CKA_KEY_TYPE => must_be(key_type(value).ok_or(invalid)? == key.1, Error::TemplateInconsistent)?,
+        CKA_LABEL => new.label = text(value)?.to_owned(),
+        CKA_ID => new.id = key_id::text(value),
+        CKA_TOKEN => new.lifetime = if flag(value)? { Lifetime::Token } else { Lifetime::Session },
+        CKA_PRIVATE => must_be(flag(value)?, Error::NotPrivate)?,
+        // It becomes one of the key's properties.
+        CKA_MODIFIABLE => _ = flag(value)?,
+        CKA_TRUSTED => must_be(!flag(value)?, Error::Trusted)?,
+        CKA_SENSITIVE if key.0 != KeyClass::Public => must_be(flag(value)?, Error::NotSensitive)?,
+        CKA_EXTRACTABLE if key.0 != KeyClass::Public => new.extractable = flag(value)?,
+        CKA_LOCAL
+        | CKA_ALWAYS_SENSITIVE
+        | CKA_NEVER_EXTRACTABLE
+        | CKA_CHECK_VALUE
+        | CKA_KEY_GEN_MECHANISM => {
+            return Err(Error::AttributeReadOnly);
+        }
+        _ => match (a_use(&mut new.flags, kind, key), kind) {
+            (Some(place), _) => *place = flag(value)?,
+            // Bindings send every usage flag, whatever the key.
+            (
+                None,
+                CKA_ENCRYPT | CKA_DECRYPT | CKA_WRAP | CKA_UNWRAP | CKA_SIGN | CKA_VERIFY | CKA_SIGN_RECOVER
+                | CKA_VERIFY_RECOVER,
+            ) if value == [0] => {}
+            (None, _) => return Err(Error::misplaced(kind)),
+        },
+    }
+    Ok(())
+}
+
+/// An attribute that is repeated with a different value.
+fn conflict<T: PartialEq>(values: &[(CK_ATTRIBUTE_TYPE, T)]) -> Option<CK_ATTRIBUTE_TYPE> {
     let mut seen = BTreeMap::new();
-    values.iter().all(|(kind, value)| seen.insert(kind, value).is_none_or(|before| before == value))
+    values
+        .iter()
+        .find(|(kind, value)| seen.insert(kind, value).is_some_and(|before| before != value))
+        .map(|(kind, _)| *kind)
 }
 
 /// An attribute whose value is no template.
@@ -192,7 +259,8 @@ pub(crate) struct Criteria<'a> {
 impl<'a> Criteria<'a> {
     pub(crate) fn new(template: Template<'a>) -> Self {
         let mut find = FindKeys { lifetime: Some(Lifetime::Token), ..FindKeys::default() };
-        let (mut is_possible, mut is_whole) = (template.nested.is_empty() && agree(&template.values), true);
+        let (mut is_possible, mut is_whole) =
+            (template.nested.is_empty() && conflict(&template.values).is_none(), true);
         for (kind, value) in &template.values {
             is_possible &= match *kind {
                 CKA_CLASS => put(&mut find.class, class(value)),

@@ -1,6 +1,6 @@
-//! The mechanisms that AWS defines.
+//! The mechanisms that AWS defines, as in `include/cloudhsm_pkcs11_vendor_defs.h`.
 
-use cryptoki_sys::CK_MECHANISM_TYPE;
+use cryptoki_sys::{CK_ATTRIBUTE_TYPE, CK_MECHANISM_TYPE};
 
 /// AES-GCM with the IV in front of the encrypted bytes. The numbers from 0x80000000 are the original's own.
 pub(crate) const CKM_CLOUDHSM_AES_GCM: CK_MECHANISM_TYPE = 0x8000_1087;
@@ -14,3 +14,11 @@ pub(crate) const CKM_CLOUDHSM_AES_KEY_WRAP_NO_PAD: CK_MECHANISM_TYPE = 0x8000_21
 pub(crate) const CKM_CLOUDHSM_AES_KEY_WRAP_PKCS5_PAD: CK_MECHANISM_TYPE = 0x8000_210a;
 /// AES key wrap with padding (RFC 5649).
 pub(crate) const CKM_CLOUDHSM_AES_KEY_WRAP_ZERO_PAD: CK_MECHANISM_TYPE = 0x8000_216f;
+/// ML-DSA key pairs.
+pub(crate) const CKM_CLOUDHSM_ML_DSA_KEY_PAIR_GEN: CK_MECHANISM_TYPE = 0x8000_001c;
+/// ML-DSA of the data itself. AWS has not published this number or the next two: programs take them from the header.
+pub(crate) const CKM_CLOUDHSM_ML_DSA: CK_MECHANISM_TYPE = 0x8000_001d;
+/// ML-DSA of the 64 bytes that FIPS 204 calls µ.
+pub(crate) const CKM_CLOUDHSM_EXT_MU_ML_DSA: CK_MECHANISM_TYPE = 0x8000_001e;
+/// 1, 2 or 3 for ML-DSA-44, -65 or -87.
+pub(crate) const CKA_CLOUDHSM_PARAMETER_SET: CK_ATTRIBUTE_TYPE = 0x8000_061d;

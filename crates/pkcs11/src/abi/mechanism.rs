@@ -76,9 +76,15 @@ impl<'call> RawMechanism<'call> {
     /// A copy of the parameter, if it has this size.
     pub(crate) fn parameter<P: Plain>(&self) -> Result<P, Error> {
         if self.0.ulParameterLen != count(size_of::<P>()) {
-            return Err(Error::MechanismParameter);
+            return Err(Error::parameter(format_args!("ulParameterLen must be {}", size_of::<P>())));
         }
-        In(self.0.pParameter.cast::<P>(), PhantomData).read().map_err(|_| Error::MechanismParameter)
+        In(self.0.pParameter.cast::<P>(), PhantomData)
+            .read()
+            .map_err(|_| Error::parameter("pParameter is NULL"))
+    }
+
+    pub(crate) fn has_parameter(&self) -> bool {
+        !self.0.pParameter.is_null() && self.0.ulParameterLen > 0
     }
 
     /// The additional data of AES-GCM, and the bits of its tag.
@@ -104,7 +110,7 @@ impl<'call> RawMechanism<'call> {
         let both: CK_RSA_AES_KEY_WRAP_PARAMS = self.parameter_of(&[CKM_RSA_AES_KEY_WRAP])?;
         Ok((
             both.ulAESKeyBits,
-            In(both.pOAEPParams, PhantomData).read().map_err(|_| Error::MechanismParameter)?,
+            In(both.pOAEPParams, PhantomData).read().map_err(|_| Error::parameter("pOAEPParams is NULL"))?,
         ))
     }
 
@@ -130,7 +136,8 @@ impl<'call> RawMechanism<'call> {
 
     fn iv_pointer(&self) -> Result<NonNull<[u8; IV]>, Error> {
         let gcm: CK_GCM_PARAMS = self.parameter_of(&[CKM_AES_GCM])?;
-        NonNull::new(gcm.pIv.cast()).filter(|_| gcm.ulIvLen == count(IV)).ok_or(Error::MechanismParameter)
+        let iv = NonNull::new(gcm.pIv.cast()).filter(|_| gcm.ulIvLen == count(IV));
+        iv.ok_or_else(|| Error::parameter("pIv must point to 12 bytes, with ulIvLen 12"))
     }
 
     fn parameter_of<P: Plain>(&self, kinds: &[CK_MECHANISM_TYPE]) -> Result<P, Error> {

@@ -22,7 +22,7 @@ use crate::error::Error;
 pub use attribute::Attribute;
 pub(crate) use attribute::{AttributeOut, is_template};
 pub use mechanism::RawMechanism;
-pub(crate) use mechanism::{EcdhParameters, IV, IvBuffer};
+pub(crate) use mechanism::{EcdhParameters, IV, IvBuffer, KdfPart};
 
 /// Makes each entry a function for C, a field of the list, and its value. `name[length]` is an array and the argument
 /// after it: the body gets the result of [`Array::join`] under that name.
@@ -36,7 +36,22 @@ macro_rules! functions {
             $(pub $name: unsafe extern "C" fn($($type, $($length: $crate::abi::LengthOf<$type>,)?)*) -> CK_RV,)*
         }
 
-        /// All functions.
+        $(
+            /// The function of PKCS #11, for programs that link to it by name.
+            ///
+            /// # Safety
+            ///
+            /// The arguments are as PKCS #11 demands.
+            #[expect(unsafe_code, reason = "it exports a name, and joins arrays with their lengths")]
+            #[unsafe(no_mangle)]
+            pub unsafe extern "C" fn $name($($argument: $type, $($length: $crate::abi::LengthOf<$type>,)?)*) -> CK_RV {
+                // SAFETY: PKCS #11 has the length of an array as the next argument.
+                $($(let $argument = unsafe { $crate::abi::Array::join($argument, $length) };)?)*
+                guarded(stringify!($name), || $body)
+            }
+        )*
+
+        /// All functions. They are not the exported ones, whose names the loader may bind to another PKCS #11 library.
         #[expect(unsafe_code, reason = "arrays are joined with their lengths")]
         pub static FUNCTIONS: Functions = Functions {
             version: CK_VERSION { major: 2, minor: 40 },
