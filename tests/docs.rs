@@ -119,6 +119,16 @@ fn the_restrictions_are_those_of_the_policy_table() {
     check_below("docs/cluster-types.md", &table);
 }
 
+#[test]
+fn every_return_value_of_the_library_is_explained() {
+    let page = fs::read_to_string("docs/pkcs11-errors.md").unwrap();
+    let source = fs::read_to_string("crates/pkcs11/src/error.rs").unwrap();
+    let words = source.split(|letter: char| !letter.is_ascii_uppercase() && letter != '_');
+    for code in words.filter(|word| word.starts_with("CKR_")) {
+        assert!(page.contains(&format!("| `{code}` |")), "{code}");
+    }
+}
+
 fn names<A: ?Sized>(table: &Table<A>) -> Vec<&'static str> {
     table.iter().map(|command| command.name).collect()
 }
