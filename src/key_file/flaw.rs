@@ -1,14 +1,11 @@
 //! Flaws that keep an HSM from taking a key of a file. It would only say that something is wrong with it.
 
+use crypto::oid::{DSA, EC, RSA};
 use der::asn1::UintRef;
 use der::{AnyRef, Decode, Reader};
 use pkcs1::{RsaPrivateKeyRef, RsaPublicKeyRef};
 use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
-
-pub(super) const RSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1");
-pub(super) const EC: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
-pub(super) const DSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10040.4.1");
 
 /// P-256, P-384, P-521, secp256k1.
 const CURVES: [ObjectIdentifier; 4] = [

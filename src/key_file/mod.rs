@@ -8,6 +8,7 @@ mod flaw;
 pub(crate) mod key_reference;
 mod pem_text;
 
+use crypto::oid::{DSA, EC, RSA};
 use der::asn1::{BitStringRef, ContextSpecific, Null, OctetStringRef, UintRef};
 use der::{AnyRef, Decode, Encode, Reader, SliceReader, Tag, TagNumber, Tagged};
 use pem::Pem;
@@ -18,7 +19,6 @@ use sec1::{EcParameters, EcPrivateKey};
 use zeroize::Zeroizing;
 
 use files::{Unreadable, pem_lines, read};
-use flaw::{DSA, EC, RSA};
 use protocol::key::{KeyHandle, KeyType};
 
 pub use flaw::Flaw;

@@ -1,10 +1,7 @@
-//! AES key wrap.
-//!
-//! aws-lc-rs has no AES key wrap with keys of 192 bits, and none of a single block: for those it is the crate `aes-kw`.
+//! AES key wrap, with the crate `aes-kw`: aws-lc-rs supports neither 192-bit keys nor a single block.
 
-use aes_kw::{Error, KeyInit, KwAes128, KwAes192, KwAes256, KwpAes192};
+use aes_kw::{KeyInit, KwAes128, KwAes192, KwAes256, KwpAes128, KwpAes192, KwpAes256};
 use aws_lc_rs::error::Unspecified;
-use aws_lc_rs::key_wrap::{AES_128, AES_256, AesKek, KeyWrap, KeyWrapPadded};
 use zeroize::Zeroizing;
 
 /// RFC 3394 works on blocks of 8 bytes, and adds one.
@@ -57,24 +54,6 @@ impl From<Unspecified> for NotUnwrapped {
     }
 }
 
-/// A key that wraps.
-enum Kek<'a> {
-    Aws(AesKek),
-    Aes192(&'a [u8]),
-}
-
-impl<'a> Kek<'a> {
-    fn new(key: &'a [u8]) -> Result<Self, KeyUnfit> {
-        let aws = match key.len() {
-            16 => AesKek::new(&AES_128, key),
-            24 => return Ok(Self::Aes192(key)),
-            32 => AesKek::new(&AES_256, key),
-            _ => return Err(KeyUnfit),
-        };
-        aws.map(Self::Aws).map_err(|_| KeyUnfit)
-    }
-}
-
 /// Pads as PKCS #5 does, by 1 to 8 bytes, and wraps by RFC 3394.
 pub fn wrap_pkcs5(key: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
     let padding = BLOCK - value.len() % BLOCK;
@@ -82,25 +61,13 @@ pub fn wrap_pkcs5(key: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
     let mut padded = Zeroizing::new(Vec::with_capacity(length));
     padded.extend_from_slice(value);
     padded.resize(length, u8::try_from(padding).map_err(|_| NotWrapped::LengthUnfit)?);
-    if length > BLOCK {
-        return wrap(key, &padded);
-    }
     // RFC 3394 begins with two blocks, but its steps do for one, too, and short secrets have to go in and out.
-    let mut wrapped = vec![0; 2 * BLOCK];
-    Kek::new(key)?;
-    by_crate(key, Step::Wrap, &padded, &mut wrapped).map_err(|_| NotWrapped::LibraryFailed)?;
-    Ok(wrapped)
+    wrap_as(Mode::Kw, key, &padded, BLOCK)
 }
 
 /// Reverses [`wrap_pkcs5`].
 pub fn unwrap_pkcs5(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
-    let mut value = if wrapped.len() == 2 * BLOCK {
-        let mut value = Zeroizing::new(vec![0; BLOCK]);
-        by_crate(key, Step::Unwrap, wrapped, &mut value).map_err(|_| NotUnwrapped)?;
-        value
-    } else {
-        unwrap(key, wrapped)?
-    };
+    let mut value = unwrap_as(Mode::Kw, key, wrapped, 2 * BLOCK)?;
     let padding = usize::from(*value.last().ok_or(NotUnwrapped)?);
     let length = value.len().checked_sub(padding).ok_or(NotUnwrapped)?;
     let is_padding = value.iter().skip(length).all(|byte| usize::from(*byte) == padding);
@@ -110,86 +77,69 @@ pub fn unwrap_pkcs5(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, No
 
 /// RFC 3394: whole blocks, two or more.
 pub fn wrap(key: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
-    let key = Kek::new(key)?;
-    if value.len() < 2 * BLOCK || !value.len().is_multiple_of(BLOCK) {
-        return Err(NotWrapped::LengthUnfit);
-    }
-    let mut wrapped = vec![0; value.len().saturating_add(BLOCK)];
-    match key {
-        Kek::Aws(key) => key.wrap(value, &mut wrapped).map(|_| ())?,
-        Kek::Aes192(key) => {
-            by_crate(key, Step::Wrap, value, &mut wrapped).map_err(|_| NotWrapped::LibraryFailed)?;
-        }
-    }
-    Ok(wrapped)
+    wrap_as(Mode::Kw, key, value, 2 * BLOCK)
 }
 
 /// Reverses [`wrap`].
 pub fn unwrap(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
-    let key = Kek::new(key)?;
-    if wrapped.len() < 3 * BLOCK {
-        return Err(NotUnwrapped);
-    }
-    let mut value = Zeroizing::new(vec![0; wrapped.len().saturating_sub(BLOCK)]);
-    match key {
-        Kek::Aws(key) => key.unwrap(wrapped, &mut value).map(|_| ())?,
-        Kek::Aes192(key) => by_crate(key, Step::Unwrap, wrapped, &mut value).map_err(|_| NotUnwrapped)?,
-    }
-    Ok(value)
-}
-
-enum Step {
-    Wrap,
-    Unwrap,
-}
-
-/// RFC 3394, by the other library.
-fn by_crate(key: &[u8], step: Step, input: &[u8], output: &mut [u8]) -> Result<(), Error> {
-    let size = |_| Error::InvalidDataSize;
-    match (key.len(), step) {
-        (16, Step::Wrap) => KwAes128::new_from_slice(key).map_err(size)?.wrap_key(input, output),
-        (16, Step::Unwrap) => KwAes128::new_from_slice(key).map_err(size)?.unwrap_key(input, output),
-        (24, Step::Wrap) => KwAes192::new_from_slice(key).map_err(size)?.wrap_key(input, output),
-        (24, Step::Unwrap) => KwAes192::new_from_slice(key).map_err(size)?.unwrap_key(input, output),
-        (_, Step::Wrap) => KwAes256::new_from_slice(key).map_err(size)?.wrap_key(input, output),
-        (_, Step::Unwrap) => KwAes256::new_from_slice(key).map_err(size)?.unwrap_key(input, output),
-    }
-    .map(|_| ())
+    unwrap_as(Mode::Kw, key, wrapped, 3 * BLOCK)
 }
 
 /// RFC 5649: any length but 0.
 pub fn wrap_with_padding(key: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
-    let key = Kek::new(key)?;
-    if value.is_empty() {
-        return Err(NotWrapped::LengthUnfit);
-    }
-    let mut wrapped = vec![0; value.len().next_multiple_of(BLOCK).saturating_add(BLOCK)];
-    match key {
-        Kek::Aws(key) => key.wrap_with_padding(value, &mut wrapped).map(|_| ())?,
-        Kek::Aes192(key) => {
-            let key = KwpAes192::new_from_slice(key).map_err(|_| KeyUnfit)?;
-            key.wrap_key(value, &mut wrapped).map_err(|_| NotWrapped::LibraryFailed)?;
-        }
-    }
-    Ok(wrapped)
+    wrap_as(Mode::Kwp, key, value, 1)
 }
 
 /// Reverses [`wrap_with_padding`].
 pub fn unwrap_with_padding(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
-    let key = Kek::new(key)?;
-    if wrapped.len() < 2 * BLOCK {
+    unwrap_as(Mode::Kwp, key, wrapped, 2 * BLOCK)
+}
+
+/// RFC 3394 or RFC 5649, by their names in NIST SP 800-38F.
+#[derive(Clone, Copy)]
+enum Mode {
+    Kw,
+    Kwp,
+}
+
+fn wrap_as(mode: Mode, key: &[u8], value: &[u8], shortest: usize) -> Result<Vec<u8>, NotWrapped> {
+    let mut wrapped = vec![0; value.len().next_multiple_of(BLOCK).saturating_add(BLOCK)];
+    let done = match (mode, key.len()) {
+        (Mode::Kw, 16) => cipher::<KwAes128>(key)?.wrap_key(value, &mut wrapped),
+        (Mode::Kw, 24) => cipher::<KwAes192>(key)?.wrap_key(value, &mut wrapped),
+        (Mode::Kw, _) => cipher::<KwAes256>(key)?.wrap_key(value, &mut wrapped),
+        (Mode::Kwp, 16) => cipher::<KwpAes128>(key)?.wrap_key(value, &mut wrapped),
+        (Mode::Kwp, 24) => cipher::<KwpAes192>(key)?.wrap_key(value, &mut wrapped),
+        (Mode::Kwp, _) => cipher::<KwpAes256>(key)?.wrap_key(value, &mut wrapped),
+    };
+    if done.is_ok() && value.len() >= shortest { Ok(wrapped) } else { Err(NotWrapped::LengthUnfit) }
+}
+
+fn unwrap_as(
+    mode: Mode,
+    key: &[u8],
+    wrapped: &[u8],
+    shortest: usize,
+) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
+    if wrapped.len() < shortest {
         return Err(NotUnwrapped);
     }
-    let mut value = Zeroizing::new(vec![0; wrapped.len()]);
-    let length = match key {
-        Kek::Aws(key) => key.unwrap_with_padding(wrapped, &mut value)?.len(),
-        Kek::Aes192(key) => {
-            let key = KwpAes192::new_from_slice(key).map_err(|_| KeyUnfit)?;
-            key.unwrap_key(wrapped, &mut value).map_err(|_| NotUnwrapped)?.len()
-        }
+    let mut value = Zeroizing::new(vec![0; wrapped.len().saturating_sub(BLOCK)]);
+    let done = match (mode, key.len()) {
+        (Mode::Kw, 16) => cipher::<KwAes128>(key)?.unwrap_key(wrapped, &mut value),
+        (Mode::Kw, 24) => cipher::<KwAes192>(key)?.unwrap_key(wrapped, &mut value),
+        (Mode::Kw, _) => cipher::<KwAes256>(key)?.unwrap_key(wrapped, &mut value),
+        (Mode::Kwp, 16) => cipher::<KwpAes128>(key)?.unwrap_key(wrapped, &mut value),
+        (Mode::Kwp, 24) => cipher::<KwpAes192>(key)?.unwrap_key(wrapped, &mut value),
+        (Mode::Kwp, _) => cipher::<KwpAes256>(key)?.unwrap_key(wrapped, &mut value),
     };
+    let length = done.map_err(|_| NotUnwrapped)?.len();
     value.truncate(length);
     Ok(value)
+}
+
+fn cipher<C: KeyInit>(key: &[u8]) -> Result<C, KeyUnfit> {
+    C::new_from_slice(key).map_err(|_| KeyUnfit)
 }
 
 #[cfg(test)]

@@ -7,4 +7,5 @@ pub mod curve;
 pub mod digest;
 pub mod ecdsa;
 pub mod key_wrap;
+pub mod oid;
 pub mod sealing;

@@ -1,5 +1,6 @@
 //! Keys in DER, out of the attributes that a program gives.
 
+use crypto::oid::{EC, RSA};
 use cryptoki_sys::{
     CK_ATTRIBUTE_TYPE, CKA_COEFFICIENT, CKA_EC_PARAMS, CKA_EC_POINT, CKA_EXPONENT_1, CKA_EXPONENT_2,
     CKA_KEY_TYPE, CKA_MODULUS, CKA_PRIME_1, CKA_PRIME_2, CKA_PRIVATE_EXPONENT, CKA_PUBLIC_EXPONENT,
@@ -18,9 +19,6 @@ use protocol::key::{KeyClass, KeyType};
 
 use crate::error::Error;
 use crate::template::Template;
-
-const RSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1");
-const EC: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
 
 /// The attributes that make up the value of such a key.
 pub(crate) fn parts(class: KeyClass, key_type: KeyType) -> &'static [CK_ATTRIBUTE_TYPE] {

@@ -1,5 +1,6 @@
 //! DER, before the libraries see it.
 
+use crypto::oid::{DSA, EC, RSA};
 use der::{Decode, Encode};
 use pkcs8::spki::SubjectPublicKeyInfoRef;
 use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
@@ -7,10 +8,6 @@ use zeroize::Zeroizing;
 
 use super::{NotAKey, ed25519};
 use protocol::key::KeyType;
-
-const RSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1");
-const EC: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
-const DSA: ObjectIdentifier = ::dsa::OID;
 
 /// The kind of pair that an algorithm identifier names.
 pub(super) fn kind(oid: ObjectIdentifier) -> Result<KeyType, NotAKey> {

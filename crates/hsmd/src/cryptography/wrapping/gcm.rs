@@ -111,10 +111,10 @@ mod tests {
                 let gcm = Gcm { aad: bytes(AAD), tag: TagLength::try_from(cut).unwrap() };
                 let mut wrapped = [bytes(encrypted), bytes(tag)[..usize::from(cut)].to_vec()].concat();
                 assert_eq!(*open(&key[..length], &gcm, &iv, &wrapped).unwrap(), value, "{length} {cut}");
-                let other = Gcm { aad: b"other".to_vec(), ..gcm };
+                let other = Gcm { aad: b"other".to_vec(), tag: gcm.tag };
                 assert_eq!(open(&key[..length], &other, &iv, &wrapped), Err(NotUnwrapped));
                 *wrapped.last_mut().unwrap() ^= 1;
-                assert_eq!(open(&key[..length], &other, &iv, &wrapped), Err(NotUnwrapped));
+                assert_eq!(open(&key[..length], &gcm, &iv, &wrapped), Err(NotUnwrapped));
             }
         }
     }
