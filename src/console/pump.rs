@@ -4,7 +4,7 @@
 //! byte at a time, and what it has not read can be taken back in order: what is typed ahead is never lost.
 
 use std::collections::VecDeque;
-use std::io;
+use std::io::{self, PipeReader, PipeWriter};
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,15 +12,14 @@ use std::thread::{self, JoinHandle};
 
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
-use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, recv, send, socketpair};
-use rustix::pipe::{PipeFlags, pipe_with};
+use rustix::net::{RecvFlags, SendFlags, recv, send};
 
 use super::tty::{Tty, take_first};
 
 /// A running feed. It ends when it is stopped or the terminal hangs up.
 pub(super) struct Pump {
     near: OwnedFd,
-    stop: OwnedFd,
+    stop: PipeWriter,
     interrupted: Arc<AtomicBool>,
     feed: JoinHandle<VecDeque<u8>>,
 }
@@ -28,8 +27,8 @@ pub(super) struct Pump {
 impl Pump {
     /// Feeds `first`, then what the terminal sends.
     pub(super) fn start(tty: &Arc<Tty>, first: VecDeque<u8>) -> io::Result<Self> {
-        let (near, far) = socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, SocketFlags::CLOEXEC, None)?;
-        let (stopped, stop) = pipe_with(PipeFlags::CLOEXEC)?;
+        let (near, far) = packet_sockets()?;
+        let (stopped, stop) = io::pipe()?;
         let interrupted = Arc::new(AtomicBool::new(false));
         let feed = Feed {
             tty: Arc::clone(tty),
@@ -58,6 +57,18 @@ impl Pump {
     }
 }
 
+#[cfg(target_os = "linux")]
+fn packet_sockets() -> io::Result<(OwnedFd, OwnedFd)> {
+    use rustix::net::{AddressFamily, SocketFlags, SocketType, socketpair};
+    Ok(socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, SocketFlags::CLOEXEC, None)?)
+}
+
+/// macOS has no `SEQPACKET`. Unlike on Linux, the reader of a datagram socket is woken there when its peer closes.
+#[cfg(not(target_os = "linux"))]
+fn packet_sockets() -> io::Result<(OwnedFd, OwnedFd)> {
+    std::os::unix::net::UnixDatagram::pair().map(|(near, far)| (near.into(), far.into()))
+}
+
 /// The packets that were not read. The socket is empty then: `DONTWAIT` instead of waiting for more.
 fn packets(near: &OwnedFd) -> VecDeque<u8> {
     let mut unread = VecDeque::new();
@@ -71,7 +82,7 @@ fn packets(near: &OwnedFd) -> VecDeque<u8> {
 struct Feed {
     tty: Arc<Tty>,
     far: OwnedFd,
-    stopped: OwnedFd,
+    stopped: PipeReader,
     waiting: VecDeque<u8>,
     interrupted: Arc<AtomicBool>,
 }
@@ -119,12 +130,12 @@ impl Feed {
         if matches!(byte, CTRL_C | CTRL_BACKSLASH) {
             self.interrupted.store(true, Ordering::SeqCst);
         }
-        match send(&self.far, &[byte], SendFlags::DONTWAIT | SendFlags::NOSIGNAL) {
+        match send(&self.far, &[byte], SendFlags::DONTWAIT) {
             Ok(_) => {
                 take_first(&mut self.waiting);
                 true
             }
-            Err(Errno::INTR | Errno::AGAIN) => true,
+            Err(Errno::INTR | Errno::AGAIN | Errno::NOBUFS) => true,
             Err(_) => false,
         }
     }

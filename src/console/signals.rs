@@ -1,7 +1,7 @@
 //! Signals while a script plays: the running command ends and prints what it has done, and then the program ends as the
 //! signal would have ended it.
 
-use std::os::fd::OwnedFd;
+use std::io::PipeReader;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::{Duration, Instant};
@@ -9,7 +9,6 @@ use std::{fs, io, thread};
 
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
-use rustix::pipe::{PipeFlags, pipe_with};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::low_level::emulate_default_handler;
@@ -28,7 +27,7 @@ struct Shared {
     /// The signal that ends the session, or 0.
     caught: AtomicI32,
     /// A pipe that becomes readable once a signal ends a command, so that a read of standard input can wait for both.
-    stopped: Option<OwnedFd>,
+    stopped: Option<PipeReader>,
 }
 
 /// A signal so soon after another one is the same: some senders send it to the program and to its process group.
@@ -45,7 +44,7 @@ impl SignalWatch {
         let wanted =
             [SIGHUP, SIGINT, SIGQUIT, SIGTERM].into_iter().filter(|signal| ignored >> signal & 1 == 0);
         let mut signals = Signals::new(wanted)?;
-        let (stopped, stop) = pipe_with(PipeFlags::CLOEXEC)?;
+        let (stopped, stop) = io::pipe()?;
         let watch = Self(Arc::new(Shared { stopped: Some(stopped), ..Shared::default() }));
         let this = watch.clone();
         thread::Builder::new().name("signals".to_owned()).spawn(move || {

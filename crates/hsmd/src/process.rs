@@ -1,6 +1,8 @@
 //! Limits and protection of the `hsmd` process itself.
 
-use rustix::process::{DumpableBehavior, Resource, Rlimit, getrlimit, set_dumpable_behavior, setrlimit};
+#[cfg(target_os = "linux")]
+use rustix::process::{DumpableBehavior, set_dumpable_behavior};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// The limit on open files is too low for any work.
 #[derive(Debug, thiserror::Error)]
@@ -23,12 +25,13 @@ const HSM_FILES: u64 = 16;
 /// The fewest connections with which an HSM is of use: an operator's, and one of another member.
 const FEWEST: u64 = 2;
 
-/// Keeps the memory, which holds keys and passwords, from core dumps and from other programs of the same user.
+/// Keeps the memory, which holds keys and passwords, from core dumps and, on Linux, from other programs of the same user.
 pub fn protect_memory() {
     let none = Rlimit { current: Some(0), maximum: Some(0) };
     if let Err(error) = setrlimit(Resource::Core, none) {
         tracing::warn!(%error, "cannot forbid core dumps by their limit");
     }
+    #[cfg(target_os = "linux")]
     if let Err(error) = set_dumpable_behavior(DumpableBehavior::NotDumpable) {
         tracing::warn!(%error, "cannot forbid core dumps and debuggers");
     }
@@ -37,7 +40,9 @@ pub fn protect_memory() {
 /// Raises the soft limit on open files to the hard one, where nobody knows yet how many HSMs there will be.
 pub fn allow_all_files() {
     let hard = getrlimit(Resource::Nofile).maximum;
-    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: hard, maximum: hard }) {
+    // macOS reports no hard limit, but rejects a soft one above its `OPEN_MAX`.
+    let soft = hard.or(Some(10_240));
+    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: soft, maximum: hard }) {
         tracing::warn!(%error, "cannot raise the limit on open files");
     }
 }

@@ -2,6 +2,7 @@
 //! environment nothing is sent.
 
 use std::ffi::OsStr;
+#[cfg(target_os = "linux")]
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
@@ -57,8 +58,9 @@ fn notify(states: &[NotifyState<'_>]) {
 /// Not by `sd_notify::notify`, which takes the name of an abstract socket, as in `@name`, for a path.
 fn send(socket: &OsStr, states: &[NotifyState<'_>]) -> io::Result<()> {
     let address = match socket.as_bytes().strip_prefix(b"@") {
+        #[cfg(target_os = "linux")]
         Some(name) => SocketAddr::from_abstract_name(name)?,
-        None => SocketAddr::from_pathname(socket)?,
+        _ => SocketAddr::from_pathname(socket)?,
     };
     let text: String = states.iter().map(|state| format!("{state}\n")).collect();
     UnixDatagram::unbound()?.send_to_addr(text.as_bytes(), &address).map(drop)

@@ -149,10 +149,10 @@ fn connect(folder: &Path) -> io::Result<Option<net::UnixStream>> {
     }
 }
 
-/// Binds or connects the socket of a folder. A path that is too long leads through the open folder.
+/// Binds or connects the socket of a folder. On Linux, a path that is too long leads through the open folder.
 fn reach<T>(folder: &Path, act: impl FnOnce(PathBuf) -> io::Result<T>) -> io::Result<T> {
     let path = folder.join(NAME);
-    if path.as_os_str().len() <= MAX_PATH {
+    if path.as_os_str().len() <= MAX_PATH || !cfg!(target_os = "linux") {
         return act(path);
     }
     let open = File::open(folder)?;

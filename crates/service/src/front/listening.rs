@@ -10,7 +10,6 @@ use std::time::Duration;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use rustix::net::sockopt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -30,6 +29,7 @@ pub struct Listening {
 }
 
 /// How long a client may take to read what was sent.
+#[cfg(target_os = "linux")]
 const UNREAD: u32 = 30_000;
 
 /// How long requests that have begun may take once the service is stopping. Less than container runtimes wait before
@@ -92,5 +92,7 @@ async fn connection(tcp: TcpStream, front: Arc<Front>, stop: &CancellationToken)
 fn set_options(tcp: &TcpStream) -> io::Result<()> {
     // An answer is one piece that the client waits for: Nagle's algorithm would only delay it.
     tcp.set_nodelay(true)?;
-    Ok(sockopt::set_tcp_user_timeout(tcp, UNREAD)?)
+    #[cfg(target_os = "linux")]
+    rustix::net::sockopt::set_tcp_user_timeout(tcp, UNREAD)?;
+    Ok(())
 }
