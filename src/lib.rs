@@ -7,9 +7,11 @@
 //! program. This part only grows: a name that is no longer the best one is deprecated, and stays. An enum of it may get
 //! variants, and a struct that only this library makes may get fields.
 //!
-//! [`client`] treats a cluster as one HSM: it makes a key everywhere, copies, imports, exports and deletes.
-//! `examples/make_key.rs` uses it. Its names may still change, and so may all other modules, which are those of the project's
-//! own programs.
+//! [`client`] is offered on the same terms. It treats a cluster as one HSM: it creates a key everywhere, copies, imports,
+//! exports and deletes. `examples/make_key.rs` uses it.
+//!
+//! [`crypto`], [`files`], [`hsm`], [`hsmd`] and `service` keep their paths, and a module of theirs that is renamed leaves a
+//! deprecated alias. Their items may change, and so may all other modules, which are those of the project's own programs.
 //!
 //! # Layout
 //!
@@ -54,8 +56,7 @@
 //! * Small words that several share: [`outcome`], how a command ended; [`waiting`], how long it takes; [`plural`], for one or
 //!   more.
 
-pub use ::{protocol, wire};
-pub use ::client;
+pub use ::{client, crypto, files, hsm, protocol, wire};
 pub use client::{cluster, interrupt};
 pub use files::config;
 
@@ -80,3 +81,58 @@ pub mod successor;
 pub mod transcript;
 pub mod translate;
 pub mod waiting;
+
+/// An HSM that runs: the crate `cloudhsm-hsmd`, and the earlier names of its modules.
+pub mod hsmd {
+    pub use ::hsmd::*;
+
+    /// The earlier name of [`replication`].
+    #[deprecated = "use `replication`"]
+    pub mod following {
+        pub use ::hsmd::replication::{peers as board, tombstones as deletions};
+    }
+
+    /// The earlier name of [`storage`].
+    #[deprecated = "use `storage`"]
+    pub mod keeping {
+        pub use ::hsmd::storage::*;
+    }
+
+    /// The earlier name of [`provisioning`].
+    #[deprecated = "use `provisioning`"]
+    pub mod making {
+        pub use ::hsmd::provisioning::*;
+    }
+
+    /// A request's way through a running HSM. The modules that moved to [`engine`] are still found here.
+    pub mod serving {
+        pub use ::hsmd::engine::{self, attester, clock, status, worker};
+        pub use ::hsmd::serving::{unauthenticated as strangers, *};
+    }
+
+    /// The earlier home of metrics, notifications and probes.
+    #[deprecated = "use `serving::probe`, and the crate `cloudhsm-monitoring`"]
+    pub mod watching {
+        pub use ::hsmd::serving::probe;
+        #[cfg(feature = "service")]
+        pub use ::monitoring::{metrics, notify};
+    }
+}
+
+/// The emulated CloudHSM API: the crate `cloudhsm-service`, and the earlier names of its modules.
+#[cfg(feature = "service")]
+pub mod service {
+    pub use ::service::*;
+
+    /// The earlier name of [`account::operation`].
+    #[deprecated = "use `account::operation`"]
+    pub mod operation {
+        pub use ::service::account::operation::*;
+    }
+
+    /// The earlier name of [`model`].
+    #[deprecated = "use `model`"]
+    pub mod shapes {
+        pub use ::service::model::*;
+    }
+}

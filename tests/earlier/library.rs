@@ -1,15 +1,46 @@
-//! A program as `examples/list_users.rs` was in the first release: it must compile, and do what it did.
+//! Rust programs written for earlier releases still compile and run. The files in `programs/` are the examples of those
+//! commits, byte for byte: never edit them.
 
-#![expect(deprecated, reason = "programs have these names")]
+#![allow(deprecated, reason = "programs have these names")]
 
 use std::path::Path;
 
-use client::cluster::config::Config;
-use client::cluster::{Cluster, Dial, Question};
-use client::interrupt::Interrupt;
-use protocol::message::Round;
-use protocol::user::ListUsers;
-use wire::Limits;
+#[rustfmt::skip]
+#[expect(dead_code, reason = "it is only compiled")]
+#[path = "programs/590d861_list_users.rs"]
+mod list_users_590d861;
+
+#[rustfmt::skip]
+#[expect(dead_code, reason = "it is only compiled")]
+#[path = "programs/2e34779_list_users.rs"]
+mod list_users_2e34779;
+
+#[rustfmt::skip]
+#[allow(dead_code, unreachable_pub, reason = "an example has a main of its own")]
+#[path = "programs/91ca691_make_key.rs"]
+pub(crate) mod make_key_91ca691;
+
+use cloudhsm::cluster::config::Config;
+use cloudhsm::cluster::{Cluster, Dial, Question};
+use cloudhsm::interrupt::Interrupt;
+use cloudhsm::protocol::message::Round;
+use cloudhsm::protocol::user::ListUsers;
+use cloudhsm::wire::Limits;
+
+/// Module paths of 2e34779, from before the workspace.
+#[expect(unused_imports, reason = "they only have to resolve")]
+mod paths {
+    use cloudhsm::crypto::{key_wrap, sealing};
+    use cloudhsm::files::{Readers, read_text, write};
+    use cloudhsm::hsm::{Hsm, audit};
+    use cloudhsm::hsmd::following::{board, deletions};
+    use cloudhsm::hsmd::keeping::{disk, folder, password, private_files, settings, store, vault};
+    use cloudhsm::hsmd::making::{backup, clone, init, initialize, member, pki, unlock, zeroize};
+    use cloudhsm::hsmd::serving::{attester, clock, engine, server, status, strangers, worker};
+    use cloudhsm::hsmd::watching::{metrics, notify, probe};
+    use cloudhsm::hsmd::{auditing, cryptography, faults, process};
+    use cloudhsm::service::{account, check, control, failure, front, operation, run, shapes};
+}
 
 /// Whether all servers would answer, and the names of their users.
 pub(crate) async fn list_users(path: &Path) -> Result<(bool, Vec<String>), Box<dyn std::error::Error>> {
