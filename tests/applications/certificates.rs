@@ -8,6 +8,7 @@ use crate::programs::Desk;
 
 #[test]
 fn keytool_and_jarsigner_use_a_key_whose_certificate_the_hsms_have() {
+    needs!("engine", "java", "pkcs11-tool");
     let desk = Desk::with_key();
     desk.certify();
     desk.call("openssl", &["x509", "-in", "web.crt", "-outform", "DER", "-out", "web.der"]);

@@ -13,6 +13,7 @@ const HSM1: &str = "ml-dsa same-id:AttributeValueInvalid derive mtls certificate
 
 #[test]
 fn each_type_rejects_exactly_its_rows() {
+    needs!("python");
     for (options, rejected) in [
         ("--hsm-type hsm1.medium", [FIPS, SIZES, HSM1].join(" ")),
         ("--hsm-type hsm2m.medium --mode FIPS", [FIPS, SIZES].join(" ")),
@@ -26,6 +27,7 @@ fn each_type_rejects_exactly_its_rows() {
 
 #[test]
 fn the_default_rejects_nothing_and_counts_each_request_once() {
+    needs!("python");
     let ended = exec("--nodes 3", ATTEMPTS);
     assert_eq!(ended.stdout, "");
     for row in hsm::RESTRICTIONS.iter().filter(|row| !row.operation.starts_with("More than")) {
@@ -46,6 +48,7 @@ fn the_default_rejects_nothing_and_counts_each_request_once() {
 
 #[test]
 fn an_option_allows_weak_ecdsa_hashes() {
+    needs!("jq", "python");
     let allow = r#"jq '.clusters[0].cluster.options.enable_ecdsa_with_weak_hash_function = true' "$CLOUDHSM_CONFIG_FILENAME" >weak.cfg"#;
     let ended = exec(
         "--hsm-type hsm2m.medium --mode FIPS",

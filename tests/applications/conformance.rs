@@ -6,6 +6,7 @@ const SCRIPT: &str = r#"python3 "$PROJECT/tests/applications/conformance.py""#;
 
 #[test]
 fn the_library_follows_the_tables_and_logs_each_failure() {
+    needs!("pkcs11-tool", "python");
     let log = exec("", &format!("{SCRIPT} lenient")).stderr;
     for expected in [
         "C_Logout failed, returning 0x00000190 (CKR_CRYPTOKI_NOT_INITIALIZED): call C_Initialize",
@@ -24,11 +25,13 @@ fn the_library_follows_the_tables_and_logs_each_failure() {
 
 #[test]
 fn a_cluster_with_a_type_checks_arguments_strictly() {
+    needs!("python");
     exec("--hsm-type hsm2m.medium --mode NON_FIPS", &format!("{SCRIPT} strict"));
 }
 
 #[test]
 fn options_give_the_token_of_sdk_3_and_a_log_file() {
+    needs!("python");
     let ended = exec(
         "",
         &format!(
@@ -42,6 +45,7 @@ fn options_give_the_token_of_sdk_3_and_a_log_file() {
 
 #[test]
 fn one_hsm_fails_the_availability_check() {
+    needs!("pkcs11-tool");
     let ended = exec(
         "--nodes 1",
         r#"tool() { pkcs11-tool --module "$PKCS11_MODULE_PATH" --login --pin "$CLOUDHSM_PIN" "$@"; }
@@ -62,6 +66,7 @@ fn one_hsm_fails_the_availability_check() {
 
 #[test]
 fn configure_cli_is_silent_and_knows_aws_options() {
+    needs!("jq");
     let ended = shell(
         r#"configure --template cli >cli.cfg
         configure-cli --config cli.cfg -a 192.0.2.1 2001:db8::1 --enable-ecdsa-with-weak-hash-function \
@@ -78,6 +83,7 @@ fn configure_cli_is_silent_and_knows_aws_options() {
 /// Each `--dev-dir` restarts the HSMs, so every step reads what the one before has stored.
 #[test]
 fn restrictions_of_a_key_survive_restart_and_backup() {
+    needs!("jq");
     let ended = shell(
         r#"hsmd cluster init --dir a --nodes 2
         dir=a
@@ -105,6 +111,7 @@ fn restrictions_of_a_key_survive_restart_and_backup() {
 
 #[test]
 fn an_hsm_replicates_that_a_key_became_unmodifiable() {
+    needs!("jq");
     exec(
         "--nodes 3",
         r#"cloudhsm-cli key generate-symmetric aes --key-length-bytes 32 --label k

@@ -7,6 +7,12 @@
     reason = "a test fails by panicking, and shares helpers of which it needs some"
 )]
 
+#[macro_use]
+#[path = "../common/tools.rs"]
+mod tools;
+#[path = "../common/slot.rs"]
+mod slot;
+
 #[path = "../common/cluster.rs"]
 mod cluster;
 #[path = "../common/process.rs"]
@@ -19,6 +25,7 @@ mod dead_ends;
 mod failures;
 mod long_running;
 mod programs;
+mod pytest;
 mod shell;
 mod stories;
 mod test_suites;

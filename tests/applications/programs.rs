@@ -75,6 +75,7 @@ impl Desk {
 
 #[test]
 fn pkcs11_tool_makes_pairs_and_openssl_verifies_what_they_sign() {
+    needs!("engine", "pkcs11-tool");
     let desk = Desk::with_key();
     desk.make_pair("02", "EC:secp384r1");
     for (id, mechanism, format) in [("01", "SHA256-RSA-PKCS", "rs"), ("02", "ECDSA-SHA256", "openssl")] {
@@ -95,6 +96,7 @@ fn pkcs11_tool_makes_pairs_and_openssl_verifies_what_they_sign() {
 /// The return value alone would not help.
 #[test]
 fn the_log_says_what_a_first_try_gets_wrong() {
+    needs!("pkcs11-tool");
     let desk = Desk::new();
     let module = text(&desk.module);
     let make = ["--keypairgen", "--key-type", "EC:secp256r1", "--usage-sign"];
@@ -107,6 +109,7 @@ fn the_log_says_what_a_first_try_gets_wrong() {
 
 #[test]
 fn gnutls_and_ssh_sign_with_a_key_of_the_hsms() {
+    needs!("p11tool", "pkcs11-tool", "ssh");
     let desk = Desk::with_key();
     let provider = format!("--provider={}", text(&desk.module));
     let mut p11tool = desk.command("p11tool", &[&provider, "--login", "--list-all-privkeys"]);
@@ -125,6 +128,7 @@ fn gnutls_and_ssh_sign_with_a_key_of_the_hsms() {
 /// The master reads the configuration; its workers run as another user, who may not, and have an environment of their own.
 #[test]
 fn two_workers_of_nginx_serve_a_key_of_the_hsms() {
+    needs!("curl", "engine", "nginx", "pkcs11-tool");
     let desk = Desk::with_key();
     desk.certify();
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
@@ -133,7 +137,8 @@ fn two_workers_of_nginx_serve_a_key_of_the_hsms() {
         "daemon off; worker_processes 2; pid {folder}/pid; error_log {folder}/log;
         ssl_engine pkcs11; env PKCS11_MODULE_PATH;
         events {{}}
-        http {{ access_log off; server {{
+        http {{ access_log off; client_body_temp_path {folder}/temp; proxy_temp_path {folder}/temp;
+            fastcgi_temp_path {folder}/temp; uwsgi_temp_path {folder}/temp; scgi_temp_path {folder}/temp; server {{
             listen 127.0.0.1:{port} ssl;
             ssl_certificate {folder}/web.crt; ssl_certificate_key \"engine:pkcs11:{KEY}\";
             location / {{ return 200 \"served\"; }}
@@ -177,6 +182,7 @@ fn a_program_in_c_forks_loses_an_hsm_and_unloads_the_library() {
 
 #[test]
 fn a_test_suite_gets_a_cluster_of_its_own() {
+    needs!("pkcs11-tool");
     let script = r#"pkcs11-tool --login --pin "$CLOUDHSM_PIN" --module "$1" --keypairgen --key-type EC:secp256r1 --private --usage-sign
         cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" -c 'loginHSM CO admin password1' -c listUsers
         echo "$CLOUDHSM_CONFIG_FILENAME"; exit 3"#;
@@ -199,6 +205,7 @@ fn a_test_suite_gets_a_cluster_of_its_own() {
 /// The library has AWS-LC inside, which is of the same family.
 #[test]
 fn a_program_with_boringssl_keeps_its_own_cryptography() {
+    needs!("boringssl");
     let (cluster, _daemon) = cluster(2);
     let folder = tempfile::tempdir().unwrap();
     let place = "/usr/lib/x86_64-linux-gnu/android";
@@ -216,6 +223,7 @@ fn a_program_with_boringssl_keeps_its_own_cryptography() {
 
 #[test]
 fn go_has_the_keys_behind_its_own_interfaces() {
+    needs!("go");
     let desk = Desk::new();
     let source = format!("{}/tests/applications/crypto11.go", env!("CARGO_MANIFEST_DIR"));
     // Debian's packages are where Go looked before it had modules.
@@ -227,6 +235,7 @@ fn go_has_the_keys_behind_its_own_interfaces() {
 
 #[test]
 fn python_agrees_on_a_key_with_an_hsm() {
+    needs!("python");
     let desk = Desk::new();
     let script = format!("{}/tests/applications/agreement.py", env!("CARGO_MANIFEST_DIR"));
     assert_eq!(desk.call("python3", &[&script, text(&desk.module), PIN]).stdout, "True\n");
@@ -286,6 +295,7 @@ fn wrong_calls_harm_neither_the_program_nor_the_hsms() {
 
 #[test]
 fn a_host_frees_and_reuses_its_buffers_under_valgrind() {
+    needs!("valgrind");
     let desk = Desk::new();
     let program = compile("buffers", desk.folder.path(), &["-Wno-unused-value"]);
     let ended =
@@ -295,6 +305,7 @@ fn a_host_frees_and_reuses_its_buffers_under_valgrind() {
 
 #[test]
 fn openssl_certifies_the_right_one_of_two_ec_keys_without_ids() {
+    needs!("engine");
     let desk = Desk::new();
     let make = "loginHSM -u CU -s alice -p crypto12\ngenECCKeyPair -i 2 -l a\ngenECCKeyPair -i 2 -l web\ngenECCKeyPair -i 2 -l z\n";
     run(&mut keys(&[text(&desk.cluster.config())]), make).with_code(0);

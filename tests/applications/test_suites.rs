@@ -8,12 +8,14 @@ const AES: &str = "cloudhsm-cli key generate-symmetric aes --key-length-bytes 32
 
 #[test]
 fn the_example_of_failover_and_throttling_passes() {
+    needs!("python");
     let ended = exec("--nodes 3", r#"python3 "$PROJECT/examples/test_faults.py""#);
     assert!(ended.stderr.contains("Ran 2 tests"), "{}", ended.stderr);
 }
 
 #[test]
 fn retry_mode_off_and_the_old_tool_report_throttling_at_once() {
+    needs!("jq");
     let ended = exec(
         "",
         &format!(
@@ -68,6 +70,7 @@ fn a_slow_hsm_exceeds_a_timeout_and_wrong_faults_are_explained() {
 
 #[test]
 fn many_processes_log_in_at_once() {
+    needs!("pkcs11-tool");
     let ended = exec(
         "",
         r#"seq 128 | xargs -P 128 -I N pkcs11-tool --module "$PKCS11_MODULE_PATH" --login --pin "$CLOUDHSM_PIN" --list-objects"#,
@@ -97,10 +100,10 @@ fn a_checkout_uses_its_own_certificate_and_a_copied_file_the_original() {
 
 #[test]
 fn a_client_in_another_network_namespace_needs_only_the_bundle() {
+    needs!("ip", "pkcs11-tool");
     let probe = Command::new("unshare").args(["--map-root-user", "--net", "true"]).status();
     if !probe.is_ok_and(|status| status.success()) {
-        assert!(std::env::var_os("CI").is_none(), "CI must allow network namespaces");
-        return;
+        return crate::tools::skip("network namespaces are not allowed");
     }
     let ended =
         shell(r#"unshare --map-root-user --net bash -eu "$PROJECT/tests/applications/two_containers.sh""#);

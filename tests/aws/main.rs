@@ -3,6 +3,12 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::print_stdout, reason = "cargo shows it with a failure")]
 
+#[macro_use]
+#[path = "../common/tools.rs"]
+mod tools;
+#[path = "../common/slot.rs"]
+mod slot;
+
 mod client;
 mod kills;
 mod model;
@@ -26,6 +32,7 @@ use service::{Service, unused_port};
 
 #[test]
 fn boto3_drives_every_operation() {
+    needs!("python");
     let folder = tempfile::tempdir().unwrap();
     let (account, port) = (folder.path().join("account"), unused_port().to_string());
     let service = Service::start(&account, &port);
@@ -44,6 +51,7 @@ fn boto3_drives_every_operation() {
 /// The backup is of a cluster that the console has activated.
 #[test]
 fn terraform_finds_the_states_that_it_waits_for() {
+    needs!("python");
     let folder = tempfile::tempdir().unwrap();
     let (account, port) = (folder.path().join("account"), unused_port());
     let service = Service::start(&account, &port.to_string());
@@ -92,6 +100,7 @@ fn a_cluster_of_the_service_is_configured_by_its_id() {
 
 #[test]
 fn the_guides_recovery_runs_with_the_aws_command_line() {
+    needs!("aws", "jq");
     let folder = tempfile::tempdir().unwrap();
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
     let path = format!("{}:{}", programs.display(), env::var("PATH").unwrap());

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::cluster::{CO_PASSWORD, Cluster, listed, unused_net};
-use crate::process::{Process, console, hsmd, must_be_installed, run, text};
+use crate::process::{Process, console, hsmd, run, text};
 
 /// Everything that a story makes beside its cluster's folder.
 fn beside(cluster: &Cluster, name: &str) -> PathBuf {
@@ -155,7 +155,7 @@ fn a_clone_keeps_the_settings_and_its_nodes_begin_where_it_is_told() {
 
 #[test]
 fn two_regions_in_one_configuration_are_synchronised_as_the_guide_says() {
-    must_be_installed("jq");
+    needs!("jq");
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let file = beside(&cluster, "backup");

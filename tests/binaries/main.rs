@@ -8,6 +8,12 @@
     reason = "a test fails by panicking"
 )]
 
+#[macro_use]
+#[path = "../common/tools.rs"]
+mod tools;
+#[path = "../common/slot.rs"]
+mod slot;
+
 #[path = "../common/cluster.rs"]
 mod cluster;
 #[path = "../common/filling.rs"]

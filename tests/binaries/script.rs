@@ -154,6 +154,7 @@ fn waiting_for_a_password_can_be_interrupted() {
 /// Where nobody answers, the reason is told, and a row for each server says that it was not asked.
 #[test]
 fn what_the_input_does_not_say_is_told() {
+    needs!("python");
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
@@ -178,6 +179,7 @@ fn what_the_input_does_not_say_is_told() {
 /// It is no failure, and all the same not done: the words say why.
 #[test]
 fn a_change_that_nobody_wants_is_told_in_data() {
+    needs!("python");
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let lines = format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\nn\n");
@@ -219,6 +221,7 @@ fn a_line_that_is_no_text_is_told_in_every_way() {
 /// `info` is about connections: a server that has none makes it partial, and its row still has what is known of it.
 #[test]
 fn info_of_a_server_that_is_gone_is_partial() {
+    needs!("python");
     let cluster = Cluster::new(2);
     let _daemon = cluster.run_hsm(0);
     let played = play(&cluster, &["--allow-unreachable", "--output", "json", "-c", "info"], "").with_code(4);
@@ -235,6 +238,7 @@ fn info_of_a_server_that_is_gone_is_partial() {
 
 #[test]
 fn each_command_is_one_line_of_the_published_schema() {
+    needs!("python");
     let cluster = Cluster::activated(2);
     let daemons = [cluster.run_hsm(0), cluster.run_hsm(1)];
     let commands = format!(
@@ -266,6 +270,7 @@ fn each_command_is_one_line_of_the_published_schema() {
 /// The servers that are not reached have their rows, too, also if the session does not begin.
 #[test]
 fn who_is_missing_has_a_row() {
+    needs!("python");
     let cluster = Cluster::activated(2);
     let daemon = cluster.run_hsm(0);
     let json = ["--output", "json"];
@@ -284,6 +289,7 @@ fn who_is_missing_has_a_row() {
 
 #[test]
 fn what_differs_and_what_was_copied_has_rows() {
+    needs!("python");
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
@@ -307,6 +313,7 @@ fn what_differs_and_what_was_copied_has_rows() {
 /// The first server is gone, and nobody goes on without it: what the others said to the rehearsal counts all the same.
 #[test]
 fn a_change_that_ends_at_the_first_server_has_the_answers_of_all() {
+    needs!("python");
     let cluster = Cluster::new(3);
     let _daemons = [1, 2].map(|node| cluster.run_hsm(node));
     let arguments = ["--allow-unreachable", "--output", "json", "-c", "deleteUser CU alice"];
@@ -320,6 +327,7 @@ fn a_change_that_ends_at_the_first_server_has_the_answers_of_all() {
 /// Simply to run it again is right only for a command that reached no server.
 #[test]
 fn a_change_that_one_server_agreed_to_has_reached_it() {
+    needs!("python");
     let cluster = Cluster::activated(2);
     let json = ["--allow-unreachable", "--on-error", "continue", "--yes", "--output", "json"];
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
@@ -336,6 +344,7 @@ fn a_change_that_one_server_agreed_to_has_reached_it() {
 /// A repair that finds its work done: the server counts as one that did it.
 #[test]
 fn a_change_that_a_server_has_made_already_is_ok_in_data() {
+    needs!("python");
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let (login, create) = (format!("loginHSM CO admin {CO_PASSWORD}"), "createUser CU alice crypto12");

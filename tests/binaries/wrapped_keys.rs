@@ -176,6 +176,7 @@ fn wrapping_by_rsa_is_that_of_openssl() {
 
 #[test]
 fn aes_gcm_is_that_of_openssl() {
+    needs!("python");
     let escrow = Escrow::new();
     fs::write(escrow.folder.join("aad"), "backup of May").unwrap();
     escrow.play(&["wrapKey -k 10 -w 7 -out {}/wrapped -m 10 -noheader -iv_file {}/iv -aad {}/aad"]);

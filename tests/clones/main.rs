@@ -3,6 +3,9 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::print_stdout, reason = "some report figures")]
 
+#[path = "../common/slot.rs"]
+mod slot;
+
 mod batches;
 mod deeds;
 mod drift;

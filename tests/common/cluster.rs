@@ -226,7 +226,7 @@ pub(crate) fn unused_net() -> (String, u16) {
     let (process, count) = (process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
     // After 256 nets, the same ones come again with another port.
     let port = u16::try_from(10_000 + (process / 200 + count / 256 * 1000) % 20_000).unwrap();
-    (format!("127.{}.{}", 16 + process % 200, count % 256), port)
+    (format!("127.{}.{}", 16 + crate::slot::slot(), count % 256), port)
 }
 
 fn user(line: &str) -> Option<String> {

@@ -3,6 +3,12 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
+#[macro_use]
+#[path = "../common/tools.rs"]
+mod tools;
+#[path = "../common/slot.rs"]
+mod slot;
+
 #[expect(dead_code, reason = "these stories use a part of it")]
 #[path = "../common/cluster.rs"]
 mod cluster;
@@ -132,7 +138,7 @@ impl Heritage {
 
     /// A program has kept a certificate in the HSM, if the release could.
     fn has_certificate(&self, folder: &str) {
-        if !self.path("data/certificate").exists() {
+        if !self.path("data/certificate").exists() || !tools::has("pkcs11-tool") {
             return;
         }
         let server = json!({ "hostname": self.address, "port": 2225, "enable": true });
@@ -243,7 +249,7 @@ fn an_hsm_on_port_2223_is_reached_through_the_clients_file() {
 }
 
 #[test]
-fn a_library_program_of_the_first_release_lists_users() {
+fn library_programs_of_earlier_releases_list_users_and_create_a_key() {
     let left = Heritage::of(RELEASES[0]);
     let daemon = left.run("cluster");
     let runtime = tokio::runtime::Runtime::new().unwrap();
@@ -251,6 +257,8 @@ fn a_library_program_of_the_first_release_lists_users() {
     let (willing, users) = runtime.block_on(library::list_users(&config)).unwrap();
     assert!(willing, "a rehearsal has no reply");
     assert_eq!(users, ["admin", "app_user", "olivia", "alice", "bob"]);
+    let created = library::make_key_91ca691::make_key(&config, "alice", "crypto123".to_owned());
+    assert_eq!(runtime.block_on(created).unwrap().copies.holders(), [0]);
     stop(daemon);
 }
 

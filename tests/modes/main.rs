@@ -2,6 +2,9 @@
 //! as JSON.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
+#[path = "../common/slot.rs"]
+mod slot;
+
 mod canary;
 #[path = "../common/cluster.rs"]
 #[expect(dead_code, reason = "the stories of the single modes need more")]

@@ -2,6 +2,9 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
+#[path = "../common/slot.rs"]
+mod slot;
+
 #[path = "../common/test_keys.rs"]
 mod test_keys;
 mod workplace;

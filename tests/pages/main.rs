@@ -12,6 +12,8 @@
 mod console;
 mod page;
 mod play;
+#[path = "../common/tools.rs"]
+mod tools;
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -35,9 +37,18 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("cargo bench --bench speed", "takes minutes, and programs that this test does not install"),
     ("benches/first-prompt HEAD", "takes minutes"),
     ("benches/first-prompt --tests HEAD", "takes minutes"),
-    ("cargo install --path . --root /opt/cloudhsm", "changes the machine"),
-    ("AWS_LC_SYS_NO_JITTER_ENTROPY=1 cargo install --locked --git \"$REPOSITORY\"", "changes the machine"),
-    ("packaging/build-deb", "takes minutes and root; .ci/run runs it"),
+    ("cargo install --locked --path . --root ~/.local", "changes the machine"),
+    ("mkdir -p ~/.local/lib && cp target/release/libcloudhsm_pkcs11.so ~/.local/lib/", "changes the machine"),
+    ("packaging/release --native", "takes minutes; the release workflow runs it"),
+    ("sudo yum install ./target/dist/*.x86_64.rpm", "changes the machine"),
+    ("sudo apt-get install ./target/dist/*_amd64.deb", "packaging/try-deb installs it"),
+    ("python3 -m venv .venv && . .venv/bin/activate", "packaging/try installs the wheel"),
+    ("pip install target/dist/*x86_64.whl", "packaging/try installs the wheel"),
+    (
+        "mkdir -p ~/cloudhsm && tar -xzf target/dist/*-linux-x86_64.tar.gz -C ~/cloudhsm --strip-components 1",
+        "packaging/try unpacks it",
+    ),
+    ("export PATH=\"$HOME/cloudhsm/bin:$PATH\"", "the programs under test are in the path already"),
     ("packaging/build-image", "takes minutes and root; .ci/run runs it"),
     ("docker load --input cloudhsm-mgmt-util-image.tar", "packaging/try-image does this with podman"),
     (
@@ -68,10 +79,26 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("examples/recovery/with-aws.sh", "tests/aws/main.rs runs it"),
     ("fuzz/run wire -max_total_time=240", "takes minutes"),
     ("cargo install cargo-mutants --locked", "changes the machine"),
-    ("cargo mutants --re hsm/quorum.rs", "takes an hour"),
+    ("cargo mutants --re crates/hsm/src/quorum.rs", "takes an hour"),
     ("cargo mutants --re cmu/change.rs -- --test binaries --test strangers --test terminal", "takes an hour"),
     ("git diff main >target/change.diff", "a clone for tests has no main"),
     ("cargo mutants --in-diff target/change.diff", "takes minutes"),
+];
+
+/// A page whose commands contain this text needs this tool of tests/tools.txt.
+const TOOLS: &[(&str, &str)] = &[
+    ("aws cloudhsmv2", "aws"),
+    ("curl ", "curl"),
+    ("-engine ", "engine"),
+    ("expect ", "expect"),
+    ("keytool ", "java"),
+    ("jq ", "jq"),
+    ("nginx ", "nginx"),
+    ("p11tool ", "p11tool"),
+    ("pkcs11-tool ", "pkcs11-tool"),
+    ("python3 ", "python"),
+    ("pytest ", "pytest"),
+    ("ssh-", "ssh"),
 ];
 
 /// A page, and what holds of its output.
@@ -113,7 +140,13 @@ fn main() {
 
 fn story(number: usize, page: Page) -> Trial {
     Trial::test(page.path.clone(), move || {
-        let printed = play::play(number, &page, |line| NOT_RUN.iter().all(|(except, _)| *except != line));
+        let runs = |line: &str| NOT_RUN.iter().all(|(except, _)| *except != line);
+        let lines = || page.blocks.iter().flat_map(|block| block.script.lines()).filter(|line| runs(line));
+        let uses = |word| lines().any(|line| line.contains(word));
+        if TOOLS.iter().any(|(word, tool)| uses(word) && !tools::has(tool)) {
+            return Ok(());
+        }
+        let printed = play::play(number, &page, runs);
         for (block, printed) in page.blocks.iter().zip(&printed) {
             if let Some(shown) = &block.shown {
                 shows(shown, printed)?;

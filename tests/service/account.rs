@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::process::{self, Command};
+use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ pub(crate) struct Desk {
 /// Below those that the system gives away by itself, and no other desk's.
 pub(crate) fn unused_port() -> u16 {
     static COUNT: AtomicU32 = AtomicU32::new(0);
-    let desk = 16 * process::id() + COUNT.fetch_add(1, Ordering::Relaxed);
+    let desk = 100 * crate::slot::slot() + COUNT.fetch_add(1, Ordering::Relaxed);
     u16::try_from(10_000 + desk % 20_000).unwrap()
 }
 

@@ -2,6 +2,9 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
+#[path = "../common/slot.rs"]
+mod slot;
+
 mod account;
 mod deaths;
 mod hsm_types;

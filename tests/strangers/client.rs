@@ -77,7 +77,7 @@ pub(crate) fn socket_address(cluster: &Cluster, node: u32) -> SocketAddr {
 pub(crate) fn allows_files(needed: u64) -> bool {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     if maximum.is_some_and(|hard| hard < needed) {
-        println!("not tried: the hard limit on open files is below {needed}");
+        crate::tools::skip(&format!("the hard limit on open files is below {needed}"));
         return false;
     }
     if current.is_some_and(|soft| soft < needed) {

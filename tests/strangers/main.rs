@@ -9,6 +9,11 @@
     reason = "a test fails by panicking, prints its figures, and uses a part of what other tests need"
 )]
 
+#[path = "../common/slot.rs"]
+mod slot;
+#[path = "../common/tools.rs"]
+mod tools;
+
 #[path = "../common/cluster.rs"]
 mod cluster;
 #[path = "../common/process.rs"]

@@ -23,7 +23,7 @@ pub(crate) struct Cluster {
 fn net() -> String {
     static COUNT: AtomicUsize = AtomicUsize::new(0);
     let cluster = COUNT.fetch_add(1, Ordering::SeqCst);
-    format!("127.{}.{}.0", 77 + cluster, std::process::id() % 250)
+    format!("127.{}.{cluster}.0", 16 + crate::slot::slot())
 }
 
 impl Cluster {

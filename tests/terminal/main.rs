@@ -7,6 +7,12 @@
     reason = "a test fails by panicking"
 )]
 
+#[macro_use]
+#[path = "../common/tools.rs"]
+mod tools;
+#[path = "../common/slot.rs"]
+mod slot;
+
 mod cluster;
 mod comparing;
 mod completion;
@@ -314,7 +320,7 @@ fn ctrl_z_gives_the_terminal_to_the_shell_and_fg_takes_it_back() {
 
 #[test]
 fn a_real_expect_script_runs_at_any_typing_speed() {
-    must_be_installed("expect");
+    needs!("expect");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/expect/session.exp");
     for speed in ["at once", "steadily", "like a person"] {
         let mut command = Command::new("expect");
@@ -330,6 +336,7 @@ fn a_real_expect_script_runs_at_any_typing_speed() {
 
 #[test]
 fn a_real_pexpect_script_runs() {
+    needs!("python");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/expect/session.py");
     let state = tempfile::tempdir().unwrap();
     let mut command = Command::new("python3");

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::session::{PROMPT, Session, console, must_be_installed};
+use crate::session::{PROMPT, Session, console};
 
 /// By which the console asks whether there is a terminal, and the terminal's answer.
 const ARE_YOU_THERE: &str = "\x1b[5n";
@@ -57,7 +57,7 @@ fn who_made_the_terminal_is_a_program_however_it_types() {
 
 #[test]
 fn a_real_expect_script_in_a_shell_is_a_program_at_any_typing_speed() {
-    must_be_installed("expect");
+    needs!("expect");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/expect/shell.exp");
     for speed in ["at once", "steadily", "like a person"] {
         let mut command = Command::new("expect");

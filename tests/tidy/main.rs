@@ -41,6 +41,17 @@ fn only_consoles_and_programs_write_to_standard_streams() {
     }
 }
 
+/// cargo-mutants ignores a pattern that matches no file.
+#[test]
+fn the_files_to_mutate_exist() {
+    let config = fs::read_to_string(".cargo/mutants.toml").unwrap();
+    let patterns: Vec<_> = config.split('"').filter(|word| word.ends_with(".rs")).collect();
+    assert!(!patterns.is_empty());
+    for pattern in patterns {
+        assert!(Path::new(pattern.trim_end_matches("**/*.rs")).exists(), "{pattern}");
+    }
+}
+
 /// Clippy counts the lines of functions.
 #[test]
 fn files_are_short() {

@@ -96,6 +96,7 @@ fn only_clients_with_a_certificate_connect_once_that_is_required() {
 
 #[test]
 fn client_certificates_of_version_1_work_in_all_front_ends() {
+    needs!("pkcs11-tool");
     let desk = Desk::new(2);
     let home = desk.home.path();
     for name in ["ca", "direct", "chained", "forged", "rogue"] {

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use super::{ALICE, Desk};
 use crate::cluster::Cluster;
-use crate::process::{Ended, cli, must_be_installed, run};
+use crate::process::{Ended, cli, run};
 
 /// Runs a script on a cluster, with the programs under test in the path.
 fn script(cluster: &Cluster, name: &str, arguments: &[&str], variables: &[(&str, &str)]) -> Ended {
@@ -19,7 +19,7 @@ fn script(cluster: &Cluster, name: &str, arguments: &[&str], variables: &[(&str,
 
 #[test]
 fn a_new_cluster_gets_its_first_key() {
-    must_be_installed("jq");
+    needs!("jq");
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
     let passwords = [("ADMIN_PASSWORD", "officer123"), ("APP_PASSWORD", "crypto123")];
@@ -31,6 +31,7 @@ fn a_new_cluster_gets_its_first_key() {
 
 #[test]
 fn keys_are_found_page_by_page() {
+    needs!("jq", "python");
     let desk = Desk::new(1);
     let mut session = desk.session();
     session.log_in(ALICE);

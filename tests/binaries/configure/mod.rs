@@ -75,7 +75,7 @@ fn what_is_not_json_stays_but_is_reported() {
 
 #[test]
 fn jq_sees_no_change_but_the_intended_ones() {
-    must_be_installed("jq");
+    needs!("jq");
     let files = Files::new();
     let before = [sorted(&files.client), sorted(&files.console)];
     files.configure(&["-a", "10.7.7.7", "--port", "3000"]).with_code(0);
