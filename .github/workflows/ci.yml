@@ -9,4 +9,25 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-nextest,cargo-deny@0.20.2
+      - name: Allow the user namespaces that some tests need
+        run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
+  # The test suite needs Linux. This is the first session, a transcript, a cluster on ports of 127.0.0.1, and a signature.
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - run: cargo build --locked && echo "$PWD/target/debug" >> "$GITHUB_PATH"
+      - run: cloudhsm_mgmt_util --dev 3 < examples/first_session.txt
+      - run: cloudhsm_mgmt_util check examples/runbook.transcript
+      - run: |
+          hsmd cluster init --nodes 3 --dir /tmp/cluster --host 127.0.0.1 --port 22250
+          hsmd run /tmp/cluster &
+          hsmd wait /tmp/cluster
+          cloudhsm_mgmt_util /tmp/cluster/cloudhsm_mgmt_util.cfg < examples/first_session.txt
+          kill $!
+      - run: cc -o target/sign packaging/sign.c && hsmd exec -- target/sign target/debug/libcloudhsm_pkcs11.dylib

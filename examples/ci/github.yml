@@ -15,9 +15,13 @@ jobs:
         with:
           path: ~/cloudhsm
           key: cloudhsm-${{ runner.os }}-${{ hashFiles('cloudhsm/Cargo.lock', 'cloudhsm/src/**', 'cloudhsm/crates/**') }}
-      - name: Build the programs
+      - name: Build the programs and the library
         if: steps.programs.outputs.cache-hit != 'true'
-        run: cargo install --locked --path cloudhsm --root ~/cloudhsm
+        working-directory: cloudhsm
+        run: |
+          cargo build --locked --release
+          cargo install --locked --path . --root ~/cloudhsm
+          install -D --mode 644 --target-directory ~/cloudhsm/lib target/release/libcloudhsm_pkcs11.so
       - name: Find the programs
         run: echo ~/cloudhsm/bin >> "$GITHUB_PATH"
       - name: Start two HSMs

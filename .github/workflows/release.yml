@@ -1,0 +1,27 @@
+# Builds and tests the packages of a tag, and attaches them to a draft release.
+name: release
+on:
+  push:
+    tags: ["v*"]
+permissions:
+  contents: write
+jobs:
+  release:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - run: packaging/release
+      - name: Check that the tag names this version
+        run: test -e "target/dist/cloudhsm-mgmt-util-${GITHUB_REF_NAME#v}-linux-x86_64.tar.gz"
+      - name: Test the packages for x86_64
+        run: |
+          packaging/try target/dist/*{x86_64,amd64}*
+          packaging/try-deb target/dist/*amd64.deb
+      - name: Test the packages for arm64
+        run: |
+          sudo apt-get install -y --no-install-recommends qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross
+          RUN='qemu-aarch64 -L /usr/aarch64-linux-gnu' CC=aarch64-linux-gnu-gcc packaging/try target/dist/*{aarch64,arm64}*
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." target/dist/*
+        env:
+          GH_TOKEN: ${{ github.token }}

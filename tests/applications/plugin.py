@@ -1,0 +1,55 @@
+"""Tests of the pytest plugin itself; pytest.rs runs them."""
+
+from pathlib import Path
+
+import pytest
+
+from pytest_cloudhsm import Cluster, ClusterError, ClusterWarning, start_cluster
+
+pytest_plugins = ["pytester"]
+
+
+def test_a_cluster_is_deleted_even_if_the_test_fails() -> None:
+    with pytest.raises(KeyError), start_cluster() as cluster:
+        directory = Path(cluster.env["CLOUDHSM_CLUSTER_DIR"])
+        assert directory.exists()
+        raise KeyError
+    assert not directory.exists()
+
+
+def test_a_failed_start_is_explained() -> None:
+    with pytest.raises(ClusterError, match="hsm9"), start_cluster(hsm_type="hsm9"):
+        pass
+
+
+def test_a_wrong_fault_is_explained(cloudhsm: Cluster) -> None:
+    with pytest.raises(ClusterError, match="there is no server 2"):
+        cloudhsm.fault("server 2 is down")
+
+
+def test_what_aws_would_reject_is_a_warning() -> None:
+    generate = "singlecmd loginHSM -u CU -s app -p password1 genSymKey -l k -t 21 -s 24".split()
+    with pytest.warns(ClusterWarning, match="3DES"), start_cluster() as cluster:
+        cluster.run("key_mgmt_util", cluster.console_config, *generate)
+
+
+def test_markers_override_the_configuration_and_variables_are_restored(pytester: pytest.Pytester) -> None:
+    pytester.makeini("[pytest]\ncloudhsm_nodes = 1\ncloudhsm_setup = users.txt\nfilterwarnings = error")
+    pytester.maketxtfile(users="createUser CU bob crypto123\n")
+    pytester.makepyfile("""
+        import os, pytest
+
+        def servers(cluster):
+            return cluster.run("cloudhsm_mgmt_util", cluster.console_config, input="quit").count("Connected to server")
+
+        def test_session(cloudhsm_session):
+            assert (servers(cloudhsm_session), os.environ["CLOUDHSM_PIN"]) == (1, "bob:crypto123")
+
+        @pytest.mark.cloudhsm(nodes=3, setup=None)
+        def test_marked(cloudhsm):
+            assert (servers(cloudhsm), os.environ["CLOUDHSM_PIN"]) == (3, "app:password1")
+
+        def test_restored(cloudhsm_session):
+            assert os.environ["CLOUDHSM_CONFIG_FILENAME"] == cloudhsm_session.env["CLOUDHSM_CONFIG_FILENAME"]
+    """)
+    pytester.runpytest_subprocess("-p", "pytest_cloudhsm").assert_outcomes(passed=3)
