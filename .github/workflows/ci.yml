@@ -23,11 +23,11 @@ jobs:
       - uses: actions/checkout@v5
       - run: cargo build --locked && echo "$PWD/target/debug" >> "$GITHUB_PATH"
       - run: cloudhsm_mgmt_util --dev 3 < examples/first_session.txt
-      - run: cloudhsm_mgmt_util check examples/runbook.transcript
+      - run: cloudhsm_mgmt_util check --dev 2 examples/runbook.transcript
       - run: |
           hsmd cluster init --nodes 3 --dir /tmp/cluster --host 127.0.0.1 --port 22250
           hsmd run /tmp/cluster &
           hsmd wait /tmp/cluster
           cloudhsm_mgmt_util /tmp/cluster/cloudhsm_mgmt_util.cfg < examples/first_session.txt
           kill $!
-      - run: cc -o target/sign packaging/sign.c && hsmd exec -- target/sign target/debug/libcloudhsm_pkcs11.dylib
+      - run: cc -std=gnu17 -o target/sign packaging/sign.c && hsmd exec -- target/sign target/debug/libcloudhsm_pkcs11.dylib
