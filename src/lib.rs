@@ -50,7 +50,8 @@
 //!   read that. `common` has parts that the commands of both share, and [`session`] what they work with.
 //! * [`console`]: where lines come from and text goes. [`foreign`] keeps text of others from controlling a terminal.
 //! * [`key_file`] reads and writes keys in PEM. [`signing`] is for officers, who sign outside the console. [`transcript`] plays and records sessions.
-//! * [`dev`] runs HSMs inside the console, [`configure`] writes configuration files, and [`generate`] makes completions and
+//! * [`dev`] runs HSMs inside the console, and [`testbed`] prepares them for a test. [`command_log`] is the input for
+//!   translating programs. [`configure`] writes configuration files, and [`generate`] makes completions and
 //!   manual pages.
 //! * [`arguments`] reads the command line, and keeps its passwords out of the list of processes.
 //! * Small words that several share: [`outcome`], how a command ended; [`waiting`], how long it takes; [`plural`], for one or
@@ -64,6 +65,7 @@ pub mod arguments;
 pub mod cli;
 pub mod cmu;
 pub mod command;
+pub mod command_log;
 mod common;
 pub mod configure;
 pub mod console;
@@ -78,6 +80,7 @@ pub mod session;
 pub mod shell;
 pub mod signing;
 pub mod successor;
+pub mod testbed;
 pub mod transcript;
 pub mod translate;
 pub mod waiting;

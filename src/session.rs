@@ -8,10 +8,14 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
+use crate::command_log::CommandLog;
 use crate::console::Console;
+use crate::outcome::Outcome;
 use crate::waiting::watched;
-use client::cluster::{Cluster, Dial};
+use client::cluster::{Cluster, Dial, proven_users};
 use client::interrupt::Interrupt;
+use protocol::user::UserId;
+use wire::Limits;
 
 /// The part of a session that does not depend on its commands. It blocks while the cluster waits: a person or a script does
 /// one thing at a time.
@@ -22,6 +26,8 @@ pub struct SessionCore<'a> {
     pub cluster: Cluster,
     /// Raised by Ctrl-C while the cluster waits.
     pub interrupt: Interrupt,
+    /// Where the commands are logged for `translate`.
+    pub log: CommandLog,
     runtime: Rc<Runtime>,
     name: fn(usize, &Dial) -> String,
 }
@@ -35,7 +41,24 @@ impl<'a> SessionCore<'a> {
         runtime: Rc<Runtime>,
         name: fn(usize, &Dial) -> String,
     ) -> Self {
-        Self { console, cluster, interrupt, runtime, name }
+        Self { console, cluster, interrupt, log: CommandLog::default(), runtime, name }
+    }
+
+    /// Logs a command that has run, with the users whom its arguments name by id on this server. `line` has no password.
+    pub(crate) fn log_command(
+        &mut self,
+        name: &str,
+        line: &str,
+        outcome: Outcome,
+        (server, ids): (usize, &[UserId]),
+    ) {
+        let dial = self.cluster.servers().get(server).map(|server| Dial::clone(&server.dial()));
+        let dials = Vec::from_iter(dial.filter(|_| !ids.is_empty()));
+        let lists = self.runtime.block_on(proven_users(&dials, Limits::default().call));
+        for user in lists.into_iter().flatten().flatten().filter(|user| ids.contains(&user.id)) {
+            self.log.note(&format!("# user {} is {} {}", user.id, user.user_type, user.name));
+        }
+        self.log.write(name, line, outcome);
     }
 
     /// Runs work on the cluster to its end; meanwhile the console can show which HSMs it waits for.

@@ -17,7 +17,9 @@ use cloudhsm::console::{self, Console};
 use cloudhsm::dev::{Dev, Faults};
 use cloudhsm::generate::{Artifact, ManualSection, generate};
 use cloudhsm::outcome::Outcome;
-use cloudhsm::shell::{self, OnError, Operator};
+use cloudhsm::shell::{self, OnError, Operator, Tool};
+use cloudhsm::testbed::Piped;
+use cloudhsm::translate::proof::SCRATCH;
 use files::config::Pkcs11Config;
 use protocol::Secret;
 use tokio::runtime::Builder;
@@ -27,9 +29,9 @@ use zeroizing_alloc::ZeroAlloc;
 #[global_allocator]
 static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 
-/// Manages the users and keys of a CloudHSM cluster, one command for each call
+/// Manages the users and keys of a CloudHSM cluster
 ///
-/// Every answer is a JSON object on standard output; questions go to standard error.
+/// Each command prints one JSON object on standard output; prompts go to standard error.
 #[derive(Parser)]
 #[command(name = "cloudhsm-cli", version, after_help = MORE, arg_required_else_help = true)]
 #[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]))]
@@ -39,7 +41,7 @@ struct Arguments {
     #[arg(long, value_name = "FILE", global = true, value_hint = clap::ValueHint::FilePath)]
     config: Option<PathBuf>,
 
-    /// Use the development cluster in this folder; it is created if there is none, and started if it does not run
+    /// Use the development cluster in this directory; it is created and started if necessary
     #[arg(long, value_name = "DIR", conflicts_with = "config", value_hint = clap::ValueHint::DirPath)]
     dev_dir: Option<PathBuf>,
 
@@ -54,7 +56,7 @@ struct Arguments {
     #[arg(long, value_name = "CLUSTER_ID", global = true)]
     cluster_id: Option<String>,
 
-    /// Change users, quorum values and mTLS even though an HSM does not answer
+    /// Change users, quorum values and mTLS even if an HSM is unreachable
     #[arg(long, global = true)]
     allow_unreachable: bool,
 
@@ -115,7 +117,10 @@ fn main() -> ExitCode {
             .and_then(|made| console::put(&made))
             .map_err(|error| (1, error.to_string()))
             .map(|()| 0),
-        (None, true) => run(arguments),
+        (None, true) => match env::var_os(SCRATCH) {
+            Some(directory) => files::with_scratch(Path::new(&directory), || run(arguments)),
+            None => run(arguments),
+        },
         (None, false) => Err(wrong("a command is missing; --help lists them")),
     };
     console::exit(PROGRAM, ran)
@@ -127,6 +132,7 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
     // Before the connections, which take time: what is typed until now is echoed twice.
     let mut console = open(is_interactive, &interrupt).map_err(wrong)?;
     let (members, dev) = members(&arguments)?;
+    let piped = Piped::attach(console.as_mut(), Tool::Cli, dev, Faults::None);
     let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(wrong)?);
     let usual = arguments.cluster_id.clone();
     let mut session = Session::with_settings(console.as_mut(), members, usual, interrupt.clone(), runtime)
@@ -141,9 +147,7 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
             shell::run(&mut session, OnError::Continue).report(PROGRAM, operator)
         }
     };
-    if let Some(dev) = dev {
-        dev.stop_after_others(console::report, || interrupt.is_raised());
-    }
+    piped.stop(|| interrupt.is_raised()).map_err(wrong)?;
     if let Some(signal) = console.ended_by() {
         console::end_by(signal);
     }
@@ -162,10 +166,9 @@ fn open(is_interactive: bool, interrupt: &Interrupt) -> io::Result<Box<dyn Conso
 /// The configured clusters, or a development cluster.
 fn members(arguments: &Arguments) -> Result<(Vec<Cluster>, Option<Dev>), ExitError> {
     if arguments.dev.is_some() || arguments.dev_dir.is_some() {
-        let mut dev =
-            Dev::start_as(arguments.kind, arguments.dev, arguments.dev_dir.as_deref(), Faults::None)
-                .map_err(wrong)?;
-        let dials = std::mem::take(&mut dev.dials);
+        let dev = Dev::start_as(arguments.kind, arguments.dev, arguments.dev_dir.as_deref(), Faults::None)
+            .map_err(wrong)?;
+        let dials = dev.dials.clone();
         return Ok((vec![(None, Settings::of_all(dials))], Some(dev)));
     }
     let named = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);

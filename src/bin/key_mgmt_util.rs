@@ -13,6 +13,7 @@ use client::cluster::{Cluster, Dial, members, unlisted};
 use client::interrupt::Interrupt;
 use cloudhsm::arguments::arguments;
 use cloudhsm::command::Known;
+use cloudhsm::command_log::CommandLog;
 use cloudhsm::configure::advice;
 use cloudhsm::console::{self, Language, Lines, Output};
 use cloudhsm::dev::{Dev, Faults};
@@ -20,7 +21,8 @@ use cloudhsm::generate::{Artifact, ManualSection, generate};
 use cloudhsm::kmu::{Build, COMMANDS, Session, Single, list_commands, start_up};
 use cloudhsm::outcome::Outcome;
 use cloudhsm::plural::counted;
-use cloudhsm::shell::{self, OnError, Operator, Prompt, for_command_line};
+use cloudhsm::shell::{self, OnError, Operator, Prompt, Tool, for_command_line};
+use cloudhsm::testbed::Piped;
 use files::config::{Config, KeyConfig};
 use files::without_number;
 use hsmd::faults::Direction;
@@ -32,7 +34,7 @@ use zeroizing_alloc::ZeroAlloc;
 #[global_allocator]
 static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 
-/// Makes and manages the keys of a CloudHSM cluster
+/// Creates and manages the keys of a CloudHSM cluster
 ///
 /// Reads commands from the terminal or, one per line, from standard input; `scriptfile` reads them from a file, and
 /// `singlecmd` runs one and exits. Diagnostics go to standard error; RUST_LOG=debug shows more.
@@ -41,7 +43,7 @@ static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 #[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]))]
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 struct Arguments {
-    /// Use the development cluster in this folder; it is created if there is none, and started if it does not run
+    /// Use the development cluster in this directory; it is created and started if necessary
     #[arg(long, value_name = "DIR")]
     dev_dir: Option<PathBuf>,
 
@@ -52,11 +54,11 @@ struct Arguments {
     #[command(flatten)]
     kind: cloudhsm::dev::TypeArguments,
 
-    /// Let this go wrong on purpose, such as 'server 1 dies after 2'; can be repeated
+    /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
     #[arg(long = "fault", value_name = "FAULT")]
     faults: Vec<Direction>,
 
-    /// Do not save the lines of this session for later ones
+    /// Do not save the command history
     #[arg(long)]
     no_history: bool,
 
@@ -131,14 +133,16 @@ Without CONFIG, /opt/cloudhsm/etc/cloudhsm_client.cfg is read.
 Before singlecmd, the word Cfm3Util or Cfm2Util is ignored.
 
 Environment:
-  CLOUDHSM_KMU_BUILD  whose words the commands have: A (default), those of the guide, or B, those
-                      of the original's sessions from December 2020 on, such as \"Cluster Status:\"
+  CLOUDHSM_KMU_BUILD    the wording of the output: A (default), as in AWS's user guide, or B, as in
+                        AWS's builds from December 2020 on, such as \"Cluster Status:\"
+  CLOUDHSM_HINTS        off: print no hints after a failure on a terminal
+  CLOUDHSM_COMMAND_LOG  append the commands, without passwords, to this file for `translate`
 
 Exit codes, with commands from standard input, scriptfile or singlecmd:
     0  every command succeeded
     1  a command failed, or a new key is not on every HSM
     2  wrong usage or configuration
-  255  no server could be reached at the start, or the login of singlecmd failed";
+  255  no server was reachable at startup, or the login of singlecmd failed";
 
 /// The name in error messages.
 const PROGRAM: &str = "key_mgmt_util";
@@ -175,10 +179,16 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     let console = console::open_for(work.lines()?, Output::Text, language(), &interrupt, history.as_deref());
     let mut console = console.map_err(wrong)?;
     let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(wrong)?);
-    let target = open(arguments, config, &runtime)?;
+    let is_script =
+        matches!(work, Work::File(_)) || (matches!(work, Work::Session) && !console::is_at_terminal());
+    let faults = Faults::of_session(&arguments.faults, arguments.dev_dir.as_deref(), is_script);
+    let log = CommandLog::open(PROGRAM, config).map_err(wrong)?;
+    let target = open(arguments, config, faults, &runtime)?;
+    let piped = Piped::attach(console.as_mut(), Tool::Keys, target.dev, faults);
     let cluster = Cluster::new(target.dials, Limits::default(), interrupt.clone());
     let mut session = Session::new(console.as_mut(), cluster, target.minimum_nodes, interrupt, runtime);
     session.build = build;
+    session.log = log;
     let code = if start_up(&mut session) {
         if let Some((path, config)) = &target.listed {
             warn(&mut session, config, path);
@@ -187,9 +197,7 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     } else {
         NOT_STARTED
     };
-    if let Some(dev) = target.dev {
-        dev.stop_after_others(console::report, || session.interrupt.is_raised());
-    }
+    piped.stop(|| session.interrupt.is_raised()).map_err(wrong)?;
     if let Some(signal) = session.console.ended_by() {
         console::end_by(signal);
     }
@@ -282,9 +290,14 @@ struct Target {
     dev: Option<Dev>,
 }
 
-fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Result<Target, ExitError> {
+fn open(
+    arguments: &Arguments,
+    config: Option<&Path>,
+    faults: Faults,
+    runtime: &Runtime,
+) -> Result<Target, ExitError> {
     if arguments.dev.is_some() || arguments.dev_dir.is_some() {
-        return open_dev(arguments);
+        return open_dev(arguments, faults);
     }
     let path = config.unwrap_or(Path::new(DEFAULT_CONFIG));
     let no_config = |error| {
@@ -309,15 +322,14 @@ fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Resu
     Ok(Target { dials, minimum_nodes, listed, dev: None })
 }
 
-fn open_dev(arguments: &Arguments) -> Result<Target, ExitError> {
+fn open_dev(arguments: &Arguments, faults: Faults) -> Result<Target, ExitError> {
     let folder = arguments.dev_dir.as_deref();
-    let faults = Faults::of(&arguments.faults);
-    let mut dev = Dev::start_as(arguments.kind, arguments.dev.flatten(), folder, faults).map_err(wrong)?;
+    let dev = Dev::start_as(arguments.kind, arguments.dev.flatten(), folder, faults).map_err(wrong)?;
     if !dev.is_joined() {
         advise(dev.dials.len(), folder);
     }
     dev.direct_all(&arguments.faults, console::report).map_err(wrong)?;
-    Ok(Target { dials: std::mem::take(&mut dev.dials), minimum_nodes: 1, listed: None, dev: Some(dev) })
+    Ok(Target { dials: dev.dials.clone(), minimum_nodes: 1, listed: None, dev: Some(dev) })
 }
 
 /// Prints where users come from.

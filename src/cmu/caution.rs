@@ -28,8 +28,14 @@ pub(super) fn confirmed(session: &mut Session<'_>) -> Result<(), Stop> {
         Caution::Asked => CONTINUE.ask(console, tally),
     };
     match confirmed {
-        Ok(Confirmed::Yes) => Ok(()),
-        Ok(Confirmed::No) => Err(Stop::Declined),
+        Ok(Confirmed::Yes) => {
+            session.log.note("Do you want to continue(y/n)?y");
+            Ok(())
+        }
+        Ok(Confirmed::No) => {
+            session.log.note("Do you want to continue(y/n)?n");
+            Err(Stop::Declined)
+        }
         Err(Unanswered::NotExpected) => Err(Stop::NotExpected),
         Err(Unanswered::Interrupted) => Err(Stop::Interrupted),
         // A signal that ends the program ends the input, too.

@@ -134,6 +134,14 @@ impl<A: ?Sized> Table<A> {
         // A word that is wrong says more than one too many.
         given.surplus().map_or(Ok(action), |_| Err(Usage::TooMany))
     }
+
+    /// The users whom the arguments name by id.
+    pub(crate) fn user_ids(&self, command: &Command<A>, arguments: &str) -> Vec<protocol::user::UserId> {
+        let Ok(given) = Given::read(self.layout, command.arguments, arguments) else { return Vec::new() };
+        let lists =
+            given.values().filter(|(argument, _)| matches!(argument.kind, Kind::UserId | Kind::UserIds));
+        lists.flat_map(|(argument, _)| given.users(argument).unwrap_or_default()).collect()
+    }
 }
 
 /// Splits a line into its first word and the rest; `None` if it is blank. Lines are split at blanks only: quotes and

@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 
 use super::script::Script;
-use super::{Console, Input};
+use super::{Console, Input, OnComment};
 use crate::foreign::printed;
 use protocol::Secret;
 
@@ -50,6 +50,14 @@ impl<R: Read, Q: Write, W: Write> Console for Aside<R, Q, W> {
 
     fn expects_the_original(&self) -> bool {
         false
+    }
+
+    fn prints_only_answers(&self) -> bool {
+        true
+    }
+
+    fn on_comment(&mut self, listener: OnComment) {
+        self.script.on_comment(listener);
     }
 
     fn commence(&mut self) {

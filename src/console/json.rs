@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 
 use super::script::Script;
-use super::{Console, Input};
+use super::{Console, Input, OnComment};
 use crate::foreign::escaped;
 use protocol::Secret;
 
@@ -59,6 +59,10 @@ impl<R: Read, W: Write> Console for JsonConsole<R, W> {
         let line = make(&std::mem::take(&mut self.printed));
         let written = self.output.write_all(escaped(&line).as_bytes()).and_then(|()| self.output.flush());
         self.lost |= written.is_err();
+    }
+
+    fn on_comment(&mut self, listener: OnComment) {
+        self.script.on_comment(listener);
     }
 
     fn commence(&mut self) {

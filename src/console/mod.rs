@@ -99,6 +99,14 @@ pub trait Console {
         false
     }
 
+    /// Whether another program parses the output, so that prompts and usage errors stay out of it.
+    fn prints_only_answers(&self) -> bool {
+        false
+    }
+
+    /// Hands each comment of a script to `listener` from now on, when the script gets to it.
+    fn on_comment(&mut self, _listener: OnComment) {}
+
     /// Called before a command runs. Until the next line is read, a signal lets the command end and print what it has
     /// done, and ends the program then. The command's questions get no more answers.
     fn commence(&mut self) {}
@@ -290,6 +298,9 @@ pub struct Language {
     pub complete: Complete,
     pub hint: Hint,
 }
+
+/// Takes a comment of a script, and returns whether the script goes on.
+pub type OnComment = Box<dyn FnMut(&str) -> bool>;
 
 /// Whether a line can only be the answer to a question, and no command.
 pub type IsAnswer = fn(&str) -> bool;

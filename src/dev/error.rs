@@ -8,6 +8,7 @@ use crate::plural::counted;
 use files::config::ConfigError;
 use files::without_number;
 use hsmd::faults::StartError;
+use hsmd::provisioning::backup::BackupError;
 use hsmd::provisioning::init::InitError;
 use hsmd::storage::folder::FolderError;
 use protocol::ClusterType;
@@ -52,6 +53,12 @@ pub enum DevError {
     #[error("{}: the cluster there is {found}, not {wanted}", folder.display())]
     #[expect(missing_docs, reason = "the names say it")]
     OtherType { folder: PathBuf, found: ClusterType, wanted: ClusterType },
+    /// No backup could be taken for a clone.
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+    /// The HSM to clone has stopped.
+    #[error("the HSM is not running")]
+    NotRunning,
     /// The type lacks the mode.
     #[error(transparent)]
     Mode(#[from] NoSuchMode),

@@ -62,11 +62,24 @@ struct Hsms {
     directed: Vec<Directed>,
 }
 
+impl Hsms {
+    /// This may be called while a command waits for the servers, in which no other runtime can be waited for.
+    fn block_on<T: Send>(&self, work: impl Future<Output = T> + Send) -> Option<T> {
+        thread::scope(|scope| scope.spawn(|| self.threads.block_on(work)).join()).ok()
+    }
+}
+
 impl Faults {
     /// For those of a command line.
     #[must_use]
     pub fn of(directions: &[Direction]) -> Self {
         if directions.is_empty() { Self::None } else { Self::OnPurpose }
+    }
+
+    /// As [`of`](Self::of). A script on a cluster that is not kept may also bring directives.
+    #[must_use]
+    pub fn of_session(directions: &[Direction], folder: Option<&Path>, is_script: bool) -> Self {
+        if is_script && folder.is_none() { Self::OnPurpose } else { Self::of(directions) }
     }
 }
 
@@ -200,12 +213,8 @@ impl Dev {
     ///
     /// If there is no such server, or it cannot do it.
     pub fn direct(&self, direction: &Direction) -> Result<(), DirectError> {
-        let Role::Runs(Hsms { threads, directed, .. }, _) = &self.role else {
-            return Err(DirectError::Elsewhere);
-        };
-        // This may be called while a command waits for the servers, in which no other runtime can be waited for.
-        let obey = || threads.block_on(faults::obey(directed, direction));
-        thread::scope(|scope| scope.spawn(obey).join()).unwrap_or(Ok(()))
+        let Role::Runs(hsms, _) = &self.role else { return Err(DirectError::Elsewhere) };
+        hsms.block_on(faults::obey(&hsms.directed, direction)).unwrap_or(Err(DirectError::Elsewhere))
     }
 
     /// As [`stop`](Self::stop), but not before the other programs that use the HSMs have ended: `report` tells whoever
@@ -330,15 +339,14 @@ fn init_if_absent(
     if !is_absent_or_empty(folder) {
         return Ok(());
     }
-    let (nodes, names, vouching) = (nodes.unwrap_or(DEFAULT_NODES), Names::Numbered, Vouching::MadeHere);
     let mut options = init::Options::default();
     options.cluster_type = cluster_type;
-    init::cluster_with(
-        folder,
-        &NewCluster { nodes, net: NET, port: PORT, names, password_hash, vouching },
-        &options,
-    )
-    .map(drop)
+    init::cluster_with(folder, &new_cluster(nodes.unwrap_or(DEFAULT_NODES), NET, password_hash), &options)
+        .map(drop)
+}
+
+fn new_cluster(nodes: u32, net: Ipv4Addr, password_hash: HashCost) -> NewCluster {
+    NewCluster { nodes, net, port: PORT, names: Names::Numbered, password_hash, vouching: Vouching::MadeHere }
 }
 
 fn is_absent_or_empty(folder: &Path) -> bool {

@@ -1,44 +1,71 @@
-//! A development cluster for the child processes of a test run.
+//! A development cluster in a directory that its caller removes afterwards.
 
+use std::net::Ipv4Addr;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::{Dev, DevError, Faults, Role, TypeArguments, init_if_absent, socket};
+use super::{Dev, DevError, Faults, Role, TypeArguments, init_if_absent, new_cluster, socket};
+use hsm::Hsm;
 use hsmd::engine::Violations;
+use hsmd::provisioning::backup::Backup;
+use hsmd::provisioning::clone::clone_cluster;
 use hsmd::storage::settings::HashCost;
 use protocol::device::Member;
 
+/// The HSMs of a clone are named 127.0.2.1, 127.0.2.2 and so on.
+const CLONE_NET: Ipv4Addr = Ipv4Addr::new(127, 0, 2, 0);
+
 impl Dev {
-    /// Starts a cluster in a new directory that the caller removes afterwards, so its password hashes are cheap. Its HSMs
-    /// list each other by their real sockets, replicate keys, and count the requests that AWS would reject.
-    ///
-    /// # Errors
-    ///
-    /// If it cannot be created or started.
-    pub fn start_throwaway(
+    /// Starts a new cluster with cheap password hashes.
+    pub(crate) fn start_throwaway(
         kind: TypeArguments,
         nodes: u32,
         folder: &Path,
-        violations: &Arc<Violations>,
+        faults: Faults,
     ) -> Result<Self, DevError> {
         init_if_absent(folder, Some(nodes), kind.chosen()?, HashCost::LEAST)?;
-        let dev = Self::start(Some(nodes), Some(folder), Faults::None)?;
-        let Role::Runs(hsms, _) = &dev.role else { return Ok(dev) };
+        Self::start(Some(nodes), Some(folder), faults)
+    }
+
+    /// Starts a clone of the first HSM of this cluster, whose directory is `original`.
+    pub(crate) fn start_clone(
+        &self,
+        original: &Path,
+        nodes: u32,
+        folder: &Path,
+        faults: Faults,
+    ) -> Result<Self, DevError> {
+        let hsm = self.snapshots().into_iter().next().ok_or(DevError::NotRunning)?;
+        let backup = Backup::with(&original.join("hsm0"), hsm)?;
+        clone_cluster(folder, &new_cluster(nodes, CLONE_NET, HashCost::LEAST), &backup, None)?;
+        Self::start(Some(nodes), Some(folder), faults)
+    }
+
+    /// Makes the HSMs list each other by their real sockets, replicate keys, and count the requests that AWS would reject.
+    pub(crate) fn serve_programs(&self, violations: &Arc<Violations>) {
+        let Role::Runs(hsms, _) = &self.role else { return };
+        let members = self.members();
         hsms.threads.block_on(async {
             for (hsm, engine) in hsms.running.iter().filter_map(|hsm| Some((hsm, hsm.engine()?))) {
                 engine.count_violations(violations);
-                engine.set_members(dev.members()).await;
-                hsm.set_members(&dev.members());
+                engine.set_members(members.clone()).await;
+                hsm.set_members(&members);
             }
             hsms.running.iter().for_each(super::Running::follow_keys);
         });
-        Ok(dev)
+    }
+
+    /// The state of each HSM that this program runs.
+    pub(crate) fn snapshots(&self) -> Vec<Hsm> {
+        let Role::Runs(hsms, _) = &self.role else { return Vec::new() };
+        let engines = hsms.running.iter().filter_map(super::Running::engine);
+        engines.filter_map(|engine| hsms.block_on(engine.snapshot())?).collect()
     }
 
     /// The HSMs by the sockets on which they listen.
-    #[must_use]
-    pub fn members(&self) -> Vec<Member> {
-        let sockets = (0..).zip(self.dials.iter().filter_map(socket));
+    pub(crate) fn members(&self) -> Vec<Member> {
+        let nodes = self.snapshots().into_iter().map(|hsm| hsm.identity().node_id);
+        let sockets = nodes.zip(self.dials.iter().filter_map(socket));
         sockets
             .map(|(node_id, at)| Member { node_id, hostname: at.ip().to_string(), port: at.port() })
             .collect()

@@ -9,6 +9,19 @@ use crate::outcome::Outcome;
 
 /// Runs a line. An unknown command is named above the list of commands; wrong arguments print the command's page.
 pub fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
+    let outcome = run(session, line);
+    if session.log.is_on()
+        && let Some((word, arguments)) = split(line)
+        && let Ok(command) = COMMANDS.find(word)
+    {
+        let (line, ids) =
+            (format!("Command:  {}", COMMANDS.redact(line)), COMMANDS.user_ids(command, arguments));
+        session.log_command(command.name, &line, outcome, (0, &ids));
+    }
+    outcome
+}
+
+fn run(session: &mut Session<'_>, line: &str) -> Outcome {
     let Some((word, arguments)) = split(line) else { return Outcome::Done };
     let command = match COMMANDS.find(word) {
         Ok(command) => command,
@@ -29,11 +42,13 @@ pub fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
             }
             return match action.run(session) {
                 Ok(text) => {
+                    session.log.note_handles(&text);
                     session.console.list(&text);
                     Outcome::Done
                 }
                 Err(stop) => {
                     let (outcome, text) = (stop.outcome(), stop.into_text());
+                    session.log.note_handles(&text);
                     session.print(&text);
                     if outcome == Outcome::Failed {
                         let blame = blame(command.name, session, &text);

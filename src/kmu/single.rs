@@ -47,6 +47,11 @@ impl Single {
         Ok(Self { login, command: command.to_vec() })
     }
 
+    /// The login, if there is one, and the command.
+    pub(crate) fn lines(&self) -> impl Iterator<Item = String> {
+        self.login.iter().chain([&self.command]).map(|words| words.join(" "))
+    }
+
     /// Logs in and runs the command; `None` if the login failed.
     pub fn run(self, session: &mut Session<'_>) -> Option<Outcome> {
         session.logins = self.logins();

@@ -2,7 +2,7 @@
 
 use super::Shell;
 use crate::cli::{Command, Failure, Line, LineCommand, Session, read, text};
-use crate::console::{self, Console, Input};
+use crate::console::{Console, Input};
 use crate::outcome::Outcome;
 use client::Coverage;
 
@@ -40,13 +40,14 @@ impl Shell for Session<'_> {
             }
             Err((is_help, text)) => {
                 // Other programs read nothing but answers.
-                if is_help || console::is_at_terminal() {
+                let is_shown = is_help || !self.console.prints_only_answers();
+                if is_shown {
                     self.console.print(&text);
                 }
                 if !is_help {
                     self.console.blame(text.lines().next().unwrap_or_default());
                     let tip = text.lines().rev().find_map(|line| line.trim_start().strip_prefix("tip: "));
-                    if let Some(tip) = tip.filter(|tip| tip.contains("SDK 3") && !console::is_at_terminal()) {
+                    if let Some(tip) = tip.filter(|tip| tip.contains("SDK 3") && !is_shown) {
                         self.console.hint(tip);
                     }
                 }

@@ -24,7 +24,16 @@ impl Shell for Session<'_> {
     fn run_line(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
         let (name, outcome) = match COMMANDS.find(word) {
-            Ok(command) => (command.name, self.run(command, arguments)),
+            Ok(command) => {
+                let (prompt, server) = (Session::prompt(self), self.pinned.unwrap_or_default());
+                let outcome = self.run(command, arguments);
+                if self.log.is_on() {
+                    let (line, ids) =
+                        (prompt + &COMMANDS.redact(line), COMMANDS.user_ids(command, arguments));
+                    self.log_command(command.name, &line, outcome, (server, &ids));
+                }
+                (command.name, outcome)
+            }
             Err(unknown) => {
                 self.console.print(&format!("{unknown}\n"));
                 self.console.blame(&unknown.without_word());

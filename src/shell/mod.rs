@@ -8,6 +8,7 @@ mod ended;
 mod kmu;
 mod startup;
 mod stray;
+mod tool;
 
 use clap::ValueEnum;
 
@@ -18,6 +19,7 @@ use crate::outcome::Outcome;
 pub use ended::{Ended, Operator, code};
 pub use startup::start_up;
 pub use stray::{Prompt, for_command_line};
+pub use tool::Tool;
 
 /// A session that reads lines at a prompt.
 pub trait Shell {
@@ -49,7 +51,7 @@ pub enum OnError {
 }
 
 /// Runs commands until one ends the session or the input ends, then disconnects.
-pub fn run(shell: &mut impl Shell, on_error: OnError) -> Ended {
+pub fn run(shell: &mut (impl Shell + ?Sized), on_error: OnError) -> Ended {
     let mut ended = Ended::AllDone;
     while let Some(outcome) = step(shell) {
         let Some(this) = Ended::after(outcome) else { break };
@@ -68,7 +70,7 @@ pub fn run(shell: &mut impl Shell, on_error: OnError) -> Ended {
 }
 
 /// Shows the prompt, reads a line and runs it; `None` at the end of input.
-pub fn step(shell: &mut impl Shell) -> Option<Outcome> {
+pub fn step(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
     shell.begin();
     let prompt = shell.prompt();
     let (above, prompt) = prompt.split_at(prompt.rfind('\n').map_or(0, |end| end.saturating_add(1)));

@@ -1,9 +1,12 @@
 //! The kinds of lines in a transcript.
 
-use crate::cmu::COMMANDS;
+use crate::shell::Tool;
+use crate::testbed::Directive;
+pub(super) use crate::testbed::directive as direction;
+use protocol::user::is_name;
 
 /// The questions of the tools while a command runs, without the blank that may follow.
-const QUESTIONS: [&str; 9] = [
+const QUESTIONS: [&str; 12] = [
     "Do you want to continue(y/n)?",
     "Retry/Ignore/Abort?(R/I/A):",
     "Retry/rollBack/Ignore?(R/B/I):",
@@ -12,6 +15,9 @@ const QUESTIONS: [&str; 9] = [
     "Re-enter password:",
     "Enter new password:",
     "Re-enter new password:",
+    "Confirm password:",
+    "Enter public key PEM file path:",
+    "Enter signed token file path (press enter if same as the unsigned token file):",
     "\t\tEnter the boolean attribute value (0 or 1):",
 ];
 
@@ -22,19 +28,30 @@ pub(super) const AS_SCRIPT: &str = "# questions: as in a script";
 const KEY_TOOL: &str = "Command:";
 
 /// The prompt of a line with a command, and the command.
-pub(super) fn command(line: &str) -> Option<(&str, &str)> {
+pub(crate) fn command(line: &str) -> Option<(&str, &str)> {
     if let Some(typed) = line.strip_prefix(KEY_TOOL) {
         return Some((KEY_TOOL, typed));
     }
     let end = line.find('>')?;
     let (name, _) = line.split_at(end);
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|digit| digit.is_ascii_digit());
-    let is_prompt = name == "aws-cloudhsm" || name.strip_prefix("server").is_some_and(is_number);
-    is_prompt.then(|| line.split_at(end.saturating_add(1)))
+    let is_console = name == "aws-cloudhsm" || name.strip_prefix("server").is_some_and(is_number);
+    let user = ["@original ", "@clone "].iter().find_map(|cluster| name.strip_suffix(cluster));
+    let is_cli = name == "aws-cloudhsm " || user.is_some_and(is_name);
+    (is_console || is_cli).then(|| line.split_at(end.saturating_add(1)))
+}
+
+/// The tool that has this prompt.
+pub(crate) fn tool_of(prompt: &str) -> Tool {
+    match prompt {
+        KEY_TOOL => Tool::Keys,
+        _ if prompt.ends_with(" >") => Tool::Cli,
+        _ => Tool::Console,
+    }
 }
 
 /// The question of a line with an answer, and the answer.
-pub(super) fn answer(line: &str) -> Option<(&str, &str)> {
+pub(crate) fn answer(line: &str) -> Option<(&str, &str)> {
     QUESTIONS.iter().find_map(|question| Some((*question, line.strip_prefix(question)?)))
 }
 
@@ -48,21 +65,16 @@ pub(super) fn is_remark(line: &str) -> bool {
     line.starts_with('#')
 }
 
-/// The direction in a remark.
-pub(super) fn direction(line: &str) -> Option<&str> {
-    line.strip_prefix("#! ")
-}
-
-pub(super) fn asks_for_password(question: &str) -> bool {
+pub(crate) fn asks_for_password(question: &str) -> bool {
     question.contains("password")
 }
 
 /// The line as it may be shown.
 pub(super) fn redacted(line: &str) -> String {
     match (command(line), answer(line)) {
-        (Some((prompt, typed)), _) => format!("{prompt}{}", COMMANDS.redact(typed)),
+        (Some((prompt, typed)), _) => format!("{prompt}{}", tool_of(prompt).redact()(typed)),
         (None, Some((question, _))) if asks_for_password(question) => question.to_owned(),
-        (None, _) => line.to_owned(),
+        (None, _) => Directive::redacted(line),
     }
 }
 

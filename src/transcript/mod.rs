@@ -6,17 +6,19 @@
 //! change.
 //!
 //! Four steps know nothing of each other: [`Saved`] reads what an editor has written, a [`Player`] types it,
-//! [`as_saved`] or [`with_wildcards`] finds what the console did otherwise, and [`diff()`] shows that. [`record`] makes a
-//! transcript of a script, which has no prompts.
+//! [`as_saved`] or [`with_wildcards`] finds what the console did otherwise, and [`diff()`] shows that. [`replay`] runs a file
+//! with sessions of any tool on a testbed, and [`record_script`] makes a transcript of a script, which has no prompts.
 
 mod advice;
 mod compare;
 mod diff;
-mod line;
+pub(crate) mod line;
 mod password;
 mod player;
 mod recorder;
 mod saved;
+mod scenario;
+mod section;
 mod start;
 
 use std::cell::RefCell;
@@ -25,7 +27,7 @@ use std::rc::Rc;
 use tokio::runtime::Runtime;
 
 use crate::cmu::{Caution, Session};
-use crate::shell::{self, OnError, Unreachable};
+use crate::shell::{self, OnError, Tool, Unreachable};
 use client::cluster::Cluster;
 use client::interrupt::Interrupt;
 
@@ -35,6 +37,7 @@ pub use password::{masked_passwords, typed_passwords};
 pub use player::{Player, Stage};
 use recorder::Recorder;
 pub use saved::{Kind, Saved};
+pub use scenario::{record_script, replay};
 
 /// A session that was played.
 pub struct Played {
@@ -77,7 +80,7 @@ pub fn play(
 /// Plays a script, as if it came from a pipe, and writes the session down as a transcript.
 #[must_use]
 pub fn record(script: &str, cluster: Cluster, interrupt: Interrupt, runtime: Rc<Runtime>) -> Played {
-    let mut recorder = Recorder::new(script, None);
+    let mut recorder = Recorder::new(script, Tool::Console, None);
     let text = recorder.text();
     run(Session::new(&mut recorder, cluster, interrupt, runtime), &text, &[]);
     recorder.finish()
@@ -96,7 +99,7 @@ pub fn record_on(
     interrupt: Interrupt,
     runtime: Rc<Runtime>,
 ) -> Result<Played, String> {
-    let mut recorder = Recorder::new(script, Some(&mut stage));
+    let mut recorder = Recorder::new(script, Tool::Console, Some(&mut stage));
     recorder.read_remarks();
     let text = recorder.text();
     let mut session = Session::new(&mut recorder, cluster, interrupt, runtime);
@@ -109,9 +112,7 @@ pub fn record_on(
 fn run(mut session: Session<'_>, text: &RefCell<String>, head: &[String]) {
     let before = text.borrow().len();
     let has_started = shell::start_up(&mut session, false, Unreachable::GiveUp);
-    let shown = text.borrow_mut().split_off(before);
-    let expected = start::expected(head, &shown);
-    text.borrow_mut().push_str(if expected.is_empty() && !has_started { &shown } else { &expected });
+    start::trim(&mut text.borrow_mut(), before, head, has_started);
     if has_started {
         shell::run(&mut session, OnError::Continue);
     }

@@ -1,8 +1,9 @@
 //! Passwords in files that people keep.
 
-use super::line::{answer, asks_for_password, command, is_remark};
-use crate::cmu::COMMANDS;
+use super::line::{answer, asks_for_password, command, is_remark, tool_of};
+use super::section::sections;
 use crate::command::PROMPTED;
+use crate::shell::Tool;
 
 /// The lines of a transcript in which a password is missing, as a terminal shows stars or nothing for it. Counted from 1.
 ///
@@ -12,7 +13,7 @@ pub fn masked_passwords(transcript: &str) -> Vec<usize> {
     let lines: Vec<&str> = transcript.lines().collect();
     let next = |at: usize| lines.get(at.saturating_add(1)).copied().unwrap_or_default();
     let is_masked = |(at, line): &(usize, &&str)| match (command(line), answer(line)) {
-        (Some((_, typed)), _) => has_stars(typed),
+        (Some((prompt, typed)), _) => has_stars(tool_of(prompt), typed),
         // After an Enter by mistake the question comes again.
         (None, Some((question, typed))) if asks_for_password(question) => {
             typed.trim().bytes().all(|letter| letter == b'*') && !next(*at).starts_with(question)
@@ -25,17 +26,32 @@ pub fn masked_passwords(transcript: &str) -> Vec<usize> {
 /// The lines of a script that have a password, or that ask for one, which is the next line then. Counted from 1.
 #[must_use]
 pub fn typed_passwords(script: &str) -> Vec<usize> {
-    let has_password = |line: &str| {
-        COMMANDS.redact(line) != line || line.split_ascii_whitespace().any(|word| word == PROMPTED)
+    let lines: Vec<&str> = script.lines().collect();
+    let mut found = Vec::new();
+    for section in sections(&lines) {
+        let (tool, body) = (section.target.0, section.body());
+        let lines = (section.body_offset()..).zip(body.lines());
+        found.extend(numbers(
+            lines.filter(|(_, line)| !is_remark(line.trim_start()) && has_password(tool, line)),
+        ));
+    }
+    found
+}
+
+fn has_password(tool: Tool, line: &str) -> bool {
+    let words: Vec<&str> = line.split_ascii_whitespace().collect();
+    let is_asked = match (tool, words.as_slice()) {
+        (Tool::Cli, ["login", ..] | ["cluster", "activate", ..]) => true,
+        (Tool::Cli, ["user", "create" | "change-password" | "change-mfa", ..]) => true,
+        (_, words) => words.contains(&PROMPTED),
     };
-    let lines = script.lines().enumerate();
-    numbers(lines.filter(|(_, line)| !is_remark(line.trim_start()) && has_password(line)))
+    is_asked || tool.redact()(line) != line
 }
 
 /// Whether stars stand where a command has its password.
-fn has_stars(typed: &str) -> bool {
+fn has_stars(tool: Tool, typed: &str) -> bool {
     let letters = typed.replace('*', "x");
-    let redacted = COMMANDS.redact(&letters);
+    let redacted = tool.redact()(&letters);
     let is_star = |word: &str| word.bytes().all(|letter| letter == b'*');
     typed
         .split_ascii_whitespace()

@@ -25,7 +25,7 @@ pub trait Stage {
 /// Plays a transcript.
 pub struct Player<S> {
     lines: Vec<String>,
-    is_script: bool,
+    pub(super) is_script: bool,
     /// How many lines were typed, shown or passed over.
     next: usize,
     unplayed: Vec<Unplayed>,
@@ -115,7 +115,7 @@ impl<S: Stage> Player<S> {
     /// Remembers a line that was to be played, and was not.
     fn give_up(&mut self, at: usize) {
         let Some(line) = self.lines.get(at) else { return };
-        if is_typed(line) || direction(line).is_some() {
+        if is_typed(line) || (is_remark(line) && direction(line).is_some()) {
             self.unplayed.push(Unplayed { number: at.saturating_add(1), line: redacted(line) });
         }
     }
@@ -126,7 +126,7 @@ impl<S: Stage> Player<S> {
         match self.stage.direct(direction) {
             Ok(shown) => self.text.borrow_mut().push_str(&shown),
             Err(why) => {
-                self.trouble.borrow_mut().get_or_insert_with(|| format!("#! {direction}: {why}"));
+                self.trouble.borrow_mut().get_or_insert_with(|| format!("{}: {why}", redacted(line)));
             }
         }
     }
@@ -141,7 +141,7 @@ impl<S: Stage> Player<S> {
         let (passed, typed) = lines.find_map(|(at, line)| Some((at, behind(line)?)))?;
         self.pass_over(passed);
         let line = self.rest().first()?;
-        debug_assert!(is_typed(line), "{prompt:?} is in no list of questions");
+        debug_assert!(is_typed(line) || prompt == CONTINUED, "{prompt:?} is in no list of questions");
         let shown = if prompt.ends_with(' ') { format!("{prompt}{typed}\n") } else { format!("{line}\n") };
         self.next = self.next.saturating_add(1);
         self.text.borrow_mut().push_str(&shown);
@@ -157,6 +157,9 @@ impl<S: Stage> Player<S> {
         }
     }
 }
+
+/// The prompt of `cloudhsm-cli` after a line that ends with a backslash.
+const CONTINUED: &str = "> ";
 
 /// The last line of a session that ends by `quit`.
 const GOODBYE: &str = "disconnecting from servers, please wait...";

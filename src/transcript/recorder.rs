@@ -4,20 +4,20 @@ use std::cell::{Cell, RefCell};
 use std::io::{self, Read, Sink};
 use std::rc::Rc;
 
-use super::line::{AS_SCRIPT, direction, is_remark};
+use super::line::{AS_SCRIPT, direction, is_remark, redacted};
 use super::{Played, Stage, Unplayed};
-use crate::cmu::{COMMANDS, is_answer};
-use crate::command::split;
 use crate::console::{Console, EchoedBy, Input, Script};
+use crate::shell::Tool;
 use protocol::Secret;
 
 /// Lets a [`Script`] take its lines as from a pipe, and writes them down behind the prompts.
 pub(super) struct Recorder<'a> {
+    tool: Tool,
     stage: Option<&'a mut dyn Stage>,
     /// The first direction that was not obeyed, and why.
     pub(super) trouble: Option<String>,
     /// Whether it has mattered that scripts are asked less.
-    was_asked_less: Cell<bool>,
+    pub(super) was_asked_less: Cell<bool>,
     script: Script<Feed, Sink>,
     lines: Vec<String>,
     /// How many lines the script has read.
@@ -39,16 +39,17 @@ struct Feed {
 }
 
 impl<'a> Recorder<'a> {
-    pub(super) fn new(script: &str, stage: Option<&'a mut dyn Stage>) -> Self {
+    pub(super) fn new(script: &str, tool: Tool, stage: Option<&'a mut dyn Stage>) -> Self {
         let lines: Vec<String> = script.lines().map(str::to_owned).collect();
         let read = Rc::default();
         let feed = Feed { lines: lines.clone(), read: Rc::clone(&read), rest: Vec::new() };
         Self {
+            tool,
             stage,
             trouble: None,
             was_asked_less: Cell::default(),
-            script: Script::new(feed, io::sink(), |line| COMMANDS.redact(line), EchoedBy::Console)
-                .skipping(is_answer),
+            script: Script::new(feed, io::sink(), tool.redact(), EchoedBy::Console)
+                .skipping(tool.is_answer()),
             lines,
             read,
             noted: 0,
@@ -96,16 +97,16 @@ impl<'a> Recorder<'a> {
             let line = line.trim_start();
             if is_remark(line) {
                 self.text.borrow_mut().push_str(&format!("{line}\n"));
-            } else if !line.is_empty() && !is_answer(line) {
-                self.unplayed.push(Unplayed { number, line: without_secrets(line) });
+            } else if !line.is_empty() && !self.tool.is_answer()(line) {
+                self.unplayed.push(Unplayed { number, line: without_secrets(self.tool, line) });
             }
             let Some(direction) = direction(line) else { continue };
             match self.stage.as_mut().map(|stage| stage.direct(direction)) {
                 Some(Ok(shown)) => self.text.borrow_mut().push_str(&shown),
                 Some(Err(why)) => {
-                    self.trouble.get_or_insert_with(|| format!("{line}: {why}"));
+                    self.trouble.get_or_insert_with(|| format!("{}: {why}", redacted(line)));
                 }
-                None => self.unplayed.push(Unplayed { number, line: line.to_owned() }),
+                None => self.unplayed.push(Unplayed { number, line: redacted(line) }),
             }
         }
         self.noted = self.noted.max(until);
@@ -126,9 +127,12 @@ impl<'a> Recorder<'a> {
 }
 
 /// A line that no command has taken may be a password, unless it names a command.
-fn without_secrets(line: &str) -> String {
-    let is_command = split(line).is_some_and(|(word, _)| COMMANDS.find(word).is_ok());
-    if is_command { COMMANDS.redact(line) } else { "an answer to no question".to_owned() }
+fn without_secrets(tool: Tool, line: &str) -> String {
+    if tool.command(line).is_some() || tool.accepts(line) {
+        tool.redact()(line)
+    } else {
+        "an answer to no question".to_owned()
+    }
 }
 
 fn by_ref(input: &Input<String>) -> Input<&str> {

@@ -1,8 +1,7 @@
 //! Transcripts as editors save them.
 
 use super::line::{command, is_remark};
-use crate::cmu::COMMANDS;
-use crate::command::split;
+use crate::shell::Tool;
 
 /// A text without what only its editor cares about.
 pub struct Saved {
@@ -50,9 +49,8 @@ impl Saved {
         let says_something = |line: &&str| !line.trim().is_empty() && !is_remark(line.trim_start());
         let mut lines = self.text.lines().filter(says_something).peekable();
         let first = lines.peek().copied().unwrap_or_default();
-        let has_prompt = |line: &str| command(line).is_some_and(|(prompt, _)| prompt.ends_with('>'));
-        let is_command = split(first).is_some_and(|(word, _)| COMMANDS.find(word).is_ok());
-        if lines.any(|line| has_prompt(line) || line.starts_with(CONNECTING)) {
+        let is_command = Tool::of(first).command(first).is_some() || Tool::Cli.accepts(first);
+        if lines.any(|line| command(line).is_some() || line.starts_with(CONNECTING)) {
             Kind::Transcript
         } else if is_command {
             Kind::Script
@@ -93,7 +91,7 @@ mod tests {
             ("Connecting to the server(s), it may take time\nfailed\n", Kind::Transcript),
             ("# A script.\n\n  listUsers\nquit\n", Kind::Script),
             ("# My notes\nSome text.\n", Kind::Other),
-            ("\nCommand:  listUsers\n", Kind::Other),
+            ("\nCommand:  listUsers\n", Kind::Transcript),
             ("# Nothing.\n", Kind::Other),
             ("", Kind::Other),
         ] {

@@ -4,12 +4,20 @@ use std::collections::HashMap;
 
 use super::compare::words;
 
+/// Leaves of a tool's startup text, from `start` on, what a transcript with this head should have. If the tool gave up, the
+/// reason stays.
+pub(super) fn trim(text: &mut String, start: usize, head: &[String], has_started: bool) {
+    let shown = text.split_off(start);
+    let expected = expected(head, &shown);
+    text.push_str(if expected.is_empty() && !has_started { &shown } else { &expected });
+}
+
 /// The text that a transcript with this head should have above its first prompt.
 ///
 /// People save a session with all, some or none of the lines at its start, and with lines above them that are not the
 /// console's: the shell's prompt, and notices on standard error. Those are theirs. From the first line on that the
 /// console prints, its lines are expected.
-pub(super) fn expected(head: &[impl AsRef<str>], shown: &str) -> String {
+fn expected(head: &[impl AsRef<str>], shown: &str) -> String {
     let lines: Vec<&str> = shown.split_inclusive('\n').collect();
     // From the last on: of equal lines the first one stays.
     let places: HashMap<String, usize> =

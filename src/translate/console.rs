@@ -1,161 +1,225 @@
 //! The rules for commands of the console.
 
 use super::line::Line;
-use super::words::{Words, attribute, role, with_user};
-use super::{New, State, gone};
+use super::source::Command;
+use super::state::{Origin, State, User, is_same};
+use super::words::{Words, attribute, role};
+use super::{New, gone};
+use crate::command_log::is_masked;
+use hsm::FIRST_PASSWORD;
 use protocol::user::UserType;
 
 /// More keys than any HSM holds: old commands list all.
 pub(super) const ALL_KEYS: &str = "20000";
 
-/// The commands that change nothing.
-const READING: [&str; 7] =
-    ["findAllKeys", "getAttribute", "getHSMInfo", "getKeyInfo", "getMValue", "listTokens", "listUsers"];
+/// The commands that ask whether to continue.
+pub(super) const CONFIRMED: [&str; 7] =
+    ["changePswd", "createUser", "registerQuorumPubKey", "setAttribute", "setMValue", "shareKey", "syncHSM"];
 
-pub(super) fn rule(name: &str, words: &Words<'_>, state: &mut State<'_>) -> New {
-    match (name, state.in_server_mode) {
-        ("exit", true) => {
-            state.in_server_mode = false;
-            return New::Needless("no command is for one server");
-        }
-        ("server", _) => {
-            state.in_server_mode = true;
-            return gone(name);
-        }
-        (_, true) if name != "quit" => return for_all(name, command(name, words, state)),
-        _ => {}
-    }
-    command(name, words, state)
-}
+/// The attributes, besides the label, that both tools change alike.
+const FLAGS: [&str; 10] = [
+    "decrypt",
+    "derive",
+    "destroyable",
+    "encrypt",
+    "sign",
+    "trusted",
+    "unwrap",
+    "verify",
+    "wrap",
+    "wrap-with-trusted",
+];
 
-/// In the place of a command for one server: what it reads can be read everywhere, what it changes must not be changed there.
-fn for_all(name: &str, new: New) -> New {
-    match new {
-        New::Same(lines) if READING.contains(&name) => {
-            New::Lost(lines, "it was for one server, and now tells of all".to_owned())
+pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> New {
+    let is_across = !state.servers.is_empty();
+    let needless = match name {
+        "server" | "exit" => {
+            state.pinned = words.value("server-number").and_then(|number| number.parse().ok());
+            "cloudhsm-cli has no server mode"
         }
-        New::Same(_) => New::Lost(Vec::new(), "it was for one server only".to_owned()),
-        other => other,
-    }
-}
-
-fn command(name: &str, words: &Words<'_>, state: &mut State<'_>) -> New {
-    let one = |line: Line| New::Same(vec![line]);
-    match name {
-        "loginHSM" | "createUser" | "changePswd" => with_password(name, words, state),
-        "logoutHSM" => {
-            state.login = None;
-            one(Line::new("logout"))
-        }
-        "deleteUser" => {
-            let user_type = UserType::parse(words.must("user-type"));
-            with_user(Line::new("user delete"), user_type, words.must("user-name"))
-                .map_or_else(|| gone(name), one)
-        }
-        "listUsers" => one(Line::new("user list")),
-        "getHSMInfo" => one(Line::new("cluster hsm-info")),
-        "findAllKeys" => {
-            let line = Line::new("key list").with("--max-items", ALL_KEYS);
-            if state.login == Some(UserType::Cu) {
-                return one(line);
+        "enable_e2e" => "connections are always encrypted",
+        "help" | "listAttributes" => "it only explained the old tool",
+        "loginHSM" if UserType::parse(words.must("user-type")) == UserType::PreCo => {
+            let password = command.inputs.first().map_or(words.must("password"), String::as_str);
+            if !words.must("user-name").eq_ignore_ascii_case("admin")
+                || !(password == FIRST_PASSWORD || is_masked(password))
+            {
+                state.lack("cluster activate logs in as admin, with the default password");
             }
-            New::Lost(
-                vec![line],
-                "an admin cannot list the keys of one user, and there is no hash".to_owned(),
-            )
+            state.login = Some((UserType::PreCo, "admin".to_owned()));
+            "cluster activate logs in by itself"
+        }
+        "logoutHSM" if is_across || state.login.as_ref().is_some_and(|login| login.0 == UserType::PreCo) => {
+            state.login = None;
+            "no login outlasts the session"
+        }
+        "syncUser" | "syncKey" => return New::Same(replicate(name, words, command, state)),
+        "quit" => return New::Same(vec![Line::new("quit")]),
+        _ => return New::Same(on_clusters(name, words, command, state)),
+    };
+    words.ignore_rest();
+    New::Needless(needless)
+}
+
+/// What is read on one server can be read on all. What is changed there must not be changed on all.
+fn on_clusters(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
+    let (lines, is_change) = match read(name, words, state) {
+        Some(lines) => (lines, false),
+        None => (change(name, words, command, state), name != "loginHSM" || state.servers.is_empty()),
+    };
+    if is_change && !lines.is_empty() && (state.pinned.is_some() || !state.servers.is_empty()) {
+        return state
+            .lack("it is for one server, or for two clusters; a new command is for one whole cluster");
+    }
+    if state.servers.is_empty() {
+        return lines;
+    }
+    if state.login.is_none() && name != "listUsers" {
+        state.lack("nobody is logged in");
+    }
+    let servers = state.pinned.map_or_else(|| state.servers.clone(), |server| vec![server]);
+    let ids: Vec<String> = servers.into_iter().map(|server| state.setting(Origin::Cluster(server))).collect();
+    ids.iter().flat_map(|id| lines.iter().map(|line| line.clone().with("--cluster-id", id))).collect()
+}
+
+fn read(name: &str, words: &Words<'_>, state: &mut State) -> Option<Vec<Line>> {
+    let line = match name {
+        "listUsers" => Line::new("user list"),
+        "getHSMInfo" => Line::new("cluster hsm-info"),
+        "getMValue" => Line::new("quorum token-sign list-quorum-values"),
+        "listTokens" => Line::new("quorum token-sign list"),
+        "findAllKeys" => {
+            if words.must("user-id") != "0" {
+                state.lack("an admin cannot list the keys of one user");
+            }
+            Line::new("key list").with("--max-items", ALL_KEYS)
         }
         "getKeyInfo" | "getAttribute" => {
-            let key = if words.has("-k") { "-k" } else { "key-handle" };
-            let line = words.with_key(Line::new("key list --verbose"), "--filter", key);
-            match words.value("output-file") {
-                Some(file) => New::Lost(vec![line], format!("the answer does not go to {file}")),
-                None => one(line),
-            }
+            state.with_key(Line::new("key list --verbose"), "--filter", words.text("key-handle"))
         }
-        "setAttribute" => set_attribute(words),
+        _ => return None,
+    };
+    words.ignore_rest();
+    Some(vec![line])
+}
+
+fn change(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
+    match name {
+        "loginHSM" | "createUser" | "changePswd" | "deleteUser" => account(name, words, command, state),
+        "logoutHSM" => {
+            state.login = None;
+            vec![Line::new("logout")]
+        }
+        "setAttribute" => set_attribute(words, state),
         "shareKey" => share(words, state),
         "setMValue" => match service(words.must("service")) {
             Some(service @ ("user" | "quorum")) => {
                 let line = Line::new("quorum token-sign set-quorum-value").with("--service", service);
-                one(line.with("--value", words.must("m")))
+                vec![line.with("--value", words.must("m"))]
             }
-            _ => gone(name),
+            _ => state.lack(gone(name)),
         },
-        "getMValue" => one(Line::new("quorum token-sign list-quorum-values")),
-        "getToken" => get_token(words, ["service", "token-file", "key-handle"]),
-        "listTokens" => one(Line::new("quorum token-sign list")),
-        "delToken" => one(Line::new("quorum token-sign delete --scope user")),
-        "enable_e2e" => New::Needless("connections are always encrypted"),
-        "help" | "listAttributes" => New::Needless("it only explained the old tool"),
-        "quit" | "exit" => one(Line::new("quit")),
-        _ => gone(name),
+        "getToken" => get_token(words, ["service", "token-file", "key-handle"], state),
+        _ => state.lack(gone(name)),
     }
 }
 
-fn with_password(name: &str, words: &Words<'_>, state: &mut State<'_>) -> New {
-    let (user_type, user) = (UserType::parse(words.must("user-type")), words.must("user-name"));
-    if role(user_type).is_none() {
-        return New::Lost(Vec::new(), format!("nobody logs in as {}", words.must("user-type")));
+fn account(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
+    let user: User = (UserType::parse(words.must("user-type")), words.text("user-name").to_owned());
+    if name == "changePswd"
+        && user.0 == UserType::PreCo
+        && state.login.as_ref().is_some_and(|it| is_same(it, &user))
+    {
+        let admin = (UserType::Co, user.1);
+        let password = state.password(&admin, true, words, command);
+        state.known_users.push(admin.clone());
+        // The old tool stays logged in.
+        return [
+            vec![Line::new("cluster activate").with("--password", &password)],
+            log_in(admin, &password, state),
+        ]
+        .concat();
     }
-    if (name, user_type) == ("loginHSM", UserType::PreCo) {
-        return New::Needless("cluster activate logs in by itself");
-    }
-    let owner = if user_type == UserType::PreCo { UserType::Co } else { user_type };
-    let password = state.password(owner, user, words);
-    let line = |begin: &str, option| {
-        let line = with_user(Line::new(begin), owner, user).unwrap_or_else(|| Line::new(begin));
-        line.with_variable(option, &password)
+    let Some(role) = role(user.0) else {
+        return state.lack("cloudhsm-cli has no role for this type of user");
     };
-    let login = line("login", "--password");
-    if let Some(file) = words.value("-2fa") {
-        let how = match name {
-            "loginHSM" => format!("{} mfa-token-sign --token {file}", login.in_shell()),
-            _ => line("user change-mfa token-sign", "--change-password").with("--token", file).in_shell(),
+    let line = |command| Line::new(command).with("--username", &user.1).with("--role", role);
+    if name == "deleteUser" {
+        state.assume(&user, None);
+        state.users.retain(|_, known| !is_same(known, &user));
+        return vec![line("user delete")];
+    }
+    let password = state.password(&user, name != "loginHSM", words, command);
+    match name {
+        "createUser" => {
+            state.known_users.push(user.clone());
+            vec![line("user create").with("--password", &password)]
+        }
+        "changePswd" => {
+            state.assume(&user, None);
+            vec![line("user change-password").with("--password", &password).and(["--deregister-mfa"])]
+        }
+        _ => log_in(user, &password, state),
+    }
+}
+
+/// `loginHSM` of either tool.
+pub(super) fn log_in(user: User, password: &str, state: &mut State) -> Vec<Line> {
+    let line =
+        Line::new("login").with("--username", &user.1).with("--role", role(user.0).unwrap_or_default());
+    state.assume(&user, Some(password));
+    state.login = Some(user);
+    vec![line.with("--password", password)]
+}
+
+fn set_attribute(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+    let Some(name) = attribute(words.must("attribute-id")) else { return state.lack(gone("setAttribute")) };
+    let handle = words.text("key-handle");
+    let line = state.with_key(Line::new("key set-attribute"), "--filter", handle).with("--name", &name);
+    if name == "label" {
+        if let Some(key) = state.own_key(handle).and_then(|at| state.keys.get_mut(at)) {
+            words.text("value").clone_into(&mut key.label);
+        } else {
+            state.setup.extend([" ", words.text("value"), " "]);
+        }
+        return vec![line.with("--value", words.text("value"))];
+    }
+    match (name.as_str(), words.must("value")) {
+        (name, _) if !FLAGS.contains(&name) => state.lack("the two tools treat this attribute differently"),
+        (_, "1") => vec![line.with("--value", "true")],
+        (_, "0") => vec![line.with("--value", "false")],
+        _ => state.lack("the value must be 0 or 1"),
+    }
+}
+
+fn share(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+    let command = if words.must("(share/unshare key?) 1/0") == "1" { "key share" } else { "key unshare" };
+    let line = state.with_key(Line::new(command), "--filter", words.text("key-handle"));
+    let names = state.sharers(words.must("user-ids"));
+    names.iter().map(|name| line.clone().with("--username", name).with("--role", "crypto-user")).collect()
+}
+
+fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
+    let (Some(source), Ok(destination)) = (state.pinned, words.must("server-number").parse()) else {
+        return state.lack("it needs server mode");
+    };
+    if state.login.is_none()
+        || source == destination
+        || command.answers.iter().any(|it| it.starts_with(['n', 'N']))
+    {
+        return state.lack("it needs a login and a second server, and replicate replaces without asking");
+    }
+    let line = if name == "syncKey" {
+        state.with_key(Line::new("key replicate"), "--filter", words.text("key-handle"))
+    } else {
+        let Some(user) = state.user(words.must("user-id")) else { return Vec::new() };
+        let Some(role) = role(user.0) else {
+            return state.lack("cloudhsm-cli has no role for this type of user");
         };
-        return New::Lost(Vec::new(), format!("somebody has to sign a file; by hand: {how}"));
-    }
-    match (name, user_type) {
-        ("changePswd", UserType::PreCo) => {
-            state.login = Some(UserType::Co);
-            let activate = Line::new("cluster activate").with_variable("--password", &password);
-            // The old tool stays logged in.
-            New::Same(vec![activate, login])
-        }
-        ("changePswd", _) => {
-            New::Same(vec![line("user change-password", "--password").and(&["--deregister-mfa".to_owned()])])
-        }
-        ("createUser", _) => New::Same(vec![line("user create", "--password")]),
-        _ => {
-            state.login = Some(user_type);
-            New::Same(vec![login])
-        }
-    }
-}
-
-fn set_attribute(words: &Words<'_>) -> New {
-    let Some(name) = attribute(words.must("attribute-id")) else { return gone("setAttribute") };
-    let value = match (name.as_str(), words.must("value")) {
-        ("label", label) => label,
-        (_, "1") => "true",
-        (_, "0") => "false",
-        (_, other) => other,
+        Line::new("user replicate").with("--username", &user.1).with("--role", role)
     };
-    let line = words.with_key(Line::new("key set-attribute"), "--filter", "key-handle");
-    New::Same(vec![line.with("--name", &name).with("--value", value)])
-}
-
-fn share(words: &Words<'_>, state: &State<'_>) -> New {
-    let names = match state.names(words.must("user-ids")) {
-        Ok(names) => names,
-        Err(unknown) => return unknown,
-    };
-    let is_shared = words.must("(share/unshare key?) 1/0") == "1";
-    let line = |name: &String| {
-        let line = Line::new(if is_shared { "key share" } else { "key unshare" });
-        let line = words.with_key(line, "--filter", "key-handle");
-        line.with("--username", name).with("--role", "crypto-user")
-    };
-    New::Same(names.iter().map(line).collect())
+    let line = line.with("--source-cluster-id", &state.setting(Origin::Cluster(source)));
+    vec![line.with("--destination-cluster-id", &state.setting(Origin::Cluster(destination)))]
 }
 
 /// The name of a quorum service.
@@ -170,13 +234,15 @@ fn service(number: &str) -> Option<&'static str> {
 }
 
 /// `getToken` of either tool; the names are those of its arguments.
-pub(super) fn get_token(words: &Words<'_>, [service_name, file, key]: [&str; 3]) -> New {
-    let Some(service) = service(words.must(service_name)) else { return gone("getToken") };
-    let line = Line::new("quorum token-sign generate").with("--service", service);
-    let line = line.with("--token", words.must(file));
-    let line = match words.value(key) {
-        Some(_) => words.with_key(line, "--filter", key),
-        None => line,
-    };
-    New::Lost(vec![line], "the file has another format: its signatures stand in it".to_owned())
+pub(super) fn get_token(
+    words: &Words<'_>,
+    [service_name, file, key]: [&'static str; 3],
+    state: &mut State,
+) -> Vec<Line> {
+    state.lack("the token file has a different format, and holds the approvals");
+    let Some(service) = service(words.must(service_name)) else { return Vec::new() };
+    let line =
+        Line::new("quorum token-sign generate").with("--service", service).with("--token", words.text(file));
+    words.ignore_rest();
+    vec![if words.has(key) { state.with_key(line, "--filter", words.text(key)) } else { line }]
 }

@@ -1,314 +1,282 @@
-//! The rules for commands of the key tool.
+//! The rules for commands of `key_mgmt_util`.
 
-use super::console::{ALL_KEYS, get_token};
+use super::console::{ALL_KEYS, get_token, log_in};
 use super::line::Line;
-use super::words::{Words, attribute, with_user};
-use super::{New, State, gone};
+use super::source::Command;
+use super::state::State;
+use super::words::Words;
+use super::{New, gone};
 use crate::key_file::{public_key, type_of_public};
 use protocol::key::KeyType;
 use protocol::key_id;
 use protocol::user::UserType;
 
-pub(super) fn rule(name: &str, words: &Words<'_>, state: &mut State<'_>) -> New {
-    let one = |line: Line| New::Same(vec![line]);
-    match name {
-        "loginHSM" => log_in(words, state),
-        "logoutHSM" => one(Line::new("logout")),
-        "exit" => one(Line::new("quit")),
+const SECRET: &str = "secret-key";
+const PUBLIC: &str = "public-key";
+const PRIVATE: &str = "private-key";
+
+pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> New {
+    let listed = |line: &str| {
+        words.ignore_rest();
+        vec![Line::new(line)]
+    };
+    let mut of_key = |line: Line, key| vec![state.with_key(line, "--filter", words.text(key))];
+    New::Same(match name {
         "help" | "listAttributes" | "listECCCurveIds" | "loginStatus" => {
-            New::Needless("it only told of the old tool")
+            words.ignore_rest();
+            return New::Needless("it only described the old tool");
         }
-        "listUsers" | "getLoginFailureCount" => one(Line::new("user list")),
-        "getHSMInfo" => one(Line::new("cluster hsm-info")),
-        "listTokens" => one(Line::new("quorum token-sign list")),
-        "getToken" => get_token(words, ["-s", "-f", "-k"]),
-        "delToken" => one(Line::new("quorum token-sign delete --scope user")),
-        "genSymKey" => symmetric(words, state),
+        "exit" => listed("quit"),
+        "logoutHSM" => listed("logout"),
+        "listUsers" | "getLoginFailureCount" => listed("user list"),
+        "getHSMInfo" => listed("cluster hsm-info"),
+        "listTokens" => listed("quorum token-sign list"),
+        "findSingleKey" | "getKeyInfo" => of_key(Line::new("key list --verbose"), "-k"),
+        "getAttribute" => {
+            words.ignore_rest();
+            of_key(Line::new("key list --verbose"), "-o")
+        }
+        "exportPubKey" | "getCaviumPrivKey" => {
+            let encoding = if name == "exportPubKey" { "pem" } else { "reference-pem" };
+            of_key(
+                Line::new("key generate-file")
+                    .with("--encoding", encoding)
+                    .with("--path", words.text("-out")),
+                "-k",
+            )
+        }
+        "setAttribute" if words.must("-a") == "1" && command.inputs == ["1"] => {
+            of_key(Line::new("key set-attribute --name token --value true"), "-o")
+        }
+        "deleteKey" => {
+            let lines = of_key(Line::new("key delete"), "-k");
+            if let Some(key) = state.own_key(words.text("-k")).and_then(|at| state.keys.get_mut(at)) {
+                key.is_deleted = true;
+            }
+            lines
+        }
+        _ => with_state(name, words, command, state),
+    })
+}
+
+fn with_state(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
+    let (classes, lines): (&[_], _) = match name {
+        "loginHSM" if UserType::parse(words.must("-u")) == UserType::Cu => {
+            let user = (UserType::Cu, words.text("-s").to_owned());
+            let password = state.password(&user, false, words, command);
+            return log_in(user, &password, state);
+        }
+        "getToken" => return get_token(words, ["-s", "-f", "-k"], state),
+        "findKey" => return find(words, state),
+        "wrapKey" => return wrap(words, state),
+        "sign" | "verify" => return signature(name, words, state),
+        "genSymKey" => (&[SECRET], symmetric(words, state)),
         "genRSAKeyPair" => {
             let line =
                 Line::new("key generate-asymmetric-pair rsa").with("--modulus-size-bits", words.must("-m"));
             let line = line.with("--public-exponent", words.must("-e"));
-            pair(line, ["encrypt", "verify", "wrap"].as_slice(), &["decrypt", "sign", "unwrap"], words, state)
+            (
+                &[PUBLIC, PRIVATE],
+                pair(line, [&["encrypt", "verify", "wrap"], &["decrypt", "sign", "unwrap"]], words, state),
+            )
         }
         "genECCKeyPair" => match curve(words.must("-i")) {
             Some(curve) => {
                 let line = Line::new("key generate-asymmetric-pair ec").with("--curve", curve);
-                pair(line, &["verify"], &["sign"], words, state)
+                (&[PUBLIC, PRIVATE], pair(line, [&["verify"], &["sign"]], words, state))
             }
-            None => unmade(New::Lost(Vec::new(), "there are no keys on this curve".to_owned())),
+            None => (&[PUBLIC, PRIVATE], state.lack("cloudhsm-cli has no keys on this curve")),
         },
-        "deleteKey" => one(words.with_key(Line::new("key delete"), "--filter", "-k")),
-        "findKey" => find(words),
-        "findSingleKey" | "getKeyInfo" => {
-            one(words.with_key(Line::new("key list --verbose"), "--filter", "-k"))
+        "importPubKey" => (&[PUBLIC], import(words, state)),
+        "unWrapKey" => {
+            (if words.value("-kc") == Some("3") { &[PRIVATE] } else { &[SECRET] }, unwrap(words, state))
         }
-        "getAttribute" => {
-            let line = words.with_key(Line::new("key list --verbose"), "--filter", "-o");
-            New::Lost(vec![line], format!("the answer does not go to {}", words.must("-out")))
-        }
-        "setAttribute" => set_attribute(words),
-        "exportPubKey" | "getCaviumPrivKey" => {
-            let encoding = if name == "exportPubKey" { "pem" } else { "reference-pem" };
-            let line = Line::new("key generate-file").with("--encoding", encoding);
-            one(words.with_key(line.with("--path", words.must("-out")), "--filter", "-k"))
-        }
-        "importPubKey" => import(words),
-        "wrapKey" => wrap(words),
-        "unWrapKey" => unwrap(words, state),
-        "sign" | "verify" => signature(name, words),
-        "genDSAKeyPair" | "genPBEKey" | "imSymKey" | "importPrivateKey" | "insertMaskedObject" => {
-            unmade(gone(name))
-        }
-        _ => gone(name),
-    }
+        _ => return state.lack(gone(name)),
+    };
+    state.create(classes, words.text("-l"), command);
+    lines
 }
 
-fn log_in(words: &Words<'_>, state: &mut State<'_>) -> New {
-    let (user_type, user) = (UserType::parse(words.must("-u")), words.must("-s"));
-    let password = state.password(user_type, user, words);
-    state.login = Some(user_type);
-    match with_user(Line::new("login"), user_type, user) {
-        Some(line) => New::Same(vec![line.with_variable("--password", &password)]),
-        None => gone("loginHSM"),
-    }
-}
-
-/// For a key that is not made: the new tool gives its handle to the next one.
-fn unmade(gone: New) -> New {
-    match gone {
-        New::Lost(lines, why) => New::Lost(lines, format!("{why}. The keys after it get other references")),
-        other => other,
-    }
-}
-
-/// The rest of a line that makes a key, and what no option of the new tool does.
-fn completed(line: Line, words: &Words<'_>, state: &State<'_>, quorum: [&str; 2]) -> New {
-    let mut line = line;
+/// The rest of a line that creates a key.
+fn completed(mut line: Line, words: &Words<'_>, state: &mut State, quorum: [&str; 2]) -> Vec<Line> {
     if words.has("-sess") {
-        line = line.and(&["--session".to_owned()]);
+        line = line.and(["--session"]);
     }
     if let Some(ids) = words.value("-u") {
-        match state.names(ids) {
-            Ok(names) => line = line.and(&[vec!["--share-crypto-users".to_owned()], names].concat()),
-            Err(unknown) => return unknown,
-        }
+        line = line.and(["--share-crypto-users"]).and(state.sharers(ids));
     }
     if let Some(m) = words.value("-m_value").filter(|m| !matches!(*m, "0" | "1")) {
         line = quorum.into_iter().fold(line, |line, option| line.with(option, m));
     }
-    let lost: Vec<_> =
-        ["-min_srv", "-timeout", "-attest"].into_iter().filter(|flag| words.has(flag)).collect();
-    if lost.is_empty() {
-        New::Same(vec![line])
-    } else {
-        New::Lost(vec![line], format!("nothing does what {} did", lost.join(" and ")))
-    }
+    vec![line]
 }
 
 const QUORUM: [&str; 2] = ["--manage-key-quorum-value", "--use-key-quorum-value"];
 
 const PRIVATE_QUORUM: [&str; 2] = ["--manage-private-key-quorum-value", "--use-private-key-quorum-value"];
 
-/// The settings of a new key: the old tool lets it do more than the new one does.
-fn settings(uses: &[&str], words: &Words<'_>, is_secret: bool) -> Vec<String> {
+/// The attributes of a new key: the old tool allows more by default than the new one.
+fn settings(uses: &[&str], class: &str, words: &Words<'_>) -> Vec<String> {
     let mut settings: Vec<String> = uses.iter().map(|name| format!("{name}=true")).collect();
-    if let Some(id) = words.value("-id") {
-        settings.push(format!("id=0x{}", data_encoding::HEXLOWER.encode(&key_id::bytes(id))));
-    }
-    if is_secret && words.has("-nex") {
+    settings.extend(words.value("-id").map(id));
+    if class != PUBLIC && words.has("-nex") {
         settings.push("extractable=false".to_owned());
+    }
+    if class == SECRET {
+        settings.extend(["sign=false", "verify=false"].map(str::to_owned));
     }
     settings
 }
 
-fn symmetric(words: &Words<'_>, state: &State<'_>) -> New {
+fn id(word: &str) -> String {
+    format!("id=0x{}", data_encoding::HEXLOWER.encode(&key_id::bytes(word)))
+}
+
+fn symmetric(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let (kind, uses): (_, &[_]) = match words.must("-t") {
         "31" => ("aes", &["encrypt", "decrypt", "wrap", "unwrap"]),
         "16" => ("generic-secret", &[]),
-        _ => return unmade(New::Lost(Vec::new(), "there are only AES keys and generic secrets".to_owned())),
+        _ => return state.lack("cloudhsm-cli generates only AES keys and generic secrets"),
     };
-    let line = Line::new("key generate-symmetric").and(&[kind.to_owned()]);
-    let line = line.with("--label", words.must("-l")).with("--key-length-bytes", words.must("-s"));
-    let unused = ["sign=false".to_owned(), "verify=false".to_owned()];
-    let line = line.and(&["--attributes".to_owned()]).and(&settings(uses, words, true)).and(&unused);
-    completed(line, words, state, QUORUM)
+    let line = Line::new("key generate-symmetric").and([kind]).with("--label", words.text("-l"));
+    let line = line.with("--key-length-bytes", words.must("-s")).and(["--attributes"]);
+    completed(line.and(settings(uses, SECRET, words)), words, state, QUORUM)
 }
 
-fn pair(line: Line, public: &[&str], private: &[&str], words: &Words<'_>, state: &State<'_>) -> New {
-    let label = words.must("-l");
-    let line = line.with("--public-label", label).with("--private-label", label);
-    let line = line.and(&["--public-attributes".to_owned()]).and(&settings(public, words, false));
-    let line = line.and(&["--private-attributes".to_owned()]).and(&settings(private, words, true));
-    completed(line, words, state, PRIVATE_QUORUM)
+fn pair(line: Line, [public, private]: [&[&str]; 2], words: &Words<'_>, state: &mut State) -> Vec<Line> {
+    let line = line.with("--public-label", words.text("-l")).with("--private-label", words.text("-l"));
+    let line = line.and(["--public-attributes"]).and(settings(public, PUBLIC, words));
+    completed(
+        line.and(["--private-attributes"]).and(settings(private, PRIVATE, words)),
+        words,
+        state,
+        PRIVATE_QUORUM,
+    )
 }
 
 fn curve(number: &str) -> Option<&'static str> {
-    match number {
-        "2" => Some("prime256v1"),
-        "14" => Some("secp384r1"),
-        "15" => Some("secp521r1"),
-        "16" => Some("secp256k1"),
-        _ => None,
-    }
+    named(number, &[("2", "prime256v1"), ("14", "secp384r1"), ("15", "secp521r1"), ("16", "secp256k1")])
 }
 
-fn find(words: &Words<'_>) -> New {
-    let class = |number| match number {
-        "2" => "public-key",
-        "3" => "private-key",
-        _ => "secret-key",
-    };
-    let conditions = [
-        words.value("-c").map(|number| format!("attr.class={}", class(number))),
-        words.value("-t").and_then(key_type).map(|kind| format!("attr.key-type={kind}")),
-        words.value("-l").map(|label| format!("attr.label={label}")),
-        words
-            .value("-id")
-            .map(|id| format!("attr.id=0x{}", data_encoding::HEXLOWER.encode(&key_id::bytes(id)))),
-        words.value("-sess").map(|is_session| format!("attr.token={}", is_session == "0")),
+fn named(number: &str, names: &[(&str, &'static str)]) -> Option<&'static str> {
+    names.iter().find(|(known, _)| *known == number).map(|(_, name)| *name)
+}
+
+fn find(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+    let classes = [("2", PUBLIC), ("3", PRIVATE), ("4", SECRET)];
+    let types =
+        [("0", "rsa"), ("1", "dsa"), ("3", "ec"), ("16", "generic-secret"), ("21", "des3"), ("31", "aes")];
+    let mut conditions = Vec::new();
+    for (flag, attribute, names) in [
+        ("-c", "class", &classes[..]),
+        ("-t", "key-type", &types),
+        ("-sess", "token", &[("0", "true"), ("1", "false")]),
+    ] {
+        match words.value(flag).map(|number| named(number, names)) {
+            Some(None) => return state.lack(format!("no filter has this value of {flag}")),
+            name => conditions.extend(name.flatten().map(|name| format!("attr.{attribute}={name}"))),
+        }
+    }
+    conditions.extend(words.has("-l").then(|| format!("attr.label={}", words.text("-l"))));
+    conditions.extend(words.value("-id").map(|word| format!("attr.{}", id(word))));
+    conditions.extend(
         words.value("-kcv").map(|kcv| format!("attr.check-value=0x{}", kcv.trim_start_matches("0x"))),
-    ];
-    let conditions: Vec<String> = conditions.into_iter().flatten().collect();
+    );
     let line = Line::new("key list").with("--max-items", ALL_KEYS);
-    let line = if conditions.is_empty() { line } else { line.and(&["--filter".to_owned()]).and(&conditions) };
-    let lost: Vec<_> = ["-u", "-m"].into_iter().filter(|flag| words.has(flag)).collect();
-    if lost.is_empty() {
-        New::Same(vec![line])
-    } else {
-        New::Lost(vec![line], format!("no filter has what {} looked for", lost.join(" and ")))
-    }
+    vec![if conditions.is_empty() { line } else { line.and(["--filter"]).and(conditions) }]
 }
 
-fn key_type(number: &str) -> Option<&'static str> {
-    match number {
-        "0" => Some("rsa"),
-        "1" => Some("dsa"),
-        "3" => Some("ec"),
-        "16" => Some("generic-secret"),
-        "21" => Some("des3"),
-        "31" => Some("aes"),
-        _ => None,
-    }
-}
-
-fn set_attribute(words: &Words<'_>) -> New {
-    let (Some(name), Some(value)) = (attribute(words.must("-a")), words.answers.first()) else {
-        return gone("setAttribute");
-    };
-    let line = words.with_key(Line::new("key set-attribute"), "--filter", "-o");
-    New::Same(vec![line.with("--name", &name).with("--value", if *value == "1" { "true" } else { "false" })])
-}
-
-fn import(words: &Words<'_>) -> New {
+fn import(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let file = words.must("-f");
     let (class, uses): (_, &[_]) = match public_key(file).ok().and_then(|spki| type_of_public(&spki)) {
         Some(KeyType::Rsa) => ("rsa-public", &["encrypt", "verify", "wrap"]),
         Some(KeyType::Ec) => ("ec-public", &["verify"]),
         _ => {
-            let why = format!(
-                "{file} cannot be read as an RSA or EC key here, and --key-type-class must say which it is"
+            state.needs_trial = true;
+            return state.lack(
+                "the file is not an RSA or EC public key here, and --key-type-class must say which it is",
             );
-            return New::Lost(Vec::new(), why);
         }
     };
-    let line = Line::new("key import pem").with("--path", file).with("--label", words.must("-l"));
-    let line = line.with("--key-type-class", class).and(&["--attributes".to_owned()]);
-    New::Same(vec![line.and(&settings(uses, words, false))])
+    let line = Line::new("key import pem").with("--path", file).with("--label", words.text("-l"));
+    vec![line.with("--key-type-class", class).and(["--attributes"]).and(settings(uses, PUBLIC, words))]
 }
 
-/// The mechanism of a wrapped key, with its options; `None` if a file has one of them.
-fn mechanism(words: &Words<'_>) -> Option<Vec<String>> {
-    let hash = match words.value("-t") {
-        Some("3") => "sha256",
-        Some("4") => "sha384",
-        Some("5") => "sha512",
-        Some("6") => "sha224",
-        _ => "sha1",
-    };
-    let hash = format!("--hash-function {hash} --mgf mgf1-{hash}");
-    let tag = words.value("-tag_size").and_then(|bytes| bytes.parse::<u32>().ok()).unwrap_or(16);
-    let tag = format!("--tag-length-bits {}", tag.saturating_mul(8));
-    let (name, options) = match words.value("-m").unwrap_or("4") {
-        "4" => ("aes-pkcs5-pad", String::new()),
-        "5" => ("aes-no-pad", String::new()),
-        "6" => ("aes-zero-pad", String::new()),
-        "7" => ("rsa-aes", hash),
-        "8" => ("rsa-oaep", hash),
-        "10" => ("aes-gcm", tag),
-        "11" => ("cloudhsm-aes-gcm", tag),
-        "12" => ("rsa-pkcs", String::new()),
-        _ => return None,
-    };
-    let words_of = format!("{name} {options}");
-    let is_whole = !words.has("-aad") && !words.has("-iv_file");
-    is_whole.then(|| words_of.split_ascii_whitespace().map(str::to_owned).collect())
-}
-
-const BY_FILE: &str = "--aad and --iv take hexadecimal digits, not files";
-
-fn wrap(words: &Words<'_>) -> New {
-    let Some(mechanism) = mechanism(words) else { return New::Lost(Vec::new(), BY_FILE.to_owned()) };
-    let line = words.with_key(Line::new("key wrap").and(&mechanism), "--payload-filter", "-k");
-    let line = words.with_key(line, "--wrapping-filter", "-w").with("--path", words.must("-out"));
-    if words.has("-noheader") {
-        New::Same(vec![line])
-    } else {
-        New::Lost(
-            vec![line],
-            "the file has no header with the key's attributes, as with -noheader".to_owned(),
-        )
-    }
-}
-
-fn unwrap(words: &Words<'_>, state: &State<'_>) -> New {
-    let Some(mechanism) = mechanism(words) else { return New::Lost(Vec::new(), BY_FILE.to_owned()) };
+/// A line with the mechanism of a wrapped key, and its options.
+fn with_mechanism(command: &str, words: &Words<'_>, state: &mut State) -> Option<Line> {
     if !words.has("-noheader") {
-        return unmade(New::Lost(Vec::new(), "no file with a header is read: wrap the key again".to_owned()));
+        state.lack(
+            "cloudhsm-cli neither writes nor reads a header with the key's attributes, as with -noheader",
+        );
     }
-    let (kind, uses): (_, &[_]) = match words.value("-kt").unwrap_or("31") {
-        "0" => ("rsa-private", &["decrypt", "sign", "unwrap"]),
-        "3" => ("ec-private", &["sign"]),
-        "16" => ("generic-secret", &[]),
-        "21" => ("des3", &["encrypt", "decrypt"]),
-        _ => ("aes", &["encrypt", "decrypt", "wrap", "unwrap"]),
+    let names = [
+        ("4", "aes-pkcs5-pad"),
+        ("5", "aes-no-pad"),
+        ("6", "aes-zero-pad"),
+        ("7", "rsa-aes"),
+        ("8", "rsa-oaep"),
+        ("11", "cloudhsm-aes-gcm"),
+        ("12", "rsa-pkcs"),
+    ];
+    let Some(name) = named(words.value("-m").unwrap_or("4"), &names) else {
+        return state.lack("this mechanism has no equivalent with the same files").pop();
     };
-    let line = words.with_key(Line::new("key unwrap").and(&mechanism), "--filter", "-w");
-    let line = line.with("--data-path", words.must("-f")).with("--label", words.value("-l").unwrap_or(""));
-    let line = line.with("--key-type-class", kind).and(&["--attributes".to_owned()]);
-    let unused: &[&str] = if kind.ends_with("private") { &[] } else { &["sign=false", "verify=false"] };
-    let unused: Vec<String> = unused.iter().map(|&setting| setting.to_owned()).collect();
-    completed(line.and(&settings(uses, words, true)).and(&unused), words, state, QUORUM)
+    let line = Line::new(command).and([name]);
+    Some(match name {
+        "rsa-aes" | "rsa-oaep" => {
+            let hashes = [("3", "sha256"), ("4", "sha384"), ("5", "sha512"), ("6", "sha224")];
+            let hash = words.value("-t").and_then(|number| named(number, &hashes)).unwrap_or("sha1");
+            line.with("--hash-function", hash).with("--mgf", &format!("mgf1-{hash}"))
+        }
+        "cloudhsm-aes-gcm" => {
+            let bytes = words.value("-tag_size").and_then(|bytes| bytes.parse::<u32>().ok()).unwrap_or(16);
+            line.with("--tag-length-bits", &bytes.saturating_mul(8).to_string())
+        }
+        _ => line,
+    })
 }
 
-fn signature(name: &str, words: &Words<'_>) -> New {
-    let hashes = ["sha1", "sha256", "sha384", "sha512", "sha224"];
+fn wrap(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+    let Some(line) = with_mechanism("key wrap", words, state) else { return Vec::new() };
+    let line = state.with_key(line, "--payload-filter", words.text("-k"));
+    vec![state.with_key(line, "--wrapping-filter", words.text("-w")).with("--path", words.text("-out"))]
+}
+
+fn unwrap(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+    let Some(line) = with_mechanism("key unwrap", words, state) else { return Vec::new() };
+    let (kind, class, uses): (_, _, &[_]) = match (words.value("-kt"), words.value("-kc")) {
+        (Some("0"), Some("3")) => ("rsa-private", PRIVATE, &["decrypt", "sign", "unwrap"]),
+        (Some("3"), Some("3")) => ("ec-private", PRIVATE, &["sign"]),
+        (Some("16"), Some("4")) => ("generic-secret", SECRET, &[]),
+        (Some("21"), Some("4")) => ("des3", SECRET, &["encrypt", "decrypt"]),
+        (Some("31"), Some("4")) => ("aes", SECRET, &["encrypt", "decrypt", "wrap", "unwrap"]),
+        _ => return state.lack("--key-type-class must name the type of the key"),
+    };
+    let line = state.with_key(line, "--filter", words.text("-w")).with("--data-path", words.text("-f"));
+    let line = line.with("--label", words.text("-l")).with("--key-type-class", kind).and(["--attributes"]);
+    completed(line.and(settings(uses, class, words)), words, state, QUORUM)
+}
+
+fn signature(name: &str, words: &Words<'_>, state: &mut State) -> Vec<Line> {
+    let hashes = [("sha1", "20"), ("sha256", "32"), ("sha384", "48"), ("sha512", "64"), ("sha224", "28")];
     let number: usize = words.must("-m").parse().unwrap_or(usize::MAX);
     let (kind, hash) = match number {
         0..5 => ("rsa-pkcs", hashes.get(number)),
         5..10 => ("rsa-pkcs-pss", hashes.get(number.saturating_sub(5))),
-        _ => ("ecdsa", ["sha1", "sha224", "sha256", "sha384", "sha512"].get(number.saturating_sub(15))),
+        _ => ("ecdsa", [0, 4, 1, 2, 3].get(number.saturating_sub(15)).and_then(|at| hashes.get(*at))),
     };
-    let Some(hash) = hash else { return gone(name) };
-    let line =
-        Line::new(if name == "sign" { "crypto sign" } else { "crypto verify" }).and(&[kind.to_owned()]);
-    let line = words.with_key(line, "--key-filter", "-k").with("--hash-function", hash);
-    let line = line.with("--data-path", words.must("-f"));
-    let salt = ["sha1", "sha224", "sha256", "sha384", "sha512"].iter().position(|other| other == hash);
-    let salt = salt.and_then(|at| ["20", "28", "32", "48", "64"].get(at)).copied().unwrap_or_default();
-    let line = if kind == "rsa-pkcs-pss" {
-        line.with("--mgf", &format!("mgf1-{hash}")).with("--salt-length", salt)
-    } else {
-        line
-    };
+    let Some((hash, salt)) = hash else { return state.lack(gone(name)) };
+    let line = state.with_key(Line::new("crypto").and([name, kind]), "--key-filter", words.text("-k"));
+    let mut line = line.with("--hash-function", hash).with("--data-path", words.text("-f"));
+    if kind == "rsa-pkcs-pss" {
+        line = line.with("--mgf", &format!("mgf1-{hash}")).with("--salt-length", salt);
+    }
     match (name, kind) {
-        ("sign", _) => {
-            let why =
-                format!("the signature stands in the answer, in Base64, and not in {}", words.must("-out"));
-            New::Lost(vec![line], why)
-        }
+        // It prints the signature, so `-out` stays unread and marks the line.
+        ("sign", _) => vec![line],
         (_, "ecdsa") => {
-            New::Lost(Vec::new(), "the old tool's ECDSA signatures are in DER, and not read".to_owned())
+            state.lack("the old tool's ECDSA signatures are in DER, which cloudhsm-cli does not read")
         }
-        _ => New::Same(vec![line.with("--signature-path", words.must("-s"))]),
+        _ => vec![line.with("--signature-path", words.text("-s"))],
     }
 }

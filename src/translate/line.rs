@@ -1,102 +1,74 @@
-//! A line of `cloudhsm-cli` that is put together: its words, some of which are variables.
+//! A line for a session of `cloudhsm-cli`. It is quoted twice: for that program, and for the shell that hands it over.
 
-use std::collections::BTreeMap;
+use super::variable::{MARKS, Piece, pieces};
 
-use protocol::Secret;
+/// The shell function that quotes the value of a variable for `cloudhsm-cli`.
+pub(super) const QUOTE: &str =
+    r#"cli_quote() { printf "'%s'" "$(printf '%s\n' "$1" | sed "s/'/'\\\\''/g")"; }"#;
 
-/// A command for a session of `cloudhsm-cli`.
+/// The characters that the shell interprets in a here-document.
+pub(super) const IN_HERE_DOCUMENT: &str = "\\$`";
+
+/// The same between double quotes.
+pub(super) const IN_DOUBLE_QUOTES: &str = "\\$`\"";
+
+/// A command, whose words may have variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Line(Vec<Word>);
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Word {
-    Text(String),
-    /// The name of a variable.
-    Variable(String),
-}
+pub struct Line(Vec<String>);
 
 impl Line {
     /// A line that begins with these words.
     pub(super) fn new(words: &str) -> Self {
-        Self(words.split(' ').map(|word| Word::Text(word.to_owned())).collect())
+        Self(words.split(' ').map(str::to_owned).collect())
     }
 
-    /// The same with an option and its value. In a shell script, the value may be a variable.
+    /// The same with an option. A value that could begin with `-` is joined to it.
     #[must_use]
-    pub(super) fn with(mut self, option: &str, value: &str) -> Self {
-        self.0.push(Word::Text(option.to_owned()));
-        self.0.push(variable(value).map_or_else(|| Word::Text(value.to_owned()), Word::Variable));
-        self
-    }
-
-    /// The same with an option whose value a variable has.
-    #[must_use]
-    pub(super) fn with_variable(mut self, option: &str, variable: &str) -> Self {
-        self.0.push(Word::Text(option.to_owned()));
-        self.0.push(Word::Variable(variable.to_owned()));
-        self
+    pub(super) fn with(self, option: &str, value: &str) -> Self {
+        if value.starts_with(['-', MARKS[0]]) {
+            self.and([format!("{option}={value}")])
+        } else {
+            self.and([option, value])
+        }
     }
 
     /// The same with more words.
     #[must_use]
-    pub(super) fn and(mut self, words: &[String]) -> Self {
-        self.0.extend(words.iter().cloned().map(Word::Text));
+    pub(super) fn and(mut self, words: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.0.extend(words.into_iter().map(Into::into));
         self
+    }
+
+    pub(super) fn is(&self, command: &str) -> bool {
+        self.0.first().is_some_and(|first| first == command)
     }
 
     /// The line in a here-document, where the shell puts in the variables.
     #[must_use]
     pub fn in_shell(&self) -> String {
-        let word = |word: &Word| match word {
-            Word::Variable(name) => format!("\"${name}\""),
-            Word::Text(text) => {
-                let escape = |letter| matches!(letter, '\\' | '$' | '`');
-                let quoted = quoted(text);
-                quoted.chars().flat_map(|at| escape(at).then_some('\\').into_iter().chain([at])).collect()
-            }
-        };
-        self.0.iter().map(word).collect::<Vec<String>>().join(" ")
+        self.escaping(IN_HERE_DOCUMENT)
     }
 
-    /// The line with the values of the variables.
-    #[must_use]
-    pub fn with_values(&self, values: &BTreeMap<String, Secret>) -> String {
-        let word = |word: &Word| match word {
-            Word::Variable(name) => quoted(values.get(name).map(Secret::expose).unwrap_or_default()),
-            Word::Text(text) => quoted(text),
+    /// The line in a place where the shell interprets these characters.
+    pub(super) fn escaping(&self, special: &str) -> String {
+        let piece = |piece: Piece<'_>| match piece {
+            Piece::Literal(text) => escaped(&quoted(text), special),
+            Piece::Variable(expansion) => format!("$(cli_quote {})", expansion.in_shell()),
         };
+        let word =
+            |word: &String| if word.is_empty() { "''".to_owned() } else { pieces(word).map(piece).collect() };
         self.0.iter().map(word).collect::<Vec<String>>().join(" ")
     }
 }
 
-fn quoted(text: &str) -> String {
-    // shlex quotes more than people do.
+/// One word, for a shell or for `cloudhsm-cli`.
+pub(super) fn quoted(text: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./:=,@%+".contains(&byte);
-    if !text.is_empty() && text.bytes().all(is_plain) {
-        return text.to_owned();
-    }
-    // Only a NUL character cannot be quoted, and no line has one.
-    shlex::try_quote(text).map(Into::into).unwrap_or_default()
+    if text.bytes().all(is_plain) { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
-/// The name in `$NAME` or `${NAME}`.
-pub(super) fn variable(word: &str) -> Option<String> {
-    let name = word.strip_prefix('$')?;
-    let name = name.strip_prefix('{').and_then(|name| name.strip_suffix('}')).unwrap_or(name);
-    let is_name = !name.is_empty()
-        && !name.starts_with(|first: char| first.is_ascii_digit())
-        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-    is_name.then(|| name.to_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::Line;
-
-    #[test]
-    fn the_shell_changes_nothing_but_variables() {
-        let line = Line::new("key list").with("--filter", "attr.label=a $b`c\\").with("--x", "${PIN}");
-        let expected = r#"key list --filter 'attr.label=a \$b\`c'"\\\\" --x "$PIN""#;
-        assert_eq!(line.in_shell(), expected);
-    }
+pub(super) fn escaped(text: &str, special: &str) -> String {
+    text.chars()
+        .flat_map(|letter| special.contains(letter).then_some('\\').into_iter().chain([letter]))
+        .collect()
 }

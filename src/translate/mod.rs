@@ -1,57 +1,75 @@
-//! Old scripts in the commands of `cloudhsm-cli`.
+//! Old scripts in the commands of `cloudhsm-cli`: exactly, or not at all.
 //!
-//! [`Translation::of`] reads a script for one of the two old tools. Each command has a rule, for the console in `console`
-//! and for the key tool in `keys`: a rule gives new lines, or says why there are none. [`proof`] plays both on HSMs.
+//! `source` reads a script into sessions. Each command has a rule, in `console` or `keys`, which gives new lines or says
+//! what they lack. `output` writes the new script, which stops before its first command if anything is lacking. [`proof`]
+//! runs both scripts on development clusters.
 
 mod console;
 mod keys;
 mod line;
+mod output;
 pub mod proof;
-mod script;
+mod source;
+mod state;
+mod variable;
 mod words;
 
 use std::collections::BTreeMap;
 
-use crate::command::{Given, Table, split};
+use crate::command::{Given, Kind, Table, split};
 use crate::successor::{Successor, successor};
 use crate::{cmu, kmu};
-use protocol::Secret;
 use protocol::user::{UserId, UserType};
-use script::{Part, parts, runs_tool, up_to_tool};
+use source::{Command, Session, Source};
+use state::{Origin, State};
+use variable::{has_variable, substitute};
 use words::Words;
 
+pub use crate::shell::Tool;
 pub use line::Line;
-pub use script::Tool;
+pub use state::Variable;
 
-/// A script, and what has become of it.
-pub struct Translation {
-    /// The tool that it is for.
-    pub tool: Tool,
-    /// In the order of the script.
-    pub steps: Vec<Step>,
-    /// The passwords in it.
-    pub variables: Vec<Variable>,
+/// What is known about the scripts besides their text.
+#[derive(Default)]
+pub struct Options {
+    /// The users of their cluster.
+    pub users: BTreeMap<UserId, (UserType, String)>,
+    /// The set-up that describes their cluster.
+    pub setup: Option<String>,
+    /// Whether they are run with `--yes`.
+    pub is_confirmed: bool,
+    /// How many HSMs a development cluster for them has.
+    pub nodes: u32,
 }
 
-/// A line of the new script, or several.
-pub enum Step {
-    /// A comment or a blank line.
-    Remark(String),
-    /// A line of the shell, as it was.
-    Shell(String),
-    /// A line of the shell that starts a session; the lines up to [`End`](Self::End) are typed there.
-    Start(String),
-    /// The end of that.
-    End(String),
-    /// A command.
-    Command {
-        /// Its line in the old script.
-        number: usize,
-        /// As it was typed, without a password.
-        old: String,
-        /// In its place.
-        new: New,
-    },
+/// Scripts that run one after another, and what has become of them.
+pub struct Translation {
+    sources: Vec<Source>,
+    /// For each session of each source.
+    sessions: Vec<Vec<Translated>>,
+    state: State,
+}
+
+/// The translation of a session.
+struct Translated {
+    /// The marker of the variable with its configuration.
+    config: Option<String>,
+    /// Whether it copies between servers.
+    is_across: bool,
+    /// For each command.
+    steps: Vec<Step>,
+}
+
+/// The translation of a line at the prompt.
+pub struct Step {
+    /// Its line in the old script.
+    pub number: usize,
+    /// The command's name; `None` for a comment, or a line that was not understood.
+    pub name: Option<&'static str>,
+    /// In its place.
+    pub new: New,
+    /// The marker of its password.
+    password: Option<String>,
 }
 
 /// The translation of an old command.
@@ -76,198 +94,154 @@ impl New {
     }
 }
 
-/// A password, by the name that it has in the new script.
-pub struct Variable {
-    /// Such as `CU_ALICE_PASSWORD`.
-    pub name: String,
-    /// The user who has it.
-    pub user: (UserType, String),
-    /// The password, if the old script has it.
-    pub value: Option<Secret>,
-}
-
-/// Facts that the rules know from the lines before.
-struct State<'a> {
-    /// The users by the ids that the old script has for them.
-    users: &'a BTreeMap<UserId, String>,
-    variables: Vec<Variable>,
-    login: Option<UserType>,
-    /// The console commands one server only.
-    in_server_mode: bool,
-}
-
 impl Translation {
-    /// Translates a script.
-    #[must_use]
-    pub fn of(script: &str, tool: Tool, users: &BTreeMap<UserId, String>) -> Self {
-        let mut state = State { users, variables: Vec::new(), login: None, in_server_mode: false };
-        let step = |part: Part<'_>| match part {
-            Part::Remark(text) => Step::Remark(text.to_owned()),
-            Part::Start { line } => Step::Start(line.to_owned()),
-            Part::End { line } => Step::End(line.to_owned()),
-            Part::Around { number, line } if runs_tool(line) => {
-                let why = "only plain commands behind singlecmd, echo or printf are read: translate others from a file";
-                let old = format!("{} …", up_to_tool(line.trim()));
-                Step::Command { number, old, new: New::Lost(Vec::new(), why.to_owned()) }
-            }
-            Part::Around { line, .. } => Step::Shell(line.to_owned()),
-            Part::Typed { number, line, answers } => {
-                let (old, new) = match tool {
-                    Tool::Console => (
-                        cmu::COMMANDS.redact(line),
-                        rule(cmu::COMMANDS, line, &answers, &mut state, console::rule),
-                    ),
-                    Tool::Keys => (
-                        kmu::COMMANDS.redact(line),
-                        rule(kmu::COMMANDS, line, &answers, &mut state, keys::rule),
-                    ),
-                };
-                Step::Command { number, old, new }
-            }
-        };
-        let steps = parts(script, tool).into_iter().map(step).collect();
-        Self { tool, steps, variables: state.variables }
+    /// Translates scripts. If they name users or their own keys by number, and their cluster is known from its start, they
+    /// are run on a development cluster to learn those numbers.
+    ///
+    /// # Errors
+    ///
+    /// If that cluster does not start, or its set-up fails.
+    pub fn new(scripts: &[&str], options: &Options) -> Result<Self, proof::ProofError> {
+        let mut sources: Vec<Source> = scripts.iter().map(|script| Source::read(script)).collect();
+        sources
+            .iter_mut()
+            .flat_map(|source| &mut source.sessions)
+            .for_each(|it| it.is_confirmed |= options.is_confirmed);
+        let first = Self::of_sources(sources, options);
+        if first.state.needs_trial { proof::retranslate(first, options) } else { Ok(first) }
     }
 
-    /// The commands, with the numbers of their lines.
-    pub fn commands(&self) -> impl Iterator<Item = (usize, &New)> {
-        self.steps.iter().filter_map(|step| match step {
-            Step::Command { number, new, .. } => Some((*number, new)),
-            Step::Remark(_) | Step::Shell(_) | Step::Start(_) | Step::End(_) => None,
+    fn of_sources(sources: Vec<Source>, options: &Options) -> Self {
+        let setups = options.setup.iter().chain(sources.iter().map(|source| &source.setup));
+        let (setup, text) =
+            (setups.flat_map(|it| [it, "\n"]).collect(), sources.iter().map(|it| it.text.as_str()).collect());
+        let mut state = State { text, setup, users: options.users.clone(), ..State::default() };
+        let mut translated =
+            |source: &Source| source.sessions.iter().map(|it| translate(it, &mut state)).collect();
+        Self { sessions: sources.iter().map(&mut translated).collect(), sources, state }
+    }
+
+    /// The lines that a person has to resolve: the index of the script, the number of the line, and the reason.
+    #[must_use]
+    pub fn unresolved(&self) -> Vec<(usize, usize, &str)> {
+        let mut found = Vec::new();
+        for (script, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
+            found.extend(source.marked.iter().filter_map(|(number, why)| Some((script, *number, (*why)?))));
+            for step in sessions.iter().flat_map(|session| &session.steps) {
+                if let New::Lost(_, why) = &step.new {
+                    found.push((script, step.number, why));
+                }
+            }
+        }
+        found.sort_by_key(|(script, number, _)| (*script, *number));
+        found
+    }
+
+    /// Each session with its translation, and the index of its script.
+    fn all_sessions(&self) -> impl Iterator<Item = (usize, &Session, &Translated)> {
+        let scripts = self.sources.iter().zip(&self.sessions).enumerate();
+        scripts.flat_map(|(script, (source, new))| {
+            source.sessions.iter().zip(new).map(move |(old, new)| (script, old, new))
         })
     }
+}
 
-    /// The new script, for the shell.
-    #[must_use]
-    pub fn shell_script(&self) -> String {
-        let is_shell = self.steps.iter().any(|step| matches!(step, Step::Start(_)));
-        let mut text = String::new();
-        if !is_shell {
-            text.push_str("#!/bin/sh\n");
-            text.push_str(&self.needed());
-            text.push_str("cloudhsm-cli interactive <<END\n");
-        }
-        let mut has_started = !is_shell;
-        for step in &self.steps {
-            match step {
-                Step::Remark(remark) => text.push_str(&escaped(remark)),
-                // expect's own lines wait for prompts that nobody prints.
-                Step::Shell(_) if !is_shell => continue,
-                Step::Shell(line) | Step::End(line) => text.push_str(line),
-                Step::Start(line) => {
-                    if !std::mem::replace(&mut has_started, true) {
-                        text.push_str(&self.needed());
-                    }
-                    let rest = line.split_once("<<").map(|(_, rest)| rest).unwrap_or_default();
-                    // The shell has to put in the passwords.
-                    text.push_str(&format!(
-                        "cloudhsm-cli interactive <<{}",
-                        rest.replace(['\'', '"', '\\'], "")
-                    ));
-                }
-                Step::Command { old, new, .. } => text.push_str(&in_shell(old, new)),
-            }
-            text.push('\n');
-        }
-        if !is_shell {
-            text.push_str("END\n");
-        }
-        text
-    }
-
-    /// Ends the new script if a password is not there.
-    fn needed(&self) -> String {
-        let needed = |Variable { name, user: (user_type, user), .. }: &Variable| {
-            format!(": \"${{{name}:?must be the password of {user_type} {user}}}\"\n")
+fn translate(session: &Session, state: &mut State) -> Translated {
+    (state.login, state.pinned, state.servers) = (None, None, servers(session));
+    let config = session.config.clone().map(|path| state.setting(Origin::Config(path)));
+    let mut has_quit = false;
+    let step = |command: &Command| {
+        let (name, passwords) = (session.tool.command(&command.line), state.passwords.len());
+        state.users.extend(command.seen.users.clone());
+        let new = match session.tool {
+            _ if command.is_remark() => New::Same(Vec::new()),
+            _ if has_quit => New::Needless("the session has ended before it"),
+            _ if command.seen.has_failed => New::Needless("it failed in the saved session"),
+            Tool::Keys => rule(kmu::COMMANDS, keys::rule, session, command, state),
+            Tool::Console | Tool::Cli => rule(cmu::COMMANDS, console::rule, session, command, state),
         };
-        self.variables.iter().map(needed).collect()
-    }
+        has_quit |= new.lines().iter().any(|line| line.is("quit"));
+        Step {
+            number: command.number,
+            name,
+            new,
+            password: state.passwords.get(passwords).map(|(_, it)| it.clone()),
+        }
+    };
+    let steps = session.commands.iter().map(step).collect();
+    Translated { config, is_across: !state.servers.is_empty(), steps }
 }
 
-fn in_shell(old: &str, new: &New) -> String {
-    let lines = |lines: &[Line]| lines.iter().map(Line::in_shell).collect::<Vec<_>>();
-    match new {
-        New::Same(new) => lines(new).join("\n"),
-        New::Needless(why) => escaped(&format!("# {old}: {why}")),
-        New::Lost(new, why) => {
-            [vec![escaped(&format!("# TODO {old}: {why}"))], lines(new)].concat().join("\n")
+/// The servers that a session copies from or to.
+fn servers(session: &Session) -> Vec<usize> {
+    let (mut pinned, mut servers) = (None, Vec::new());
+    for command in
+        session.commands.iter().filter(|command| session.tool == Tool::Console && !command.seen.has_failed)
+    {
+        let server = command.line.split_ascii_whitespace().last().and_then(|word| word.parse::<usize>().ok());
+        match session.tool.command(&command.line) {
+            Some("server") => pinned = server,
+            Some("syncUser" | "syncKey") => servers.extend(pinned.into_iter().chain(server)),
+            _ => {}
         }
     }
+    servers.sort_unstable();
+    servers.dedup();
+    servers
 }
 
-/// A comment in a here-document, in which the shell would see variables.
-fn escaped(remark: &str) -> String {
-    remark.replace('\\', "\\\\").replace('$', "\\$").replace('`', "\\`")
-}
+type Rule = fn(&str, &Words<'_>, &Command, &mut State) -> New;
 
 /// The new lines of a command, by the rules of its tool.
 fn rule<A: ?Sized>(
     table: &Table<A>,
-    line: &str,
-    answers: &[&str],
-    state: &mut State<'_>,
-    rule: fn(&str, &Words<'_>, &mut State<'_>) -> New,
+    rule: Rule,
+    session: &Session,
+    command: &Command,
+    state: &mut State,
 ) -> New {
-    let not_read = || New::Lost(Vec::new(), "the old tool does not understand this line, either".to_owned());
-    let Some((word, arguments)) = split(line) else { return not_read() };
-    let Ok(command) = table.find(word) else { return not_read() };
-    let Ok(given) = Given::read(table.layout, command.arguments, arguments) else { return not_read() };
-    // Variables of the shell are no numbers.
-    if !line.contains('$') && table.read(command, arguments).is_err() {
-        return not_read();
+    let lost = |why: &str| New::Lost(Vec::new(), why.to_owned());
+    let found = split(&command.line).and_then(|(word, arguments)| Some((table.find(word).ok()?, arguments)));
+    let Some((old, arguments)) = found else { return lost("not a command of the old tool") };
+    let Ok(given) = Given::read(table.layout, old.arguments, arguments) else {
+        return lost("the arguments are not valid");
+    };
+    // Any word will do for a text, and 1 for a handle. A variable elsewhere marks the line.
+    let is_open =
+        |kind| matches!(kind, Kind::Handle | Kind::Text | Kind::File | Kind::Password | Kind::UserName);
+    if let Some((argument, _)) =
+        given.values().find(|(argument, value)| has_variable(value) && !is_open(argument.kind))
+    {
+        return lost(&format!("{} is a variable, and the new command depends on its value", argument.what));
     }
-    rule(command.name, &Words { given: given.all(), answers }, state)
+    if table.read(old, &substitute(arguments, |_| "1".to_owned())).is_err()
+        || command.inputs.len() < command.prompts(session.tool)
+    {
+        return lost("the arguments are not valid");
+    }
+    if session.tool == Tool::Console && console::CONFIRMED.contains(&old.name) && !session.is_confirmed {
+        match command.answers.first().map(|answer| answer.to_ascii_lowercase()).as_deref() {
+            Some("y" | "yes") => {}
+            Some("n" | "no") => return New::Needless("it was answered with n"),
+            _ => drop(state.lack(
+                "no y answers its prompt, so it does not run; pass --yes if the old tool gets that option",
+            )),
+        }
+    }
+    let words = Words::new(given.all());
+    let new = rule(old.name, &words, command, state);
+    let mut lacks = std::mem::take(&mut state.lacks);
+    if lacks.is_empty() || !new.lines().is_empty() {
+        lacks.extend(words.remainder());
+    }
+    if lacks.is_empty() { new } else { New::Lost(new.lines().to_vec(), lacks.join("; ")) }
 }
 
-/// The reason why a command has no successor.
-fn gone(name: &str) -> New {
+/// The reason why a command has no translation.
+fn gone(name: &str) -> String {
     match successor(name) {
-        Some(Successor::Gone(why)) => New::Lost(Vec::new(), why.to_owned()),
-        Some(Successor::Is(new)) => New::Lost(Vec::new(), format!("by hand: {new}")),
-        None => New::Lost(Vec::new(), "it has no successor".to_owned()),
-    }
-}
-
-impl State<'_> {
-    /// The variable for a password on this line.
-    fn password(&mut self, user_type: UserType, name: &str, words: &Words<'_>) -> String {
-        if let Some(variable) = words.value("-env").or(words.password()).and_then(line::variable) {
-            return variable;
-        }
-        if let Some(variable) = words.value("-env") {
-            return variable.to_owned();
-        }
-        let value = words.password().or(words.answers.first().copied());
-        let owner = (user_type, name.to_lowercase());
-        let own = || self.variables.iter().filter(|variable| variable.user == owner);
-        let is_same = |variable: &&Variable| {
-            value.is_none_or(|value| variable.value.as_ref().is_some_and(|known| known.expose() == value))
-        };
-        // Without a value it is the latest.
-        if let Some(known) = own().rev().find(is_same) {
-            return known.name.clone();
-        }
-        let first = format!("{user_type}_{}_PASSWORD", name.to_uppercase());
-        let variable = match own().count() {
-            0 => first,
-            count => format!("{first}_{}", count.saturating_add(1)),
-        };
-        let value = value.map(|value| Secret::new(value.to_owned()));
-        self.variables.push(Variable { name: variable.clone(), user: owner, value });
-        variable
-    }
-
-    /// The names of users whom the old script has by their ids, or why they are not known.
-    fn names(&self, ids: &str) -> Result<Vec<String>, New> {
-        let name = |id: &str| {
-            let known = id.trim().parse().ok().and_then(|id| self.users.get(&UserId(id)));
-            known.cloned().ok_or_else(|| {
-                New::Lost(
-                    Vec::new(),
-                    format!("the name of user {id} is not known; --config FILE has the HSMs asked"),
-                )
-            })
-        };
-        ids.split(',').map(name).collect()
+        Some(Successor::Gone(why)) => why.to_owned(),
+        Some(Successor::Is(new)) => format!("translate it by hand: {new}"),
+        None => "it has no successor".to_owned(),
     }
 }

@@ -1,62 +1,82 @@
-//! The arguments of an old line, by the names that their declarations have.
+//! The arguments of an old line. A rule has to read each one, and to allow a variable in it; otherwise the line is marked.
 
-use super::line::Line;
+use std::cell::RefCell;
+
+use super::variable::has_variable;
 use crate::command::{Argument, Kind};
 use protocol::attribute::Attribute;
 use protocol::user::UserType;
 
-/// The arguments, and the lines that answer what the command asks.
+/// The arguments, by the names that their declarations have.
 pub(super) struct Words<'a> {
-    pub(super) given: &'a [(&'static Argument, Option<&'a str>)],
-    pub(super) answers: &'a [&'a str],
+    given: &'a [(&'static Argument, Option<&'a str>)],
+    /// The names that were asked for.
+    read: RefCell<Vec<&'static str>>,
+    /// Those of them whose value was to be a literal.
+    literal: RefCell<Vec<&'static str>>,
 }
 
 impl<'a> Words<'a> {
+    pub(super) fn new(given: &'a [(&'static Argument, Option<&'a str>)]) -> Self {
+        Self { given, read: RefCell::default(), literal: RefCell::default() }
+    }
+
     /// Whether a flag is given.
-    pub(super) fn has(&self, flag: &str) -> bool {
-        self.given.iter().any(|(argument, _)| argument.flag == Some(flag))
+    pub(super) fn has(&self, flag: &'static str) -> bool {
+        self.find(flag).is_some()
     }
 
-    /// The value of a flag, or of an argument without one.
-    pub(super) fn value(&self, name: &str) -> Option<&'a str> {
-        let is_named = |argument: &Argument| argument.flag.map_or(argument.name == name, |flag| flag == name);
-        self.given.iter().find(|(argument, _)| is_named(argument)).and_then(|(_, value)| *value)
+    /// A value that decides about the translation, so that it cannot be a variable.
+    pub(super) fn value(&self, name: &'static str) -> Option<&'a str> {
+        self.literal.borrow_mut().push(name);
+        self.find(name).flatten()
     }
 
-    /// A value that the old tool does not run without.
-    pub(super) fn must(&self, name: &str) -> &'a str {
+    /// The same, if the old tool does not run without it.
+    pub(super) fn must(&self, name: &'static str) -> &'a str {
         self.value(name).unwrap_or_default()
     }
 
-    /// A password that is written out.
-    pub(super) fn password(&self) -> Option<&'a str> {
-        let password = self.given.iter().find(|(argument, _)| argument.kind == Kind::Password);
-        password.and_then(|(_, value)| *value)
+    /// A value that is passed on, with its variables.
+    pub(super) fn text(&self, name: &'static str) -> &'a str {
+        self.find(name).flatten().unwrap_or_default()
     }
 
-    /// A line with the key that an argument names.
-    pub(super) fn with_key(&self, line: Line, option: &str, name: &str) -> Line {
-        line.with(option, &format!("key-reference={}", reference(self.must(name))))
+    /// For a command that changes nothing: its remaining arguments only choose what is shown, unless they name a file.
+    pub(super) fn ignore_rest(&self) {
+        let shown = self.given.iter().filter(|(argument, _)| argument.kind != Kind::File);
+        self.read.borrow_mut().extend(shown.map(|(argument, _)| name(argument)));
+    }
+
+    /// What the rule has not carried over.
+    pub(super) fn remainder(&self) -> Vec<String> {
+        let reason = |(argument, value): &(&Argument, Option<&str>)| match name(argument) {
+            name if !self.read.borrow().contains(&name) => Some(format!("{name} has no equivalent")),
+            name if value.is_some_and(has_variable) && self.literal.borrow().contains(&name) => {
+                Some(format!("{name} is a variable, and the new command depends on its value"))
+            }
+            _ => None,
+        };
+        self.given.iter().filter_map(reason).collect()
+    }
+
+    fn find(&self, wanted: &'static str) -> Option<Option<&'a str>> {
+        self.read.borrow_mut().push(wanted);
+        self.given.iter().find(|(argument, _)| name(argument) == wanted).map(|(_, value)| *value)
     }
 }
 
-/// A handle as `cloudhsm-cli` writes it; a variable stays one.
-fn reference(handle: &str) -> String {
-    handle.parse::<u32>().map_or_else(|_| handle.to_owned(), |handle| format!("{handle:#x}"))
+fn name(argument: &Argument) -> &'static str {
+    argument.flag.unwrap_or(argument.name)
 }
 
 /// The role in the place of a user's type.
 pub(super) fn role(user_type: UserType) -> Option<&'static str> {
     match user_type {
-        UserType::Co | UserType::PreCo => Some("admin"),
+        UserType::Co => Some("admin"),
         UserType::Cu => Some("crypto-user"),
-        UserType::Au | UserType::Unknown => None,
+        UserType::PreCo | UserType::Au | UserType::Unknown => None,
     }
-}
-
-/// A line with a user's name and role.
-pub(super) fn with_user(line: Line, user_type: UserType, name: &str) -> Option<Line> {
-    Some(line.with("--username", name).with("--role", role(user_type)?))
 }
 
 /// The name of an attribute that the old tools have by number or name.

@@ -1,11 +1,11 @@
 //! `check` and `record`: runbooks that say what the console does.
 
+mod pipes;
+mod scenarios;
+
 use std::fs;
 use std::path::PathBuf;
 
-use proptest::collection::vec;
-use proptest::sample::select;
-use proptest::test_runner::Config;
 use tempfile::TempDir;
 
 use crate::process::{Ended, console, run, text};
@@ -215,7 +215,7 @@ fn wrong_usage_and_what_cannot_be_played_are_told_apart_from_differences() {
         (Kept::new("# My notes\nSome text.\n"), Kept::new(&"aws-cloudhsm>\n".repeat(800_000)));
     let (staged, notes, large) = (staged.path(), notes.path(), large.path());
     for (arguments, why) in [
-        (&["--dev", "1", staged][..], "#! servers 3: not a stage direction"),
+        (&["--dev", "1", staged][..], "#! servers 3: not a directive"),
         (&["--dev", "1", "/none"], "/none: No such file or directory"),
         (&["--config", "/none", staged], "/none: No such file or directory"),
         (&["--dev", "1", "--update", notes], "neither a session with its prompts nor a script"),
@@ -253,46 +253,6 @@ fn record_obeys_directions() {
     assert!(recorded.contains("createUser may have been done on server 1"), "{recorded}");
     check(&["--dev", "2", Kept::new(&recorded).path()]).with_code(0);
     run(&mut console(&["record", "--dev", "2", "-"]), "#! server 1 dances\nlistUsers\n").with_code(2);
-}
-
-const STEPS: [&str; 12] = [
-    "createUser CU alice crypto12\ny",
-    "createUser CU alice crypto12",
-    "createUser CU bob short\ny",
-    "createUser CU no-name crypto12\ny",
-    "deleteUser CU alice",
-    "deleteUser CU bob\nI",
-    "changePswd CU alice crypto34\nn",
-    "server 1\ncreateUser CU bob crypto12\ny\nexit",
-    "R",
-    "A",
-    "# a remark",
-    "listUsers",
-];
-
-proptest::proptest! {
-    #![proptest_config(Config { cases: 16, max_shrink_iters: 30, failure_persistence: None, ..Config::default() })]
-
-    #[test]
-    fn record_equals_the_pipe_and_check_accepts_it(steps in vec(select(&STEPS), 1..12), yes: bool) {
-        let script = format!("{ACTIVATION}{}\nlistUsers\nquit\n", steps.join("\n"));
-        let options: &[&str] = if yes { &["--dev", "2", "--yes"] } else { &["--dev", "2"] };
-        let piped = run(&mut console(options), &script).stdout;
-        let recorded = run(console(&["record", "-"]).args(options), &script).with_code(0).stdout;
-        assert_eq!(session(&recorded), session(&piped));
-        check(&["--dev", "2", Kept::new(&recorded).path()]).with_code(0);
-    }
-}
-
-/// The lines from the first prompt on, without remarks and passwords.
-fn session(text: &str) -> Vec<String> {
-    let lines = text
-        .lines()
-        .skip_while(|line| !line.starts_with("aws-cloudhsm>"))
-        .filter(|line| !line.starts_with('#'));
-    lines
-        .map(|line| line.split(' ').take(if line.contains('>') { 3 } else { usize::MAX }).collect())
-        .collect()
 }
 
 /// A file that goes with its test.

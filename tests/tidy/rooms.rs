@@ -27,7 +27,8 @@ const ROOMS: &[Room] = &[
     Room { name: "signing", inside: "" },
     Room { name: "console", inside: "foreign" },
     Room { name: "key_file", inside: "" },
-    Room { name: "session", inside: "console waiting" },
+    Room { name: "command_log", inside: "console outcome" },
+    Room { name: "session", inside: "command_log console outcome waiting" },
     Room { name: "command", inside: "console" },
     Room { name: "common", inside: "command foreign" },
     Room { name: "configure", inside: "" },
@@ -36,11 +37,15 @@ const ROOMS: &[Room] = &[
     Room { name: "kmu", inside: "command common console foreign key_file outcome session signing" },
     Room { name: "cli", inside: "common console foreign key_file signing successor waiting" },
     Room { name: "shell", inside: "cli cmu command console kmu outcome successor" },
-    Room { name: "transcript", inside: "cmu command console shell" },
-    Room { name: "translate", inside: "cli cmu command console key_file kmu outcome shell successor" },
+    Room { name: "testbed", inside: "cli cmu console dev kmu shell" },
+    Room { name: "transcript", inside: "cmu command console kmu shell testbed" },
+    Room {
+        name: "translate",
+        inside: "cmu command command_log console dev key_file kmu outcome shell successor testbed transcript::line",
+    },
     Room {
         name: "bin",
-        inside: "arguments cli cmu command configure console dev generate kmu outcome plural shell signing transcript translate",
+        inside: "arguments cli cmu command command_log configure console dev generate kmu outcome plural shell signing testbed transcript translate",
     },
 ];
 

@@ -24,6 +24,7 @@ mod event;
 mod follow;
 mod handles;
 mod hash;
+mod inventory;
 mod key;
 mod key_templates;
 mod keys;

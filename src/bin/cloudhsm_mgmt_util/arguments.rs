@@ -4,10 +4,12 @@ use std::io::{self, Cursor, IsTerminal};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{ArgGroup, Parser, Subcommand, ValueEnum, value_parser};
+use clap::{ArgGroup, Args, Parser, Subcommand, ValueEnum, value_parser};
+use cloudhsm::cmu::{Caution, OnRefusal};
 use cloudhsm::console::{self, Lines, Output};
 use cloudhsm::generate::Artifact;
-use cloudhsm::shell;
+use cloudhsm::shell::{self, OnError};
+use cloudhsm::testbed::SessionOptions;
 use hsmd::faults::Direction;
 use wire::Limits;
 
@@ -36,18 +38,18 @@ pub(crate) struct Arguments {
     #[arg(long, group = "cluster", value_name = "N", num_args = 0..=1)]
     pub(crate) dev: Option<Option<u32>>,
 
-    /// Keep the development cluster in this folder across runs; several programs can use it at once
+    /// Keep the development cluster in this directory across runs; several programs can use it at once
     #[arg(long, value_name = "DIR", group = "cluster")]
     pub(crate) dev_dir: Option<PathBuf>,
 
     #[command(flatten)]
     pub(crate) kind: cloudhsm::dev::TypeArguments,
 
-    /// Let this go wrong on purpose, such as 'server 1 dies after 2'; can be repeated
+    /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
     #[arg(long = "fault", value_name = "FAULT", conflicts_with = "config")]
     pub(crate) faults: Vec<Direction>,
 
-    /// Go on without servers that cannot be reached, unless none can; each command names them
+    /// Continue without unreachable servers, unless all are; each command names them
     #[arg(long)]
     pub(crate) allow_unreachable: bool,
 
@@ -55,7 +57,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "SECONDS", value_parser = value_parser!(u32).range(1..))]
     pub(crate) timeout: Option<u32>,
 
-    /// Run this command; can be repeated. The next one answers what a command asks
+    /// Run this command; can be repeated. The next -c answers a command's prompt
     #[arg(short = 'c', long = "command", value_name = "COMMAND", conflicts_with = "file")]
     pub(crate) commands: Vec<String>,
 
@@ -63,23 +65,14 @@ pub(crate) struct Arguments {
     #[arg(short = 'f', long, value_name = "FILE")]
     pub(crate) file: Option<PathBuf>,
 
-    /// Stop or continue after a failed command [default: stop with -c and -f, otherwise continue]
-    #[arg(long, value_name = "HOW")]
-    pub(crate) on_error: Option<shell::OnError>,
+    #[command(flatten)]
+    pub(crate) script: ScriptArguments,
 
-    /// Answer yes when asked whether to continue
-    #[arg(short = 'y', long)]
-    pub(crate) yes: bool,
-
-    /// Answer when asked what to do after a refusal: change nothing, or leave out the servers that refuse
-    #[arg(long, value_name = "ANSWER")]
-    pub(crate) on_refusal: Option<Refused>,
-
-    /// The form of standard output: the session, or one line of JSON per command
+    /// The format of standard output: the session, or one line of JSON per command
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub(crate) output: Output,
 
-    /// Do not save the lines of this session for later ones
+    /// Do not save the command history
     #[arg(long)]
     pub(crate) no_history: bool,
 
@@ -88,9 +81,36 @@ pub(crate) struct Arguments {
     pub(crate) generate: Option<Artifact>,
 }
 
+#[derive(Args)]
+pub(crate) struct ScriptArguments {
+    /// Stop or continue after a failed command [default: stop with -c and -f, otherwise continue]
+    #[arg(long, value_name = "HOW")]
+    on_error: Option<OnError>,
+
+    /// Answer yes when asked whether to continue
+    #[arg(short = 'y', long)]
+    yes: bool,
+
+    /// Answer the prompt after a server rejects a change: change nothing, or skip the servers that reject it
+    #[arg(long, value_name = "ANSWER")]
+    on_refusal: Option<Refused>,
+}
+
+impl ScriptArguments {
+    pub(crate) fn options(&self, on_error: OnError) -> SessionOptions {
+        let on_refusal = match self.on_refusal {
+            None => OnRefusal::Ask,
+            Some(Refused::Abort) => OnRefusal::Abort,
+            Some(Refused::Ignore) => OnRefusal::Ignore,
+        };
+        let caution = if self.yes { Caution::Taken } else { Caution::Asked };
+        SessionOptions { caution, on_refusal, on_error: self.on_error.unwrap_or(on_error) }
+    }
+}
+
 /// The answer after a refusal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Refused {
+enum Refused {
     Abort,
     Ignore,
 }
@@ -106,12 +126,16 @@ pub(crate) enum Other {
 }
 
 const EXIT_CODES: &str = "\
+Environment:
+  CLOUDHSM_HINTS        off: print no hints after a failure on a terminal
+  CLOUDHSM_COMMAND_LOG  append the commands, without passwords, to this file for `translate`
+
 Exit codes, with commands from standard input, -c or -f:
     0  every command succeeded on every server
-    1  a command failed: refused by every server, or not understood
+    1  a command failed: rejected by every server, or invalid
     2  wrong usage or configuration
-    3  a server could not be reached at the start, or none by a command
-    4  a command was done on some servers and not on others, or servers differ
+    3  a server was unreachable at startup, or a command reached no server
+    4  a command succeeded on only some servers, or servers differ
   130  interrupted";
 
 impl Arguments {
@@ -138,10 +162,9 @@ impl Arguments {
         if self.no_history { None } else { console::history_file("cloudhsm_mgmt_util") }
     }
 
-    pub(crate) fn on_error(&self) -> shell::OnError {
+    pub(crate) fn options(&self) -> SessionOptions {
         let is_named = !self.commands.is_empty() || self.file.is_some();
-        let default = if is_named { shell::OnError::Stop } else { shell::OnError::Continue };
-        self.on_error.unwrap_or(default)
+        self.script.options(if is_named { OnError::Stop } else { OnError::Continue })
     }
 
     /// How long each phase of a connection may take.

@@ -4,6 +4,7 @@ mod arguments;
 mod check;
 mod commands;
 mod hsms;
+mod junit;
 mod record;
 mod sign;
 mod stray;
@@ -19,18 +20,20 @@ use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::Duration;
 
-use arguments::{Arguments, Other, Refused};
+use arguments::{Arguments, Other};
 use clap::CommandFactory;
 use client::cluster::{Cluster, Dial, proven_users, unlisted};
 use client::interrupt::Interrupt;
-use cloudhsm::cmu::{COMMANDS, Caution, OnRefusal, Session, is_answer};
+use cloudhsm::cmu::{COMMANDS, Session, is_answer};
 use cloudhsm::command::Known;
+use cloudhsm::command_log::CommandLog;
 use cloudhsm::configure::{advice, no_config};
 use cloudhsm::console::{self, Language, Output};
 use cloudhsm::dev::{Dev, Faults};
 use cloudhsm::generate::{Artifact, ManualSection, generate};
 use cloudhsm::plural::counted;
-use cloudhsm::shell::{self, Unreachable, code};
+use cloudhsm::shell::{self, Operator, Tool, Unreachable, code};
+use cloudhsm::testbed::Piped;
 use files::config::Config;
 use protocol::user::UserType;
 use tokio::runtime::{Builder, Runtime};
@@ -69,6 +72,9 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
     let console = console::open_for(lines, arguments.output, language, &interrupt, history.as_deref());
     let mut console = console.map_err(text)?;
     let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(text)?);
+    let is_script = arguments.operator() == Operator::Script;
+    let faults = Faults::of_session(&arguments.faults, arguments.dev_dir.as_deref(), is_script);
+    let log = CommandLog::open(PROGRAM, arguments.config.as_deref()).map_err(text)?;
     let (config, dials, dev) = match &arguments.config {
         Some(path) => {
             let config = Config::load(path).map_err(|error| no_config(&error))?;
@@ -76,12 +82,14 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
             let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
             (config, dials, None)
         }
-        None => start_dev(arguments, &runtime)?,
+        None => start_dev(arguments, faults, &runtime)?,
     };
+    let piped = Piped::attach(console.as_mut(), Tool::Console, dev, faults);
     ask_for_users(&known, dials.clone(), Rc::clone(&runtime));
     let cluster = Cluster::new(dials, arguments.limits(), interrupt.clone());
     let mut session = Session::new(console.as_mut(), cluster, interrupt, runtime);
     prepare(&mut session, arguments);
+    session.log = log;
     session.complete_for(known);
     let unreachable = if arguments.allow_unreachable { Unreachable::GoOn } else { Unreachable::GiveUp };
     let code = if shell::start_up(&mut session, config.sets_e2e(), unreachable) {
@@ -89,16 +97,14 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
             warn(&mut session, &config, path);
             session.hint_at_limited_mode();
         }
-        shell::run(&mut session, arguments.on_error()).report(PROGRAM, arguments.operator())
+        shell::run(&mut session, arguments.options().on_error).report(PROGRAM, arguments.operator())
     } else {
         for line in trouble::trouble(&session.cluster, arguments.config.as_deref()) {
             console::report(&format!("{PROGRAM}: {line}"));
         }
         code::UNREACHED
     };
-    if let Some(dev) = dev {
-        dev.stop_after_others(console::report, || session.interrupt.is_raised());
-    }
+    piped.stop(|| session.interrupt.is_raised())?;
     if let Some(signal) = session.console.ended_by() {
         console::end_by(signal);
     }
@@ -126,27 +132,24 @@ fn ask_for_users(known: &Known, dials: Vec<Dial>, runtime: Rc<Runtime>) {
 }
 
 fn prepare(session: &mut Session<'_>, arguments: &Arguments) {
-    if arguments.yes {
-        session.caution = Caution::Taken;
-    }
-    session.on_refusal = match arguments.on_refusal {
-        None => OnRefusal::Ask,
-        Some(Refused::Abort) => OnRefusal::Abort,
-        Some(Refused::Ignore) => OnRefusal::Ignore,
-    };
+    let options = arguments.options();
+    (session.caution, session.on_refusal) = (options.caution, options.on_refusal);
     match arguments.output {
         Output::Text => {}
         Output::Json => session.tally.keep_replies(),
     }
 }
 
-fn start_dev(arguments: &Arguments, runtime: &Runtime) -> Result<(Config, Vec<Dial>, Option<Dev>), String> {
+fn start_dev(
+    arguments: &Arguments,
+    faults: Faults,
+    runtime: &Runtime,
+) -> Result<(Config, Vec<Dial>, Option<Dev>), String> {
     let folder = arguments.dev_dir.as_deref();
-    let faults = Faults::of(&arguments.faults);
-    let mut dev = Dev::start_as(arguments.kind, arguments.dev.flatten(), folder, faults).map_err(text)?;
+    let dev = Dev::start_as(arguments.kind, arguments.dev.flatten(), folder, faults).map_err(text)?;
     advise(&dev, folder, runtime);
     dev.direct_all(&arguments.faults, console::report)?;
-    Ok((dev.config.clone(), std::mem::take(&mut dev.dials), Some(dev)))
+    Ok((dev.config.clone(), dev.dials.clone(), Some(dev)))
 }
 
 /// Prints what to type first.

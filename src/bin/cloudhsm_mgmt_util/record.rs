@@ -3,18 +3,20 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use cloudhsm::cmu::Caution;
 use cloudhsm::console;
-use cloudhsm::shell::code;
+use cloudhsm::shell::{OnError, code};
+use cloudhsm::testbed::SessionOptions;
 use cloudhsm::transcript::{self, Kind, Played, Saved};
+use hsmd::faults::Direction;
 
+use crate::arguments::ScriptArguments;
 use crate::hsms::Hsms;
 use crate::text_file::TextFile;
 
-/// Run a script of commands and print its session as a transcript, which check can play
+/// Run a script of commands and print its session as a transcript, which check can replay
 ///
-/// A script has one command per line; the next line answers what a command asks. Comments stay. To keep a password out of
-/// the transcript, write -env NAME in its place. With --config, nothing else is accepted.
+/// A script has one command per line; the next line answers a command's prompt. It runs as it would from a pipe, and its
+/// comments are kept. To keep a password out of the transcript, write -env NAME in its place; --config requires that.
 #[derive(Args)]
 #[command(after_help = EXIT_CODES)]
 pub(crate) struct RecordArguments {
@@ -25,15 +27,18 @@ pub(crate) struct RecordArguments {
     #[command(flatten)]
     hsms: Hsms,
 
-    /// Answer yes when asked whether to continue
-    #[arg(short = 'y', long)]
-    yes: bool,
+    #[command(flatten)]
+    options: ScriptArguments,
+
+    /// Inject a fault before the session starts, such as 'server 1 refuses'; can be repeated
+    #[arg(long = "fault", value_name = "FAULT", conflicts_with = "config")]
+    faults: Vec<Direction>,
 }
 
 const EXIT_CODES: &str = "\
 Exit codes:
-  0  the whole script is in the transcript, also commands that failed
-  1  some of its lines were not played
+  0  the whole script is in the transcript, including commands that failed
+  1  some of its lines were not run
   2  wrong usage, configuration or script";
 
 impl RecordArguments {
@@ -49,7 +54,7 @@ impl RecordArguments {
             Kind::Transcript => return Err(file.error("a transcript already; `check --update` renews it")),
             Kind::Other => return Err(file.error("not a script: its first line is no command")),
         }
-        let played = record(&self.hsms, &file, if self.yes { Caution::Taken } else { Caution::Asked })?;
+        let played = record(&self.hsms, &file, &self.faults, self.options.options(OnError::Continue))?;
         crate::print(&Saved::read(&played.text).text);
         file.report(&played.unplayed);
         Ok(if played.unplayed.is_empty() { 0 } else { code::FAILED })
@@ -57,7 +62,12 @@ impl RecordArguments {
 }
 
 /// Plays a script, and returns its session as a transcript.
-pub(crate) fn record(hsms: &Hsms, script: &TextFile, caution: Caution) -> Result<Played, String> {
+pub(crate) fn record(
+    hsms: &Hsms,
+    script: &TextFile,
+    faults: &[Direction],
+    options: SessionOptions,
+) -> Result<Played, String> {
     let text = &script.saved.text;
     let passwords = transcript::typed_passwords(text);
     if hsms.are_kept() && !passwords.is_empty() {
@@ -65,7 +75,14 @@ pub(crate) fn record(hsms: &Hsms, script: &TextFile, caution: Caution) -> Result
             script.errors(&passwords, "a password, which would stand in the transcript; use -env NAME")
         );
     }
-    let played = hsms.record(text, caution).map_err(|error| script.error(&error))?;
+    let directives: String = faults.iter().map(|fault| format!("#! {fault}\n")).collect();
+    let testbed = hsms.prepare(&format!("{directives}{text}"))?;
+    for fault in faults {
+        testbed.obey(&fault.to_string()).map_err(|error| format!("--fault {fault}: {error}"))?;
+    }
+    let mut played =
+        transcript::record_script(text, &testbed, options).map_err(|error| script.error(&error))?;
+    played.text.insert_str(0, &directives);
     if !passwords.is_empty() {
         console::report(&script.error("its passwords stand in the transcript; -env NAME keeps them out"));
     }

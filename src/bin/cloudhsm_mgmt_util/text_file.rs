@@ -1,7 +1,7 @@
 //! The transcripts and scripts that people keep.
 
 use std::fs::{self, File};
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use cloudhsm::console;
@@ -32,6 +32,20 @@ impl TextFile {
         Ok(Self { path: path.to_owned(), name: path.display().to_string(), saved, has_mark })
     }
 
+    /// Reads a file, or those with this extension below a directory, in the order of their paths.
+    pub(crate) fn read_all(path: &Path, extension: &str) -> Result<Vec<Self>, String> {
+        if !path.is_dir() {
+            return Ok(vec![Self::read(path)?]);
+        }
+        let mut found = Vec::new();
+        search(path, extension, &mut found).map_err(|error| unreadable(path)(error).to_string())?;
+        if found.is_empty() {
+            return Err(format!("{}: no *.{extension} file in this directory", path.display()));
+        }
+        found.sort();
+        found.iter().map(|path| Self::read(path)).collect()
+    }
+
     /// Gives the file another text, in the form in which it was saved.
     pub(crate) fn write(&self, text: &str) -> Result<(), String> {
         let mark = if self.has_mark { MARK } else { "" };
@@ -49,17 +63,31 @@ impl TextFile {
         lines.iter().map(|number| format!("{}:{number}: {what}", self.name)).collect::<Vec<_>>().join("\n")
     }
 
-    /// Names the lines that were not played.
-    pub(crate) fn report(&self, unplayed: &[Unplayed]) {
-        for Unplayed { number, line } in unplayed.iter().take(NAMED) {
-            console::report(&format!("{}:{number}: not played: {line}", self.name));
-        }
-        match unplayed.len().saturating_sub(NAMED) {
-            0 => {}
-            1 => console::report(&self.error("1 more line was not played")),
-            more => console::report(&self.error(&format!("{more} more lines were not played"))),
+    /// Names the lines that were not played on standard error, and returns that text.
+    pub(crate) fn report(&self, unplayed: &[Unplayed]) -> String {
+        let named =
+            |Unplayed { number, line }: &Unplayed| format!("{}:{number}: not played: {line}", self.name);
+        let more = match unplayed.len().saturating_sub(NAMED) {
+            0 => None,
+            1 => Some(self.error("1 more line was not played")),
+            more => Some(self.error(&format!("{more} more lines were not played"))),
+        };
+        let lines = unplayed.iter().take(NAMED).map(named).chain(more);
+        lines.inspect(|line| console::report(line)).map(|line| line + "\n").collect()
+    }
+}
+
+/// Adds the files with this extension below a directory. Links to directories are not followed.
+fn search(directory: &Path, extension: &str, found: &mut Vec<PathBuf>) -> io::Result<()> {
+    for entry in fs::read_dir(directory)? {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() {
+            search(&entry.path(), extension, found)?;
+        } else if entry.path().extension().is_some_and(|own| own == extension) {
+            found.push(entry.path());
         }
     }
+    Ok(())
 }
 
 /// It may come through a pipe, too.

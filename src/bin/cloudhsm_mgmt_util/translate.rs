@@ -1,145 +1,143 @@
 //! `cloudhsm_mgmt_util translate`: old scripts in the commands of `cloudhsm-cli`.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
-use std::rc::Rc;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use client::cluster::{Dial, proven_users};
+use cloudhsm::configure::no_config;
 use cloudhsm::console;
-use cloudhsm::dev::{Dev, Faults};
+use cloudhsm::plural::counted;
 use cloudhsm::shell::code;
+use cloudhsm::testbed::Setup;
 use cloudhsm::transcript::diff;
-use cloudhsm::translate::proof::Place;
-use cloudhsm::translate::{New, Tool, Translation};
+use cloudhsm::translate::proof::{Report, check};
+use cloudhsm::translate::{Options, Translation};
 use files::config::Config;
-use files::with_scratch;
-use protocol::user::UserId;
-use tempfile::tempdir;
-use tokio::runtime::{Builder, Runtime};
+use protocol::user::{UserId, UserType};
+use tokio::runtime::Builder;
+use wire::Limits;
 
+use crate::text;
 use crate::text_file::TextFile;
-use crate::{PATIENCE, text};
 
-/// Print the work of old scripts in the commands of cloudhsm-cli
+/// Translate scripts for cloudhsm_mgmt_util and key_mgmt_util into a shell script for cloudhsm-cli
 ///
-/// The output is a shell script that runs. It takes lines for cloudhsm_mgmt_util or key_mgmt_util, alone, in a
-/// here-document of a shell script, or sent by expect. Passwords become variables. What cannot be carried over is a
-/// comment that begins with TODO, and a line on standard error.
+/// It reads command files, saved sessions, command logs, straight-line expect scripts, and shell scripts, in which it
+/// replaces here-documents and singlecmd calls in place. Passwords become variables. A line that cannot be translated exactly
+/// is named on standard error and marked with TODO, and the output then stops before its first command.
 #[derive(Args)]
 #[command(after_help = EXIT_CODES)]
 pub(crate) struct TranslateArguments {
-    /// The scripts, each for one of the tools
+    /// The scripts, in the order in which they run
     #[arg(value_name = "SCRIPT", required = true)]
     scripts: Vec<PathBuf>,
 
-    /// Ask the HSMs of this configuration for the names of users whom a script has by their ids
-    #[arg(long, value_name = "CONFIG", conflicts_with = "check")]
+    /// Look up user ids on the HSMs of this configuration
+    #[arg(long, value_name = "CONFIG", conflicts_with_all = ["check", "setup"])]
     config: Option<PathBuf>,
 
-    /// Play the scripts, in order, on one development cluster and the translations on another, and show where the users and
-    /// keys differ
+    /// The commands that create the users and keys which the scripts assume, as for a transcript
+    #[arg(long, value_name = "FILE")]
+    setup: Option<PathBuf>,
+
+    /// Assume that the old tool runs with --yes
+    #[arg(short = 'y', long)]
+    yes: bool,
+
+    /// Run the old and the new commands on two development clusters, and compare the results
     #[arg(long)]
     check: bool,
+
+    /// The number of HSMs in a development cluster
+    #[arg(long, value_name = "N", default_value_t = 2)]
+    dev: u32,
 }
 
 const EXIT_CODES: &str = "\
 Exit codes:
-  0  all of it is carried over, and with --check the clusters are the same
-  1  with --check: a new command failed, or the clusters differ
-  2  wrong usage, configuration or script
-  4  something is not carried over";
-
-/// As many HSMs has each cluster of --check.
-const HSMS: u32 = 2;
+  0  every line is translated; with --check, every command succeeded and the clusters are equal
+  1  with --check: an outcome or the clusters differ
+  2  wrong usage, configuration, script or set-up
+  4  a line is not translated; with --check also: a command failed on both clusters, or none ran";
 
 impl TranslateArguments {
     /// Translates all scripts; returns the exit code.
     pub(crate) fn run(&self) -> Result<u8, String> {
         let scripts: Vec<TextFile> =
             self.scripts.iter().map(|path| TextFile::read(path)).collect::<Result<_, _>>()?;
-        let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(text)?);
-        if self.check {
-            return check(&scripts, &runtime);
-        }
-        let users = match &self.config {
-            Some(path) => {
-                let config = Config::load(path).map_err(text)?;
-                let dials: Vec<Dial> =
-                    config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
-                users(&dials, &runtime)
-            }
-            None => BTreeMap::new(),
+        let setup = self.setup.as_deref().map(Setup::read).transpose().map_err(text)?;
+        let options = Options {
+            users: self.config.as_deref().map(users).transpose()?.unwrap_or_default(),
+            setup: setup.map(|setup| setup.text().to_owned()),
+            is_confirmed: self.yes,
+            nodes: self.dev,
         };
-        let translations = translate(&scripts, &users);
-        for translation in &translations {
-            crate::print(&translation.shell_script());
+        let texts: Vec<&str> = scripts.iter().map(|script| script.saved.text.as_str()).collect();
+        let translation = Translation::new(&texts, &options).map_err(text)?;
+        let unresolved = translation.unresolved();
+        unresolved.iter().for_each(|(script, number, why)| name(&scripts, *script, *number, why));
+        let code = if unresolved.is_empty() { 0 } else { code::PARTIAL };
+        if self.check {
+            return Ok(conclude(&check(&translation, &options).map_err(text)?, &scripts, code));
         }
-        Ok(report(&scripts, &translations))
+        console::put(translation.shell_script().as_bytes()).map_err(text)?;
+        Ok(code)
     }
 }
 
-fn translate(scripts: &[TextFile], users: &BTreeMap<UserId, String>) -> Vec<Translation> {
-    let translated = |script: &TextFile| {
-        let text = &script.saved.text;
-        Translation::of(text, Tool::of(text), users)
-    };
-    scripts.iter().map(translated).collect()
+fn name(scripts: &[TextFile], script: usize, number: usize, why: &str) {
+    scripts.get(script).into_iter().for_each(|script| console::report(&script.errors(&[number], why)));
 }
 
-/// Names what is not carried over.
-fn report(scripts: &[TextFile], translations: &[Translation]) -> u8 {
-    let mut code = 0;
-    for (script, translation) in scripts.iter().zip(translations) {
-        for (number, new) in translation.commands() {
-            let New::Lost(_, why) = new else { continue };
-            console::report(&format!("{}:{number}: {why}", script.name));
-            code = code::PARTIAL;
-        }
+/// The users by their ids, as far as all HSMs that answer agree.
+fn users(path: &Path) -> Result<BTreeMap<UserId, (UserType, String)>, String> {
+    let config = Config::load(path).map_err(|error| no_config(&error))?;
+    let dials: Vec<Dial> = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
+    let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
+    let lists: Vec<_> =
+        runtime.block_on(proven_users(&dials, Limits::default().connect)).into_iter().flatten().collect();
+    if lists.is_empty() {
+        return Err(format!("{}: no HSM of this configuration is reachable and trusted", path.display()));
     }
-    code
+    let all = || lists.iter().flatten().map(|user| (user.id, (user.user_type, user.name.to_lowercase())));
+    let mut users: BTreeMap<_, _> = all().collect();
+    for (id, user) in all() {
+        users.retain(|known, named| *known != id || *named == user);
+    }
+    Ok(users)
 }
 
-/// The users by their ids on the first HSM that answers.
-fn users(dials: &[Dial], runtime: &Runtime) -> BTreeMap<UserId, String> {
-    let lists = runtime.block_on(proven_users(dials, PATIENCE));
-    let users = lists.into_iter().flatten().next().unwrap_or_default();
-    users.into_iter().map(|user| (user.id, user.name)).collect()
-}
-
-fn check(scripts: &[TextFile], runtime: &Rc<Runtime>) -> Result<u8, String> {
-    let mut devs = [(); 2].map(|()| Dev::start(Some(HSMS), None, Faults::None));
-    let mut places = Vec::new();
-    for dev in &mut devs {
-        let dev = dev.as_mut().map_err(|error| error.to_string())?;
-        places.push(Place { dials: std::mem::take(&mut dev.dials), runtime: Rc::clone(runtime) });
-    }
-    let [old, new] = places.as_slice() else { return Err("no development cluster".to_owned()) };
-    // The scripts write keys and signatures of throw-away clusters, under the names of the user's real files.
-    let (old_files, new_files) = (tempdir().map_err(text)?, tempdir().map_err(text)?);
-    let played = |script: &TextFile| old.play_old(&script.saved.text, Tool::of(&script.saved.text));
-    let done: Vec<Vec<usize>> = with_scratch(old_files.path(), || scripts.iter().map(played).collect());
-    let translations = with_scratch(old_files.path(), || translate(scripts, &users(&old.dials, runtime)));
-    let mut code = report(scripts, &translations);
-    for ((script, translation), done) in scripts.iter().zip(&translations).zip(done) {
-        let failed = with_scratch(new_files.path(), || new.play_new(translation)).map_err(text)?;
-        for ((number, _), failed) in translation.commands().zip(failed) {
-            // What the old tool could not do either is no difference.
-            for (line, why) in failed.iter().filter(|_| done.contains(&number)) {
-                console::report(&format!("{}:{number}: {line}: {why}", script.name));
-                code = code::FAILED;
-            }
-        }
-    }
-    let (before, after) = (old.seen(&translations).map_err(text)?, new.seen(&translations).map_err(text)?);
-    if before == after {
-        console::report("The users, their rights and their keys are the same on both clusters.");
+/// Prints the result of a check, and returns the exit code.
+fn conclude(report: &Report, scripts: &[TextFile], translated: u8) -> u8 {
+    report
+        .differences
+        .iter()
+        .chain(&report.unproven)
+        .for_each(|(script, number, why)| name(scripts, *script, *number, why));
+    let [before, after] = &report.clusters;
+    crate::print(&diff(before, after, "after the old script").replacen(
+        "old script as played",
+        "new script",
+        1,
+    ));
+    let side =
+        |(ran, succeeded): (usize, usize)| format!("{} ran, {succeeded} succeeded", counted(ran, "command"));
+    console::report(&format!("Old script: {}. New script: {}.", side(report.old), side(report.new)));
+    let (code, verdict) = if before != after || !report.differences.is_empty() {
+        (code::FAILED, "The translation does not do the same as the old script.")
+    } else if !report.unproven.is_empty() {
+        (
+            code::PARTIAL,
+            "Not proven: a command failed on both clusters. Create what the script assumes with --setup FILE.",
+        )
+    } else if !report.has_proof {
+        (code::PARTIAL, "Not proven: no command other than a login ran.")
+    } else if translated != 0 {
+        (translated, "Not proven: the clusters are equal, but not every line is translated.")
     } else {
-        crate::print(&diff(&before, &after, "the HSMs after the old script, and after the new one"));
-        code = code::FAILED;
-    }
-    for dev in devs.into_iter().flatten() {
-        dev.stop();
-    }
-    Ok(code)
+        (0, "The users, their passwords and their keys are the same on both clusters.")
+    };
+    console::report(verdict);
+    code
 }

@@ -1,40 +1,29 @@
 //! `hsmd exec`: a program with a cluster of its own, as a test suite needs one.
 
 use std::env;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{self, Command};
 use std::sync::Arc;
 
-use client::ask::{Unchanged, change};
-use client::cluster::Cluster;
-use client::interrupt::Interrupt;
-use client::login::{log_in, outcome};
-use cloudhsm::dev::{Dev, TypeArguments};
-use protocol::Secret;
-use protocol::session::Login;
-use protocol::user::{ChangePassword, CreateUser, UserType};
-use serde::Serialize;
-use wire::Limits;
-
-use super::{ignore_signals, runtime, text};
 use cloudhsm::console::report;
+use cloudhsm::dev::TypeArguments;
 use cloudhsm::plural::counted;
+use cloudhsm::testbed::{Setup, Testbed};
 use hsmd::engine::Violations;
-use hsmd::provisioning::client_files::configs;
 
-/// The users of the cluster. It is on this machine alone, and gone with the program.
-const OFFICER: (&str, &str) = ("admin", "password1");
-const PIN: (&str, &str) = ("app", "password1");
+use super::{ignore_signals, text};
+
+/// The set-up without `--setup`.
+const DEFAULT_SETUP: &str = "createUser CU app password1";
 
 /// The help's list of what the program finds in its environment.
 pub(crate) const VARIABLES: &str = "\
 The program's environment:
   PKCS11_MODULE_PATH        the PKCS #11 library
   CLOUDHSM_CONFIG_FILENAME  its configuration
-  CLOUDHSM_PIN              user:password of a crypto user
+  CLOUDHSM_PIN              user:password of the first crypto user of the set-up
   CLOUDHSM_ROLE             crypto-user, for cloudhsm-cli
-  CLOUDHSM_CONSOLE_CONFIG   for cloudhsm_mgmt_util, with the CO admin, password1
+  CLOUDHSM_CONSOLE_CONFIG   for cloudhsm_mgmt_util, with the CO admin, password1 by default
   CLOUDHSM_CLUSTER_DIR      the cluster's directory, for `hsmd fault`";
 
 #[derive(clap::Args)]
@@ -44,35 +33,35 @@ pub(crate) struct Exec {
     nodes: u32,
     #[command(flatten)]
     kind: TypeArguments,
+    /// Prepare the cluster with the commands in this file, as for a transcript [default: createUser CU app password1]
+    #[arg(long, value_name = "FILE")]
+    setup: Option<PathBuf>,
     /// The program and its arguments
     #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true, value_name = "PROGRAM")]
     command: Vec<String>,
 }
 
 /// Runs a program, and exits as it does.
-pub(crate) fn exec(Exec { nodes, kind, command }: Exec) -> Result<(), String> {
+pub(crate) fn exec(Exec { nodes, kind, setup, command }: Exec) -> Result<(), String> {
     let (program, arguments) = command.split_first().ok_or("a program is missing")?;
     // Ctrl-C ends the program, which this one outlives.
     ignore_signals()?;
-    let home = tempfile::Builder::new().prefix("hsmd-exec-").tempdir().map_err(text)?;
-    let folder = home.path().join("cluster");
-    let violations = Arc::default();
-    let dev = Dev::start_throwaway(kind, nodes, &folder, &violations).map_err(text)?;
-    let [console, applications] = write_configs(&dev, &folder)?;
-    create_users(&dev)?;
+    let (setup, violations) = (setup.as_deref().map(Setup::read).transpose().map_err(text)?, Arc::default());
+    let testbed = Testbed::for_programs(kind, nodes, Arc::clone(&violations)).map_err(text)?;
+    setup.map_or_else(|| testbed.set_up(DEFAULT_SETUP), |setup| setup.run(&testbed)).map_err(text)?;
 
     let mut child = Command::new(program);
-    child.args(arguments);
-    child.env("CLOUDHSM_CONFIG_FILENAME", &applications).env("CLOUDHSM_PIN", format!("{}:{}", PIN.0, PIN.1));
-    child.env("CLOUDHSM_CONSOLE_CONFIG", &console).env("CLOUDHSM_ROLE", "crypto-user");
-    child.env(super::fault::DIRECTORY, &folder);
+    child.args(arguments).envs(testbed.environment().map_err(text)?).env("CLOUDHSM_ROLE", "crypto-user");
+    match testbed.pin() {
+        Some(pin) => child.env("CLOUDHSM_PIN", pin.expose()),
+        None => child.env_remove("CLOUDHSM_PIN"),
+    };
     match library() {
         Ok(library) => drop(child.env("PKCS11_MODULE_PATH", library)),
         Err(warning) => report(&warning),
     }
     let ended = child.status().map_err(|error| format!("{program}: {}", files::without_number(&error)));
-    dev.stop();
-    drop(home);
+    drop(testbed);
     if matches!(kind.chosen(), Ok(None)) {
         report_violations(&violations);
     }
@@ -100,58 +89,6 @@ fn report_violations(violations: &Violations) {
             types.join(", "),
             row.remedy
         ));
-    }
-}
-
-/// Writes the configurations of the consoles and of the PKCS #11 library, with the ports that the system chose.
-fn write_configs(dev: &Dev, folder: &Path) -> Result<[PathBuf; 2], String> {
-    let (console, applications) = configs(&dev.members(), folder);
-    Ok([write(folder.join("console.cfg"), &console)?, write(folder.join("applications.cfg"), &applications)?])
-}
-
-fn write(path: PathBuf, config: &impl Serialize) -> Result<PathBuf, String> {
-    let config = serde_json::to_vec_pretty(config).map_err(text)?;
-    fs::write(&path, config).map_err(text).map(|()| path)
-}
-
-/// Activates the cluster, and creates the crypto user.
-fn create_users(dev: &Dev) -> Result<(), String> {
-    runtime()?.block_on(async {
-        let mut cluster = Cluster::new(dev.dials.clone(), Limits::default(), Interrupt::default());
-        let everywhere = cluster.everywhere();
-        cluster.open(&everywhere, |_| (), |_, _| ()).await;
-        let secret = |password: &str| Secret::new(password.to_owned());
-        let (name, second_factor) = (OFFICER.0.to_owned(), None);
-        let login = |user_type, password: &str| Login {
-            user_type,
-            name: name.clone(),
-            password: secret(password),
-            second_factor: None,
-        };
-        let failed = |failure: Option<&client::cluster::Failure>| failure.map_or_else(String::new, text);
-        let first = log_in(&mut cluster, login(UserType::PreCo, "password")).await.map_err(text)?;
-        outcome(&first).map_err(failed)?;
-        let (user_type, password) = (UserType::PreCo, secret(OFFICER.1));
-        let activate = ChangePassword { user_type, name: name.clone(), password, second_factor };
-        done(change(&mut cluster, &everywhere, activate).await)?;
-        let officer = log_in(&mut cluster, login(UserType::Co, OFFICER.1)).await.map_err(text)?;
-        outcome(&officer).map_err(failed)?;
-        let (name, password) = (PIN.0.to_owned(), secret(PIN.1));
-        let user = CreateUser { user_type: UserType::Cu, name, password, second_factor: None };
-        done(change(&mut cluster, &everywhere, user).await)
-    })
-}
-
-fn done<R>(changed: Result<client::ask::Answers<R>, Unchanged<R>>) -> Result<(), String> {
-    match changed {
-        Ok(answers) => answers.into_iter().try_for_each(|(_, answer)| answer.map(drop).map_err(text)),
-        Err(Unchanged::Unaskable(reason)) => Err(text(reason)),
-        Err(Unchanged::Refused(answers)) => Err(answers
-            .into_iter()
-            .filter_map(|(_, answer)| answer.err())
-            .map(text)
-            .collect::<Vec<_>>()
-            .join("; ")),
     }
 }
 

@@ -11,7 +11,7 @@ use hsmd::storage::folder::hsm_folders;
 use super::text;
 
 /// The environment variable that names the cluster under `hsmd exec`.
-pub(crate) const DIRECTORY: &str = "CLOUDHSM_CLUSTER_DIR";
+const DIRECTORY: &str = "CLOUDHSM_CLUSTER_DIR";
 
 pub(crate) const FAULTS: &str = "\
 Faults, where N is an HSM's number (from 0) or `all`:

@@ -33,6 +33,8 @@ struct SetAttribute {
     number: u32,
 }
 
+const QUESTION: &str = "\t\tEnter the boolean attribute value (0 or 1):";
+
 const CALL: &str = "SetAttribute";
 
 impl Action for SetAttribute {
@@ -65,10 +67,10 @@ fn set_where_it_is(session: &mut Session<'_>, set: attribute::SetAttribute) -> V
 
 fn ask_flag(session: &mut Session<'_>) -> Result<u8, Stop> {
     session.print("\t\tThis attribute is defined as a boolean value.\n");
-    let Input::Given(answer) = session.console.answer("\t\tEnter the boolean attribute value (0 or 1):")
-    else {
+    let Input::Given(answer) = session.console.answer(QUESTION) else {
         return Err(Stop::NoAnswer);
     };
+    session.log.note(&format!("{QUESTION}{}", answer.trim()));
     match answer.trim() {
         "0" => Ok(0),
         "1" => Ok(1),

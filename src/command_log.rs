@@ -1,0 +1,111 @@
+//! The commands that the old tools receive, as a saved session without passwords. `translate` reads it in place of a program
+//! whose logic it cannot follow.
+
+use std::fs::{File, OpenOptions};
+use std::io::{Seek, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::{env, mem};
+
+use crate::console::report;
+use crate::outcome::Outcome;
+use files::{UnreadableFile, unreadable};
+
+/// Follows a command that changed only some HSMs.
+pub(crate) const PARTIAL: &str = "# it succeeded on only some HSMs";
+
+/// Precedes a command if another session has written since this one's last.
+pub(crate) const OVERLAP: &str = "# an earlier session continues";
+
+/// A log; by default it is off.
+#[derive(Default)]
+pub struct CommandLog {
+    file: Option<File>,
+    /// The line that begins this session.
+    heading: String,
+    /// The length of the file after this session's last command.
+    end: Option<u64>,
+    /// The lines below the current command.
+    notes: String,
+}
+
+impl CommandLog {
+    /// Opens the file that `CLOUDHSM_COMMAND_LOG` names, if it is set.
+    ///
+    /// # Errors
+    ///
+    /// If that cannot be written.
+    pub fn open(program: &str, config: Option<&Path>) -> Result<Self, UnreadableFile> {
+        let path = |name| env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
+        let Some(log) = path("CLOUDHSM_COMMAND_LOG") else { return Ok(Self::default()) };
+        let file =
+            OpenOptions::new().append(true).create(true).mode(0o600).open(&log).map_err(unreadable(&log))?;
+        // The cluster of `hsmd exec` stands in for the default one.
+        let config = config.filter(|config| Some(*config) != path("CLOUDHSM_CONSOLE_CONFIG").as_deref());
+        let config = config.map(|config| format!(" {}", config.display())).unwrap_or_default();
+        Ok(Self { file: Some(file), heading: format!("$ {program}{config}\n"), ..Self::default() })
+    }
+
+    pub(crate) fn is_on(&self) -> bool {
+        self.file.is_some()
+    }
+
+    /// Adds a line below the current command. It is dropped if the command fails.
+    pub(crate) fn note(&mut self, line: &str) {
+        if self.is_on() {
+            self.notes.extend([line, "\n"]);
+        }
+    }
+
+    /// Notes the handles that a command has printed for new keys.
+    pub(crate) fn note_handles(&mut self, printed: &str) {
+        if self.is_on() {
+            handles(printed).into_iter().for_each(|handle| self.note(&format!("\tKey Handle: {handle}")));
+        }
+    }
+
+    /// Of a command that failed only the name is written: a password may be in the wrong place.
+    pub(crate) fn write(&mut self, name: &str, line: &str, outcome: Outcome) {
+        let (notes, Some(mut file)) = (mem::take(&mut self.notes), self.file.as_ref()) else { return };
+        // The number of stars would tell the length.
+        let words = line.split(' ').map(|word| if is_masked(word) { "********" } else { word });
+        let line = words.collect::<Vec<_>>().join(" ");
+        let entry = match outcome {
+            Outcome::Done | Outcome::Quit | Outcome::Different => format!("{line}\n{notes}"),
+            Outcome::Failed | Outcome::Unreached if handles(&notes).is_empty() => {
+                format!("# {name} failed\n")
+            }
+            Outcome::Failed | Outcome::Unreached | Outcome::Partial | Outcome::Without => {
+                format!("{line}\n{notes}{PARTIAL}\n")
+            }
+        };
+        let heading = match self.end {
+            None => self.heading.clone(),
+            Some(end) if file.metadata().is_ok_and(|now| now.len() > end) => {
+                format!("{}{OVERLAP}\n", self.heading)
+            }
+            Some(_) => String::new(),
+        };
+        match file.write_all(format!("{heading}{entry}").as_bytes()) {
+            Ok(()) => self.end = Some(file.stream_position().unwrap_or_default()),
+            Err(error) => {
+                report(&format!("CLOUDHSM_COMMAND_LOG lacks {name}: {}", files::without_number(&error)))
+            }
+        }
+    }
+}
+
+/// Whether a word is a password as a terminal shows it.
+pub(crate) fn is_masked(word: &str) -> bool {
+    !word.is_empty() && word.bytes().all(|byte| byte == b'*')
+}
+
+/// The numbers after `key handle:` in the output of `key_mgmt_util`.
+pub(crate) fn handles(printed: &str) -> Vec<u32> {
+    let printed = printed.to_ascii_lowercase();
+    printed
+        .split("key handle:")
+        .skip(1)
+        .filter_map(|rest| rest.split_whitespace().next()?.parse().ok())
+        .collect()
+}

@@ -1,0 +1,121 @@
+//! A session of one of the tools, inside this program.
+
+use std::rc::Rc;
+
+use tokio::runtime::Builder;
+
+use super::{Testbed, TestbedError};
+use crate::cmu::{Caution, OnRefusal};
+use crate::console::Console;
+use crate::shell::{self, OnError, Shell, Tool, Unreachable};
+use crate::{cli, cmu, kmu};
+use client::Settings;
+use client::cluster::{Cluster, Dial};
+use client::interrupt::Interrupt;
+use wire::Limits;
+
+/// The console's options for scripts.
+#[derive(Clone, Copy, Debug)]
+#[expect(missing_docs, reason = "the types say it")]
+pub struct SessionOptions {
+    pub caution: Caution,
+    pub on_refusal: OnRefusal,
+    pub on_error: OnError,
+}
+
+impl Default for SessionOptions {
+    fn default() -> Self {
+        Self { caution: Caution::Asked, on_refusal: OnRefusal::Ask, on_error: OnError::Continue }
+    }
+}
+
+/// The cluster that a session is for. Without one it is the original, but the console gets the servers of both, as in a
+/// configuration for `syncKey`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Site {
+    Original,
+    Clone,
+}
+
+impl Site {
+    /// For `cloudhsm-cli --cluster-id`.
+    pub(crate) fn id(self) -> &'static str {
+        match self {
+            Self::Original => "original",
+            Self::Clone => "clone",
+        }
+    }
+}
+
+/// The HSMs of a testbed. Unlike it, they can be handed to another thread.
+pub(super) struct Sites {
+    pub(super) original: Vec<Dial>,
+    pub(super) clone: Option<Vec<Dial>>,
+}
+
+impl Testbed {
+    /// Starts a session, and hands it to `work`; `None` if the tool gave up at startup.
+    pub(crate) fn session<T>(
+        &self,
+        (tool, site): (Tool, Option<Site>),
+        console: &mut dyn Console,
+        options: SessionOptions,
+        work: impl FnOnce(Option<&mut dyn Shell>) -> T,
+    ) -> Result<T, TestbedError> {
+        let sites =
+            Sites { original: self.dials.clone(), clone: self.clone.get().map(|dev| dev.dials.clone()) };
+        self.has_session.set(true);
+        let done = sites.session((tool, site), console, options, work);
+        self.has_session.set(false);
+        done
+    }
+
+    /// The cluster that a server belongs to.
+    pub(crate) fn site_of(&self, server: usize) -> Site {
+        if server < self.dials.len() { Site::Original } else { Site::Clone }
+    }
+}
+
+impl Sites {
+    pub(super) fn session<T>(
+        self,
+        (tool, site): (Tool, Option<Site>),
+        console: &mut dyn Console,
+        options: SessionOptions,
+        work: impl FnOnce(Option<&mut dyn Shell>) -> T,
+    ) -> Result<T, TestbedError> {
+        let (runtime, interrupt) =
+            (Rc::new(Builder::new_current_thread().enable_all().build()?), Interrupt::default());
+        let dials = match (site, &self.clone) {
+            (Some(Site::Clone), clone) => clone.clone().ok_or(TestbedError::NoClone)?,
+            (None, Some(clone)) if tool == Tool::Console => [&self.original[..], clone].concat(),
+            (Some(Site::Original) | None, _) => self.original.clone(),
+        };
+        let cluster = Cluster::new(dials, Limits::default(), interrupt.clone());
+        Ok(match tool {
+            Tool::Console => {
+                let mut session = cmu::Session::new(console, cluster, interrupt, runtime);
+                (session.caution, session.on_refusal) = (options.caution, options.on_refusal);
+                let has_started = shell::start_up(&mut session, false, Unreachable::GiveUp);
+                work(has_started.then_some(&mut session as &mut dyn Shell))
+            }
+            Tool::Keys => {
+                let mut session = kmu::Session::new(console, cluster, 1, interrupt, runtime);
+                let has_started = kmu::start_up(&mut session);
+                work(has_started.then_some(&mut session as &mut dyn Shell))
+            }
+            Tool::Cli => {
+                let sites = [(Site::Original, Some(self.original)), (Site::Clone, self.clone)];
+                let named =
+                    |(site, dials): (Site, _)| Some((Some(site.id().to_owned()), Settings::of_all(dials?)));
+                let (clusters, usual) = (
+                    sites.into_iter().filter_map(named).collect(),
+                    Some(site.unwrap_or(Site::Original).id().to_owned()),
+                );
+                let mut session =
+                    cli::Session::with_settings(console, clusters, usual, interrupt, runtime).ok();
+                work(session.as_mut().map(|session| session as &mut dyn Shell))
+            }
+        })
+    }
+}

@@ -1,0 +1,68 @@
+//! The sessions of a file: each `#! tool` directive begins a new one.
+
+use super::line::{command, is_remark, tool_of};
+use crate::shell::Tool;
+use crate::testbed::{Directive, Site};
+
+/// The lines of one session.
+pub(super) struct Section<'a> {
+    /// How many lines of the file come before it.
+    offset: usize,
+    lines: &'a [&'a str],
+    lead: usize,
+    pub(super) target: (Tool, Option<Site>),
+}
+
+/// Splits a transcript or a script. Without a directive, the prompts or the commands tell the tool.
+pub(super) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
+    let is_lead = |line: &&str| line.trim().is_empty() || is_remark(line.trim_start());
+    let (mut starts, mut lead_start) = (vec![0], 0);
+    for (at, line) in lines.iter().enumerate() {
+        if !is_lead(line) {
+            lead_start = at.saturating_add(1);
+        } else if target(line).is_some() && starts.last() != Some(&lead_start) {
+            starts.push(lead_start);
+        }
+    }
+    let ends = starts.iter().copied().skip(1).chain([lines.len()]);
+    let section = |(&offset, end): (&usize, usize)| {
+        let own = lines.get(offset..end)?;
+        let (lead, body) = own.split_at(own.iter().take_while(|line| is_lead(line)).count());
+        let by_prompt = || body.iter().find_map(|line| command(line)).map(|(prompt, _)| tool_of(prompt));
+        let inferred = || (by_prompt().unwrap_or_else(|| Tool::of(&body.join("\n"))), None);
+        let target = lead.iter().rev().find_map(|line| target(line)).unwrap_or_else(inferred);
+        Some(Section { offset, lines: own, lead: lead.len(), target })
+    };
+    starts.iter().zip(ends).filter_map(section).collect()
+}
+
+impl Section<'_> {
+    /// For a script. A pipe gets to a fault only after the tool has connected, so that is where the body begins.
+    pub(super) fn start_at_first_fault(&mut self) {
+        let directives = || self.lead().iter().map(|line| Directive::in_line(line));
+        let start =
+            directives().rposition(|it| matches!(it, Some(Directive::Tool(..) | Directive::Clone(_))));
+        let mut later = directives().enumerate().skip(start.unwrap_or_default());
+        self.lead =
+            later.find(|(_, it)| matches!(it, Some(Directive::Fault(_)))).map_or(self.lead, |(at, _)| at);
+    }
+
+    /// The comments, directives and blank lines before the tool starts.
+    pub(super) fn lead(&self) -> &[&str] {
+        self.lines.get(..self.lead).unwrap_or_default()
+    }
+
+    pub(super) fn body(&self) -> String {
+        self.lines.iter().skip(self.lead).map(|line| format!("{line}\n")).collect()
+    }
+
+    /// How many lines of the file come before the body.
+    pub(super) fn body_offset(&self) -> usize {
+        self.offset.saturating_add(self.lead)
+    }
+}
+
+fn target(line: &str) -> Option<(Tool, Option<Site>)> {
+    let Directive::Tool(tool, site) = Directive::in_line(line)? else { return None };
+    Some((tool, site))
+}

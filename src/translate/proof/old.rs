@@ -1,0 +1,124 @@
+//! Runs the old lines through the old tools.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+
+use super::ProofError;
+use super::preparation::Prepared;
+use crate::cmu::Caution;
+use crate::command::PROMPTED;
+use crate::command_log::{handles, is_masked};
+use crate::console::{EchoedBy, Script};
+use crate::outcome::Outcome;
+use crate::shell::{self, Shell, Tool};
+use crate::testbed::{SessionOptions, Site};
+use crate::translate::source::{Command, Session};
+use crate::translate::state::User;
+use crate::translate::{Step, Translated, Translation};
+use hsm::FIRST_PASSWORD;
+use protocol::user::UserId;
+
+/// What a command did.
+pub(super) struct Run {
+    /// The telling line of its output, if it failed.
+    pub(super) failure: Option<String>,
+    pub(super) handles: Vec<u32>,
+    /// The users before it.
+    pub(super) users: BTreeMap<UserId, User>,
+}
+
+/// For each command of each session; `None` if it did not run.
+pub(super) fn run(
+    translation: &Translation,
+    prepared: &Prepared,
+) -> Result<Vec<Vec<Option<Run>>>, ProofError> {
+    translation
+        .all_sessions()
+        .map(|(_, session, translated)| run_session(session, translated, prepared))
+        .collect()
+}
+
+fn run_session(
+    session: &Session,
+    translated: &Translated,
+    prepared: &Prepared,
+) -> Result<Vec<Option<Run>>, ProofError> {
+    let is_run = |command: &Command| !command.is_remark() && !command.seen.has_failed;
+    let steps = session.commands.iter().zip(&translated.steps).filter(|(command, _)| is_run(command));
+    let input: String = steps.map(|(command, step)| typed(session.tool, command, step, prepared)).collect();
+    let printed = RefCell::default();
+    let console = Script::new(input.as_bytes(), Shared(&printed), session.tool.redact(), EchoedBy::Console);
+    let mut console = console.skipping(session.tool.is_answer());
+    let caution = if session.is_confirmed { Caution::Taken } else { Caution::Asked };
+    let work = |mut shell: Option<&mut dyn Shell>| {
+        let mut step = || {
+            let hsm = prepared.testbed.snapshots().into_iter().next()?;
+            let users =
+                hsm.users().map(|(id, user)| (id, (user.user_type, user.name.as_str().to_owned()))).collect();
+            printed.take();
+            let outcome = shell::step(*shell.as_mut()?)?;
+            let printed = String::from_utf8_lossy(&printed.take()).into_owned();
+            if outcome == Outcome::Quit {
+                shell.take()?.say_goodbye();
+            }
+            let failure = (!matches!(outcome, Outcome::Done | Outcome::Quit)).then(|| reason(&printed));
+            Some(Run { failure, handles: handles(&printed), users })
+        };
+        let runs = session.commands.iter().map(|command| is_run(command).then(&mut step).flatten()).collect();
+        shell.into_iter().for_each(Shell::say_goodbye);
+        runs
+    };
+    let site = (!translated.is_across).then_some(Site::Original);
+    Ok(prepared.testbed.session(
+        (session.tool, site),
+        &mut console,
+        SessionOptions { caution, ..SessionOptions::default() },
+        work,
+    )?)
+}
+
+/// The lines of a command as the script has them. A password that it lacks, or takes from elsewhere, is typed at the prompt.
+fn typed(tool: Tool, command: &Command, step: &Step, prepared: &Prepared) -> String {
+    let (mut line, mut inputs) =
+        (prepared.text(&command.line), command.inputs.iter().map(|it| prepared.text(it)).collect::<Vec<_>>());
+    let password =
+        step.password.as_ref().map_or(FIRST_PASSWORD.to_owned(), |password| prepared.text(password));
+    let words: Vec<&str> = command.line.split_ascii_whitespace().collect();
+    let source = words.iter().position(|word| is_masked(word) || ["-env", "-file"].contains(word));
+    match source.filter(|_| matches!(step.name, Some("loginHSM" | "createUser" | "changePswd"))) {
+        Some(at) => {
+            let is_flag = words.get(at).is_some_and(|word| !is_masked(word));
+            let (start, end) =
+                (at.saturating_sub(usize::from(tool == Tool::Keys)), at.saturating_add(usize::from(is_flag)));
+            let kept =
+                words.iter().enumerate().filter(|(at, _)| !(start..=end).contains(at)).map(|(_, word)| *word);
+            line = prepared.text(&kept.chain([PROMPTED]).collect::<Vec<_>>().join(" "));
+            inputs = vec![password; if step.name == Some("loginHSM") { 1 } else { 2 }];
+        }
+        None => {
+            inputs.iter_mut().filter(|input| is_masked(input)).for_each(|input| input.clone_from(&password))
+        }
+    }
+    [line].iter().chain(&inputs).chain(&command.answers).flat_map(|line| [line, "\n"]).collect()
+}
+
+fn reason(printed: &str) -> String {
+    let lines = || printed.lines().map(str::trim);
+    let telling =
+        lines().find(|line| line.contains("Error")).or_else(|| lines().rfind(|line| line.contains("failed")));
+    telling.unwrap_or("it was not confirmed").to_owned()
+}
+
+/// Output that is read while the console still writes to it.
+struct Shared<'a>(&'a RefCell<Vec<u8>>);
+
+impl Write for Shared<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.borrow_mut().write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

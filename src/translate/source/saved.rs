@@ -1,0 +1,121 @@
+//! Saved sessions and command logs: the text after the prompts was typed, and the output tells what it did.
+
+use super::{Command, Session, Source, numbered};
+use crate::command_log::{OVERLAP, PARTIAL, handles};
+use crate::shell::Tool;
+use crate::transcript::line::{answer, asks_for_password, command, tool_of};
+use protocol::user::{UserId, UserType, is_name};
+
+/// The output of the last command so far.
+#[derive(Default)]
+struct Signs {
+    success: bool,
+    failure: bool,
+}
+
+pub(super) fn read(text: &str, source: &mut Source) {
+    let (mut started, mut signs) = (None, Signs::default());
+    for (number, line) in numbered(text) {
+        if source.takes_directive(number, line) {
+            continue;
+        }
+        if let Some((prompt, typed)) = command(line) {
+            signs = Signs::default();
+            type_command(source, started.take(), tool_of(prompt), (number, typed.trim_ascii()));
+        } else if line == OVERLAP {
+            source.mark(number, "two sessions overlap here: put the commands of each together");
+        } else if line.contains("singlecmd") {
+            source.mark(number, "a saved singlecmd: translate the command line itself, as a shell script");
+        } else if let Some(session) = start(line) {
+            started = Some(session);
+        } else if let Some(session) = source.sessions.last_mut().filter(|_| started.is_none()) {
+            let (tool, Some(last)) = (session.tool, session.commands.last_mut()) else { continue };
+            let number = last.number;
+            signs.read(tool, last, line);
+            if line == PARTIAL || (signs.success && signs.failure) {
+                source.mark(number, "this command succeeded only in part");
+            }
+        }
+    }
+    for session in &mut source.sessions {
+        session.commands.retain(|command| !source.marked.contains_key(&command.number));
+    }
+}
+
+fn type_command(source: &mut Source, started: Option<Session>, tool: Tool, (number, typed): (usize, &str)) {
+    if tool == Tool::Cli {
+        return source.mark(number, "a command of cloudhsm-cli, which needs no translation");
+    }
+    let has_ended = |session: &Session| {
+        let last = session.commands.last().and_then(|command| tool.command(&command.line));
+        session.tool != tool || last == Some(if tool == Tool::Keys { "exit" } else { "quit" })
+    };
+    if started.is_some() || source.sessions.last().is_none_or(has_ended) {
+        source
+            .sessions
+            .push(started.filter(|session| session.tool == tool).unwrap_or_else(|| Session::new(tool, None)));
+    }
+    let line = if typed == "^D" || typed.ends_with("^C") { "" } else { typed };
+    let mut command = Command { number, line: line.to_owned(), ..Command::default() };
+    // A terminal shows no password, unless a transcript has it written out.
+    command.inputs = vec!["*".to_owned(); command.prompts(tool)];
+    source
+        .sessions
+        .last_mut()
+        .into_iter()
+        .zip([command])
+        .for_each(|(session, command)| session.commands.push(command));
+}
+
+/// The session that a line of the shell begins.
+fn start(line: &str) -> Option<Session> {
+    let mut words = line
+        .split_ascii_whitespace()
+        .filter(|_| !line.starts_with("# "))
+        .skip_while(|word| Tool::named(word).is_none());
+    let tool = Tool::named(words.next()?)?;
+    match words.next() {
+        Some(config) if !config.starts_with('-') => Some(Session::new(tool, Some(config))),
+        _ => Some(Session::new(tool, None)),
+    }
+}
+
+impl Signs {
+    fn read(&mut self, tool: Tool, command: &mut Command, line: &str) {
+        if let Some((question, typed)) = answer(line) {
+            let typed = typed.strip_prefix(' ').unwrap_or(typed);
+            if !asks_for_password(question) && tool == Tool::Console {
+                command.answers.push(typed.trim().to_owned());
+            } else if !typed.is_empty() {
+                command.inputs.fill(typed.to_owned());
+            }
+            return;
+        }
+        command.seen.users.extend(user(line));
+        if line.starts_with('#') {
+            return;
+        }
+        let name = tool.command(&command.line).unwrap_or_default();
+        let new = handles(line);
+        self.success |= !new.is_empty() || line.starts_with(&format!("{name} success"));
+        self.failure |= line.contains("HSM Error:")
+            || line.trim_start().starts_with("Error")
+            || line.starts_with(&format!("{name} failed"));
+        command.seen.handles.extend(new);
+        command.seen.has_failed = self.failure;
+    }
+}
+
+/// A row of `listUsers`, or `# user 4 is CU bob` in a log.
+fn user(line: &str) -> Option<(UserId, (UserType, String))> {
+    let words: Vec<&str> = line.split_ascii_whitespace().collect();
+    let (["#", "user", id, "is", user_type, name]
+    | [id, user_type, name, _, _, _]
+    | [_, id, user_type, name, _, _, _]) = words.as_slice()
+    else {
+        return None;
+    };
+    let user_type = UserType::parse(user_type);
+    let id = UserId(id.parse().ok().filter(|_| user_type != UserType::Unknown && is_name(name))?);
+    Some((id, (user_type, (*name).to_owned())))
+}

@@ -1,0 +1,78 @@
+//! Variables inside the text of a command. A reader puts a marker in the place of each, so that the old tools' own parsers
+//! can split the line, and no character of the user's text is ever taken for shell syntax.
+
+/// From Unicode's private use area. A script that has them is not translated.
+pub(super) const MARKS: [char; 2] = ['\u{e000}', '\u{e001}'];
+
+/// A part of a text with markers.
+#[derive(Clone, Copy)]
+pub(super) enum Piece<'a> {
+    Literal(&'a str),
+    Variable(Expansion<'a>),
+}
+
+/// A variable, as it reaches the tool.
+#[derive(Clone, Copy)]
+pub(super) struct Expansion<'a> {
+    /// Such as `PIN` or `1`.
+    pub(super) name: &'a str,
+    /// The first argument of a `printf` that the value has passed through.
+    pub(super) format: Option<&'a str>,
+}
+
+/// The marker for a variable.
+pub(super) fn marker(name: &str) -> String {
+    format!("{}{name}{}", MARKS[0], MARKS[1])
+}
+
+/// The same text after `printf FORMAT` has interpreted the values of its variables.
+pub(super) fn through_printf(text: &str, format: &str) -> String {
+    text.replace(MARKS[0], &format!("{}{format}:", MARKS[0]))
+}
+
+pub(super) fn pieces(text: &str) -> impl Iterator<Item = Piece<'_>> {
+    let piece = |(at, part): (usize, _)| match (at % 2, str::split_once(part, ':')) {
+        (0, _) => Piece::Literal(part),
+        (_, Some((format, name))) => Piece::Variable(Expansion { name, format: Some(format) }),
+        (_, None) => Piece::Variable(Expansion { name: part, format: None }),
+    };
+    text.split(MARKS).enumerate().filter(|(_, part)| !part.is_empty()).map(piece)
+}
+
+pub(super) fn expansions(text: &str) -> impl Iterator<Item = Expansion<'_>> {
+    pieces(text).filter_map(|piece| match piece {
+        Piece::Variable(expansion) => Some(expansion),
+        Piece::Literal(_) => None,
+    })
+}
+
+pub(super) fn has_variable(text: &str) -> bool {
+    text.contains(MARKS)
+}
+
+/// The text with something in the place of each variable.
+pub(super) fn substitute(text: &str, mut value: impl FnMut(Expansion<'_>) -> String) -> String {
+    let piece = |piece| match piece {
+        Piece::Literal(literal) => literal.to_owned(),
+        Piece::Variable(expansion) => value(expansion),
+    };
+    pieces(text).map(piece).collect()
+}
+
+/// Whether a shell can have a variable of this name.
+pub(super) fn is_identifier(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit()) && name.chars().all(is_name_character)
+}
+
+pub(super) fn is_name_character(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || letter == '_'
+}
+
+impl Expansion<'_> {
+    /// One word of the shell with the value.
+    pub(super) fn in_shell(self) -> String {
+        let braces = if self.name.len() > 1 && !is_identifier(self.name) { ["{", "}"] } else { [""; 2] };
+        let word = format!("\"${}{}{}\"", braces[0], self.name, braces[1]);
+        self.format.map_or_else(|| word.clone(), |format| format!("\"$(printf {format} {word})\""))
+    }
+}

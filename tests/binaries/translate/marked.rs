@@ -1,0 +1,90 @@
+//! What cannot be translated exactly is named by its line, is not copied, and stops the new script.
+
+use std::process::Command;
+
+use super::Case;
+
+/// In a script, `@CMU` and `@KMU` are calls with a login, whose password is `hunter2secret`.
+const MARKED: [(&str, usize, &str); 31] = [
+    ("@CMU\nshareKey 6 4 $FLAG\ny\nEOF", 3, "is a variable"),
+    ("@CMU\ncreateUser $TYPE x hunter2secret\ny\nEOF", 3, "is a variable"),
+    ("@CMU\ncreateUser CU x hunter2secret\nlistUsers\nEOF", 3, "no y answers"),
+    ("@CMU\ncreateUser CU x hunter2secret$SUFFIX\ny\nEOF", 3, "the password must be"),
+    ("@CMU\ncreateUser CU x hunter2\ny\nEOF", 3, "8 to 32 characters"),
+    ("@CMU\ncreateUser CU $(whoami) hunter2secret\ny\nEOF", 1, "an expansion"),
+    ("@CMU\nhunter2secret\nEOF", 3, "not a command"),
+    ("@CMU\nshareKey 6 4 1\ny\nEOF", 3, "user 4 is not known"),
+    ("@CMU\nserver 0\ndeleteUser CU bob\nEOF", 4, "for one server"),
+    ("@CMU\nEOFlistUsers\nEOF", 1, "shell syntax"),
+    ("@KMU genSymKey -t 31 -s 16 -l a\n@KMU deleteKey -k 6", 2, "may be one that this script creates"),
+    ("@KMU genSymKey -t 31 -s 16 -l a -id $ID", 1, "-id is a variable"),
+    ("@KMU genSymKey -t 31 -s 16 -l a -min_srv 2", 1, "-min_srv has no equivalent"),
+    ("@KMU importPubKey -l a -f public.pem -sess", 1, "-sess has no equivalent"),
+    ("@KMU \"$@\"", 1, "an expansion"),
+    ("date\nH=$(@KMU findKey)\n@KMU listUsers", 2, "reads this output"),
+    ("find() {\n@KMU findKey\n}\nfind | tee log | wc -l\n@KMU listUsers", 2, "reads this output"),
+    ("@KMU findKey >\"$D/found.txt\"\nrm found.txt\ntail -n 1 $D/found.txt", 3, "reads the output"),
+    (
+        "for i in 1 2; do\n@KMU findKey\ndone >$OUT\nwhile read -r a; do :; done <\"$OUT\"",
+        4,
+        "reads the output",
+    ),
+    ("@KMU findKey\ngrep -q 'HSM Return: SUCCESS' /var/log/all", 2, "reads the output"),
+    ("$CMU $CFG <<EOF\nloginHSM CO admin -hpswd\nhunter2secret\nEOF\n@KMU findKey", 1, "not understood"),
+    ("cat >commands <<EOF\ncreateUser CU x hunter2secret\nEOF\n@KMU findKey", 1, "not understood"),
+    (
+        "cloudhsm_mgmt_util a.cfg <commands\n# loginHSM CO admin hunter2secret\n@KMU findKey",
+        1,
+        "do not come from",
+    ),
+    (
+        "for c in a b; do\ncloudhsm_mgmt_util $c.cfg <<EOF\nlistUsers\nEOF\ndone",
+        2,
+        "configuration file varies",
+    ),
+    ("cloudhsm_mgmt_util a.cfg -c 'loginHSM CO admin hunter2secret'", 1, "an option"),
+    ("timeout 9 @KMU \\\n findKey\n@KMU findKey", 1, "not understood"),
+    (
+        "spawn cloudhsm_mgmt_util a.cfg\nif {$argc > 0} {\nsend \"loginHSM CO admin hunter2secret\\r\"\n}",
+        2,
+        "CLOUDHSM_COMMAND_LOG",
+    ),
+    ("spawn cloudhsm_mgmt_util a.cfg\nsend \"loginHSM CO admin $unset\\r\"", 2, "CLOUDHSM_COMMAND_LOG"),
+    ("spawn cloudhsm_mgmt_util a.cfg\nexpect \"y/n\" { send \"y\\r\" }", 2, "CLOUDHSM_COMMAND_LOG"),
+    (
+        "import pexpect\nchild = pexpect.spawn('cloudhsm_mgmt_util a.cfg')\npassword = 'hunter2secret'",
+        2,
+        "CLOUDHSM_COMMAND_LOG",
+    ),
+    ("#!/bin/sh\nPIN=hunter2secret", 1, "no command"),
+];
+
+#[test]
+fn the_new_script_stops_before_its_first_command() {
+    let public = public_key();
+    for (old, line, reason) in MARKED {
+        let old = old.replace("@CMU", "cloudhsm_mgmt_util a.cfg <<EOF\nloginHSM CO admin hunter2secret");
+        let old = old.replace("@KMU", "key_mgmt_util singlecmd loginHSM -u CU -s alice -p hunter2secret");
+        let case = Case::new(&old).file("public.pem", &public);
+        let ended = case.translate(&[]);
+        let is_named = |said: &str| said.starts_with(&format!("old:{line}: ")) && said.contains(reason);
+        let all = format!("{old}\n---\n{}{}", ended.stderr, ended.stdout);
+        assert!(ended.code == Some(4) && ended.stderr.lines().any(is_named), "{all}");
+        assert!(ended.stdout.contains(&format!("# TODO line {line}: ")), "{all}");
+        assert!(!ended.stdout.contains("hunter2") && !ended.stderr.contains("hunter2"), "{all}");
+        let ran = case.run(Command::new("sh").args(["-xc", &ended.stdout])).with_code(4);
+        assert_eq!(ran.stderr.lines().filter(|line| line.starts_with('+')).count(), 2, "{}", ran.stderr);
+    }
+}
+
+fn public_key() -> String {
+    let script = "openssl ecparam -genkey -name prime256v1 | openssl pkey -pubout";
+    crate::process::run(Command::new("sh").args(["-c", script]), "").with_code(0).stdout
+}
+
+#[test]
+fn a_handle_is_not_replaced_by_a_label_that_several_keys_have() {
+    let old = "loginHSM -u CU -s alice -p crypto123\ngenSymKey -t 31 -s 16 -l kek\ndeleteKey -k 7\n";
+    let ended = Case::new(old).translate(&["--setup", "setup"]).with_code(4);
+    assert!(ended.stderr.starts_with("old:3: key 7 is one of several"), "{}", ended.stderr);
+}
