@@ -12,7 +12,7 @@ fn the_examples_pass_in_one_process_and_under_xdist() {
     needs!("pytest");
     for workers in [0, 2] {
         let ended = shell(&format!(r#"{PYTEST} -n {workers} "$PROJECT/examples/pytest""#));
-        assert!(ended.stdout.contains("4 passed"), "{}", ended.stdout);
+        assert!(ended.stdout.contains("4 passed in"), "{}", ended.stdout);
     }
 }
 

@@ -101,8 +101,10 @@ def start_cluster(
         report = log.read().strip()
     if "PKCS11_MODULE_PATH" not in found or process.returncode != 0:
         raise ClusterError(f"hsmd exec failed:\n{report}")
-    if report:
-        warnings.warn(report, ClusterWarning, stacklevel=1)
+    # Its messages follow the HSMs' log, which is of no concern when nothing failed.
+    messages = f"\n{report}".partition("\nhsmd: ")[2]
+    if messages:
+        warnings.warn(messages, ClusterWarning, stacklevel=1)
 
 
 def _read_environment(process: subprocess.Popen[str]) -> dict[str, str]:
