@@ -96,7 +96,11 @@ async fn a_client_creates_finds_and_deletes_keys_on_an_hsm_without_identities() 
     cluster.log_in(Login { user_type: UserType::Cu, name, password, second_factor: None }).await.unwrap();
     let quorum = |m| vec![Property::SharedWith(vec!["bob".to_owned()]), Property::Quorum(m)];
     create(&mut cluster, "new", quorum(3)).await.unwrap_err();
+    let frozen = create(&mut cluster, "new", vec![Property::Unmodifiable]).await;
+    assert!(matches!(frozen, Err(Error::Refused(Refusal::OlderRelease))));
     let key = create(&mut cluster, "new", quorum(2)).await.unwrap();
+    let (_, (description, attributes)) = cluster.inspect(&key).await.unwrap().remove(0);
+    assert_eq!((description.m_value, attributes), (2, cluster.attributes(&key).await.unwrap()));
     assert!(matches!(sign(&mut cluster, &key, "new").await, Err(Error::Refused(Refusal::MxnAuthFailed))));
     cluster.delete(&key).await.unwrap();
     let search = SearchKeys::Held(FindKeys { label: Some("new".to_owned()), ..FindKeys::default() });
