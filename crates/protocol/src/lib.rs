@@ -52,4 +52,4 @@ pub use about::{About, Access};
 pub use cluster_type::ClusterType;
 pub use operation::{Effect, Operation, Reply, Request, Visit};
 pub use refusal::Refusal;
-pub use secret::{Secret, SecretBytes};
+pub use secret::{Secret, SecretBytes, Wiped};

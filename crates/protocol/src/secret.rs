@@ -23,27 +23,51 @@ impl Secret {
 
 /// A key's value on its way into an HSM, or what came out: wiped from memory when dropped, without `Debug`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SecretBytes(
-    #[serde(serialize_with = "super::byte_string::serialize", deserialize_with = "wiped_on_drop")]
-    Zeroizing<Vec<u8>>,
-);
+pub struct SecretBytes(Wiped);
 
 impl SecretBytes {
     /// Takes over the bytes. If the caller has copies, the caller wipes them.
     #[must_use]
-    pub fn new(bytes: Zeroizing<Vec<u8>>) -> Self {
-        Self(bytes)
+    pub fn new(mut bytes: Zeroizing<Vec<u8>>) -> Self {
+        Self(Wiped(std::mem::take(&mut bytes)))
     }
 
     /// The bytes themselves. A review looks at every place that calls this.
     #[must_use]
     pub fn expose(&self) -> &[u8] {
+        self.0.as_ref()
+    }
+}
+
+/// Bytes that are wiped when dropped, all at once: [`Zeroizing`] writes one at a time, which takes longer than
+/// encrypting them.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wiped(#[serde(with = "super::byte_string")] Vec<u8>);
+
+impl From<Vec<u8>> for Wiped {
+    fn from(bytes: Vec<u8>) -> Self {
+        Self(bytes)
+    }
+}
+
+impl AsRef<[u8]> for Wiped {
+    fn as_ref(&self) -> &[u8] {
         &self.0
     }
 }
 
-fn wiped_on_drop<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Zeroizing<Vec<u8>>, D::Error> {
-    super::byte_string::deserialize(deserializer).map(Zeroizing::new)
+impl AsMut<[u8]> for Wiped {
+    fn as_mut(&mut self) -> &mut [u8] {
+        &mut self.0
+    }
+}
+
+impl Drop for Wiped {
+    fn drop(&mut self) {
+        self.0.clear();
+        self.0.resize(self.0.capacity(), 0);
+        zeroize::optimization_barrier(self.0.as_slice());
+    }
 }
 
 #[cfg(test)]

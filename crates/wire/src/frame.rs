@@ -8,8 +8,8 @@ use bytes::{Buf, Bytes};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use zeroize::Zeroizing;
 
+use protocol::Wiped;
 use protocol::message::{Call, Terms};
 
 /// The largest first frame from either side: neither has authenticated yet.
@@ -31,7 +31,7 @@ pub struct Frames<S> {
     limit: usize,
     length: Part<[u8; 4]>,
     /// The content of the frame whose length has been read.
-    content: Option<Part<Zeroizing<Vec<u8>>>>,
+    content: Option<Part<Wiped>>,
 }
 
 /// Bytes of a known number, some of which have been read.
@@ -104,7 +104,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Frames<S> {
         if length > self.limit {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "frame size too big"));
         }
-        let unread = || Part { bytes: Zeroizing::new(vec![0; length]), read: 0 };
+        let unread = || Part { bytes: Wiped::from(vec![0; length]), read: 0 };
         if !self.content.get_or_insert_with(unread).fill(&mut self.stream).await? {
             return Err(half_a_frame());
         }
@@ -138,8 +138,8 @@ impl<B: AsMut<[u8]>> Part<B> {
 pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, Garbage> {
     // A vector that grows would leave copies of its beginning in freed memory.
     let length = postcard::experimental::serialized_size(message).map_err(|_| Garbage)?;
-    let mut bytes = Zeroizing::new(vec![0; length]);
-    postcard::to_slice(message, &mut bytes).map_err(|_| Garbage)?;
+    let mut bytes = Wiped::from(vec![0; length]);
+    postcard::to_slice(message, bytes.as_mut()).map_err(|_| Garbage)?;
     Ok(Bytes::from_owner(bytes))
 }
 
@@ -164,8 +164,8 @@ pub fn with_terms(call: Bytes, terms: &Terms) -> Result<Bytes, Garbage> {
     if *terms == Terms::default() {
         return Ok(call);
     }
-    let frame = Zeroizing::new([call, encode(terms)?].concat());
-    if frame.len() <= MAX_CALL { Ok(Bytes::from_owner(frame)) } else { Err(Garbage) }
+    let frame = Wiped::from([call, encode(terms)?].concat());
+    if frame.as_ref().len() <= MAX_CALL { Ok(Bytes::from_owner(frame)) } else { Err(Garbage) }
 }
 
 /// Reads a call and its terms.
