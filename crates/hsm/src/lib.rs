@@ -248,9 +248,7 @@ impl Hsm {
                 self.tokens.approve(*token, *approver, key.clone());
             }
             Event::TokenRemoved(token) => self.tokens.remove(*token),
-            Event::ChallengeGiven { session, challenge } => {
-                self.challenges.give(*session, challenge.clone());
-            }
+            Event::ChallengeGiven { session, challenge: new } => self.challenges.give(*session, new.clone()),
             Event::ChallengeUsed(session) => self.challenges.remove(*session),
             Event::CertificateStored { id, certificate } => self.certificates.store(*id, certificate),
             Event::CertificateRemoved(id) => self.certificates.remove(*id),

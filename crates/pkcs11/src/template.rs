@@ -78,7 +78,7 @@ impl<'a> Template<'a> {
             match self.bytes(*kind) {
                 None => values.push((*kind, value)),
                 Some(given) => {
-                    must_be(given == value, Error::TemplateInconsistent).map_err(|error| error.at(*kind))?
+                    must_be(given == value, Error::TemplateInconsistent).map_err(|error| error.at(*kind))?;
                 }
             }
         }
