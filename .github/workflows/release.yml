@@ -22,6 +22,8 @@ jobs:
         run: |
           sudo apt-get install -y --no-install-recommends qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross
           RUN='qemu-aarch64 -L /usr/aarch64-linux-gnu' CC=aarch64-linux-gnu-gcc packaging/try target/dist/*{aarch64,arm64}*
+      - name: Build and test the static container image
+        run: packaging/build-image
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." target/dist/*
         env:
           GH_TOKEN: ${{ github.token }}
