@@ -64,8 +64,10 @@ pub enum TestbedError {
     SecondClone,
     #[error("there is no clone; `#! clone N` creates one")]
     NoClone,
-    #[error("a set-up has one command on each line, without server mode or answers other than y")]
+    #[error("not a valid command of cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli")]
     NoSetupCommand,
+    #[error("a set-up runs without server mode")]
+    ServerMode,
     #[error("the set-up command failed:\n{0}")]
     SetupFailed(String),
     #[error("{0}: {1}")]

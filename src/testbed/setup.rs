@@ -127,8 +127,11 @@ impl Testbed {
             return Ok(());
         }
         let tool = Tool::of(line);
-        if !tool.accepts(line) || tool.command(line) == Some("server") {
+        if !tool.accepts(line) {
             return Err(TestbedError::NoSetupCommand);
+        }
+        if tool.command(line) == Some("server") {
+            return Err(TestbedError::ServerMode);
         }
         let named = Account::in_line(tool, line);
         let is_activation = |(effect, account): &(Effect, Account)| {

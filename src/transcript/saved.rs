@@ -27,8 +27,8 @@ impl Saved {
     /// Reads the content of a file, without its byte order mark.
     #[must_use]
     pub fn read(content: &str) -> Self {
-        let line_end = if content.contains("\r\n") { "\r\n" } else { "\n" };
-        let text = content.replace("\r\n", "\n");
+        let line_end = ["\r\n", "\n", "\r"].into_iter().find(|end| content.contains(end)).unwrap_or("\n");
+        let text = content.replace(line_end, "\n");
         let (lines, end) = text.split_at(text.trim_end().len());
         // An end may be a blank that the last line has, but it does not count.
         let end = end.to_owned();
@@ -72,6 +72,7 @@ mod tests {
         for (content, text) in [
             ("a\nb\n", "a\nb\n"),
             ("a\r\nb\r\n", "a\nb\n"),
+            ("a\rb\r", "a\nb\n"),
             ("a\nb\n\n \n", "a\nb\n"),
             ("a\r\nb\r\n\r\n", "a\nb\n"),
         ] {

@@ -56,8 +56,11 @@ impl Interpreter {
                 self.typed.clear();
             }
             ["send" | "exp_send", text] | ["send" | "exp_send", "--", text] => self.send(number, text)?,
-            ["expect", _] | ["expect", "-re" | "-ex" | "-exact" | "-gl" | "--", _] => {}
-            ["sleep" | "log_user" | "match_max" | "puts" | "send_user", _] | ["wait" | "close"] => {}
+            ["expect", options @ .., _] if are_options(options) => {}
+            // After the tool has ended, nobody can type more.
+            ["interact"] if self.sessions.last()?.has_ended() => {}
+            ["sleep" | "log_user" | "exp_internal" | "match_max" | "puts" | "send_user", _]
+            | ["wait" | "close"] => {}
             ["exit"] | ["exit", "0"] => self.has_exited = true,
             _ => return None,
         }
@@ -74,10 +77,10 @@ impl Interpreter {
         Some(())
     }
 
-    /// The value of one word of Tcl. Braces may hold actions, so only a single word is accepted in them.
+    /// The value of one word of Tcl. Braces that close on their line hold a pattern, never a list of actions.
     fn word(&self, letters: &mut Peekable<Chars<'_>>) -> Option<String> {
         if letters.next_if_eq(&'{').is_some() {
-            return until(letters, '}').filter(|text| !text.contains([' ', '\t', '{', '\\']));
+            return until(letters, '}').filter(|text| !text.contains('{') && !text.ends_with('\\'));
         }
         let (is_quoted, mut word) = (letters.next_if_eq(&'"').is_some(), String::new());
         while let Some(letter) =
@@ -115,6 +118,17 @@ impl Interpreter {
             (name, None) => self.variables.get(name).cloned(),
             (_, Some(_)) => None,
         }
+    }
+}
+
+/// Whether these words of `expect` are all options, and so no pattern with an action.
+fn are_options(words: &[&str]) -> bool {
+    match words {
+        [] => true,
+        ["-timeout", _, rest @ ..] | ["-re" | "-ex" | "-exact" | "-gl" | "-nocase" | "--", rest @ ..] => {
+            are_options(rest)
+        }
+        _ => false,
     }
 }
 

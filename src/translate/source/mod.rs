@@ -181,6 +181,11 @@ impl Session {
         Self { tool, config, is_confirmed: false, commands: Vec::new(), call: None }
     }
 
+    fn has_ended(&self) -> bool {
+        let last = self.commands.last().and_then(|command| self.tool.command(&command.line));
+        last == Some(if self.tool == Tool::Keys { "exit" } else { "quit" })
+    }
+
     /// Takes the next line of input, as the tool would.
     fn type_line(&mut self, number: usize, line: &str) {
         let tool = self.tool;

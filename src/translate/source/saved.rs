@@ -19,9 +19,14 @@ pub(super) fn read(text: &str, source: &mut Source) {
         if source.takes_directive(number, line) {
             continue;
         }
-        if let Some((prompt, typed)) = command(line) {
+        if let Some((prompt, typed)) = command(line.trim_start()) {
             signs = Signs::default();
             type_command(source, started.take(), tool_of(prompt), (number, typed.trim_ascii()));
+        } else if line.contains('\x1b') || (!line.starts_with('#') && line.contains("aws-cloudhsm>")) {
+            source.mark(
+                number,
+                "a command may be hidden in this line, after other text or terminal control codes",
+            );
         } else if line == OVERLAP {
             source.mark(number, "two sessions overlap here: put the commands of each together");
         } else if line.contains("singlecmd") {
@@ -46,10 +51,7 @@ fn type_command(source: &mut Source, started: Option<Session>, tool: Tool, (numb
     if tool == Tool::Cli {
         return source.mark(number, "a command of cloudhsm-cli, which needs no translation");
     }
-    let has_ended = |session: &Session| {
-        let last = session.commands.last().and_then(|command| tool.command(&command.line));
-        session.tool != tool || last == Some(if tool == Tool::Keys { "exit" } else { "quit" })
-    };
+    let has_ended = |session: &Session| session.tool != tool || session.has_ended();
     if started.is_some() || source.sessions.last().is_none_or(has_ended) {
         source
             .sessions
@@ -59,12 +61,9 @@ fn type_command(source: &mut Source, started: Option<Session>, tool: Tool, (numb
     let mut command = Command { number, line: line.to_owned(), ..Command::default() };
     // A terminal shows no password, unless a transcript has it written out.
     command.inputs = vec!["*".to_owned(); command.prompts(tool)];
-    source
-        .sessions
-        .last_mut()
-        .into_iter()
-        .zip([command])
-        .for_each(|(session, command)| session.commands.push(command));
+    if let Some(session) = source.sessions.last_mut() {
+        session.commands.push(command);
+    }
 }
 
 /// The session that a line of the shell begins.
@@ -82,7 +81,7 @@ fn start(line: &str) -> Option<Session> {
 
 impl Signs {
     fn read(&mut self, tool: Tool, command: &mut Command, line: &str) {
-        if let Some((question, typed)) = answer(line) {
+        if let Some((question, typed)) = answer(line).or_else(|| answer(line.trim_start())) {
             let typed = typed.strip_prefix(' ').unwrap_or(typed);
             if !asks_for_password(question) && tool == Tool::Console {
                 command.answers.push(typed.trim().to_owned());
@@ -97,10 +96,10 @@ impl Signs {
         }
         let name = tool.command(&command.line).unwrap_or_default();
         let new = handles(line);
-        self.success |= !new.is_empty() || line.starts_with(&format!("{name} success"));
+        self.success |= !new.is_empty() || line.trim_start().starts_with(&format!("{name} success"));
         self.failure |= line.contains("HSM Error:")
             || line.trim_start().starts_with("Error")
-            || line.starts_with(&format!("{name} failed"));
+            || line.trim_start().starts_with(&format!("{name} failed"));
         command.seen.handles.extend(new);
         command.seen.has_failed = self.failure;
     }

@@ -117,7 +117,7 @@ fn line_ends_make_no_difference() {
 fn straight_line_expect() {
     needs!("jq", "expect");
     let old = "#!/usr/bin/expect -f\nset timeout 9\nset name [lindex $argv 0]\nspawn cloudhsm_mgmt_util $env(CLOUDHSM_CONSOLE_CONFIG)\n\
-        expect \"aws-cloudhsm>\"; send \"loginHSM CO admin password1\\r\";\nexpect {aws-cloudhsm>}\n\
+        expect \"aws-cloudhsm>\"; send \"loginHSM CO admin password1\\r\";\nexpect -timeout 9 -re {aws-cloudhsm> ?}\n\
         send -- \"createUser CU $name -hpswd\\r\"\nexpect \"password:\"\nsend \"a\\\"b\\$cdefgh\\r\"\nexpect \"password:\"\n\
         send \"a\\\"b\\$cdefgh\\r\"\nexpect \"(y/n)?\"\nsend \"y\\r\"\nexpect \">\"\nsend \"quit\\r\"\nexpect eof\n";
     let (case, pins) =

@@ -5,7 +5,10 @@ use std::process::Command;
 use super::Case;
 
 /// In a script, `@CMU` and `@KMU` are calls with a login, whose password is `hunter2secret`.
-const MARKED: [(&str, usize, &str); 31] = [
+const MARKED: [(&str, usize, &str); 34] = [
+    ("  aws-cloudhsm>listUsers\n> aws-cloudhsm>loginHSM CO admin hunter2secret", 2, "may be hidden"),
+    ("server0>deleteUser CU a\ndeleteUser success on server 0\ndeleteUser failed", 1, "only in part"),
+    ("spawn key_mgmt_util\nsend \"listUsers\\r\"\ninteract", 3, "CLOUDHSM_COMMAND_LOG"),
     ("@CMU\nshareKey 6 4 $FLAG\ny\nEOF", 3, "is a variable"),
     ("@CMU\ncreateUser $TYPE x hunter2secret\ny\nEOF", 3, "is a variable"),
     ("@CMU\ncreateUser CU x hunter2secret\nlistUsers\nEOF", 3, "no y answers"),
