@@ -89,7 +89,7 @@ impl CommandLog {
         match file.write_all(format!("{heading}{entry}").as_bytes()) {
             Ok(()) => self.end = Some(file.stream_position().unwrap_or_default()),
             Err(error) => {
-                report(&format!("CLOUDHSM_COMMAND_LOG lacks {name}: {}", files::without_number(&error)))
+                report(&format!("CLOUDHSM_COMMAND_LOG lacks {name}: {}", files::without_number(&error)));
             }
         }
     }

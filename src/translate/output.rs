@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::line::{IN_DOUBLE_QUOTES, IN_HERE_DOCUMENT, QUOTE, escaped};
 use super::source::{Session, Shell, Source, may_hold_password};
 use super::state::{Origin, Variable};
-use super::variable::{is_name_character, substitute};
+use super::variable::{Expansion, is_name_character, substitute};
 use super::{New, Step, Translated, Translation};
 
 /// The first command of a script that is incomplete.
@@ -114,7 +114,7 @@ fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
 }
 
 fn program(new: &Translated, sudo: &str) -> String {
-    let config = new.config.as_ref().map(|it| format!("--config {} ", substitute(it, |it| it.in_shell())));
+    let config = new.config.as_ref().map(|it| format!("--config {} ", substitute(it, Expansion::in_shell)));
     format!("{sudo}cloudhsm-cli {}interactive", config.unwrap_or_default())
 }
 

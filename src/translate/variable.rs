@@ -51,7 +51,7 @@ pub(super) fn has_variable(text: &str) -> bool {
 }
 
 /// The text with something in the place of each variable.
-pub(super) fn substitute(text: &str, mut value: impl FnMut(Expansion<'_>) -> String) -> String {
+pub(super) fn substitute<'a>(text: &'a str, mut value: impl FnMut(Expansion<'a>) -> String) -> String {
     let piece = |piece| match piece {
         Piece::Literal(literal) => literal.to_owned(),
         Piece::Variable(expansion) => value(expansion),

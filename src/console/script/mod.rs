@@ -165,7 +165,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
         while !self.is_halted {
             match self.next() {
                 Read::Line(line) if !keep(&line) => {
-                    self.is_halted = is_remark(&line) && !(self.on_comment)(&line)
+                    self.is_halted = is_remark(&line) && !(self.on_comment)(&line);
                 }
                 // A comment may be in any encoding.
                 Read::Refused(line, _) if !keep(&line) => {}

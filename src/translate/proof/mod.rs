@@ -105,13 +105,13 @@ pub fn check(translation: &Translation, options: &Options) -> Result<Report, Pro
                 (New::Needless(_) | New::Lost(..), ..) => {}
                 (_, None, None) => report.has_proof |= !["loginHSM", "logoutHSM"].contains(&name),
                 (_, Some(_), Some(why)) => {
-                    report.unproven.push(at(format!("failed on both clusters: {why}")))
+                    report.unproven.push(at(format!("failed on both clusters: {why}")));
                 }
                 (_, None, Some(why)) => {
-                    report.differences.push(at(format!("succeeded, but its translation failed: {why}")))
+                    report.differences.push(at(format!("succeeded, but its translation failed: {why}")));
                 }
                 (_, Some(why), None) => {
-                    report.differences.push(at(format!("failed, but its translation succeeded: {why}")))
+                    report.differences.push(at(format!("failed, but its translation succeeded: {why}")));
                 }
             }
         }

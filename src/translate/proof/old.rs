@@ -97,7 +97,7 @@ fn typed(tool: Tool, command: &Command, step: &Step, prepared: &Prepared) -> Str
             inputs = vec![password; if step.name == Some("loginHSM") { 1 } else { 2 }];
         }
         None => {
-            inputs.iter_mut().filter(|input| is_masked(input)).for_each(|input| input.clone_from(&password))
+            inputs.iter_mut().filter(|input| is_masked(input)).for_each(|input| input.clone_from(&password));
         }
     }
     [line].iter().chain(&inputs).chain(&command.answers).flat_map(|line| [line, "\n"]).collect()

@@ -160,10 +160,10 @@ impl Source {
         match Directive::in_line(line) {
             None => return false,
             Some(Directive::Tool(tool @ (Tool::Console | Tool::Keys), None)) => {
-                self.sessions.push(Session::new(tool, None))
+                self.sessions.push(Session::new(tool, None));
             }
             Some(Directive::Setup(_) | Directive::Clone(_)) if !has_begun() => {
-                self.setup.extend([line, "\n"])
+                self.setup.extend([line, "\n"]);
             }
             Some(_) => self.mark(number, "this directive has no translation"),
         }
@@ -192,10 +192,10 @@ impl Session {
         match self.commands.iter_mut().rfind(|command| !command.is_remark()) {
             // The prompt for a password comes again after an empty line.
             Some(last) if last.inputs.len() < last.prompts(tool) => {
-                last.inputs.extend((!line.is_empty()).then(|| line.to_owned()))
+                last.inputs.extend((!line.is_empty()).then(|| line.to_owned()));
             }
             Some(last) if tool == Tool::Console && is_answer(line) => {
-                last.answers.push(line.trim().to_owned())
+                last.answers.push(line.trim().to_owned());
             }
             _ => self.commands.push(Command {
                 number,
