@@ -111,7 +111,6 @@ type Cluster = (Option<String>, Settings);
 fn main() -> ExitCode {
     let arguments = Arguments::try_parse_from(arguments(password))
         .unwrap_or_else(|error| cloudhsm::cli::with_successor(error).exit());
-    console::start_log();
     let ran = match (arguments.generate, arguments.mode.is_some()) {
         (Some(artifact), _) => generate(Arguments::command(), artifact, ManualSection::Commands, &[])
             .and_then(|made| console::put(&made))
@@ -166,6 +165,7 @@ fn open(is_interactive: bool, interrupt: &Interrupt) -> io::Result<Box<dyn Conso
 /// The configured clusters, or a development cluster.
 fn members(arguments: &Arguments) -> Result<(Vec<Cluster>, Option<Dev>), ExitError> {
     if arguments.dev.is_some() || arguments.dev_dir.is_some() {
+        console::start_log();
         let dev = Dev::start_as(arguments.kind, arguments.dev, arguments.dev_dir.as_deref(), Faults::None)
             .map_err(wrong)?;
         let dials = dev.dials.clone();
@@ -175,6 +175,7 @@ fn members(arguments: &Arguments) -> Result<(Vec<Cluster>, Option<Dev>), ExitErr
     let path = arguments.config.clone().or(named);
     let config = Pkcs11Config::load(path.as_deref().unwrap_or(Path::new(DEFAULT_CONFIG)))
         .map_err(|error| wrong(cloudhsm::configure::no_config(&error)))?;
+    console::start_log_as(&config.logging);
     console::warn(PROGRAM, config.warnings());
     let member = |cluster: &files::config::Pkcs11Cluster| {
         Ok((cluster.id().map(str::to_owned), Settings::of(cluster).map_err(wrong)?))

@@ -6,20 +6,33 @@ use std::io::{Write, stderr};
 use std::process::ExitCode;
 
 use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
 use crate::foreign::printed;
+use files::config::Log;
 
 /// Starts the log; `RUST_LOG` says what goes to it.
 pub fn start_log() {
+    start(BoxMakeWriter::new(stderr), LevelFilter::ERROR);
+}
+
+/// Starts the log in the file of a configuration, at its level; without a file, as [`start_log`] does.
+pub fn start_log_as(log: &Log) {
+    let Some(file) = log.open() else { return start_log() };
+    let level = log.log_level.as_deref().and_then(|level| level.parse().ok());
+    start(BoxMakeWriter::new(file), level.unwrap_or(LevelFilter::INFO));
+}
+
+fn start(writer: BoxMakeWriter, default: LevelFilter) {
     tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
-        .with_writer(stderr)
+        .with_writer(writer)
         // It would be reported where the log cannot be written.
         .log_internal_errors(false)
         .finish()
-        .with(logged(LevelFilter::ERROR))
+        .with(logged(default))
         .init();
 }
 

@@ -26,7 +26,7 @@ use std::time::Duration;
 use aside::Aside;
 use clap::ValueEnum;
 pub use complete::{Complete, Completion};
-pub use diagnostics::{exit, logged, report, start_log, warn};
+pub use diagnostics::{exit, logged, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
 pub use script::{EchoedBy, Origin, Script};

@@ -3,6 +3,7 @@
 use super::Shell;
 use crate::cli::{Command, Failure, Line, LineCommand, Session, read, text};
 use crate::console::{Console, Input};
+use crate::foreign::escaped;
 use crate::outcome::Outcome;
 use client::Coverage;
 
@@ -67,8 +68,9 @@ impl Session<'_> {
         self.console.commence();
     }
 
-    /// Prints why a command did not run.
+    /// Prints why a command failed.
     pub fn fail(&mut self, why: Failure) -> Outcome {
+        tracing::warn!("command failed: {}", escaped(&why.0));
         self.console.print(&text(&Err(why)));
         Outcome::Failed
     }
@@ -78,7 +80,10 @@ impl Session<'_> {
         // A command that names two begins with the first.
         let own = command.clusters().into_iter().next().flatten();
         let answer = self.choose(own.as_deref().or(cluster)).and_then(|()| command.run(self));
-        self.console.print(&text(&answer));
-        if answer.is_ok() { Outcome::Done } else { Outcome::Failed }
+        match answer {
+            Ok(answer) => self.console.print(&answer),
+            Err(why) => return self.fail(why),
+        }
+        Outcome::Done
     }
 }

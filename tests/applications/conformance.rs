@@ -122,3 +122,14 @@ fn an_hsm_replicates_that_a_key_became_unmodifiable() {
             | .attributes.modifiable == false and ."key-info"."cluster-coverage" == "full"'; do sleep 0.2; done"#,
     );
 }
+
+#[test]
+fn the_cli_logs_a_failed_command_to_its_log_file() {
+    let ended = exec(
+        "--nodes 1",
+        r#"configure-cli --config "$CLOUDHSM_CONFIG_FILENAME" --log-file "$PWD/log"
+        fails cloudhsm-cli key delete --filter attr.label=none >/dev/null
+        cat log"#,
+    );
+    assert!(ended.stdout.contains("command failed: No key matches the filter"), "{}", ended.stdout);
+}

@@ -36,7 +36,7 @@ const ROOMS: &[Room] = &[
     Room { name: "cmu", inside: "command common console foreign outcome plural session signing successor" },
     Room { name: "kmu", inside: "command common console foreign key_file outcome session signing" },
     Room { name: "cli", inside: "common console foreign key_file signing successor waiting" },
-    Room { name: "shell", inside: "cli cmu command console kmu outcome successor" },
+    Room { name: "shell", inside: "cli cmu command console foreign kmu outcome successor" },
     Room { name: "testbed", inside: "cli cmu console dev kmu shell" },
     Room { name: "transcript", inside: "cmu command console kmu shell testbed" },
     Room {

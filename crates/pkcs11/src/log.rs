@@ -1,11 +1,9 @@
 //! The log: it tells a person what went wrong, as a return value says little.
 
-use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fmt, io, process, thread};
 
 use tracing::{Event, Level, Subscriber};
-use tracing_appender::rolling::{RollingFileAppender, Rotation};
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
@@ -21,9 +19,8 @@ static IS_STARTED: AtomicBool = AtomicBool::new(false);
 pub(crate) fn start(log: &Log) {
     let level = log.log_level.as_deref().and_then(|level| level.parse().ok()).unwrap_or(Level::WARN);
     let builder = tracing_subscriber::fmt().with_max_level(level).with_ansi(false).event_format(AwsLine);
-    let file = log.file().and_then(|path| open(path, log.log_interval.as_deref()));
     // Whoever started before, or a program that has a log of its own, goes on.
-    let _ = match file {
+    let _ = match log.open() {
         Some(file) => builder.with_writer(file).try_init(),
         None => builder.with_writer(io::stderr).try_init(),
     };
@@ -59,17 +56,4 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>, N: for<'a> FormatFields<'a> + 'stat
         context.format_fields(writer.by_ref(), event)?;
         writeln!(writer)
     }
-}
-
-/// A file, or files of which each one has its date at the end of its name.
-fn open(path: &Path, interval: Option<&str>) -> Option<RollingFileAppender> {
-    let rotation = match interval {
-        Some("hourly") => Rotation::HOURLY,
-        Some("daily") => Rotation::DAILY,
-        Some("weekly") => Rotation::WEEKLY,
-        Some(_) | None => Rotation::NEVER,
-    };
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let name = path.file_name()?.to_str()?;
-    RollingFileAppender::builder().rotation(rotation).filename_prefix(name).build(folder).ok()
 }

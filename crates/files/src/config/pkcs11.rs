@@ -11,6 +11,7 @@ use super::client::DAEMON_PORT;
 use super::console::{ConfigError, ServerConfig};
 use super::format::{Format, explain};
 use super::lenient;
+use super::log::Log;
 use super::relocation::relocate;
 use super::warning::Warning;
 use crate::{Text, unreadable};
@@ -105,23 +106,6 @@ pub enum KeyWrapMapping {
     NoPad,
     /// RFC 3394 over PKCS #5 padding, as in Client SDK 3.
     Pkcs5Pad,
-}
-
-/// Where the library writes what went wrong.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Log {
-    /// `term` is standard error, and so is any other value but `file`, the default if there is a `log_file`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    log_type: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    log_file: Option<PathBuf>,
-    /// `error`, `warn`, `info`, `debug` or `trace`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub log_level: Option<String>,
-    /// How often a file ends, and the next one begins: `hourly`, `daily` or `weekly`. Their names end with the date.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub log_interval: Option<String>,
 }
 
 impl Pkcs11Config {
@@ -276,14 +260,6 @@ impl Pkcs11Cluster {
         server.certificate = first([&self.client_cert_path, &self.client_cert_hsm_tls_path]);
         server.pkey = first([&self.client_key_path, &self.client_key_hsm_tls_path]);
         server
-    }
-}
-
-impl Log {
-    /// The file to write to; `None` is standard error.
-    #[must_use]
-    pub fn file(&self) -> Option<&Path> {
-        self.log_file.as_deref().filter(|_| self.log_type.as_deref().is_none_or(|kind| kind == "file"))
     }
 }
 
