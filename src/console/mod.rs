@@ -104,7 +104,7 @@ pub trait Console {
         false
     }
 
-    /// Hands each comment of a script to `listener` from now on, when the script gets to it.
+    /// Hands each `#!` comment of a script to `listener` from now on, just before the line after it takes effect.
     fn on_comment(&mut self, _listener: OnComment) {}
 
     /// Called before a command runs. Until the next line is read, a signal lets the command end and print what it has

@@ -39,6 +39,8 @@ pub struct Script<R, W> {
     on_comment: OnComment,
     /// The listener for comments has ended the script.
     is_halted: bool,
+    /// The `#!` comments before the next line. They wait until it is taken, as a question may only look at it.
+    directives: Vec<String>,
 }
 
 /// Where the lines come from, for reports of one that failed.
@@ -79,6 +81,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             refusal: String::new(),
             on_comment: Box::new(|_| true),
             is_halted: false,
+            directives: Vec::new(),
         }
     }
 
@@ -165,7 +168,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
         while !self.is_halted {
             match self.next() {
                 Read::Line(line) if !keep(&line) => {
-                    self.is_halted = is_remark(&line) && !(self.on_comment)(&line);
+                    self.directives.extend(line.trim_start().starts_with("#!").then_some(line));
                 }
                 // A comment may be in any encoding.
                 Read::Refused(line, _) if !keep(&line) => {}
@@ -177,7 +180,8 @@ impl<R: io::Read, W: Write> Script<R, W> {
 
     /// Prints what was read behind its prompt, redacted.
     fn show(&mut self, read: Read, redact: Redact) -> Input<String> {
-        match read {
+        self.is_halted |= !mem::take(&mut self.directives).iter().all(|line| (self.on_comment)(line));
+        match if self.is_halted { Read::End } else { read } {
             Read::Line(line) => {
                 if self.echoed_by == EchoedBy::Console {
                     self.print(&format!("{}\n", redact(&line)));
