@@ -1,6 +1,5 @@
 //! The configuration of a cluster in a folder, put where scripts look for it.
 
-use std::fs;
 use std::path::Path;
 
 use super::client_file::ClientFile;
@@ -10,7 +9,7 @@ use super::{
     CLIENT_FILE, CONSOLE_FILE, ConfigTemplate, ConfigureError, Files, Pkcs11Settings, Plan, WhichCluster,
     path_text, warnings,
 };
-use files::unreadable;
+use files::{limit, read_text, unreadable};
 
 /// The names that `hsmd cluster init` gives, and the original's package.
 const CONSOLE: &str = "cloudhsm_mgmt_util.cfg";
@@ -31,7 +30,7 @@ impl Files {
         };
         let owner = folder.join(OWNER);
         let certificate = source.first().owner_cert_path();
-        let certificate = fs::read_to_string(certificate)
+        let certificate = read_text(certificate, limit::CONFIG)
             .map_err(|error| ReplaceError::from(unreadable(certificate)(error)))?;
         let owner_path = path_text(owner.clone())?;
 

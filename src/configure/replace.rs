@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 
 use super::ConfigTemplate;
-use files::{Text, UnreadableFile, unreadable, without_number};
+use files::{Text, Unreadable, UnreadableFile, limit, unreadable, without_number};
 
 /// Why a file is not replaced.
 #[derive(Debug, thiserror::Error)]
@@ -90,20 +90,18 @@ impl CurrentFile {
 
     /// If there is no such file, one is made, and `first` stands for its text until then.
     pub(super) fn open_or_make(named: PathBuf, first: &str) -> Result<Self, ReplaceError> {
-        let read = || -> io::Result<_> {
+        let read = || -> Result<_, Unreadable> {
             let real = fs::canonicalize(&named)?;
-            Ok((fs::read(&real)?, fs::metadata(&real)?, real))
+            Ok((files::read_or_pipe(&real, limit::CONFIG)?, fs::metadata(&real)?, real))
         };
         match read() {
             Ok((content, metadata, real)) => {
-                // A byte order mark of UTF-8 stays; UTF-16 becomes UTF-8.
-                let text = match str::from_utf8(&content) {
-                    Ok(text) => text.to_owned(),
-                    Err(_) => Text::decode(&content).map_err(unreadable(&named))?.into(),
-                };
+                // A byte order mark of UTF-8 stays; other encodings become UTF-8.
+                let mark = if content.starts_with("\u{feff}".as_bytes()) { "\u{feff}" } else { "" };
+                let text = format!("{mark}{}", &*Text::decode(&content).map_err(unreadable(&named))?);
                 Ok(Self { named, real, text, earlier: Some(Earlier { content, metadata }) })
             }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            Err(Unreadable::System(error)) if error.kind() == io::ErrorKind::NotFound => {
                 Ok(Self { real: named.clone(), named, text: first.to_owned(), earlier: None })
             }
             Err(error) => Err(unreadable(&named)(error).into()),

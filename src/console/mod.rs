@@ -18,7 +18,6 @@ mod terminal;
 mod tty;
 mod utf8;
 
-use std::fs::{self, File};
 use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
 use std::time::Duration;
@@ -29,7 +28,7 @@ pub use complete::{Complete, Completion};
 pub use diagnostics::{exit, logged, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
-pub use script::{EchoedBy, Origin, Script};
+pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 use signals::SignalWatch;
 pub use signals::end_by;
 pub use terminal::{Terminal, history_file};
@@ -158,12 +157,10 @@ impl Lines {
     ///
     /// # Errors
     ///
-    /// If it cannot be opened. A folder can, and fails when it is read.
+    /// If it cannot be opened, or is too large.
     pub fn of_file(path: &Path) -> io::Result<Self> {
-        if fs::metadata(path)?.is_dir() {
-            return Err(io::ErrorKind::IsADirectory.into());
-        }
-        Ok(Self::Named { name: path.display().to_string(), lines: Box::new(File::open(path)?) })
+        let file = files::open_within(path, files::limit::SCRIPT).map_err(io::Error::other)?;
+        Ok(Self::Named { name: path.display().to_string(), lines: Box::new(file) })
     }
 }
 

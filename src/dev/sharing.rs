@@ -25,7 +25,7 @@ pub(super) fn write_sockets(folder: &Path, sockets: &[SocketAddr]) -> io::Result
 
 /// Where the HSMs are, or were: a program that is killed leaves its file behind.
 pub(super) fn read_sockets(folder: &Path) -> Vec<SocketAddr> {
-    let sockets = fs::read(folder.join(SOCKETS)).ok();
+    let sockets = files::read(folder.join(SOCKETS), files::limit::CONFIG).ok();
     sockets.and_then(|sockets| serde_json::from_slice(&sockets).ok()).unwrap_or_default()
 }
 

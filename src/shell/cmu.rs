@@ -51,7 +51,6 @@ impl Shell for Session<'_> {
 
     fn skip_line(&mut self) {
         self.record("", "", Outcome::Failed);
-        self.console.blame("the line is not valid UTF-8");
     }
 
     fn say_goodbye(&mut self) {

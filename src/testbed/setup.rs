@@ -8,18 +8,15 @@ use std::{env, io, thread};
 use super::session::Sites;
 use super::{SessionOptions, Testbed, TestbedError, directive};
 use crate::cmu::Caution;
-use crate::console::{EchoedBy, Script};
+use crate::console::{self, EchoedBy, Script};
 use crate::shell::{self, Ended, OnError, Shell, Tool};
-use files::{Text, unreadable};
+use files::Text;
 use hsm::Hsm;
 use protocol::Secret;
 use protocol::user::UserType;
 
 /// For a set-up that does not activate the cluster itself. The cluster is on this machine alone, and gone with the program.
 const ACTIVATION: &str = "cluster activate --password password1";
-
-/// The largest set-up file, in bytes.
-const MAX_FILE: u64 = 10_000_000;
 
 /// The file of `--setup`.
 pub struct Setup {
@@ -34,8 +31,9 @@ impl Setup {
     ///
     /// If it cannot be read, or is not text.
     pub fn read(path: &Path) -> Result<Self, TestbedError> {
-        let text = files::read_text(path, MAX_FILE);
-        Ok(Self { path: path.to_owned(), text: text.map_err(unreadable(path))? })
+        let text = console::read_script(path)?;
+        console::warn_of_spaces(path, (1..).zip(text.lines()));
+        Ok(Self { path: path.to_owned(), text })
     }
 
     /// Its lines.

@@ -1,6 +1,6 @@
 //! Transcripts as editors save them.
 
-use super::line::{command, is_remark};
+use super::line::{command, is_remark, is_typed};
 use crate::shell::Tool;
 
 /// A text without what only its editor cares about.
@@ -41,6 +41,12 @@ impl Saved {
     pub fn with(&self, text: &str) -> String {
         let end = if self.end.is_empty() { "\n" } else { &self.end };
         format!("{}{end}", text.trim_end()).replace('\n', self.line_end)
+    }
+
+    /// Returns the lines that are not expected output, with their numbers.
+    pub fn input_lines(&self) -> impl Iterator<Item = (usize, &str)> {
+        let has_output = self.kind() == Kind::Transcript;
+        (1..).zip(self.text.lines()).filter(move |(_, line)| !has_output || is_typed(line) || is_remark(line))
     }
 
     /// The kind of the text.

@@ -2,9 +2,11 @@
 //! configuration files.
 
 pub mod config;
+pub mod limit;
 mod line;
 mod pem_lines;
 mod scratch;
+mod space;
 mod stream;
 mod text;
 
@@ -20,8 +22,9 @@ use rustix::process::geteuid;
 pub use line::read_line;
 pub use pem_lines::pem_lines;
 pub use scratch::with_scratch;
+pub use space::{UnusualSpace, is_comment};
 pub use stream::InUtf8;
-pub use text::{Text, read_text};
+pub use text::{Text, read_text, read_text_or_pipe};
 
 /// A file that cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -66,6 +69,9 @@ pub enum Unreadable {
     /// In English text without a byte order mark, every other byte of UTF-16 is one.
     #[error("has NUL characters; if it is UTF-16, save it as UTF-8")]
     Nul,
+    /// The line with this number, counted from 1, cannot be decoded.
+    #[error("line {0}: {1}")]
+    Line(usize, Box<Self>),
     /// A line was expected.
     #[error("empty")]
     Empty,
@@ -91,19 +97,39 @@ pub enum NotWritten {
 ///
 /// If it is not a file, or larger.
 pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Unreadable> {
-    let path = scratch::to_read(path.as_ref());
-    let metadata = fs::metadata(&path)?;
     // Opening a pipe would wait for whoever writes to it, perhaps for ever.
-    if !metadata.is_file() {
+    if !fs::metadata(scratch::to_read(path.as_ref()))?.is_file() {
         return Err(Unreadable::NotAFile);
     }
-    let limit_and_one = limit.saturating_add(1);
-    // Room for all of it: a vector that grows leaves copies of what may be a secret.
-    let room = metadata.len().saturating_add(1).min(limit_and_one);
-    let mut content = Vec::with_capacity(usize::try_from(room).unwrap_or_default());
-    File::open(path)?.take(limit_and_one).read_to_end(&mut content)?;
-    let is_within = u64::try_from(content.len()).is_ok_and(|length| length <= limit);
-    if is_within { Ok(content) } else { Err(Unreadable::TooLarge(limit)) }
+    read_or_pipe(path, limit)
+}
+
+/// As [`read`], but the path may also be a pipe or a device, for which it waits.
+///
+/// # Errors
+///
+/// If it cannot be read, or is larger.
+pub fn read_or_pipe(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Unreadable> {
+    let file = open_within(path, limit)?;
+    // Capacity for all of it: a vector that grows leaves copies of what may be a secret.
+    let capacity = file.metadata()?.len().min(limit).saturating_add(1);
+    let mut content = Vec::with_capacity(usize::try_from(capacity).unwrap_or_default());
+    file.take(limit.saturating_add(1)).read_to_end(&mut content)?;
+    if content.len() as u64 <= limit { Ok(content) } else { Err(Unreadable::TooLarge(limit)) }
+}
+
+/// As [`open`], but refuses a directory, and a file of more than `limit` bytes. The size of a pipe is not known yet.
+///
+/// # Errors
+///
+/// If it cannot be opened, or is larger.
+pub fn open_within(path: impl AsRef<Path>, limit: u64) -> Result<File, Unreadable> {
+    let file = open(path)?;
+    let metadata = file.metadata()?;
+    if metadata.is_dir() {
+        return Err(io::Error::from(Errno::ISDIR).into());
+    }
+    if metadata.len() > limit { Err(Unreadable::TooLarge(limit)) } else { Ok(file) }
 }
 
 /// Opens a file or a pipe, to read it in parts.
@@ -295,7 +321,7 @@ mod tests {
         assert_eq!(why(&path("none"), 9), "No such file or directory");
         assert_eq!(why(&path(""), 9), "not a file");
         assert_eq!(why("/dev/zero", 9), "not a file");
-        assert_eq!(read_text(path("binary"), 9).err().unwrap().to_string(), "not valid UTF-8");
+        assert_eq!(read_text(path("binary"), 9).err().unwrap().to_string(), "line 1: not valid UTF-8");
     }
 
     #[test]

@@ -1,11 +1,11 @@
 //! Lines that come one after another, from a file or from whoever types them.
 
-use std::io::{Cursor, Read, Result};
+use std::io::{Cursor, Error, Read, Result};
 
 use zeroize::Zeroizing;
 
-use super::Text;
 use super::text::Encoding;
+use super::{Unreadable, limit};
 
 /// Reads a source in UTF-16 with a byte order mark as UTF-8, and every other one as it is and when it comes.
 pub struct InUtf8<R> {
@@ -13,9 +13,6 @@ pub struct InUtf8<R> {
     /// Its beginning, once it was looked at. The rest follows from the source.
     beginning: Option<Cursor<Zeroizing<Vec<u8>>>>,
 }
-
-/// More than any file of commands, in bytes.
-const MAX_UTF16: u64 = 16 * 1024 * 1024;
 
 impl<R: Read> InUtf8<R> {
     /// Reads this source.
@@ -34,9 +31,12 @@ impl<R: Read> InUtf8<R> {
         if Encoding::of(&content) == Encoding::Utf8 {
             return Ok(content);
         }
-        self.source.by_ref().take(MAX_UTF16).read_to_end(&mut content)?;
-        // If it is not text, the reader of its lines says so.
-        Ok(Text::decode(&content).map_or(content, |text| Zeroizing::new(String::from(text).into_bytes())))
+        self.source.by_ref().take(limit::SCRIPT).read_to_end(&mut content)?;
+        if content.len() as u64 > limit::SCRIPT {
+            return Err(Error::other(Unreadable::TooLarge(limit::SCRIPT)));
+        }
+        // If a line is not text, the reader of the lines says so.
+        Ok(Encoding::of(&content).to_utf8(&content))
     }
 }
 
@@ -82,7 +82,7 @@ mod tests {
                 let pieces = bytes.chunks(size).map(<[u8]>::to_vec).collect();
                 let mut text = String::new();
                 InUtf8::new(Pieces(pieces)).read_to_string(&mut text).unwrap();
-                assert_eq!(text, "listUsers # für 宽\nquit\n");
+                assert_eq!(text, "\u{feff}listUsers # für 宽\nquit\n");
             }
         }
     }

@@ -1,19 +1,26 @@
-//! Text as people save it.
+//! The reader of all text files.
 //!
 //! Editors on Windows begin a file with a byte order mark, or write UTF-16. Both are read here, so that a password or a
 //! command is the same however its file was saved. Other encodings are refused, not guessed: different passwords would
-//! become the same one.
+//! become the same one. Only a comment line may be in any encoding.
 
+use std::collections::BTreeSet;
 use std::mem;
 use std::ops::Deref;
 use std::path::Path;
 
 use zeroize::Zeroizing;
 
-use super::{Unreadable, read};
+use super::{Unreadable, is_comment, read, read_or_pipe};
 
 /// Valid UTF-8 without a byte order mark and without NUL characters. It may be a secret, and is wiped.
-pub struct Text(Zeroizing<String>);
+pub struct Text {
+    text: Zeroizing<String>,
+    encoding: Encoding,
+    has_mark: bool,
+    /// The comment lines that were not UTF-8. They are read as Latin-1, from which every byte can be restored.
+    latin1: BTreeSet<String>,
+}
 
 /// Written before a text by editors that want to name its encoding.
 const MARK: char = '\u{feff}';
@@ -27,17 +34,43 @@ pub fn read_text(path: impl AsRef<Path>, limit: u64) -> Result<Text, Unreadable>
     Text::decode(&Zeroizing::new(read(path, limit)?))
 }
 
+/// As [`read_or_pipe`], for a text.
+///
+/// # Errors
+///
+/// As there, or if it is not text.
+pub fn read_text_or_pipe(path: impl AsRef<Path>, limit: u64) -> Result<Text, Unreadable> {
+    Text::decode(&Zeroizing::new(read_or_pipe(path, limit)?))
+}
+
 impl Text {
     /// Decodes the content of a file: UTF-8, or UTF-16 that begins with a byte order mark.
     ///
     /// # Errors
     ///
-    /// If it is in another encoding, or not text.
+    /// The first line that is not text, unless it is a comment that begins with `#` or `//`.
     pub fn decode(content: &[u8]) -> Result<Self, Unreadable> {
-        Self::decode_as(Encoding::of(content), content)
+        let encoding = Encoding::of(content);
+        let bytes = encoding.to_utf8(content);
+        let mut text = Zeroizing::new(String::with_capacity(bytes.len()));
+        let mut latin1 = BTreeSet::new();
+        for (number, line) in (1..).zip(lines(&bytes)) {
+            // Files that were joined have a mark on later lines, too.
+            let line = without_marks(line);
+            match validate(line) {
+                Ok(line) => text.push_str(line),
+                Err(reason) => {
+                    let comment = latin1_comment(line).ok_or(Unreadable::Line(number, Box::new(reason)))?;
+                    text.push_str(&comment);
+                    latin1.insert(comment.trim_end_matches(LINE_ENDS).to_owned());
+                }
+            }
+        }
+        let has_mark = without_marks(&bytes).len() < bytes.len();
+        Ok(Self { text, encoding, has_mark, latin1 })
     }
 
-    /// Decodes a part of a text in UTF-8.
+    /// Decodes one line in UTF-8.
     ///
     /// # Errors
     ///
@@ -46,26 +79,33 @@ impl Text {
         Self::decode_as(Encoding::Utf8, content)
     }
 
-    pub(super) fn decode_as(encoding: Encoding, content: &[u8]) -> Result<Self, Unreadable> {
-        let text = match encoding {
-            Encoding::Utf8 => str::from_utf8(content).map(str::to_owned).ok(),
-            Encoding::Utf16Le => from_utf16(content, u16::from_le_bytes),
-            Encoding::Utf16Be => from_utf16(content, u16::from_be_bytes),
+    /// Encodes a new text for this text's file in the same way: its encoding, mark and comments keep their bytes.
+    #[must_use]
+    pub fn encode(&self, text: &str) -> Vec<u8> {
+        let marked = self.has_mark.then_some(MARK).into_iter().chain(text.chars()).collect::<String>();
+        let in_utf8 = |line: &str| -> Vec<u8> {
+            if !self.latin1.contains(line.trim_end_matches(LINE_ENDS)) {
+                return line.into();
+            }
+            line.chars().filter_map(|character| u8::try_from(character).ok()).collect()
         };
-        let mut text = Zeroizing::new(text.ok_or(Unreadable::NotText)?);
-        if text.contains('\0') {
-            return Err(Unreadable::Nul);
+        match self.encoding {
+            Encoding::Utf8 => marked.split_inclusive(LINE_ENDS).flat_map(in_utf8).collect(),
+            Encoding::Utf16Le => marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            Encoding::Utf16Be => marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
         }
-        while text.starts_with(MARK) {
-            text.remove(0);
-        }
-        Ok(Self(text))
+    }
+
+    /// Decodes one line, which may be a password: it is never taken for a comment.
+    pub(super) fn decode_as(encoding: Encoding, content: &[u8]) -> Result<Self, Unreadable> {
+        let text = Zeroizing::new(validate(without_marks(&encoding.to_utf8(content)))?.to_owned());
+        Ok(Self { text, encoding, has_mark: false, latin1: BTreeSet::new() })
     }
 
     /// Removes what the line ends of Windows leave of themselves.
     pub(super) fn without_return(mut self) -> Self {
-        if self.0.ends_with('\r') {
-            self.0.pop();
+        if self.text.ends_with('\r') {
+            self.text.pop();
         }
         self
     }
@@ -75,15 +115,40 @@ impl Deref for Text {
     type Target = str;
 
     fn deref(&self) -> &str {
-        &self.0
+        &self.text
     }
 }
 
 impl From<Text> for String {
     /// Wiping it is up to the new owner.
     fn from(mut text: Text) -> Self {
-        mem::take(&mut *text.0)
+        mem::take(&mut *text.text)
     }
+}
+
+const LINE_ENDS: [char; 2] = ['\n', '\r'];
+
+/// Splits after each `\n`, `\r\n` and `\r`.
+fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    bytes.chunk_by(|byte, next| *byte != b'\n' && (*byte != b'\r' || *next == b'\n'))
+}
+
+fn without_marks(mut bytes: &[u8]) -> &[u8] {
+    while let Some(rest) = bytes.strip_prefix("\u{feff}".as_bytes()) {
+        bytes = rest;
+    }
+    bytes
+}
+
+fn validate(bytes: &[u8]) -> Result<&str, Unreadable> {
+    let text = str::from_utf8(bytes).map_err(|_| Unreadable::NotText)?;
+    if text.contains('\0') { Err(Unreadable::Nul) } else { Ok(text) }
+}
+
+fn latin1_comment(line: &[u8]) -> Option<Zeroizing<String>> {
+    let line = Zeroizing::new(line.iter().copied().map(char::from).collect::<String>());
+    let is_comment = is_comment(&line) || line.trim_start().starts_with("//");
+    (is_comment && !line.contains('\0')).then_some(line)
 }
 
 /// How text is encoded.
@@ -111,16 +176,31 @@ impl Encoding {
             Self::Utf16Be => b"\0\n",
         }
     }
+
+    /// Converts to UTF-8. What is not valid stays so, and is refused with its line.
+    pub(super) fn to_utf8(self, content: &[u8]) -> Zeroizing<Vec<u8>> {
+        match self {
+            Self::Utf8 => Zeroizing::new(content.to_vec()),
+            Self::Utf16Le => from_utf16(content, u16::from_le_bytes),
+            Self::Utf16Be => from_utf16(content, u16::from_be_bytes),
+        }
+    }
 }
 
-fn from_utf16(content: &[u8], unit: fn([u8; 2]) -> u16) -> Option<String> {
+fn from_utf16(content: &[u8], unit: fn([u8; 2]) -> u16) -> Zeroizing<Vec<u8>> {
+    /// No UTF-8 has this byte.
+    const INVALID: u8 = 0xff;
     let (units, rest) = content.as_chunks::<2>();
-    // Room for all of it: a string that grows leaves copies of what may be a secret.
-    let mut text = Zeroizing::new(String::with_capacity(content.len().saturating_mul(2)));
+    // Capacity for all of it: a vector that grows leaves copies of what may be a secret.
+    let mut bytes = Zeroizing::new(Vec::with_capacity(content.len().saturating_mul(2)));
     for character in char::decode_utf16(units.iter().map(|bytes| unit(*bytes))) {
-        text.push(character.ok()?);
+        match character {
+            Ok(character) => bytes.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes()),
+            Err(_) => bytes.push(INVALID),
+        }
     }
-    rest.is_empty().then(|| mem::take(&mut *text))
+    bytes.extend(rest.iter().map(|_| INVALID));
+    bytes
 }
 
 #[cfg(test)]
@@ -137,16 +217,27 @@ mod tests {
             utf16(u16::to_be_bytes),
         ];
         for content in saved {
-            assert_eq!(&*Text::decode(&content).unwrap(), "gehäim🔑\n", "{content:x?}");
+            let text = Text::decode(&content).unwrap();
+            assert_eq!(&*text, "gehäim🔑\n", "{content:x?}");
+            assert_eq!(text.encode(&text), content);
         }
+    }
+
+    #[test]
+    fn a_comment_in_another_encoding_keeps_its_bytes() {
+        let text = Text::decode(b"# f\xfcr\r\n\xc3\xa4\r\n // \x93x\x94").unwrap();
+        assert_eq!(&*text, "# für\r\nä\r\n // \u{93}x\u{94}");
+        assert_eq!(text.encode("ö\n# für\n"), b"\xc3\xb6\n# f\xfcr\n");
+        assert!(Text::from_utf8(b"#p\xe4ssword").is_err());
     }
 
     #[test]
     fn no_encoding_is_guessed() {
         let why = |content: &[u8]| Text::decode(content).err().unwrap().to_string();
-        assert_eq!(why(b"geh\xe4im"), "not valid UTF-8");
-        assert_eq!(why(b"\xff\xfeg\0e"), "not valid UTF-8");
-        assert_eq!(why(b"\xff\xfe\0\xd8g\0"), "not valid UTF-8");
-        assert_eq!(why(b"g\0e\0h\0"), "has NUL characters; if it is UTF-16, save it as UTF-8");
+        assert_eq!(why(b"a\nb\r\nc\rgeh\xe4im"), "line 4: not valid UTF-8");
+        assert_eq!(why(b"#! setup geh\xe4im"), "line 1: not valid UTF-8");
+        assert_eq!(why(b"\xff\xfeg\0e"), "line 1: not valid UTF-8");
+        assert_eq!(why(b"\xff\xfe\n\0\0\xd8g\0"), "line 2: not valid UTF-8");
+        assert_eq!(why(b"#\0e\0h\0"), "line 1: has NUL characters; if it is UTF-16, save it as UTF-8");
     }
 }

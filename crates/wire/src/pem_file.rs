@@ -7,7 +7,7 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
 use super::certificate::Distrust;
-use files::{self, UnreadableFile, pem_lines, unreadable};
+use files::{self, UnreadableFile, limit, pem_lines, unreadable};
 
 /// Why a file does not yield a certificate or key.
 #[derive(Debug, thiserror::Error)]
@@ -30,16 +30,13 @@ pub enum PemError {
     EncryptedKey(PathBuf),
 }
 
-/// Larger than any chain of certificates.
-const MAX_FILE: u64 = 1024 * 1024;
-
 /// Reads the certificates in a file, at least one.
 ///
 /// # Errors
 ///
 /// If there is none.
 pub fn load_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, PemError> {
-    chain(path, &files::read(path, MAX_FILE).map_err(unreadable(path))?)
+    chain(path, &files::read(path, limit::CONFIG).map_err(unreadable(path))?)
 }
 
 /// Reads the one certificate in a file.
@@ -48,7 +45,7 @@ pub fn load_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, PemError>
 ///
 /// If there is none, or more than one.
 pub fn load_only(path: &Path) -> Result<CertificateDer<'static>, PemError> {
-    only(path, &files::read(path, MAX_FILE).map_err(unreadable(path))?)
+    only(path, &files::read(path, limit::CONFIG).map_err(unreadable(path))?)
 }
 
 fn chain(path: &Path, content: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemError> {
@@ -76,7 +73,7 @@ pub fn only(path: &Path, content: &[u8]) -> Result<CertificateDer<'static>, PemE
 ///
 /// If there is none, or it is encrypted.
 pub fn load_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
-    let text = pem_lines(&Zeroizing::new(files::read(path, MAX_FILE).map_err(unreadable(path))?));
+    let text = pem_lines(&Zeroizing::new(files::read(path, limit::CONFIG).map_err(unreadable(path))?));
     PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| {
         if text.contains("ENCRYPTED") {
             PemError::EncryptedKey(path.to_owned())

@@ -1,35 +1,28 @@
 //! The transcripts and scripts that people keep.
 
-use std::fs::{self, File};
-use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use cloudhsm::console;
 use cloudhsm::transcript::{Saved, Unplayed};
-use files::{Unreadable, unreadable};
-
-/// The largest file, in bytes: a hundred times what a session of thousands of lines takes.
-const MAX: u64 = 10_000_000;
+use files::{Text, unreadable};
 
 /// How many lines that were not played are named.
 const NAMED: usize = 10;
-
-/// Written before a text by editors that want to name its encoding.
-const MARK: &str = "\u{feff}";
 
 pub(crate) struct TextFile {
     path: PathBuf,
     pub(crate) name: String,
     pub(crate) saved: Saved,
-    has_mark: bool,
+    original: Text,
 }
 
 impl TextFile {
     pub(crate) fn read(path: &Path) -> Result<Self, String> {
-        let content = content(path).map_err(|reason| unreadable(path)(reason).to_string())?;
-        let has_mark = content.starts_with(MARK);
-        let saved = Saved::read(content.trim_start_matches(MARK));
-        Ok(Self { path: path.to_owned(), name: path.display().to_string(), saved, has_mark })
+        let original = console::read_script(path).map_err(|error| error.to_string())?;
+        let saved = Saved::read(&original);
+        console::warn_of_spaces(path, saved.input_lines());
+        Ok(Self { path: path.to_owned(), name: path.display().to_string(), saved, original })
     }
 
     /// Reads a file, or those with this extension below a directory, in the order of their paths.
@@ -48,8 +41,7 @@ impl TextFile {
 
     /// Gives the file another text, in the form in which it was saved.
     pub(crate) fn write(&self, text: &str) -> Result<(), String> {
-        let mark = if self.has_mark { MARK } else { "" };
-        let content = format!("{mark}{}", self.saved.with(text));
+        let content = self.original.encode(&self.saved.with(text));
         fs::write(&self.path, content).map_err(|error| unreadable(&self.path)(error).to_string())
     }
 
@@ -88,14 +80,4 @@ fn search(directory: &Path, extension: &str, found: &mut Vec<PathBuf>) -> io::Re
         }
     }
     Ok(())
-}
-
-/// It may come through a pipe, too.
-fn content(path: &Path) -> Result<String, Unreadable> {
-    let mut content = Vec::new();
-    File::open(path)?.take(MAX.saturating_add(1)).read_to_end(&mut content)?;
-    if content.len() as u64 > MAX {
-        return Err(Unreadable::TooLarge(MAX));
-    }
-    String::from_utf8(content).map_err(|_| Unreadable::NotText)
 }

@@ -1,5 +1,7 @@
 //! Commands that are not typed at a terminal: one per line, and the next line answers a question.
 
+mod file;
+
 use std::io::{self, BufRead, BufReader, Write};
 use std::mem;
 
@@ -11,8 +13,10 @@ use super::no_echo::NoEcho;
 use super::signals::SignalWatch;
 use super::{Console, Input, IsAnswer, OnComment, Redact};
 use crate::foreign::printed;
-use files::InUtf8;
+use files::{InUtf8, Unreadable, UnusualSpace, is_comment, limit, without_number};
 use protocol::Secret;
+
+pub use file::{read_script, warn_of_spaces};
 
 /// Plays lines, and prints the session as a terminal would show it, with secrets redacted.
 pub struct Script<R, W> {
@@ -112,13 +116,12 @@ impl<R: io::Read, W: Write> Script<R, W> {
     fn read(&mut self) -> Read {
         // It may be a password, and a vector that grows leaves copies in memory.
         let mut line = Zeroizing::new(Vec::with_capacity(512));
-        let mut any = false;
+        let mut length = 0_usize;
         while let Some(&first) = self.buffered().first() {
             if mem::take(&mut self.after_return) && first == b'\n' {
                 self.input.consume(1);
                 continue;
             }
-            any = true;
             let buffered = self.input.buffer();
             let end = buffered.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
             let part = buffered.get(..end.unwrap_or(buffered.len())).unwrap_or_default();
@@ -131,8 +134,13 @@ impl<R: io::Read, W: Write> Script<R, W> {
             if end.is_some() {
                 return text(&line);
             }
+            // A device may never send a line end.
+            length = length.saturating_add(taken);
+            if length as u64 > limit::SCRIPT {
+                self.lose_input(&Unreadable::TooLarge(limit::SCRIPT).to_string());
+            }
         }
-        if any && !self.lost && self.signals.caught().is_none() { text(&line) } else { Read::End }
+        if length > 0 && !self.lost && self.signals.caught().is_none() { text(&line) } else { Read::End }
     }
 
     /// The input that has arrived; waits for some if there is none. It is empty at the end of input, after a signal, or if
@@ -147,9 +155,32 @@ impl<R: io::Read, W: Write> Script<R, W> {
                 Some(Origin::Named(_)) | None => self.signals.caught().is_none(),
             };
             // Only once: a terminal reports its end of input (Ctrl-D) once, and reads on after it.
-            self.lost |= comes && self.input.fill_buf().is_err();
+            if comes && let Err(error) = self.input.fill_buf() {
+                self.lose_input(&without_number(&error));
+            }
         }
         if self.lost { &[] } else { self.input.buffer() }
+    }
+
+    /// Ends the script, because the rest of its input cannot be read.
+    fn lose_input(&mut self, reason: &str) {
+        self.report_at(self.count, reason);
+        self.lost = true;
+    }
+
+    /// Reports on standard error with the name of the input and the number of a line.
+    fn report_at(&self, line: usize, what: &str) {
+        let name = match (&self.origin, self.echoed_by) {
+            (Some(Origin::Named(name)), _) => name,
+            (Some(Origin::StandardInput), EchoedBy::Console) => "stdin",
+            // Whoever types sees what fails.
+            (Some(Origin::StandardInput), EchoedBy::Terminal) | (None, _) => return,
+        };
+        match line {
+            // The program's command line has it.
+            0 => report(what),
+            line => report(&format!("{name}:{line}: {what}")),
+        }
     }
 
     /// The next line, which may have been left by a question.
@@ -170,8 +201,8 @@ impl<R: io::Read, W: Write> Script<R, W> {
                 Read::Line(line) if !keep(&line) => {
                     self.directives.extend(line.trim_start().starts_with("#!").then_some(line));
                 }
-                // A comment may be in any encoding.
-                Read::Refused(line, _) if !keep(&line) => {}
+                // A comment may be in any encoding, but a directive must not be lost.
+                Read::Refused(line, _) if !keep(&line) && (is_comment(&line) || !is_remark(&line)) => {}
                 read => return read,
             }
         }
@@ -192,6 +223,8 @@ impl<R: io::Read, W: Write> Script<R, W> {
             Read::Refused(_, reason) => {
                 self.refusal = format!("Line ignored: {reason}\n");
                 self.print(&format!("\n{}", self.refusal));
+                let verb = if matches!(reason, Unreadable::Nul) { "" } else { "is " };
+                self.report_at(self.count, &format!("the line {verb}{reason}"));
                 Input::Interrupted
             }
             Read::End => {
@@ -231,6 +264,9 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         self.command = self.count;
         if let Input::Given(line) = &input {
             self.owes_question = asks_for_password(line, self.redact);
+            if let Some(space) = UnusualSpace::find(line) {
+                self.blame(&space.to_string());
+            }
         }
         input
     }
@@ -274,17 +310,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
     }
 
     fn blame(&mut self, what: &str) {
-        let name = match (&self.origin, self.echoed_by) {
-            (Some(Origin::Named(name)), _) => name,
-            (Some(Origin::StandardInput), EchoedBy::Console) => "stdin",
-            // Whoever types sees what fails.
-            (Some(Origin::StandardInput), EchoedBy::Terminal) | (None, _) => return,
-        };
-        match self.command {
-            // The program's command line has it.
-            0 => report(what),
-            line => report(&format!("{name}:{line}: {what}")),
-        }
+        self.report_at(self.command, what);
     }
 
     fn advise(&mut self, what: &str) {

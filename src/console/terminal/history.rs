@@ -89,6 +89,7 @@ fn await_lock(path: &Path) -> io::Result<()> {
 /// Whether the file exists. Anything else there is refused: a link may lead to /dev/null or to another user's file.
 fn is_file(path: &Path) -> io::Result<bool> {
     match fs::symlink_metadata(path) {
+        Ok(found) if found.len() > files::limit::SCRIPT => Err(io::ErrorKind::FileTooLarge.into()),
         Ok(found) if found.is_file() => Ok(true),
         Ok(_) => Err(io::Error::other("not a file")),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),

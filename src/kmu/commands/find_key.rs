@@ -1,6 +1,5 @@
 //! `findKey`
 
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER_PERMISSIVE;
@@ -10,7 +9,6 @@ use crate::kmu::session::{answered, states};
 use crate::kmu::stop::{Printed, Stop, ended};
 use crate::kmu::{Action, Code, Command, Session};
 use client::keys::found_anywhere;
-use files::Text;
 use protocol::key::{FindKeys, KeyClass, KeyType, Lifetime};
 
 pub(super) static COMMAND: Command = Command {
@@ -109,9 +107,7 @@ impl Action for FindKey {
 
 /// Reads the digits of a modulus, alone or as openssl prints them. The file may be a pipe from openssl.
 fn modulus(path: &Path) -> Option<Vec<u8>> {
-    let mut content = Vec::new();
-    files::open(path).ok()?.take(MAX_MODULUS).read_to_end(&mut content).ok()?;
-    let text = Text::decode(&content).ok()?;
+    let text = files::read_text_or_pipe(path, MAX_MODULUS).ok()?;
     let digits = text.trim();
     bytes_of_hex(digits.strip_prefix("Modulus=").unwrap_or(digits))
 }

@@ -1,7 +1,6 @@
 //! `insertMaskedObject`
 
-use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::create::{Conditions, Report, create};
@@ -39,7 +38,7 @@ const MAX_OBJECT: u64 = 64 * 1024;
 
 impl Action for InsertMaskedObject {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let Ok(object) = read(&self.file) else {
+        let Ok(object) = files::read_or_pipe(&self.file, MAX_OBJECT).map(MaskedObject) else {
             let name = self.file.display();
             return Err(Stop::Failed(format!("\n\tWARNING: Failed to read from the file \"{name}\".\n")));
         };
@@ -49,12 +48,6 @@ impl Action for InsertMaskedObject {
         let report = Report { call: "InsertMaskedObject", details };
         create(session, &makers, insert, new_handle, &conditions, report)
     }
-}
-
-fn read(file: &Path) -> io::Result<MaskedObject> {
-    let mut object = Vec::new();
-    files::open(file)?.take(MAX_OBJECT).read_to_end(&mut object)?;
-    Ok(MaskedObject(object))
 }
 
 fn new_handle(inserted: &Inserted<KeyHandle>) -> Vec<KeyHandle> {

@@ -1,6 +1,5 @@
 //! `cloudhsm_client.cfg`: the configuration of the original's client daemon, which names one HSM of the cluster.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
@@ -9,7 +8,7 @@ use super::console::{Config, ConfigError, ServerConfig};
 use super::format::{Format, explain};
 use super::lenient;
 use super::warning::Warning;
-use crate::{Text, unreadable};
+use crate::{limit, read_text_or_pipe, unreadable};
 use protocol::message::PORT;
 
 /// The configuration of `key_mgmt_util`: the client daemon's file, or the console's.
@@ -59,8 +58,7 @@ impl KeyConfig {
     ///
     /// If it cannot be read or is of neither kind.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let content = fs::read(path).map_err(unreadable(path))?;
-        let text = Text::decode(&content).map_err(unreadable(path))?;
+        let text = read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?;
         if Format::Console.matches(&text) {
             return Config::from_text(path, &text).map(Self::Console);
         }

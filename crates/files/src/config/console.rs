@@ -1,6 +1,5 @@
 //! `cloudhsm_mgmt_util.cfg`: the console's configuration, as AWS published it and as other tools rewrite it.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -9,7 +8,7 @@ use super::format::{Format, explain};
 use super::lenient::Lenient;
 use super::relocation::relocate;
 use super::warning::{Oddity, Warning};
-use crate::{Text, UnreadableFile, unreadable};
+use crate::{UnreadableFile, limit, read_text_or_pipe, unreadable};
 use protocol::message::PORT;
 
 /// The whole file. Unknown keys are ignored.
@@ -110,8 +109,7 @@ impl Config {
     ///
     /// If it is not a configuration with at least one enabled server.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let content = fs::read(path).map_err(unreadable(path))?;
-        Self::from_text(path, &Text::decode(&content).map_err(unreadable(path))?)
+        Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)
     }
 
     /// Parses a file's text; `path` is for errors and relative paths.

@@ -1,6 +1,5 @@
 //! `cloudhsm-pkcs11.cfg`: the configuration of the PKCS #11 library, in the layout that the original's tool writes.
 
-use std::fs;
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -14,7 +13,7 @@ use super::lenient;
 use super::log::Log;
 use super::relocation::relocate;
 use super::warning::Warning;
-use crate::{Text, unreadable};
+use crate::{limit, read_text_or_pipe, unreadable};
 use protocol::message::PORT;
 
 /// The whole file. Unknown keys are ignored.
@@ -115,8 +114,7 @@ impl Pkcs11Config {
     ///
     /// If it is not a configuration with an enabled server in each cluster.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let content = fs::read(path).map_err(unreadable(path))?;
-        Self::from_text(path, &Text::decode(&content).map_err(unreadable(path))?)
+        Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)
     }
 
     /// Parses a file's text; `path` is for errors and relative paths.

@@ -2,7 +2,7 @@
 //! says where they end. Only in one with both ends is nothing missing.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::line::{self, ascii, link};
 use super::log::{Log, LogError};
 use crate::storage::private_files::{NewFile, WriteError};
-use files::{UnreadableFile, unreadable, without_number};
+use files::{Text, Unreadable, UnreadableFile, unreadable, without_number};
 use hsm::audit::{AuditHead, Broken};
 
 /// Where a piece begins and ends in the log.
@@ -108,11 +108,13 @@ impl Piece {
     ///
     /// If it is not one, or anything in it was altered.
     pub fn read(path: &Path, mut pass: impl FnMut(&AuditHead)) -> Result<Self, PieceError> {
-        let file = File::open(path).map_err(unreadable(path))?;
-        let mut lines = BufReader::new(file).lines().zip(1..);
-        let mut next = || match lines.next() {
-            Some((line, number)) => Ok((line.map_err(unreadable(path))?, number)),
-            None => Err(PieceError::Cut(path.to_owned())),
+        let mut file = BufReader::new(File::open(path).map_err(unreadable(path))?);
+        let mut number = 0_usize;
+        let mut next = || {
+            number = number.saturating_add(1);
+            let in_line = |reason| unreadable(path)(Unreadable::Line(number, Box::new(reason)));
+            let line = read_line(&mut file).map_err(in_line)?;
+            line.map(|line| (line, number)).ok_or_else(|| PieceError::Cut(path.to_owned()))
         };
         let not_a_line = |number| PieceError::NotALine(path.to_owned(), number);
         let (begin, _) = next()?;
@@ -134,7 +136,8 @@ impl Piece {
                 Ok(End::To { sequence, link }) if head(sequence, &link).as_ref() == Some(&to) => {
                     match next() {
                         Ok((_, number)) => Err(not_a_line(number)),
-                        Err(_) => Ok(Self::new(from, first, to)),
+                        Err(PieceError::Cut(_)) => Ok(Self::new(from, first, to)),
+                        Err(error) => Err(error),
                     }
                 }
                 Ok(_) | Err(_) => Err(not_a_line(number)),
@@ -144,6 +147,17 @@ impl Piece {
 
     fn new(from: AuditHead, first: Option<u64>, to: AuditHead) -> Self {
         Self { first: first.unwrap_or(from.next_sequence()), from, to }
+    }
+}
+
+/// Reads a line without its end. A log may have any number of lines, so the size limit applies to each.
+fn read_line(file: &mut impl BufRead) -> Result<Option<String>, Unreadable> {
+    const MAX_LINE: u64 = 1024 * 1024;
+    let mut line = Vec::new();
+    match file.by_ref().take(MAX_LINE).read_until(b'\n', &mut line)? as u64 {
+        0 => Ok(None),
+        MAX_LINE => Err(Unreadable::TooLarge(MAX_LINE)),
+        _ => Ok(Some(Text::from_utf8(&line)?.trim_end_matches(['\r', '\n']).to_owned())),
     }
 }
 

@@ -44,7 +44,8 @@ pub fn write_bundle(cluster: &Path, out: &Path) -> Result<(), BundleError> {
     if hsm_folders(out).is_ok() {
         return Err(BundleError::HoldsSecrets(out.to_owned()));
     }
-    let ca = fs::read(hsm.join(CA)).map_err(unreadable(&hsm.join(CA))).map_err(FolderError::from)?;
+    let ca = files::read(hsm.join(CA), files::limit::CONFIG).map_err(unreadable(&hsm.join(CA)));
+    let ca = ca.map_err(FolderError::from)?;
     let (console, applications) = configs(&read_settings(&hsm)?.members, Path::new("."));
     let failed = |error| BundleError::Io(out.to_owned(), error);
     fs::create_dir_all(out).map_err(failed)?;

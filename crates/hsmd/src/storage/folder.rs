@@ -45,9 +45,6 @@ pub const CONFIG: &str = "cloudhsm_mgmt_util.cfg";
 /// In a cluster's folder: the configuration of the PKCS #11 library.
 pub const PKCS11_CONFIG: &str = "cloudhsm-pkcs11.cfg";
 
-/// Larger than any of these files but the store.
-const MAX_FILE: u64 = 1024 * 1024;
-
 /// An HSM's folder, opened: no other process has it open.
 #[expect(missing_docs, reason = "the types say it")]
 pub struct Folder {
@@ -168,7 +165,7 @@ impl Folder {
 fn open_vault(folder: &Path) -> Result<Vault, FolderError> {
     let read = |name| {
         let path = folder.join(name);
-        files::read(&path, MAX_FILE).map(Zeroizing::new).map_err(unreadable(&path))
+        files::read(&path, files::limit::CONFIG).map(Zeroizing::new).map_err(unreadable(&path))
     };
     let bad = |name| FolderError::BadKey(folder.join(name));
     let (master, family) = (read(MASTER)?, read(FAMILY)?);
@@ -212,7 +209,7 @@ fn is_hsm_folder(name: &str) -> bool {
 /// If it is missing, not a file, or wrong.
 pub fn read_settings(folder: &Path) -> Result<Settings, FolderError> {
     let path = folder.join(SETTINGS);
-    let text = files::read_text(&path, MAX_FILE).map_err(unreadable(&path)).map_err(|error| {
+    let text = files::read_text(&path, files::limit::CONFIG).map_err(unreadable(&path)).map_err(|error| {
         if error.is_missing() {
             FolderError::HalfMade(folder.to_owned(), SETTINGS.to_owned())
         } else {

@@ -1,6 +1,5 @@
 //! The files of backups: each has its key beside it.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
@@ -18,7 +17,8 @@ pub(super) struct Copies {
 impl Copies {
     pub(super) fn of(backup: &Path) -> Result<Self, Failure> {
         let read = |path: PathBuf| {
-            fs::read(&path).map_err(|error| Failure::internal(format!("{}: {error}", path.display())))
+            files::read(&path, files::limit::STATE)
+                .map_err(|error| Failure::internal(format!("{}: {error}", path.display())))
         };
         Ok(Self { sealed: read(backup.to_owned())?, key: Zeroizing::new(read(key_file(backup))?) })
     }

@@ -90,7 +90,8 @@ fn check(folder: &Path, signed: Signed) -> Result<Signed, Failure> {
 
 fn has_owner(state: &mut State, id: &ClusterId, folder: &Path, now: u64) {
     if let Some(cluster) = state.clusters.get_mut(id) {
-        cluster.certificate = std::fs::read_to_string(folder.join(CERTIFICATE)).ok();
+        cluster.certificate =
+            files::read_text(folder.join(CERTIFICATE), files::limit::CONFIG).ok().map(String::from);
         (cluster.phase, cluster.step) = (Phase::Initialized, (Step::Initialize, now));
     }
 }

@@ -1,6 +1,5 @@
 //! How clusters, HSMs and backups are described to clients.
 
-use std::fs;
 use std::path::Path;
 
 use super::core::Core;
@@ -214,7 +213,7 @@ fn state_message(state: ClusterState) -> Option<&'static str> {
 }
 
 fn read(path: &Path) -> Option<String> {
-    fs::read_to_string(path).ok()
+    files::read_text(path, files::limit::CONFIG).ok().map(String::from)
 }
 
 /// Reads a stored text, which follows the model's patterns.

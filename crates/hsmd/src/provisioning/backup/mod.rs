@@ -6,7 +6,6 @@
 mod earlier;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -21,7 +20,7 @@ use crate::storage::private_files::{WriteError, write_new};
 use crate::storage::settings::Settings;
 use crate::storage::store::{self, Store};
 use crate::storage::vault::{self, CryptoFailed, Family, MasterKey, Vault, random_key};
-use files::{UnreadableFile, unreadable, without_number};
+use files::{UnreadableFile, limit, unreadable, without_number};
 use hsm::Hsm;
 
 /// The content of a backup.
@@ -126,7 +125,7 @@ impl Backup {
             return Err(BackupError::NotInitialized(folder.to_owned()));
         }
         let settings = read_settings(folder)?;
-        let read = |name: &str| read(&folder.join(name));
+        let read = |name: &str| read(&folder.join(name), limit::CONFIG);
         // The CA for clients, if it is in the HSM's folder: a clone's settings name it, too.
         let own =
             settings.client_ca.as_ref().filter(|file| file.is_relative()).and_then(|file| file.to_str());
@@ -158,7 +157,8 @@ impl Backup {
     ///
     /// If it is not a backup, was altered, or a key in it cannot be decrypted.
     pub fn read(backup: &Path, key: &Path) -> Result<Self, BackupError> {
-        let (file, secret) = (read(backup)?, read(key)?);
+        let file = read(backup, limit::STATE)?;
+        let secret = read(key, limit::CONFIG)?;
         let of_another = |error: fn(PathBuf) -> BackupError| error(backup.to_owned());
         let (magic, sealed) = file.split_first_chunk().ok_or_else(|| of_another(BackupError::NotABackup))?;
         let decode = match magic {
@@ -226,12 +226,12 @@ fn read_or_make_key(path: &Path) -> Result<MasterKey, BackupError> {
             Err(error) => return Err(error.into()),
         }
     }
-    master_key(&read(path)?).ok_or_else(|| BackupError::NotAKey(path.to_owned()))
+    master_key(&read(path, limit::CONFIG)?).ok_or_else(|| BackupError::NotAKey(path.to_owned()))
 }
 
 /// Reads from a pipe, too: a backup may come straight from another program.
-fn read(path: &Path) -> Result<Zeroizing<Vec<u8>>, UnreadableFile> {
-    fs::read(path).map(Zeroizing::new).map_err(unreadable(path))
+fn read(path: &Path, limit: u64) -> Result<Zeroizing<Vec<u8>>, UnreadableFile> {
+    files::read_or_pipe(path, limit).map(Zeroizing::new).map_err(unreadable(path))
 }
 
 fn master_key(bytes: &[u8]) -> Option<MasterKey> {

@@ -1,7 +1,6 @@
 //! The owner's two files, and whether they are what the CSR asked for.
 
 use std::borrow::Cow;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use rustls_pki_types::PrivateKeyDer;
@@ -60,7 +59,10 @@ impl Given {
     fn certificate(&self) -> Result<Certificate, InitializeError> {
         let pem = match &self.pem {
             Some(pem) => Cow::from(pem),
-            None => fs::read(&self.name).map_err(unreadable(&self.name)).map_err(PemError::from)?.into(),
+            None => files::read_or_pipe(&self.name, files::limit::CONFIG)
+                .map_err(unreadable(&self.name))
+                .map_err(PemError::from)?
+                .into(),
         };
         let only = pem_file::only(&self.name, &pem)?;
         certificate::parse(&only).map_err(|distrust| PemError::Unusable(self.name.clone(), distrust))?;

@@ -57,7 +57,7 @@ impl Journal {
         if metadata.len() != SIZE {
             return Err(StoreError::Journal("it has the wrong length"));
         }
-        let bytes = fs::read(path(store))?;
+        let bytes = files::read(path(store), SIZE).map_err(io::Error::other)?;
         let mut rest = bytes.as_slice();
         while let Some((record, before)) = Record::at(rest).zip(last.as_ref())
             && let Some((rows, behind)) = record.rows().filter(|_| record.follows(before))

@@ -37,9 +37,6 @@ const SECRET_KEY: &str = "aws_secret_access_key";
 /// The older name counts first, as in the AWS CLI.
 const SESSION_TOKENS: [&str; 2] = ["aws_security_token", "aws_session_token"];
 
-/// Bytes of a file.
-const LIMIT: u64 = 1024 * 1024;
-
 type Profile = BTreeMap<String, Zeroizing<String>>;
 
 impl Credentials {
@@ -49,7 +46,7 @@ impl Credentials {
     ///
     /// If the file cannot be read, is in another format, or has no access key at all.
     pub fn read(path: &Path) -> Result<Self, CredentialsError> {
-        let text = files::read_text(path, LIMIT).map_err(unreadable(path))?;
+        let text = files::read_text(path, files::limit::CONFIG).map_err(unreadable(path))?;
         let mut credentials = Self::default();
         for (profile, settings) in profiles(path, &text)? {
             credentials.add(path, profile, settings)?;
