@@ -34,7 +34,7 @@ use cluster::{listed, unused_net};
 use process::{Ended, Process, configure, console, hsmd, keys, run, text};
 
 /// Each by its commit: stores and backups of the first two are told apart by their content, later ones by a number.
-const RELEASES: [&str; 8] = [
+const RELEASES: [&str; 10] = [
     "590d861",
     "2e34779",
     "55f2ab8",
