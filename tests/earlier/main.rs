@@ -20,6 +20,7 @@ mod process;
 mod releases;
 #[path = "../common/signer.rs"]
 mod signer;
+mod versions;
 
 use std::env;
 use std::fs;
@@ -43,6 +44,8 @@ const RELEASES: [&str; 10] = [
     "91ca691",
     "91ca691-killed",
     "91ca691-killed-busy",
+    "cc0d525",
+    "cc0d525-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

@@ -45,8 +45,8 @@ impl About for InspectKey {}
 /// The reply to [`InspectKey`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyDetails {
-    description: KeyDescription,
-    attributes: Attributes,
+    pub(crate) description: KeyDescription,
+    pub(crate) attributes: Attributes,
     /// The encoding of the attributes is older than this one.
     unmodifiable: bool,
 }

@@ -12,9 +12,9 @@ use super::search::KeyRef;
 use super::stored_certificate::CertificateId;
 use super::{Refusal, Reply, Request};
 
-/// The version of everything below, of the operations and of the refusals. A release that adds to them raises it, and says
-/// in [`release`](super::release) what is new.
-pub const VERSION: u16 = super::release::NINTH;
+/// The version of everything below, of the operations and of the refusals. A release that adds to them raises it, and
+/// marks each addition with it: see [`release`](super::release).
+pub const VERSION: u16 = super::release::TENTH;
 
 /// The flag that an HSM adds to the version in its hello when it calls another HSM.
 pub const MEMBER: u16 = 0x8000;

@@ -2,10 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A line of the table gives a reason its code and its text, and, where the text was improved later, the one that the
-/// audit log keeps.
+/// A line of the table gives the protocol version that added a reason, its name, the substitute that older clients get,
+/// its code and its text, and, where the text was improved later, the one that the audit log keeps.
 macro_rules! refusals {
-    ($($(#[$doc:meta])* $name:ident = $code:literal, $text:literal $(, logged as $logged:literal)?;)*) => {
+    ($(
+        $(#[$doc:meta])*
+        $since:literal: $name:ident $(or $substitute:ident)? = $code:literal, $text:literal $(, logged as $logged:literal)?;
+    )*) => {
         /// Why an HSM did not do what it was asked. Nothing has changed there but counted failures.
         ///
         /// New ones go to the end: the order is the wire format.
@@ -15,6 +18,22 @@ macro_rules! refusals {
         impl Refusal {
             /// All of them.
             pub const ALL: &[Self] = &[$(Self::$name,)*];
+
+            /// Returns the first protocol version that has this refusal.
+            #[must_use]
+            pub fn since(self) -> u16 {
+                match self { $(Self::$name => $since,)* }
+            }
+
+            /// Returns the refusal that clients of a version know for this one. A response that they cannot read would
+            /// cost them the connection, and the login with it.
+            #[must_use]
+            pub fn as_known_to(self, version: u16) -> Self {
+                match self {
+                    $($(Self::$name if version < $since => Self::$substitute.as_known_to(version),)?)*
+                    known => known,
+                }
+            }
 
             /// The number in the audit log. Numbers from 0x10000 are this project's: the original's are unknown.
             #[must_use]
@@ -42,177 +61,177 @@ macro_rules! refusals {
 
 refusals! {
     /// The password is wrong.
-    LoginFailure = 0xa3, "HSM Error: RET_USER_LOGIN_FAILURE";
+    1: LoginFailure = 0xa3, "HSM Error: RET_USER_LOGIN_FAILURE";
     /// No user has this type and name.
-    NoSuchUser = 0xce, "HSM Error: This user doesn't exist";
+    1: NoSuchUser = 0xce, "HSM Error: This user doesn't exist";
     /// The operation does not take users of this type.
-    InvalidUserType = 0xdb, "invalid user type";
+    1: InvalidUserType = 0xdb, "invalid user type";
     /// Another user has this type and name.
-    UserExists = 0x10001, "HSM Error: This user is already created";
+    1: UserExists = 0x10001, "HSM Error: This user is already created";
     /// The operation does not take this name or another of its values.
-    InvalidInput = 0x10002, "HSM Error: Invalid input data/params";
+    1: InvalidInput = 0x10002, "HSM Error: Invalid input data/params";
     /// The password is too short or too long.
-    PasswordLength = 0x10003, "min pswd len 7 and max pswd len 32";
+    1: PasswordLength = 0x10003, "min pswd len 7 and max pswd len 32";
     /// The operation needs a login.
-    NotLoggedIn = 0x10004, "HSM Error: No user is logged in to do this operation";
+    1: NotLoggedIn = 0x10004, "HSM Error: No user is logged in to do this operation";
     /// The operation is for other users.
-    NotAuthorized = 0x10005, "HSM Error: The current logged in user is not authorized to do this operation";
+    1: NotAuthorized = 0x10005, "HSM Error: The current logged in user is not authorized to do this operation";
     /// The user has a session open.
-    UserIsLoggedIn = 0x10006, "HSM Error: Deletion or Changing password of a logged in User is denied";
+    1: UserIsLoggedIn = 0x10006, "HSM Error: Deletion or Changing password of a logged in User is denied";
     /// Too many wrong passwords; only a CO's changePswd unlocks.
-    UserLockedOut = 0x10007, "HSM Error: This user is locked out after too many login failures";
+    1: UserLockedOut = 0x10007, "HSM Error: This user is locked out after too many login failures";
     /// The HSM holds 1,024 users.
-    TooManyUsers = 0x10008, "HSM Error: The maximum number of users is reached";
+    1: TooManyUsers = 0x10008, "HSM Error: The maximum number of users is reached";
     /// The change may not be durable; the HSM tries its store again before the next one.
-    StoreFailure = 0x10009, "HSM Error: The change could not be stored, try again when the HSM's disk has space",
+    1: StoreFailure = 0x10009, "HSM Error: The change could not be stored, try again when the HSM's disk has space",
         logged as "HSM Error: The change could not be stored, no more changes until the HSM is restarted";
     /// The HSM did another operation under the same id.
-    OperationIdReused = 0x1000a, "HSM Error: Operation id is already used for another operation";
+    1: OperationIdReused = 0x1000a, "HSM Error: Operation id is already used for another operation";
     /// The HSM is stopping.
-    ShuttingDown = 0x1000b, "HSM Error: The HSM is shutting down";
+    1: ShuttingDown = 0x1000b, "HSM Error: The HSM is shutting down";
     /// No memory or no random numbers were to be had; the HSM's log may say more.
-    OutOfResources = 0x1000c, "HSM Error: The HSM is out of resources";
+    1: OutOfResources = 0x1000c, "HSM Error: The HSM is out of resources";
     /// No key has this handle.
-    InvalidHandle = 0xa8, "HSM Error: Invalid object handle is passed to this operation";
+    1: InvalidHandle = 0xa8, "HSM Error: Invalid object handle is passed to this operation";
     /// FIPS mode, or this HSM, does not allow such a key.
-    PolicyViolation = 0xb3, "HSM Error: This operation violates the current configured/FIPS policies";
+    1: PolicyViolation = 0xb3, "HSM Error: This operation violates the current configured/FIPS policies";
     /// The key belongs to another user.
-    KeyAccessDenied = 0xc6, "HSM Error: Key Access is denied";
+    1: KeyAccessDenied = 0xc6, "HSM Error: Key Access is denied";
     /// The HSM holds 16,666 keys.
-    TooManyKeys = 0x1000d, "HSM Error: The maximum number of keys is reached";
+    1: TooManyKeys = 0x1000d, "HSM Error: The maximum number of keys is reached";
     /// A user's keys cannot outlive the user.
-    UserOwnsKeys = 0x1000e, "HSM Error: This user owns keys and cannot be deleted";
+    1: UserOwnsKeys = 0x1000e, "HSM Error: This user owns keys and cannot be deleted";
     /// OBJ_ATTR_DESTROYABLE is 0.
-    KeyNotDestroyable = 0x1000f, "HSM Error: This key is not destroyable";
+    1: KeyNotDestroyable = 0x1000f, "HSM Error: This key is not destroyable";
     /// Nobody may set the attribute.
-    AttributeReadOnly = 0x10010, "HSM Error: This attribute is not modifiable";
+    1: AttributeReadOnly = 0x10010, "HSM Error: This attribute is not modifiable";
     /// It was altered, or it is a key where a user is wanted, or the other way round.
-    MaskedObjectInvalid = 0x10011, "HSM Error: The masked object is damaged or of another kind";
+    1: MaskedObjectInvalid = 0x10011, "HSM Error: The masked object is damaged or of another kind";
     /// This HSM shares no origin, and so no masking key, with the one that made the object.
-    MaskedObjectForeign = 0x10012, "HSM Error: The masked object belongs to another clone family",
+    1: MaskedObjectForeign = 0x10012, "HSM Error: The masked object belongs to another clone family",
         logged as "HSM Error: The masked object is of another clone family";
     /// Users are found by type and name.
-    MaskedOwnerMissing = 0x10013, "HSM Error: The owner of the key, or a user it is shared with, doesn't exist on this HSM";
+    1: MaskedOwnerMissing = 0x10013, "HSM Error: The owner of the key, or a user it is shared with, doesn't exist on this HSM";
     /// A copy replaces the same key only.
-    HandleTaken = 0x10014, "HSM Error: Another key has this handle on this HSM";
+    1: HandleTaken = 0x10014, "HSM Error: Another key has this handle on this HSM";
     /// Nobody owns the cluster yet; the HSM answers public questions only.
-    NotInitialized = 0x10015, "HSM Error: The cluster is not initialized";
+    1: NotInitialized = 0x10015, "HSM Error: The cluster is not initialized";
     /// Others have to approve it, and no token has enough approvals.
-    MxnAuthFailed = 0x10016, "RET_MXN_AUTH_FAILED";
+    1: MxnAuthFailed = 0x10016, "RET_MXN_AUTH_FAILED";
     /// It is another kind of key, or not a key.
-    PublicKeyInvalid = 0x10017, "HSM Error: The public key is not an RSA key of 2048 bits";
+    1: PublicKeyInvalid = 0x10017, "HSM Error: The public key is not an RSA key of 2048 bits";
     /// One person could approve twice.
-    PublicKeyTaken = 0x10018, "HSM Error: The public key is registered for another user";
+    1: PublicKeyTaken = 0x10018, "HSM Error: The public key is registered for another user";
     /// registerQuorumPubKey would end the second factor.
-    PublicKeyIsSecondFactor = 0x10019, "HSM Error: The key is the second factor of this user, changePswd -2fa changes it";
+    1: PublicKeyIsSecondFactor = 0x10019, "HSM Error: The key is the second factor of this user, changePswd -2fa changes it";
     /// It signs something else, another key made it, or it is damaged.
-    SignatureInvalid = 0x1001a, "HSM Error: The signature does not verify";
+    1: SignatureInvalid = 0x1001a, "HSM Error: The signature does not verify";
     /// With more, nothing could ever be approved.
-    MValueInvalid = 0x1001b, "HSM Error: M must be 2 to 8 and no more than the number of COs",
+    1: MValueInvalid = 0x1001b, "HSM Error: M must be 2 to 8 and no more than the number of COs",
         logged as "HSM Error: M is to be 2 to 8, and at most the number of COs with a registered key";
     /// Service 4 approves changes of M values: fewer COs than service 3 needs must not be able to lower that number.
-    MValueOrder = 0x1001c, "HSM Error: M of service 4 must be set first and must not be less than that of service 3",
+    1: MValueOrder = 0x1001c, "HSM Error: M of service 4 must be set first and must not be less than that of service 3",
         logged as "HSM Error: M of service 4 is to be set first, and never below that of service 3";
     /// Its operations need no approval, or the keys have M values of their own.
-    NoMValue = 0x1001d, "HSM Error: This service has no M value that could be set";
+    1: NoMValue = 0x1001d, "HSM Error: This service has no M value that could be set";
     /// A token would be good for nothing.
-    NoQuorum = 0x1001e, "HSM Error: No approvals are needed for this, M is not set";
+    1: NoQuorum = 0x1001e, "HSM Error: No approvals are needed for this, M is not set";
     /// The HSM holds 1,024 tokens, and none of them has expired.
-    TooManyTokens = 0x1001f, "HSM Error: The maximum number of tokens is reached";
+    1: TooManyTokens = 0x1001f, "HSM Error: The maximum number of tokens is reached";
     /// The name is another user's.
-    TokenForAnother = 0x10020, "HSM Error: A token is given only to the user who is logged in",
+    1: TokenForAnother = 0x10020, "HSM Error: A token is given only to the user who is logged in",
         logged as "HSM Error: A token is given to the user who is logged in only";
     /// None in the file is this HSM's.
-    TokenForeign = 0x10021, "HSM Error: The token belongs to another HSM",
+    1: TokenForeign = 0x10021, "HSM Error: The token belongs to another HSM",
         logged as "HSM Error: The token is of another HSM";
     /// The HSM no longer has it.
-    TokenGone = 0x10022, "HSM Error: The token was used or deleted, or its login has ended";
+    1: TokenGone = 0x10022, "HSM Error: The token was used or deleted, or its login has ended";
     /// Another user got it.
-    TokenOfAnother = 0x10023, "HSM Error: The token belongs to another user",
+    1: TokenOfAnother = 0x10023, "HSM Error: The token belongs to another user",
         logged as "HSM Error: The token is of another user";
     /// The same user got it on another connection.
-    TokenOfAnotherSession = 0x10024, "HSM Error: The token belongs to another session",
+    1: TokenOfAnotherSession = 0x10024, "HSM Error: The token belongs to another session",
         logged as "HSM Error: The token is of another session";
     /// It is older than ten minutes.
-    TokenExpired = 0x10025, "HSM Error: The token has expired";
+    1: TokenExpired = 0x10025, "HSM Error: The token has expired";
     /// One approval counts once.
-    AlreadyApproved = 0x10026, "HSM Error: This approver has already approved the token",
+    1: AlreadyApproved = 0x10026, "HSM Error: This approver has already approved the token",
         logged as "HSM Error: This approver has approved the token already";
     /// No key would verify a signature.
-    ApproverNotRegistered = 0x10027, "HSM Error: This approver has no registered public key";
+    1: ApproverNotRegistered = 0x10027, "HSM Error: This approver has no registered public key";
     /// COs approve what officers do; who may use a key approves its use.
-    NotAnApprover = 0x10028, "HSM Error: This user may not approve this",
+    1: NotAnApprover = 0x10028, "HSM Error: This user may not approve this",
         logged as "HSM Error: This user is none of those who may approve this";
     /// Nothing could ever be approved again.
-    OfficerNeeded = 0x10029, "HSM Error: Without this CO fewer than M approvers would be left",
+    1: OfficerNeeded = 0x10029, "HSM Error: Without this CO fewer than M approvers would be left",
         logged as "HSM Error: The quorum needs this CO, fewer than M would be left to approve";
     /// The user has one, and the login brings no signature.
-    SecondFactorMissing = 0x1002a, "HSM Error: This user logs in with a second factor, use -2fa and sign the digests";
+    1: SecondFactorMissing = 0x1002a, "HSM Error: This user logs in with a second factor, use -2fa and sign the digests";
     /// This session has no digest for this user and this purpose, or has used it.
-    DigestUnknown = 0x1002b, "HSM Error: No digest was given for this, or it was used already";
+    1: DigestUnknown = 0x1002b, "HSM Error: No digest was given for this, or it was used already";
     /// CUs and the AU log in by password alone.
-    SecondFactorForOfficers = 0x1002c, "HSM Error: Only a CO can have a second factor";
+    1: SecondFactorForOfficers = 0x1002c, "HSM Error: Only a CO can have a second factor";
     /// Its attributes forbid it, or it is of another kind.
-    KeyUnfit = 0x1002d, "HSM Error: The key does not allow this, or the mechanism does not fit it";
+    1: KeyUnfit = 0x1002d, "HSM Error: The key does not allow this, or the mechanism does not fit it";
     /// The signature, if any, is of another digest, such as an earlier one.
-    DigestUnsigned = 0x1002e, "HSM Error: The latest digest is not signed",
+    1: DigestUnsigned = 0x1002e, "HSM Error: The latest digest is not signed",
         logged as "HSM Error: The digest that was given last is not signed";
     /// The original has it, this HSM does not.
-    ServiceNotOffered = 0x1002f, "HSM Error: This HSM does not offer this service";
+    1: ServiceNotOffered = 0x1002f, "HSM Error: This HSM does not offer this service";
     /// It would undo a change that others have approved since.
-    CopyIsOlder = 0x10030, "HSM Error: The copy is older than an approved change of this key",
+    1: CopyIsOlder = 0x10030, "HSM Error: The copy is older than an approved change of this key",
         logged as "HSM Error: The copy is older than what was approved for this key since";
     /// The signature is not one of this hash by this key.
-    BadSignature = 0x1b, "CSP Error: ERR_BAD_PKCS_DATA";
+    2: BadSignature or SignatureInvalid = 0x1b, "CSP Error: ERR_BAD_PKCS_DATA";
     /// OBJ_ATTR_EXTRACTABLE is 0.
-    KeyNotExtractable = 0x10031, "HSM Error: This key is not extractable";
+    2: KeyNotExtractable or KeyUnfit = 0x10031, "HSM Error: This key is not extractable";
     /// OBJ_ATTR_WRAP_WITH_TRUSTED is 1, and the wrapping key's OBJ_ATTR_TRUSTED is 0.
-    TrustedKeyNeeded = 0x10032, "HSM Error: Only a trusted key may wrap this key";
+    2: TrustedKeyNeeded or KeyUnfit = 0x10032, "HSM Error: Only a trusted key may wrap this key";
     /// It could be a key that only trusted keys may wrap.
-    TrustedKeyDecrypts = 0x10033, "HSM Error: A trusted key, or one that only trusted keys may wrap, does not decrypt data";
+    2: TrustedKeyDecrypts or KeyUnfit = 0x10033, "HSM Error: A trusted key, or one that only trusted keys may wrap, does not decrypt data";
     /// It was altered, cut, or wrapped otherwise: by another key or mechanism, or the value is of another kind. Which of
     /// them stays unsaid, as it could help to find the value.
-    WrappedKeyInvalid = 0x10034, "HSM Error: The wrapped key cannot be unwrapped";
+    2: WrappedKeyInvalid or InvalidInput = 0x10034, "HSM Error: The wrapped key cannot be unwrapped";
     /// The same command of the same CO created the user with the same password, which is still the user's.
-    CreatedAlready = 0x10035, "HSM Error: This user is already created, by this command";
+    2: CreatedAlready or UserExists = 0x10035, "HSM Error: This user is already created, by this command";
     /// The same command deleted the user.
-    DeletedAlready = 0x10036, "HSM Error: This user is already deleted, by this command";
+    2: DeletedAlready or NoSuchUser = 0x10036, "HSM Error: This user is already deleted, by this command";
     /// As [`CreatedAlready`](Self::CreatedAlready), for a command that gave the user a second factor, too.
-    CreatedWithSecondFactor = 0x10037, "HSM Error: This user is already created with a second factor, by this command";
+    2: CreatedWithSecondFactor or UserExists = 0x10037, "HSM Error: This user is already created with a second factor, by this command";
     /// The client says so for the HSM, which would hang up.
-    OlderRelease = 0x10038, "HSM Error: This HSM is of an older release, which cannot do this";
+    3: OlderRelease or ServiceNotOffered = 0x10038, "HSM Error: This HSM is of an older release, which cannot do this";
     /// The HSM holds 60 certificates.
-    TooManyCertificates = 0x10039, "HSM Error: The maximum number of certificates is reached";
+    4: TooManyCertificates or OutOfResources = 0x10039, "HSM Error: The maximum number of certificates is reached";
     /// Not a CA's certificate, or with a key that is not allowed, or its chain is not whole and in order.
-    TrustAnchorInvalid = 0x1003a, "HSM Error: This certificate cannot be a trust anchor";
+    5: TrustAnchorInvalid or InvalidInput = 0x1003a, "HSM Error: This certificate cannot be a trust anchor";
     /// The HSM has two.
-    TooManyTrustAnchors = 0x1003b, "HSM Error: The maximum number of trust anchors is reached";
+    5: TooManyTrustAnchors or OutOfResources = 0x1003b, "HSM Error: The maximum number of trust anchors is reached";
     /// No client could connect any more.
-    TrustAnchorNeeded = 0x1003c, "HSM Error: Client certificates can be required only with a trust anchor";
+    5: TrustAnchorNeeded or InvalidInput = 0x1003c, "HSM Error: Client certificates can be required only with a trust anchor";
     /// Whoever requires client certificates has to have one.
-    ClientCertificateNeeded = 0x1003d, "HSM Error: Only a connection with a client certificate can do this";
+    5: ClientCertificateNeeded or NotAuthorized = 0x1003d, "HSM Error: Only a connection with a client certificate can do this";
     /// The key that wraps or unwraps has a template for keys, and this one has other values.
-    TemplateExcludesKey = 0x1003e, "HSM Error: The wrapping key's template does not allow this key";
+    7: TemplateExcludesKey or KeyUnfit = 0x1003e, "HSM Error: The wrapping key's template does not allow this key";
     /// Another client has reserved the same thing for a change.
-    Reserved = 0x1003f, "HSM Error: Another client is changing this, try again";
+    8: Reserved or OutOfResources = 0x1003f, "HSM Error: Another client is changing this, try again";
     /// The user's password is not the one with which the ticket was got.
-    PasswordChanged = 0x10040, "HSM Error: The password has changed since this login";
+    8: PasswordChanged or LoginFailure = 0x10040, "HSM Error: The password has changed since this login";
     /// The login that the ticket proves was ended, as by closeSessions.
-    LoginEnded = 0x10041, "HSM Error: This login was ended";
+    8: LoginEnded or LoginFailure = 0x10041, "HSM Error: This login was ended";
     /// The HSM is throttling. The request can be sent again.
-    Busy = 0xbb, "HSM Error: HSM is already busy generating the keys(or random bytes) for another request.";
+    9: Busy or OutOfResources = 0xbb, "HSM Error: HSM is already busy generating the keys(or random bytes) for another request.";
     /// The cluster's type forbids it, as it does the next five.
-    NotInFipsMode = 0x10050, "HSM Error: FIPS mode does not allow Ed25519, 3DES key generation or 3DES encryption";
+    9: NotInFipsMode or PolicyViolation = 0x10050, "HSM Error: FIPS mode does not allow Ed25519, 3DES key generation or 3DES encryption";
     /// Signatures with this padding are allowed.
-    RsaPkcs1InFipsMode = 0x10051, "HSM Error: FIPS mode does not allow RSA PKCS #1 v1.5 encryption, use OAEP";
+    9: RsaPkcs1InFipsMode or PolicyViolation = 0x10051, "HSM Error: FIPS mode does not allow RSA PKCS #1 v1.5 encryption, use OAEP";
     /// An ECDSA signature of a hash that is weaker than the curve.
-    WeakHash = 0x10052, "HSM Error: Digest security strength is weaker than the key security strength";
+    9: WeakHash or PolicyViolation = 0x10052, "HSM Error: Digest security strength is weaker than the key security strength";
     /// hsm1.medium lacks the feature.
-    NeedsHsm2m = 0x10053, "HSM Error: This operation needs HSM type hsm2m.medium";
+    9: NeedsHsm2m or PolicyViolation = 0x10053, "HSM Error: This operation needs HSM type hsm2m.medium";
     /// One call has more data than the mechanism allows.
-    DataTooLong = 0x10054, "HSM Error: The data is longer than this mechanism allows in one call";
+    9: DataTooLong or InvalidInput = 0x10054, "HSM Error: The data is longer than this mechanism allows in one call";
     /// Another key of the same class has the id.
-    DuplicateKeyId = 0x10055, "HSM Error: Another key has this id";
+    9: DuplicateKeyId or InvalidInput = 0x10055, "HSM Error: Another key has this id";
 }
 
 impl Refusal {

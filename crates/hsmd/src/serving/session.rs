@@ -170,6 +170,8 @@ async fn serve_calls(
             return Err(frame::Garbage.into());
         }
         let name = call.request.name();
+        // Clients of the second version call it 1; their requests show what they know.
+        let version = version.max(call.request.since());
         guest.is_at(Stage::Calling);
         let mut answer = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
             Err(Refusal::ClientCertificateNeeded)
