@@ -6,7 +6,7 @@ pub(super) use crate::testbed::directive as direction;
 use protocol::user::is_name;
 
 /// The questions of the tools while a command runs, without the blank that may follow.
-const QUESTIONS: [&str; 12] = [
+pub(crate) const QUESTIONS: [&str; 12] = [
     "Do you want to continue(y/n)?",
     "Retry/Ignore/Abort?(R/I/A):",
     "Retry/rollBack/Ignore?(R/B/I):",

@@ -2,7 +2,7 @@
 
 use super::line::Line;
 use super::source::Command;
-use super::state::{Origin, State, User, is_same};
+use super::state::{Origin, State, User, identity, is_same};
 use super::words::{Words, attribute, role};
 use super::{New, gone};
 use crate::command_log::is_masked;
@@ -132,7 +132,7 @@ fn account(name: &str, words: &Words<'_>, command: &Command, state: &mut State) 
     {
         let admin = (UserType::Co, user.1);
         let password = state.password(&admin, true, words, command);
-        state.known_users.push(admin.clone());
+        state.known_users.insert(identity(&admin));
         // The old tool stays logged in.
         return [
             vec![Line::new("cluster activate").with("--password", &password)],
@@ -152,7 +152,7 @@ fn account(name: &str, words: &Words<'_>, command: &Command, state: &mut State) 
     let password = state.password(&user, name != "loginHSM", words, command);
     match name {
         "createUser" => {
-            state.known_users.push(user.clone());
+            state.known_users.insert(identity(&user));
             vec![line("user create").with("--password", &password)]
         }
         "changePswd" => {

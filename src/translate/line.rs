@@ -6,6 +6,13 @@ use super::variable::{MARKS, Piece, pieces};
 pub(super) const QUOTE: &str =
     r#"cli_quote() { printf "'%s'" "$(printf '%s\n' "$1" | sed "s/'/'\\\\''/g")"; }"#;
 
+/// The shell function that makes a line invalid unless each argument is one word. The old tools refuse such a line, whereas
+/// an empty password in quotes would reach the HSMs, and count as a failed login.
+pub(super) const GUARD: &str = concat!(
+    "cli_guard() { for word; do case $word in '' | *[[:space:]]*) ",
+    "echo --a-variable-is-empty-or-has-a-space; break;; esac; done; }"
+);
+
 /// The characters that the shell interprets in a here-document.
 pub(super) const IN_HERE_DOCUMENT: &str = "\\$`";
 
@@ -14,12 +21,16 @@ pub(super) const IN_DOUBLE_QUOTES: &str = "\\$`\"";
 
 /// A command, whose words may have variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Line(Vec<String>);
+pub struct Line {
+    words: Vec<String>,
+    /// The arguments of [`GUARD`], as shell words.
+    guards: Vec<String>,
+}
 
 impl Line {
     /// A line that begins with these words.
     pub(super) fn new(words: &str) -> Self {
-        Self(words.split(' ').map(str::to_owned).collect())
+        Self { words: words.split(' ').map(str::to_owned).collect(), guards: Vec::new() }
     }
 
     /// The same with an option. A value that could begin with `-` is joined to it.
@@ -35,12 +46,17 @@ impl Line {
     /// The same with more words.
     #[must_use]
     pub(super) fn and(mut self, words: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        self.0.extend(words.into_iter().map(Into::into));
+        self.words.extend(words.into_iter().map(Into::into));
         self
     }
 
+    /// Lets the line run only if each of these shell words expands to one word.
+    pub(super) fn guard(&mut self, guards: &[String]) {
+        self.guards.extend_from_slice(guards);
+    }
+
     pub(super) fn is(&self, command: &str) -> bool {
-        self.0.first().is_some_and(|first| first == command)
+        self.words.first().is_some_and(|first| first == command)
     }
 
     /// The line in a here-document, where the shell puts in the variables.
@@ -57,7 +73,8 @@ impl Line {
         };
         let word =
             |word: &String| if word.is_empty() { "''".to_owned() } else { pieces(word).map(piece).collect() };
-        self.0.iter().map(word).collect::<Vec<String>>().join(" ")
+        let guard = (!self.guards.is_empty()).then(|| format!("$(cli_guard {})", self.guards.join(" ")));
+        self.words.iter().map(word).chain(guard).collect::<Vec<String>>().join(" ")
     }
 }
 

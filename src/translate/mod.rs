@@ -11,6 +11,7 @@ mod output;
 pub mod proof;
 mod source;
 mod state;
+mod status;
 mod variable;
 mod words;
 
@@ -20,9 +21,9 @@ use crate::command::{Given, Kind, Table, split};
 use crate::successor::{Successor, successor};
 use crate::{cmu, kmu};
 use protocol::user::{UserId, UserType};
-use source::{Command, Session, Source};
+use source::{Command, Position, Session, Source};
 use state::{Origin, State};
-use variable::{has_variable, substitute};
+use variable::{expansions, has_variable, is_identifier, is_name_character, substitute};
 use words::Words;
 
 pub use crate::shell::Tool;
@@ -92,6 +93,13 @@ impl New {
             Self::Needless(_) => &[],
         }
     }
+
+    fn guarded(mut self, guards: &[String]) -> Self {
+        if let Self::Same(lines) | Self::Lost(lines, _) = &mut self {
+            lines.iter_mut().for_each(|line| line.guard(guards));
+        }
+        self
+    }
 }
 
 impl Translation {
@@ -102,7 +110,9 @@ impl Translation {
     ///
     /// If that cluster does not start, or its set-up fails.
     pub fn new(scripts: &[&str], options: &Options) -> Result<Self, proof::ProofError> {
-        let mut sources: Vec<Source> = scripts.iter().map(|script| Source::read(script)).collect();
+        let position = |number| if number < scripts.len() { Position::Followed } else { Position::Last };
+        let mut sources: Vec<Source> =
+            (1..).zip(scripts).map(|(number, script)| Source::read(script, position(number))).collect();
         sources
             .iter_mut()
             .flat_map(|source| &mut source.sessions)
@@ -113,9 +123,10 @@ impl Translation {
 
     fn of_sources(sources: Vec<Source>, options: &Options) -> Self {
         let setups = options.setup.iter().chain(sources.iter().map(|source| &source.setup));
-        let (setup, text) =
-            (setups.flat_map(|it| [it, "\n"]).collect(), sources.iter().map(|it| it.text.as_str()).collect());
-        let mut state = State { text, setup, users: options.users.clone(), ..State::default() };
+        let setup = setups.flat_map(|it| [it, "\n"]).collect();
+        let words = sources.iter().flat_map(|source| source.text.split(|letter| !is_name_character(letter)));
+        let names = words.map(str::to_owned).collect();
+        let mut state = State { names, setup, users: options.users.clone(), ..State::default() };
         let mut translated =
             |source: &Source| source.sessions.iter().map(|it| translate(it, &mut state)).collect();
         Self { sessions: sources.iter().map(&mut translated).collect(), sources, state }
@@ -229,12 +240,30 @@ fn rule<A: ?Sized>(
         }
     }
     let words = Words::new(given.all());
-    let new = rule(old.name, &words, command, state);
+    // With its own record of the arguments that were read: it carries none of them over.
+    let hidden = status::hidden_failure(old.name, &Words::new(given.all()), (session, command), state);
+    let new = rule(old.name, &words, command, state).guarded(&guards(command));
     let mut lacks = std::mem::take(&mut state.lacks);
+    if let Some(case) = hidden.filter(|_| session.returns_status && lacks.is_empty()) {
+        lacks.push(format!(
+            "it fails if {case}, and its translation does not, so the exit status would differ"
+        ));
+    }
     if lacks.is_empty() || !new.lines().is_empty() {
         lacks.extend(words.remainder());
     }
     if lacks.is_empty() { new } else { New::Lost(new.lines().to_vec(), lacks.join("; ")) }
+}
+
+/// Returns the shell words that must each expand to one word for the old tool to run a command.
+fn guards(command: &Command) -> Vec<String> {
+    let words: Vec<&str> = command.line.split_ascii_whitespace().collect();
+    let in_line = words.iter().filter(|word| has_variable(word)).map(|word| variable::outline(word));
+    // A password that is not in the line may contain spaces.
+    let from_environment = words.iter().skip_while(|word| **word != "-env").nth(1).copied();
+    let prompted = command.inputs.iter().take(1).flat_map(|input| expansions(input)).map(|it| it.name);
+    let passwords = from_environment.filter(|name| is_identifier(name)).into_iter().chain(prompted);
+    in_line.chain(passwords.map(|name| format!("\"${{{name}:+set}}\""))).collect()
 }
 
 /// The reason why a command has no translation.

@@ -1,8 +1,9 @@
 //! The text of the new script.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::line::{IN_DOUBLE_QUOTES, IN_HERE_DOCUMENT, QUOTE, escaped};
+use super::line::{GUARD, IN_DOUBLE_QUOTES, IN_HERE_DOCUMENT, QUOTE, escaped};
 use super::source::{Session, Shell, Source, may_hold_password};
 use super::state::{Origin, Variable};
 use super::variable::{Expansion, is_name_character, substitute};
@@ -33,10 +34,12 @@ impl Translation {
 
     /// Ends the new script if a variable is missing, and defines what `body` needs.
     pub(super) fn prelude(&self, body: &str) -> String {
-        let required =
-            self.state.variables.iter().filter(|variable| body.contains(&format!("${}\"", variable.name)));
-        let quote = body.contains("$(cli_quote ").then(|| format!("{QUOTE}\n"));
-        required.map(Variable::required).chain(quote).collect()
+        let used: BTreeSet<&str> = body.split('$').filter_map(|rest| Some(rest.split_once('"')?.0)).collect();
+        let required = self.state.variables.iter().filter(|variable| used.contains(variable.name.as_str()));
+        let functions = [("$(cli_quote ", QUOTE), ("$(cli_guard ", GUARD)].into_iter();
+        let functions =
+            functions.filter(|(call, _)| body.contains(call)).map(|(_, text)| format!("{text}\n"));
+        required.map(Variable::required).chain(functions).collect()
     }
 }
 

@@ -1,6 +1,6 @@
 //! What the rules know from the lines before: who is logged in, the users and keys so far, and the new script's variables.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::line::Line;
 use super::source::Command;
@@ -39,17 +39,24 @@ pub(super) struct Key {
     pub(super) handle: Option<u32>,
     pub(super) label: String,
     pub(super) class: &'static str,
+    pub(super) owner: Option<User>,
     pub(super) is_deleted: bool,
 }
 
 #[derive(Default)]
 pub(super) struct State {
-    /// All old text, in which the names of new variables must not occur.
-    pub(super) text: String,
+    /// The names that a new variable must not have: the words of the old scripts, and the variables so far.
+    pub(super) names: BTreeSet<String>,
+    /// How many names were tried for the variables that begin with each name.
+    pub(super) tried: BTreeMap<String, u32>,
     /// The labels that may exist already.
     pub(super) setup: String,
     pub(super) users: BTreeMap<UserId, User>,
     pub(super) variables: Vec<Variable>,
+    /// The names of the variables that are used again, by the [identity](Origin::identity) of their origins.
+    pub(super) by_origin: BTreeMap<String, String>,
+    /// The last of `passwords` for each [`identity`].
+    pub(super) latest_passwords: BTreeMap<String, String>,
     /// Each password that a user is given or logs in with, in order.
     pub(super) passwords: Vec<(User, String)>,
     pub(super) keys: Vec<Key>,
@@ -57,8 +64,8 @@ pub(super) struct State {
     pub(super) assumed_users: Vec<(User, Option<String>)>,
     /// The handles that must exist beforehand, and who uses them.
     pub(super) assumed_keys: Vec<(String, Option<User>)>,
-    /// The users whose existence the script has settled itself.
-    pub(super) known_users: Vec<User>,
+    /// The users whose existence the script has settled itself, each by its [`identity`].
+    pub(super) known_users: BTreeSet<String>,
     pub(super) login: Option<User>,
     /// The server of server mode.
     pub(super) pinned: Option<usize>,
@@ -94,11 +101,7 @@ impl State {
         }
         let typed = prompted
             .unwrap_or_else(|| if words.has("-p") { words.text("-p") } else { words.text("password") });
-        let latest = self
-            .passwords
-            .iter()
-            .rfind(|(owner, _)| is_same(owner, user))
-            .map(|(_, password)| password.clone());
+        let latest = self.latest_passwords.get(&identity(user)).cloned();
         let password = match (words.value("-env"), words.value("-file"), latest) {
             (Some(name), ..) if is_identifier(name) => marker(name),
             (_, Some(path), _) if !path.starts_with("/dev/") => {
@@ -118,14 +121,16 @@ impl State {
                 self.variable(Origin::Password(user.clone(), Some(Secret::new(typed.to_owned()))), user)
             }
         };
+        self.latest_passwords.insert(identity(user), password.clone());
         self.passwords.push((user.clone(), password.clone()));
         password
     }
 
     /// The marker of the variable with this origin. Only passwords belong to `user`.
     pub(super) fn variable(&mut self, origin: Origin, user: &User) -> String {
-        if let Some(known) = self.variables.iter().find(|variable| variable.origin.is(&origin)) {
-            return marker(&known.name);
+        let identity = origin.identity();
+        if let Some(known) = identity.as_ref().and_then(|identity| self.by_origin.get(identity)) {
+            return marker(known);
         }
         let plain = |text: &str| {
             substitute(text, |it| it.name.to_owned()).replace(|it| !is_name_character(it), "_").to_uppercase()
@@ -138,10 +143,15 @@ impl State {
             ),
             Origin::Cluster(server) => format!("SERVER_{server}_CLUSTER_ID"),
         };
-        let mut names = [first.clone()].into_iter().chain((2_u32..).map(|count| format!("{first}_{count}")));
-        let is_free =
-            |name: &String| !self.text.contains(name) && self.variables.iter().all(|it| it.name != *name);
-        let name = names.find(is_free).unwrap_or(first.clone());
+        let tried = self.tried.entry(first.clone()).or_default();
+        let name = loop {
+            *tried = tried.saturating_add(1);
+            let name = if *tried == 1 { first.clone() } else { format!("{first}_{tried}") };
+            if self.names.insert(name.clone()) {
+                break name;
+            }
+        };
+        self.by_origin.extend(identity.map(|identity| (identity, name.clone())));
         self.variables.push(Variable { name: name.clone(), origin });
         marker(&name)
     }
@@ -153,15 +163,17 @@ impl State {
 
     /// Notes that a command needs this user.
     pub(super) fn assume(&mut self, user: &User, password: Option<&str>) {
-        if !self.known_users.iter().any(|known| is_same(known, user)) {
-            self.known_users.push(user.clone());
+        if self.known_users.insert(identity(user)) {
             self.assumed_users.push((user.clone(), password.map(str::to_owned)));
         }
     }
 
     /// The user whom the old script has by an id.
     pub(super) fn user(&mut self, id: &str) -> Option<User> {
-        let id = id.trim().parse().ok().map(UserId)?;
+        let Ok(id) = id.trim().parse().map(UserId) else {
+            self.lack("a user must be given by id");
+            return None;
+        };
         let known = self.users.get(&id).cloned();
         if known.is_none() {
             self.needs_trial = true;
@@ -191,6 +203,7 @@ impl State {
             handle,
             label: label.to_owned(),
             class,
+            owner: self.login.clone(),
             is_deleted: false,
         }));
     }
@@ -236,19 +249,24 @@ impl State {
 }
 
 pub(super) fn is_same(one: &User, other: &User) -> bool {
-    one.0 == other.0
-        && if has_variable(&one.1) { one.1 == other.1 } else { one.1.eq_ignore_ascii_case(&other.1) }
+    identity(one) == identity(other)
+}
+
+/// Returns a text that is equal for the same user. Case matters only in the names of variables.
+pub(super) fn identity((user_type, name): &User) -> String {
+    format!("{user_type} {}", if has_variable(name) { name.clone() } else { name.to_ascii_lowercase() })
 }
 
 impl Origin {
-    fn is(&self, other: &Self) -> bool {
-        match (self, other) {
-            (Self::Password(user, Some(one)), Self::Password(owner, Some(other))) => {
-                is_same(user, owner) && one.expose() == other.expose()
+    /// Returns a text that is equal for origins with the same value; `None` for a password that the script hides.
+    fn identity(&self) -> Option<String> {
+        Some(match self {
+            Self::Password(user, password) => {
+                format!("password {} {}", identity(user), password.as_ref()?.expose())
             }
-            (Self::File(one), Self::File(other)) | (Self::Config(one), Self::Config(other)) => one == other,
-            (Self::Cluster(one), Self::Cluster(other)) => one == other,
-            (Self::Password(..) | Self::File(_) | Self::Config(_) | Self::Cluster(_), _) => false,
-        }
+            Self::File(path) => format!("file {path}"),
+            Self::Config(path) => format!("config {path}"),
+            Self::Cluster(server) => format!("cluster {server}"),
+        })
     }
 }

@@ -59,6 +59,15 @@ pub(super) fn substitute<'a>(text: &'a str, mut value: impl FnMut(Expansion<'a>)
     pieces(text).map(piece).collect()
 }
 
+/// Returns a shell word with the variables of a text, and an `x` for each literal part, which may be a secret.
+pub(super) fn outline(text: &str) -> String {
+    let piece = |piece| match piece {
+        Piece::Literal(_) => "x".to_owned(),
+        Piece::Variable(expansion) => Expansion::in_shell(expansion),
+    };
+    pieces(text).map(piece).collect()
+}
+
 /// Whether a shell can have a variable of this name.
 pub(super) fn is_identifier(name: &str) -> bool {
     name.starts_with(|first: char| !first.is_ascii_digit()) && name.chars().all(is_name_character)

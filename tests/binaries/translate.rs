@@ -4,6 +4,7 @@ mod exact;
 mod generated;
 mod marked;
 mod proof;
+mod rule;
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::str::Chars;
 
-use super::{LOGIC, Session, Source, numbered};
+use super::{LOGIC, MAX_VALUE, Session, Source, numbered};
 use crate::shell::Tool;
-use crate::translate::variable::{is_identifier, is_name_character, marker};
+use crate::transcript::line::QUESTIONS;
+use crate::translate::variable::{MARKS, expansions, is_identifier, is_name_character, marker};
 
 #[derive(Default)]
 struct Interpreter {
@@ -15,7 +16,17 @@ struct Interpreter {
     typed: String,
     sessions: Vec<Session>,
     has_exited: bool,
+    /// The number of a line that waits for the result of a command, and not for a prompt.
+    condition: Option<usize>,
+    /// The first such line that a later command depends on.
+    unmet: Option<usize>,
 }
+
+/// The prompts for a command, in the forms that a pattern may name.
+const PROMPTS: [&str; 3] = ["aws-cloudhsm>", "server>", "Command:"];
+
+const CONDITION: &str =
+    "this line waits for a command's result, and the translation would go on after a failure too";
 
 pub(super) fn read(text: &str, source: &mut Source) {
     let mut interpreter = Interpreter::default();
@@ -25,7 +36,10 @@ pub(super) fn read(text: &str, source: &mut Source) {
             return source.mark(number, LOGIC);
         }
     }
-    source.sessions = interpreter.sessions;
+    match interpreter.unmet {
+        Some(number) => source.mark(number, CONDITION),
+        None => source.sessions = interpreter.sessions,
+    }
 }
 
 impl Interpreter {
@@ -49,14 +63,24 @@ impl Interpreter {
         match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
             [] => {}
             _ if self.has_exited => return None,
-            ["set", name, value] => drop(self.variables.insert((*name).to_owned(), (*value).to_owned())),
+            // Not an element of `env`, which the next `spawn` would inherit.
+            ["set", name, value] if is_identifier(name) => {
+                self.variables.insert((*name).to_owned(), (*value).to_owned());
+            }
             ["spawn", "sudo" | "-noecho", program, config @ ..] | ["spawn", program, config @ ..] => {
                 let tool = Tool::named(program).filter(|tool| *tool != Tool::Cli && config.len() < 2)?;
-                self.sessions.push(Session::new(tool, config.first().copied()));
+                // The arguments of the script choose another cluster on each run.
+                let mut variables = words.iter().flat_map(|word| expansions(word));
+                variables.all(|variable| is_identifier(variable.name)).then_some(())?;
+                let session = Session::new(tool, config.first().copied());
+                self.sessions.push(Session { returns_status: false, ..session });
                 self.typed.clear();
             }
             ["send" | "exp_send", text] | ["send" | "exp_send", "--", text] => self.send(number, text)?,
-            ["expect", options @ .., _] if are_options(options) => {}
+            ["expect", options @ .., pattern] if are_options(options) => {
+                let has_sent = self.sessions.last().is_some_and(|session| !session.commands.is_empty());
+                self.condition = self.condition.or((has_sent && !is_prompt(pattern)).then_some(number));
+            }
             // After the tool has ended, nobody can type more.
             ["interact"] if self.sessions.last()?.has_ended() => {}
             ["sleep" | "log_user" | "exp_internal" | "match_max" | "puts" | "send_user", _]
@@ -72,6 +96,9 @@ impl Interpreter {
         self.typed.push_str(&text.replace("\r\n", "\n").replace('\r', "\n"));
         while let Some((line, rest)) = self.typed.split_once('\n') {
             session.type_line(number, line);
+            if !session.has_ended() {
+                self.unmet = self.unmet.or(self.condition);
+            }
             self.typed = rest.to_owned();
         }
         Some(())
@@ -100,6 +127,7 @@ impl Interpreter {
                 }
                 other => word.push(other),
             }
+            (word.len() <= MAX_VALUE).then_some(())?;
         }
         (!is_quoted).then_some(word)
     }
@@ -119,6 +147,23 @@ impl Interpreter {
             (_, Some(_)) => None,
         }
     }
+}
+
+/// Whether a pattern matches a prompt or the end of output, which come whatever became of the last command.
+fn is_prompt(pattern: &str) -> bool {
+    // Spaces, digits, and the operators of glob patterns and regular expressions tell no prompt from a result.
+    let plain = |text: &str| -> String {
+        let kept = text.chars().filter(|letter| letter.is_alphabetic() || ">:/".contains(*letter));
+        kept.flat_map(char::to_lowercase).collect()
+    };
+    let wanted = plain(&pattern.replace("\\s", "").replace("\\d", ""));
+    let is_literal = !pattern.contains(MARKS) && (!wanted.is_empty() || !pattern.contains(char::is_numeric));
+    // A short word from the middle of a prompt, such as `key`, is in results too.
+    let is_part =
+        |prompt: String| prompt.ends_with(&wanted) || (wanted.len() > 6 && prompt.contains(&wanted));
+    // The prompts to retry appear only after a failure.
+    let prompts = PROMPTS.into_iter().chain(QUESTIONS).filter(|prompt| !prompt.starts_with("Retry"));
+    pattern == "eof" || (is_literal && prompts.map(plain).any(is_part))
 }
 
 /// Whether these words of `expect` are all options, and so no pattern with an action.

@@ -47,6 +47,8 @@ pub(super) struct Session {
     pub(super) config: Option<String>,
     /// Whether the tool was started with `--yes`.
     pub(super) is_confirmed: bool,
+    /// Whether the tool's exit status reaches a script or its caller. That of a saved or spawned session does not.
+    pub(super) returns_status: bool,
     /// Comments and blank lines are among them.
     pub(super) commands: Vec<Command>,
     /// Its place in a shell script.
@@ -89,6 +91,24 @@ pub(super) struct Seen {
     pub(super) users: BTreeMap<UserId, (UserType, String)>,
 }
 
+/// Whether other scripts run after a script.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Position {
+    Followed,
+    Last,
+}
+
+/// The most lines that a script may send to the old tools, and the most commands that a shell script may have. Each is
+/// compared with those before it.
+const MAX_COMMANDS: usize = 10_000;
+
+const TOO_LONG: &str = "the script has more than 10,000 commands: split it";
+
+/// The longest value of a variable, in bytes. Assignments can double it again and again.
+const MAX_VALUE: usize = 64 * 1024;
+
+const RECONFIGURED: &str = "this line may change which cluster or program a call reaches";
+
 /// The places where the old tools look without an argument, and that stand for the default cluster.
 const DEFAULT_CONFIGS: [&str; 3] = [
     "/opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg",
@@ -100,7 +120,7 @@ pub(super) const LOGIC: &str =
     "run this program with CLOUDHSM_COMMAND_LOG=FILE on a development cluster, and translate FILE";
 
 impl Source {
-    pub(super) fn read(text: &str) -> Self {
+    pub(super) fn read(text: &str, position: Position) -> Self {
         let text: String =
             text.replace("\r\n", "\n").replace('\r', "\n").lines().flat_map(|line| [line, "\n"]).collect();
         let mut source = Self::default();
@@ -119,7 +139,7 @@ impl Source {
         {
             source.mark(number, "a control or private-use character");
         } else if runs(&["sh", "bash", "dash", "ksh", "zsh"]) {
-            shell::read(&text, &mut source);
+            shell::read(&text, position, &mut source);
         } else if runs(&["expect"]) || has(|line| line.starts_with("spawn ")) {
             expect::read(&text, &mut source);
         } else if interpreter.is_some() {
@@ -127,9 +147,13 @@ impl Source {
         } else if has(|line| command(line).is_some()) {
             saved::read(&text, &mut source);
         } else if has(|line| shell::is_sign(line) && Tool::of(line).command(line).is_none()) {
-            shell::read(&text, &mut source);
+            shell::read(&text, position, &mut source);
         } else {
             source.read_command_file(&text);
+        }
+        if source.sessions.iter().map(|session| session.commands.len()).sum::<usize>() > MAX_COMMANDS {
+            source = Self::default();
+            source.mark(1, TOO_LONG);
         }
         let has_commands =
             source.sessions.iter().flat_map(|session| &session.commands).any(|it| !it.is_remark());
@@ -178,7 +202,7 @@ impl Source {
 impl Session {
     fn new(tool: Tool, config: Option<&str>) -> Self {
         let config = config.filter(|config| !DEFAULT_CONFIGS.contains(config)).map(str::to_owned);
-        Self { tool, config, is_confirmed: false, commands: Vec::new(), call: None }
+        Self { tool, config, is_confirmed: false, returns_status: true, commands: Vec::new(), call: None }
     }
 
     fn has_ended(&self) -> bool {
@@ -188,6 +212,9 @@ impl Session {
 
     /// Takes the next line of input, as the tool would.
     fn type_line(&mut self, number: usize, line: &str) {
+        if self.commands.len() > MAX_COMMANDS {
+            return;
+        }
         let tool = self.tool;
         match self.commands.iter_mut().rfind(|command| !command.is_remark()) {
             // The prompt for a password comes again after an empty line.

@@ -1,6 +1,6 @@
 //! Saved sessions and command logs: the text after the prompts was typed, and the output tells what it did.
 
-use super::{Command, Session, Source, numbered};
+use super::{Command, RECONFIGURED, Session, Source, numbered};
 use crate::command_log::{OVERLAP, PARTIAL, handles};
 use crate::shell::Tool;
 use crate::transcript::line::{answer, asks_for_password, command, tool_of};
@@ -31,6 +31,8 @@ pub(super) fn read(text: &str, source: &mut Source) {
             source.mark(number, "two sessions overlap here: put the commands of each together");
         } else if line.contains("singlecmd") {
             source.mark(number, "a saved singlecmd: translate the command line itself, as a shell script");
+        } else if is_reconfiguration(line) {
+            source.mark(number, RECONFIGURED);
         } else if let Some(session) = start(line) {
             started = Some(session);
         } else if let Some(session) = source.sessions.last_mut().filter(|_| started.is_none()) {
@@ -43,6 +45,7 @@ pub(super) fn read(text: &str, source: &mut Source) {
         }
     }
     for session in &mut source.sessions {
+        session.returns_status = false;
         session.commands.retain(|command| !source.marked.contains_key(&command.number));
     }
 }
@@ -64,6 +67,17 @@ fn type_command(source: &mut Source, started: Option<Session>, tool: Tool, (numb
     if let Some(session) = source.sessions.last_mut() {
         session.commands.push(command);
     }
+}
+
+/// Whether a line of the shell runs one of the configure programs.
+fn is_reconfiguration(line: &str) -> bool {
+    let words: Vec<&str> = line.split_ascii_whitespace().collect();
+    let is_call = |pair: &[&str]| {
+        let [program, option] = pair else { return false };
+        let name = program.rsplit('/').next().unwrap_or_default();
+        name.starts_with("configure-") || (name == "configure" && option.starts_with('-'))
+    };
+    words.windows(2).any(is_call)
 }
 
 /// The session that a line of the shell begins.

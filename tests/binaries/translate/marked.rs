@@ -5,7 +5,19 @@ use std::process::Command;
 use super::Case;
 
 /// In a script, `@CMU` and `@KMU` are calls with a login, whose password is `hunter2secret`.
-const MARKED: [(&str, usize, &str); 34] = [
+const MARKED: [(&str, usize, &str); 41] = [
+    ("set -e\n@KMU findSingleKey -k $NEW\n@KMU deleteKey -k $OLD", 2, "it fails if the key is missing"),
+    ("@CMU\nshareKey 6 bob 1\ny\nEOF", 3, ""),
+    ("$ sudo configure -a 10.0.0.1\naws-cloudhsm>listUsers", 1, "may change which cluster"),
+    (
+        "spawn cloudhsm_mgmt_util\nsend \"createUser CU a hunter2secret\\ry\\r\"\nexpect \"createUser success\"\n\
+         send \"deleteUser CU b\\r\"",
+        3,
+        "waits for a command's result",
+    ),
+    ("spawn key_mgmt_util\nsend \"findKey\\r\"\nexpect -re {Key}\nsend \"findKey\\r\"", 3, "waits for"),
+    ("set env(PATH) /tmp\nspawn key_mgmt_util\nsend \"listUsers\\r\"", 1, "CLOUDHSM_COMMAND_LOG"),
+    ("spawn key_mgmt_util [lindex $argv 0]\nsend \"listUsers\\r\"", 1, "CLOUDHSM_COMMAND_LOG"),
     ("  aws-cloudhsm>listUsers\n> aws-cloudhsm>loginHSM CO admin hunter2secret", 2, "may be hidden"),
     ("server0>deleteUser CU a\ndeleteUser success on server 0\ndeleteUser failed", 1, "only in part"),
     ("spawn key_mgmt_util\nsend \"listUsers\\r\"\ninteract", 3, "CLOUDHSM_COMMAND_LOG"),

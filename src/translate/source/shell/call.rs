@@ -29,6 +29,8 @@ impl<'t> Script<'t> {
         let values: Vec<String> =
             nodes.iter().map(|node| word(self.text(*node))).collect::<Option<_>>().ok_or(EXPANSION)?;
         let has_sudo = values.first().is_some_and(|first| first == "sudo");
+        let program = values.get(usize::from(has_sudo)).and_then(|program| self.resolved(program));
+        program.ok_or("the path of the program varies")?;
         let arguments = values.get(if has_sudo { 2.. } else { 1.. }).unwrap_or_default();
         let single = arguments.iter().position(|word| word == "singlecmd" && tool == Tool::Keys);
         let (options, single) = arguments.split_at(single.unwrap_or(arguments.len()));
@@ -75,7 +77,7 @@ impl<'t> Script<'t> {
             .nth(2)
             .filter(|node| node.kind() == "heredoc_redirect" && pipe.prev_sibling().is_none());
         let end = document.unwrap_or(pipe).prev_sibling().ok_or(INPUT)?.end_byte();
-        let feeder = self.commands.iter().find(|command| command.end_byte() == end).ok_or(INPUT)?;
+        let feeder = self.by_end.get(&end).ok_or(INPUT)?;
         let values: Vec<String> = words(*feeder)
             .iter()
             .map(|node| word(self.text(*node)))

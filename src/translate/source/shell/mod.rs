@@ -2,29 +2,41 @@
 
 mod call;
 mod output;
+mod status;
+mod target;
 mod tree;
+mod variables;
 mod word;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use tree_sitter::{Node, Parser};
 
-use super::{Call, LOGIC, Session, Shell, Source, may_hold_password};
+use super::{
+    Call, LOGIC, MAX_COMMANDS, Position, RECONFIGURED, Session, Shell, Source, TOO_LONG, may_hold_password,
+};
 use crate::shell::Tool;
-use crate::translate::variable::{expansions, is_identifier, substitute};
-use output::mentions;
-use tree::{ancestors, descendants, lines, own_redirections, pipe_before, words};
+use output::{Outputs, mentions};
+use tree::{ancestors, descendants, is_block, lines, own_redirections, pipe_before, words};
 
 /// The words that no session of an old tool can do without.
 const SIGNS: [&str; 3] = ["cloudhsm_mgmt_util", "key_mgmt_util", "singlecmd"];
 
+#[derive(Default)]
 struct Script<'t> {
     text: &'t str,
     /// The offset of each line.
     starts: Vec<usize>,
     nodes: Vec<Node<'t>>,
+    /// In the order of their first bytes.
     commands: Vec<Node<'t>>,
+    by_name: BTreeMap<&'t str, Vec<Node<'t>>>,
+    /// The outermost command that ends at each offset.
+    by_end: BTreeMap<usize, Node<'t>>,
+    functions: BTreeSet<&'t str>,
+    /// Whether `exec` sends all output to a process.
+    is_all_piped: bool,
     /// The variables that the script sets; with the value, if it does so once and unconditionally.
     assigned: BTreeMap<&'t str, Option<String>>,
 }
@@ -34,12 +46,19 @@ pub(super) fn is_sign(line: &str) -> bool {
     line.contains("<<") || SIGNS.iter().any(|sign| mentions(line, sign))
 }
 
-pub(super) fn read(text: &str, source: &mut Source) {
+pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     let mut parser = Parser::new();
     let tree =
         parser.set_language(&tree_sitter_bash::LANGUAGE.into()).ok().and_then(|()| parser.parse(text, None));
     let Some(tree) = tree else { return source.mark(1, LOGIC) };
-    let script = Script::new(text, descendants(tree.root_node()));
+    let nodes = match descendants(tree.root_node()) {
+        Ok(nodes) => nodes,
+        Err(node) => return source.mark(*lines(node).start(), "this is nested more than 100 levels deep"),
+    };
+    if nodes.iter().filter(|node| node.kind() == "command").count() > MAX_COMMANDS {
+        return source.mark(1, TOO_LONG);
+    }
+    let script = Script::new(text, nodes);
     let is_misread = |node: &&Node<'_>| {
         node.is_error()
             || node.is_missing()
@@ -48,21 +67,8 @@ pub(super) fn read(text: &str, source: &mut Source) {
     if let Some(node) = script.nodes.iter().find(is_misread) {
         return source.mark(*lines(*node).start(), "this cannot be read as shell syntax. If it is another language, run it with CLOUDHSM_COMMAND_LOG=FILE on a development cluster, and translate FILE");
     }
-    let (mut calls, mut shell) = (script.calls(source), Shell::default());
-    for node in script.leftovers(&calls) {
-        mark(source, statement(node), "this line uses an old tool in a way that is not understood");
-    }
-    // A line is copied whole or not at all.
-    while let Some(at) = calls
-        .iter()
-        .position(|(command, _)| statement(*command).any(|line| source.marked.contains_key(&line)))
-    {
-        mark(
-            source,
-            statement(calls.remove(at).0),
-            "this call shares a line with something that is not understood",
-        );
-    }
+    let calls = understood_calls(&script, position, source);
+    let mut shell = Shell::default();
     let is_unconditional = |node: Node<'_>| {
         matches!(
             node.kind(),
@@ -89,6 +95,35 @@ pub(super) fn read(text: &str, source: &mut Source) {
     (source.sessions, source.shell) = (calls.into_iter().map(|(_, session)| session).collect(), Some(shell));
 }
 
+/// Returns the calls that can be replaced, and marks every line that stands in the way of a translation.
+fn understood_calls<'t>(
+    script: &Script<'t>,
+    position: Position,
+    source: &mut Source,
+) -> Vec<(Node<'t>, Session)> {
+    let mut calls = script.calls(source);
+    for (nodes, reason) in [
+        (script.leftovers(&calls), "this line uses an old tool in a way that is not understood"),
+        (script.retargetings(&calls, position), RECONFIGURED),
+        (script.uses_of_status_values(), "cloudhsm-cli has other exit codes: compare a status only with 0"),
+    ] {
+        nodes.into_iter().for_each(|node| mark(source, statement(node), reason));
+    }
+    // A line is copied whole or not at all.
+    loop {
+        let is_marked = |(call, _): &mut (Node<'_>, Session)| {
+            statement(*call).any(|line| source.marked.contains_key(&line))
+        };
+        let dropped: Vec<_> = calls.extract_if(.., is_marked).collect();
+        if dropped.is_empty() {
+            return calls;
+        }
+        for (call, _) in dropped {
+            mark(source, statement(call), "this call shares a line with something that is not understood");
+        }
+    }
+}
+
 fn mark(source: &mut Source, lines: RangeInclusive<usize>, reason: &'static str) {
     if !lines.clone().any(|line| source.marked.contains_key(&line)) {
         source.mark(*lines.start(), reason);
@@ -100,126 +135,104 @@ fn mark(source: &mut Source, lines: RangeInclusive<usize>, reason: &'static str)
 
 /// The lines of the simple statement around a node, with its here-document and the pipeline that feeds it.
 fn statement(node: Node<'_>) -> RangeInclusive<usize> {
-    let is_block = |node: &Node<'_>| {
-        let kind = node.kind();
-        kind.ends_with("_clause")
-            || (kind.ends_with("_statement") && kind != "redirected_statement")
-            || matches!(kind, "program" | "do_group" | "subshell" | "case_item")
-    };
-    lines(ancestors(node).take_while(|node| !is_block(node)).last().unwrap_or(node))
+    lines(ancestors(node).take_while(|node| !is_block(*node)).last().unwrap_or(node))
 }
 
 impl<'t> Script<'t> {
     fn new(text: &'t str, nodes: Vec<Node<'t>>) -> Self {
         let starts =
             [0].into_iter().chain(text.match_indices('\n').map(|(at, _)| at.saturating_add(1))).collect();
-        let commands = nodes.iter().copied().filter(|node| node.kind() == "command").collect();
-        let mut script = Self { text, starts, nodes, commands, assigned: BTreeMap::new() };
-        for node in script.nodes.clone() {
-            for (name, value) in script.assignments(node) {
-                script.assigned.entry(name).and_modify(|value| *value = None).or_insert(value);
+        let mut script = Self { text, starts, ..Self::default() };
+        for node in nodes.iter().copied() {
+            match (node.kind(), script.field(node, "name")) {
+                ("command", name) => {
+                    script.commands.push(node);
+                    script.by_name.entry(name.unwrap_or_default()).or_default().push(node);
+                    script.by_end.entry(node.end_byte()).or_insert(node);
+                }
+                ("function_definition", name) => script.functions.extend(name),
+                _ => {}
             }
         }
+        script.nodes = nodes;
+        script.is_all_piped =
+            script.common_outputs().iter().any(|file| file.kind() == "process_substitution");
+        script.note_assignments();
         script
-    }
-
-    fn assignments(&self, node: Node<'t>) -> Vec<(&'t str, Option<String>)> {
-        let field = |name| node.child_by_field_name(name).map(|child| self.text(child));
-        match node.kind() {
-            "variable_assignment" => {
-                let is_top = ancestors(node).all(|it| {
-                    matches!(
-                        it.kind(),
-                        "variable_assignment" | "variable_assignments" | "declaration_command" | "program"
-                    )
-                });
-                let value =
-                    field("value").and_then(word::word).filter(|_| is_top && !self.text(node).contains("+="));
-                let value = value.filter(|value| expansions(value).all(|it| it.format.is_none()));
-                field("name")
-                    .map(|name| (name, value.and_then(|value| self.resolved(&value))))
-                    .into_iter()
-                    .collect()
-            }
-            "for_statement" => field("variable").map(|name| (name, None)).into_iter().collect(),
-            "command" if field("name") == Some("read") => {
-                words(node).into_iter().map(|it| (self.text(it), None)).collect()
-            }
-            _ => Vec::new(),
-        }
     }
 
     fn text(&self, node: Node<'_>) -> &'t str {
         self.text.get(node.byte_range()).unwrap_or_default()
     }
 
-    /// A value with the script's constants put in; `None` if it can change during a run. Variables from the environment stay.
-    fn resolved(&self, value: &str) -> Option<String> {
-        let varies =
-            |name: &str| !is_identifier(name) || self.assigned.get(name).is_some_and(Option::is_none);
-        (!expansions(value).any(|it| varies(it.name))).then(|| self.with_constants(value))
+    fn field(&self, node: Node<'_>, name: &str) -> Option<&'t str> {
+        node.child_by_field_name(name).map(|child| self.text(child))
     }
 
-    fn with_constants(&self, value: &str) -> String {
-        let constant = |name: &str| self.assigned.get(name).cloned().flatten();
-        substitute(value, |it| {
-            constant(it.name).unwrap_or_else(|| crate::translate::variable::marker(it.name))
-        })
+    /// Returns the commands whose first word is this.
+    fn named(&self, name: &str) -> impl Iterator<Item = Node<'t>> {
+        self.by_name.get(name).into_iter().flatten().copied()
+    }
+
+    /// Returns the program that a command runs, with the script's constants put in.
+    fn program(&self, command: Node<'t>) -> Option<String> {
+        let name = words(command).into_iter().map(|node| self.text(node)).find(|name| *name != "sudo")?;
+        Some(self.with_constants(&word::word(name)?))
     }
 
     /// The old tool that a command runs.
     fn tool(&self, command: Node<'t>) -> Option<Tool> {
-        let name = words(command).into_iter().map(|node| self.text(node)).find(|name| *name != "sudo")?;
-        Tool::named(&self.with_constants(&word::word(name)?)).filter(|tool| *tool != Tool::Cli)
+        Tool::named(&self.program(command)?).filter(|tool| *tool != Tool::Cli)
     }
 
     /// The calls that are understood. The others are marked, and so are the lines that read the output.
     fn calls(&self, source: &mut Source) -> Vec<(Node<'t>, Session)> {
-        let (mut calls, mut files) = (Vec::new(), Vec::new());
+        let mut calls = Vec::new();
+        let mut outputs = Outputs::default();
         for (command, tool) in
             self.commands.iter().filter_map(|command| Some((*command, self.tool(*command)?)))
         {
-            let output =
-                self.output_files(command, 0).ok_or("the script reads this output, which will be JSON");
-            match output.map(|named| files.extend(named)).and_then(|()| self.call(command, tool)) {
+            let output = self
+                .follow_output(command, &mut outputs, 0)
+                .ok_or("the script reads this output, which will be JSON");
+            match output.and_then(|()| self.call(command, tool)) {
                 Ok(session) => calls.push((command, session)),
                 Err(reason) => mark(source, statement(command), reason),
             }
         }
-        for reader in
-            self.readers(&files).into_iter().filter(|reader| calls.iter().all(|(call, _)| call != reader))
-        {
+        outputs.files.extend(self.common_outputs());
+        for reader in self.readers(&outputs.files, &calls.iter().map(|(call, _)| call.id()).collect()) {
             mark(source, statement(reader), "this line reads the output of an old tool, which will be JSON");
         }
         calls
     }
 
-    /// The words outside these calls that name an old tool or hold one of its commands.
-    fn leftovers(&self, calls: &[(Node<'t>, Session)]) -> Vec<Node<'t>> {
+    /// Returns the nodes that a translation of these calls keeps.
+    fn outside(&self, calls: &[(Node<'t>, Session)]) -> impl Iterator<Item = Node<'t>> {
         let replaced =
             |call: &Call| [Some(call.words.clone()), call.document.as_ref().map(|it| it.body.clone())];
-        let replaced: Vec<_> = calls
-            .iter()
-            .filter_map(|(_, session)| session.call.as_ref())
-            .flat_map(replaced)
-            .flatten()
-            .collect();
-        let is_alias = |name: &str| {
-            self.assigned
-                .get(name)
-                .cloned()
-                .flatten()
-                .is_some_and(|value| Tool::named(&value).is_some_and(|tool| tool != Tool::Cli))
-        };
+        let calls = calls.iter().filter_map(|(_, session)| session.call.as_ref());
+        let ends: BTreeMap<usize, usize> =
+            calls.flat_map(replaced).flatten().map(|it| (it.start, it.end)).collect();
+        self.nodes.iter().copied().filter(move |node| {
+            ends.range(..=node.start_byte()).next_back().is_none_or(|(_, end)| *end <= node.start_byte())
+        })
+    }
+
+    /// The words outside these calls that name an old tool or hold one of its commands.
+    fn leftovers(&self, calls: &[(Node<'t>, Session)]) -> Vec<Node<'t>> {
+        let is_alias =
+            |name: &str| self.value_of(name).and_then(Tool::named).is_some_and(|tool| tool != Tool::Cli);
         let is_alias_definition = |node: Node<'_>| {
             node.kind() == "variable_assignment"
                 && node.child_by_field_name("name").is_some_and(|name| is_alias(self.text(name)))
         };
-        let is_message = |node: Node<'t>| {
+        let mut outputs = Outputs::default();
+        let mut is_message = |node: Node<'t>| {
             words(node).first().is_some_and(|name| self.text(*name) == "echo")
                 && own_redirections(node).is_empty()
                 && pipe_before(node).is_none()
-                && self.output_files(node, 0).is_some()
+                && self.follow_output(node, &mut outputs, 0).is_some()
         };
         let is_leftover = |node: &Node<'t>| {
             let text = self.text(*node);
@@ -233,10 +246,9 @@ impl<'t> Script<'t> {
             holds_command(text)
                 || (names_tool
                     && !ancestors(*node).any(is_alias_definition)
-                    && !ancestors(*node).find(|it| it.kind() == "command").is_some_and(is_message))
+                    && !ancestors(*node).find(|it| it.kind() == "command").is_some_and(&mut is_message))
         };
-        let is_outside = |node: &Node<'_>| !replaced.iter().any(|range| range.contains(&node.start_byte()));
-        self.nodes.iter().copied().filter(is_outside).filter(is_leftover).collect()
+        self.outside(calls).filter(is_leftover).collect()
     }
 }
 

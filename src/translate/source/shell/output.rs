@@ -1,18 +1,39 @@
 //! Whether a script reads the output of an old tool. `cloudhsm-cli` prints JSON, so such a line would break silently.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use tree_sitter::Node;
 
 use super::Script;
 use super::tree::{ancestors, pipe_after, redirections, words};
 use crate::translate::variable::{Piece, is_name_character, pieces};
 
-/// How many functions and `tee`s are followed.
-const DEPTH: usize = 8;
+/// How many functions and `tee`s are followed in a row.
+const DEPTH: usize = 32;
+
+/// Where the output of some commands goes.
+#[derive(Default)]
+pub(super) struct Outputs<'t> {
+    /// The words that name files.
+    pub(super) files: Vec<Node<'t>>,
+    /// Whether the script leaves the output of each function alone. Each is followed once, however often it is called.
+    functions: BTreeMap<&'t str, bool>,
+}
 
 impl<'t> Script<'t> {
-    /// The words that name the files which get a command's output; `None` if the output is captured or piped.
-    pub(super) fn output_files(&self, command: Node<'t>, depth: usize) -> Option<Vec<Node<'t>>> {
-        let (mut files, depth) = (Vec::new(), Some(depth.saturating_add(1)).filter(|depth| *depth < DEPTH)?);
+    /// Returns the files that get the output of all commands, through `exec`.
+    pub(super) fn common_outputs(&self) -> Vec<Node<'t>> {
+        self.named("exec").flat_map(|exec| self.written(exec.parent().unwrap_or(exec))).collect()
+    }
+
+    /// Notes the files that get a command's output; `None` if the output is captured or piped.
+    pub(super) fn follow_output(
+        &self,
+        command: Node<'t>,
+        outputs: &mut Outputs<'t>,
+        depth: usize,
+    ) -> Option<()> {
+        let depth = Some(depth.saturating_add(1)).filter(|depth| *depth < DEPTH && !self.is_all_piped)?;
         for node in ancestors(command) {
             // The rest of a here-document's line is inside the statement that it follows.
             let is_later =
@@ -20,27 +41,33 @@ impl<'t> Script<'t> {
             if is_later || node.kind() == "heredoc_redirect" {
                 continue;
             }
-            files.extend(self.written(node));
+            outputs.add(self.written(node))?;
             if let Some(pipe) = pipe_after(node) {
-                let next = *self.commands.iter().find(|next| next.start_byte() >= pipe.end_byte())?;
+                let before = self.commands.partition_point(|next| next.start_byte() < pipe.end_byte());
+                let next = *self.commands.get(before)?;
                 let words = words(next);
                 let (_, names) = words.split_first().filter(|(name, _)| self.text(**name) == "tee")?;
-                files.extend(names.iter().filter(|name| !self.text(**name).starts_with('-')));
-                files.extend(self.output_files(next, depth)?);
+                outputs.add(names.iter().copied().filter(|name| !self.text(*name).starts_with('-')))?;
+                self.follow_output(next, outputs, depth)?;
             }
             match node.kind() {
                 "command_substitution" | "process_substitution" => return None,
-                "function_definition" => {
-                    let name = self.text(node.child_by_field_name("name")?);
-                    for caller in self.named(name) {
-                        files.extend(self.output_files(caller, depth)?);
-                    }
-                }
+                "function_definition" => self.follow_callers(self.field(node, "name")?, outputs, depth)?,
                 _ => {}
             }
         }
-        files.extend(self.named("exec").flat_map(|exec| self.written(exec.parent().unwrap_or(exec))));
-        files.iter().all(|file| file.kind() != "process_substitution").then_some(files)
+        Some(())
+    }
+
+    fn follow_callers(&self, function: &'t str, outputs: &mut Outputs<'t>, depth: usize) -> Option<()> {
+        if let Some(is_left_alone) = outputs.functions.get(function) {
+            return is_left_alone.then_some(());
+        }
+        // Until all callers are known, so that recursion ends.
+        outputs.functions.insert(function, false);
+        self.named(function).try_for_each(|caller| self.follow_output(caller, outputs, depth))?;
+        outputs.functions.insert(function, true);
+        Some(())
     }
 
     fn written(&self, node: Node<'t>) -> impl Iterator<Item = Node<'t>> {
@@ -50,15 +77,8 @@ impl<'t> Script<'t> {
         outputs.filter_map(|it| it.child_by_field_name("destination")).filter(|it| it.kind() != "number")
     }
 
-    fn named(&self, name: &str) -> impl Iterator<Item = Node<'t>> {
-        self.commands
-            .iter()
-            .copied()
-            .filter(move |command| words(*command).first().is_some_and(|it| self.text(*it) == name))
-    }
-
-    /// The commands that may read one of these files, or that search for the old tools' words.
-    pub(super) fn readers(&self, files: &[Node<'t>]) -> Vec<Node<'t>> {
+    /// The commands that may read one of these files, or that search for the old tools' words; but none of `calls`.
+    pub(super) fn readers(&self, files: &[Node<'t>], calls: &BTreeSet<usize>) -> Vec<Node<'t>> {
         let key = |file: &Node<'_>| {
             let value = super::word::word(self.text(*file)).unwrap_or_else(|| self.text(*file).to_owned());
             match pieces(&value).last()? {
@@ -68,7 +88,7 @@ impl<'t> Script<'t> {
                 Piece::Variable(expansion) => Some(expansion.name.to_owned()),
             }
         };
-        let keys: Vec<String> = files.iter().filter_map(key).collect();
+        let keys: BTreeSet<String> = files.iter().filter_map(key).collect();
         let is_harmless = |node: Node<'_>| {
             let name = words(node).first().map(|name| self.text(*name));
             matches!(name, Some("tee" | "rm" | "touch" | "chmod" | "echo" | "printf"))
@@ -91,7 +111,17 @@ impl<'t> Script<'t> {
             .nodes
             .iter()
             .filter(|node| node.kind() == "command_substitution" && self.text(**node).starts_with("$(<"));
-        self.commands.iter().chain(inputs).chain(substitutions).filter(reads).copied().collect()
+        let others = self.commands.iter().filter(|command| !calls.contains(&command.id()));
+        others.chain(inputs).chain(substitutions).filter(reads).copied().collect()
+    }
+}
+
+impl<'t> Outputs<'t> {
+    /// Notes files; `None` if one of them is a process.
+    fn add(&mut self, files: impl IntoIterator<Item = Node<'t>>) -> Option<()> {
+        files
+            .into_iter()
+            .try_for_each(|file| (file.kind() != "process_substitution").then(|| self.files.push(file)))
     }
 }
 

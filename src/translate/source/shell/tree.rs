@@ -5,14 +5,29 @@ use std::iter::successors;
 
 use tree_sitter::Node;
 
-/// A node, and all below it.
-pub(super) fn descendants(top: Node<'_>) -> Vec<Node<'_>> {
-    let (mut found, mut open) = (Vec::new(), vec![top]);
-    while let Some(node) = open.pop() {
+/// The deepest syntax tree that is read: the time to find the nodes above a node grows with the square of its depth.
+const MAX_DEPTH: usize = 100;
+
+/// Returns a node and all below it, or the first one that is nested too deeply.
+pub(super) fn descendants(top: Node<'_>) -> Result<Vec<Node<'_>>, Node<'_>> {
+    let mut found = Vec::new();
+    let mut open = vec![(top, 0_usize)];
+    while let Some((node, depth)) = open.pop() {
+        if depth > MAX_DEPTH {
+            return Err(node);
+        }
         found.push(node);
-        open.extend(children(node).into_iter().rev());
+        open.extend(children(node).into_iter().rev().map(|child| (child, depth.saturating_add(1))));
     }
-    found
+    Ok(found)
+}
+
+/// Whether the children of a node are statements.
+pub(super) fn is_block(node: Node<'_>) -> bool {
+    let kind = node.kind();
+    kind.ends_with("_clause")
+        || (kind.ends_with("_statement") && kind != "redirected_statement")
+        || matches!(kind, "program" | "do_group" | "subshell" | "case_item")
 }
 
 pub(super) fn children(node: Node<'_>) -> Vec<Node<'_>> {
@@ -32,6 +47,10 @@ pub(super) fn words(command: Node<'_>) -> Vec<Node<'_>> {
 
 /// The redirections that are written directly at a node.
 pub(super) fn redirections(node: Node<'_>) -> Vec<Node<'_>> {
+    // A block has none, and may have thousands of children.
+    if is_block(node) {
+        return Vec::new();
+    }
     let own = children(node).into_iter().filter(|child| child.kind().ends_with("_redirect"));
     own.flat_map(|redirection| [vec![redirection], redirections(redirection)].concat()).collect()
 }

@@ -1,0 +1,85 @@
+//! The variables of a shell script: which of them have one value for the whole run.
+
+use std::collections::BTreeMap;
+
+use tree_sitter::Node;
+
+use super::Script;
+use super::tree::{ancestors, children, words};
+use super::word::word;
+use crate::translate::source::MAX_VALUE;
+use crate::translate::variable::{expansions, is_identifier, marker, substitute};
+
+impl<'t> Script<'t> {
+    /// Notes each variable that the script sets, with its value if that is a constant.
+    pub(super) fn note_assignments(&mut self) {
+        let first_uses = self.first_uses();
+        for node in self.nodes.clone() {
+            for name in self.targets(node) {
+                let is_early = first_uses.get(name).is_none_or(|first| *first >= node.start_byte());
+                let value = self.constant(node).filter(|_| is_early);
+                self.assigned.entry(name).and_modify(|value| *value = None).or_insert(value);
+            }
+        }
+    }
+
+    /// Returns the variables that a node sets or unsets.
+    pub(super) fn targets(&self, node: Node<'t>) -> Vec<&'t str> {
+        let texts =
+            |nodes: Vec<Node<'t>>| nodes.into_iter().map(|it| self.text(it).trim_matches(['"', '\'']));
+        let has = |kinds: &[&str]| children(node).iter().any(|child| kinds.contains(&child.kind()));
+        let names = || texts(children(node).into_iter().filter(|it| it.kind() == "variable_name").collect());
+        match (node.kind(), self.field(node, "name")) {
+            ("variable_assignment", name) => name.into_iter().collect(),
+            ("for_statement" | "unset_command", _) => names().collect(),
+            ("declaration_command", _) if has(&["local", "declare", "typeset"]) => names().collect(),
+            ("expansion", _) if has(&["=", ":="]) => names().collect(),
+            ("command", Some("read" | "getopts")) => texts(words(node)).collect(),
+            ("command", Some("printf")) => texts(words(node)).skip_while(|it| *it != "-v").take(2).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns a value with the script's constants put in; `None` if it can change during a run. Variables from the
+    /// environment stay.
+    pub(super) fn resolved(&self, value: &str) -> Option<String> {
+        let varies =
+            |name: &str| !is_identifier(name) || self.assigned.get(name).is_some_and(Option::is_none);
+        (!expansions(value).any(|it| varies(it.name))).then(|| self.with_constants(value))
+    }
+
+    pub(super) fn with_constants(&self, value: &str) -> String {
+        substitute(value, |it| self.value_of(it.name).map_or_else(|| marker(it.name), str::to_owned))
+    }
+
+    /// Returns the value of a constant.
+    pub(super) fn value_of(&self, name: &str) -> Option<&str> {
+        self.assigned.get(name)?.as_deref()
+    }
+
+    /// Returns the value of an assignment that always runs, and runs once.
+    fn constant(&self, node: Node<'t>) -> Option<String> {
+        let is_top = ancestors(node).all(|it| {
+            matches!(
+                it.kind(),
+                "variable_assignment" | "variable_assignments" | "declaration_command" | "program"
+            )
+        });
+        let value = self.field(node, "value").filter(|_| is_top && !self.text(node).contains("+="));
+        self.resolved(&word(value?)?).filter(|value| value.len() <= MAX_VALUE)
+    }
+
+    /// Returns the offset at which each variable may be read first. In a function, that is the first call of any function.
+    fn first_uses(&self) -> BTreeMap<&'t str, usize> {
+        let is_in_function = |node: Node<'_>| ancestors(node).any(|it| it.kind() == "function_definition");
+        let calls = self.functions.iter().flat_map(|name| self.named(name)).filter(|it| !is_in_function(*it));
+        let first_call = calls.map(|call| call.start_byte()).min().unwrap_or(usize::MAX);
+        let mut uses = BTreeMap::new();
+        for node in self.nodes.iter().filter(|node| matches!(node.kind(), "simple_expansion" | "expansion")) {
+            let offset = if is_in_function(*node) { first_call } else { node.start_byte() };
+            let name = self.text(*node).trim_matches(['$', '{', '}']);
+            uses.entry(name).and_modify(|first: &mut usize| *first = offset.min(*first)).or_insert(offset);
+        }
+        uses
+    }
+}
