@@ -30,7 +30,7 @@ pub use fold::{fold, rows};
 pub use json::JsonConsole;
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 use signals::SignalWatch;
-pub use signals::end_by;
+pub use signals::{end_by, not_ignored};
 pub use terminal::{Terminal, history_file};
 
 use client::interrupt::Interrupt;

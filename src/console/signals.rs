@@ -5,7 +5,7 @@ use std::io::PipeReader;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::{Duration, Instant};
-use std::{fs, io, thread};
+use std::{io, thread};
 
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
@@ -40,10 +40,7 @@ impl SignalWatch {
     /// Watches until the program ends. Signals that are ignored stay so: a shell starts background jobs without SIGINT, so
     /// that Ctrl-C ends only the job in the foreground.
     pub(super) fn start(interrupt: Interrupt) -> io::Result<Self> {
-        let ignored = ignored();
-        let wanted =
-            [SIGHUP, SIGINT, SIGQUIT, SIGTERM].into_iter().filter(|signal| ignored >> signal & 1 == 0);
-        let mut signals = Signals::new(wanted)?;
+        let mut signals = Signals::new(not_ignored(&[SIGHUP, SIGINT, SIGQUIT, SIGTERM]))?;
         let (stopped, stop) = io::pipe()?;
         let watch = Self(Arc::new(Shared { stopped: Some(stopped), ..Shared::default() }));
         let this = watch.clone();
@@ -100,9 +97,17 @@ pub fn end_by(signal: i32) {
     let _ = emulate_default_handler(signal);
 }
 
+/// Returns those of these signals that this process does not ignore.
+#[must_use]
+pub fn not_ignored(signals: &[i32]) -> Vec<i32> {
+    let ignored = ignored();
+    signals.iter().copied().filter(|signal| ignored >> signal & 1 == 0).collect()
+}
+
 /// The ignored signals, signal 1 at bit 1. From `/proc`, as there is no safe call to read a handler; elsewhere 0.
 fn ignored() -> u64 {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let status = files::read("/proc/self/status", files::limit::CONFIG).unwrap_or_default();
+    let status = String::from_utf8_lossy(&status);
     let redact = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
     redact.and_then(|redact| u64::from_str_radix(redact.trim(), 16).ok()).map_or(0, |redact| redact << 1)
 }

@@ -35,6 +35,7 @@ mod configure;
 mod copying;
 mod daemon;
 mod dev;
+mod exec;
 mod exit_code;
 mod faults;
 mod folder;

@@ -11,7 +11,8 @@ use cloudhsm::plural::counted;
 use cloudhsm::testbed::{Setup, Testbed};
 use hsmd::engine::Violations;
 
-use super::{ignore_signals, text};
+use super::child::Supervisor;
+use super::text;
 
 /// The set-up without `--setup`.
 const DEFAULT_SETUP: &str = "createUser CU app password1";
@@ -44,9 +45,9 @@ pub(crate) struct Exec {
 /// Runs a program, and exits as it does.
 pub(crate) fn exec(Exec { nodes, kind, setup, command }: Exec) -> Result<(), String> {
     let (program, arguments) = command.split_first().ok_or("a program is missing")?;
-    // Ctrl-C ends the program, which this one outlives.
-    ignore_signals()?;
-    let (setup, violations) = (setup.as_deref().map(Setup::read).transpose().map_err(text)?, Arc::default());
+    let setup = setup.as_deref().map(Setup::read).transpose().map_err(text)?;
+    let mut supervisor = Supervisor::start().map_err(text)?;
+    let violations = Arc::default();
     let testbed = Testbed::for_programs(kind, nodes, Arc::clone(&violations)).map_err(text)?;
     setup.map_or_else(|| testbed.set_up(DEFAULT_SETUP), |setup| setup.run(&testbed)).map_err(text)?;
 
@@ -60,15 +61,15 @@ pub(crate) fn exec(Exec { nodes, kind, setup, command }: Exec) -> Result<(), Str
         Ok(library) => drop(child.env("PKCS11_MODULE_PATH", library)),
         Err(warning) => report(&warning),
     }
-    let ended = child.status().map_err(|error| format!("{program}: {}", files::without_number(&error)));
+    let ended =
+        supervisor.run(&mut child).map_err(|error| format!("{program}: {}", files::without_number(&error)));
     drop(testbed);
     if matches!(kind.chosen(), Ok(None)) {
         report_violations(&violations);
     }
-    match ended?.code() {
-        Some(0) => Ok(()),
-        // As a shell says it of a program that a signal ended.
-        code => process::exit(code.unwrap_or(128)),
+    match ended? {
+        0 => Ok(()),
+        code => process::exit(code),
     }
 }
 

@@ -1,6 +1,7 @@
 //! The software HSM.
 
 mod audit;
+mod child;
 mod cluster;
 mod daemon;
 mod exec;
@@ -170,7 +171,9 @@ enum Command {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    start_log(arguments.log_format);
+    // The output of `exec` is its program's.
+    let is_quiet = matches!(arguments.command, Some(Command::Exec(_)));
+    start_log(arguments.log_format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO });
     let done = match (arguments.generate, arguments.command) {
         (None, Some(command)) => carry_out(command),
         (Some(kind), None) => print_generated(kind),
@@ -216,8 +219,8 @@ fn print_generated(artifact: Artifact) -> Result<(), String> {
 }
 
 /// Starts the log. If standard error is closed, the HSMs keep running without a log.
-fn start_log(format: LogFormat) {
-    let logged = console::logged(LevelFilter::INFO);
+fn start_log(format: LogFormat, level: LevelFilter) {
+    let logged = console::logged(level);
     let log = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
         .with_writer(stderr)

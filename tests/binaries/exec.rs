@@ -1,0 +1,114 @@
+//! `hsmd exec` stands between a job's runner and its program without changing what either sees.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use crate::process::{Process, hsmd, run, text, wait_until};
+
+/// Starts a shell script, and returns the cluster's directory once it runs.
+fn start(script: &str) -> (Process, String) {
+    let script = script.replace("READY", r#"echo "$CLOUDHSM_CLUSTER_DIR""#);
+    let mut exec = Process::start(&mut hsmd(&["exec", "--nodes", "1", "--", "sh", "-c", &script]));
+    let directory = exec.wait_for("\n");
+    (exec, directory)
+}
+
+#[test]
+fn a_signal_ends_the_program_and_the_cluster_is_deleted() {
+    for (signal, code) in [("-TERM", 143), ("-HUP", 129), ("-USR1", 138)] {
+        let (mut exec, directory) = start("READY; exec sleep 600");
+        assert!(Path::new(&directory).exists());
+        exec.signal(signal);
+        exec.wait().with_code(code);
+        assert!(!Path::new(&directory).exists(), "{signal}");
+    }
+}
+
+#[test]
+fn a_program_that_handles_a_signal_keeps_its_cluster_and_chooses_its_exit_code() {
+    let cli = env!("CARGO_BIN_EXE_cloudhsm-cli");
+    let (mut exec, _) =
+        start(&format!("trap '{cli} user list; exit 7' TERM; READY; while :; do sleep 0.1; done"));
+    exec.signal("-TERM");
+    assert!(exec.wait().with_code(7).stdout.contains(r#""username": "app""#));
+}
+
+#[test]
+fn a_program_that_is_killed_is_reported_as_a_shell_does() {
+    start("READY; kill -KILL $$").0.end().with_code(137);
+}
+
+#[test]
+fn a_signal_during_the_set_up_keeps_the_program_from_starting() {
+    let home = tempfile::tempdir().unwrap();
+    let (setup, fifo) = (home.path().join("setup"), home.path().join("password"));
+    run(Command::new("mkfifo").arg(&fifo), "").with_code(0);
+    fs::write(&setup, format!("createUser CU app -file {}\n", text(&fifo))).unwrap();
+    let mut exec = Process::start(&mut hsmd(&["exec", "--setup", text(&setup), "--", "echo", "started"]));
+    let catches_sigusr1 = || {
+        let status = fs::read_to_string(format!("/proc/{}/status", exec.id())).unwrap();
+        let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:")).unwrap();
+        u64::from_str_radix(caught.trim(), 16).unwrap() & 1 << 9 != 0
+    };
+    wait_until(catches_sigusr1);
+    exec.signal("-USR1");
+    // Enough for whoever reads it, and open until the end.
+    let mut passwords = fs::OpenOptions::new().read(true).write(true).open(&fifo).unwrap();
+    std::io::Write::write_all(&mut passwords, "password1\n".repeat(4).as_bytes()).unwrap();
+    assert_eq!(exec.wait().with_code(138).stdout, "");
+}
+
+#[test]
+fn an_ignored_signal_stays_ignored() {
+    let mut nohup = Command::new("nohup");
+    nohup.args([
+        env!("CARGO_BIN_EXE_hsmd"),
+        "exec",
+        "--nodes",
+        "1",
+        "sh",
+        "-c",
+        "kill -HUP $$ $PPID; echo alive",
+    ]);
+    assert_eq!(run(&mut nohup, "").with_code(0).stdout, "alive\n");
+}
+
+/// Types Ctrl-C at a terminal, and prints how often the program got SIGINT.
+const CTRL_C: &str = r#"
+import os, pty, signal, sys
+count = """
+import signal
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
+print("ready", flush=True)
+signal.sigwait([signal.SIGINT])
+print("twice" if signal.sigtimedwait([signal.SIGINT], 1) else "once")
+"""
+pid, terminal = pty.fork()
+if pid == 0:
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    os.execv(sys.argv[1], [sys.argv[1], "exec", "--nodes", "1", sys.executable, "-c", count])
+lines = os.fdopen(terminal, "rb", buffering=0)
+lines.readline()
+# hsmd sees the signal only after the program has taken its own.
+os.kill(pid, signal.SIGSTOP)
+os.waitpid(pid, os.WUNTRACED)
+os.write(terminal, b"\x03")
+signal.sigtimedwait([], 0.3)
+os.kill(pid, signal.SIGCONT)
+print(lines.readline().decode().strip("^C\r\n"), os.waitpid(pid, 0)[1])
+"#;
+
+#[test]
+fn ctrl_c_reaches_the_program_once() {
+    needs!("python");
+    let ended = run(Command::new("python3").args(["-c", CTRL_C, env!("CARGO_BIN_EXE_hsmd")]), "");
+    assert_eq!(ended.with_code(0).stdout, "once 0\n");
+}
+
+#[test]
+fn the_hsms_add_nothing_to_the_output_unless_asked() {
+    let exec = || hsmd(&["exec", "--", env!("CARGO_BIN_EXE_hsmd"), "fault", "server 1 is down"]);
+    assert_eq!(run(&mut exec(), "").with_code(0).stderr, "");
+    assert!(run(exec().env("RUST_LOG", "info"), "").with_code(0).stderr.contains(" INFO "));
+}
