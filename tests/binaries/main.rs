@@ -52,6 +52,7 @@ mod metrics;
 mod notify;
 mod officers;
 mod output_files;
+mod readers;
 mod refused_keys;
 mod replication;
 mod saved_text;

@@ -30,7 +30,7 @@ fn a_file_stops_at_its_first_failure_and_says_where_it_was() {
     assert_eq!(piped.stderr, "stdin:2: unknown command\n");
     for (arguments, why) in [
         (&["-f", "/none"][..], "/none: No such file or directory"),
-        (&["-f", "/"], "/: is a directory"),
+        (&["-f", "/"], "/: Is a directory"),
         (&["-f", "/none", "-c", "listUsers"], "cannot be used with"),
     ] {
         let wrong = play(&cluster, arguments, "").with_code(2);

@@ -30,6 +30,17 @@ fn the_line_editor_and_files_are_used_in_one_place() {
     }
 }
 
+/// The readers of the crate `files` have a size limit.
+#[test]
+fn no_file_is_read_whatever_its_size() {
+    for (path, text) in ["src", "crates"].into_iter().flat_map(sources) {
+        let is_test = path.iter().any(|part| part == "tests" || part == "tests.rs");
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        let reads = code.contains("fs::read(") || code.contains("fs::read_to_string(");
+        assert!(is_test || !reads, "{}: use files::read or files::read_text", path.display());
+    }
+}
+
 /// Clippy forbids `println!` and the like.
 #[test]
 fn only_consoles_and_programs_write_to_standard_streams() {

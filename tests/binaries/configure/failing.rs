@@ -50,7 +50,7 @@ fn what_is_no_configuration_is_not_changed() {
         (".cmu", "{\"servers\": [{\"hostname\": \"a\"}],,}", "line 1 column 33"),
         (".cmu", "{\"servers\": [{\"hostname\": \"a\"}]} /*", "trailing characters"),
         (".client", "[]", "invalid"),
-        (".client", "\u{0}", "expected value"),
+        (".client", "\u{0}", "line 1: has NUL characters"),
     ] {
         let files = Files::new();
         fs::write(files.path(name), content).unwrap();
