@@ -14,11 +14,10 @@ use client::{Coverage, Settings};
 use cloudhsm::arguments::arguments;
 use cloudhsm::cli::{Command, Failure, Session, language};
 use cloudhsm::console::{self, Console};
-use cloudhsm::dev::{Dev, Faults};
 use cloudhsm::generate::{Artifact, ManualSection, generate};
 use cloudhsm::outcome::Outcome;
 use cloudhsm::shell::{self, OnError, Operator, Tool};
-use cloudhsm::testbed::Piped;
+use cloudhsm::testbed::{ClusterPlan, Piped, Preparation, SessionOptions, Site, Testbed};
 use cloudhsm::translate::proof::SCRATCH;
 use files::config::Pkcs11Config;
 use protocol::Secret;
@@ -51,6 +50,9 @@ struct Arguments {
 
     #[command(flatten)]
     kind: cloudhsm::dev::TypeArguments,
+
+    #[command(flatten)]
+    preparation: Preparation,
 
     /// The cluster, if several are configured
     #[arg(long, value_name = "CLUSTER_ID", global = true)]
@@ -130,27 +132,35 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
     let is_interactive = matches!(arguments.mode, Some(Mode::Interactive));
     // Before the connections, which take time: what is typed until now is echoed twice.
     let mut console = open(is_interactive, &interrupt).map_err(wrong)?;
-    let (members, dev) = members(&arguments)?;
-    let piped = Piped::attach(console.as_mut(), Tool::Cli, dev, Faults::None);
+    let (configured, testbed) = clusters(&arguments)?;
+    let operator = if console::is_at_terminal() { Operator::Person } else { Operator::Script };
+    let piped = Piped::attach(console.as_mut(), Tool::Cli, testbed, operator.into());
     let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(wrong)?);
-    let usual = arguments.cluster_id.clone();
-    let mut session = Session::with_settings(console.as_mut(), members, usual, interrupt.clone(), runtime)
-        .map_err(wrong)?;
-    if arguments.allow_unreachable {
-        session.coverage = Coverage::Reachable;
-    }
-    let code = match arguments.mode {
-        Some(Mode::Single(command)) => single(&mut session, *command),
-        Some(Mode::Interactive) | None => {
-            let operator = if console::is_at_terminal() { Operator::Person } else { Operator::Script };
-            shell::run(&mut session, OnError::Continue).report(PROGRAM, operator)
+    let mut mode = arguments.mode;
+    let code = piped.run(console.as_mut(), SessionOptions::default(), |console, testbed, site| {
+        let (clusters, usual) = match testbed.clone_size() {
+            Some(_) => (testbed.clusters(), Some(site.unwrap_or(Site::Original).id().to_owned())),
+            None => (configured.clone(), None),
+        };
+        let usual = arguments.cluster_id.clone().filter(|_| site != Some(Site::Clone)).or(usual);
+        let mut session =
+            Session::with_settings(console, clusters, usual, interrupt.clone(), Rc::clone(&runtime))
+                .map_err(|error| error.to_string())?;
+        if arguments.allow_unreachable {
+            session.coverage = Coverage::Reachable;
         }
-    };
-    piped.stop(|| interrupt.is_raised()).map_err(wrong)?;
+        Ok(match mode.take() {
+            Some(Mode::Single(command)) => single(&mut session, *command),
+            Some(Mode::Interactive) | None => {
+                shell::run(&mut session, OnError::Continue).report(PROGRAM, operator)
+            }
+        })
+    });
+    piped.stop(|| interrupt.is_raised());
     if let Some(signal) = console.ended_by() {
         console::end_by(signal);
     }
-    Ok(code)
+    code.map_err(wrong)
 }
 
 fn open(is_interactive: bool, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
@@ -163,24 +173,26 @@ fn open(is_interactive: bool, interrupt: &Interrupt) -> io::Result<Box<dyn Conso
 }
 
 /// The configured clusters, or a development cluster.
-fn members(arguments: &Arguments) -> Result<(Vec<Cluster>, Option<Dev>), ExitError> {
+fn clusters(arguments: &Arguments) -> Result<(Vec<Cluster>, Testbed), ExitError> {
     if arguments.dev.is_some() || arguments.dev_dir.is_some() {
         console::start_log();
-        let dev = Dev::start_as(arguments.kind, arguments.dev, arguments.dev_dir.as_deref(), Faults::None)
-            .map_err(wrong)?;
-        let dials = dev.dials.clone();
-        return Ok((vec![(None, Settings::of_all(dials))], Some(dev)));
+        let plan = ClusterPlan::development(arguments.dev, arguments.kind, arguments.dev_dir.as_deref());
+        let testbed = Testbed::start(plan, &arguments.preparation).map_err(wrong)?;
+        let dials = testbed.dials(Tool::Cli, None).map_err(wrong)?;
+        return Ok((vec![(None, Settings::of_all(dials))], testbed));
     }
+    arguments.preparation.must_be_empty().map_err(wrong)?;
     let named = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
-    let path = arguments.config.clone().or(named);
-    let config = Pkcs11Config::load(path.as_deref().unwrap_or(Path::new(DEFAULT_CONFIG)))
-        .map_err(|error| wrong(cloudhsm::configure::no_config(&error)))?;
+    let path = arguments.config.clone().or(named).unwrap_or_else(|| DEFAULT_CONFIG.into());
+    let config = Pkcs11Config::load(&path).map_err(|error| wrong(cloudhsm::configure::no_config(&error)))?;
     console::start_log_as(&config.logging);
     console::warn(PROGRAM, config.warnings());
     let member = |cluster: &files::config::Pkcs11Cluster| {
         Ok((cluster.id().map(str::to_owned), Settings::of(cluster).map_err(wrong)?))
     };
-    Ok((config.clusters().map(member).collect::<Result<_, ExitError>>()?, None))
+    let clusters: Vec<Cluster> = config.clusters().map(member).collect::<Result<_, ExitError>>()?;
+    let dials = clusters.first().map(|(_, settings)| settings.seeds.clone()).unwrap_or_default();
+    Ok((clusters, Testbed::configured(&path, dials)))
 }
 
 /// Runs one command, after the login that it needs.

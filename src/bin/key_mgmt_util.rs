@@ -4,6 +4,7 @@ use std::alloc::System;
 use std::env;
 use std::fmt::Display;
 use std::io;
+use std::mem;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::rc::Rc;
@@ -16,16 +17,14 @@ use cloudhsm::command::Known;
 use cloudhsm::command_log::CommandLog;
 use cloudhsm::configure::advice;
 use cloudhsm::console::{self, Language, Lines, Output};
-use cloudhsm::dev::{Dev, Faults};
 use cloudhsm::generate::{Artifact, ManualSection, generate};
 use cloudhsm::kmu::{Build, COMMANDS, Session, Single, list_commands, start_up};
 use cloudhsm::outcome::Outcome;
 use cloudhsm::plural::counted;
 use cloudhsm::shell::{self, OnError, Operator, Prompt, Tool, for_command_line};
-use cloudhsm::testbed::Piped;
+use cloudhsm::testbed::{ClusterPlan, Driver, Piped, Preparation, SessionOptions, Testbed};
 use files::config::{Config, KeyConfig};
 use files::without_number;
-use hsmd::faults::Direction;
 use tokio::runtime::{Builder, Runtime};
 use wire::Limits;
 use zeroizing_alloc::ZeroAlloc;
@@ -54,9 +53,8 @@ struct Arguments {
     #[command(flatten)]
     kind: cloudhsm::dev::TypeArguments,
 
-    /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
-    #[arg(long = "fault", value_name = "FAULT")]
-    faults: Vec<Direction>,
+    #[command(flatten)]
+    preparation: Preparation,
 
     /// Do not save the command history
     #[arg(long)]
@@ -179,29 +177,33 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     let console = console::open_for(work.lines()?, Output::Text, language(), &interrupt, history.as_deref());
     let mut console = console.map_err(wrong)?;
     let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(wrong)?);
-    let is_script =
-        matches!(work, Work::File(_)) || (matches!(work, Work::Session) && !console::is_at_terminal());
-    let faults = Faults::of_session(&arguments.faults, arguments.dev_dir.as_deref(), is_script);
-    let log = CommandLog::open(PROGRAM, config).map_err(wrong)?;
-    let target = open(arguments, config, faults, &runtime)?;
-    let piped = Piped::attach(console.as_mut(), Tool::Keys, target.dev, faults);
-    let cluster = Cluster::new(target.dials, Limits::default(), interrupt.clone());
-    let mut session = Session::new(console.as_mut(), cluster, target.minimum_nodes, interrupt, runtime);
-    session.build = build;
-    session.log = log;
-    let code = if start_up(&mut session) {
-        if let Some((path, config)) = &target.listed {
+    let is_typed = matches!(work, Work::Session) && console::is_at_terminal();
+    let mut log = CommandLog::open(PROGRAM, config).map_err(wrong)?;
+    let Target { testbed, minimum_nodes, listed } = open(arguments, config, &runtime)?;
+    let driver = if is_typed { Driver::Person } else { Driver::Script };
+    let piped = Piped::attach(console.as_mut(), Tool::Keys, testbed, driver);
+    let code = piped.run(console.as_mut(), SessionOptions::default(), |console, testbed, site| {
+        let dials = testbed.dials(Tool::Keys, site).map_err(|error| error.to_string())?;
+        let cluster = Cluster::new(dials, Limits::default(), interrupt.clone());
+        let mut session =
+            Session::new(console, cluster, minimum_nodes, interrupt.clone(), Rc::clone(&runtime));
+        session.build = build;
+        if !start_up(&mut session) {
+            return Ok(NOT_STARTED);
+        }
+        if let Some((path, config)) = &listed {
             warn(&mut session, config, path);
         }
-        run_commands(&mut session, work)
-    } else {
-        NOT_STARTED
-    };
-    piped.stop(|| session.interrupt.is_raised()).map_err(wrong)?;
-    if let Some(signal) = session.console.ended_by() {
+        session.log = mem::take(&mut log);
+        let code = run_commands(&mut session, &work);
+        log = mem::take(&mut session.log);
+        Ok(code)
+    });
+    piped.stop(|| interrupt.is_raised());
+    if let Some(signal) = console.ended_by() {
         console::end_by(signal);
     }
-    Ok(code)
+    code.map_err(wrong)
 }
 
 /// The console's knowledge of this tool's lines.
@@ -249,8 +251,8 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Work), ExitError>
     if config.is_some() && (arguments.dev.is_some() || arguments.dev_dir.is_some()) {
         return Err(wrong("either a configuration file or a development cluster, not both"));
     }
-    if !(arguments.faults.is_empty() || arguments.dev.is_some() || arguments.dev_dir.is_some()) {
-        return Err(wrong("--fault is for a development cluster: use --dev or --dev-dir"));
+    if arguments.dev.is_none() && arguments.dev_dir.is_none() {
+        arguments.preparation.must_be_empty().map_err(wrong)?;
     }
     match rest {
         [] => Ok((config, Work::Session)),
@@ -283,21 +285,15 @@ fn read_build() -> Result<Build, ExitError> {
 
 /// The HSMs, and how many of them have to hold a new token key.
 struct Target {
-    dials: Vec<Dial>,
+    testbed: Testbed,
     minimum_nodes: usize,
     /// The configuration that lists the HSMs, with its path; `None` if a member of the cluster listed them.
     listed: Option<(PathBuf, Config)>,
-    dev: Option<Dev>,
 }
 
-fn open(
-    arguments: &Arguments,
-    config: Option<&Path>,
-    faults: Faults,
-    runtime: &Runtime,
-) -> Result<Target, ExitError> {
+fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Result<Target, ExitError> {
     if arguments.dev.is_some() || arguments.dev_dir.is_some() {
-        return open_dev(arguments, faults);
+        return open_dev(arguments);
     }
     let path = config.unwrap_or(Path::new(DEFAULT_CONFIG));
     let no_config = |error| {
@@ -305,7 +301,7 @@ fn open(
     };
     let config = KeyConfig::load(path).map_err(no_config)?;
     console::warn(PROGRAM, config.warnings());
-    let dials = match &config {
+    let dials: Vec<Dial> = match &config {
         KeyConfig::Client(client) => {
             let members = runtime.block_on(members(client, Limits::default()));
             members.map_err(|error| (NOT_STARTED, error.to_string()))?
@@ -319,26 +315,27 @@ fn open(
         KeyConfig::Client(_) => None,
         KeyConfig::Console(config) => Some((path.to_owned(), config)),
     };
-    Ok(Target { dials, minimum_nodes, listed, dev: None })
+    Ok(Target { testbed: Testbed::configured(path, dials), minimum_nodes, listed })
 }
 
-fn open_dev(arguments: &Arguments, faults: Faults) -> Result<Target, ExitError> {
-    let folder = arguments.dev_dir.as_deref();
-    let dev = Dev::start_as(arguments.kind, arguments.dev.flatten(), folder, faults).map_err(wrong)?;
-    if !dev.is_joined() {
-        advise(dev.dials.len(), folder);
+fn open_dev(arguments: &Arguments) -> Result<Target, ExitError> {
+    let directory = arguments.dev_dir.as_deref();
+    let plan = ClusterPlan::development(arguments.dev.flatten(), arguments.kind, directory);
+    let testbed = Testbed::start(plan, &arguments.preparation).map_err(wrong)?;
+    if let Some(dev) = testbed.dev().filter(|dev| !dev.is_joined()) {
+        let users = match directory {
+            _ if testbed.pin().is_some() => "the set-up has created its users".to_owned(),
+            Some(directory) => {
+                format!("cloudhsm_mgmt_util --dev --dev-dir {} creates its users", directory.display())
+            }
+            None => "it has no CU; --setup FILE creates users, or keep it with --dev-dir".to_owned(),
+        };
+        console::report(&format!(
+            "Development cluster: {} in this program; {users}.",
+            counted(dev.dials.len(), "HSM")
+        ));
     }
-    dev.direct_all(&arguments.faults, console::report).map_err(wrong)?;
-    Ok(Target { dials: dev.dials.clone(), minimum_nodes: 1, listed: None, dev: Some(dev) })
-}
-
-/// Prints where users come from.
-fn advise(nodes: usize, folder: Option<&Path>) {
-    let users = match folder {
-        Some(folder) => format!("cloudhsm_mgmt_util --dev --dev-dir {} creates its users", folder.display()),
-        None => "it has no CU; keep it with --dev-dir, and cloudhsm_mgmt_util can create users".to_owned(),
-    };
-    console::report(&format!("Development cluster: {} in this program; {users}.", counted(nodes, "HSM")));
+    Ok(Target { testbed, minimum_nodes: 1, listed: None })
 }
 
 /// Reports HSMs that the configuration lacks: new keys would not reach them.
@@ -348,9 +345,9 @@ fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
     }
 }
 
-fn run_commands(session: &mut Session<'_>, work: Work) -> u8 {
+fn run_commands(session: &mut Session<'_>, work: &Work) -> u8 {
     let operator = match work {
-        Work::Single(single) => return run_single(session, single),
+        Work::Single(single) => return run_single(session, single.clone()),
         Work::File(_) => Operator::Script,
         Work::Session => {
             list_commands(session);

@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 
 use super::script::Script;
-use super::{Console, Input, OnComment};
+use super::{Console, Input, IsAnswer, OnComment, Redact};
 use crate::foreign::printed;
 use protocol::Secret;
 
@@ -58,6 +58,10 @@ impl<R: Read, Q: Write, W: Write> Console for Aside<R, Q, W> {
 
     fn on_comment(&mut self, listener: OnComment) {
         self.script.on_comment(listener);
+    }
+
+    fn resume(&mut self, redact: Redact, is_answer: IsAnswer) {
+        self.script.resume(redact, is_answer);
     }
 
     fn commence(&mut self) {

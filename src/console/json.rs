@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 
 use super::script::Script;
-use super::{Console, Input, OnComment};
+use super::{Console, Input, IsAnswer, OnComment, Redact};
 use crate::foreign::escaped;
 use protocol::Secret;
 
@@ -63,6 +63,10 @@ impl<R: Read, W: Write> Console for JsonConsole<R, W> {
 
     fn on_comment(&mut self, listener: OnComment) {
         self.script.on_comment(listener);
+    }
+
+    fn resume(&mut self, redact: Redact, is_answer: IsAnswer) {
+        self.script.resume(redact, is_answer);
     }
 
     fn commence(&mut self) {

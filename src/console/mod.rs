@@ -103,8 +103,11 @@ pub trait Console {
         false
     }
 
-    /// Hands each `#!` comment of a script to `listener` from now on, just before the line after it takes effect.
+    /// Hands each `#!` comment to `listener` from now on, just before the line after it takes effect.
     fn on_comment(&mut self, _listener: OnComment) {}
+
+    /// Reads on after the listener has ended a session. A script's lines may be another tool's from now on.
+    fn resume(&mut self, _redact: Redact, _is_answer: IsAnswer) {}
 
     /// Called before a command runs. Until the next line is read, a signal lets the command end and print what it has
     /// done, and ends the program then. The command's questions get no more answers.

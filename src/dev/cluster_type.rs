@@ -1,5 +1,8 @@
 //! `--hsm-type` and `--mode`, for every program that creates a cluster.
 
+use std::fmt;
+
+use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
 
 use protocol::ClusterType;
@@ -45,6 +48,24 @@ enum Mode {
 pub struct NoSuchMode;
 
 impl TypeArguments {
+    /// Reads the words of a `#! cluster` directive: none, a type, or a type and a mode.
+    pub(crate) fn parse(words: &[&str]) -> Option<Self> {
+        let (hsm_type, mode) = match words {
+            [] => return Some(Self::default()),
+            ["hsm1.medium"] => (HsmType::Hsm1, None),
+            [hsm_type, mode] => {
+                (HsmType::from_str(hsm_type, false).ok()?, Some(Mode::from_str(mode, true).ok()?))
+            }
+            _ => return None,
+        };
+        Some(Self { hsm_type: Some(hsm_type), cluster_mode: mode })
+    }
+
+    /// Returns these arguments if they choose a type, and otherwise the others.
+    pub(crate) fn or(self, others: Self) -> Self {
+        if self.hsm_type.is_some() { self } else { others }
+    }
+
     /// The chosen type, if there is one.
     ///
     /// # Errors
@@ -58,5 +79,28 @@ impl TypeArguments {
             (HsmType::Hsm2m, Mode::Fips) => Ok(Some(ClusterType::Hsm2mFips)),
             (HsmType::Hsm2m, Mode::NonFips) => Ok(Some(ClusterType::Hsm2mNonFips)),
         }
+    }
+}
+
+impl From<ClusterType> for TypeArguments {
+    fn from(cluster_type: ClusterType) -> Self {
+        let (hsm_type, cluster_mode) = match cluster_type {
+            ClusterType::Hsm1 => (Some(HsmType::Hsm1), None),
+            ClusterType::Hsm2mFips => (Some(HsmType::Hsm2m), Some(Mode::Fips)),
+            ClusterType::Hsm2mNonFips => (Some(HsmType::Hsm2m), Some(Mode::NonFips)),
+            _ => (None, None),
+        };
+        Self { hsm_type, cluster_mode }
+    }
+}
+
+/// The words of a `#! cluster` directive.
+impl fmt::Display for TypeArguments {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let values = [
+            self.hsm_type.and_then(|hsm_type| hsm_type.to_possible_value()),
+            self.cluster_mode.and_then(|mode| mode.to_possible_value()),
+        ];
+        f.write_str(&values.iter().flatten().map(PossibleValue::get_name).collect::<Vec<_>>().join(" "))
     }
 }

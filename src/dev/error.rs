@@ -7,9 +7,9 @@ use super::NoSuchMode;
 use crate::plural::counted;
 use files::config::ConfigError;
 use files::without_number;
-use hsmd::faults::StartError;
 use hsmd::provisioning::backup::BackupError;
 use hsmd::provisioning::init::InitError;
+use hsmd::serving::run::RunError;
 use hsmd::storage::folder::FolderError;
 use protocol::ClusterType;
 use wire::anchor::AnchorError;
@@ -26,7 +26,7 @@ pub enum DevError {
     Folder(#[from] FolderError),
     /// The HSM in this folder does not start.
     #[error("{folder}: {1}", folder = .0.display())]
-    Run(PathBuf, StartError),
+    Run(PathBuf, RunError),
     /// The configuration in the folder cannot be used.
     #[error(transparent)]
     Config(#[from] ConfigError),

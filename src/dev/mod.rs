@@ -12,6 +12,7 @@ mod throwaway;
 
 pub use cluster_type::{NoSuchMode, TypeArguments};
 pub use error::DevError;
+pub(crate) use throwaway::temporary_directory;
 
 use std::fs::{self, File};
 use std::io;
@@ -24,7 +25,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use client::cluster::{Dial, Opened, Owner};
 use files::config::{Config, ServerConfig};
-use hsmd::faults::{self, DirectError, Directed, Direction, StartError};
+use hsmd::faults::{self, DirectError, Direction, Injector};
 use hsmd::provisioning::init::{self, InitError, Names, NewCluster};
 use hsmd::provisioning::pki::Vouching;
 use hsmd::serving::run::Running;
@@ -51,15 +52,13 @@ enum Role {
     /// This program; those of a kept cluster for others, too, which find them by its folder.
     Runs(Hsms, Option<PathBuf>),
     /// Another program, which waits until this one drops the file.
-    Borrows(#[expect(dead_code, reason = "it holds a lock")] File),
+    Borrows(#[expect(dead_code, reason = "it holds a lock")] File, Vec<Injector>),
 }
 
 /// HSMs with threads of their own: they answer other programs while this one waits at its prompt.
 struct Hsms {
     threads: Runtime,
     running: Vec<Running>,
-    /// In front of the HSMs, if they fail on purpose.
-    directed: Vec<Directed>,
 }
 
 impl Hsms {
@@ -69,26 +68,11 @@ impl Hsms {
     }
 }
 
-impl Faults {
-    /// For those of a command line.
-    #[must_use]
-    pub fn of(directions: &[Direction]) -> Self {
-        if directions.is_empty() { Self::None } else { Self::OnPurpose }
-    }
-
-    /// As [`of`](Self::of). A script on a cluster that is not kept may also bring directives.
-    #[must_use]
-    pub fn of_session(directions: &[Direction], folder: Option<&Path>, is_script: bool) -> Self {
-        if is_script && folder.is_none() { Self::OnPurpose } else { Self::of(directions) }
-    }
-}
-
-/// Whether the HSMs fail on purpose.
+/// Has no effect: every development cluster obeys faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "see above")]
 pub enum Faults {
-    /// They do not.
     None,
-    /// They do what [`Dev::direct`] tells them.
     OnPurpose,
 }
 
@@ -107,45 +91,31 @@ impl Dev {
     /// # Errors
     ///
     /// If it cannot be made, started or joined.
-    pub fn start(nodes: Option<u32>, folder: Option<&Path>, faults: Faults) -> Result<Self, DevError> {
-        Self::start_as(TypeArguments::default(), nodes, folder, faults)
+    pub fn start(nodes: Option<u32>, folder: Option<&Path>, _: Faults) -> Result<Self, DevError> {
+        let kind = TypeArguments::default();
+        if let Some(folder) = folder {
+            return Self::start_kept(kind, nodes, folder);
+        }
+        // Removed at once: the HSMs have their files open, and nothing stays however this program ends.
+        Self::start_throwaway(kind, nodes, &temporary_directory()?.path().join("cluster"))
     }
 
-    /// As [`start`](Self::start), with an HSM type and a mode.
-    ///
-    /// # Errors
-    ///
-    /// As there, and if the folder holds a cluster of a different type.
-    pub fn start_as(
+    /// Starts or joins the cluster in a directory, which must be of this type if it exists.
+    pub(crate) fn start_kept(
         kind: TypeArguments,
         nodes: Option<u32>,
-        folder: Option<&Path>,
-        faults: Faults,
+        directory: &Path,
     ) -> Result<Self, DevError> {
         let wanted = kind.chosen()?;
-        if let Some(folder) = folder {
-            let dev = Self::share(folder, nodes, wanted, faults)?;
-            let found = dev.cluster_type;
-            let Some(wanted) = wanted.filter(|wanted| *wanted != found) else { return Ok(dev) };
-            dev.stop();
-            return Err(DevError::OtherType { folder: folder.to_owned(), found, wanted });
-        }
-        let temporary =
-            tempfile::Builder::new().prefix("cloudhsm-dev-").tempdir().map_err(DevError::Temporary)?;
-        let folder = temporary.path().join("cluster");
-        // The hashes are gone with this program, and so is every reason to make them slow.
-        init_if_absent(&folder, nodes, wanted, HashCost::LEAST)?;
-        // Removed at once: the HSMs have their files open, and nothing stays however this program ends.
-        Self::run(&folder, nodes, faults, &[]).inspect(|_| drop(temporary))
+        let dev = Self::share(directory, nodes, wanted)?;
+        let found = dev.cluster_type;
+        let Some(wanted) = wanted.filter(|wanted| *wanted != found) else { return Ok(dev) };
+        dev.stop();
+        Err(DevError::OtherType { folder: directory.to_owned(), found, wanted })
     }
 
     /// Joins the program that runs the HSMs of a folder, or runs them for others to join.
-    fn share(
-        folder: &Path,
-        nodes: Option<u32>,
-        cluster_type: Option<ClusterType>,
-        faults: Faults,
-    ) -> Result<Self, DevError> {
+    fn share(folder: &Path, nodes: Option<u32>, cluster_type: Option<ClusterType>) -> Result<Self, DevError> {
         match init_if_absent(folder, nodes, cluster_type, HashCost::default()) {
             // Another program has made it just now.
             Err(_) if !is_absent_or_empty(folder) => {}
@@ -161,9 +131,8 @@ impl Dev {
             sharing::make_private(&hsm).map_err(failed)?;
         }
         // On the same sockets as before, if they are free: programs that used the HSMs of a killed one find them again.
-        let mut dev = Self::run(folder, nodes, faults, &sockets)?;
-        let sockets: Vec<_> = dev.dials.iter().filter_map(socket).collect();
-        sharing::write_sockets(folder, &sockets).map_err(failed)?;
+        let mut dev = Self::run(folder, nodes, &sockets)?;
+        dev.announce(folder)?;
         if let Role::Runs(_, shared) = &mut dev.role {
             *shared = Some(folder.to_owned());
         }
@@ -184,37 +153,40 @@ impl Dev {
         let Some(cluster_type) = runtime.block_on(type_of_any(&dials)) else { return Ok(None) };
         must_have(folder, nodes, dials.len())?;
         let borrowed = sharing::borrow(folder);
-        let role = Role::Borrows(borrowed.map_err(|error| DevError::Sharing(folder.to_owned(), error))?);
+        let borrowed = borrowed.map_err(|error| DevError::Sharing(folder.to_owned(), error))?;
+        let role = Role::Borrows(borrowed, Injector::all_in(folder)?);
         Ok(Some(Self { config, dials, cluster_type, role }))
     }
 
     /// Whether another program runs the HSMs.
     #[must_use]
     pub fn is_joined(&self) -> bool {
-        matches!(self.role, Role::Borrows(_))
+        matches!(self.role, Role::Borrows(..))
     }
 
-    /// Injects the faults and reports each one.
+    /// Returns the HSM type and mode.
+    #[must_use]
+    pub fn cluster_type(&self) -> ClusterType {
+        self.cluster_type
+    }
+
+    /// Injects a fault.
     ///
     /// # Errors
     ///
-    /// Which of them cannot happen, and why.
-    pub fn direct_all(&self, faults: &[Direction], report: impl Fn(&str)) -> Result<(), String> {
-        for fault in faults {
-            self.direct(fault).map_err(|error| format!("--fault {fault}: {error}"))?;
-            report(&format!("FAULT ON PURPOSE: {fault}"));
-        }
-        Ok(())
-    }
-
-    /// Has a fault happen.
-    ///
-    /// # Errors
-    ///
-    /// If there is no such server, or it cannot do it.
+    /// If there is no such server, or it cannot have the fault.
     pub fn direct(&self, direction: &Direction) -> Result<(), DirectError> {
-        let Role::Runs(hsms, _) = &self.role else { return Err(DirectError::Elsewhere) };
-        hsms.block_on(faults::obey(&hsms.directed, direction)).unwrap_or(Err(DirectError::Elsewhere))
+        faults::inject(&self.injectors(), direction, None).map(drop)
+    }
+
+    /// Returns one injector for each HSM.
+    pub(crate) fn injectors(&self) -> Vec<Injector> {
+        match &self.role {
+            Role::Runs(Hsms { threads, running }, _) => {
+                running.iter().map(|hsm| Injector::of(hsm, threads.handle())).collect()
+            }
+            Role::Borrows(_, injectors) => injectors.clone(),
+        }
     }
 
     /// As [`stop`](Self::stop), but not before the other programs that use the HSMs have ended: `report` tells whoever
@@ -244,8 +216,7 @@ impl Dev {
 
     /// Stops all HSMs that this program runs. Every acknowledged change is stored.
     pub fn stop(self) {
-        let Role::Runs(Hsms { threads, running, directed }, folder) = self.role else { return };
-        drop(directed);
+        let Role::Runs(Hsms { threads, running }, folder) = self.role else { return };
         threads.block_on(async {
             for hsm in running {
                 hsm.stop().await;
@@ -258,37 +229,27 @@ impl Dev {
     }
 
     /// Runs the HSMs of a folder, on these sockets as far as they are free.
-    fn run(
-        folder: &Path,
-        nodes: Option<u32>,
-        faults: Faults,
-        sockets: &[SocketAddr],
-    ) -> Result<Self, DevError> {
+    fn run(folder: &Path, nodes: Option<u32>, sockets: &[SocketAddr]) -> Result<Self, DevError> {
         let hsms = folder::hsm_folders(folder)?;
         must_have(folder, nodes, hsms.len())?;
         let config = Config::load(&folder.join(CONFIG))?;
         let threads = Runtime::new().map_err(DevError::Threads)?;
-        let (mut running, mut directed, mut dials) = (Vec::new(), Vec::new(), Vec::new());
+        let mut started = Hsms { threads, running: Vec::new() };
+        let mut dials = Vec::new();
         for (number, (hsm, server)) in hsms.iter().zip(config.servers()).enumerate() {
-            let listen = free(sockets.get(number));
-            let started = match faults {
-                Faults::None => {
-                    let started = threads.block_on(Running::start(hsm, Some(listen)));
-                    started.map(|running| (running, None)).map_err(StartError::from)
-                }
-                Faults::OnPurpose => {
-                    let started = threads.block_on(Directed::start(hsm, listen));
-                    started.map(|(running, directed)| (running, Some(directed)))
-                }
-            };
-            let (started, front) = started.map_err(|error| DevError::Run(hsm.clone(), error))?;
-            dials.push(dial(front.as_ref().map_or(started.address, |front| front.relay.address), server)?);
-            running.push(started);
-            directed.extend(front);
+            let running = started.block_on(Running::start(hsm, Some(free(sockets.get(number)))));
+            let running =
+                running.ok_or(DevError::NotRunning)?.map_err(|error| DevError::Run(hsm.clone(), error))?;
+            dials.push(dial(running.address, server)?);
+            started.running.push(running);
         }
-        let cluster_type =
-            running.iter().find_map(Running::engine).map(|hsm| hsm.cluster_type()).unwrap_or_default();
-        Ok(Self { config, dials, cluster_type, role: Role::Runs(Hsms { threads, running, directed }, None) })
+        let cluster_type = started
+            .running
+            .iter()
+            .find_map(Running::engine)
+            .map(|hsm| hsm.cluster_type())
+            .unwrap_or_default();
+        Ok(Self { config, dials, cluster_type, role: Role::Runs(started, None) })
     }
 }
 

@@ -4,7 +4,9 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::{Dev, DevError, Faults, Role, TypeArguments, init_if_absent, new_cluster, socket};
+use tempfile::TempDir;
+
+use super::{Dev, DevError, Role, TypeArguments, init_if_absent, new_cluster, sharing, socket};
 use hsm::Hsm;
 use hsmd::engine::Violations;
 use hsmd::provisioning::backup::Backup;
@@ -15,30 +17,39 @@ use protocol::device::Member;
 /// The HSMs of a clone are named 127.0.2.1, 127.0.2.2 and so on.
 const CLONE_NET: Ipv4Addr = Ipv4Addr::new(127, 0, 2, 0);
 
+/// Creates a directory for a throw-away cluster.
+pub(crate) fn temporary_directory() -> Result<TempDir, DevError> {
+    tempfile::Builder::new().prefix("cloudhsm-dev-").tempdir().map_err(DevError::Temporary)
+}
+
 impl Dev {
-    /// Starts a new cluster with cheap password hashes.
+    /// Starts a new cluster. Its password hashes are gone with this program, and so is every reason to make them slow.
     pub(crate) fn start_throwaway(
         kind: TypeArguments,
-        nodes: u32,
-        folder: &Path,
-        faults: Faults,
+        nodes: Option<u32>,
+        directory: &Path,
     ) -> Result<Self, DevError> {
-        init_if_absent(folder, Some(nodes), kind.chosen()?, HashCost::LEAST)?;
-        Self::start(Some(nodes), Some(folder), faults)
+        init_if_absent(directory, nodes, kind.chosen()?, HashCost::LEAST)?;
+        Self::run(directory, nodes, &[])
     }
 
-    /// Starts a clone of the first HSM of this cluster, whose directory is `original`.
-    pub(crate) fn start_clone(
-        &self,
-        original: &Path,
-        nodes: u32,
-        folder: &Path,
-        faults: Faults,
-    ) -> Result<Self, DevError> {
+    /// Starts a clone.
+    pub(crate) fn start_clone(backup: &Backup, nodes: u32, directory: &Path) -> Result<Self, DevError> {
+        clone_cluster(directory, &new_cluster(nodes, CLONE_NET, HashCost::LEAST), backup, None)?;
+        Self::run(directory, Some(nodes), &[])
+    }
+
+    /// Returns a backup of the first HSM of this cluster, whose directory is given.
+    pub(crate) fn backup(&self, directory: &Path) -> Result<Backup, DevError> {
         let hsm = self.snapshots().into_iter().next().ok_or(DevError::NotRunning)?;
-        let backup = Backup::with(&original.join("hsm0"), hsm)?;
-        clone_cluster(folder, &new_cluster(nodes, CLONE_NET, HashCost::LEAST), &backup, None)?;
-        Self::start(Some(nodes), Some(folder), faults)
+        Ok(Backup::with(&directory.join("hsm0"), hsm)?)
+    }
+
+    /// Lets programs join the cluster by its directory, as `--dev-dir` does.
+    pub(crate) fn announce(&self, directory: &Path) -> Result<(), DevError> {
+        let sockets: Vec<_> = self.dials.iter().filter_map(socket).collect();
+        sharing::write_sockets(directory, &sockets)
+            .map_err(|error| DevError::Sharing(directory.to_owned(), error))
     }
 
     /// Makes the HSMs list each other by their real sockets, replicate keys, and count the requests that AWS would reject.

@@ -6,6 +6,7 @@ use crate::outcome::Outcome;
 use protocol::Access;
 
 /// One command, and the login to run first, if one is given.
+#[derive(Clone)]
 pub struct Single {
     login: Option<Vec<String>>,
     command: Vec<String>,

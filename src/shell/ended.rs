@@ -39,6 +39,13 @@ pub mod code {
     pub const UNREACHED: u8 = 3;
     /// A command was done on some servers and not on others, or servers differ.
     pub const PARTIAL: u8 = 4;
+
+    /// Returns the exit code of two sessions together, in the order of [`Ended`](super::Ended).
+    #[must_use]
+    pub fn worse(one: u8, other: u8) -> u8 {
+        let rank = |code: &u8| (*code != 0, *code != UNREACHED, *code);
+        std::cmp::max_by_key(one, other, rank)
+    }
 }
 
 impl Ended {

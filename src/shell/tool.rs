@@ -70,6 +70,11 @@ impl Tool {
         }
     }
 
+    /// Returns a line of any tool, valid or not, without its passwords.
+    pub(crate) fn masked(line: &str) -> String {
+        Self::of(line).redact()(line)
+    }
+
     pub(crate) fn is_answer(self) -> IsAnswer {
         match self {
             Self::Console => cmu::is_answer,

@@ -1,11 +1,14 @@
-//! The lines of scripts and transcripts that begin with `#! `.
+//! The lines of scripts and transcripts that begin with `#!`.
 
-use super::Site;
+use super::{Site, TestbedError};
+use crate::dev::TypeArguments;
 use crate::shell::Tool;
 use hsmd::faults::Direction;
 
 /// An instruction for the testbed.
 pub(crate) enum Directive<'a> {
+    /// `cluster 2`, `cluster 3 hsm2m.medium NON_FIPS`
+    Cluster(u32, TypeArguments),
     /// `server 1 dies after 2`
     Fault(Direction),
     /// `setup createUser CU alice crypto123`
@@ -16,19 +19,48 @@ pub(crate) enum Directive<'a> {
     Tool(Tool, Option<Site>),
 }
 
-/// The text after `#! `. A line that names an interpreter has none.
+/// The first word of each directive, and the form of the whole.
+const FORMS: [(&str, &str); 6] = [
+    ("server", "server N FAULT; `hsmd fault --help` lists the faults"),
+    ("clock", "clock +N minutes, hours or days"),
+    ("setup", "setup COMMAND"),
+    ("cluster", "cluster N [hsm1.medium | hsm2m.medium FIPS | hsm2m.medium NON_FIPS]"),
+    ("clone", "clone N"),
+    ("tool", "tool cloudhsm_mgmt_util | key_mgmt_util | cloudhsm-cli [on original | on clone]"),
+];
+
+/// Returns the text after `#!`. A line that names an interpreter has none. Without a blank after the mark, the line is a
+/// comment unless it resembles a directive.
 pub(crate) fn directive(line: &str) -> Option<&str> {
-    line.trim_start().strip_prefix("#! ").filter(|text| !text.trim_start().starts_with('/'))
+    let text = line.trim_start().strip_prefix("#!")?;
+    let has_blank = text.starts_with(char::is_whitespace);
+    let text = text.trim();
+    (!text.is_empty() && !text.starts_with('/') && (has_blank || intended_form(text).is_some()))
+        .then_some(text)
+}
+
+/// Returns the form of the directive whose first word the text has, perhaps misspelt.
+fn intended_form(text: &str) -> Option<&'static str> {
+    let word = text.split_whitespace().next()?.to_ascii_lowercase();
+    let word = word.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    let is_near = |name: &str| word.len() <= name.len() + 1 && strsim::damerau_levenshtein(word, name) <= 1;
+    FORMS.into_iter().find(|(name, _)| is_near(name)).map(|(_, form)| form)
 }
 
 impl<'a> Directive<'a> {
     pub(crate) fn in_line(line: &'a str) -> Option<Self> {
-        Self::parse(directive(line)?)
+        Self::parse(directive(line)?).ok()
     }
 
-    pub(crate) fn parse(text: &'a str) -> Option<Self> {
+    pub(crate) fn parse(text: &'a str) -> Result<Self, TestbedError> {
+        let error = || intended_form(text).map_or(TestbedError::NoDirective, TestbedError::Malformed);
+        Self::parse_words(text).ok_or_else(error)
+    }
+
+    fn parse_words(text: &'a str) -> Option<Self> {
         Some(match text.split_whitespace().collect::<Vec<_>>().as_slice() {
             ["setup", _, ..] => Self::Setup(text.trim_start().strip_prefix("setup")?.trim()),
+            ["cluster", nodes, kind @ ..] => Self::Cluster(nodes.parse().ok()?, TypeArguments::parse(kind)?),
             ["clone", nodes] => Self::Clone(nodes.parse().ok()?),
             ["tool", name] => Self::Tool(Tool::named(name)?, None),
             ["tool", name, "on", "original"] => Self::Tool(Tool::named(name)?, Some(Site::Original)),
@@ -37,11 +69,20 @@ impl<'a> Directive<'a> {
         })
     }
 
-    /// A line with a directive, as it may be shown: a set-up has passwords.
+    /// Returns a line as it may be shown. A set-up has passwords, and so may a directive that is misspelt.
     pub(crate) fn redacted(line: &str) -> String {
-        match Directive::in_line(line) {
-            Some(Directive::Setup(command)) => format!("#! setup {}", Tool::of(command).redact()(command)),
-            _ => line.to_owned(),
+        let Some(text) = directive(line) else { return line.to_owned() };
+        match Directive::parse(text) {
+            Ok(Directive::Setup(command)) => format!("#! setup {}", Tool::masked(command)),
+            Ok(_) => line.to_owned(),
+            Err(_) => {
+                let mut words = text.split_whitespace().peekable();
+                let first = words.next();
+                let count = words.next_if(|word| word.parse::<u8>().is_ok());
+                let shown: Vec<&str> =
+                    first.into_iter().chain(count).chain(words.next().map(|_| "…")).collect();
+                format!("#! {}", shown.join(" "))
+            }
         }
     }
 }

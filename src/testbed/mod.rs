@@ -1,199 +1,164 @@
-//! The cluster under test: transcripts, translations and `hsmd exec` prepare it with a set-up, clone it, inject faults,
-//! and run sessions of all three tools on it.
+//! The cluster under test: the three tools, transcripts, translations and `hsmd exec` prepare it with a set-up, clone it,
+//! inject faults, and run sessions on it.
 
 mod directive;
+mod error;
+mod faults;
 mod piped;
 mod programs;
 mod session;
 mod setup;
+mod start;
 
 use std::cell::{Cell, OnceCell, RefCell};
-use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use tempfile::TempDir;
 
-use crate::dev::{Dev, DevError, Faults, TypeArguments};
+use crate::dev::{Dev, DevError, TypeArguments, temporary_directory};
+use crate::shell::Tool;
 use client::cluster::Dial;
 use hsm::Hsm;
 use hsmd::engine::Violations;
-use hsmd::faults::{DirectError, Direction};
+use hsmd::faults::{CLONE_DIRECTORY, Injector};
+use hsmd::provisioning::backup::Backup;
 
 pub(crate) use directive::{Directive, directive};
-pub use piped::Piped;
-pub use session::SessionOptions;
-pub(crate) use session::Site;
+pub use error::TestbedError;
+pub use piped::{Driver, Piped};
+pub use session::{SessionOptions, Site};
 pub use setup::Setup;
+pub use start::{ClusterPlan, Preparation, Storage};
 
 /// A cluster, and perhaps its clone.
 pub struct Testbed {
     dials: Vec<Dial>,
-    /// `None` for HSMs that run elsewhere.
+    /// `None` for the HSMs of a configuration.
     dev: Option<Dev>,
     clone: OnceCell<Dev>,
-    faults: Faults,
+    /// One for each server, the clone's last. Empty if the HSMs obey no directives.
+    injectors: RefCell<Vec<Injector>>,
+    injected: RefCell<Vec<faults::Injected>>,
+    /// The cluster's directory, if it has one.
+    directory: Option<PathBuf>,
+    /// The files that a clone needs of a cluster without a directory.
+    template: RefCell<Option<Backup>>,
     /// Present if other programs connect.
     violations: Option<Arc<Violations>>,
-    /// Kept only for a clone or other programs, as a killed process would leave it behind.
+    /// Kept only for other programs, as a killed process would leave it behind.
     home: Option<TempDir>,
-    has_session: Cell<bool>,
+    /// The tool that is connected now.
+    tool: Cell<Option<Tool>>,
     accounts: RefCell<setup::Accounts>,
 }
 
-/// Why a cluster was not prepared, or a directive not obeyed.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-#[expect(missing_docs, reason = "the messages say it")]
-pub enum TestbedError {
-    #[error(transparent)]
-    Dev(#[from] DevError),
-    #[error(transparent)]
-    Fault(#[from] DirectError),
-    #[error("{}", files::without_number(.0))]
-    Io(#[from] io::Error),
-    #[error(transparent)]
-    File(#[from] files::UnreadableFile),
-    #[error("not a directive; docs/transcripts.md lists them")]
-    NoDirective,
-    #[error("this directive needs a new development cluster: use --dev")]
-    NotDevelopment,
-    #[error("only record and check obey this directive, and only before the first command of a session")]
-    InSession,
-    #[error("there is a clone already")]
-    SecondClone,
-    #[error("there is no clone; `#! clone N` creates one")]
-    NoClone,
-    #[error("not a valid command of cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli")]
-    NoSetupCommand,
-    #[error("a set-up runs without server mode")]
-    ServerMode,
-    #[error("the set-up command failed:\n{0}")]
-    SetupFailed(String),
-    #[error("{0}: {1}")]
-    In(String, Box<Self>),
-}
-
-const ORIGINAL: &str = "cluster";
-
 impl Testbed {
-    /// HSMs that run elsewhere. They obey no directives.
+    /// Returns the testbed for HSMs that run elsewhere, and obey no directives.
     #[must_use]
     pub fn existing(dials: Vec<Dial>) -> Self {
         Self {
             dials,
             dev: None,
             clone: OnceCell::new(),
-            faults: Faults::None,
+            injectors: RefCell::default(),
+            injected: RefCell::default(),
+            directory: None,
+            template: RefCell::default(),
             violations: None,
             home: None,
-            has_session: Cell::default(),
+            tool: Cell::default(),
             accounts: RefCell::default(),
         }
     }
 
-    /// Starts a development cluster that can obey the directives in `text`.
-    ///
-    /// # Errors
-    ///
-    /// If it does not start.
-    pub fn for_script(kind: TypeArguments, nodes: u32, text: &str) -> Result<Self, TestbedError> {
-        let has =
-            |is: fn(&Directive<'_>) -> bool| text.lines().filter_map(Directive::in_line).any(|it| is(&it));
-        let faults =
-            if has(|it| matches!(it, Directive::Fault(_))) { Faults::OnPurpose } else { Faults::None };
-        if has(|it| matches!(it, Directive::Clone(_))) {
-            return Self::in_directory(kind, nodes, faults, None);
-        }
-        Ok(Self::around(Dev::start_as(kind, Some(nodes), None, faults)?, faults))
+    /// Returns the development cluster, unless the HSMs are those of a configuration.
+    #[must_use]
+    pub fn dev(&self) -> Option<&Dev> {
+        self.dev.as_ref()
     }
 
-    /// Starts a development cluster for child processes. It counts the requests that AWS would reject.
-    ///
-    /// # Errors
-    ///
-    /// If it does not start.
-    pub fn for_programs(
-        kind: TypeArguments,
-        nodes: u32,
-        violations: Arc<Violations>,
-    ) -> Result<Self, TestbedError> {
-        Self::in_directory(kind, nodes, Faults::None, Some(violations))
+    /// Returns the number of HSMs in the clone, if there is one.
+    #[must_use]
+    pub fn clone_size(&self) -> Option<usize> {
+        self.clone.get().map(|clone| clone.dials.len())
     }
 
-    fn around(dev: Dev, faults: Faults) -> Self {
-        let mut testbed = Self::existing(dev.dials.clone());
-        (testbed.dev, testbed.faults) = (Some(dev), faults);
-        testbed
-    }
-
-    fn in_directory(
-        kind: TypeArguments,
-        nodes: u32,
-        faults: Faults,
-        violations: Option<Arc<Violations>>,
-    ) -> Result<Self, TestbedError> {
-        let home = tempfile::Builder::new().prefix("cloudhsm-dev-").tempdir().map_err(DevError::Temporary)?;
-        let dev = Dev::start_throwaway(kind, nodes, &home.path().join(ORIGINAL), faults)?;
-        violations.iter().for_each(|violations| dev.serve_programs(violations));
-        let mut testbed = Self::around(dev, faults);
-        (testbed.violations, testbed.home) = (violations, Some(home));
-        Ok(testbed)
-    }
-
-    /// Obeys the text after `#! `.
+    /// Obeys the text after `#!`.
     ///
     /// # Errors
     ///
     /// If it is not a directive, or cannot be obeyed here.
     pub fn obey(&self, directive: &str) -> Result<(), TestbedError> {
-        match Directive::parse(directive).ok_or(TestbedError::NoDirective)? {
-            Directive::Clone(_) | Directive::Tool(..) if self.has_session.get() => {
+        match Directive::parse(directive)? {
+            Directive::Clone(_) | Directive::Tool(..) if self.tool.get().is_some() => {
                 Err(TestbedError::InSession)
             }
             // Whoever starts the session reads it.
             Directive::Tool(..) => Ok(()),
+            Directive::Cluster(nodes, kind) => self.must_be(nodes, kind),
             Directive::Clone(nodes) => self.create_clone(nodes),
             Directive::Setup(line) => self.set_up_line(line),
-            Directive::Fault(fault) => self.inject(fault),
+            Directive::Fault(fault) => self.inject(&fault),
         }
     }
 
-    /// The clone's servers are numbered after the original's.
-    fn inject(&self, mut fault: Direction) -> Result<(), TestbedError> {
-        let dev = self.dev.as_ref().filter(|_| self.faults == Faults::OnPurpose);
-        let dev = dev.ok_or(TestbedError::NotDevelopment)?;
-        match (self.clone.get(), fault.server) {
-            (Some(clone), None) => dev.direct(&fault).and_then(|()| clone.direct(&fault))?,
-            (Some(clone), Some(number)) if number >= dev.dials.len() => {
-                fault.server = number.checked_sub(dev.dials.len());
-                clone.direct(&fault).map_err(|error| match error {
-                    DirectError::NoServer(_) => DirectError::NoServer(number),
-                    other => other,
-                })?;
-            }
-            _ => dev.direct(&fault)?,
+    /// Stops the HSMs of this program as [`Dev::stop_after_others`] does.
+    pub fn stop(mut self, gives_up: impl Fn() -> bool) {
+        if let Some(dev) = self.dev.take() {
+            dev.stop_after_others(crate::console::report, gives_up);
         }
-        Ok(())
+    }
+
+    fn must_obey(&self) -> Result<(), TestbedError> {
+        if self.injectors.borrow().is_empty() { Err(TestbedError::NotDevelopment) } else { Ok(()) }
+    }
+
+    /// A configuration is the user's explicit choice, and the output will show whether its HSMs are like the stated ones.
+    fn must_be(&self, nodes: u32, kind: TypeArguments) -> Result<(), TestbedError> {
+        let Some(dev) = &self.dev else { return Ok(()) };
+        let has_type = kind.chosen().map_err(DevError::from)?.is_none_or(|it| it == dev.cluster_type());
+        if has_type && usize::try_from(nodes) == Ok(dev.dials.len()) {
+            return Ok(());
+        }
+        let kind = TypeArguments::from(dev.cluster_type());
+        Err(TestbedError::OtherCluster(
+            format!("#! cluster {} {kind}", dev.dials.len()).trim_end().to_owned(),
+        ))
     }
 
     fn create_clone(&self, nodes: u32) -> Result<(), TestbedError> {
-        let (dev, original) = self.dev.as_ref().zip(self.directory()).ok_or(TestbedError::NotDevelopment)?;
-        if self.clone.get().is_some() {
+        self.must_obey()?;
+        if self.clone.get().is_some() || self.directory.iter().any(|it| it.join(CLONE_DIRECTORY).exists()) {
             return Err(TestbedError::SecondClone);
         }
         self.activate()?;
-        let clone = dev.start_clone(&original, nodes, &original.with_file_name("clone"), self.faults)?;
+        let temporary = temporary_directory()?;
+        // Child processes find the clone beside the original's HSMs. Otherwise its files go once it runs.
+        let parent = self.directory.as_deref().filter(|_| self.home.is_some()).unwrap_or(temporary.path());
+        let clone =
+            self.with_backup(|backup| Dev::start_clone(backup, nodes, &parent.join(CLONE_DIRECTORY)))??;
         self.violations.iter().for_each(|violations| clone.serve_programs(violations));
+        self.injectors.borrow_mut().extend(clone.injectors());
         self.clone.get_or_init(|| clone);
         Ok(())
     }
 
-    fn directory(&self) -> Option<PathBuf> {
-        self.home.as_ref().map(|home| home.path().join(ORIGINAL))
+    /// Calls `work` with a backup of the first HSM as it is now.
+    fn with_backup<T>(&self, work: impl FnOnce(&Backup) -> T) -> Result<T, TestbedError> {
+        if let Some(template) = self.template.borrow_mut().as_mut() {
+            template.hsm = self.snapshots().into_iter().next().ok_or(DevError::NotRunning)?;
+            return Ok(work(template));
+        }
+        let directory = self.directory.as_ref().ok_or(TestbedError::NotDevelopment)?;
+        let backup = match self.dev.as_ref().filter(|dev| !dev.is_joined()) {
+            Some(dev) => dev.backup(directory)?,
+            None => Backup::of(&directory.join("hsm0")).map_err(DevError::from)?,
+        };
+        Ok(work(&backup))
     }
 
-    /// The state of each HSM that this program runs, in the order of the servers.
+    /// Returns the state of each HSM that this program runs, in the order of the servers.
     pub(crate) fn snapshots(&self) -> Vec<Hsm> {
         self.dev.iter().chain(self.clone.get()).flat_map(Dev::snapshots).collect()
     }

@@ -1,57 +1,172 @@
-//! The directives in a script that a tool reads itself, from a pipe, `-f` or `-c`.
+//! The directives that a tool reads itself: from a pipe, `-f` or `-c`, or typed at its prompt.
 
 use std::cell::Cell;
 use std::rc::Rc;
 
-use super::{Directive, Testbed, TestbedError, directive};
+use super::{Directive, SessionOptions, Site, Testbed, TestbedError, directive};
 use crate::console::{self, Console};
-use crate::dev::{Dev, Faults};
-use crate::shell::Tool;
+use crate::shell::{self, Operator, Shell, Tool, code};
 
-/// Obeys the directives that a console comes across, as `record` and `check` do.
-pub struct Piped {
-    testbed: Rc<Testbed>,
-    trouble: Rc<Cell<Option<String>>>,
+/// Runs a program's sessions, and obeys the directives that its console comes across, as `record` and `check` do.
+pub struct Piped(Rc<Listener>);
+
+/// Who gives the commands and reads the output.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Driver {
+    /// A person at a terminal. A directive that fails is reported, and the session goes on.
+    Person,
+    /// A script. A directive that fails ends it.
+    Script,
+    /// A script whose output is JSON, which only the program's own tool can print.
+    JsonScript,
+}
+
+struct Listener {
+    testbed: Testbed,
+    /// The tool of this program.
+    own: Tool,
+    driver: Driver,
+    site: Cell<Option<Site>>,
+    stop: Cell<Option<Stop>>,
+}
+
+/// Why a session ends before its input does.
+enum Stop {
+    /// A directive has asked for a new session.
+    Next(Tool, Option<Site>),
+    /// The directive that failed, and why.
+    Failed(String),
+}
+
+impl From<Operator> for Driver {
+    fn from(operator: Operator) -> Self {
+        match operator {
+            Operator::Person => Self::Person,
+            Operator::Script => Self::Script,
+        }
+    }
 }
 
 impl Piped {
-    /// Takes over the tool's development cluster, if it has one. A directive that fails ends the script. One that these HSMs
-    /// cannot obey at all is a comment, as it was in earlier releases, with a warning.
-    pub fn attach(console: &mut dyn Console, tool: Tool, dev: Option<Dev>, faults: Faults) -> Self {
-        let testbed =
-            Rc::new(dev.map_or_else(|| Testbed::existing(Vec::new()), |dev| Testbed::around(dev, faults)));
-        testbed.has_session.set(true);
-        let this = Self { testbed, trouble: Rc::default() };
-        let (testbed, trouble) = (Rc::downgrade(&this.testbed), Rc::clone(&this.trouble));
-        console.on_comment(Box::new(move |line| {
-            let Some((text, testbed)) = directive(line).zip(testbed.upgrade()) else { return true };
-            if matches!(Directive::parse(text), Some(Directive::Tool(named, None)) if named == tool) {
-                return true;
-            }
-            let Err(error) = testbed.obey(text) else { return true };
-            let (is_fatal, line) = (
-                !matches!(error, TestbedError::NoDirective | TestbedError::NotDevelopment),
-                Directive::redacted(line),
-            );
-            if is_fatal {
-                trouble.set(Some(format!("{line}: {error}")));
-            } else {
-                console::report(&format!("{}: warning: ignored {line}: {error}", tool.name()));
-            }
-            !is_fatal
-        }));
-        this
+    /// Takes over the testbed. A directive that its HSMs cannot obey at all is a comment, with a warning.
+    pub fn attach(console: &mut dyn Console, own: Tool, testbed: Testbed, driver: Driver) -> Self {
+        let listener =
+            Rc::new(Listener { testbed, own, driver, site: Cell::default(), stop: Cell::default() });
+        let weak = Rc::downgrade(&listener);
+        console.on_comment(Box::new(move |line| weak.upgrade().is_none_or(|listener| listener.hear(line))));
+        Self(listener)
     }
 
-    /// Stops the development cluster as [`Dev::stop_after_others`] does.
+    /// Runs a session of the program's own tool by calling `own_session`, and then those that directives ask for. Returns the
+    /// worst exit code.
     ///
     /// # Errors
     ///
-    /// The directive that ended the script, and why.
-    pub fn stop(self, gives_up: impl Fn() -> bool) -> Result<(), String> {
-        if let Some(dev) = Rc::into_inner(self.testbed).and_then(|mut testbed| testbed.dev.take()) {
-            dev.stop_after_others(console::report, gives_up);
+    /// The directive that ended the script, and why; or the error of `own_session`.
+    pub fn run(
+        &self,
+        console: &mut dyn Console,
+        options: SessionOptions,
+        mut own_session: impl FnMut(&mut dyn Console, &Testbed, Option<Site>) -> Result<u8, String>,
+    ) -> Result<u8, String> {
+        let Listener { testbed, own, site, stop, .. } = &*self.0;
+        let mut tool = *own;
+        let mut worst = 0;
+        loop {
+            testbed.tool.set(Some(tool));
+            let ended = if tool == *own {
+                own_session(console, testbed, site.get())?
+            } else {
+                self.other_session(tool, console, options)?
+            };
+            worst = code::worse(worst, ended);
+            match stop.take() {
+                Some(Stop::Failed(reason)) => return Err(reason),
+                Some(Stop::Next(next, at)) if worst == 0 || options.on_error == shell::OnError::Continue => {
+                    tool = next;
+                    site.set(at);
+                    console.resume(tool.redact(), tool.is_answer());
+                }
+                Some(Stop::Next(..)) | None => return Ok(worst),
+            }
         }
-        self.trouble.take().map_or(Ok(()), Err)
+    }
+
+    /// Stops the testbed as [`Testbed::stop`] does.
+    pub fn stop(self, gives_up: impl Fn() -> bool) {
+        if let Some(listener) = Rc::into_inner(self.0) {
+            listener.testbed.stop(gives_up);
+        }
+    }
+
+    fn other_session(
+        &self,
+        tool: Tool,
+        console: &mut dyn Console,
+        options: SessionOptions,
+    ) -> Result<u8, String> {
+        let work = |shell: Option<&mut dyn Shell>| match shell {
+            Some(shell) => shell::run(shell, options.on_error).report(tool.name(), Operator::Script),
+            None => code::UNREACHED,
+        };
+        self.0
+            .testbed
+            .session((tool, self.0.site.get()), console, options, work)
+            .map_err(|error| error.to_string())
+    }
+}
+
+impl Listener {
+    /// Obeys a comment if it is a directive, and returns whether the session goes on.
+    fn hear(&self, line: &str) -> bool {
+        let Some(text) = directive(line) else { return true };
+        let line = Directive::redacted(line);
+        let stop = match self.obey(text) {
+            Ok(next) => next,
+            Err(error) if self.ends_script(&error) => Some(Stop::Failed(format!("{line}: {error}"))),
+            Err(error) => {
+                console::report(&format!("{}: warning: ignored {line}: {error}", self.own.name()));
+                None
+            }
+        };
+        let goes_on = stop.is_none();
+        self.stop.set(stop);
+        goes_on
+    }
+
+    fn obey(&self, text: &str) -> Result<Option<Stop>, TestbedError> {
+        let current = self.testbed.tool.get().unwrap_or(self.own);
+        match Directive::parse(text)? {
+            Directive::Tool(tool, site) if (tool, site) == (current, self.site.get()) && site.is_none() => {
+                Ok(None)
+            }
+            Directive::Tool(tool, _) if tool != self.own && self.driver != Driver::Script => {
+                Err(TestbedError::OtherTool)
+            }
+            Directive::Tool(_, Some(Site::Clone)) if self.testbed.clone_size().is_none() => {
+                Err(TestbedError::NoClone)
+            }
+            Directive::Tool(tool, site) => Ok(Some(Stop::Next(tool, site))),
+            Directive::Clone(nodes) => {
+                self.testbed.create_clone(nodes).map(|()| Some(Stop::Next(current, None)))
+            }
+            Directive::Fault(fault) if self.driver == Driver::Person => {
+                self.testbed.inject(&fault)?;
+                console::report(&format!("FAULT ON PURPOSE: {fault}"));
+                Ok(None)
+            }
+            Directive::Fault(_) | Directive::Cluster(..) | Directive::Setup(_) => {
+                self.testbed.obey(text).map(|()| None)
+            }
+        }
+    }
+
+    fn ends_script(&self, error: &TestbedError) -> bool {
+        let is_comment = match error {
+            TestbedError::NoDirective | TestbedError::NotDevelopment => true,
+            TestbedError::Malformed(_) => self.testbed.must_obey().is_err(),
+            _ => false,
+        };
+        !is_comment && self.driver != Driver::Person
     }
 }

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::{Site, Testbed, TestbedError};
 use crate::dev::Dev;
+use hsmd::faults::CLUSTER_VARIABLE;
 use hsmd::provisioning::client_files::configs;
 
 impl Testbed {
@@ -17,18 +18,18 @@ impl Testbed {
     ///
     /// If this testbed is not [for programs](Self::for_programs), or a file cannot be written.
     pub fn environment(&self) -> Result<[(&'static str, PathBuf); 3], TestbedError> {
-        let directory = self.directory().ok_or(TestbedError::NotDevelopment)?;
+        let directory = self.directory.clone().ok_or(TestbedError::NotDevelopment)?;
         let members: Vec<_> = self.dev.iter().chain(self.clone.get()).flat_map(Dev::members).collect();
         Ok([
             ("CLOUDHSM_CONSOLE_CONFIG", self.write("console.cfg", &json!(configs(&members, &directory).0))?),
             ("CLOUDHSM_CONFIG_FILENAME", self.cli_config(None)?),
-            ("CLOUDHSM_CLUSTER_DIR", directory),
+            (CLUSTER_VARIABLE, directory),
         ])
     }
 
     /// Writes the configuration of `cloudhsm-cli` and the PKCS #11 library, for one cluster or for both.
     pub(crate) fn cli_config(&self, only: Option<Site>) -> Result<PathBuf, TestbedError> {
-        let directory = self.directory().ok_or(TestbedError::NotDevelopment)?;
+        let directory = self.directory.clone().ok_or(TestbedError::NotDevelopment)?;
         let sites = [Site::Original, Site::Clone].into_iter().zip(self.dev.iter().chain(self.clone.get()));
         let (mut config, mut clusters) = (Value::Null, Vec::new());
         for (site, dev) in sites.filter(|(site, _)| only.is_none_or(|only| only == *site)) {
@@ -45,7 +46,7 @@ impl Testbed {
     }
 
     fn write(&self, name: &str, config: &Value) -> Result<PathBuf, TestbedError> {
-        let path = self.directory().ok_or(TestbedError::NotDevelopment)?.join(name);
+        let path = self.directory.clone().ok_or(TestbedError::NotDevelopment)?.join(name);
         fs::write(&path, format!("{config:#}\n"))?;
         Ok(path)
     }

@@ -21,25 +21,36 @@ pub struct SessionOptions {
     pub caution: Caution,
     pub on_refusal: OnRefusal,
     pub on_error: OnError,
+    pub unreachable: Unreachable,
+    pub limits: Limits,
 }
 
 impl Default for SessionOptions {
     fn default() -> Self {
-        Self { caution: Caution::Asked, on_refusal: OnRefusal::Ask, on_error: OnError::Continue }
+        Self {
+            caution: Caution::Asked,
+            on_refusal: OnRefusal::Ask,
+            on_error: OnError::Continue,
+            unreachable: Unreachable::GiveUp,
+            limits: Limits::default(),
+        }
     }
 }
 
 /// The cluster that a session is for. Without one it is the original, but the console gets the servers of both, as in a
 /// configuration for `syncKey`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Site {
+pub enum Site {
+    /// The cluster that was started.
     Original,
+    /// Its clone.
     Clone,
 }
 
 impl Site {
-    /// For `cloudhsm-cli --cluster-id`.
-    pub(crate) fn id(self) -> &'static str {
+    /// Returns the id for `cloudhsm-cli --cluster-id`.
+    #[must_use]
+    pub fn id(self) -> &'static str {
         match self {
             Self::Original => "original",
             Self::Clone => "clone",
@@ -62,12 +73,29 @@ impl Testbed {
         options: SessionOptions,
         work: impl FnOnce(Option<&mut dyn Shell>) -> T,
     ) -> Result<T, TestbedError> {
-        let sites =
-            Sites { original: self.dials.clone(), clone: self.clone.get().map(|dev| dev.dials.clone()) };
-        self.has_session.set(true);
-        let done = sites.session((tool, site), console, options, work);
-        self.has_session.set(false);
+        self.tool.set(Some(tool));
+        let done = self.sites().session((tool, site), console, options, work);
+        self.tool.set(None);
         done
+    }
+
+    /// Returns the servers for a session of the console or of `key_mgmt_util`.
+    ///
+    /// # Errors
+    ///
+    /// If the session is for a clone, and there is none.
+    pub fn dials(&self, tool: Tool, site: Option<Site>) -> Result<Vec<Dial>, TestbedError> {
+        self.sites().dials(tool, site)
+    }
+
+    /// Returns the clusters for a session of `cloudhsm-cli`, with their ids.
+    #[must_use]
+    pub fn clusters(&self) -> Vec<(Option<String>, Settings)> {
+        self.sites().clusters()
+    }
+
+    fn sites(&self) -> Sites {
+        Sites { original: self.dials.clone(), clone: self.clone.get().map(|dev| dev.dials.clone()) }
     }
 
     /// The cluster that a server belongs to.
@@ -86,17 +114,12 @@ impl Sites {
     ) -> Result<T, TestbedError> {
         let (runtime, interrupt) =
             (Rc::new(Builder::new_current_thread().enable_all().build()?), Interrupt::default());
-        let dials = match (site, &self.clone) {
-            (Some(Site::Clone), clone) => clone.clone().ok_or(TestbedError::NoClone)?,
-            (None, Some(clone)) if tool == Tool::Console => [&self.original[..], clone].concat(),
-            (Some(Site::Original) | None, _) => self.original.clone(),
-        };
-        let cluster = Cluster::new(dials, Limits::default(), interrupt.clone());
+        let cluster = Cluster::new(self.dials(tool, site)?, options.limits, interrupt.clone());
         Ok(match tool {
             Tool::Console => {
                 let mut session = cmu::Session::new(console, cluster, interrupt, runtime);
                 (session.caution, session.on_refusal) = (options.caution, options.on_refusal);
-                let has_started = shell::start_up(&mut session, false, Unreachable::GiveUp);
+                let has_started = shell::start_up(&mut session, false, options.unreachable);
                 work(has_started.then_some(&mut session as &mut dyn Shell))
             }
             Tool::Keys => {
@@ -105,17 +128,27 @@ impl Sites {
                 work(has_started.then_some(&mut session as &mut dyn Shell))
             }
             Tool::Cli => {
-                let sites = [(Site::Original, Some(self.original)), (Site::Clone, self.clone)];
-                let named =
-                    |(site, dials): (Site, _)| Some((Some(site.id().to_owned()), Settings::of_all(dials?)));
-                let (clusters, usual) = (
-                    sites.into_iter().filter_map(named).collect(),
-                    Some(site.unwrap_or(Site::Original).id().to_owned()),
-                );
+                let usual = Some(site.unwrap_or(Site::Original).id().to_owned());
                 let mut session =
-                    cli::Session::with_settings(console, clusters, usual, interrupt, runtime).ok();
+                    cli::Session::with_settings(console, self.clusters(), usual, interrupt, runtime).ok();
                 work(session.as_mut().map(|session| session as &mut dyn Shell))
             }
         })
+    }
+
+    fn dials(&self, tool: Tool, site: Option<Site>) -> Result<Vec<Dial>, TestbedError> {
+        Ok(match (site, &self.clone) {
+            (Some(Site::Clone), clone) => clone.clone().ok_or(TestbedError::NoClone)?,
+            (None, Some(clone)) if tool == Tool::Console => [&self.original[..], clone].concat(),
+            (Some(Site::Original) | None, _) => self.original.clone(),
+        })
+    }
+
+    fn clusters(&self) -> Vec<(Option<String>, Settings)> {
+        let sites = [(Site::Original, Some(&self.original)), (Site::Clone, self.clone.as_ref())];
+        let named = |(site, dials): (Site, Option<&Vec<Dial>>)| {
+            Some((Some(site.id().to_owned()), Settings::of_all(dials?.clone())))
+        };
+        sites.into_iter().filter_map(named).collect()
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Each line runs in a session of its own, in whichever tool accepts it, after the set-up's last login.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::{env, io, thread};
 
 use super::session::Sites;
@@ -10,18 +10,17 @@ use super::{SessionOptions, Testbed, TestbedError, directive};
 use crate::cmu::Caution;
 use crate::console::{self, EchoedBy, Script};
 use crate::shell::{self, Ended, OnError, Shell, Tool};
-use files::Text;
 use hsm::Hsm;
 use protocol::Secret;
 use protocol::user::UserType;
 
 /// For a set-up that does not activate the cluster itself. The cluster is on this machine alone, and gone with the program.
-const ACTIVATION: &str = "cluster activate --password password1";
+const DEFAULT_PASSWORD: &str = "password1";
 
 /// The file of `--setup`.
 pub struct Setup {
-    path: PathBuf,
-    text: Text,
+    name: String,
+    text: String,
 }
 
 impl Setup {
@@ -33,7 +32,13 @@ impl Setup {
     pub fn read(path: &Path) -> Result<Self, TestbedError> {
         let text = console::read_script(path)?;
         console::warn_of_spaces(path, (1..).zip(text.lines()));
-        Ok(Self { path: path.to_owned(), text })
+        Ok(Self { name: path.display().to_string(), text: text.into() })
+    }
+
+    /// Returns the set-up with these lines.
+    #[must_use]
+    pub fn of(text: &str) -> Self {
+        Self { name: "set-up".to_owned(), text: text.to_owned() }
     }
 
     /// Its lines.
@@ -48,9 +53,7 @@ impl Setup {
     ///
     /// As there, with the name of the file.
     pub fn run(&self, testbed: &Testbed) -> Result<(), TestbedError> {
-        testbed
-            .set_up(&self.text)
-            .map_err(|error| TestbedError::In(self.path.display().to_string(), Box::new(error)))
+        testbed.set_up(&self.text).map_err(|error| error.at(&self.name))
     }
 }
 
@@ -65,6 +68,7 @@ struct Account {
 /// The users that a set-up has named so far.
 #[derive(Default)]
 pub(super) struct Accounts {
+    is_activated: bool,
     login: Option<Account>,
     /// With their current passwords.
     created: Vec<Account>,
@@ -92,7 +96,7 @@ impl Testbed {
                 None if line.is_empty() || line.starts_with('#') => Ok(()),
                 None => self.set_up_line(line),
             };
-            done.map_err(|error| TestbedError::In(format!("line {number}"), Box::new(error)))?;
+            done.map_err(|error| error.at(format!("line {number}")))?;
         }
         self.activate()
     }
@@ -115,12 +119,32 @@ impl Testbed {
             .map(|account| account.password.clone())
     }
 
+    /// Returns whether the cluster has a CO. Unlike a request, this meets no fault and leaves no audit record.
+    #[must_use]
+    pub fn is_activated(&self) -> bool {
+        let mut accounts = self.accounts.borrow_mut();
+        accounts.is_activated = accounts.is_activated
+            || self.snapshots().iter().any(Hsm::is_activated)
+            || self.with_backup(|backup| backup.hsm.is_activated()).unwrap_or_default();
+        accounts.is_activated
+    }
+
+    /// Returns the line that logs in to the console as the CO, if that has the default password of a set-up.
+    #[must_use]
+    pub fn default_login(&self) -> Option<String> {
+        let password = self.password_of(UserType::Co, "admin").filter(|it| it.expose() == DEFAULT_PASSWORD);
+        password.map(|_| format!("loginHSM CO admin {DEFAULT_PASSWORD}"))
+    }
+
     pub(super) fn activate(&self) -> Result<(), TestbedError> {
-        if self.snapshots().iter().any(Hsm::is_activated) { Ok(()) } else { self.set_up_line(ACTIVATION) }
+        if self.is_activated() {
+            return Ok(());
+        }
+        self.set_up_line(&format!("cluster activate --password {DEFAULT_PASSWORD}"))
     }
 
     pub(super) fn set_up_line(&self, line: &str) -> Result<(), TestbedError> {
-        self.dev.as_ref().ok_or(TestbedError::NotDevelopment)?;
+        self.must_obey()?;
         if ["y", "yes", "quit", "exit"].iter().any(|word| line.eq_ignore_ascii_case(word)) {
             return Ok(());
         }

@@ -20,7 +20,7 @@ pub(super) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
     for (at, line) in lines.iter().enumerate() {
         if !is_lead(line) {
             lead_start = at.saturating_add(1);
-        } else if target(line).is_some() && starts.last() != Some(&lead_start) {
+        } else if begins_session(line) && starts.last() != Some(&lead_start) {
             starts.push(lead_start);
         }
     }
@@ -60,6 +60,10 @@ impl Section<'_> {
     pub(super) fn body_offset(&self) -> usize {
         self.offset.saturating_add(self.lead)
     }
+}
+
+fn begins_session(line: &str) -> bool {
+    matches!(Directive::in_line(line), Some(Directive::Tool(..) | Directive::Clone(_)))
 }
 
 fn target(line: &str) -> Option<(Tool, Option<Site>)> {

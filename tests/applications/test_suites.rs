@@ -58,12 +58,12 @@ fn a_slow_hsm_exceeds_a_timeout_and_wrong_faults_are_explained() {
         list 2>warnings
         test ! -s warnings
         fails hsmd fault server 2 is down
-        fails hsmd fault server 1 dies after 2
+        fails hsmd fault server 1 dances
         hsmd cluster init --nodes 1 --dir stopped
         fails hsmd fault --dir stopped server 0 hangs
         hsmd fault server all hangs"#,
     );
-    for reason in ["there is no server 2", "not a fault for a running HSM", "the HSM is not running"] {
+    for reason in ["there is no server 2", "dances: not a fault", "the HSM is not running"] {
         assert!(ended.stderr.contains(reason), "{}", ended.stderr);
     }
 }

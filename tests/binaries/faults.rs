@@ -1,11 +1,10 @@
-//! `--fault`: what goes wrong on purpose.
+//! Faults and directives: what goes wrong on purpose.
 
 use std::fs;
+use std::process::Command;
 
-use serde_json::Value;
-
-use crate::cluster::{Cluster, listed};
-use crate::process::{Process, console, hsmd, keys, run, text};
+use crate::cluster::{CO_PASSWORD, Cluster, listed};
+use crate::process::{Ended, Process, cli, console, hsmd, keys, run, text, wait_until};
 
 #[test]
 fn a_development_cluster_fails_as_it_is_told_and_says_so() {
@@ -40,7 +39,7 @@ fn what_cannot_happen_is_refused() {
         ("server 1 lacks key 9", "--fault server 1 lacks key 9: HSM Error: Invalid object handle"),
         ("rain", "rain: not a fault; they are: server N refuses"),
     ] {
-        for program in [console, keys] {
+        for program in [console, keys, |arguments: &[&str]| cli(&[arguments, &["interactive"]].concat())] {
             let refused = run(&mut program(&["--dev", "2", "--fault", fault]), "").with_code(2);
             assert!(refused.stderr.contains(why), "{}", refused.stderr);
         }
@@ -71,14 +70,147 @@ fn a_cluster_of_processes_fails_as_it_is_told() {
     daemon.end().with_code(0);
 }
 
+/// Every fault, with what a console that lists the users twice then reports about server 1.
+const EFFECTS: [(&str, &str); 21] = [
+    ("is down", "closed the connection before it answered"),
+    ("hangs", "not done within 2s"),
+    ("is slow by 60000 ms", "call not done within 2s"),
+    ("restarts", "Reconnected to server 1"),
+    ("lacks AU app_user", "Number of users found:2"),
+    ("refuses; restarts", "Connection refused"),
+    ("stalls; restarts", "TLS handshake not done within 2s"),
+    ("is no HSM; restarts", "the TLS handshake failed"),
+    ("has another key; restarts", "limited commands mode"),
+    ("dies after 0", "Connection refused"),
+    ("hangs up after 1", "Reconnected to server 1"),
+    ("hangs up on a call after 0", "the connection was lost before the answer"),
+    ("loses an answer after 1", "the connection was lost before the answer"),
+    ("stalls after 1", "call not done within 2s"),
+    ("sends garbage after 0", "not a message of this protocol"),
+    ("sends half an answer after 0", "the connection was lost before the answer"),
+    ("sends too much after 0", "not a message of this protocol"),
+    ("sends another answer after 0", "listUsers failed on server 1"),
+    ("trickles after 0", "Users on server 1"),
+    ("is down; is back", "Reconnected to server 1"),
+    ("dies after 0; is back; restarts", "Reconnected to server 1"),
+];
+
+const SETUP: &str = "createUser CU app password1\n";
+
+/// The ways to start a cluster. Each shell function runs a tool with its input on a cluster of two HSMs.
+const STARTS: [(&str, &str); 4] = [
+    ("--dev", r#"start() { "$TOOL" --dev 2 --setup setup.txt "$@"; }"#),
+    ("--dev-dir", r#"start() { "$TOOL" --dev 2 --dev-dir kept --setup setup.txt "$@"; }"#),
+    (
+        "a joined --dev-dir",
+        r#"start() { "$HSMD" exec -- sh -c '"$TOOL" --dev-dir "$CLOUDHSM_CLUSTER_DIR" "$@"' sh "$@"; }"#,
+    ),
+    (
+        "hsmd exec",
+        r#"start() { "$HSMD" exec -- sh -c 'case $TOOL in *cli) ;; *) set -- "$CLOUDHSM_CONSOLE_CONFIG" "$@";; esac
+            "$TOOL" "$@"' sh "$@"; }"#,
+    ),
+];
+
+fn started(start: &str, tool: &Command, arguments: &str, input: &str) -> Ended {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("setup.txt"), SETUP).unwrap();
+    let mut shell = Command::new("sh");
+    shell.args(["-c", &format!("{start}\nstart {arguments}")]).current_dir(home.path());
+    run(shell.env("TOOL", tool.get_program()).env("HSMD", hsmd(&[]).get_program()), input)
+}
+
+fn every_fault_has_its_effect(start: &str) {
+    for (faults, effect) in EFFECTS {
+        let directives: String = faults.split("; ").map(|fault| format!("#! server 1 {fault}\n")).collect();
+        let ended =
+            started(start, &console(&[]), "--timeout 2", &format!("{directives}listUsers\nlistUsers\n"));
+        assert!(ended.stdout.contains(effect), "{faults}: {}{}", ended.stdout, ended.stderr);
+        assert!(!ended.stderr.contains("ignored"), "{faults}: {}", ended.stderr);
+    }
+}
+
 #[test]
-fn a_fault_needs_an_hsm_that_takes_its_relay() {
-    let cluster = Cluster::new(1);
-    let settings = cluster.path("hsm0/hsmd.json");
-    let mut with_ca: Value = serde_json::from_slice(&fs::read(&settings).unwrap()).unwrap();
-    with_ca["client_ca"] = "ca.crt".into();
-    fs::write(&settings, with_ca.to_string()).unwrap();
-    let mut started = hsmd(&["run", text(&cluster.path("")), "--fault", "server 0 refuses"]);
-    let refused = run(&mut started, "").with_code(1);
-    assert!(refused.stderr.contains("hsm0: --fault is for HSMs without client_ca"), "{}", refused.stderr);
+fn every_fault_works_in_a_development_cluster() {
+    every_fault_has_its_effect(STARTS[0].1);
+}
+
+#[test]
+fn every_fault_works_through_the_control_socket() {
+    every_fault_has_its_effect(STARTS[3].1);
+}
+
+#[test]
+fn every_tool_obeys_every_directive_however_its_cluster_was_started() {
+    let lead = "#! cluster 2\n#!setup loginHSM CO admin password1\n#! setup createUser CU carol crypto123\n#! clone 1\n";
+    let tools = [
+        (console(&[]), "", "listUsers", "listUsers failed on server 1"),
+        (keys(&[]), "", "loginHSM -u CU -s carol -p crypto123", "Node id 1 and err state 0x3"),
+        (cli(&[]), "interactive", "user list", "\"inconsistent\""),
+    ];
+    for (name, start) in STARTS {
+        for (tool, arguments, command, effect) in &tools {
+            let script = format!(
+                "{lead}#!server 1 is down\n{command}\n#! tool cloudhsm_mgmt_util on clone\nloginHSM CU carol crypto123\n"
+            );
+            let Ended { stdout, stderr, .. } = started(start, tool, arguments, &script);
+            for part in [effect, "loginHSM success on server 0(127.0.2.1)"] {
+                assert!(stdout.contains(part), "{name}, {command}: no {part:?} in {stdout}{stderr}");
+            }
+            assert!(!stdout.contains("crypto123") && !stderr.contains("ignored"), "{name}: {stdout}{stderr}");
+        }
+    }
+}
+
+#[test]
+fn the_hsms_of_a_configuration_ignore_directives() {
+    let cluster = Cluster::activated(2);
+    let _daemon = cluster.run();
+    let ended = cluster.play("#! server 1 lacks AU app_user\nlistUsers\n").with_code(0);
+    assert!(ended.stderr.contains("warning: ignored #! server 1 lacks AU app_user"), "{}", ended.stderr);
+    assert_eq!(listed(&ended.stdout), [["1 CO admin", "2 AU app_user"]; 2]);
+}
+
+#[test]
+fn hsmd_fault_takes_the_words_of_the_option() {
+    let cluster = Cluster::activated(2);
+    let _daemon = cluster.run();
+    let inject =
+        |fault: &str| run(&mut hsmd(&["fault", "--dir", text(&cluster.path("")), fault]), "").with_code(0);
+    inject("server 1 dies after 2");
+    let ended = cluster.play("listUsers\nlistUsers\nlistUsers\n").with_code(4);
+    assert_eq!(listed(&ended.stdout).len(), 5);
+    cluster.play("listUsers\n").with_code(3);
+    inject("server 1 is back");
+    cluster.play("listUsers\n").with_code(0);
+}
+
+#[test]
+fn keys_replicate_beside_a_fault_unless_replication_is_off() {
+    let cluster = Cluster::activated(2);
+    cluster.follow_keys(Some(1));
+    let directory = cluster.path("");
+    let start = |options: &[&str]| {
+        let daemon = Process::start(&mut hsmd(&[&["run", text(&directory)], options].concat()));
+        daemon.wait_for_log("ready");
+        daemon
+    };
+    let stop = |daemon: Process| {
+        daemon.signal("-TERM");
+        daemon.end().with_code(0);
+    };
+    let login = format!("loginHSM CO admin {CO_PASSWORD}\n");
+    let holders =
+        || cluster.play(&format!("{login}findAllKeys 0 0\n")).stdout.matches("keys found 1").count();
+    let daemon = start(&[]);
+    cluster.play(&format!("{login}createUser CU alice crypto123\ny\n")).with_code(0);
+    let config = cluster.path("cloudhsm_mgmt_util.cfg");
+    run(&mut keys(&[text(&config)]), "loginHSM -u CU -s alice -p crypto123\ngenSymKey -t 31 -s 32 -l k\n")
+        .with_code(0);
+    stop(daemon);
+    let daemon = start(&["--no-replication", "--fault", "server 1 lacks key 6"]);
+    assert_eq!([(); 3].map(|()| holders()), [1; 3]);
+    stop(daemon);
+    let _daemon = start(&["--fault", "server 1 is slow by 1 ms"]);
+    wait_until(|| holders() == 2);
 }

@@ -17,6 +17,7 @@ mod cluster;
 mod comparing;
 mod completion;
 mod copying;
+mod directives;
 #[path = "../common/filling.rs"]
 mod filling;
 mod hints;

@@ -8,9 +8,8 @@ use clap::{ArgGroup, Args, Parser, Subcommand, ValueEnum, value_parser};
 use cloudhsm::cmu::{Caution, OnRefusal};
 use cloudhsm::console::{self, Lines, Output};
 use cloudhsm::generate::Artifact;
-use cloudhsm::shell::{self, OnError};
-use cloudhsm::testbed::SessionOptions;
-use hsmd::faults::Direction;
+use cloudhsm::shell::{self, OnError, Unreachable};
+use cloudhsm::testbed::{Driver, Preparation, SessionOptions};
 use wire::Limits;
 
 use crate::check::CheckArguments;
@@ -31,7 +30,7 @@ pub(crate) struct Arguments {
     pub(crate) other: Option<Other>,
 
     /// The configuration file, such as /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg
-    #[arg(group = "cluster", value_name = "CONFIG", conflicts_with_all = ["dev", "dev_dir", "hsm_type", "cluster_mode"])]
+    #[arg(group = "cluster", value_name = "CONFIG", conflicts_with_all = ["dev", "dev_dir", "hsm_type", "cluster_mode", "setup", "clone", "faults"])]
     pub(crate) config: Option<PathBuf>,
 
     /// Run a development cluster of N HSMs (3 by default) inside this program, instead of a configuration
@@ -45,9 +44,8 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) kind: cloudhsm::dev::TypeArguments,
 
-    /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
-    #[arg(long = "fault", value_name = "FAULT", conflicts_with = "config")]
-    pub(crate) faults: Vec<Direction>,
+    #[command(flatten)]
+    pub(crate) preparation: Preparation,
 
     /// Continue without unreachable servers, unless all are; each command names them
     #[arg(long)]
@@ -104,7 +102,12 @@ impl ScriptArguments {
             Some(Refused::Ignore) => OnRefusal::Ignore,
         };
         let caution = if self.yes { Caution::Taken } else { Caution::Asked };
-        SessionOptions { caution, on_refusal, on_error: self.on_error.unwrap_or(on_error) }
+        SessionOptions {
+            caution,
+            on_refusal,
+            on_error: self.on_error.unwrap_or(on_error),
+            ..SessionOptions::default()
+        }
     }
 }
 
@@ -164,7 +167,16 @@ impl Arguments {
 
     pub(crate) fn options(&self) -> SessionOptions {
         let is_named = !self.commands.is_empty() || self.file.is_some();
-        self.script.options(if is_named { OnError::Stop } else { OnError::Continue })
+        let script = self.script.options(if is_named { OnError::Stop } else { OnError::Continue });
+        let unreachable = if self.allow_unreachable { Unreachable::GoOn } else { Unreachable::GiveUp };
+        SessionOptions { unreachable, limits: self.limits(), ..script }
+    }
+
+    pub(crate) fn driver(&self) -> Driver {
+        match self.output {
+            Output::Text => self.operator().into(),
+            Output::Json => Driver::JsonScript,
+        }
     }
 
     /// How long each phase of a connection may take.

@@ -7,7 +7,7 @@ use client::cluster::Dial;
 use cloudhsm::configure::no_config;
 use cloudhsm::console;
 use cloudhsm::dev::TypeArguments;
-use cloudhsm::testbed::{Setup, Testbed};
+use cloudhsm::testbed::{ClusterPlan, Preparation, Testbed};
 use files::config::Config;
 
 use crate::{PROGRAM, text};
@@ -42,18 +42,11 @@ impl Hsms {
         if let Some(path) = &self.config {
             let config = Config::load(path).map_err(|error| no_config(&error))?;
             console::warn(PROGRAM, config.warnings());
-            return config
-                .servers()
-                .map(Dial::new)
-                .collect::<Result<_, _>>()
-                .map(Testbed::existing)
-                .map_err(text);
+            let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
+            return Ok(Testbed::configured(path, dials));
         }
-        let setup = self.setup.as_deref().map(Setup::read).transpose().map_err(text)?;
-        let all =
-            format!("{}\n{script}", setup.as_ref().map(Setup::text).unwrap_or_default()).replace('\r', "\n");
-        let testbed = Testbed::for_script(self.kind, self.dev.unwrap_or_default(), &all).map_err(text)?;
-        setup.iter().try_for_each(|setup| setup.run(&testbed)).map_err(text)?;
-        Ok(testbed)
+        let plan = ClusterPlan::development(self.dev, self.kind, None).as_stated_in(script);
+        Testbed::start(plan, &Preparation { setup: self.setup.clone(), ..Preparation::default() })
+            .map_err(text)
     }
 }

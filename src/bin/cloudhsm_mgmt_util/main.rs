@@ -3,6 +3,7 @@
 mod arguments;
 mod check;
 mod commands;
+mod dev;
 mod hsms;
 mod junit;
 mod record;
@@ -15,6 +16,7 @@ mod trouble;
 use std::alloc::System;
 use std::fmt::Display;
 use std::io::{Write, stdout};
+use std::mem;
 use std::path::Path;
 use std::process::ExitCode;
 use std::rc::Rc;
@@ -29,13 +31,10 @@ use cloudhsm::command::Known;
 use cloudhsm::command_log::CommandLog;
 use cloudhsm::configure::{advice, no_config};
 use cloudhsm::console::{self, Language, Output};
-use cloudhsm::dev::{Dev, Faults};
 use cloudhsm::generate::{Artifact, ManualSection, generate};
-use cloudhsm::plural::counted;
-use cloudhsm::shell::{self, Operator, Tool, Unreachable, code};
-use cloudhsm::testbed::Piped;
+use cloudhsm::shell::{self, Tool, code};
+use cloudhsm::testbed::{Piped, Testbed};
 use files::config::Config;
-use protocol::user::UserType;
 use tokio::runtime::{Builder, Runtime};
 use zeroizing_alloc::ZeroAlloc;
 
@@ -72,43 +71,50 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
     let console = console::open_for(lines, arguments.output, language, &interrupt, history.as_deref());
     let mut console = console.map_err(text)?;
     let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(text)?);
-    let is_script = arguments.operator() == Operator::Script;
-    let faults = Faults::of_session(&arguments.faults, arguments.dev_dir.as_deref(), is_script);
-    let log = CommandLog::open(PROGRAM, arguments.config.as_deref()).map_err(text)?;
-    let (config, dials, dev) = match &arguments.config {
+    let mut log = CommandLog::open(PROGRAM, arguments.config.as_deref()).map_err(text)?;
+    let (config, testbed) = match &arguments.config {
         Some(path) => {
             let config = Config::load(path).map_err(|error| no_config(&error))?;
             console::warn(PROGRAM, config.warnings());
             let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
-            (config, dials, None)
+            (config, Testbed::configured(path, dials))
         }
-        None => start_dev(arguments, faults, &runtime)?,
+        None => dev::start(arguments)?,
     };
-    let piped = Piped::attach(console.as_mut(), Tool::Console, dev, faults);
-    ask_for_users(&known, dials.clone(), Rc::clone(&runtime));
-    let cluster = Cluster::new(dials, arguments.limits(), interrupt.clone());
-    let mut session = Session::new(console.as_mut(), cluster, interrupt, runtime);
-    prepare(&mut session, arguments);
-    session.log = log;
-    session.complete_for(known);
-    let unreachable = if arguments.allow_unreachable { Unreachable::GoOn } else { Unreachable::GiveUp };
-    let code = if shell::start_up(&mut session, config.sets_e2e(), unreachable) {
-        if let Some(path) = &arguments.config {
-            warn(&mut session, &config, path);
-            session.hint_at_limited_mode();
-        }
-        shell::run(&mut session, arguments.options().on_error).report(PROGRAM, arguments.operator())
-    } else {
+    let piped = Piped::attach(console.as_mut(), Tool::Console, testbed, arguments.driver());
+    let code = piped.run(console.as_mut(), arguments.options(), |console, testbed, site| {
+        let dials = testbed.dials(Tool::Console, site).map_err(text)?;
+        ask_for_users(&known, dials.clone(), Rc::clone(&runtime));
+        let cluster = Cluster::new(dials, arguments.limits(), interrupt.clone());
+        let mut session = Session::new(console, cluster, interrupt.clone(), Rc::clone(&runtime));
+        prepare(&mut session, arguments);
+        session.complete_for(known.clone());
+        session.log = mem::take(&mut log);
+        let code = run_session(&mut session, arguments, &config);
+        log = mem::take(&mut session.log);
+        Ok(code)
+    });
+    piped.stop(|| interrupt.is_raised());
+    if let Some(signal) = console.ended_by() {
+        console::end_by(signal);
+    }
+    code
+}
+
+/// Connects, runs the commands, and returns the exit code.
+fn run_session(session: &mut Session<'_>, arguments: &Arguments, config: &Config) -> u8 {
+    let options = arguments.options();
+    if !shell::start_up(session, config.sets_e2e(), options.unreachable) {
         for line in trouble::trouble(&session.cluster, arguments.config.as_deref()) {
             console::report(&format!("{PROGRAM}: {line}"));
         }
-        code::UNREACHED
-    };
-    piped.stop(|| session.interrupt.is_raised())?;
-    if let Some(signal) = session.console.ended_by() {
-        console::end_by(signal);
+        return code::UNREACHED;
     }
-    Ok(code)
+    if let Some(path) = &arguments.config {
+        warn(session, config, path);
+        session.hint_at_limited_mode();
+    }
+    shell::run(session, options.on_error).report(PROGRAM, arguments.operator())
 }
 
 /// The console's knowledge of this tool's lines.
@@ -138,37 +144,6 @@ fn prepare(session: &mut Session<'_>, arguments: &Arguments) {
         Output::Text => {}
         Output::Json => session.tally.keep_replies(),
     }
-}
-
-fn start_dev(
-    arguments: &Arguments,
-    faults: Faults,
-    runtime: &Runtime,
-) -> Result<(Config, Vec<Dial>, Option<Dev>), String> {
-    let folder = arguments.dev_dir.as_deref();
-    let dev = Dev::start_as(arguments.kind, arguments.dev.flatten(), folder, faults).map_err(text)?;
-    advise(&dev, folder, runtime);
-    dev.direct_all(&arguments.faults, console::report)?;
-    Ok((dev.config.clone(), dev.dials.clone(), Some(dev)))
-}
-
-/// Prints what to type first.
-fn advise(dev: &Dev, folder: Option<&Path>, runtime: &Runtime) {
-    let kept = match folder {
-        Some(folder) => format!("kept in {}", folder.display()),
-        None => "gone when this program ends".to_owned(),
-    };
-    let (hsms, program) = (counted(dev.dials.len(), "HSM"), if dev.is_joined() { "another" } else { "this" });
-    let users = folder.map(|_| runtime.block_on(proven_users(&dev.dials, PATIENCE))).unwrap_or_default();
-    let activation = if users.iter().flatten().flatten().any(|user| user.user_type == UserType::Co) {
-        ""
-    } else {
-        "New HSMs are activated by: loginHSM PRECO admin password\n\
-         and then:                  changePswd PRECO admin <new password>\n"
-    };
-    console::report(&format!(
-        "Development cluster: {hsms} in {program} program, {kept}.\n{activation}help lists the commands.\n"
-    ));
 }
 
 /// Reports HSMs that the configuration lacks: changes would not reach them, and their users drift apart.

@@ -4,11 +4,12 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use files::without_number;
-use hsmd::faults::{self, DirectError, Directed, Direction, StartError};
+use hsmd::faults::{self, DirectError, Direction, Injector};
 use hsmd::process::{self, TooFewFiles};
 use hsmd::serving::probe::Probe;
 use hsmd::serving::run::{RunError, Running, Start};
@@ -25,6 +26,8 @@ pub(crate) struct Options {
     pub(crate) metrics: Option<SocketAddr>,
     /// The faults to inject.
     pub(crate) faults: Vec<Direction>,
+    /// The HSMs do not ask each other for keys.
+    pub(crate) no_replication: bool,
 }
 
 /// Why the daemon ended early.
@@ -44,12 +47,8 @@ pub(crate) enum DaemonError {
     Taken(PathBuf, SocketAddr),
     #[error("--metrics: cannot listen on {0}: {error}", error = without_number(.1))]
     Metrics(SocketAddr, io::Error),
-    #[error("{folder}: {1}", folder = .0.display())]
-    Behind(PathBuf, StartError),
     #[error("--fault {0}: {1}")]
     Fault(String, DirectError),
-    #[error("{folder}: --fault is for HSMs without client_ca", folder = .0.display())]
-    ClientCa(PathBuf),
     #[error(transparent)]
     Files(#[from] TooFewFiles),
     #[error("signals: {error}", error = without_number(.0))]
@@ -73,9 +72,8 @@ pub(crate) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     let (mut terminate, mut interrupt) =
         (listen_to(SignalKind::terminate())?, listen_to(SignalKind::interrupt())?);
     let metrics = listen_for_metrics(options.metrics).await?;
-    let (running, directed) = start_all(&folders, &options, max_connections).await?;
-    // Relays, which let HSMs fail on purpose, are no members.
-    if directed.is_empty() {
+    let running = start_all(&folders, &options, max_connections).await?;
+    if !options.no_replication {
         running.iter().for_each(Running::follow_keys);
     }
     let stop = CancellationToken::new();
@@ -86,7 +84,6 @@ pub(crate) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     notify::stopping();
     tracing::info!("stopping");
     stop.cancel();
-    drop(directed);
     stop_all(running).await;
     Ok(())
 }
@@ -108,20 +105,19 @@ async fn start_all(
     folders: &[PathBuf],
     options: &Options,
     max_connections: Option<u32>,
-) -> Result<(Vec<Running>, Vec<Directed>), DaemonError> {
-    let (mut running, mut directed) = (Vec::new(), Vec::new());
-    let mut started = Ok(());
-    for folder in folders {
-        started = start(folder, options, max_connections, &mut running, &mut directed).await;
-        if started.is_err() {
-            break;
+) -> Result<Vec<Running>, DaemonError> {
+    let mut running = Vec::new();
+    let started = async {
+        for folder in folders {
+            let start = Start { listen: options.listen, max_connections, ..Start::default() };
+            let hsm = Running::start_with(folder, start).await.map_err(|error| failed(folder, error))?;
+            tracing::info!(hsm_id = %hsm.hsm_id, address = %hsm.address, "listening");
+            running.push(hsm);
         }
-    }
-    if started.is_ok() {
-        started = direct_all(&directed, &options.faults).await;
-    }
-    match started {
-        Ok(()) => Ok((running, directed)),
+        inject_all(&running, &options.faults)
+    };
+    match started.await {
+        Ok(()) => Ok(running),
         Err(error) => {
             stop_all(running).await;
             Err(error)
@@ -129,44 +125,13 @@ async fn start_all(
     }
 }
 
-async fn direct_all(directed: &[Directed], directions: &[Direction]) -> Result<(), DaemonError> {
-    for direction in directions {
-        tracing::warn!("FAULT ON PURPOSE: {direction}");
-        let obeyed = faults::obey(directed, direction).await;
-        obeyed.map_err(|error| DaemonError::Fault(direction.to_string(), error))?;
+fn inject_all(running: &[Running], faults: &[Direction]) -> Result<(), DaemonError> {
+    let injectors: Vec<Injector> = running.iter().map(|hsm| Injector::of(hsm, &Handle::current())).collect();
+    for fault in faults {
+        tracing::warn!("FAULT ON PURPOSE: {fault}");
+        faults::inject(&injectors, fault, None)
+            .map_err(|error| DaemonError::Fault(fault.to_string(), error))?;
     }
-    Ok(())
-}
-
-async fn start(
-    folder: &Path,
-    options: &Options,
-    max_connections: Option<u32>,
-    running: &mut Vec<Running>,
-    directed: &mut Vec<Directed>,
-) -> Result<(), DaemonError> {
-    let (hsm, address) = if options.faults.is_empty() {
-        let start = Start { listen: options.listen, max_connections, ..Start::default() };
-        let hsm = Running::start_with(folder, start).await.map_err(|error| failed(folder, error))?;
-        let address = hsm.address;
-        (hsm, address)
-    } else {
-        let settings = folder::read_settings(folder)?;
-        if settings.client_ca.is_some() {
-            // A relay has no client certificate to show to the HSM.
-            return Err(DaemonError::ClientCa(folder.to_owned()));
-        }
-        let listen = options.listen.unwrap_or(settings.listen);
-        let (hsm, front) = Directed::start(folder, listen).await.map_err(|error| match error {
-            StartError::Hsm(error) => failed(folder, error),
-            StartError::Relay(_) => DaemonError::Behind(folder.to_owned(), error),
-        })?;
-        let address = front.relay.address;
-        directed.push(front);
-        (hsm, address)
-    };
-    tracing::info!(hsm_id = %hsm.hsm_id, %address, "listening");
-    running.push(hsm);
     Ok(())
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use cloudhsm::console::report;
 use cloudhsm::dev::TypeArguments;
 use cloudhsm::plural::counted;
-use cloudhsm::testbed::{Setup, Testbed};
+use cloudhsm::testbed::{ClusterPlan, Preparation, Setup, Storage, Testbed};
 use hsmd::engine::Violations;
 
 use super::child::Supervisor;
@@ -19,6 +19,8 @@ const DEFAULT_SETUP: &str = "createUser CU app password1";
 
 /// The help's list of what the program finds in its environment.
 pub(crate) const VARIABLES: &str = "\
+Without --setup, the set-up is: createUser CU app password1
+
 The program's environment:
   PKCS11_MODULE_PATH        the PKCS #11 library
   CLOUDHSM_CONFIG_FILENAME  its configuration
@@ -34,22 +36,22 @@ pub(crate) struct Exec {
     nodes: u32,
     #[command(flatten)]
     kind: TypeArguments,
-    /// Prepare the cluster with the commands in this file, as for a transcript [default: createUser CU app password1]
-    #[arg(long, value_name = "FILE")]
-    setup: Option<PathBuf>,
+    #[command(flatten)]
+    preparation: Preparation,
     /// The program and its arguments
     #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true, value_name = "PROGRAM")]
     command: Vec<String>,
 }
 
 /// Runs a program, and exits as it does.
-pub(crate) fn exec(Exec { nodes, kind, setup, command }: Exec) -> Result<(), String> {
+pub(crate) fn exec(Exec { nodes, kind, preparation, command }: Exec) -> Result<(), String> {
     let (program, arguments) = command.split_first().ok_or("a program is missing")?;
-    let setup = setup.as_deref().map(Setup::read).transpose().map_err(text)?;
+    let setup = preparation.read_setup().map_err(text)?.unwrap_or_else(|| Setup::of(DEFAULT_SETUP));
     let mut supervisor = Supervisor::start().map_err(text)?;
     let violations = Arc::default();
-    let testbed = Testbed::for_programs(kind, nodes, Arc::clone(&violations)).map_err(text)?;
-    setup.map_or_else(|| testbed.set_up(DEFAULT_SETUP), |setup| setup.run(&testbed)).map_err(text)?;
+    let plan =
+        ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(Arc::clone(&violations)) };
+    let testbed = Testbed::start_with(plan, Some(&setup), &preparation).map_err(text)?;
 
     let mut child = Command::new(program);
     child.args(arguments).envs(testbed.environment().map_err(text)?).env("CLOUDHSM_ROLE", "crypto-user");

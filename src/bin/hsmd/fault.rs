@@ -3,23 +3,26 @@
 use std::env;
 use std::path::PathBuf;
 
-use files::without_number;
-use hsmd::faults::Direction;
-use hsmd::serving::control::{self, Ask};
-use hsmd::storage::folder::hsm_folders;
+use hsmd::faults::{self, CLUSTER_VARIABLE, Direction, Injector};
 
 use super::text;
 
-/// The environment variable that names the cluster under `hsmd exec`.
-const DIRECTORY: &str = "CLOUDHSM_CLUSTER_DIR";
-
 pub(crate) const FAULTS: &str = "\
-Faults, where N is an HSM's number (from 0) or `all`:
-  server N is down              close all connections, and reject new ones
-  server N hangs                keep connections open, and stop responding
-  server N is slow by MS ms     delay every response
-  server N is busy [for COUNT]  throttle all cryptographic requests, or the next COUNT (code 187)
-  server N is back              clear the fault";
+A fault is `server N` followed by one of these, where N is an HSM's number (from 0) or `all`:
+  is down                      close all connections, and new ones at once
+  hangs                        keep connections open, and stop responding
+  is slow by MS ms             delay every response
+  is busy [for COUNT]          throttle all cryptographic requests, or the next COUNT (code 187)
+  restarts                     close all connections, and accept new ones
+  is back                      end all faults
+  lacks TYPE NAME              lose a user
+  lacks key HANDLE             lose a key
+  clock +N minutes|hours|days  advance the clock
+For every new connection:
+  refuses | stalls | is no HSM | has another key
+For one request, followed by `after COUNT`, the number of requests that are answered first:
+  dies | hangs up | hangs up on a call | loses an answer | stalls | trickles | gives another token
+  sends garbage | sends half an answer | sends too much | sends another answer";
 
 #[derive(clap::Args)]
 pub(crate) struct Fault {
@@ -34,22 +37,8 @@ pub(crate) struct Fault {
 /// Returns once the fault is in effect.
 pub(crate) fn inject(Fault { dir, words }: Fault) -> Result<(), String> {
     let words = words.join(" ");
-    let fault =
-        words.parse::<Direction>().ok().and_then(|fault| Some((fault.server, fault.what.condition()?)));
-    let (server, condition) =
-        fault.ok_or_else(|| format!("{words}: not a fault for a running HSM\n{FAULTS}"))?;
-    let dir = dir.or_else(|| env::var_os(DIRECTORY).map(PathBuf::from));
-    let all =
-        hsm_folders(&dir.ok_or("no cluster: pass --dir, or run this under `hsmd exec`")?).map_err(text)?;
-    let hsms = match server {
-        Some(number) => all
-            .get(number..=number)
-            .ok_or_else(|| format!("there is no server {number}; the last is {}", all.len() - 1))?,
-        None => &all,
-    };
-    hsms.iter().try_for_each(|hsm| match control::ask::<bool>(hsm, &Ask::SetCondition(condition)) {
-        Ok(Some(_)) => Ok(()),
-        Ok(None) => Err(format!("{}: the HSM is not running", hsm.display())),
-        Err(error) => Err(format!("{}: {}", hsm.display(), without_number(&error))),
-    })
+    let fault: Direction = words.parse().map_err(|_| format!("{words}: not a fault\n{FAULTS}"))?;
+    let dir = dir.or_else(|| env::var_os(CLUSTER_VARIABLE).map(PathBuf::from));
+    let dir = dir.ok_or("no cluster: pass --dir, or run this under `hsmd exec`")?;
+    faults::inject(&Injector::all_in(&dir).map_err(text)?, &fault, None).map(drop).map_err(text)
 }

@@ -105,6 +105,9 @@ enum Command {
         /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
         #[arg(long = "fault", value_name = "FAULT")]
         faults: Vec<Direction>,
+        /// Do not replicate keys, so that a difference between the HSMs stays
+        #[arg(long)]
+        no_replication: bool,
     },
     /// Wait until `hsmd run` or `hsmd service` accepts connections
     Wait {
@@ -197,7 +200,9 @@ fn carry_out(command: Command) -> Result<(), String> {
         Command::Cluster(command) => cluster::carry_out(command),
         Command::Backup { dir, out, key_file } => write_backup(&dir, &out, key_file),
         Command::CheckBackup { file, key_file } => check_backup(&file, key_file),
-        Command::Run { dir, listen, metrics, faults } => run(&dir, Options { listen, metrics, faults }),
+        Command::Run { dir, listen, metrics, faults, no_replication } => {
+            run(&dir, Options { listen, metrics, faults, no_replication })
+        }
         Command::Wait { dir, timeout } => ready::wait(&dir, Duration::from_secs(timeout)).map_err(text),
         Command::Service(service) => service::carry_out(service),
         Command::Exec(exec) => exec::exec(exec),

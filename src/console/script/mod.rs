@@ -2,6 +2,7 @@
 
 mod file;
 
+use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Write};
 use std::mem;
 
@@ -44,7 +45,7 @@ pub struct Script<R, W> {
     /// The listener for comments has ended the script.
     is_halted: bool,
     /// The `#!` comments before the next line. They wait until it is taken, as a question may only look at it.
-    directives: Vec<String>,
+    directives: VecDeque<String>,
 }
 
 /// Where the lines come from, for reports of one that failed.
@@ -85,7 +86,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             refusal: String::new(),
             on_comment: Box::new(|_| true),
             is_halted: false,
-            directives: Vec::new(),
+            directives: VecDeque::new(),
         }
     }
 
@@ -211,7 +212,18 @@ impl<R: io::Read, W: Write> Script<R, W> {
 
     /// Prints what was read behind its prompt, redacted.
     fn show(&mut self, read: Read, redact: Redact) -> Input<String> {
-        self.is_halted |= !mem::take(&mut self.directives).iter().all(|line| (self.on_comment)(line));
+        while !self.is_halted
+            && let Some(line) = self.directives.pop_front()
+        {
+            self.is_halted = !(self.on_comment)(&line);
+        }
+        let read = match read {
+            Read::Line(line) if self.is_halted => {
+                self.left = Some(line);
+                Read::End
+            }
+            read => read,
+        };
         match if self.is_halted { Read::End } else { read } {
             Read::Line(line) => {
                 if self.echoed_by == EchoedBy::Console {
@@ -325,6 +337,12 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
 
     fn on_comment(&mut self, listener: OnComment) {
         self.on_comment = listener;
+    }
+
+    fn resume(&mut self, redact: Redact, is_answer: IsAnswer) {
+        self.is_halted = false;
+        self.redact = redact;
+        self.is_answer = is_answer;
     }
 
     fn commence(&mut self) {

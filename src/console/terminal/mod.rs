@@ -12,6 +12,7 @@
 //! are saved for later sessions, a pause in typing shows a hint, wide tables are narrowed, long lists go through a pager, and
 //! a slow command shows which servers it waits for.
 
+mod directives;
 mod editor;
 mod face;
 mod hints;
@@ -29,13 +30,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::directives::Directives;
 use self::editor::LineEditor;
 use self::keyboard::{Keyboard, Keystroke};
 use self::typed_line::{Echo, TypedLine};
 use self::typist::Typist;
 use super::fold::{cut, fit, rows};
 use super::tty::{Phase, Tty};
-use super::{Console, Input, Language, NOT_TEXT, Redact, Screen, pager};
+use super::{Console, Input, IsAnswer, Language, NOT_TEXT, OnComment, Redact, Screen, pager};
 use crate::foreign::printed;
 use client::interrupt::Interrupt;
 use protocol::Secret;
@@ -50,6 +52,7 @@ pub struct Terminal {
     typist: Typist,
     /// The text in the cursor's row about a command that waits.
     status: String,
+    directives: Directives,
     ended: bool,
 }
 
@@ -77,14 +80,24 @@ impl Terminal {
         let (redact, reader) = (language.redact, Reader::Anybody);
         let editor = LineEditor::new(language, history);
         let (typist, status) = (Typist::new(), String::new());
-        let terminal = Self { tty, keyboard, redact, editor, reader, typist, status, ended: false };
+        let terminal = Self {
+            tty,
+            keyboard,
+            redact,
+            editor,
+            reader,
+            typist,
+            status,
+            directives: Directives::default(),
+            ended: false,
+        };
         // After `terminal` is made: if this fails, dropping it gives the terminal back.
         signals::watch(&terminal.tty, interrupt)?;
         Ok(terminal)
     }
 
     fn asking(&mut self, ask: impl FnOnce(&mut Self) -> Input<String>) -> Input<String> {
-        if self.ended {
+        if self.ended || self.directives.is_halted {
             return Input::Ended;
         }
         self.show_status(String::new());
@@ -256,12 +269,26 @@ impl Console for Terminal {
         if let (Input::Given(line), Some(editor)) = (&input, &mut self.editor) {
             editor.remember(line);
         }
+        self.directives.hear(&input);
         input
     }
 
     fn answer(&mut self, question: &str) -> Input<String> {
-        // Redacted: it may have been meant as a command, with a password in it.
-        self.asking(|terminal| terminal.ask(question, Echo::Redacted(terminal.redact)))
+        loop {
+            // Redacted: it may have been meant as a command, with a password in it.
+            let input = self.asking(|terminal| terminal.ask(question, Echo::Redacted(terminal.redact)));
+            if !self.directives.hear(&input) {
+                return input;
+            }
+        }
+    }
+
+    fn on_comment(&mut self, listener: OnComment) {
+        self.directives.listener = Some(listener);
+    }
+
+    fn resume(&mut self, _: Redact, _: IsAnswer) {
+        self.directives.is_halted = false;
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {

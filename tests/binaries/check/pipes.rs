@@ -69,7 +69,13 @@ fn a_pipe_obeys_a_set_up_and_ends_at_a_directive_that_fails() {
     let script =
         "#! tool key_mgmt_util\n#! setup createUser CU alice crypto12\nloginHSM -u CU -s alice -p crypto12\n";
     run(&mut keys(&["--dev", "1"]), script).with_code(0);
-    for directive in ["server 5 restarts", "clone 2", "setup deleteUser CU nobody"] {
+    for directive in [
+        "server 5 restarts",
+        "server 0 …",
+        "cluster 2",
+        "tool key_mgmt_util on clone",
+        "setup deleteUser CU nobody",
+    ] {
         let ended = run(&mut console(&["--dev", "1"]), &format!("#! {directive}\nlistUsers\n")).with_code(2);
         assert!(ended.stderr.contains(directive) && !ended.stdout.contains("listUsers"), "{}", ended.stderr);
     }

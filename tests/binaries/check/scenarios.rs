@@ -59,7 +59,7 @@ fn a_set_up_that_fails_is_an_error_without_its_password() {
         ("#! setup genSymKey -t 31 -s 32 -l kek\n", "No user is logged in"),
         ("#! setup server 0\n", "without server mode"),
         ("#! tool key_mgmt_util on clone\n", "there is no clone"),
-        ("aws-cloudhsm>listUsers\n#! clone 1\n", "before the first command"),
+        ("#! clone 1\n#! clone 1\n", "there is a clone already"),
     ] {
         let ended =
             check(&["--dev", "1", Kept::new(&format!("{lines}aws-cloudhsm>quit\n")).path()]).with_code(2);

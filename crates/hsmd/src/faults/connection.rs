@@ -2,19 +2,16 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
 
 use bytes::Bytes;
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::time::sleep;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
+use super::damage::{is_counted, loses_request, respond};
 use super::fault::Fault;
-use super::plan::{Plan, STALL};
-use protocol::Reply;
-use protocol::message::{Reservation, Response, Terms};
+use super::plan::Plan;
 use wire::frame::{self, Frames, MAX_ANSWER, MAX_BATCH_CALL, frames};
 use wire::verifier::{Trust, client_config};
 
@@ -63,10 +60,7 @@ where
     }
     // The HSM may hang up while nobody asks it anything.
     let call = tokio::select! { call = client.next() => call?.ok()?, _ = hsm.next() => return None };
-    // These depend on timing, and a script's "after 2" must always mean the same call.
-    if let Ok((_, Terms { reservation: Some(Reservation::Retake | Reservation::Release), .. })) =
-        frame::decode_call(&call)
-    {
+    if frame::decode_call(&call).is_ok_and(|(_, terms)| !is_counted(&terms)) {
         return client.send(ask(hsm, call).await?).await.ok();
     }
     let Some(fault) = plan.due(|_| true) else {
@@ -74,78 +68,13 @@ where
         plan.count_down();
         return client.send(answer).await.ok();
     };
-    match fault {
-        Fault::ClosesBefore | Fault::ClosesWithin => None,
-        Fault::Dies => {
-            plan.close().await;
-            None
-        }
-        Fault::Stalls => {
-            sleep(STALL).await;
-            None
-        }
-        Fault::Trickles => trickle(client, &framed(&ask(hsm, call).await?)?).await,
-        Fault::OtherToken => client.send(anothers(&ask(hsm, call).await?)?).await.ok(),
-        Fault::ClosesAfter | Fault::HalfFrame | Fault::Garbage | Fault::Oversized | Fault::WrongReply => {
-            let answer = ask(hsm, call).await?;
-            send_instead(client, &instead(fault, &answer)?).await;
-            None
-        }
+    if fault == Fault::Dies {
+        plan.close().await;
     }
-}
-
-/// The bytes that are sent instead of an answer.
-fn instead(fault: Fault, answer: &[u8]) -> Option<Vec<u8>> {
-    match fault {
-        Fault::HalfFrame => {
-            let mut half = framed(answer)?;
-            half.truncate(half.len().div_ceil(2).max(LENGTH));
-            Some(half)
-        }
-        Fault::Garbage => framed(&[0xff; 40]),
-        Fault::Oversized => Some(vec![0x7f, 0xff, 0xff, 0xff, 1, 2, 3]),
-        // A success, with a list of no members.
-        Fault::WrongReply => framed(&[0, 1, 1, 0]),
-        Fault::ClosesAfter
-        | Fault::ClosesBefore
-        | Fault::ClosesWithin
-        | Fault::Dies
-        | Fault::OtherToken
-        | Fault::Stalls
-        | Fault::Trickles => Some(Vec::new()),
+    if loses_request(fault, client).await {
+        return None;
     }
-}
-
-/// Bytes of a frame's length.
-const LENGTH: usize = 4;
-
-fn framed(content: &[u8]) -> Option<Vec<u8>> {
-    let length = u32::try_from(content.len()).ok()?.to_be_bytes();
-    Some([&length[..], content].concat())
-}
-
-async fn send_instead<C: AsyncRead + AsyncWrite + Unpin>(client: &mut Frames<C>, bytes: &[u8]) {
-    // A client that has gone misses nothing.
-    let _ = client.get_mut().write_all(bytes).await;
-    let _ = client.get_mut().flush().await;
-}
-
-async fn trickle<C: AsyncRead + AsyncWrite + Unpin>(client: &mut Frames<C>, bytes: &[u8]) -> Option<()> {
-    for byte in bytes {
-        client.get_mut().write_all(&[*byte]).await.ok()?;
-        client.get_mut().flush().await.ok()?;
-        sleep(Duration::from_millis(1)).await;
-    }
-    Some(())
-}
-
-/// The answer to a call for a token, with somebody else's; any other answer as it is.
-fn anothers(answer: &[u8]) -> Option<Bytes> {
-    let mut answer: Response = frame::decode(answer).ok()?;
-    if let Ok(Some(Reply::GetToken(token))) = &mut answer {
-        "mallory".clone_into(&mut token.about.user);
-    }
-    frame::encode(&answer).ok()
+    respond(fault, client, &ask(hsm, call).await?).await
 }
 
 async fn ask<S: AsyncRead + AsyncWrite + Unpin>(hsm: &mut Frames<S>, call: Bytes) -> Option<Bytes> {

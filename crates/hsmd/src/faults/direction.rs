@@ -47,7 +47,7 @@ pub enum What {
 pub struct NoDirection(String);
 
 impl What {
-    /// The part that the HSM does itself, without a relay.
+    /// Returns the condition that the HSM is in afterwards, if the fault sets one.
     #[must_use]
     pub fn condition(&self) -> Option<Condition> {
         match self {

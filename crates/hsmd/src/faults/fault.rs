@@ -1,9 +1,16 @@
 //! The faults that can be injected: when a client connects, or when it calls.
 
+use serde::{Deserialize, Serialize};
+
+/// The number by which a test asks whether its fault has fired.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FaultId(pub u64);
+
 /// A fault at a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Door {
     /// The HSM.
+    #[default]
     Open,
     /// Nobody listens.
     Refuses,

@@ -1,16 +1,17 @@
 //! Faults on purpose: what a runbook does when a server refuses, stalls, dies or differs can be tried.
 //!
-//! The HSM itself stays as it is. A [`Relay`] in front of it fails on its behalf, and holds the cluster's key, so that a
-//! client cannot tell the two apart. [`Directed`] is an HSM and its relay, which obey a [`Direction`].
+//! A [`Direction`] is a fault in words. An [`Injector`] hands it to a running HSM, which then fails itself, however it was
+//! started. A [`Relay`] damages the frames of an HSM that stays healthy, or is killed, behind it: tests use it.
 
 mod connection;
-mod directed;
-mod direction;
-mod fault;
+pub(crate) mod damage;
+pub(crate) mod direction;
+pub(crate) mod fault;
+mod injector;
 mod plan;
 mod relay;
 
-pub use directed::{DirectError, Directed, StartError, obey};
 pub use direction::{Direction, NoDirection, What};
-pub use fault::{Door, Fault};
+pub use fault::{Door, Fault, FaultId};
+pub use injector::{CLONE_DIRECTORY, CLUSTER_VARIABLE, DirectError, Injector, inject};
 pub use relay::{Relay, RelayError};

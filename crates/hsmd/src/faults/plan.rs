@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -29,9 +28,6 @@ pub(super) struct State {
     /// Ends all connections.
     pub(super) hang_up: CancellationToken,
 }
-
-/// How long a stall lasts: longer than a client waits.
-pub(super) const STALL: Duration = Duration::from_secs(60);
 
 impl Plan {
     /// Nothing goes wrong, and nobody listens yet.

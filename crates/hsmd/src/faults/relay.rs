@@ -7,20 +7,16 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use rustls::ServerConfig;
-use rustls::crypto::aws_lc_rs;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::version::TLS13;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::sleep;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
 use super::connection::serve;
+use super::damage::{STALL, acceptor, speak_ssh, untrusted_tls};
 use super::fault::{Door, Fault};
-use super::plan::{Plan, STALL};
+use super::plan::Plan;
 use crate::serving::run::Running;
 use crate::serving::server;
 use crate::storage::folder::{CERTIFICATE, KEY};
@@ -48,9 +44,6 @@ pub enum RelayError {
     /// The HSM has stopped.
     #[error("the HSM has stopped")]
     Stopped,
-    /// No certificate could be made that the owner's CA does not know.
-    #[error("no certificate of another key: {0}")]
-    Certificate(#[from] rcgen::Error),
     /// The cluster's certificate or key cannot be read.
     #[error(transparent)]
     Identity(#[from] PemError),
@@ -82,13 +75,10 @@ impl Relay {
 
     fn with(tls: TlsAcceptor, hsm: SocketAddr, listen: SocketAddr) -> Result<Self, RelayError> {
         let unusable = |error| RelayError::Listen(listen, error);
-        let port =
-            if listen.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }.map_err(unusable)?;
-        port.set_reuseaddr(true).map_err(unusable)?;
-        port.bind(listen).map_err(unusable)?;
+        let port = server::bind(listen).map_err(unusable)?;
         let address = port.local_addr().map_err(unusable)?;
         let plan = Arc::new(Plan::new(hsm));
-        let relay = Self { address, plan, tls, wrong_tls: another()?, _port: port };
+        let relay = Self { address, plan, tls, wrong_tls: untrusted_tls()?, _port: port };
         relay.listen()?;
         Ok(relay)
     }
@@ -202,30 +192,4 @@ async fn connection(
         // It came just before nobody listened any more.
         Door::Refuses => {}
     }
-}
-
-async fn speak_ssh(mut tcp: TcpStream) {
-    // Whoever has gone misses nothing.
-    let _ = tcp.write_all(b"SSH-2.0-OpenSSH_9.2p1\r\n").await;
-    sleep(Duration::from_secs(1)).await;
-}
-
-/// TLS with a key that nobody vouches for.
-fn another() -> Result<TlsAcceptor, RelayError> {
-    let key = rcgen::KeyPair::generate()?;
-    let certificate = rcgen::CertificateParams::new(Vec::new())?.self_signed(&key)?;
-    acceptor(vec![certificate.der().clone()], PrivateKeyDer::Pkcs8(key.serialize_der().into()))
-}
-
-fn acceptor(
-    chain: Vec<CertificateDer<'static>>,
-    key: PrivateKeyDer<'static>,
-) -> Result<TlsAcceptor, RelayError> {
-    let provider = Arc::new(aws_lc_rs::default_provider());
-    let certified = CertifiedKey::new(chain, provider.key_provider.load_private_key(key)?);
-    let config = ServerConfig::builder_with_provider(provider)
-        .with_protocol_versions(&[&TLS13])?
-        .with_no_client_auth()
-        .with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
-    Ok(TlsAcceptor::from(Arc::new(config)))
 }

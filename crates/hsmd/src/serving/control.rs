@@ -3,6 +3,7 @@
 
 use std::io;
 use std::path::Path;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
@@ -10,7 +11,9 @@ use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 use zeroize::Zeroizing;
 
-use super::condition::{Condition, Gate};
+use super::condition::Condition;
+use super::order::{self, Order};
+use super::shared::Shared;
 use super::socket::{self, Socket, encode};
 use crate::engine::Engine;
 use crate::storage::store;
@@ -29,15 +32,17 @@ pub enum Ask {
     /// To drop the audit log's records up to the second head, as a piece from the first one on has them: for a
     /// `Result<(), String>`.
     Prune(AuditHead, AuditHead),
-    /// To inject a fault: for `true`, once it is in effect.
+    /// How `hsmd fault` of earlier releases injects a fault: for `true`, once it is in effect.
     SetCondition(Condition),
+    /// About faults: for a `Result<Vec<FaultId>, String>`.
+    Fault(Order),
 }
 
 /// How long an asker waits.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// A listening socket; its file is removed when this is dropped.
-pub struct Control(Socket, Option<Gate>);
+pub struct Control(Socket, Weak<Shared>);
 
 impl Control {
     /// Listens in the folder of an HSM whose store this process has open.
@@ -46,32 +51,40 @@ impl Control {
     ///
     /// If the socket cannot be created.
     pub fn listen(folder: &Path) -> io::Result<Self> {
-        Socket::listen(folder).map(|socket| Self(socket, None))
+        Socket::listen(folder).map(|socket| Self(socket, Weak::new()))
     }
 
-    pub(super) fn with_gate(self, gate: Gate) -> Self {
-        Self(self.0, Some(gate))
+    pub(super) fn with_faults(self, hsm: &Arc<Shared>) -> Self {
+        Self(self.0, Arc::downgrade(hsm))
     }
 
     /// Answers whoever connects.
     pub async fn serve(self, engine: Engine, stop: CancellationToken) {
         let answer = move |ask| {
-            let (engine, gate) = (engine.clone(), self.1.clone());
-            async move { answer(ask, &engine, gate).await }
+            let engine = engine.clone();
+            let hsm = self.1.clone();
+            async move { answer(ask, &engine, &hsm).await }
         };
         self.0.serve(answer, stop).await;
     }
 }
 
 /// `None` if the HSM is stopping.
-async fn answer(ask: Ask, engine: &Engine, gate: Option<Gate>) -> Option<Zeroizing<Vec<u8>>> {
+async fn answer(ask: Ask, engine: &Engine, hsm: &Weak<Shared>) -> Option<Zeroizing<Vec<u8>>> {
     match ask {
         Ask::Snapshot => encode(&store::snapshot(&engine.snapshot().await?).ok()?),
         Ask::Unlock(user) => encode(&engine.by_owner(move |hsm, now| hsm.unlock(&user, now)).await),
         Ask::SetCondition(condition) => {
-            gate?.set(condition);
+            let gate = hsm.upgrade()?.gate.clone();
+            gate.set_condition(condition, None).await;
             tracing::info!(?condition, "fault injected");
             encode(&true)
+        }
+        Ask::Fault(order) => {
+            if let Order::Inject(fault, _) = &order {
+                tracing::info!(fault, "fault injected");
+            }
+            encode(&order::obey(hsm, order).await)
         }
         Ask::AuditPart(after) => {
             let part = engine

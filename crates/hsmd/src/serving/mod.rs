@@ -4,11 +4,14 @@
 //! speaks frames on each. [`tls`] presents the
 //! HSM's certificate, and `clients` says whose certificates it accepts. The [`engine`](crate::engine) decides.
 //! [`requests`] counts what was done, a [`probe`] looks at the HSM from outside, and [`control`] serves the owner of the
-//! folder, who can inject a fault as the [`condition`] of the HSM.
+//! folder, who can inject faults, such as a [`condition`], which the `gate` then applies.
 
 mod clients;
 pub mod condition;
 pub mod control;
+mod gate;
+mod listener;
+pub mod order;
 pub mod probe;
 pub mod requests;
 mod reservations;

@@ -10,8 +10,8 @@ use tokio::sync::Semaphore;
 use tokio::task;
 use tokio_util::sync::CancellationToken;
 
-use super::condition::Gate;
 use super::control::Control;
+use super::gate::Gate;
 use super::requests::Requests;
 use super::reservations::Reservations;
 use super::server;
@@ -125,6 +125,7 @@ impl Running {
         let attester = Attester::new(&key).map_err(TlsError::from)?;
         let interval = settings.follow_keys_seconds.map(|seconds| Duration::from_secs(seconds.into()));
         let part = Replication::new(hsm.identity(), &members, interval, &certificates, attester.clone());
+        let gate = Gate::new(clock.clone());
         let (engine, ended) = Engine::start(store, hsm, members, max_connections, certificates, clock)?;
         let max_connections = usize::try_from(max_connections).unwrap_or(1);
         let shared = Arc::new(Shared {
@@ -141,7 +142,7 @@ impl Running {
             troubles: Throttle::default(),
             requests: Requests::default(),
             reservations: Reservations::default(),
-            gate: Gate::default(),
+            gate,
             part: Arc::new(part),
         });
         let weak = Arc::downgrade(&shared);
@@ -207,7 +208,8 @@ impl Running {
     ///
     /// If the HSM does not have it, or has stopped.
     pub async fn lose(&self, lost: Lost) -> Result<(), Refusal> {
-        lose(&self.shared, lost).await
+        let shared = self.shared.upgrade().ok_or(Refusal::ShuttingDown)?;
+        shared.engine.by_owner(move |hsm, _| hsm.lose(&lost)).await
     }
 
     /// Asks the other HSMs of the cluster for keys that this one missed, until it stops. They are asked at the addresses in
@@ -241,18 +243,14 @@ impl Running {
     }
 }
 
-/// As [`Running::lose`].
-pub(crate) async fn lose(hsm: &Weak<Shared>, lost: Lost) -> Result<(), Refusal> {
-    let shared = hsm.upgrade().ok_or(Refusal::ShuttingDown)?;
-    shared.engine.by_owner(move |hsm, _| hsm.lose(&lost)).await
-}
-
-fn serve_owner(folder: &Path, shared: &Shared, stop: &CancellationToken) -> Option<task::JoinHandle<()>> {
+fn serve_owner(
+    folder: &Path,
+    shared: &Arc<Shared>,
+    stop: &CancellationToken,
+) -> Option<task::JoinHandle<()>> {
     // For one, a socket's path is limited to about 100 bytes. The HSM serves all the same.
     let control = Control::listen(folder).inspect_err(|error| {
         tracing::warn!(hsm_id = %shared.hsm_id, %error, "no backup, audit or unlock of this HSM while it runs");
     });
-    Some(tokio::spawn(
-        control.ok()?.with_gate(shared.gate.clone()).serve(shared.engine.clone(), stop.clone()),
-    ))
+    Some(tokio::spawn(control.ok()?.with_faults(shared).serve(shared.engine.clone(), stop.clone())))
 }

@@ -5,28 +5,34 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustix::net::{Shutdown, shutdown, sockopt};
+use rustix::net::sockopt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, TryAcquireError};
 use tokio::task::{unconstrained, yield_now};
+use tokio::time::error::Elapsed;
 use tokio::time::{sleep, timeout};
+use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::gate::Admission;
+use super::listener::Listener;
 use super::session;
 use super::shared::Shared;
 use super::unauthenticated::{Guest, Stage};
+use crate::faults::damage;
+use crate::faults::fault::Door;
+
+pub(crate) use super::listener::bind;
+pub use super::listener::{accept, close, listen};
 
 /// How long calls that have begun may take once the HSM is stopping. Less than service managers wait before they kill.
 const DRAIN: Duration = Duration::from_secs(5);
 
 /// How long a client whose handshake failed may take to read the alert.
 const LINGER: Duration = Duration::from_millis(500);
-
-/// Connections that are not accepted yet; a system has a limit of its own, by default 4096.
-const QUEUE: u32 = 4096;
 
 /// Connections that are accepted before other tasks get their turn. A flood fills the queue of those that are not
 /// accepted yet, and then the kernel drops everybody's packets, which are repeated only after a second: the queue has to
@@ -45,16 +51,22 @@ const KEEPALIVE_AGAIN: Duration = Duration::from_secs(10);
 const KEEPALIVE_COUNT: u32 = 3;
 
 /// Serves until `stop`, then finishes the calls that have begun.
-pub async fn serve(listener: TcpListener, shared: Arc<Shared>, stop: CancellationToken) {
+pub fn serve(
+    listener: TcpListener,
+    shared: Arc<Shared>,
+    stop: CancellationToken,
+) -> impl Future<Output = ()> {
+    // Before the task first runs: a fault may be injected at once.
+    let listener = Listener::new(listener, &shared.gate);
     // Without tokio's budget: see `IN_A_ROW`.
-    unconstrained(accept_all(listener, shared, stop)).await;
+    unconstrained(accept_all(listener, shared, stop))
 }
 
-async fn accept_all(listener: TcpListener, shared: Arc<Shared>, stop: CancellationToken) {
+async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: CancellationToken) {
     let tasks = TaskTracker::new();
     let abandon = CancellationToken::new();
     let mut accepted = 0_u32;
-    while let Some((tcp, client)) = accept(&listener, &stop).await {
+    while let Some((tcp, client)) = listener.accept(&stop).await {
         accepted = accepted.wrapping_add(1);
         if accepted.is_multiple_of(IN_A_ROW) {
             yield_now().await;
@@ -62,56 +74,20 @@ async fn accept_all(listener: TcpListener, shared: Arc<Shared>, stop: Cancellati
         // The permit is taken before TLS begins: a handshake is where a connection costs most.
         let permit = tokio::select! { permit = permit(&shared) => permit, () = stop.cancelled() => break };
         let guest = shared.strangers.admit(client.ip());
+        let admission = shared.gate.admit();
         let (shared, stop, abandon) = (Arc::clone(&shared), stop.clone(), abandon.clone());
         tasks.spawn(async move {
-            let connection = connection(tcp, client, guest, &shared, &stop);
+            let connection = connection(tcp, client, guest, &admission, &shared, &stop);
             tokio::select! { () = connection => {}, () = abandon.cancelled() => {} }
             drop(permit);
         });
     }
-    close(listener);
+    listener.close();
     tasks.close();
     if timeout(DRAIN, tasks.wait()).await.is_err() {
         tracing::warn!(hsm_id = %shared.hsm_id, "stopped with {} calls unfinished", tasks.len());
         abandon.cancel();
         tasks.wait().await;
-    }
-}
-
-/// Listens on an address.
-///
-/// # Errors
-///
-/// If the system does not allow that.
-pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-    socket.set_reuseaddr(true)?;
-    socket.bind(address)?;
-    socket.listen(QUEUE)
-}
-
-/// Stops listening, so that the address is free. To drop the listener is not enough: a program that is being started
-/// holds a copy of it until it runs.
-pub fn close(listener: TcpListener) {
-    // A socket that listens can be shut down.
-    let _ = shutdown(listener, Shutdown::Both);
-}
-
-/// The next connection; `None` after `stop`.
-pub async fn accept(listener: &TcpListener, stop: &CancellationToken) -> Option<(TcpStream, SocketAddr)> {
-    loop {
-        let accepted = tokio::select! {
-            accepted = listener.accept() => accepted,
-            () = stop.cancelled() => return None,
-        };
-        match accepted {
-            Ok(connection) => return Some(connection),
-            Err(error) => {
-                tracing::warn!(%error, "could not accept a connection");
-                // Most likely out of file descriptors: wait until one is closed, instead of spinning.
-                sleep(Duration::from_millis(100)).await;
-            }
-        }
     }
 }
 
@@ -136,6 +112,7 @@ async fn connection(
     tcp: TcpStream,
     client: SocketAddr,
     mut guest: Guest,
+    admission: &Admission,
     shared: &Shared,
     stop: &CancellationToken,
 ) {
@@ -144,15 +121,24 @@ async fn connection(
     }
     let pushed_out = guest.pushed_out();
     let handshake = tokio::select! {
-        done = timeout(shared.limits.handshake, handshake(tcp, &guest, shared)) => done,
+        biased;
+        () = admission.hang_up.cancelled() => return,
         () = pushed_out.cancelled() => return,
-        () = shared.gate.outage() => return,
         () = stop.cancelled() => return,
+        done = begin(tcp, &guest, admission.door, shared) => done,
     };
+    let Some(handshake) = handshake else { return };
     match handshake {
         Ok(Ok(stream)) => {
-            if let Err(error) =
-                session::serve(stream, client.ip().to_canonical(), &mut guest, shared, stop).await
+            if let Err(error) = session::serve(
+                stream,
+                client.ip().to_canonical(),
+                &mut guest,
+                &admission.hang_up,
+                shared,
+                stop,
+            )
+            .await
             {
                 report(shared, |more| tracing::info!(%client, %error, more, "connection ended"));
             }
@@ -165,17 +151,39 @@ async fn connection(
     }
 }
 
-async fn handshake(
+/// A TLS connection, or the error with the connection that is left.
+type Handshake = Result<TlsStream<TcpStream>, (io::Error, TcpStream)>;
+
+/// Begins a connection as the door says; `None` if a fault has ended it.
+async fn begin(
     tcp: TcpStream,
     guest: &Guest,
+    door: Door,
     shared: &Shared,
-) -> Result<TlsStream<TcpStream>, (io::Error, TcpStream)> {
-    shared.gate.online().await;
+) -> Option<Result<Handshake, Elapsed>> {
+    let tls = match door {
+        Door::Open => shared.tls.tls.clone(),
+        Door::WrongCertificate => damage::untrusted_tls().ok()?,
+        Door::StallsInHandshake => {
+            sleep(damage::STALL).await;
+            return None;
+        }
+        Door::SpeaksNoTls => {
+            damage::speak_ssh(tcp).await;
+            return None;
+        }
+        // It came just before the listener was closed.
+        Door::Refuses => return None,
+    };
+    Some(timeout(shared.limits.handshake, handshake(tcp, guest, &tls)).await)
+}
+
+async fn handshake(tcp: TcpStream, guest: &Guest, tls: &TlsAcceptor) -> Handshake {
     if let Err(error) = tcp.readable().await {
         return Err((error, tcp));
     }
     guest.is_at(Stage::Handshake);
-    shared.tls.tls.accept(tcp).into_fallible().await
+    tls.accept(tcp).into_fallible().await
 }
 
 /// Logs what a client did wrong, unless too many do: then `more` says later how many lines are missing.

@@ -16,6 +16,8 @@ use super::shared::Shared;
 use super::unauthenticated::{Guest, Stage};
 use crate::engine::Attempt;
 use crate::engine::hash_queue::Recent;
+use crate::faults::damage;
+use crate::faults::fault::Fault;
 use crate::replication;
 use hsm::{SessionId, Verdict, Work};
 use protocol::message::{Call, Hello, Reservation, Response, Round, Terms, VERSION, Welcome};
@@ -43,6 +45,8 @@ pub(super) enum SessionError {
     Version(u16),
     #[error("it claims to be a member of this cluster and is not")]
     NotAMember,
+    #[error("a fault was injected")]
+    Fault,
     #[error("{0}")]
     Garbage(#[from] frame::Garbage),
     #[error("{0}")]
@@ -76,6 +80,7 @@ pub(super) async fn serve(
     stream: TlsStream<TcpStream>,
     client: IpAddr,
     guest: &mut Guest,
+    hang_up: &CancellationToken,
     shared: &Shared,
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
@@ -86,19 +91,25 @@ pub(super) async fn serve(
     let pushed_out = guest.pushed_out();
     let caller = tokio::select! {
         greeted = greet(&mut frames, shared) => greeted?,
+        () = hang_up.cancelled() => return Ok(()),
         () = pushed_out.cancelled() => return Err(SessionError::PushedOut),
     };
     let Caller::Client(version) = caller else {
-        return serve_member(&mut frames, guest, shared, stop).await;
+        let served = hang_up.run_until_cancelled(serve_member(&mut frames, guest, shared, stop));
+        return served.await.unwrap_or(Ok(()));
     };
     let Some(session) = shared.engine.open(client).await else { return Ok(()) };
     let served = tokio::select! {
         biased;
-        () = shared.gate.outage() => Ok(()),
+        () = hang_up.cancelled() => Ok(()),
         () = pushed_out.cancelled() => Err(SessionError::PushedOut),
         served = serve_calls(&mut frames, guest, shared, Client { session, version, has_certificate }, stop) => served,
     };
     shared.engine.close(session).await;
+    // A server that fails says no goodbye.
+    if hang_up.is_cancelled() || matches!(served, Err(SessionError::Fault)) {
+        return Ok(());
+    }
     // The client may be gone already, or may not read.
     let goodbye = timeout(shared.limits.hello, frames.close());
     tokio::select! { _ = goodbye => {}, () = pushed_out.cancelled() => {} }
@@ -128,6 +139,7 @@ async fn serve_member(
 }
 
 async fn greet(frames: &mut Frames<TlsStream<TcpStream>>, shared: &Shared) -> Result<Caller, SessionError> {
+    shared.gate.online().await;
     let hello = timeout(shared.limits.hello, frames.next()).await.map_err(|_| SessionError::NoHello)?;
     let hello: Hello = frame::decode(&hello.ok_or(SessionError::HungUp)??)?;
     let version = match hello.version {
@@ -164,6 +176,7 @@ async fn serve_calls(
         };
         let Some(frame) = frame else { return Ok(()) };
         let (call, mut terms) = frame::decode_call(&frame)?;
+        let fault = meet_fault(frames, &terms, shared).await?;
         // Strangers must not hold others up.
         terms.reservation = terms.reservation.filter(|_| guest.time_left(shared.without_login).is_none());
         if frame.len() > MAX_CALL && !matches!(call.request, Request::InsertKeys(_)) {
@@ -197,9 +210,44 @@ async fn serve_calls(
         let refusal = answer.as_ref().err().map(|refusal| refusal.text());
         tracing::debug!(hsm_id = %shared.hsm_id, %session, call = name, refusal);
         let answer = as_known_to(version, answer);
-        let sent = timeout(shared.limits.call, frames.send(frame::encode(&answer)?)).await;
+        let sent = timeout(shared.limits.call, respond(frames, &answer, fault, shared)).await;
         sent.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     }
+}
+
+/// Counts a request toward an injected fault. Returns the fault that will damage its response, or fails if the request is lost.
+async fn meet_fault(
+    frames: &mut Frames<TlsStream<TcpStream>>,
+    terms: &Terms,
+    shared: &Shared,
+) -> Result<Option<Fault>, SessionError> {
+    let met = damage::is_counted(terms).then(|| shared.gate.count_request());
+    let Some(fault) = met.flatten() else { return Ok(None) };
+    if fault == Fault::Dies {
+        shared.gate.die().await;
+    }
+    if damage::loses_request(fault, frames).await { Err(SessionError::Fault) } else { Ok(Some(fault)) }
+}
+
+async fn respond(
+    frames: &mut Frames<TlsStream<TcpStream>>,
+    response: &Response,
+    fault: Option<Fault>,
+    shared: &Shared,
+) -> Result<(), SessionError> {
+    let frame = frame::encode(response)?;
+    if let Some(fault) = fault {
+        return damage::respond(fault, frames, &frame).await.ok_or(SessionError::Fault);
+    }
+    // Decided before the client can act on the response, for instance by injecting the next fault.
+    let closes = shared.gate.closes_after_response();
+    #[cfg(target_os = "linux")]
+    if closes {
+        // The response and the end then arrive together, and every run of a test sees the same.
+        rustix::net::sockopt::set_tcp_cork(frames.get_mut().get_ref().0, true).map_err(io::Error::from)?;
+    }
+    frames.send(frame).await?;
+    if closes { Err(SessionError::Fault) } else { Ok(()) }
 }
 
 /// Waits for the next call. A session with a login may stay idle unless `max_idle_seconds` is set, as operators leave

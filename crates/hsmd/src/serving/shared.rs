@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::sync::Semaphore;
 
-use super::condition::Gate;
+use super::gate::Gate;
 use super::requests::Requests;
 use super::reservations::Reservations;
 use super::throttle::Throttle;

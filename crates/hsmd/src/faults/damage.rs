@@ -1,0 +1,137 @@
+//! What a fault does to a connection. An HSM and a relay do the same.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use rustls::ServerConfig;
+use rustls::crypto::aws_lc_rs;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::version::TLS13;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
+use tokio_rustls::TlsAcceptor;
+
+use super::fault::Fault;
+use protocol::Reply;
+use protocol::message::{Reservation, Response, Terms};
+use wire::frame::{self, Frames};
+
+/// How long a stall lasts: longer than a client waits.
+pub(crate) const STALL: Duration = Duration::from_secs(60);
+
+/// Returns whether a request counts toward `after N`. Some depend on timing, and N must always mean the same request.
+pub(crate) fn is_counted(terms: &Terms) -> bool {
+    !matches!(terms.reservation, Some(Reservation::Retake | Reservation::Release))
+}
+
+/// Returns whether the fault ends the connection before the request is performed. A stall waits first.
+pub(crate) async fn loses_request<C>(fault: Fault, client: &mut Frames<C>) -> bool
+where
+    C: AsyncRead + AsyncWrite + Unpin,
+{
+    if fault == Fault::Stalls {
+        // Until the client gives up.
+        let _ = timeout(STALL, client.next()).await;
+    }
+    matches!(fault, Fault::ClosesBefore | Fault::ClosesWithin | Fault::Dies | Fault::Stalls)
+}
+
+/// Sends what the fault leaves of a response; `None` ends the connection.
+pub(crate) async fn respond<C>(fault: Fault, client: &mut Frames<C>, response: &[u8]) -> Option<()>
+where
+    C: AsyncRead + AsyncWrite + Unpin,
+{
+    if fault == Fault::Trickles {
+        return trickle(client, &framed(response)?).await;
+    }
+    if fault == Fault::OtherToken {
+        return client.send(anothers(response)?).await.ok();
+    }
+    send_instead(client, &instead(fault, response)?).await;
+    None
+}
+
+/// The bytes that are sent instead of an answer.
+fn instead(fault: Fault, answer: &[u8]) -> Option<Vec<u8>> {
+    match fault {
+        Fault::HalfFrame => {
+            let mut half = framed(answer)?;
+            half.truncate(half.len().div_ceil(2).max(LENGTH));
+            Some(half)
+        }
+        Fault::Garbage => framed(&[0xff; 40]),
+        Fault::Oversized => Some(vec![0x7f, 0xff, 0xff, 0xff, 1, 2, 3]),
+        // A success, with a list of no members.
+        Fault::WrongReply => framed(&[0, 1, 1, 0]),
+        Fault::ClosesAfter
+        | Fault::ClosesBefore
+        | Fault::ClosesWithin
+        | Fault::Dies
+        | Fault::OtherToken
+        | Fault::Stalls
+        | Fault::Trickles => Some(Vec::new()),
+    }
+}
+
+/// Bytes of a frame's length.
+const LENGTH: usize = 4;
+
+fn framed(content: &[u8]) -> Option<Vec<u8>> {
+    let length = u32::try_from(content.len()).ok()?.to_be_bytes();
+    Some([&length[..], content].concat())
+}
+
+async fn send_instead<C: AsyncRead + AsyncWrite + Unpin>(client: &mut Frames<C>, bytes: &[u8]) {
+    // A client that has gone misses nothing.
+    let _ = client.get_mut().write_all(bytes).await;
+    let _ = client.get_mut().flush().await;
+}
+
+async fn trickle<C: AsyncRead + AsyncWrite + Unpin>(client: &mut Frames<C>, bytes: &[u8]) -> Option<()> {
+    for byte in bytes {
+        client.get_mut().write_all(&[*byte]).await.ok()?;
+        client.get_mut().flush().await.ok()?;
+        sleep(Duration::from_millis(1)).await;
+    }
+    Some(())
+}
+
+/// The answer to a call for a token, with somebody else's; any other answer as it is.
+fn anothers(answer: &[u8]) -> Option<Bytes> {
+    let mut answer: Response = frame::decode(answer).ok()?;
+    if let Ok(Some(Reply::GetToken(token))) = &mut answer {
+        "mallory".clone_into(&mut token.about.user);
+    }
+    frame::encode(&answer).ok()
+}
+
+/// Greets a client as a server of another protocol does.
+pub(crate) async fn speak_ssh(mut tcp: TcpStream) {
+    // Whoever has gone misses nothing.
+    let _ = tcp.write_all(b"SSH-2.0-OpenSSH_9.2p1\r\n").await;
+    sleep(Duration::from_secs(1)).await;
+}
+
+/// Returns TLS with a key that nobody vouches for.
+pub(crate) fn untrusted_tls() -> Result<TlsAcceptor, rustls::Error> {
+    let failed = |error: rcgen::Error| rustls::Error::General(error.to_string());
+    let key = rcgen::KeyPair::generate().map_err(failed)?;
+    let certificate = rcgen::CertificateParams::default().self_signed(&key).map_err(failed)?;
+    acceptor(vec![certificate.der().clone()], PrivateKeyDer::Pkcs8(key.serialize_der().into()))
+}
+
+pub(super) fn acceptor(
+    chain: Vec<CertificateDer<'static>>,
+    key: PrivateKeyDer<'static>,
+) -> Result<TlsAcceptor, rustls::Error> {
+    let provider = Arc::new(aws_lc_rs::default_provider());
+    let certified = CertifiedKey::new(chain, provider.key_provider.load_private_key(key)?);
+    let config = ServerConfig::builder_with_provider(provider)
+        .with_protocol_versions(&[&TLS13])?
+        .with_no_client_auth()
+        .with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
+    Ok(TlsAcceptor::from(Arc::new(config)))
+}

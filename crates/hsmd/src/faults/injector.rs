@@ -1,0 +1,126 @@
+//! Hands faults to running HSMs, in this program or in another.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Weak;
+use std::thread;
+
+use tokio::runtime::Handle;
+
+use super::direction::Direction;
+use super::fault::FaultId;
+use crate::serving::control::{self, Ask};
+use crate::serving::order::{Order, STOPPED, obey};
+use crate::serving::run::Running;
+use crate::serving::shared::Shared;
+use crate::storage::folder::{FolderError, hsm_folders};
+use files::without_number;
+
+/// The environment variable that names the directory of the cluster under test. `hsmd exec` sets it.
+pub const CLUSTER_VARIABLE: &str = "CLOUDHSM_CLUSTER_DIR";
+
+/// The directory of a temporary cluster's clone, inside the cluster's own.
+pub const CLONE_DIRECTORY: &str = "temporary-clone";
+
+/// Injects faults into one running HSM.
+#[derive(Clone)]
+pub struct Injector(Route);
+
+#[derive(Clone)]
+enum Route {
+    /// The HSM runs in this program, on this runtime.
+    Local(Weak<Shared>, Handle),
+    /// The control socket in this directory leads to the HSM.
+    Socket(PathBuf),
+}
+
+/// Why a fault was not injected.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum DirectError {
+    /// The servers are numbered from 0.
+    #[error("there is no server {number}; the last is {last}")]
+    #[expect(missing_docs, reason = "the names say it")]
+    NoServer { number: usize, last: usize },
+    /// Nothing listens on the control socket in this directory.
+    #[error("{}: the HSM is not running", .0.display())]
+    NotRunning(PathBuf),
+    /// The control socket in this directory failed.
+    #[error("{directory}: {error}", directory = .0.display(), error = without_number(.1))]
+    Control(PathBuf, io::Error),
+    /// The HSM's reason, such as a user whom it does not have.
+    #[error("{0}")]
+    Refused(String),
+}
+
+/// Injects a fault into one of the servers, or into all. Returns their number once the fault is in effect.
+///
+/// # Errors
+///
+/// If there is no such server, or it cannot have the fault.
+pub fn inject(servers: &[Injector], fault: &Direction, id: Option<FaultId>) -> Result<usize, DirectError> {
+    let last = servers.len().saturating_sub(1);
+    let chosen = match fault.server {
+        None => servers,
+        Some(number) => servers.get(number..=number).ok_or(DirectError::NoServer { number, last })?,
+    };
+    chosen.iter().try_for_each(|server| server.inject(fault, id))?;
+    Ok(chosen.len())
+}
+
+impl Injector {
+    /// Returns the injector for an HSM of this program. `runtime` must have worker threads.
+    #[must_use]
+    pub fn of(hsm: &Running, runtime: &Handle) -> Self {
+        Self(Route::Local(Weak::clone(&hsm.shared), runtime.clone()))
+    }
+
+    /// Returns the injectors for the HSMs in a directory, followed by those of its temporary clone.
+    ///
+    /// # Errors
+    ///
+    /// If the directory holds neither a cluster nor an HSM.
+    pub fn all_in(directory: &Path) -> Result<Vec<Self>, FolderError> {
+        let clone = hsm_folders(&directory.join(CLONE_DIRECTORY)).unwrap_or_default();
+        Ok(hsm_folders(directory)?.into_iter().chain(clone).map(|hsm| Self(Route::Socket(hsm))).collect())
+    }
+
+    /// Returns the faults that have been waiting in vain for a request or a connection.
+    ///
+    /// # Errors
+    ///
+    /// If the HSM does not respond.
+    pub fn unfired(&self) -> Result<Vec<FaultId>, DirectError> {
+        self.send(Order::Report)
+    }
+
+    fn inject(&self, fault: &Direction, id: Option<FaultId>) -> Result<(), DirectError> {
+        match (self.send(Order::Inject(fault.to_string(), id)), fault.what.condition()) {
+            // A daemon of an earlier release knows only these.
+            (Err(DirectError::Control(directory, error)), Some(condition))
+                if error.kind() == io::ErrorKind::InvalidData =>
+            {
+                ask::<bool>(&directory, &Ask::SetCondition(condition)).map(drop)
+            }
+            (sent, _) => sent.map(drop),
+        }
+    }
+
+    fn send(&self, order: Order) -> Result<Vec<FaultId>, DirectError> {
+        let response = match &self.0 {
+            Route::Socket(directory) => ask(directory, &Ask::Fault(order))?,
+            // The caller may be inside a runtime, where no other can be waited for.
+            Route::Local(hsm, runtime) => {
+                thread::scope(|scope| scope.spawn(|| runtime.block_on(obey(hsm, order))).join())
+                    .unwrap_or_else(|_| Err(STOPPED.to_owned()))
+            }
+        };
+        response.map_err(DirectError::Refused)
+    }
+}
+
+fn ask<T: serde::de::DeserializeOwned>(directory: &Path, request: &Ask) -> Result<T, DirectError> {
+    control::ask(directory, request)
+        .map_err(|error| DirectError::Control(directory.to_owned(), error))?
+        .ok_or_else(|| DirectError::NotRunning(directory.to_owned()))
+}

@@ -1,0 +1,299 @@
+//! The faults that are in effect on one HSM. Its listeners, connections and requests consult the gate; only the HSM's
+//! owner changes it, and a restart clears it.
+
+use std::mem;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tokio_util::task::task_tracker::TaskTrackerToken;
+
+use super::condition::{Condition, is_cryptographic};
+use crate::engine::clock::Clock;
+use crate::faults::fault::{Door, Fault, FaultId};
+use protocol::{Refusal, Request};
+
+/// The faults of one HSM. Clones share them.
+#[derive(Clone)]
+pub(crate) struct Gate {
+    state: watch::Sender<State>,
+    pub(crate) clock: Clock,
+}
+
+#[derive(Default)]
+struct State {
+    condition: Condition,
+    door: Door,
+    /// The HSM has died, and is out of service until its door changes.
+    is_dead: bool,
+    /// The fault that is due after this many more responses.
+    scheduled: Option<(usize, Fault)>,
+    /// The addresses that the HSM serves, and how many of them have a listener now.
+    addresses: usize,
+    listeners: usize,
+    /// The connections since the last time that all were closed.
+    connections: TaskTracker,
+    hang_up: CancellationToken,
+    watched: Watched,
+}
+
+/// The faults of which a test will ask whether they fired.
+#[derive(Default)]
+struct Watched {
+    unfired: Vec<FaultId>,
+    door: Option<FaultId>,
+    scheduled: Option<FaultId>,
+    busy: Option<FaultId>,
+}
+
+/// One connection's registration with the gate.
+pub(super) struct Admission {
+    /// How the connection begins.
+    pub(super) door: Door,
+    /// Cancelled when a fault closes the connection.
+    pub(super) hang_up: CancellationToken,
+    gate: Gate,
+    _open: TaskTrackerToken,
+}
+
+/// One address's registration with the gate.
+pub(super) struct Address {
+    gate: Gate,
+    is_listening: bool,
+}
+
+/// Another program has taken the HSM's address while it refused connections.
+#[derive(Debug, thiserror::Error)]
+#[error("the HSM cannot listen on its address again")]
+pub(crate) struct ListenError;
+
+/// How long a listener may take to close or to open. Less than a client of the control socket waits.
+const LISTEN_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// Changes to the gate. Each returns once it is in effect.
+impl Gate {
+    pub(super) fn new(clock: Clock) -> Self {
+        Self { state: watch::Sender::default(), clock }
+    }
+
+    pub(crate) async fn set_condition(&self, condition: Condition, id: Option<FaultId>) {
+        self.state.send_modify(|state| {
+            state.condition = condition;
+            // Clients may give up on their connections now, unnoticed.
+            state.watched.fire(|watched| &mut watched.door);
+            let is_counted = matches!(condition, Condition::Busy(Some(1..)));
+            state.watched.watch(|watched| &mut watched.busy, id.filter(|_| is_counted));
+        });
+        if condition == Condition::Down {
+            self.hang_up().await;
+        }
+    }
+
+    /// An open door ends all other faults, too.
+    pub(crate) async fn set_door(&self, door: Door, id: Option<FaultId>) -> Result<(), ListenError> {
+        self.state.send_modify(|state| {
+            if door == Door::Open {
+                state.condition = Condition::Up;
+                state.scheduled = None;
+            }
+            // A client without a working connection meets the door with its next request.
+            let may_be_missed =
+                door != Door::Open && state.condition == Condition::Up && !state.connections.is_empty();
+            state.watched.watch(|watched| &mut watched.door, id.filter(|_| may_be_missed));
+            state.door = door;
+            state.is_dead = false;
+        });
+        self.listeners_follow().await
+    }
+
+    pub(crate) fn fail_after(&self, responses: usize, fault: Fault, id: Option<FaultId>) {
+        self.state.send_modify(|state| {
+            state.scheduled = Some((responses, fault));
+            state.watched.watch(|watched| &mut watched.scheduled, id);
+        });
+    }
+
+    /// Closes all connections, which ends their logins and session keys.
+    pub(crate) async fn hang_up(&self) {
+        let connections = self.begin_hang_up();
+        connections.close();
+        connections.wait().await;
+    }
+
+    /// Stops listening, and then closes all connections, so that no client can reconnect in between.
+    pub(super) async fn die(&self) {
+        self.state.send_modify(|state| state.door = Door::Refuses);
+        // A listener can always close.
+        let _ = self.listeners_follow().await;
+        self.state.send_modify(|state| state.is_dead = true);
+        self.begin_hang_up();
+    }
+
+    pub(crate) fn unfired(&self) -> Vec<FaultId> {
+        self.state.borrow().watched.unfired.clone()
+    }
+
+    fn begin_hang_up(&self) -> TaskTracker {
+        let mut connections = TaskTracker::new();
+        self.state.send_modify(|state| {
+            mem::take(&mut state.hang_up).cancel();
+            mem::swap(&mut state.connections, &mut connections);
+        });
+        connections
+    }
+
+    async fn listeners_follow(&self) -> Result<(), ListenError> {
+        let have_followed =
+            |state: &State| state.listeners == if state.door == Door::Refuses { 0 } else { state.addresses };
+        timeout(LISTEN_TIMEOUT, self.until(have_followed)).await.map_err(|_| ListenError)
+    }
+}
+
+/// What the server asks the gate.
+impl Gate {
+    /// Registers an address that has a listener.
+    pub(super) fn serve_address(&self) -> Address {
+        let mut address = Address { gate: self.clone(), is_listening: false };
+        self.state.send_modify(|state| state.addresses += 1);
+        address.set_listening(true);
+        address
+    }
+
+    /// Registers a new connection.
+    pub(super) fn admit(&self) -> Admission {
+        self.meet_door();
+        let state = self.state.borrow();
+        let hang_up = state.hang_up.child_token();
+        if state.condition == Condition::Down {
+            hang_up.cancel();
+        }
+        Admission { door: state.door, hang_up, gate: self.clone(), _open: state.connections.token() }
+    }
+
+    pub(super) async fn refusing(&self) {
+        self.until(|state| state.door == Door::Refuses).await;
+    }
+
+    pub(super) async fn accepting(&self) {
+        self.until(|state| state.door != Door::Refuses).await;
+    }
+
+    pub(super) async fn online(&self) {
+        self.until(State::is_online).await;
+    }
+
+    pub(super) async fn offline(&self) {
+        self.until(|state| !state.is_online()).await;
+    }
+
+    /// Holds a request back for as long as the condition demands.
+    pub(super) async fn delay(&self) {
+        let before = self.state.borrow().condition;
+        match before {
+            Condition::Up | Condition::Busy(_) => return,
+            Condition::Down | Condition::Hung => {}
+            Condition::Slow(delay) => {
+                tokio::select! { () = sleep(delay) => {}, () = self.until(|now| now.condition != before) => {} }
+            }
+        }
+        self.online().await;
+    }
+
+    /// Logins, searches and discovery are never throttled, so that a test can count the requests that are.
+    pub(super) fn throttle(&self, request: &Request) -> Result<(), Refusal> {
+        let is_busy = matches!(self.state.borrow().condition, Condition::Busy(_));
+        let take_one = |state: &mut State| match &mut state.condition {
+            Condition::Busy(Some(left @ 1..)) => {
+                *left -= 1;
+                state.watched.fire(|watched| &mut watched.busy);
+                true
+            }
+            other => *other == Condition::Busy(None),
+        };
+        if is_busy && is_cryptographic(request) && self.state.send_if_modified(take_one) {
+            Err(Refusal::Busy)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Counts a request, and returns the fault that it meets.
+    pub(super) fn count_request(&self) -> Option<Fault> {
+        self.state.borrow().scheduled?;
+        let mut met = None;
+        self.state.send_modify(|state| match &mut state.scheduled {
+            Some((left @ 1.., _)) => *left -= 1,
+            Some(_) | None => met = state.take_scheduled(),
+        });
+        met
+    }
+
+    /// Returns whether the connection that has just had a response is closed before its next request.
+    pub(super) fn closes_after_response(&self) -> bool {
+        let is_due = |state: &State| state.scheduled == Some((0, Fault::ClosesBefore));
+        let was_due = is_due(&self.state.borrow());
+        was_due && self.state.send_if_modified(|state| is_due(state) && state.take_scheduled().is_some())
+    }
+
+    fn meet_door(&self) {
+        let is_watched = self.state.borrow().watched.door.is_some();
+        if is_watched {
+            self.state.send_modify(|state| state.watched.fire(|watched| &mut watched.door));
+        }
+    }
+
+    async fn until(&self, holds: impl FnMut(&State) -> bool) {
+        // It fails only without a sender, and `self` has one.
+        let _ = self.state.subscribe().wait_for(holds).await;
+    }
+}
+
+impl State {
+    fn is_online(&self) -> bool {
+        !self.is_dead && !matches!(self.condition, Condition::Down | Condition::Hung)
+    }
+
+    fn take_scheduled(&mut self) -> Option<Fault> {
+        let (_, fault) = self.scheduled.take()?;
+        self.watched.fire(|watched| &mut watched.scheduled);
+        Some(fault)
+    }
+}
+
+impl Watched {
+    /// The fault that had this place before can no longer fire.
+    fn watch(&mut self, place: fn(&mut Self) -> &mut Option<FaultId>, id: Option<FaultId>) {
+        *place(self) = id;
+        self.unfired.extend(id);
+    }
+
+    fn fire(&mut self, place: fn(&mut Self) -> &mut Option<FaultId>) {
+        let fired = place(self).take();
+        self.unfired.retain(|id| Some(*id) != fired);
+    }
+}
+
+impl Drop for Admission {
+    /// A refused connection is never seen here, but a client that has lost one will try to connect.
+    fn drop(&mut self) {
+        self.gate.meet_door();
+    }
+}
+
+impl Address {
+    pub(super) fn set_listening(&mut self, is_listening: bool) {
+        let was_listening = mem::replace(&mut self.is_listening, is_listening);
+        self.gate.state.send_modify(|state| {
+            state.listeners = state.listeners + usize::from(is_listening) - usize::from(was_listening);
+        });
+    }
+}
+
+impl Drop for Address {
+    fn drop(&mut self) {
+        self.set_listening(false);
+        self.gate.state.send_modify(|state| state.addresses -= 1);
+    }
+}

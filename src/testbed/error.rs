@@ -1,0 +1,54 @@
+//! Why a cluster was not prepared, or a directive not obeyed.
+
+use std::io;
+
+use crate::dev::DevError;
+use hsmd::faults::DirectError;
+
+/// Why a cluster was not prepared, or a directive not obeyed.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages say it")]
+pub enum TestbedError {
+    #[error(transparent)]
+    Dev(#[from] DevError),
+    #[error(transparent)]
+    Fault(#[from] DirectError),
+    #[error("{}", files::without_number(.0))]
+    Io(#[from] io::Error),
+    #[error(transparent)]
+    File(#[from] files::UnreadableFile),
+    #[error("not a directive; docs/transcripts.md lists them")]
+    NoDirective,
+    #[error("not a directive; the form is: #! {0}")]
+    Malformed(&'static str),
+    #[error("this directive needs a test cluster: use --dev, or run the program under `hsmd exec`")]
+    NotDevelopment,
+    #[error("{0} is for a development cluster: use --dev or --dev-dir")]
+    NeedsDevelopment(&'static str),
+    #[error("another tool can only follow in a script with text output")]
+    OtherTool,
+    #[error("the cluster has started already, as: {0}")]
+    OtherCluster(String),
+    #[error("a session is open; begin a new one with `#! tool` or `#! clone` on a line between two commands")]
+    InSession,
+    #[error("there is a clone already")]
+    SecondClone,
+    #[error("there is no clone; `#! clone N` creates one")]
+    NoClone,
+    #[error("not a valid command of cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli")]
+    NoSetupCommand,
+    #[error("a set-up runs without server mode")]
+    ServerMode,
+    #[error("the set-up command failed:\n{0}")]
+    SetupFailed(String),
+    #[error("{0}: {1}")]
+    In(String, Box<Self>),
+}
+
+impl TestbedError {
+    /// Names the option, the file or the line that failed.
+    pub(super) fn at(self, place: impl Into<String>) -> Self {
+        Self::In(place.into(), Box::new(self))
+    }
+}

@@ -1,0 +1,211 @@
+//! The one way in which all programs start and prepare a test cluster.
+
+use std::env;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use clap::Args;
+
+use super::{Directive, Setup, Testbed, TestbedError};
+use crate::console;
+use crate::dev::{Dev, TypeArguments, temporary_directory};
+use client::cluster::Dial;
+use hsmd::engine::Violations;
+use hsmd::faults::{CLUSTER_VARIABLE, Direction, Injector};
+
+/// The cluster to start.
+#[derive(Clone, Default)]
+pub struct ClusterPlan {
+    /// The number of HSMs. Without it a new cluster has three.
+    pub nodes: Option<u32>,
+    /// The HSM type and mode.
+    pub kind: TypeArguments,
+    /// Where the cluster's files are.
+    pub storage: Storage,
+}
+
+/// Where a cluster's files are.
+#[derive(Clone, Default)]
+pub enum Storage {
+    /// Nowhere once it runs, so that nothing stays however the program ends.
+    #[default]
+    None,
+    /// In this directory, which stays. Several programs can use the cluster at once.
+    Kept(PathBuf),
+    /// In a temporary directory, for child processes. The HSMs replicate keys, and count the requests that AWS would reject.
+    ForPrograms(Arc<Violations>),
+}
+
+// No doc comment: clap would make it the description of the program.
+#[expect(missing_docs, reason = "see above")]
+#[derive(Args, Clone, Debug, Default)]
+#[group(skip)]
+pub struct Preparation {
+    /// Prepare the development cluster with the commands in this file, which create users and keys
+    #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
+    pub setup: Option<PathBuf>,
+
+    /// After the set-up, start a clone of the development cluster with N HSMs
+    #[arg(long, value_name = "N")]
+    pub clone: Option<u32>,
+
+    /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
+    #[arg(long = "fault", value_name = "FAULT")]
+    pub faults: Vec<Direction>,
+}
+
+impl ClusterPlan {
+    /// Returns the plan for `--dev N` and `--dev-dir DIR`.
+    #[must_use]
+    pub fn development(nodes: Option<u32>, kind: TypeArguments, directory: Option<&Path>) -> Self {
+        let storage = directory.map_or(Storage::None, |directory| Storage::Kept(directory.to_owned()));
+        Self { nodes, kind, storage }
+    }
+
+    /// Returns the plan with what the first `#! cluster` directive in the text states.
+    #[must_use]
+    pub fn as_stated_in(self, text: &str) -> Self {
+        let stated = text.split(['\n', '\r']).find_map(|line| {
+            let Directive::Cluster(nodes, kind) = Directive::in_line(line)? else { return None };
+            Some((nodes, kind))
+        });
+        let Some((nodes, kind)) = stated else { return self };
+        Self { nodes: Some(nodes), kind: kind.or(self.kind), ..self }
+    }
+
+    /// Returns the directive that states this cluster.
+    #[must_use]
+    pub fn directive(&self) -> Option<String> {
+        Some(format!("#! cluster {} {}", self.nodes?, self.kind).trim_end().to_owned())
+    }
+}
+
+impl Preparation {
+    /// Reads the file of `--setup`.
+    ///
+    /// # Errors
+    ///
+    /// If it cannot be read.
+    pub fn read_setup(&self) -> Result<Option<Setup>, TestbedError> {
+        self.setup.as_deref().map(Setup::read).transpose()
+    }
+
+    /// Fails if an option is given that a configured cluster cannot take.
+    ///
+    /// # Errors
+    ///
+    /// Names that option.
+    pub fn must_be_empty(&self) -> Result<(), TestbedError> {
+        let options = [
+            ("--setup", self.setup.is_some()),
+            ("--clone", self.clone.is_some()),
+            ("--fault", !self.faults.is_empty()),
+        ];
+        let given = options.into_iter().find(|(_, is_given)| *is_given);
+        given.map_or(Ok(()), |(option, _)| Err(TestbedError::NeedsDevelopment(option)))
+    }
+}
+
+impl Testbed {
+    /// Starts a cluster, runs its set-up, clones it, and injects the faults, in this order.
+    ///
+    /// # Errors
+    ///
+    /// The first step that failed.
+    pub fn start(plan: ClusterPlan, preparation: &Preparation) -> Result<Self, TestbedError> {
+        Self::start_with(plan, preparation.read_setup()?.as_ref(), preparation)
+    }
+
+    /// As [`start`](Self::start), with a set-up that has been read already.
+    ///
+    /// # Errors
+    ///
+    /// As there.
+    pub fn start_with(
+        plan: ClusterPlan,
+        setup: Option<&Setup>,
+        preparation: &Preparation,
+    ) -> Result<Self, TestbedError> {
+        let plan = match setup {
+            Some(setup) if plan.nodes.is_none() => plan.as_stated_in(setup.text()),
+            Some(_) | None => plan,
+        };
+        let testbed = Self::run(plan)?;
+        setup.iter().try_for_each(|setup| setup.run(&testbed))?;
+        testbed.clone_and_inject(preparation)?;
+        Ok(testbed)
+    }
+
+    /// Starts a cluster for child processes, as [`Storage::ForPrograms`] describes it.
+    ///
+    /// # Errors
+    ///
+    /// If it does not start.
+    pub fn for_programs(
+        kind: TypeArguments,
+        nodes: u32,
+        violations: Arc<Violations>,
+    ) -> Result<Self, TestbedError> {
+        Self::run(ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(violations) })
+    }
+
+    /// Returns the testbed for the HSMs of a configuration file. They obey directives only if the file is in the directory
+    /// of the cluster under test, which `hsmd exec` names: a runbook's faults must never reach a production cluster.
+    #[must_use]
+    pub fn configured(config: &Path, dials: Vec<Dial>) -> Self {
+        let directory =
+            env::var_os(CLUSTER_VARIABLE).and_then(|directory| Path::new(&directory).canonicalize().ok());
+        let config = config.canonicalize().unwrap_or_default();
+        let directory = directory.filter(|directory| config.parent() == Some(directory));
+        let injectors = directory.as_deref().and_then(|directory| Injector::all_in(directory).ok());
+        let mut testbed = Self::existing(dials);
+        if let Some(injectors) = injectors.filter(|injectors| injectors.len() >= testbed.dials.len()) {
+            testbed.injectors = injectors.into();
+            testbed.directory = directory;
+        }
+        testbed
+    }
+
+    fn clone_and_inject(&self, preparation: &Preparation) -> Result<(), TestbedError> {
+        if let Some(nodes) = preparation.clone {
+            self.create_clone(nodes).map_err(|error| error.at("--clone"))?;
+        }
+        for fault in &preparation.faults {
+            self.inject(fault).map_err(|error| error.at(format!("--fault {fault}")))?;
+            console::report(&format!("FAULT ON PURPOSE: {fault}"));
+        }
+        Ok(())
+    }
+
+    fn run(ClusterPlan { nodes, kind, storage }: ClusterPlan) -> Result<Self, TestbedError> {
+        let home = match storage {
+            Storage::None | Storage::ForPrograms(_) => Some(temporary_directory()?),
+            Storage::Kept(_) => None,
+        };
+        let directory = match &storage {
+            Storage::Kept(directory) => directory.clone(),
+            Storage::None | Storage::ForPrograms(_) => {
+                home.iter().map(|home| home.path().join("cluster")).collect()
+            }
+        };
+        let dev = match home {
+            Some(_) => Dev::start_throwaway(kind, nodes, &directory)?,
+            None => Dev::start_kept(kind, nodes, &directory)?,
+        };
+        let mut testbed = Self::existing(dev.dials.clone());
+        testbed.injectors = dev.injectors().into();
+        match storage {
+            Storage::None => testbed.template = Some(dev.backup(&directory)?).into(),
+            Storage::Kept(_) => testbed.directory = Some(directory),
+            Storage::ForPrograms(violations) => {
+                dev.serve_programs(&violations);
+                dev.announce(&directory)?;
+                testbed.violations = Some(violations);
+                testbed.directory = Some(directory);
+                testbed.home = home;
+            }
+        }
+        testbed.dev = Some(dev);
+        Ok(testbed)
+    }
+}
