@@ -10,6 +10,7 @@ use std::mem;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
@@ -23,8 +24,9 @@ use super::status::{Changes, Counters, Status};
 use super::store_recovery::Trouble;
 use crate::storage::store::{Store, StoreError};
 use hsm::{AlikeCommands, AuditCounts, Decision, Event, Hsm, SessionId, Verdict};
-use protocol::Refusal;
 use protocol::device::Member;
+use protocol::message::Round;
+use protocol::{Effect, Refusal};
 
 /// Decisions that share one commit at most: the first of them waits until the last is made.
 const BATCH: usize = 256;
@@ -163,8 +165,12 @@ impl Core {
             self.strangers.note(deed, *address);
         }
         batch.remember_challenges(&mut self.hsm, &mut events);
+        // An HSM that cannot commit must not agree in the dry run: the change would then start on the others.
+        let agrees = attempt.round == Round::Rehearse
+            && attempt.request.effect() == Effect::Change
+            && !matches!(verdict, Verdict::Refused(_));
         match &mut self.trouble {
-            Some(trouble) if events.iter().any(Event::is_lasting) => {
+            Some(trouble) if agrees || events.iter().any(Event::is_lasting) => {
                 trouble.wait((attempt, sender));
             }
             Some(_) | None => batch.add(&self.hsm, events, Answer::Client(verdict, sender)),
@@ -191,6 +197,7 @@ impl Core {
         self.hsm = self.hsm.resumed(*stored);
         self.is_published = false;
         let Some(trouble) = self.trouble.take() else { return };
+        self.published.is_store_failed.store(false, Ordering::SeqCst);
         tracing::info!(hsm_id = %self.hsm.identity().hsm_id, "the store works again");
         for (attempt, sender) in trouble.over() {
             self.decide(attempt, sender, batch);
@@ -262,6 +269,7 @@ impl Core {
         let hsm_id = &self.hsm.identity().hsm_id;
         tracing::error!(%hsm_id, %error, "no more changes until the store works again");
         self.store.close();
+        self.published.is_store_failed.store(true, Ordering::SeqCst);
         self.trouble = Some(Trouble::new(self.store.clone(), self.path.clone(), self.jobs.clone()));
         self.counters.store_failures = self.counters.store_failures.saturating_add(1);
     }

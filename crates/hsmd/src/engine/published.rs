@@ -3,6 +3,7 @@
 //! Its `core` publishes every state after it is durable and before anybody is answered from it. So whoever has an answer
 //! finds what it says, and nobody sees what a crash could undo.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
@@ -26,6 +27,8 @@ pub(super) struct Published {
     pub(super) clock: Clock,
     /// Set only if somebody reads them: counting can take a pass over all keys.
     pub(super) violations: OnceLock<Arc<Violations>>,
+    /// While the store is failed, only the core can say whether a change would be made.
+    pub(super) is_store_failed: AtomicBool,
 }
 
 impl Published {
@@ -37,7 +40,14 @@ impl Published {
         clock: Clock,
     ) -> Self {
         let state = ArcSwap::from_pointee((hsm.clone(), Arc::clone(members)));
-        Self { state, max_connections, certificates, clock, violations: OnceLock::new() }
+        Self {
+            state,
+            max_connections,
+            certificates,
+            clock,
+            violations: OnceLock::new(),
+            is_store_failed: AtomicBool::new(false),
+        }
     }
 
     pub(super) fn publish(&self, hsm: &Hsm, members: &Arc<[Member]>) {
@@ -50,7 +60,9 @@ impl Published {
 
     /// Decides what leaves nothing behind; `None` if only the core can.
     pub(super) fn decide(&self, attempt: &Attempt) -> Option<Verdict> {
-        if !may_read(&attempt.request, attempt.round) {
+        let needs_store =
+            attempt.request.effect() == Effect::Change && self.is_store_failed.load(Ordering::SeqCst);
+        if needs_store || !may_read(&attempt.request, attempt.round) {
             return None;
         }
         let (hsm, members) = &**self.state.load();
