@@ -100,6 +100,8 @@ const PROGRAMS: [Program; 6] = [
             &["cluster", "init"],
             &["cluster", "bundle"],
             &["cluster", "initialize"],
+            &["cluster", "add-member"],
+            &["cluster", "remove-member"],
             &["run"],
             &["wait"],
             &["service"],

@@ -1,10 +1,13 @@
 //! `hsmd zeroize`: the end of all keys on one HSM, and its way back into its cluster.
 
 use std::fs;
+use std::path::Path;
 
-use crate::cluster::{CO_PASSWORD, Cluster};
+use crate::certificates::openssl;
+use crate::cluster::Cluster;
 use crate::process::{Ended, Process, hsmd, run, text};
-use crate::replication::{FOLLOWED, held, keys_of, officer, single, two};
+use crate::replication::{held, keys_of, officer, single, two};
+use crate::test_keys::rsa_key;
 
 fn zeroize(cluster: &Cluster, typed: &str) -> Ended {
     run(&mut hsmd(&["zeroize", text(&cluster.path("hsm1"))]), &format!("{typed}\n"))
@@ -67,7 +70,7 @@ fn only_a_stopped_hsm_is_zeroized_and_only_if_its_id_is_typed() {
 }
 
 #[test]
-fn a_zeroized_member_empties_no_other_and_gets_its_keys_back_from_an_owner_and_users() {
+fn a_zeroized_member_empties_no_other_and_rejoins_with_the_users_and_keys_of_the_cluster() {
     let (cluster, first, second) = two();
     single(&cluster, "genSymKey -t 31 -s 32 -l key").with_code(0);
     let (id, held_before) = (id_of(&second), held(&cluster));
@@ -98,16 +101,59 @@ fn a_zeroized_member_empties_no_other_and_gets_its_keys_back_from_an_owner_and_u
 
     let (dir, member) = (cluster.path("hsm1"), cluster.path("hsm0"));
     let join = ["cluster", "initialize", "--dir", text(&dir), "--member", text(&member)];
-    run(&mut hsmd(&join), "").with_code(0);
+    let joined = run(&mut hsmd(&join), "").with_code(0).stdout;
+    assert!(joined.contains("are those of the cluster") && !joined.contains("PRECO"), "{joined}");
     run(&mut hsmd(&join), "").with_code(1);
-    let second = cluster.run_hsm(1);
-    second.wait_for_log("a newer key waits");
+    let _second = cluster.run_hsm(1);
     cluster.write_servers(&both[1..]);
-    let activation = format!("loginHSM PRECO admin password\nchangePswd PRECO admin {CO_PASSWORD}\ny\n");
-    cluster.play(&activation).with_code(0);
-    officer(&cluster, "createUser CU alice crypto12\ny").with_code(0);
-    second.wait_for_log(FOLLOWED);
+    cluster.play("loginHSM PRECO admin password\n").with_code(1);
     cluster.write_servers(&both);
     assert_eq!(keys_of(&held(&cluster)), ["6(o)"; 2]);
     assert_eq!(held(&cluster), held_before);
+    officer(&cluster, "compareHSM").with_code(0);
+    let audit = run(&mut hsmd(&["audit", text(&dir)]), "").with_code(0).stdout;
+    assert!(audit.split_once("CN_ZEROIZE_HSM").unwrap().1.contains("CN_REJOIN_CLUSTER"), "{audit}");
+}
+
+#[test]
+fn no_way_back_into_the_cluster_leaves_the_default_password() {
+    let (cluster, first, second) = two();
+    let id = id_of(&second);
+    stop(first);
+    stop(second);
+    // The owner's files, with a CA of a kind that AWS accepts.
+    fs::write(cluster.path("ca.key"), rsa_key("owner")).unwrap();
+    let run_openssl = |line: &str| openssl(&cluster.path(""), &Vec::from_iter(line.split(' ')));
+    let ca = run_openssl("req -new -x509 -key ca.key -subj /CN=owner");
+    for name in ["customerCA.crt", "hsm0/customerCA.crt"] {
+        fs::write(cluster.path(name), &ca).unwrap();
+    }
+    let signed = run_openssl("x509 -in hsm0/cluster.crt -CA customerCA.crt -CAkey ca.key");
+    fs::write(cluster.path("hsm0/cluster.crt"), signed).unwrap();
+    let [hsm, away, certificate, anchor] =
+        ["hsm1", "away/hsm1", "hsm0/cluster.crt", "hsm0/customerCA.crt"].map(|name| cluster.path(name));
+    let initialize = |dir: &Path| {
+        let files = ["--signed-cert", text(&certificate), "--trust-anchor", text(&anchor)];
+        run(hsmd(&["cluster", "initialize", "--dir", text(dir)]).args(files), "")
+    };
+    zeroize(&cluster, &id).with_code(0);
+    fs::create_dir(cluster.path("away")).unwrap();
+    fs::rename(&hsm, &away).unwrap();
+    let refused = initialize(&away).with_code(1).stderr;
+    assert!(refused.contains("must get the users of its cluster"), "{refused}");
+    fs::rename(&away, &hsm).unwrap();
+    let backup = cluster.path("backup");
+    run(&mut hsmd(&["backup", text(&cluster.path("hsm0")), "--out", text(&backup)]), "").with_code(0);
+    let clone = Cluster::clone_of(&backup, 1);
+    let mut from_clone =
+        hsmd(&["cluster", "initialize", "--dir", text(&hsm), "--member", text(&clone.path("hsm0"))]);
+    assert!(run(&mut from_clone, "").with_code(1).stderr.contains("belongs to another cluster"));
+    for dir in [hsm, cluster.path("")] {
+        initialize(&dir).with_code(0);
+        let daemon = cluster.run();
+        cluster.play("server 1\nloginHSM PRECO admin password\n").with_code(1);
+        cluster.play("loginHSM CU alice crypto12\n").with_code(0);
+        stop(daemon);
+        zeroize(&cluster, &id).with_code(0);
+    }
 }

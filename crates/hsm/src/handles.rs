@@ -6,7 +6,7 @@ use super::FIRST_INDEX;
 use protocol::key::{HANDLES_PER_NODE, KeyHandle};
 
 /// The index of the next handle; plus [`HANDLES_PER_NODE`] once all were assigned.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct NextIndex(u32);
 
 impl NextIndex {

@@ -219,6 +219,11 @@ impl Keys {
         Self { next_index: self.next_index, ..Self::default() }
     }
 
+    /// Skips the handles that the same node has assigned before.
+    pub(super) fn continue_after(&mut self, before: &Self) {
+        self.next_index = self.next_index.max(before.next_index);
+    }
+
     /// Whether one is a copy of the other that nothing was done to.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         self.token.ptr_eq(&other.token)

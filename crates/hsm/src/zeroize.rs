@@ -1,10 +1,13 @@
 //! Zeroizing: an HSM keeps its name, and its audit log goes on.
 
 use super::audit::Opcode;
-use super::{AuditedCommand, Event, Hsm, SessionId};
+use super::{AuditedCommand, Event, Hsm, SessionId, User};
 
 /// The opcode of the audit record; the command is this project's.
 const OPCODE: Opcode = Opcode(0x1009);
+
+/// The opcode of the record that an HSM got its users and keys from another member.
+const REJOIN: Opcode = Opcode(0x1020);
 
 impl Hsm {
     /// The HSM as `first` makes it, without any user or key of before, and the audit record of that.
@@ -12,9 +15,7 @@ impl Hsm {
     /// It remembers no key and no deletion either, so that other HSMs of the cluster lose none by it.
     #[must_use]
     pub fn zeroized(&self, first: &[Event], now: u64) -> (Self, Event) {
-        let deed =
-            AuditedCommand { opcode: OPCODE, refusal: None, session: SessionId(0), user: None, key: None };
-        let record = Event::Recorded(self.audit.next(deed, now, self.reboots));
+        let record = self.owners_record(OPCODE, now);
         let mut hsm = Self {
             keys: self.keys.emptied(),
             reboots: self.reboots,
@@ -23,5 +24,39 @@ impl Hsm {
         };
         first.iter().chain([&record]).for_each(|event| hsm.apply(event));
         (hsm, record)
+    }
+
+    /// Returns this HSM with the users, keys and settings of another member, and the audit record of that. It keeps its
+    /// identity and its audit log, and assigns no handle again.
+    #[must_use]
+    pub fn rejoined(&self, member: &Self, now: u64) -> (Self, Event) {
+        let record = self.owners_record(REJOIN, now);
+        let mut hsm = member.clone_as(self.identity.clone());
+        hsm.keys.continue_after(&self.keys);
+        hsm.pasts = member.pasts.clone();
+        hsm.reboots = self.reboots;
+        hsm.apply(&record);
+        (hsm, record)
+    }
+
+    /// Returns whether both have the same users with the same credentials, and the same rules for approvals and clients.
+    /// User ids and failed logins may differ between members, and do not count.
+    #[must_use]
+    pub fn has_accounts_of(&self, other: &Self) -> bool {
+        let is_on_other = |user: &User| {
+            let found = other.find_user(user.user_type, user.name.as_str());
+            found.is_ok_and(|(_, found)| {
+                found.password == user.password && found.quorum_key == user.quorum_key
+            })
+        };
+        self.users.len() == other.users.len()
+            && self.users.values().all(is_on_other)
+            && self.m_values == other.m_values
+            && self.mutual_tls == other.mutual_tls
+    }
+
+    fn owners_record(&self, opcode: Opcode, now: u64) -> Event {
+        let command = AuditedCommand { opcode, refusal: None, session: SessionId(0), user: None, key: None };
+        Event::Recorded(self.audit.next(command, now, self.reboots))
     }
 }

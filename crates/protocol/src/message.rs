@@ -30,6 +30,7 @@ pub struct Hello {
 }
 
 /// The HSM's first frame. Since version 9 its [`ClusterType`](super::ClusterType) follows, unless that is the default.
+/// Since version 10 the type always follows, and after it the [`ClusterId`].
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Welcome {
     /// The client's version, which both speak from now on; or the HSM's, if that is older: then the HSM hangs up.
@@ -37,6 +38,10 @@ pub struct Welcome {
     /// Such as `hsm-udw0tkfg1ab`; also the name of its partition.
     pub hsm_id: String,
 }
+
+/// Tells a cluster from every other one, including its clones, which have the same key and certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterId(pub [u8; 32]);
 
 /// One question. Whoever asks it may keep the request, and send it by reference.
 #[derive(Serialize, Deserialize)]

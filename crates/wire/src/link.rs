@@ -20,8 +20,8 @@ use super::verifier::{self, Unusable};
 use super::{Limits, TimedOut, Timer, within};
 use files::without_number;
 use protocol::device::DescribePartition;
-use protocol::message::{Call, Hello, MEMBER, Response, Round, VERSION, Welcome};
-use protocol::release::{FIRST, SECOND};
+use protocol::message::{Call, ClusterId, Hello, MEMBER, Response, Round, VERSION, Welcome};
+use protocol::release::{FIRST, SECOND, TENTH};
 use protocol::{ClusterType, Operation, Request};
 
 /// Where an HSM listens.
@@ -43,6 +43,7 @@ pub struct Link {
     timer: Timer,
     hsm_id: String,
     cluster_type: ClusterType,
+    cluster_id: Option<ClusterId>,
     version: u16,
 }
 
@@ -143,9 +144,10 @@ impl Link {
         let tls =
             within("TLS handshake", limits.handshake, handshake).await?.map_err(|error| tls_error(&error))?;
         let mut frames = Box::new(frames(tls, MAX_HELLO));
-        let (hsm_id, cluster_type) = within("hello", limits.hello, greet(&mut frames, version)).await??;
+        let (hsm_id, cluster_type, cluster_id) =
+            within("hello", limits.hello, greet(&mut frames, version)).await??;
         frames.set_limit(MAX_ANSWER);
-        Ok(Self { frames, timer: Timer::new(limits), hsm_id, cluster_type, version })
+        Ok(Self { frames, timer: Timer::new(limits), hsm_id, cluster_type, cluster_id, version })
     }
 
     /// The id that the HSM gave, such as `hsm-udw0tkfg1ab`.
@@ -158,6 +160,12 @@ impl Link {
     #[must_use]
     pub fn cluster_type(&self) -> ClusterType {
         self.cluster_type
+    }
+
+    /// Returns the id of the HSM's cluster, or `None` if the HSM is of an earlier release.
+    #[must_use]
+    pub fn cluster_id(&self) -> Option<ClusterId> {
+        self.cluster_id
     }
 
     /// The version of the protocol that the HSM knows.
@@ -223,11 +231,15 @@ async fn connect(address: &Address) -> io::Result<TcpStream> {
 async fn greet(
     frames: &mut Frames<TlsStream<Quiet>>,
     version: u16,
-) -> Result<(String, ClusterType), OpenError> {
+) -> Result<(String, ClusterType, Option<ClusterId>), OpenError> {
     let sent = frames.send(frame::encode(&Hello { version })?).await;
     // A write that failed says only that the connection is broken; the TLS alert that says why is still to be read.
-    let (welcome, cluster_type): (Welcome, _) = match (frames.next().await, sent) {
-        (Some(Ok(frame)), _) => frame::decode_with_trailer(&frame)?,
+    let (welcome, (cluster_type, cluster_id)): (Welcome, _) = match (frames.next().await, sent) {
+        (Some(Ok(frame)), _) if (TENTH..MEMBER).contains(&version) => frame::decode_with_trailer(&frame)?,
+        (Some(Ok(frame)), _) => {
+            let (welcome, cluster_type) = frame::decode_with_trailer(&frame)?;
+            (welcome, (cluster_type, None))
+        }
         (Some(Err(error)), _) => return Err(tls_error(&error)),
         (None, Err(error)) => return Err(tls_error(&error)),
         (None, Ok(())) => return Err(OpenError::Closed),
@@ -238,7 +250,7 @@ async fn greet(
     if welcome.hsm_id.is_empty() || !welcome.hsm_id.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(OpenError::NotAnHsm(Garbage));
     }
-    Ok((welcome.hsm_id, cluster_type))
+    Ok((welcome.hsm_id, cluster_type, cluster_id))
 }
 
 async fn exchange<T: DeserializeOwned>(

@@ -1,15 +1,16 @@
-//! `hsmd cluster`: creates and initializes clusters.
+//! `hsmd cluster`: creates and initializes clusters, and changes their members.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 
 use clap::Subcommand;
 use cloudhsm::dev::TypeArguments;
-use hsmd::provisioning::client_files::write_bundle;
+use hsmd::provisioning::client_files::{OtherBundle, write_bundle_over};
 use hsmd::provisioning::clone::clone_cluster_with;
 use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{Given, Signed, Source, initialize};
 use hsmd::provisioning::pki::Vouching;
+use hsmd::provisioning::roster::{self, NewMember};
 use hsmd::storage::settings::HashCost;
 
 use super::next::{self, Users};
@@ -57,6 +58,9 @@ pub(crate) enum Cluster {
         /// Output directory
         #[arg(long)]
         out: PathBuf,
+        /// Replace the bundle of another cluster in the output directory
+        #[arg(long)]
+        force: bool,
     },
     /// Install the cluster certificate that your CA issued from the CSR; the cluster must be stopped
     Initialize {
@@ -69,9 +73,35 @@ pub(crate) enum Cluster {
         /// CA certificate, customerCA.crt: self-signed, RSA-2048 or RSA-4096 (PEM)
         #[arg(long, requires = "signed_cert")]
         trust_anchor: Option<PathBuf>,
-        /// Copy both certificates from this HSM of the same cluster, to rejoin a zeroized HSM
+        /// Copy the certificates, users and keys from this HSM of the same cluster, to rejoin a zeroized HSM
         #[arg(long, value_name = "HSM_DIR", conflicts_with_all = ["signed_cert", "trust_anchor"])]
         member: Option<PathBuf>,
+    },
+    /// Add an HSM with the users and keys of the cluster, which may be running
+    AddMember {
+        /// Cluster directory
+        #[arg(long)]
+        dir: PathBuf,
+        /// Host name or address of the new HSM [default: the next address, or the host that the HSMs share]
+        #[arg(long, value_parser = host)]
+        host: Option<String>,
+        /// Port of the new HSM [default: that of the others, or the next one on a shared host]
+        #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+        port: Option<u16>,
+        /// Node ID; IDs must be unique in a clone family [default: after the highest that the cluster has had]
+        #[arg(long)]
+        node_id: Option<u32>,
+        /// Copy the users and keys from this HSM [default: any, if all have the same users]
+        #[arg(long, value_name = "HSM_DIR")]
+        member: Option<PathBuf>,
+    },
+    /// Remove a stopped or lost HSM from the cluster, which may be running
+    RemoveMember {
+        /// Cluster directory
+        #[arg(long)]
+        dir: PathBuf,
+        /// Name of the HSM's directory, such as hsm1
+        name: String,
     },
 }
 
@@ -95,8 +125,9 @@ pub(crate) fn carry_out(command: Cluster) -> Result<(), String> {
                 None => next::run_and_log_in("Made", &dir, Users::New),
             }
         }
-        Cluster::Bundle { dir, out } => {
-            write_bundle(&dir, &out).map_err(text)?;
+        Cluster::Bundle { dir, out, force } => {
+            let other = if force { OtherBundle::Replace } else { OtherBundle::Keep };
+            write_bundle_over(&dir, &out, other).map_err(text)?;
             print(&format!("Wrote {}\nMount or copy it to /opt/cloudhsm/etc on the client.\n", out.display()))
         }
         Cluster::Initialize { dir, signed_cert, trust_anchor, member } => {
@@ -109,8 +140,17 @@ pub(crate) fn carry_out(command: Cluster) -> Result<(), String> {
                 (_, _, member) => Signed::by_member(&member.unwrap_or_default()),
             };
             initialize(&dir, &signed).map_err(text)?;
-            next::run_and_log_in("Initialized", &dir, Users::New)
+            next::run_and_log_in("Initialized", &dir, Users::of(&dir))
         }
+        Cluster::AddMember { dir, host, port, node_id, member } => {
+            let mut new = NewMember::default();
+            new.host = host;
+            new.port = port;
+            new.node_id = node_id;
+            new.donor = member;
+            next::run_member(&roster::add(&dir, &new).map_err(text)?)
+        }
+        Cluster::RemoveMember { dir, name } => next::dispose(&roster::remove(&dir, &name).map_err(text)?),
     }
 }
 

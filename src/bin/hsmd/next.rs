@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use cloudhsm::console;
-use hsmd::storage::folder::{CONFIG, PKCS11_CONFIG, read_settings};
+use hsmd::provisioning::backup::Backup;
+use hsmd::provisioning::roster::Changed;
+use hsmd::storage::folder::{CONFIG, PKCS11_CONFIG, hsm_folders, read_settings};
 use protocol::device::Member;
 
 use super::print;
@@ -15,6 +17,18 @@ pub(crate) enum Users {
     New,
     /// The users of the HSM in a backup.
     OfBackup,
+    /// The users of the cluster that the HSM has rejoined.
+    OfCluster,
+}
+
+impl Users {
+    /// Returns the users that the HSMs in a directory have after their initialization.
+    pub(crate) fn of(dir: &Path) -> Self {
+        let first = hsm_folders(dir).unwrap_or_default().into_iter().next();
+        let is_activated =
+            first.and_then(|hsm| Backup::of(&hsm).ok()).is_some_and(|backup| backup.hsm.is_activated());
+        if is_activated { Self::OfCluster } else { Self::New }
+    }
 }
 
 /// The next steps to a session. `done` is what was done to the folder, such as `Made`.
@@ -30,6 +44,7 @@ pub(crate) fn run_and_log_in(done: &str, dir: &Path, users: Users) -> Result<(),
              and then:                  changePswd PRECO admin <new password>\n"
         }
         Users::OfBackup => "Users and passwords are those of the backup.\n",
+        Users::OfCluster => "Users, passwords and keys are those of the cluster.\n",
     });
     if applications.exists() {
         let applications = applications.display();
@@ -37,6 +52,38 @@ pub(crate) fn run_and_log_in(done: &str, dir: &Path, users: Users) -> Result<(),
             .push_str(&format!("Applications need:        export CLOUDHSM_CONFIG_FILENAME={applications}\n"));
     }
     print(&steps)
+}
+
+/// Prints the next step for a new member.
+pub(crate) fn run_member(Changed { member, directory, .. }: &Changed) -> Result<(), String> {
+    let directory = directory.clone().unwrap_or_default();
+    print(&format!(
+        "Added {directory} at {}:{}, with the users and keys of the cluster\nNext: hsmd run {directory}\n",
+        member.hostname,
+        member.port,
+        directory = directory.display()
+    ))
+}
+
+/// Prints what is left to do after a member was removed.
+pub(crate) fn dispose(Changed { member, directory, members, elsewhere, .. }: &Changed) -> Result<(), String> {
+    let mut lines = vec![format!("Removed the HSM at {}:{}\n", member.hostname, member.port)];
+    lines
+        .extend(directory.iter().map(|kept| format!("Its users and keys are still in {}\n", kept.display())));
+    lines.extend(elsewhere.iter().map(|other| {
+        format!(
+            "{} is not here: remove node {} from the members in its hsmd.json\n",
+            other.display(),
+            member.node_id
+        )
+    }));
+    if *members == 1 {
+        lines.push(
+            "One HSM is left: clients need a second one for keys, unless the availability check is off\n"
+                .to_owned(),
+        );
+    }
+    print(&lines.concat())
 }
 
 /// The way to the owner's certificate.

@@ -122,6 +122,7 @@ impl Opcode {
             0x100f => "CN_SET_MUTUAL_TLS",
             0x1010 => "CN_DERIVE_KEY",
             0x1011 => "CN_SET_KEY_TEMPLATES",
+            0x1020 => "CN_REJOIN_CLUSTER",
             _ => "UNKNOWN",
         }
     }

@@ -18,6 +18,9 @@ use hsm::audit::AuditRecord;
 use hsm::{Event, Identity};
 use protocol::key::HANDLES_PER_NODE;
 
+/// The highest node id after which the key handles of a whole cluster still fit in 32 bits.
+pub(super) const MAX_FIRST_NODE: u32 = u32::MAX / HANDLES_PER_NODE - MAX_NODES;
+
 /// Makes the folder of a cloned cluster. Its HSMs have ids of their own, and node ids from `first_node` on, by default
 /// those after the original's. No two HSMs of a clone family should have the same node id: they would give the same
 /// handle to different keys, which could then not be copied from one to the other. Those of the original are refused;
@@ -69,7 +72,7 @@ fn create_clone(
     let original = &backup.settings.members;
     let after = original.iter().map(|member| member.node_id.saturating_add(1)).max().unwrap_or_default();
     let first = first_node.unwrap_or(after);
-    if first > u32::MAX / HANDLES_PER_NODE - MAX_NODES {
+    if first > MAX_FIRST_NODE {
         return Err(InitError::FirstNode(first));
     }
     let made = first..first.saturating_add(new.nodes);

@@ -6,8 +6,8 @@ use super::backup::Backup;
 use super::clone::fill_clone;
 use super::init::{InitError, Names, NewCluster, NewHsm, fill, listen_address, make_pki, new_family};
 use super::pki::Vouching;
-use crate::storage::folder::{FolderError, SETTINGS, read_settings};
-use crate::storage::private_files::{WriteError, new_folder, replace_json};
+use crate::storage::folder::{CLUSTER_NAME, FolderError, SETTINGS, read_settings};
+use crate::storage::private_files::{WriteError, new_folder, replace, replace_json};
 use crate::storage::settings::{HashCost, Settings};
 use hsm::Identity;
 use protocol::device::Member;
@@ -66,6 +66,16 @@ pub fn set_members(folder: &Path, members: &[Member]) -> Result<(), MembersError
     }
     let settings = Settings { members: members.to_vec(), ..settings };
     Ok(replace_json(&folder.join(SETTINGS), &settings)?)
+}
+
+/// Makes an HSM a member of the cluster with this name, from its next start on.
+///
+/// # Errors
+///
+/// If the file cannot be written.
+pub fn set_cluster_name(folder: &Path, name: &[u8]) -> Result<(), WriteError> {
+    let path = folder.join(CLUSTER_NAME);
+    if std::fs::read(&path).is_ok_and(|before| before == name) { Ok(()) } else { replace(&path, name) }
 }
 
 /// Why an HSM's settings are as they were.

@@ -12,9 +12,10 @@ use super::init::{InitError, first_history};
 use super::pki;
 use crate::engine::clock::Clock;
 use crate::storage::folder::{
-    CA, CERTIFICATE, CSR, Folder, FolderError, HARDWARE_SIGNED, KEY, MASTER, STORE,
+    CA, CERTIFICATE, CSR, Folder, FolderError, HARDWARE_SIGNED, KEY, MASTER, STORE, ZEROIZED,
 };
-use crate::storage::private_files::{WriteError, make_private, remove, replace};
+use crate::storage::next_store::{NextStoreError, create_next_store};
+use crate::storage::private_files::{WriteError, remove, replace};
 use crate::storage::store::StoreError;
 use crate::storage::vault::{CryptoFailed, random_key};
 use files::{UnreadableFile, unreadable};
@@ -41,8 +42,8 @@ pub enum ZeroizeError {
     Crypto(#[from] CryptoFailed),
     #[error("{0}; zeroize the HSM again to complete it")]
     Unwritable(#[from] WriteError),
-    #[error("the new store cannot be made: {0}; zeroize the HSM again to complete it")]
-    Store(#[from] StoreError),
+    #[error("{0}; zeroize the HSM again to complete it")]
+    Store(#[from] NextStoreError),
 }
 
 /// An HSM that does not run, and cannot be started as long as this is here.
@@ -82,16 +83,8 @@ impl Doomed {
         let csr = request(&file(KEY), &file(HARDWARE_SIGNED))?;
         let first = first_history(hsm.identity().clone(), &vault)?;
         let (hsm, record) = hsm.zeroized(&first, Clock::default().now());
-        let new = file("hsm.redb.new");
-        // What an earlier attempt left.
-        match fs::remove_file(&new) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                return Err(unreadable(&new)(error).into());
-            }
-            Ok(()) | Err(_) => {}
-        }
-        store.create_next(&new, &hsm, &record)?;
-        make_private(&new)?;
+        let new = create_next_store(&path, &store, &hsm, &record)?;
+        replace(&file(ZEROIZED), &[])?;
         // From here on it counts as not initialized: it serves nobody, whatever is still there.
         replace(&file(CSR), csr.as_bytes())?;
         // Without the old key, nobody can decrypt what the file system keeps of the old store.

@@ -17,6 +17,7 @@ use super::view::Digest;
 use crate::engine::attester::Attester;
 use hsm::{Certificates, Identity};
 use protocol::device::Member;
+use protocol::message::ClusterId;
 use wire::anchor::Anchor;
 use wire::certificate;
 use wire::verifier::member_config;
@@ -52,12 +53,11 @@ impl Membership {
         let anchor = Anchor::from_der(&owner.root.0, "".as_ref()).ok()?;
         let chain = vec![CertificateDer::from(owner.cluster.0.clone())];
         let tls = member_config(anchor, CertifiedKey::new(chain, attester.key())).ok()?;
-        let name = digest(&SHA256, name);
         Some(Self {
             node_id,
             others,
             tls: Arc::new(tls),
-            cluster: <[u8; 32]>::try_from(name.as_ref()).ok()?,
+            cluster: cluster_id(name).0,
             certificate: owner.cluster.0.clone(),
             attester,
         })
@@ -92,6 +92,11 @@ impl Membership {
         let key = |der| Some(certificate::parse(der).ok()?.public_key().raw.to_vec());
         key(presented).is_some_and(|presented| key(&self.certificate) == Some(presented))
     }
+}
+
+/// Returns the hash of a cluster's name.
+pub(super) fn cluster_id(name: &[u8]) -> ClusterId {
+    ClusterId(digest(&SHA256, name).as_ref().first_chunk().copied().unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -30,6 +30,7 @@ use membership::Membership;
 use peers::PeerTable;
 use protocol::compare::KeyPrints;
 use protocol::device::Member;
+use protocol::message::ClusterId;
 use tombstones::Collected;
 use view::View;
 use wire::Limits;
@@ -104,8 +105,13 @@ impl Replication {
     }
 
     /// HSMs that were not made together are of one cluster if they are given the same name.
-    pub(crate) fn set_name(&self, name: &str) {
+    pub(crate) fn set_name(&self, name: impl Into<Vec<u8>>) {
         self.change(|now| now.name = name.into());
+    }
+
+    /// Returns the id by which clients tell the cluster from others.
+    pub(crate) fn cluster_id(&self) -> ClusterId {
+        membership::cluster_id(&self.lock().name)
     }
 
     /// Other HSMs have joined the cluster, or left it. What was known of them is asked again, and deletions that all had

@@ -2,7 +2,7 @@
 //! folder, which only the folder's owner can reach. The store of a running HSM is locked.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -16,6 +16,7 @@ use super::order::{self, Order};
 use super::shared::Shared;
 use super::socket::{self, Socket, encode};
 use crate::engine::Engine;
+use crate::storage::folder::read_settings;
 use crate::storage::store;
 use hsm::Unlock;
 use hsm::audit::AuditHead;
@@ -36,13 +37,15 @@ pub enum Ask {
     SetCondition(Condition),
     /// About faults: for a `Result<Vec<FaultId>, String>`.
     Fault(Order),
+    /// To read the list of members in its settings again: for a `Result<(), String>`.
+    ReloadMembers,
 }
 
 /// How long an asker waits.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// A listening socket; its file is removed when this is dropped.
-pub struct Control(Socket, Weak<Shared>);
+pub struct Control(Socket, Weak<Shared>, PathBuf);
 
 impl Control {
     /// Listens in the folder of an HSM whose store this process has open.
@@ -51,11 +54,11 @@ impl Control {
     ///
     /// If the socket cannot be created.
     pub fn listen(folder: &Path) -> io::Result<Self> {
-        Socket::listen(folder).map(|socket| Self(socket, Weak::new()))
+        Socket::listen(folder).map(|socket| Self(socket, Weak::new(), folder.to_owned()))
     }
 
     pub(super) fn with_faults(self, hsm: &Arc<Shared>) -> Self {
-        Self(self.0, Arc::downgrade(hsm))
+        Self(self.0, Arc::downgrade(hsm), self.2)
     }
 
     /// Answers whoever connects.
@@ -63,14 +66,15 @@ impl Control {
         let answer = move |ask| {
             let engine = engine.clone();
             let hsm = self.1.clone();
-            async move { answer(ask, &engine, &hsm).await }
+            let folder = self.2.clone();
+            async move { answer(ask, &engine, &hsm, &folder).await }
         };
         self.0.serve(answer, stop).await;
     }
 }
 
 /// `None` if the HSM is stopping.
-async fn answer(ask: Ask, engine: &Engine, hsm: &Weak<Shared>) -> Option<Zeroizing<Vec<u8>>> {
+async fn answer(ask: Ask, engine: &Engine, hsm: &Weak<Shared>, folder: &Path) -> Option<Zeroizing<Vec<u8>>> {
     match ask {
         Ask::Snapshot => encode(&store::snapshot(&engine.snapshot().await?).ok()?),
         Ask::Unlock(user) => encode(&engine.by_owner(move |hsm, now| hsm.unlock(&user, now)).await),
@@ -86,6 +90,7 @@ async fn answer(ask: Ask, engine: &Engine, hsm: &Weak<Shared>) -> Option<Zeroizi
             }
             encode(&order::obey(hsm, order).await)
         }
+        Ask::ReloadMembers => encode(&reload_members(&*hsm.upgrade()?, folder).await),
         Ask::AuditPart(after) => {
             let part = engine
                 .with_store(move |store| store.audit_part(after).map_err(|error| error.to_string()))
@@ -99,6 +104,15 @@ async fn answer(ask: Ask, engine: &Engine, hsm: &Weak<Shared>) -> Option<Zeroizi
             encode(&pruned.unwrap_or_else(closed))
         }
     }
+}
+
+async fn reload_members(hsm: &Shared, folder: &Path) -> Result<(), String> {
+    let members = read_settings(folder).map_err(|error| error.to_string())?.members;
+    tracing::info!(hsm_id = %hsm.hsm_id, members = members.len(), "the members have changed");
+    hsm.part.set_members(&members);
+    hsm.engine.set_members(members).await;
+    // The engine serves its jobs in order: after this one, clients get the new list.
+    hsm.engine.status().await.map(drop).ok_or_else(|| "it is stopping".to_owned())
 }
 
 fn closed<T>() -> Result<T, String> {

@@ -24,7 +24,7 @@ use crate::engine::attester::Attester;
 use crate::engine::clock::Clock;
 use crate::engine::worker::Worker;
 use crate::replication::{Replication, go_round};
-use crate::storage::folder::{Folder, FolderError};
+use crate::storage::folder::{Folder, FolderError, read_cluster_name};
 use crate::storage::password::{BadCost, Hasher};
 use crate::storage::settings::Settings;
 use crate::storage::store::StoreError;
@@ -125,6 +125,7 @@ impl Running {
         let attester = Attester::new(&key).map_err(TlsError::from)?;
         let interval = settings.follow_keys_seconds.map(|seconds| Duration::from_secs(seconds.into()));
         let part = Replication::new(hsm.identity(), &members, interval, &certificates, attester.clone());
+        part.set_name(read_cluster_name(folder)?);
         let gate = Gate::new(clock.clone());
         let (engine, ended) = Engine::start(store, hsm, members, max_connections, certificates, clock)?;
         let max_connections = usize::try_from(max_connections).unwrap_or(1);

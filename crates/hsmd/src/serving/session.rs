@@ -21,7 +21,7 @@ use crate::faults::fault::Fault;
 use crate::replication;
 use hsm::{SessionId, Verdict, Work};
 use protocol::message::{Call, Hello, Reservation, Response, Round, Terms, VERSION, Welcome};
-use protocol::release::{FIRST, NINTH, as_known_to};
+use protocol::release::{FIRST, NINTH, TENTH, as_known_to};
 use protocol::search::KeyRef;
 use protocol::{ClusterType, Effect, Refusal, Reply, Request};
 use wire::frame::{self, Frames, MAX_BATCH_CALL, MAX_CALL, MAX_HELLO, frames};
@@ -149,10 +149,12 @@ async fn greet(frames: &mut Frames<TlsStream<TcpStream>>, shared: &Shared) -> Re
     };
     let welcome = Welcome { version, hsm_id: shared.hsm_id.clone() };
     let cluster_type = shared.engine.cluster_type();
-    let has_trailer = (NINTH..=VERSION).contains(&hello.version) && cluster_type != ClusterType::Unrestricted;
-    frames
-        .send(if has_trailer { frame::encode(&(welcome, cluster_type))? } else { frame::encode(&welcome)? })
-        .await?;
+    let welcome = match hello.version {
+        TENTH..=VERSION => frame::encode(&(welcome, cluster_type, Some(shared.part.cluster_id())))?,
+        NINTH if cluster_type != ClusterType::Unrestricted => frame::encode(&(welcome, cluster_type))?,
+        _ => frame::encode(&welcome)?,
+    };
+    frames.send(welcome).await?;
     frames.set_limit(MAX_CALL);
     match hello.version {
         FIRST..=VERSION => Ok(Caller::Client(version)),

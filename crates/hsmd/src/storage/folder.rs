@@ -1,5 +1,6 @@
 //! The files in an HSM's folder and in a cluster's, and opening an HSM's folder.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
@@ -8,6 +9,7 @@ use std::path::{Path, PathBuf};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
+use super::removed::Removed;
 use super::settings::Settings;
 use super::store::{Store, StoreError};
 use super::vault::{Family, Vault};
@@ -38,6 +40,10 @@ pub const MANUFACTURER_ROOT: &str = "manufacturerRoot.crt";
 pub const HARDWARE: &str = "hardware.crt";
 /// In an HSM's folder: the cluster's certificate, signed by [`HARDWARE`].
 pub const HARDWARE_SIGNED: &str = "cluster.hardware.crt";
+/// In the directory of an HSM that was not created together with its cluster: see [`read_cluster_name`].
+pub const CLUSTER_NAME: &str = "cluster.name";
+/// In an HSM's directory, from its zeroization until it is initialized again: an empty file.
+pub const ZEROIZED: &str = "zeroized";
 /// In an HSM's and in a cluster's folder: the owner's CA certificate.
 pub const CA: &str = "customerCA.crt";
 /// In a cluster's folder: the console's configuration.
@@ -96,30 +102,54 @@ pub enum FolderError {
 ///
 /// If it is neither, or one of a cluster's folders is missing.
 pub fn hsm_folders(path: &Path) -> Result<Vec<PathBuf>, FolderError> {
+    let present = numbered_directories(path)?;
+    if path.join(SETTINGS).exists() {
+        return Ok(vec![path.to_owned()]);
+    }
+    if present.is_empty() && [STORE, KEY, CERTIFICATE].iter().any(|name| path.join(name).exists()) {
+        return Err(FolderError::HalfMade(path.to_owned(), SETTINGS.to_owned()));
+    }
+    let removed = Removed::read(path)?;
+    let count =
+        present.iter().filter(|hsm| !removed.0.iter().any(|seat| hsm.ends_with(&seat.directory))).count();
+    if count == 0 {
+        return Err(FolderError::Foreign(path.to_owned()));
+    }
+    let first = removed.directories().next().map(|name| path.join(name)).filter(|first| first.is_dir());
+    let listed = first.map(|first| read_settings(&first)).transpose()?;
+    let expected = listed.map_or(0, |settings| removed.remaining(settings.members).len());
+    let existing = |name: String| {
+        let directory = path.join(&name);
+        if directory.is_dir() { Ok(directory) } else { Err(FolderError::HalfMade(path.to_owned(), name)) }
+    };
+    removed.directories().take(count.max(expected)).map(existing).collect()
+}
+
+/// Returns the entries of a directory that are named like a cluster's HSMs, in the order of their numbers.
+pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, FolderError> {
     let entries = fs::read_dir(path).map_err(|source| match source.kind() {
         io::ErrorKind::NotFound => FolderError::Missing(path.to_owned()),
         _ => unreadable(path)(source).into(),
     })?;
-    if path.join(SETTINGS).exists() {
-        return Ok(vec![path.to_owned()]);
-    }
-    let count = entries.flatten().filter(|entry| is_hsm_folder(&entry.file_name().to_string_lossy())).count();
-    if count == 0 && [STORE, KEY, CERTIFICATE].iter().any(|name| path.join(name).exists()) {
-        return Err(FolderError::HalfMade(path.to_owned(), SETTINGS.to_owned()));
-    }
-    if count == 0 {
-        return Err(FolderError::Foreign(path.to_owned()));
-    }
-    let folders: Vec<PathBuf> = (0..count).map(|node| path.join(format!("hsm{node}"))).collect();
-    let first = folders.first().filter(|first| first.is_dir());
-    let expected = match first {
-        Some(first) => read_settings(first)?.members.len(),
-        None => count,
+    let numbered = |entry: fs::DirEntry| {
+        let number: u32 = entry.file_name().to_str()?.strip_prefix("hsm")?.parse().ok()?;
+        Some((number, entry.path()))
     };
-    let whole = (0..count.max(expected)).map(|node| format!("hsm{node}"));
-    match whole.into_iter().find(|name| !path.join(name).is_dir()) {
-        Some(missing) => Err(FolderError::HalfMade(path.to_owned(), missing)),
-        None => Ok(folders),
+    let sorted: BTreeSet<_> = entries.flatten().filter_map(numbered).collect();
+    Ok(sorted.into_iter().map(|(_, path)| path).collect())
+}
+
+/// Reads the bytes that tell an HSM's cluster from every other, clones included. HSMs that were created together have their
+/// maker's certificate in common; any other has a file with the name.
+///
+/// # Errors
+///
+/// If the file cannot be read.
+pub fn read_cluster_name(folder: &Path) -> Result<Vec<u8>, FolderError> {
+    let path = folder.join(CLUSTER_NAME);
+    match files::read(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
+        Err(error) if error.is_missing() => Ok(read_certificate(&folder.join(MANUFACTURER_ROOT))?.0),
+        name => Ok(name?),
     }
 }
 
@@ -196,10 +226,6 @@ fn read_certificate(path: &Path) -> Result<Certificate, FolderError> {
     let der: &[u8] = chain.first().map(CertificateDer::as_ref).unwrap_or_default();
     certificate::parse(der).map_err(|distrust| PemError::Unusable(path.to_owned(), distrust))?;
     Ok(Certificate(der.to_vec()))
-}
-
-fn is_hsm_folder(name: &str) -> bool {
-    name.strip_prefix("hsm").is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
 /// Reads an HSM's `hsmd.json`.

@@ -5,9 +5,11 @@
 
 pub mod disk;
 pub mod folder;
+pub mod next_store;
 pub mod password;
 pub mod private_files;
 mod ready_keys;
+pub(crate) mod removed;
 pub mod settings;
 pub mod store;
 pub mod vault;

@@ -209,6 +209,13 @@ impl Backup {
         self.hsm.rewrapped(|material| to.keep(&from.value(material)?))
     }
 
+    /// Returns the HSM with its keys encrypted under the master key in another HSM's directory.
+    pub(super) fn hsm_for(&self, folder: &Path) -> Result<Hsm, BackupError> {
+        let path = folder.join(MASTER);
+        let master = master_key(&read(&path, limit::CONFIG)?).ok_or(FolderError::BadKey(path))?;
+        Ok(self.hsm_under(&master)?)
+    }
+
     fn family(&self) -> Option<Family> {
         Family::from_bytes(self.files.get(FAMILY)?)
     }

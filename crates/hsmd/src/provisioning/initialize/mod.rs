@@ -1,14 +1,15 @@
 //! Initializes a cluster: installs the certificate that its owner's CA made from the CSR.
 //!
 //! First everything is checked, with every HSM's store open, so that none can run meanwhile. Then each folder gets
-//! both certificates, which do not count as long as its CSR is there, and last the CSRs are removed. If this is
+//! the users and keys of the cluster's other HSMs if it has any, and both certificates, which do not count as long as its CSR is there, and last the CSRs are removed. If this is
 //! interrupted, doing it again completes it: a folder without a CSR is left alone if it has the same certificates.
 
 mod signed;
 
 use std::path::{Path, PathBuf};
 
-use crate::storage::folder::{CA, CERTIFICATE, CSR, Folder, FolderError, hsm_folders};
+use super::rejoin::{RejoinError, rejoin};
+use crate::storage::folder::{CA, CERTIFICATE, CSR, Folder, FolderError, ZEROIZED, hsm_folders};
 use crate::storage::private_files::{WriteError, remove, replace};
 use crate::storage::store::StoreError;
 use hsm::OwnerCertificates;
@@ -51,6 +52,8 @@ pub enum InitializeError {
     OtherKey(PathBuf),
     #[error("{}: not vouched for by {}: {source}", certificate.display(), trust_anchor.display())]
     NotEndorsed { certificate: PathBuf, trust_anchor: PathBuf, source: Distrust },
+    #[error(transparent)]
+    Rejoin(#[from] RejoinError),
     /// Some HSMs may be initialized.
     #[error("{0}; initialize the cluster again to complete it")]
     Unwritable(#[from] WriteError),
@@ -69,15 +72,17 @@ struct StoppedHsm {
 /// If an HSM is running, or the files are not what the cluster's CSR asked for.
 pub fn initialize(dir: &Path, signed: &Signed) -> Result<(), InitializeError> {
     let hsms: Vec<StoppedHsm> = hsm_folders(dir)?.into_iter().map(hold).collect::<Result<_, _>>()?;
-    let waiting: Vec<&StoppedHsm> =
-        hsms.iter().filter(|hsm| hsm.folder.certificates.owner.is_none()).collect();
+    let is_waiting = |hsm: &StoppedHsm| hsm.folder.certificates.owner.is_none();
     // If the HSMs were initialized one by one, the console still lacks its CA.
-    if waiting.is_empty() && dir.join(CA).exists() {
+    if !hsms.iter().any(is_waiting) && dir.join(CA).exists() {
         return Err(InitializeError::Already(dir.to_owned()));
     }
     let owner = signed.check_all(&hsms)?;
     let consoles = consoles_ca(dir, &hsms, &owner)?;
+    // This closes the stores of the others, which may be copied from.
+    let waiting: Vec<StoppedHsm> = hsms.into_iter().filter(is_waiting).collect();
     for hsm in &waiting {
+        rejoin(&hsm.path, &hsm.folder, signed.member())?;
         replace(&hsm.path.join(CA), owner.root.pem().as_bytes())?;
         replace(&hsm.path.join(CERTIFICATE), owner.cluster.pem().as_bytes())?;
     }
@@ -85,7 +90,8 @@ pub fn initialize(dir: &Path, signed: &Signed) -> Result<(), InitializeError> {
         replace(&folder.join(CA), owner.root.pem().as_bytes())?;
     }
     // Last, as an HSM without its CSR counts as initialized: until then it ignores what was written above.
-    Ok(waiting.iter().try_for_each(|hsm| remove(&hsm.path.join(CSR)))?)
+    let files = waiting.iter().flat_map(|hsm| [CSR, ZEROIZED].map(|name| hsm.path.join(name)));
+    Ok(files.filter(|file| file.exists()).try_for_each(|file| remove(&file))?)
 }
 
 fn hold(path: PathBuf) -> Result<StoppedHsm, InitializeError> {

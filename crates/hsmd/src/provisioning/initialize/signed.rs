@@ -78,6 +78,11 @@ impl Signed {
         Self { certificate, trust_anchor, from: Source::Member }
     }
 
+    /// Returns the directory of the HSM that gave the certificates, if one did.
+    pub(super) fn member(&self) -> Option<&Path> {
+        self.certificate.name.parent().filter(|_| self.from == Source::Member)
+    }
+
     /// Checks both against each other and against every HSM's copy of the cluster's key.
     ///
     /// # Errors

@@ -1,0 +1,51 @@
+//! Choosing the member from which a joining HSM gets its users and keys.
+//!
+//! Users are not replicated, so whatever the joining HSM gets is what it keeps.
+
+use std::path::{Path, PathBuf};
+
+use super::backup::{Backup, BackupError};
+use crate::serving::socket::is_served;
+use crate::storage::folder::{CSR, FolderError, read_cluster_name};
+
+/// Why there is no member to copy from.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages say it")]
+pub enum DonorError {
+    #[error(transparent)]
+    Folder(#[from] FolderError),
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+    #[error("{}: this HSM belongs to another cluster", .0.display())]
+    OtherCluster(PathBuf),
+    #[error("{} and {} have different users; choose the member to copy with --member", .0.display(), .1.display())]
+    UsersDiffer(PathBuf, PathBuf),
+}
+
+/// Reads the member that the operator has named, which must be of the same cluster as the HSM in `own`.
+pub(super) fn named(member: &Path, own: &Path) -> Result<Backup, DonorError> {
+    let backup = Backup::of(member)?;
+    if read_cluster_name(member)? != read_cluster_name(own)? {
+        return Err(DonorError::OtherCluster(member.to_owned()));
+    }
+    Ok(backup)
+}
+
+/// Reads one of these members, if they agree about the users. Returns `None` if none is initialized.
+///
+/// While some run, the stopped ones do not count: they may have missed changes.
+pub(super) fn any(members: &[PathBuf]) -> Result<Option<Backup>, DonorError> {
+    let initialized = members.iter().filter(|member| !member.join(CSR).exists());
+    let (running, stopped): (Vec<_>, Vec<_>) =
+        initialized.partition(|member| is_served(member).unwrap_or(true));
+    let candidates = if running.is_empty() { stopped } else { running };
+    let Some((first, others)) = candidates.split_first() else { return Ok(None) };
+    let backup = Backup::of(first)?;
+    for other in others {
+        if !Backup::of(other)?.hsm.has_accounts_of(&backup.hsm) {
+            return Err(DonorError::UsersDiffer((*first).clone(), (*other).clone()));
+        }
+    }
+    Ok(Some(backup))
+}

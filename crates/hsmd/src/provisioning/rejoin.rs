@@ -1,0 +1,64 @@
+//! Giving an uninitialized HSM the users and keys of its cluster, before it gets the certificates with which it serves.
+//!
+//! An HSM that joined with the default password would let anybody create a user with the name of a key's owner, and
+//! replication would hand that user the key.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::backup::{Backup, BackupError};
+use super::donor::{self, DonorError};
+use crate::engine::clock::Clock;
+use crate::storage::folder::{Folder, FolderError, STORE, ZEROIZED, numbered_directories, read_cluster_name};
+use crate::storage::next_store::{NextStoreError, create_next_store};
+use files::{UnreadableFile, unreadable};
+
+/// Why an HSM has not got the users and keys of its cluster.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages say it")]
+pub enum RejoinError {
+    #[error(transparent)]
+    Folder(#[from] FolderError),
+    #[error(transparent)]
+    Donor(#[from] DonorError),
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+    #[error(
+        "{}: this HSM was zeroized, and must get the users of its cluster before it serves; name another HSM of the \
+         cluster with --member",
+        .0.display()
+    )]
+    NeedsMember(PathBuf),
+    #[error(transparent)]
+    Store(#[from] NextStoreError),
+    #[error(transparent)]
+    Rename(#[from] UnreadableFile),
+}
+
+/// Copies the users and keys of `member`, or else of the HSMs beside it, into the stopped HSM in `path`. Does nothing while
+/// the cluster is not activated.
+pub(super) fn rejoin(path: &Path, own: &Folder, member: Option<&Path>) -> Result<(), RejoinError> {
+    let donor = match member {
+        Some(member) => Some(donor::named(member, path)?),
+        None => sibling(path, own)?,
+    };
+    let Some(donor) = donor.filter(|donor| donor.hsm.is_activated()) else { return Ok(()) };
+    let (hsm, record) = own.hsm.rejoined(&donor.hsm_for(path)?, Clock::default().now());
+    let new = create_next_store(path, &own.store, &hsm, &record)?;
+    Ok(fs::rename(new, path.join(STORE)).map_err(unreadable(&path.join(STORE)))?)
+}
+
+/// Reads a member in the same cluster directory.
+fn sibling(path: &Path, own: &Folder) -> Result<Option<Backup>, RejoinError> {
+    let name = read_cluster_name(path)?;
+    let mut siblings = numbered_directories(&path.join("..")).unwrap_or_default();
+    siblings.retain(|sibling| read_cluster_name(sibling).is_ok_and(|other| other == name));
+    let donor = donor::any(&siblings)?;
+    let has_unseen_members = own.settings.members.len() > siblings.len().max(1);
+    let is_activated = donor.as_ref().is_some_and(|donor| donor.hsm.is_activated());
+    if !is_activated && has_unseen_members && path.join(ZEROIZED).exists() {
+        return Err(RejoinError::NeedsMember(path.to_owned()));
+    }
+    Ok(donor)
+}

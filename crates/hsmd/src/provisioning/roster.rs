@@ -1,0 +1,334 @@
+//! Adding a member to a cluster directory, and removing one, while the other HSMs run or not.
+//!
+//! Both change the `members` of every HSM, tell those that run, and update the clients' configuration files in the directory.
+//! After an interruption, removing the member completes a removal, or undoes an addition.
+
+use std::fs::{self, File};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+
+use super::backup::Backup;
+use super::client_files::{EditError, edit_configs};
+use super::clone::{MAX_FIRST_NODE, fill_clone};
+use super::donor::{self, DonorError};
+use super::init::{InitError, MAX_NODES, Names, Options, identity};
+use super::member::{MembersError, set_cluster_name, set_members};
+use crate::serving::control::{self, Ask};
+use crate::serving::socket::is_served;
+use crate::storage::folder::{
+    FolderError, SETTINGS, hsm_folders, numbered_directories, read_cluster_name, read_settings,
+};
+use crate::storage::private_files::{WriteError, new_folder};
+use crate::storage::removed::{Removed, Seat};
+use crate::storage::settings::Settings;
+use files::without_number;
+use protocol::device::Member;
+
+/// Optional parameters of a new member.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct NewMember {
+    /// By default, the address after the last member's; or the same host, if the members share one.
+    pub host: Option<String>,
+    /// By default, the last member's port; or the next one, on a host that has members.
+    pub port: Option<u16>,
+    /// By default, the one after the highest that the cluster has had.
+    pub node_id: Option<u32>,
+    /// The directory of the member to copy. By default any, if they agree about the users.
+    pub donor: Option<PathBuf>,
+}
+
+/// The result of adding or removing a member.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Changed {
+    /// The HSM that was added or removed.
+    pub member: Member,
+    /// Where its directory is now; `None` if it was lost before.
+    pub directory: Option<PathBuf>,
+    /// The number of members now.
+    pub members: usize,
+    /// The directories of other members that are not here, and so were not changed.
+    pub elsewhere: Vec<PathBuf>,
+}
+
+/// Why a member was not added or removed.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages say it")]
+pub enum RosterError {
+    #[error(transparent)]
+    Folder(#[from] FolderError),
+    #[error(transparent)]
+    Donor(#[from] DonorError),
+    #[error(transparent)]
+    Init(#[from] InitError),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+    #[error(transparent)]
+    Settings(#[from] MembersError),
+    #[error(transparent)]
+    Config(#[from] EditError),
+    #[error("{}: this is the directory of one HSM; name a directory of `hsmd cluster init`", .0.display())]
+    SingleHsm(PathBuf),
+    #[error("{}: the cluster is not initialized; see `hsmd cluster initialize`", .0.display())]
+    NotInitialized(PathBuf),
+    #[error("{0} is not a member; the members are {1}")]
+    NoSuchMember(String, String),
+    #[error("{0} is the last member; to remove the cluster, delete its directory")]
+    LastMember(String),
+    #[error("{}: this HSM is running; stop it before you remove it", .0.display())]
+    Running(PathBuf),
+    #[error("{}:{} is the address of another member", .0.hostname, .0.port)]
+    AddressTaken(Member),
+    #[error("no address follows {}:{}; choose one with --host and --port", .0.hostname, .0.port)]
+    NoAddress(Member),
+    #[error("the node ID must be {0} to {MAX_FIRST_NODE}: higher than any that this cluster has had")]
+    NodeId(u32),
+    #[error("the files are changed, but the running HSM of {} keeps its old list of members until it restarts: {}", .0.display(), .1)]
+    NotTold(PathBuf, String),
+}
+
+/// Creates a member with the users and keys of another one. It is not started.
+///
+/// # Errors
+///
+/// If the cluster is incomplete or full, its members disagree about the users, or a file cannot be written.
+pub fn add(cluster: &Path, new: &NewMember) -> Result<Changed, RosterError> {
+    let roster = Roster::open(cluster)?;
+    let others = hsm_folders(cluster)?;
+    let first = others.first().ok_or_else(|| FolderError::Foreign(cluster.to_owned()))?;
+    let read_donor = || match &new.donor {
+        Some(donor) => Ok(donor::named(donor, first)?),
+        None => donor::any(&others)?.ok_or_else(|| RosterError::NotInitialized(cluster.to_owned())),
+    };
+    let (seat, listen) = roster.next_seat(new, &read_donor()?.settings)?;
+    let directory = cluster.join(&seat.directory);
+    // The copy comes second: once the HSMs list the new member, clients change no user until it runs.
+    let listed = roster.write_lists(&seat.member, Change::Add);
+    let told = roster.reload();
+    if let Err(error) = listed.and_then(|()| create(&directory, &seat.member, listen, &read_donor()?, first))
+    {
+        // The first error is the one to report.
+        drop(roster.write_lists(&seat.member, Change::Remove).and(roster.reload()));
+        return Err(error);
+    }
+    edit_configs(cluster, &seat.member, Change::Add)?;
+    told?;
+    let members = others.len().saturating_add(1);
+    Ok(Changed { member: seat.member, directory: Some(directory), members, elsewhere: Vec::new() })
+}
+
+/// Removes the member whose directory has this name, also if that is damaged or lost. The directory is renamed, not deleted.
+///
+/// # Errors
+///
+/// If it is not a member, the last one, or running; or a file cannot be written.
+pub fn remove(cluster: &Path, name: &str) -> Result<Changed, RosterError> {
+    let mut roster = Roster::open(cluster)?;
+    let directory = cluster.join(name);
+    let member = match roster.removed.find(name) {
+        Some(seat) => seat.member.clone(),
+        None => roster.unseat(name)?,
+    };
+    roster.write_lists(&member, Change::Remove)?;
+    edit_configs(cluster, &member, Change::Remove)?;
+    let kept = cluster.join(format!("{name}.removed"));
+    if directory.is_dir() {
+        // If somebody starts it, it is a cluster of its own: it may have users and keys that are deleted later.
+        set_cluster_name(&directory, identity(Names::Random, member.node_id)?.hsm_id.as_bytes())?;
+        // Settings that are damaged keep it from starting at all.
+        drop(set_members(&directory, std::slice::from_ref(&member)));
+        fs::rename(&directory, &kept).map_err(|error| WriteError::Unwritable(kept.clone(), error))?;
+    }
+    roster.reload()?;
+    let elsewhere = roster.directories().filter(|other| !other.is_dir()).collect();
+    Ok(Changed { member, directory: kept.is_dir().then_some(kept), members: roster.seats.len(), elsewhere })
+}
+
+/// What happens to a member.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Change {
+    Add,
+    Remove,
+}
+
+/// The members of a cluster directory, which no other process changes while this exists.
+struct Roster {
+    cluster: PathBuf,
+    seats: Vec<Seat>,
+    removed: Removed,
+    _lock: File,
+}
+
+impl Roster {
+    /// Needs the settings of one HSM only: the member to remove may have lost its own.
+    fn open(cluster: &Path) -> Result<Self, RosterError> {
+        if cluster.join(SETTINGS).exists() {
+            return Err(RosterError::SingleHsm(cluster.to_owned()));
+        }
+        let directories = numbered_directories(cluster)?;
+        let lock = File::open(cluster).and_then(|file| file.lock().map(|()| file));
+        let lock = lock.map_err(|error| WriteError::Unwritable(cluster.to_owned(), error))?;
+        let removed = Removed::read(cluster)?;
+        let lists = directories.iter().filter_map(|directory| read_settings(directory).ok());
+        // After an interrupted addition, some lists are shorter.
+        let members = lists.map(|settings| removed.remaining(settings.members)).max_by_key(Vec::len);
+        let members = members.ok_or_else(|| FolderError::Foreign(cluster.to_owned()))?;
+        let seat = |(directory, member)| Seat { directory, member };
+        let seats = removed.directories().zip(members).map(seat).collect();
+        Ok(Self { cluster: cluster.to_owned(), seats, removed, _lock: lock })
+    }
+
+    fn directories(&self) -> impl Iterator<Item = PathBuf> {
+        self.seats.iter().map(|seat| self.cluster.join(&seat.directory))
+    }
+
+    /// Returns the place of a new member, and where it listens. `like` are the settings of an existing one.
+    fn next_seat(&self, new: &NewMember, like: &Settings) -> Result<(Seat, SocketAddr), RosterError> {
+        let count = u32::try_from(self.seats.len()).unwrap_or(u32::MAX);
+        let directory = self.removed.directories().nth(self.seats.len()).filter(|_| count < MAX_NODES);
+        let directory = directory.ok_or(InitError::Nodes(count.saturating_add(1)))?;
+        let all = self.seats.iter().chain(&self.removed.0);
+        let lowest = all.map(|seat| seat.member.node_id.saturating_add(1)).max().unwrap_or_default();
+        let node_id = new.node_id.unwrap_or(lowest);
+        if !(lowest..=MAX_FIRST_NODE).contains(&node_id) {
+            return Err(RosterError::NodeId(lowest));
+        }
+        let members: Vec<_> = self.seats.iter().map(|seat| seat.member.clone()).collect();
+        let (member, listen) = place(node_id, new, &members, like.listen.ip())?;
+        Ok((Seat { directory, member }, listen))
+    }
+
+    /// Records that a member is removed. This is the commit: the other steps can be repeated.
+    fn unseat(&mut self, name: &str) -> Result<Member, RosterError> {
+        let Some(position) = self.seats.iter().position(|seat| seat.directory == name) else {
+            let names: Vec<_> = self.seats.iter().map(|seat| seat.directory.as_str()).collect();
+            return Err(RosterError::NoSuchMember(name.to_owned(), names.join(", ")));
+        };
+        if self.seats.len() == 1 {
+            return Err(RosterError::LastMember(name.to_owned()));
+        }
+        let directory = self.cluster.join(name);
+        if is_served(&directory).unwrap_or_default() {
+            return Err(RosterError::Running(directory));
+        }
+        let seat = self.seats.remove(position);
+        self.removed.0.push(seat.clone());
+        self.removed.write(&self.cluster)?;
+        Ok(seat.member)
+    }
+
+    /// Changes the list in the settings of every member that is here.
+    fn write_lists(&self, member: &Member, change: Change) -> Result<(), RosterError> {
+        for directory in self.directories().filter(|directory| directory.is_dir()) {
+            let mut members = read_settings(&directory)?.members;
+            members.retain(|other| other.node_id != member.node_id);
+            members.extend((change == Change::Add).then(|| member.clone()));
+            set_members(&directory, &members)?;
+        }
+        Ok(())
+    }
+
+    /// Has every running member read its list again, also after one has failed to.
+    fn reload(&self) -> Result<(), RosterError> {
+        let reload = |directory: PathBuf| {
+            let answer = control::ask::<Result<(), String>>(&directory, &Ask::ReloadMembers);
+            let reloaded = answer.unwrap_or_else(|error| Some(Err(without_number(&error))));
+            reloaded.unwrap_or(Ok(())).map_err(|reason| RosterError::NotTold(directory, reason))
+        };
+        let results: Vec<_> = self.directories().map(reload).collect();
+        results.into_iter().collect()
+    }
+}
+
+/// Creates the directory of a new member of the cluster of `sibling`.
+fn create(
+    directory: &Path,
+    member: &Member,
+    listen: SocketAddr,
+    donor: &Backup,
+    sibling: &Path,
+) -> Result<(), RosterError> {
+    let identity = identity(Names::Random, member.node_id)?;
+    let settings = Settings { listen, members: read_settings(sibling)?.members, ..donor.settings.clone() };
+    let name = read_cluster_name(sibling)?;
+    new_folder(directory, |work, _| {
+        fill_clone(work, &identity, &settings, donor)?;
+        Ok(set_cluster_name(work, &name)?)
+    })
+}
+
+/// Returns a new member's address, and where it listens. An existing member listens on `bound`.
+fn place(
+    node_id: u32,
+    new: &NewMember,
+    members: &[Member],
+    bound: IpAddr,
+) -> Result<(Member, SocketAddr), RosterError> {
+    let last = members.last().ok_or(InitError::Nodes(0))?;
+    let ports_on = |host: &str| -> Vec<u16> {
+        members.iter().filter(|member| member.hostname == host).map(|member| member.port).collect()
+    };
+    let addresses = members.iter().filter_map(|member| member.hostname.parse::<Ipv4Addr>().ok());
+    let has_own_addresses = !bound.is_unspecified() && ports_on(&last.hostname).len() == 1;
+    let hostname = match (&new.host, addresses.max().filter(|_| has_own_addresses)) {
+        (Some(host), _) => Some(host.clone()),
+        (None, Some(highest)) => {
+            u32::from(highest).checked_add(1).map(|next| Ipv4Addr::from(next).to_string())
+        }
+        (None, None) => Some(last.hostname.clone()),
+    };
+    let hostname = hostname.ok_or_else(|| RosterError::NoAddress(last.clone()))?;
+    let taken = ports_on(&hostname);
+    let next_port = taken.iter().max().map_or(Some(last.port), |highest| highest.checked_add(1));
+    let port = new.port.or(next_port).ok_or_else(|| RosterError::NoAddress(last.clone()))?;
+    let member = Member { node_id, hostname, port };
+    if taken.contains(&port) {
+        return Err(RosterError::AddressTaken(member));
+    }
+    let binds_own_address = has_own_addresses && member.hostname.parse::<Ipv4Addr>().is_ok();
+    let options =
+        Options { host: (!binds_own_address).then(|| member.hostname.clone()), ..Options::default() };
+    let listen = options.listen_address(&member)?;
+    Ok((member, listen))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Member, NewMember, place};
+
+    #[test]
+    fn a_new_member_continues_the_addresses_or_ports_of_the_others() {
+        for (others, bound, host, port, expected) in [
+            ("127.0.1.1:2225 127.0.1.3:2225", "127.0.1.1", None, None, "127.0.1.4:2225 127.0.1.4:2225"),
+            ("10.0.2.1:7000", "10.0.2.1", None, None, "10.0.2.2:7000 10.0.2.2:7000"),
+            ("10.0.2.1:7000", "10.0.2.1", Some("10.0.9.9"), Some(80), "10.0.9.9:80 10.0.9.9:80"),
+            ("10.0.2.1:7000", "10.0.2.1", Some("hsm.example"), None, "hsm.example:7000 0.0.0.0:7000"),
+            ("10.0.2.1:2225", "0.0.0.0", None, None, "10.0.2.1:2226 0.0.0.0:2226"),
+            ("hsm.example:2225 hsm.example:2227", "0.0.0.0", None, None, "hsm.example:2228 0.0.0.0:2228"),
+            ("127.0.0.1:2225 127.0.0.1:2226", "127.0.0.1", None, None, "127.0.0.1:2227 127.0.0.1:2227"),
+            ("localhost:2225", "127.0.0.1", None, None, "localhost:2226 127.0.0.1:2226"),
+            ("a:1 a:2", "0.0.0.0", None, Some(1), "a:1 is the address of another member"),
+            (
+                "a:65535",
+                "0.0.0.0",
+                None,
+                None,
+                "no address follows a:65535; choose one with --host and --port",
+            ),
+        ] {
+            let member = |address: &str| {
+                let (hostname, port) = address.split_once(':').unwrap();
+                Member { node_id: 0, hostname: hostname.to_owned(), port: port.parse().unwrap() }
+            };
+            let members: Vec<_> = others.split(' ').map(member).collect();
+            let new = NewMember { host: host.map(str::to_owned), port, ..NewMember::default() };
+            let placed = match place(9, &new, &members, bound.parse().unwrap()) {
+                Ok((member, listen)) => format!("{}:{} {listen}", member.hostname, member.port),
+                Err(error) => error.to_string(),
+            };
+            assert_eq!(placed, expected, "{others}");
+        }
+    }
+}

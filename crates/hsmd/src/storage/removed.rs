@@ -1,0 +1,60 @@
+//! `removed.json`: the members that were removed from a cluster's directory.
+//!
+//! The other HSMs' directories keep their names, so this file tells a gap from a directory that was lost. It also keeps node
+//! ids from being used twice: a node id is part of the handle of every key that its HSM has generated.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use super::folder::FolderError;
+use super::private_files::{WriteError, replace_json};
+use files::unreadable;
+use protocol::device::Member;
+
+const FILE: &str = "removed.json";
+
+/// The former members of a cluster directory.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Removed(pub(crate) Vec<Seat>);
+
+/// A member, and the name of its directory.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Seat {
+    pub(crate) directory: String,
+    pub(crate) member: Member,
+}
+
+impl Removed {
+    pub(crate) fn read(cluster: &Path) -> Result<Self, FolderError> {
+        let path = cluster.join(FILE);
+        match files::read(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
+            Ok(json) => {
+                serde_json::from_slice(&json).map_err(|error| FolderError::Settings(path, error.to_string()))
+            }
+            Err(error) if error.is_missing() => Ok(Self::default()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    pub(crate) fn write(&self, cluster: &Path) -> Result<(), WriteError> {
+        replace_json(&cluster.join(FILE), self)
+    }
+
+    pub(crate) fn find(&self, directory: &str) -> Option<&Seat> {
+        self.0.iter().find(|seat| seat.directory == directory)
+    }
+
+    /// Returns the names of the current members' directories in order, followed by those that new members will get.
+    pub(crate) fn directories(&self) -> impl Iterator<Item = String> {
+        (0..u32::MAX).map(|number| format!("hsm{number}")).filter(|name| self.find(name).is_none())
+    }
+
+    /// Returns the members of an HSM's list that were not removed, in the order of their directories. The list has others
+    /// only after a removal was interrupted.
+    pub(crate) fn remaining(&self, mut members: Vec<Member>) -> Vec<Member> {
+        members.retain(|member| self.0.iter().all(|seat| seat.member.node_id != member.node_id));
+        members.sort_by_key(|member| member.node_id);
+        members
+    }
+}
