@@ -8,6 +8,7 @@ mod slot;
 mod account;
 mod deaths;
 mod hsm_types;
+mod joining;
 mod life;
 mod reach;
 mod recorded;

@@ -130,12 +130,15 @@ impl Core {
     }
 
     pub(super) async fn describe_clusters(
-        &self,
+        self: &Arc<Self>,
         region: &Region,
         input: DescribeClusters,
     ) -> Result<DescribeClustersOutput, Failure> {
         self.notice_activations(region).await;
-        let (state, moment) = (self.state(), self.moment());
+        // The moment comes first: every HSM that is due by then is started below.
+        let moment = self.moment();
+        self.start_due().await?;
+        let state = self.state();
         let mut found: Vec<(&ClusterId, &Cluster)> =
             state.clusters.iter().filter(|(_, cluster)| cluster.region == *region).collect();
         for (field, values) in input.filters.iter().flat_map(Filters::iter) {

@@ -12,6 +12,7 @@ use crate::model::names::{ClusterId, HsmId};
 use hsm;
 use hsmd::engine::Engine;
 use hsmd::engine::clock::Clock;
+use hsmd::provisioning::member::set_cluster_name;
 use hsmd::serving::probe::Probe;
 use hsmd::serving::run::{RunError, Running};
 use protocol::device::Member;
@@ -44,22 +45,23 @@ impl Units {
     }
 
     /// Starts an HSM of a cluster; on a failure it is down, and the failure is returned, too.
-    pub(super) async fn start(&self, id: &HsmId, folder: &Path) -> Result<(), String> {
-        let (unit, result) = match self.begin(folder).await {
+    pub(super) async fn start(&self, cluster: &ClusterId, id: &HsmId, folder: &Path) -> Result<(), String> {
+        let begun = match set_cluster_name(folder, cluster.as_str().as_bytes()) {
+            Ok(()) => self.begin(folder).await.map_err(|error| error.to_string()),
+            Err(error) => Err(error.to_string()),
+        };
+        let (unit, result) = match begun {
             Ok(running) => (Unit::Running(running), Ok(())),
-            Err(error) => {
-                let reason = error.to_string();
-                (Unit::Down(reason.clone()), Err(reason))
-            }
+            Err(reason) => (Unit::Down(reason.clone()), Err(reason)),
         };
         self.all().insert(id.clone(), unit);
         result
     }
 
     /// Lets an HSM ask the others of its cluster for keys, which have to know it by then.
-    pub(super) fn follow_keys(&self, cluster: &ClusterId, id: &HsmId) {
+    pub(super) fn follow_keys(&self, id: &HsmId) {
         if let Some(Unit::Running(running)) = self.all().get(id) {
-            running.follow_keys_in(cluster.as_str());
+            running.follow_keys();
         }
     }
 
@@ -93,6 +95,11 @@ impl Units {
         if let Some(Unit::Running(running)) = unit {
             running.stop().await;
         }
+    }
+
+    /// Returns whether an HSM was started, whether or not that succeeded.
+    pub(super) fn was_started(&self, id: &HsmId) -> bool {
+        self.all().contains_key(id)
     }
 
     /// The HSM's engine, if it runs.

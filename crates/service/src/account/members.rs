@@ -59,7 +59,7 @@ impl Core {
         let made = self.make(&state, (&id, cluster), new).await;
         let folder = self.places.hsm(&id, &hsm_id);
         let started = match made {
-            Ok(backup) => self.units.start(&hsm_id, &folder).await.map(|()| backup),
+            Ok(backup) => self.units.start(&id, &hsm_id, &folder).await.map(|()| backup),
             Err(failure) => return self.undone(&hsm_id, failure).await,
         };
         let backup = match started {
@@ -73,13 +73,17 @@ impl Core {
         }
         // From now on, as with `--pace` it is in progress for a while.
         let record = Hsm { created: self.now(), ..record };
+        if self.is_joining(&record) {
+            // It has shown that it starts. The upkeep starts it again when it is due.
+            self.units.stop(&hsm_id).await;
+        }
         let committed = self.commit(|state| add(state, &id, (hsm_id.clone(), record), backup)).await;
         let state = match committed {
             Ok(state) => state,
             Err(failure) => return self.undone(&hsm_id, failure).await,
         };
         self.tell_members(&id, &state).await;
-        self.units.follow_keys(&id, &hsm_id);
+        self.units.follow_keys(&hsm_id);
         self.created(&state, &id, &hsm_id)
     }
 
@@ -153,7 +157,7 @@ impl Core {
     pub(super) async fn newest(&self, cluster_id: &ClusterId, cluster: &Cluster) -> Option<HsmId> {
         let mut newest: Option<(u64, &HsmId)> = None;
         for (id, _) in cluster.hsms.iter().filter(|(_, hsm)| hsm.deleted.is_none()) {
-            if self.units.trouble(id).is_some() {
+            if self.units.was_started(id) && self.units.trouble(id).is_some() {
                 self.start_again(cluster_id, id).await;
             }
             if let Some((time, _)) = self.units.last_managed(id).await
@@ -242,7 +246,7 @@ impl Core {
     pub(super) async fn tell_members(&self, id: &ClusterId, state: &State) {
         let Some(cluster) = state.clusters.get(id) else { return };
         let members = self.members(cluster);
-        for (hsm_id, _) in cluster.hsms.iter().filter(|(_, hsm)| hsm.deleted.is_none()) {
+        for (hsm_id, _) in cluster.hsms.iter().filter(|(_, hsm)| self.should_run(hsm)) {
             let (folder, all) = (self.places.hsm(id, hsm_id), members.clone());
             let told = blocking(move || member::set_members(&folder, &all).map_err(Failure::internal));
             if let Err(error) = told.await {
@@ -253,8 +257,19 @@ impl Core {
         }
     }
 
+    /// Returns whether an HSM is a member by now, and still.
+    pub(super) fn should_run(&self, hsm: &Hsm) -> bool {
+        hsm.deleted.is_none() && !self.is_joining(hsm)
+    }
+
+    /// Returns whether `--pace` keeps an HSM in `CREATE_IN_PROGRESS`. As at AWS, clients do not see it yet, so it misses the
+    /// users that they create meanwhile.
+    fn is_joining(&self, hsm: &Hsm) -> bool {
+        self.pace() > 0 && self.moment().is_during(hsm.created)
+    }
+
     fn members(&self, cluster: &Cluster) -> Vec<Member> {
-        let alive = cluster.hsms.values().filter(|hsm| hsm.deleted.is_none());
+        let alive = cluster.hsms.values().filter(|hsm| self.should_run(hsm));
         let mut members: Vec<Member> = alive.map(|hsm| self.member(hsm.node_id, hsm.address)).collect();
         members.sort_by_key(|member| member.node_id);
         members

@@ -25,9 +25,6 @@ impl Core {
             })
             .await?;
         self.clean().await;
-        for id in state.clusters.keys() {
-            self.tell_members(id, &state).await;
-        }
         self.start_missing(&state).await;
         Ok(())
     }
@@ -65,25 +62,51 @@ impl Core {
         self.back_up_daily(&state).await
     }
 
+    /// Starts the HSMs whose `--pace` is over, so that a caller who reads `ACTIVE` can use them at once.
+    pub(super) async fn start_due(self: &Arc<Self>) -> Result<(), Failure> {
+        let state = self.stored();
+        let mut hsms = state.clusters.values().flat_map(|cluster| &cluster.hsms);
+        if self.pace() == 0 || !hsms.any(|(id, hsm)| self.should_run(hsm) && !self.units.was_started(id)) {
+            return Ok(());
+        }
+        let core = Arc::clone(self);
+        self.whole(async move {
+            core.start_missing(&core.state()).await;
+            Ok(())
+        })
+        .await
+    }
+
     async fn start_missing(&self, state: &State) {
-        let all =
-            state.clusters.iter().flat_map(|(id, cluster)| cluster.hsms.iter().map(move |hsm| (id, hsm)));
-        let missing: Vec<_> = all
-            .filter(|(_, (hsm_id, hsm))| hsm.deleted.is_none() && self.units.trouble(hsm_id).is_some())
-            .map(|(id, (hsm_id, _))| (id, hsm_id))
-            .collect();
-        for (id, hsm_id) in missing {
-            self.start_again(id, hsm_id).await;
+        for (id, cluster) in &state.clusters {
+            let missing: Vec<_> = cluster
+                .hsms
+                .iter()
+                .filter(|(hsm_id, hsm)| self.should_run(hsm) && self.units.trouble(hsm_id).is_some())
+                .map(|(hsm_id, _)| hsm_id)
+                .collect();
+            if missing.iter().any(|hsm_id| !self.units.was_started(hsm_id)) {
+                self.tell_members(id, state).await;
+            }
+            for hsm_id in missing {
+                self.start_again(id, hsm_id).await;
+            }
         }
     }
 
+    /// Starts an HSM, unless it is still joining.
     pub(super) async fn start_again(&self, cluster: &ClusterId, id: &HsmId) {
+        let state = self.stored();
+        let record = state.clusters.get(cluster).and_then(|cluster| cluster.hsms.get(id));
+        if !record.is_some_and(|hsm| self.should_run(hsm)) {
+            return;
+        }
         let folder = self.places.hsm(cluster, id);
         let before = self.units.trouble(id);
         // What is left of one that ended has the store open.
         self.units.stop(id).await;
-        let started = self.units.start(id, &folder).await;
-        self.units.follow_keys(cluster, id);
+        let started = self.units.start(cluster, id, &folder).await;
+        self.units.follow_keys(id);
         if let Err(reason) = started
             && before != self.units.trouble(id)
         {

@@ -27,7 +27,7 @@ pub(super) struct Moment {
 
 impl Moment {
     /// Whether what began at a time goes on: at least for the answer to the call that began it.
-    fn is_during(self, began: u64) -> bool {
+    pub(super) fn is_during(self, began: u64) -> bool {
         self.now <= began || self.now < began.saturating_add(self.pace)
     }
 }

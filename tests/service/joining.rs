@@ -1,0 +1,54 @@
+//! An HSM that joins a cluster under `--pace`.
+
+use std::time::Duration;
+
+use client::cluster::Dial;
+use client::interrupt::Interrupt;
+use client::{Client, Coverage, Settings};
+use files::config::ServerConfig;
+use protocol::Secret;
+use protocol::user::{CreateUser, ListUsers, UserType};
+
+use crate::account::{Desk, PASSWORD, login};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn clients_see_a_joining_hsm_only_when_it_is_active_with_the_users_of_the_joins_start() {
+    for restarts in [false, true] {
+        let mut desk = Desk::open().await;
+        let id = desk.active_cluster().await;
+        desk.pace = Duration::from_secs(3600);
+        desk.clock.advance(desk.pace);
+        desk.reopen().await;
+        let first = desk.cluster(&id).await["Hsms"][0]["EniIp"].as_str().unwrap().to_owned();
+        let server = ServerConfig::new(&first, desk.port, &desk.folder.path().join("customerCA.crt"));
+        let client = Client::new(Settings::new(vec![Dial::new(&server).unwrap()]));
+        let mut cluster = client.connection(Interrupt::default());
+        cluster.log_in(login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+        cluster.change(&[], user("before"), Coverage::All).await.unwrap();
+
+        let joining = desk.new_hsm(&id, "us-east-1a").await["EniIp"].as_str().unwrap().to_owned();
+        if restarts {
+            desk.reopen().await;
+        }
+        assert_eq!(desk.cluster(&id).await["Hsms"][1]["State"], "CREATE_IN_PROGRESS");
+        assert!(!desk.console(&joining).await.servers()[0].is_connected());
+        cluster.change(&[], user("during"), Coverage::All).await.unwrap();
+        assert_eq!(cluster.members().len(), 1);
+
+        desk.clock.advance(desk.pace);
+        assert_eq!(desk.cluster(&id).await["Hsms"][1]["State"], "ACTIVE");
+        cluster.change(&[], user("after"), Coverage::All).await.unwrap();
+        let lists = cluster.ask_all(&[], ListUsers).await.unwrap();
+        let names: Vec<Vec<_>> = lists
+            .iter()
+            .map(|(_, users)| users.iter().skip(2).map(|user| user.name.as_str()).collect())
+            .collect();
+        assert_eq!(names, [&["before", "during", "after"][..], &["before", "after"]]);
+        desk.account.take().unwrap().close().await;
+    }
+}
+
+fn user(name: &str) -> CreateUser {
+    let password = Secret::new(PASSWORD.to_owned());
+    CreateUser { user_type: UserType::Cu, name: name.to_owned(), password, second_factor: None }
+}
