@@ -39,6 +39,11 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         session.print(&format!("\n{both} are the same HSM, exiting...\n"));
         return false;
     }
+    // A key would be copied from one cluster to the other.
+    if let Err(mixed) = session.cluster.pin() {
+        session.print(&format!("\n{mixed}, exiting...\n"));
+        return false;
+    }
     if trusted == 0 {
         session.print("\nConnection to every server failed, exiting...\n");
         return false;

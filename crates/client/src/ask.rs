@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use crate::cluster::{
     Answer, Choice, Cluster, Failure, Question, Reconnected, Server, Supervisor, Unaskable,
 };
-use protocol::Operation;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{DeleteTokens, ListTokens, Token};
+use protocol::{Operation, Refusal};
 
 /// The answer of each HSM of a scope, with its number.
 pub type Answers<R> = Vec<(usize, Answer<R>)>;
@@ -140,25 +140,39 @@ pub async fn change<O: Operation>(
     operation: O,
 ) -> Result<Answers<O::Reply>, Unchanged<O::Reply>> {
     let question = Question::new(operation).map_err(Unchanged::Unaskable)?;
-    change_this(cluster, scope, &question, Choice::LeaveOut).await.map_err(Unchanged::Refused)
+    change_this(cluster, scope, &question, Choice::LeaveOut).await.map_err(|failed| {
+        let mut answers: BTreeMap<_, _> = scope.iter().map(|number| (*number, Err(not_asked()))).collect();
+        answers.extend(failed);
+        Unchanged::Refused(answers.into_iter().collect())
+    })
 }
 
-/// As [`change`], with a choice about the HSMs that do not answer.
+/// As [`change`], with a choice about the HSMs that are unavailable. The error has only the answers of those that failed.
 pub(crate) async fn change_this<O: Operation>(
     cluster: &mut Cluster,
     scope: &[usize],
     question: &Question<O>,
     silent: Choice,
 ) -> Result<Answers<O::Reply>, Answers<O::Reply>> {
-    let mut collector = Collector::new(scope, silent);
+    let mut collector = Collector { answers: BTreeMap::new(), is_vetoed: false, silent };
     let changed = cluster.change(scope, question, &mut collector).await;
     let is_unchanged = collector.is_vetoed && changed.done.is_empty() && changed.unknown.is_empty();
     if is_unchanged { Err(collector.answers()) } else { Ok(collector.answers()) }
 }
 
 /// The answer of an HSM that agreed to a change which another one stopped.
-pub(crate) fn not_asked() -> Failure {
+fn not_asked() -> Failure {
     Failure::NotReached("not asked".to_owned())
+}
+
+/// Returns whether a failure means that the HSM takes no changes now, and says nothing about this one. An HSM with a full disk
+/// must not keep the others from deleting a key.
+pub(crate) fn is_unavailable(failure: &Failure) -> bool {
+    match failure {
+        Failure::Refused(refusal) => matches!(refusal, Refusal::StoreFailure | Refusal::ShuttingDown),
+        Failure::NotReached(_) | Failure::NoAnswer(_) | Failure::Limited => true,
+        Failure::Interrupted => false,
+    }
 }
 
 /// Collects the answers while a change is made.
@@ -169,12 +183,6 @@ struct Collector<R> {
 }
 
 impl<R> Collector<R> {
-    fn new(scope: &[usize], silent: Choice) -> Self {
-        // An HSM that is never asked keeps this answer.
-        let answers = scope.iter().map(|number| (*number, Err(not_asked()))).collect();
-        Self { answers, is_vetoed: false, silent }
-    }
-
     fn answers(self) -> Answers<R> {
         self.answers.into_iter().collect()
     }
@@ -183,11 +191,8 @@ impl<R> Collector<R> {
 impl<O: Operation> Supervisor<O> for Collector<O::Reply> {
     fn failed(&mut self, server: &Server, failure: &Failure) -> Choice {
         self.answers.insert(server.number(), Err(failure.clone()));
-        let choice = match failure {
-            // `Veto`, not `Stop`: the caller learns of all HSMs that refuse.
-            Failure::Refused(_) | Failure::Interrupted => Choice::Veto,
-            Failure::NotReached(_) | Failure::NoAnswer(_) | Failure::Limited => self.silent,
-        };
+        // `Veto`, not `Stop`: the caller learns of all HSMs that refuse.
+        let choice = if is_unavailable(failure) { self.silent } else { Choice::Veto };
         self.is_vetoed |= choice == Choice::Veto;
         choice
     }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::cluster::{Failure, Unaskable};
+use crate::cluster::{Failure, MixedClustersError, Unaskable};
 use protocol::Refusal;
 
 /// Why a call of a [`Connection`](crate::Connection) failed.
@@ -35,6 +35,9 @@ pub enum Error {
     /// No HSM was asked.
     #[error(transparent)]
     Unaskable(#[from] Unaskable),
+    /// The configuration lists several clusters as one, so the client serves none of them.
+    #[error(transparent)]
+    MixedClusters(#[from] MixedClustersError),
 }
 
 /// HSMs by name, each with its failure.

@@ -2,13 +2,19 @@
 //!
 //! The members are the HSMs that answer, and those that these list. A configured address may be a mapped port, a second
 //! name or out of date, so it counts only once it has shown which HSM is behind it. An address keeps its number for good.
+//!
+//! The first HSM that answers decides which cluster the client serves. If another configured address contradicts it in the
+//! first discovery, nobody can tell which cluster was meant, and the client serves neither.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::cluster::Dial;
+use crate::cluster::{ClusterIdentity, Dial, MixedClustersError, foreign};
+use crate::health::{Health, Observation};
+use crate::schedule::{self, Effort, Wait};
 use protocol::ClusterType;
 use protocol::device::Member;
+use protocol::search::KeyRef;
 use wire::link::Address;
 
 /// The knowledge that all connections of a client share.
@@ -16,19 +22,29 @@ pub(crate) struct Membership {
     pub(crate) endpoints: Vec<Endpoint>,
     /// One number for each member, in order. Until an HSM has answered, those of the configuration.
     pub(crate) members: Vec<usize>,
-    /// The public key in the certificate of the first HSM that answered.
-    pub(crate) cluster_key: Option<Vec<u8>>,
+    choice: Choice,
+}
+
+/// Which cluster the client serves.
+enum Choice {
+    /// No HSM has answered.
+    Open,
+    /// This address has answered first. The other configured ones may still contradict it.
+    Proposed(usize, ClusterIdentity),
+    Settled(ClusterIdentity),
+    Refused(MixedClustersError),
 }
 
 /// An address.
 pub(crate) struct Endpoint {
     pub(crate) dial: Arc<Dial>,
     /// The member that should be there; `None` for a configured address.
-    pub(crate) listed: Option<Member>,
+    listed: Option<Member>,
+    /// The last HSM of this cluster that was there.
     pub(crate) seen: Option<Seen>,
-    pub(crate) health: Health,
-    /// Until when it is left alone, unless it is up.
-    backoff: Instant,
+    health: Health,
+    /// Session keys to delete when the HSM responds again.
+    pub(crate) discarded: Vec<KeyRef>,
 }
 
 /// An HSM's account of itself.
@@ -37,35 +53,30 @@ pub(crate) struct Seen {
     pub(crate) hsm_id: String,
     /// The first release does not tell it.
     pub(crate) node_id: Option<u32>,
-    pub(crate) cluster_key: Vec<u8>,
+    pub(crate) cluster: ClusterIdentity,
     pub(crate) cluster_type: ClusterType,
     pub(crate) members: Vec<Member>,
 }
 
-#[derive(Clone, PartialEq, Eq)]
-pub(crate) enum Health {
-    Untried,
-    Up,
-    /// It has kept a caller waiting, and is not waited for until it has answered again.
-    Slow,
-    Down(String),
-}
-
-const BACKOFF: Duration = Duration::from_secs(1);
-
 impl Membership {
     pub(crate) fn of(seeds: &[Dial]) -> Self {
         let endpoints = seeds.iter().map(|dial| Endpoint::new(dial.clone(), None)).collect();
-        Self { endpoints, members: (0..seeds.len()).collect(), cluster_key: None }
+        Self { endpoints, members: (0..seeds.len()).collect(), choice: Choice::Open }
     }
 
     /// The members; and while one is missing, the configured addresses, as it may be behind one.
     pub(crate) fn worth_trying(&self) -> Vec<usize> {
-        let is_whole = self.members.iter().all(|number| self.is(*number, &Health::Up));
+        let is_whole = self.is_settled() && self.members.iter().all(|number| self.is_up(*number));
         let is_worth = |(number, endpoint): &(usize, &Endpoint)| {
             self.members.contains(number) || (!is_whole && endpoint.listed.is_none())
         };
         self.endpoints.iter().enumerate().filter(is_worth).map(|(number, _)| number).collect()
+    }
+
+    /// Returns the name of an address in messages, such as `server 0(10.0.0.1)`.
+    pub(crate) fn name(&self, number: usize) -> String {
+        let name = self.endpoints.get(number).map(|endpoint| endpoint.dial.name.as_str());
+        format!("server {number}({})", name.unwrap_or_default())
     }
 
     pub(crate) fn cluster_type(&self) -> ClusterType {
@@ -73,73 +84,156 @@ impl Membership {
         seen.map(|seen| seen.cluster_type).unwrap_or_default()
     }
 
-    pub(crate) fn is(&self, number: usize, health: &Health) -> bool {
-        self.endpoints.get(number).is_some_and(|endpoint| endpoint.health == *health)
+    /// Returns the public key in the cluster's certificate, once an HSM has answered.
+    pub(crate) fn cluster_key(&self) -> Option<Vec<u8>> {
+        match &self.choice {
+            Choice::Proposed(_, cluster) | Choice::Settled(cluster) => Some(cluster.key.clone()),
+            Choice::Open | Choice::Refused(_) => None,
+        }
     }
 
-    /// Whether it is time to try an address; if so, it is not again for a while.
-    pub(crate) fn take_turn(&mut self, number: usize) -> bool {
-        let Some(endpoint) = self.endpoints.get_mut(number) else { return false };
-        let is_due =
-            matches!(endpoint.health, Health::Untried | Health::Up) || endpoint.backoff <= Instant::now();
-        if is_due {
-            endpoint.backoff = Instant::now() + BACKOFF;
+    /// Returns why the client serves no cluster, if its configuration lists several.
+    pub(crate) fn conflict(&self) -> Option<&MixedClustersError> {
+        if let Choice::Refused(conflict) = &self.choice { Some(conflict) } else { None }
+    }
+
+    pub(crate) fn is_settled(&self) -> bool {
+        matches!(self.choice, Choice::Settled(_))
+    }
+
+    /// Ends the first discovery: every configured address has had its time to respond.
+    pub(crate) fn settle(&mut self) {
+        if let Choice::Proposed(_, cluster) = &self.choice {
+            self.choice = Choice::Settled(cluster.clone());
         }
-        is_due
+    }
+
+    pub(crate) fn is_up(&self, number: usize) -> bool {
+        self.health(number) == Some(&Health::Up)
+    }
+
+    pub(crate) fn is_silent(&self, number: usize) -> bool {
+        self.health(number).is_some_and(Health::is_silent)
     }
 
     pub(crate) fn why_missing(&self, number: usize) -> String {
-        match self.endpoints.get(number).map(|endpoint| &endpoint.health) {
-            Some(Health::Down(reason)) => reason.clone(),
-            Some(Health::Slow) => "it does not answer".to_owned(),
-            Some(Health::Untried | Health::Up) | None => "the connection was lost".to_owned(),
+        let reason = || self.health(number).and_then(Health::reason).unwrap_or("the connection was lost");
+        self.conflict().map_or_else(|| reason().to_owned(), ToString::to_string)
+    }
+
+    /// Decides whether to probe an address, and how long to wait. A probe that is waited for starts the next backoff.
+    pub(crate) fn plan_probe(&mut self, number: usize, effort: Effort, timeout: Duration) -> Option<Wait> {
+        let endpoint = self.endpoints.get_mut(number)?;
+        let wait = schedule::probe_wait(&endpoint.health, effort, timeout, Instant::now())?;
+        if wait != Wait::No {
+            endpoint.observe(Observation::Probing);
+        }
+        Some(wait)
+    }
+
+    /// Accepts the HSM at an address as one of this cluster.
+    ///
+    /// # Errors
+    ///
+    /// The reason, if it belongs to another cluster, or is not the member that is listed there.
+    pub(crate) fn admit(&mut self, number: usize, seen: Seen) -> Result<(), String> {
+        if !self.is_own(number, &seen) {
+            let is_configured = self.endpoints.get(number).is_some_and(|endpoint| endpoint.listed.is_none());
+            if let (Choice::Proposed(first, _), true) = (&self.choice, is_configured) {
+                let names = [number.min(*first), number.max(*first)].map(|number| self.name(number));
+                let [one, other] = names;
+                self.choice = Choice::Refused(MixedClustersError(one, other));
+            }
+            return Err(foreign(&seen.hsm_id));
+        }
+        let Some(endpoint) = self.endpoints.get_mut(number) else { return Ok(()) };
+        match (&endpoint.listed, seen.node_id) {
+            (Some(Member { node_id, .. }), Some(own)) if *node_id != own => {
+                Err(format!("node {own} is at this address, not node {node_id}"))
+            }
+            _ => {
+                endpoint.seen = Some(seen);
+                Ok(())
+            }
         }
     }
 
-    pub(crate) fn record(&mut self, number: usize, health: Health, seen: Option<Seen>) {
+    /// Updates the health of an address, and with it the list of members.
+    pub(crate) fn record(&mut self, number: usize, observation: Observation) {
         let Some(endpoint) = self.endpoints.get_mut(number) else { return };
-        let (dial, is_news) = (Arc::clone(&endpoint.dial), health != endpoint.health && health != Health::Up);
-        (endpoint.health, endpoint.backoff) = (health, Instant::now() + BACKOFF);
-        if let Some(seen) = seen {
-            self.cluster_key.get_or_insert_with(|| seen.cluster_key.clone());
-            endpoint.seen = Some(seen);
-        }
+        let before = endpoint.health.reason().map(str::to_owned);
+        endpoint.observe(observation);
+        let news = endpoint.health.reason().map(str::to_owned).filter(|now| Some(now) != before.as_ref());
         self.count();
-        if is_news && self.members.contains(&number) {
-            tracing::warn!("server {number}({}) is not reached: {}", dial.name, self.why_missing(number));
+        if let Some(reason) = news.filter(|_| self.members.contains(&number)) {
+            tracing::warn!("{} is not reached: {reason}", self.name(number));
         }
+    }
+
+    fn health(&self, number: usize) -> Option<&Health> {
+        self.endpoints.get(number).map(|endpoint| &endpoint.health)
+    }
+
+    /// Returns whether an HSM belongs to the client's cluster, and learns that cluster's identity from the first that tells it.
+    fn is_own(&mut self, number: usize, seen: &Seen) -> bool {
+        let cluster = match &mut self.choice {
+            Choice::Open => {
+                self.choice = Choice::Proposed(number, seen.cluster.clone());
+                return true;
+            }
+            Choice::Proposed(_, cluster) | Choice::Settled(cluster) => cluster,
+            Choice::Refused(_) => return false,
+        };
+        // An HSM of an earlier release is told from a clone by its members: a clone has other node ids or addresses.
+        let mut known = self
+            .endpoints
+            .iter()
+            .filter_map(|endpoint| endpoint.seen.as_ref())
+            .flat_map(|seen| &seen.members);
+        let is_own = cluster
+            .matches(&seen.cluster)
+            .unwrap_or_else(|| known.any(|member| seen.members.contains(member)));
+        if is_own {
+            cluster.id = cluster.id.or(seen.cluster.id);
+        }
+        is_own
     }
 
     fn count(&mut self) {
-        // Members first: an HSM with two names keeps the connections that it has.
-        let others = (0..self.endpoints.len()).filter(|number| !self.members.contains(number));
-        let mut up: Vec<(usize, Seen, Arc<Dial>)> = Vec::new();
-        for number in self.members.iter().copied().chain(others) {
-            let Some(Endpoint { health: health @ Health::Up, seen: Some(seen), dial, .. }) =
-                self.endpoints.get_mut(number)
-            else {
-                continue;
-            };
-            match up.iter().find(|(_, first, _)| first.hsm_id == seen.hsm_id) {
-                Some((first, ..)) => *health = Health::Down(format!("it is the same HSM as server {first}")),
-                None => up.push((number, seen.clone(), Arc::clone(dial))),
-            }
-        }
-        let mut members: Vec<_> = up.iter().map(|(number, ..)| *number).collect();
-        let mut nodes: Vec<_> =
-            up.iter().filter_map(|(_, seen, dial)| seen.own(dial).map(|own| own.node_id)).collect();
-        for (member, like) in
-            up.iter().flat_map(|(_, seen, dial)| seen.members.iter().map(move |member| (member, dial)))
-        {
-            if !nodes.contains(&member.node_id) {
-                nodes.push(member.node_id);
-                members.push(self.endpoint_of(member, like, &members));
+        let all = self.responding();
+        let up: Vec<_> = all.iter().filter(|hsm| !hsm.is_removed(&all)).collect();
+        let mut members: Vec<_> = up.iter().map(|hsm| hsm.number).collect();
+        let mut nodes: Vec<_> = up.iter().filter_map(|hsm| hsm.node_id()).collect();
+        for hsm in up {
+            for member in &hsm.seen.members {
+                if !nodes.contains(&member.node_id) {
+                    nodes.push(member.node_id);
+                    members.push(self.endpoint_of(member, &hsm.dial, &members));
+                }
             }
         }
         if !members.is_empty() {
             members.sort_unstable();
             self.members = members;
         }
+    }
+
+    /// Returns the HSMs that are up, each once. A second address of one is marked as down.
+    fn responding(&mut self) -> Vec<Responding> {
+        // Members first: an HSM with two names keeps the connections that it has.
+        let others = (0..self.endpoints.len()).filter(|number| !self.members.contains(number));
+        let mut up: Vec<Responding> = Vec::new();
+        for number in self.members.iter().copied().chain(others) {
+            let Some(endpoint) = self.endpoints.get_mut(number) else { continue };
+            let (Health::Up, Some(seen)) = (&endpoint.health, &endpoint.seen) else { continue };
+            match up.iter().find(|first| first.seen.hsm_id == seen.hsm_id).map(|first| first.number) {
+                Some(first) => {
+                    endpoint.observe(Observation::Failed(format!("it is the same HSM as server {first}")));
+                }
+                None => up.push(Responding { number, seen: seen.clone(), dial: Arc::clone(&endpoint.dial) }),
+            }
+        }
+        up
     }
 
     /// Where a member that has not answered was last seen, or else where it is listed.
@@ -165,9 +259,39 @@ impl Membership {
     }
 }
 
+/// An HSM that is up, at the address of this number.
+struct Responding {
+    number: usize,
+    seen: Seen,
+    dial: Arc<Dial>,
+}
+
+impl Responding {
+    fn node_id(&self) -> Option<u32> {
+        self.seen.own(&self.dial).map(|own| own.node_id)
+    }
+
+    fn lists(&self, other: &Self) -> bool {
+        self.number != other.number
+            && self.seen.members.iter().any(|member| Some(member.node_id) == other.node_id())
+    }
+
+    /// Returns whether it counts others as its cluster, none of which counts it. It was removed while it was away, and may
+    /// have users and keys that were deleted since.
+    fn is_removed(&self, up: &[Self]) -> bool {
+        self.node_id().is_some()
+            && up.iter().any(|other| self.lists(other))
+            && !up.iter().any(|other| other.lists(self))
+    }
+}
+
 impl Endpoint {
     fn new(dial: Dial, listed: Option<Member>) -> Self {
-        Self { dial: Arc::new(dial), listed, seen: None, health: Health::Untried, backoff: Instant::now() }
+        Self { dial: Arc::new(dial), listed, seen: None, health: Health::Untried, discarded: Vec::new() }
+    }
+
+    fn observe(&mut self, observation: Observation) {
+        self.health = self.health.clone().after(observation, Instant::now());
     }
 }
 
@@ -182,4 +306,73 @@ impl Seen {
 
 fn is_at(dial: &Dial, member: &Member) -> bool {
     dial.hostname == member.hostname && dial.port == member.port
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::{ClusterIdentity, ClusterType, Dial, Member, Membership, Observation, Seen};
+    use files::config::ServerConfig;
+    use protocol::message::ClusterId;
+
+    fn configured(addresses: usize) -> Membership {
+        let dial = |number| Dial::new(&ServerConfig::new(&format!("host{number}"), 2225, Path::new("")));
+        Membership::of(&(0..addresses).map(|number| dial(number).unwrap()).collect::<Vec<_>>())
+    }
+
+    fn hsm(key: u8, id: Option<u8>, node_id: u32, nodes: &[u32]) -> Seen {
+        let member =
+            |node_id: &u32| Member { node_id: *node_id, hostname: format!("host{node_id}"), port: 2225 };
+        Seen {
+            hsm_id: format!("hsm-{node_id}"),
+            node_id: Some(node_id),
+            cluster: ClusterIdentity { key: vec![key], id: id.map(|id| ClusterId([id; 32])) },
+            cluster_type: ClusterType::default(),
+            members: nodes.iter().map(member).collect(),
+        }
+    }
+
+    #[test]
+    fn another_cluster_is_refused_and_in_the_first_discovery_so_is_the_configuration() {
+        for (first_id, second, is_member) in [
+            (Some(1), hsm(1, Some(1), 1, &[0, 1]), true),
+            (Some(1), hsm(1, Some(1), 5, &[5, 6]), true),
+            (Some(1), hsm(1, Some(2), 1, &[0, 1]), false),
+            (Some(1), hsm(2, Some(1), 1, &[0, 1]), false),
+            (Some(1), hsm(1, None, 1, &[0, 1]), true),
+            (Some(1), hsm(1, None, 2, &[2, 3]), false),
+            (None, hsm(1, Some(1), 1, &[0, 1]), true),
+            (None, hsm(1, None, 2, &[2, 3]), false),
+            (None, hsm(2, None, 1, &[0, 1]), false),
+        ] {
+            for is_settled in [false, true] {
+                let mut membership = configured(2);
+                membership.admit(0, hsm(1, first_id, 0, &[0, 1])).unwrap();
+                if is_settled {
+                    membership.settle();
+                }
+                let case = (first_id, &second.cluster, &second.members, is_settled);
+                assert_eq!(membership.admit(1, second.clone()).is_ok(), is_member, "{case:?}");
+                assert_eq!(membership.conflict().is_some(), !is_member && !is_settled, "{case:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_hsm_that_no_other_lists_is_no_member() {
+        for (lists, expected) in [
+            ([&[0, 1, 2][..], &[0, 1, 2], &[0, 1, 2]], &[0, 1, 2][..]),
+            ([&[0, 2], &[0, 1, 2], &[0, 2]], &[0, 2]),
+            // The first has not heard of the new one yet.
+            ([&[0, 1], &[0, 1, 2], &[0, 1, 2]], &[0, 1, 2]),
+        ] {
+            let mut membership = configured(3);
+            for (number, node_id) in [(1, 1), (0, 0), (2, 2)] {
+                membership.admit(number, hsm(1, Some(1), node_id, lists[number])).unwrap();
+                membership.record(number, Observation::Responded);
+            }
+            assert_eq!(membership.members, expected, "{lists:?}");
+        }
+    }
 }

@@ -64,7 +64,7 @@ impl Client {
     /// The public key in the cluster's certificate, once an HSM has answered.
     #[must_use]
     pub fn cluster_key(&self) -> Option<Vec<u8>> {
-        self.shared.state().membership.cluster_key.clone()
+        self.shared.state().membership.cluster_key()
     }
 
     /// The cluster's type, once an HSM has answered.

@@ -15,6 +15,7 @@ mod answer;
 mod call;
 mod change;
 mod earlier;
+mod identity;
 mod login;
 mod members;
 mod patience;
@@ -45,6 +46,7 @@ pub use call::Called;
 pub use change::{Agreement, Changed, Choice, Supervisor};
 #[expect(deprecated, reason = "they are offered to programs that were written with them")]
 pub use earlier::{client_config, config};
+pub use identity::MixedClustersError;
 pub use login::LoggedIn;
 pub use members::{NoMembers, members, proven_members, proven_members_of};
 pub use pending::Pending;
@@ -53,6 +55,7 @@ pub use server::{Dial, Limitation, Opened, Owner, Server};
 pub use unlisted::{Clusters, Unlisted, unlisted};
 pub use users::proven_users;
 
+pub(crate) use identity::{ClusterIdentity, foreign};
 pub(crate) use patience::Patience;
 
 use call::{Calling, Heard};
@@ -71,6 +74,8 @@ pub struct Cluster {
     pub(crate) was_logged_out: bool,
     /// The token files whose approvals were submitted, and may be unused.
     pub(crate) approved: Vec<Vec<u8>>,
+    /// The only cluster that new connections may lead to.
+    pub(crate) pinned: Option<ClusterIdentity>,
 }
 
 /// How reconnecting to a server went.
@@ -101,6 +106,7 @@ impl Cluster {
             timer: None,
             was_logged_out: false,
             approved: Vec::new(),
+            pinned: None,
         }
     }
 
@@ -171,6 +177,7 @@ impl Cluster {
                     interrupted()
                 }
             };
+            let opened = opened.within(self.pinned.as_ref());
             after(server, &opened);
             server.connected(opened);
         }

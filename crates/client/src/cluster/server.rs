@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use tokio::task::JoinHandle;
 
+use super::ClusterIdentity;
 use super::login::{LoggedIn, LoginEffect};
 use files::config::ServerConfig;
 use protocol::ClusterType;
@@ -79,7 +80,7 @@ pub struct Server {
 
 /// The result of the last attempt to connect.
 enum Standing {
-    Trusted,
+    Trusted(ClusterIdentity),
     Limited(Limitation),
     Down(String),
 }
@@ -213,7 +214,7 @@ impl Server {
     /// Whether it proved that it belongs to the cluster when it was last connected.
     #[must_use]
     pub fn is_trusted(&self) -> bool {
-        matches!(self.standing, Standing::Trusted)
+        matches!(self.standing, Standing::Trusted(_))
     }
 
     /// Why it is in limited commands mode, if it is.
@@ -221,7 +222,7 @@ impl Server {
     pub fn limitation(&self) -> Option<&Limitation> {
         match &self.standing {
             Standing::Limited(limitation) => Some(limitation),
-            Standing::Trusted | Standing::Down(_) => None,
+            Standing::Trusted(_) | Standing::Down(_) => None,
         }
     }
 
@@ -240,14 +241,17 @@ impl Server {
     pub fn why_down(&self) -> &str {
         match &self.standing {
             Standing::Down(reason) => reason,
-            Standing::Trusted | Standing::Limited(_) => "the connection was lost",
+            Standing::Trusted(_) | Standing::Limited(_) => "the connection was lost",
         }
     }
 
     /// Records the result of connecting.
     pub(super) fn connected(&mut self, opened: Opened) {
         (self.link, self.standing) = match opened {
-            Opened::Trusted(link) => (Some(link), Standing::Trusted),
+            Opened::Trusted(mut link) => {
+                let identity = ClusterIdentity::of(&mut link);
+                (Some(link), Standing::Trusted(identity))
+            }
             Opened::Limited(link, limitation) => (Some(link), Standing::Limited(limitation)),
             Opened::Failed(reason) => (None, Standing::Down(reason)),
         };
@@ -264,9 +268,9 @@ impl Server {
         self.overdue.is_some()
     }
 
-    /// The certificate that it has presented, in DER.
-    pub(crate) fn certificate(&mut self) -> Option<Vec<u8>> {
-        self.link.as_mut()?.certificate()
+    /// Returns the cluster that it proved to belong to when it was last connected.
+    pub(crate) fn identity(&self) -> Option<&ClusterIdentity> {
+        if let Standing::Trusted(identity) = &self.standing { Some(identity) } else { None }
     }
 
     pub(super) fn take_link(&mut self) -> Option<Link> {

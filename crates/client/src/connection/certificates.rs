@@ -7,6 +7,7 @@ use aws_lc_rs::rand;
 use super::{Connection, Coverage};
 use crate::Error;
 use crate::cluster::Unaskable;
+use crate::schedule::Attempt;
 use protocol::Refusal;
 use protocol::stored_certificate::{
     CertificateId, ListCertificates, ReadCertificate, RemoveCertificate, StoreCertificate, StoredCertificate,
@@ -26,7 +27,8 @@ impl Connection {
         let holders = lists.into_iter().flat_map(|(number, ids)| ids.into_iter().map(move |id| (id, number)));
         let mut found = Vec::new();
         for (id, holder) in holders.collect::<BTreeMap<_, _>>() {
-            match self.ask_member(holder, ReadCertificate { id }).await {
+            let timeout = self.can_fail_over().then_some(self.settings().failover_timeout);
+            match self.ask_once(Attempt { member: holder, timeout }, ReadCertificate { id }).await {
                 Ok(certificate) => found.push((id, *certificate)),
                 Err(error) if error.is_gone() => {}
                 Err(_) => found.push((id, *self.ask(&[], ReadCertificate { id }).await?)),

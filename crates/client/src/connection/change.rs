@@ -1,9 +1,11 @@
 //! Changes of all members. One that missed a member is never a success.
 
+use std::time::Instant;
+
 use super::{Connection, Effort};
 use crate::Error;
-use crate::ask::{Answers, change_this};
-use crate::cluster::{Choice, Question};
+use crate::ask::{Answers, change_this, is_unavailable};
+use crate::cluster::{Choice, Failure, Question};
 use protocol::Operation;
 
 /// The members without which a change does not start.
@@ -47,9 +49,17 @@ impl Connection {
             Coverage::All => Choice::Veto,
             Coverage::Reachable => Choice::LeaveOut,
         };
+        let sent = Instant::now();
         let changed = change_this(self.fan(), &ready, question, silent).await;
         self.take_stock();
-        let answers = changed.map_err(|answers| self.missed(&answers).refusal_or(Error::NotStarted))?;
+        self.record_timeouts(&ready, sent);
+        let answers = changed.map_err(|answers| {
+            let missed = self.missed(&answers);
+            match missed.0.iter().find(|(_, failure)| !is_unavailable(failure)) {
+                Some((_, Failure::Refused(refusal))) => Error::Refused(*refusal),
+                _ => Error::NotStarted(missed),
+            }
+        })?;
         Ok(answers.into_iter().chain(absent).collect())
     }
 

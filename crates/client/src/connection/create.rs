@@ -2,10 +2,11 @@
 //! failure or an interrupt leaves nothing behind, and another HSM may be asked.
 
 use super::keys::user_id;
-use super::{Connection, Effort, Key, Pace, question};
+use super::{Connection, Effort, Key, RetryPolicy, question};
 use crate::Error;
 use crate::ask::Answers;
 use crate::cluster::{Failure, Question};
+use crate::schedule::Attempt;
 use protocol::amendment::{AmendKey, Amendment};
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::{DeleteKey, KeyHandle, KeySpec, Lifetime, SetKeyQuorum, ShareKey, Sharing};
@@ -29,7 +30,10 @@ impl Connection {
                 return Ok(keys);
             }
             let is_provisional = keys.iter().all(|key| key.identity.is_some());
-            match self.extract(maker, keys.iter().map(|key| key.handle).collect()).await {
+            let has_fallback = is_provisional && has_retry && self.can_fail_over();
+            let timeout = has_fallback.then_some(self.settings().failover_timeout);
+            let handles = keys.iter().map(|key| key.handle).collect();
+            match self.extract(Attempt { member: maker, timeout }, handles).await {
                 Err(Error::Unreachable(_)) if is_provisional && std::mem::take(&mut has_retry) => {}
                 insert => break (keys, insert?),
             }
@@ -60,10 +64,10 @@ impl Connection {
     /// The request that inserts an HSM's keys under the same handles.
     pub(super) async fn extract(
         &mut self,
-        holder: usize,
+        holder: Attempt,
         handles: Vec<KeyHandle>,
     ) -> Result<Question<InsertKeys>, Error> {
-        let objects = self.ask_member(holder, ExtractKeys { handles }).await?;
+        let objects = self.ask_once(holder, ExtractKeys { handles }).await?;
         let copies = objects
             .into_iter()
             .map(|object| object.map(|object| KeyCopy { object, existing: Existing::Compare }));
@@ -88,13 +92,13 @@ impl Connection {
     ) -> Result<(usize, Vec<Key>), Error> {
         let is_pinned =
             create.source.templates().iter().all(|template| template.lifetime == Lifetime::Session);
-        let key = |maker, handle, identity| Key { handle, identity, holders: vec![maker], is_pinned };
+        let key = |maker, handle, identity| Key { is_pinned, ..Key::new(handle, identity, maker) };
         let needs_primes = |spec| {
             matches!(spec, KeySpec::Rsa { .. } | KeySpec::RsaWithExponent { .. } | KeySpec::Dsa { .. })
         };
         let is_slow = matches!(&create.source, KeySource::Generate(generate) if needs_primes(generate.spec));
-        let pace = if is_slow { Pace::Slow } else { Pace::Quick };
-        match self.fail_over(from, &question(from, create.clone())?, pace).await {
+        let policy = if is_slow { RetryPolicy::AfterFailure } else { RetryPolicy::Failover };
+        match self.fail_over(from, &question(from, create.clone())?, policy).await {
             Err(Error::Refused(Refusal::OlderRelease)) => {}
             created => {
                 let (maker, keys) = created?;
@@ -124,7 +128,7 @@ impl Connection {
     }
 
     async fn once<O: Operation>(&mut self, from: &[&Key], operation: O) -> Result<(usize, O::Reply), Error> {
-        self.fail_over(from, &question(from, operation)?, Pace::Once).await
+        self.fail_over(from, &question(from, operation)?, RetryPolicy::SameMember).await
     }
 
     async fn restrict(&mut self, maker: usize, handle: KeyHandle, property: Property) -> Result<(), Error> {

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::{Connection, Coverage, Effort, question};
+use super::{Connection, Coverage, Effort, RetryPolicy, question};
 use crate::ask::Answers;
 use crate::cluster::{Failure, Question};
-use crate::{Error, Settings};
+use crate::schedule::Attempt;
+use crate::{Error, Missed, Settings};
 use protocol::amendment::{AmendKey, Amendment, InspectKey, KeyDetails};
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, Value};
 use protocol::key::{
@@ -26,9 +27,21 @@ pub struct Key {
     pub(super) holders: Vec<usize>,
     /// Whether it is known to be a session key, which never moves.
     pub(super) is_pinned: bool,
+    pub(super) is_replaceable: bool,
 }
 
 impl Key {
+    pub(super) fn new(handle: KeyHandle, identity: Option<[u8; 16]>, holder: usize) -> Self {
+        Self { handle, identity, holders: vec![holder], is_pinned: false, is_replaceable: false }
+    }
+
+    /// Marks a session key that the caller can create again on another member. A request with it fails after the failover
+    /// timeout, instead of waiting for the only HSM that has it.
+    #[must_use]
+    pub fn replaceable(self) -> Self {
+        Self { is_replaceable: true, ..self }
+    }
+
     /// Equal for two finds of the same key.
     #[must_use]
     pub fn id(&self) -> KeyRef {
@@ -57,6 +70,19 @@ impl Connection {
     ///
     /// If no member has searched.
     pub async fn find(&mut self, search: &SearchKeys) -> Result<Vec<Key>, Error> {
+        let (keys, missed) = self.search(search).await?;
+        if keys.is_empty() && !missed.0.is_empty() {
+            tracing::warn!("a search found no key, but not every HSM took part: {missed}");
+        }
+        Ok(keys)
+    }
+
+    /// As [`find`](Self::find), but also returns the members that have not searched, and may have other keys.
+    ///
+    /// # Errors
+    ///
+    /// If no member has searched.
+    pub async fn search(&mut self, search: &SearchKeys) -> Result<(Vec<Key>, Missed), Error> {
         let mut answers = Answers::<Vec<_>>::new();
         for (number, answer) in self.fan_out(&Question::new(search.clone())?, Effort::Routine).await {
             answers.push((
@@ -73,6 +99,7 @@ impl Connection {
                 },
             ));
         }
+        let missed = self.missed(&answers);
         let mut found = BTreeMap::<_, Vec<Key>>::new();
         for (number, (handle, identity)) in self
             .replies(&[], answers)?
@@ -88,10 +115,10 @@ impl Connection {
                     key.identity = key.identity.or(identity);
                     key.holders.push(number);
                 }
-                None => with_handle.push(Key { handle, identity, holders: vec![number], is_pinned: false }),
+                None => with_handle.push(Key::new(handle, identity, number)),
             }
         }
-        Ok(found.into_values().flatten().collect())
+        Ok((found.into_values().flatten().collect(), missed))
     }
 
     /// The availability check: a token key is used only once enough HSMs have had it, so that the loss of one loses no data.
@@ -137,6 +164,29 @@ impl Connection {
         }
     }
 
+    /// Deletes a session key that the caller no longer needs, without waiting for a silent HSM. That one deletes the key when
+    /// it responds again.
+    ///
+    /// # Errors
+    ///
+    /// If the HSM refuses. For a token key, as [`delete`](Self::delete).
+    pub async fn discard(&mut self, key: &Key) -> Result<(), Error> {
+        let (true, Some(holder)) = (key.is_pinned, key.holders.first()) else {
+            return self.delete(key).await;
+        };
+        let delete = question(&[key], DeleteKey { handle: key.handle })?;
+        match self.fail_over(&[key], &delete, RetryPolicy::GiveUp).await {
+            // Without an identity, the handle may name another key by then.
+            Err(Error::Unreachable(_)) if key.identity.is_some() => {
+                if let Some(endpoint) = self.shared.state().membership.endpoints.get_mut(*holder) {
+                    endpoint.discarded.push(key.id());
+                }
+                Ok(())
+            }
+            deleted => deleted.map(drop),
+        }
+    }
+
     /// Sets an attribute. A session key that becomes a token key is copied to all members.
     ///
     /// # Errors
@@ -150,7 +200,7 @@ impl Connection {
     ) -> Result<(), Error> {
         let holders = self.change_key(key, SetAttribute { handle: key.handle, attribute, value }).await?;
         let (Attribute::Token, Some(holder)) = (attribute, holders.first()) else { return Ok(()) };
-        let insert = self.extract(*holder, vec![key.handle]).await?;
+        let insert = self.extract(Attempt { member: *holder, timeout: None }, vec![key.handle]).await?;
         let answers = self.insert(&self.members(), &insert).await;
         self.outcome(&answers)
     }

@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use super::{Connection, Coverage, Effort};
-use crate::Error;
-use crate::cluster::{Failure, LoggedIn, Question};
+use crate::ask::ask_single;
+use crate::cluster::{Cluster, Failure, LoggedIn, Question};
 use crate::login::Joinable;
 use crate::tokens::{self, NoToken};
+use crate::{Error, Missed};
 use protocol::Refusal;
 use protocol::quorum::{ApproveToken, GetToken, Token};
 use protocol::session::{Login, Logout};
 use protocol::user::ChangePassword;
+use wire::Limits;
 
 impl Connection {
     /// Logs all connections of the client in, in the place of an earlier login.
@@ -74,6 +76,27 @@ impl Connection {
             self.remember(Login { user_type, name, password, second_factor: None }, &ready).await;
         }
         changed
+    }
+
+    /// Tries a login on one member, over a connection of its own, and ends it again. A wrong password counts as a failed
+    /// login there.
+    ///
+    /// # Errors
+    ///
+    /// If the member refuses the login, or does not respond.
+    pub async fn try_login(&mut self, number: usize, login: Login) -> Result<(), Error> {
+        let own = self.cluster.servers().get(number).ok_or(Error::Unreachable(Missed::default()))?;
+        let mut other =
+            Cluster::new(vec![(*own.dial()).clone()], Limits::default(), self.cluster.interrupt().clone());
+        other.pinned = own.identity().cloned();
+        other.open(&[0], |_| (), |_, _| ()).await;
+        let answer = ask_single(&mut other, 0, login).await;
+        if answer.is_ok() {
+            // Closing would end the login, too, but the HSM may notice that only after the caller's next change.
+            let _ = ask_single(&mut other, 0, Logout).await;
+        }
+        other.close().await;
+        answer.map_err(|failure| Missed(vec![(self.name(number), failure)]).refusal_or(Error::Unreachable))
     }
 
     /// Gets a token from each member that answers; for a key, from those that have it.

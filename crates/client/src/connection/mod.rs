@@ -1,9 +1,10 @@
-//! One caller's connections to the members of a cluster, and the three ways to use them: ask all, ask one with failover,
-//! and change all. `probe` keeps them connected and logged in; the other files build keys, certificates and logins on that.
+//! One caller's connections to the members of a cluster, and the three ways to use them: ask all, ask one with `failover`,
+//! and `change` all. `probe` keeps them connected and logged in; the other files build keys, certificates and logins on that.
 
 mod certificates;
 mod change;
 mod create;
+mod failover;
 mod keys;
 mod login;
 mod probe;
@@ -11,15 +12,16 @@ mod probe;
 use std::collections::BTreeMap;
 use std::mem::take;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::Instant;
 
-use crate::ask::{Answers, NotDone, ask_one_this, not_asked};
+use crate::ask::Answers;
 use crate::cluster::{Cluster, Failure, Patience, Pending, Question, Server};
+use crate::health::Observation;
 use crate::interrupt::Interrupt;
-use crate::membership::Health;
+use crate::schedule::{Effort, RetryPolicy};
 use crate::state::Shared;
 use crate::{Error, Missed, Settings};
-use probe::{Effort, Probe};
+use probe::Probe;
 use protocol::{Operation, Refusal};
 use wire::Limits;
 
@@ -39,16 +41,6 @@ pub struct Connection {
     epoch: u64,
 }
 
-/// How long an HSM may need.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Pace {
-    Quick,
-    /// Seconds, so that silence is no sign of trouble.
-    Slow,
-    /// It must not be done twice: after a lost answer, only the same HSM is asked again.
-    Once,
-}
-
 impl Connection {
     pub(crate) fn new(shared: Arc<Shared>, number: usize, interrupt: Interrupt) -> Self {
         let cluster = Cluster::new(Vec::new(), Limits::default(), interrupt);
@@ -59,9 +51,10 @@ impl Connection {
     ///
     /// # Errors
     ///
-    /// If none answers.
+    /// If none answers, or the configured addresses lead to different clusters.
     pub async fn connect(&mut self) -> Result<(), Error> {
         self.prepare(Effort::Fresh).await;
+        self.must_be_one_cluster()?;
         let (ready, absent) = self.split::<()>(&self.members());
         if ready.is_empty() { Err(Error::Unreachable(self.missed(&absent))) } else { Ok(()) }
     }
@@ -75,9 +68,15 @@ impl Connection {
     /// Such as `server 0(10.0.0.1)`.
     #[must_use]
     pub fn name(&self, number: usize) -> String {
-        let name =
-            self.shared.state().membership.endpoints.get(number).map(|endpoint| endpoint.dial.name.clone());
-        format!("server {number}({})", name.unwrap_or_default())
+        self.shared.state().membership.name(number)
+    }
+
+    /// Returns the members other than these, each with the reason why it has not responded. What a read did not find may be
+    /// on them.
+    #[must_use]
+    pub fn missed_besides(&self, responded: &[usize]) -> Missed {
+        let others = self.members().into_iter().filter(|number| !responded.contains(number));
+        Missed(others.map(|number| (self.name(number), self.absence(number))).collect())
     }
 
     /// The cluster's type, once an HSM has answered.
@@ -118,7 +117,7 @@ impl Connection {
     ///
     /// If none has done it.
     pub async fn ask<O: Operation>(&mut self, keys: &[&Key], operation: O) -> Result<O::Reply, Error> {
-        Ok(self.fail_over(keys, &question(keys, operation)?, Pace::Quick).await?.1)
+        Ok(self.fail_over(keys, &question(keys, operation)?, RetryPolicy::Failover).await?.1)
     }
 
     /// Asks one particular member, as for a user whose id is valid only there.
@@ -137,107 +136,8 @@ impl Connection {
         self.cluster.close().await;
     }
 
-    /// Retries a throttled request three times, with exponential backoff, as AWS's retry mode `standard` does.
-    async fn fail_over<O: Operation>(
-        &mut self,
-        keys: &[&Key],
-        question: &Question<O>,
-        pace: Pace,
-    ) -> Result<(usize, O::Reply), Error> {
-        let mut pauses = [50, 100, 200].map(Duration::from_millis).into_iter();
-        loop {
-            match (self.try_members(keys, question, pace).await, pauses.next()) {
-                (Err(Error::Refused(Refusal::Busy)), Some(pause)) if self.settings().retries => {
-                    tokio::time::sleep(pause).await;
-                }
-                (result, _) => return result,
-            }
-        }
-    }
-
-    /// The one failover loop. Where keys were last seen is only a hint: every member is asked before a call fails.
-    async fn try_members<O: Operation>(
-        &mut self,
-        keys: &[&Key],
-        question: &Question<O>,
-        pace: Pace,
-    ) -> Result<(usize, O::Reply), Error> {
-        let (mut failures, mut in_doubt) = (BTreeMap::<usize, Failure>::new(), None);
-        for is_last_resort in [false, true] {
-            match (is_last_resort, pace) {
-                (true, _) => self.prepare(Effort::Thorough).await,
-                (false, Pace::Quick) => self.refresh().await,
-                (false, Pace::Slow | Pace::Once) => self.prepare(Effort::Fresh).await,
-            }
-            let candidates = in_doubt.map_or_else(|| self.candidates(keys), |number| vec![number]);
-            failures.retain(|number, _| candidates.contains(number));
-            for number in candidates.iter().copied() {
-                let is_hedged = pace == Pace::Quick && !is_last_resort && candidates.len() > 1;
-                let failure = match self.attempt(number, question, is_hedged && self.settings().retries).await
-                {
-                    Some(Ok(reply)) => return Ok((number, reply)),
-                    Some(Err(busy @ Failure::Refused(Refusal::Busy))) if self.settings().retries => busy,
-                    Some(Err(Failure::Refused(refusal))) if !is_local(refusal) => {
-                        return Err(Error::Refused(refusal));
-                    }
-                    Some(Err(failure @ Failure::Refused(_))) => failure,
-                    Some(Err(failure))
-                        if self.settings().retries && !self.cluster.interrupt().is_raised() =>
-                    {
-                        failure
-                    }
-                    Some(Err(failure)) => {
-                        return Err(Error::Unreachable(Missed(vec![(self.name(number), failure)])));
-                    }
-                    None => self.absence(number),
-                };
-                in_doubt = (pace == Pace::Once && matches!(failure, Failure::NoAnswer(_))).then_some(number);
-                failures.insert(number, failure);
-                if in_doubt.is_some() {
-                    break;
-                }
-            }
-            if let refused @ Error::Refused(_) = self.why(keys, &failures) {
-                return Err(refused);
-            }
-        }
-        Err(self.why(keys, &failures))
-    }
-
-    /// `None` if nothing was sent.
-    async fn attempt<O: Operation>(
-        &mut self,
-        number: usize,
-        question: &Question<O>,
-        is_hedged: bool,
-    ) -> Option<Result<O::Reply, Failure>> {
-        if !self.is_ready(number) && !self.prepare_one(number).await {
-            return None;
-        }
-        self.cluster.patience =
-            if is_hedged { Patience::AtMost(self.settings().failover_timeout) } else { Patience::Full };
-        let approvals = self.cluster.approved.len();
-        let done = ask_one_this(&mut self.cluster, &[number], question).await;
-        self.take_stock();
-        if self.cluster.approved.len() < approvals {
-            // A slow HSM must not come back with its token of a spent approval.
-            self.hang_up_on_absent();
-        }
-        match done {
-            Ok((_, reply)) => Some(Ok(reply)),
-            Err(NotDone::Failed(mut failures)) => failures.pop().map(|(_, failure)| Err(failure)),
-            Err(NotDone::Unaskable(error)) => Some(Err(Failure::Refused(error.refusal()))),
-        }
-    }
-
-    /// The members that may have these keys: first those that had them, and of these first those that are connected.
-    fn candidates(&self, keys: &[&Key]) -> Vec<usize> {
-        let mut members = self.members();
-        let own = self.number.checked_rem(members.len()).unwrap_or_default();
-        members.rotate_left(own);
-        members.retain(|number| keys.iter().all(|key| key.may_be_on(*number)));
-        members.sort_by_key(|number| (!is_holder(keys, *number), !self.is_ready(*number)));
-        members
+    fn must_be_one_cluster(&self) -> Result<(), Error> {
+        self.shared.state().membership.conflict().map_or(Ok(()), |conflict| Err(conflict.clone().into()))
     }
 
     /// One answer for each member.
@@ -254,8 +154,10 @@ impl Connection {
 
     async fn round<O: Operation>(&mut self, scope: &[usize], question: &Question<O>) -> Answers<O::Reply> {
         let (ready, mut answers) = self.split(scope);
+        let sent = Instant::now();
         let heard = self.fan().perform(&ready, question).await;
         self.take_stock();
+        self.record_timeouts(&ready, sent);
         answers.extend(ready.into_iter().zip(heard));
         answers.sort_by_key(|(number, _)| *number);
         answers
@@ -277,11 +179,22 @@ impl Connection {
             .map(Server::number)
             .collect::<Vec<_>>()
         {
-            self.shared.state().membership.record(server, Health::Slow, None);
+            let timed_out = Observation::gave_up_after(self.settings().failover_timeout);
+            self.shared.state().membership.record(server, timed_out);
             self.start_probe(server);
         }
         if take(&mut self.cluster.was_logged_out) {
             self.end_login();
+        }
+    }
+
+    /// Marks the members as silent that have lost their links to the request timeout: they have had their delay.
+    fn record_timeouts(&mut self, scope: &[usize], sent: Instant) {
+        let waited = sent.elapsed();
+        if waited >= Limits::default().call {
+            for number in scope.iter().copied().filter(|number| !self.is_ready(*number)) {
+                self.shared.state().membership.record(number, Observation::gave_up_after(waited));
+            }
         }
     }
 
@@ -308,6 +221,9 @@ impl Connection {
 
     /// Why nobody has replied. A key is missing only if every member that had it says so.
     fn why(&self, keys: &[&Key], failures: &BTreeMap<usize, Failure>) -> Error {
+        if let Err(conflict) = self.must_be_one_cluster() {
+            return conflict;
+        }
         let has_holder = failures.keys().any(|number| is_holder(keys, *number));
         let counts = |(number, failure): &(&usize, &Failure)| match failure {
             Failure::Refused(refusal) => *refusal != Refusal::InvalidHandle,
@@ -329,7 +245,7 @@ impl Connection {
         let failures = answers
             .iter()
             .filter_map(|(number, answer)| Some((self.name(*number), answer.as_ref().err()?.clone())));
-        Missed(failures.filter(|(_, failure)| *failure != not_asked()).collect())
+        Missed(failures.collect())
     }
 }
 

@@ -4,6 +4,7 @@
 //! in the background: a probe of a slow HSM goes on a little whenever the connection is used.
 
 use std::future::poll_fn;
+use std::mem::take;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::{Duration, Instant};
@@ -14,31 +15,22 @@ use tokio::time::timeout_at;
 
 use super::Connection;
 use crate::ask::ask_single;
-use crate::cluster::{Answer, Cluster, Failure, Server};
-use crate::membership::{Endpoint, Health, Seen};
+use crate::cluster::{Answer, Cluster, Failure, Question, Server};
+use crate::health::Observation;
+use crate::membership::Seen;
+use crate::schedule::{Effort, Wait};
 use crate::state::Shared;
 use protocol::Refusal;
 use protocol::device::{DescribePartition, ListMembers};
-use wire::{Limits, certificate};
-
-/// How hard to try the members.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Effort {
-    /// Those that failed a moment ago are left alone.
-    Routine,
-    /// All are asked, but slow ones are not waited for.
-    Fresh,
-    /// Slow ones, too: the call would fail without them.
-    Thorough,
-}
+use protocol::key::DeleteKey;
 
 pub(super) type Probe = BoxFuture<'static, Probed>;
 
 pub(super) struct Probed {
-    /// It has the link.
-    alone: Cluster,
-    seen: Option<Seen>,
+    /// It has the link; `None` unless the HSM has proved to be this member.
+    alone: Option<Cluster>,
     outcome: Answer<()>,
+    took: Duration,
 }
 
 /// How old the list of members may be.
@@ -50,7 +42,8 @@ impl Connection {
         let has_link =
             |server: &Server| server.is_connected() && (state.login.is_none() || server.login().is_some());
         self.cluster.servers().get(number).is_some_and(has_link)
-            && !state.membership.is(number, &Health::Slow)
+            && !state.membership.is_silent(number)
+            && state.membership.conflict().is_none()
     }
 
     /// Probes the members if that is due. Most of the time it costs nothing.
@@ -71,7 +64,7 @@ impl Connection {
         self.cluster.lost(&self.cluster.everywhere()).await;
         let (mut tried, mut epoch) = (Vec::new(), self.epoch);
         // An answer may name more members.
-        while !self.cluster.interrupt().is_raised() {
+        while !self.cluster.interrupt().is_raised() && self.must_be_one_cluster().is_ok() {
             let mut wave = self.shared.state().membership.worth_trying();
             self.follow_client();
             if std::mem::replace(&mut epoch, self.epoch) != self.epoch {
@@ -79,6 +72,7 @@ impl Connection {
             }
             wave.retain(|number| !tried.contains(number) && (asks_all || !self.is_ready(*number)));
             if wave.is_empty() {
+                self.shared.state().membership.settle();
                 break;
             }
             self.probe_all(&wave, effort).await;
@@ -89,45 +83,37 @@ impl Connection {
     /// Connects to one member, so that a new thread waits for one handshake only.
     pub(super) async fn prepare_one(&mut self, number: usize) -> bool {
         self.follow_client();
-        if self.shared.state().membership.is(number, &Health::Up) {
+        if self.shared.state().membership.is_up(number) {
             let mut started = Vec::from_iter(self.start_probe(number).then_some(number));
-            let deadline = Instant::now() + self.settings().failover_timeout;
+            let timeout = self.settings().failover_timeout;
+            let deadline = Instant::now() + timeout;
             while self.probes.contains_key(&number) && self.finish_probe(Some(deadline), &mut started).await {
             }
-            self.give_up_on(&[number]);
+            self.give_up_on(&[(number, Wait::Timeout(timeout))]);
         }
         self.is_ready(number)
     }
 
     async fn probe_all(&mut self, wave: &[usize], effort: Effort) {
-        let (mut started, mut awaited, mut glance) = (Vec::new(), Vec::new(), None);
-        for number in wave.iter().copied() {
-            let is_due = self.shared.state().membership.take_turn(number);
-            if !is_due && effort == Effort::Routine {
-                continue;
-            }
-            started.extend(self.start_probe(number).then_some(number));
-            if effort == Effort::Thorough || !self.shared.state().membership.is(number, &Health::Slow) {
-                awaited.push(number);
-            } else if is_due {
-                glance = Some(
-                    Instant::now() + Duration::from_millis(if effort == Effort::Routine { 20 } else { 200 }),
-                );
-            }
-        }
-        let least = if effort == Effort::Thorough { Limits::default().connect } else { Duration::ZERO };
-        let (patience, mut deadline) = (self.settings().failover_timeout.max(least), None);
-        while !self.probes.is_empty() {
+        let timeout = self.settings().failover_timeout;
+        let plan = |number: &usize| {
+            Some((*number, self.shared.state().membership.plan_probe(*number, effort, timeout)?))
+        };
+        let mut waits: Vec<_> = wave.iter().filter_map(plan).collect();
+        let mut started: Vec<_> = waits.iter().map(|(number, _)| *number).collect();
+        started.retain(|number| self.start_probe(*number));
+        let mut first_ready = None;
+        while !self.probes.is_empty() && self.must_be_one_cluster().is_ok() {
+            waits.retain(|(number, _)| self.probes.contains_key(number));
             let (ready, absent) = self.split::<()>(&self.members());
-            let is_waiting = awaited.iter().any(|number| self.probes.contains_key(number));
-            let until = match (ready.is_empty(), is_waiting) {
-                _ if absent.is_empty() && !is_waiting => return,
-                (true, _) => None,
-                (false, true) => Some(*deadline.get_or_insert_with(|| Instant::now() + patience)),
-                (false, false) => Some(glance.unwrap_or_else(Instant::now)),
-            };
+            if absent.is_empty() && !waits.iter().any(|(_, wait)| matches!(wait, Wait::Timeout(_))) {
+                return;
+            }
+            // Without any member the call would fail, and a busy cluster is not a hung one.
+            let longest = waits.iter().map(|(_, wait)| wait.duration()).max().unwrap_or_default();
+            let until = (!ready.is_empty()).then(|| *first_ready.get_or_insert_with(Instant::now) + longest);
             if !self.finish_probe(until, &mut started).await {
-                return self.give_up_on(&awaited);
+                return self.give_up_on(&waits);
             }
         }
     }
@@ -157,33 +143,40 @@ impl Connection {
             Some(until) => timeout_at(until.into(), next).await.ok(),
             None => Some(next.await),
         };
-        let Some((number, Probed { mut alone, seen, outcome })) = finished else { return false };
+        let Some((number, Probed { alone, outcome, took })) = finished else { return false };
         self.probes.remove(&number);
-        // A link to an HSM that has not proved to be this member is never used.
-        if seen.is_some() {
+        if let Some(mut alone) = alone {
             self.cluster.exchange(number, &mut alone);
         }
-        let health = match outcome {
-            Ok(()) => Health::Up,
+        let observation = match outcome {
+            Ok(()) => Observation::Responded,
             Err(Failure::Refused(Refusal::LoginEnded)) => {
                 self.end_login();
-                Health::Up
+                Observation::Responded
             }
-            Err(Failure::Refused(refusal)) => Health::Down(refusal.text().to_owned()),
+            Err(Failure::Refused(refusal)) => Observation::Failed(refusal.text().to_owned()),
             Err(_) if !started.contains(&number) => {
                 started.push(number);
                 return self.start_probe(number);
             }
-            Err(Failure::NotReached(reason) | Failure::NoAnswer(reason)) => Health::Down(reason),
-            Err(other @ (Failure::Interrupted | Failure::Limited)) => Health::Down(other.to_string()),
+            Err(Failure::NotReached(reason) | Failure::NoAnswer(reason)) => {
+                if took < self.settings().failover_timeout {
+                    Observation::Failed(reason)
+                } else {
+                    Observation::TimedOut { reason, waited: took }
+                }
+            }
+            Err(other @ (Failure::Interrupted | Failure::Limited)) => Observation::Failed(other.to_string()),
         };
-        self.shared.state().membership.record(number, health, seen);
+        self.shared.state().membership.record(number, observation);
         true
     }
 
-    fn give_up_on(&mut self, awaited: &[usize]) {
-        for number in awaited.iter().filter(|number| self.probes.contains_key(number)) {
-            self.shared.state().membership.record(*number, Health::Slow, None);
+    fn give_up_on(&mut self, waits: &[(usize, Wait)]) {
+        for (number, wait) in waits.iter().filter(|(number, _)| self.probes.contains_key(number)) {
+            if let Wait::Timeout(waited) = wait {
+                self.shared.state().membership.record(*number, Observation::gave_up_after(*waited));
+            }
         }
     }
 
@@ -211,33 +204,40 @@ impl Connection {
     }
 
     fn is_stale(&self) -> bool {
-        self.shared.state().refreshed.is_none_or(|when| when.elapsed() > REFRESH)
+        let state = self.shared.state();
+        !state.membership.is_settled() || state.refreshed.is_none_or(|when| when.elapsed() > REFRESH)
     }
 }
 
 async fn probe(mut alone: Cluster, number: usize, shared: Arc<Shared>) -> Probed {
+    let start = Instant::now();
     alone.catch_up(number).await;
     alone.reconnect(&[number]).await;
-    let seen = identify(&mut alone, number, &shared).await;
+    if let Err(failure) = identify(&mut alone, number, &shared).await {
+        return Probed { alone: None, outcome: Err(failure), took: start.elapsed() };
+    }
     let has_login = alone.servers().get(number).and_then(Server::login).is_some();
     let login = shared.state().login.clone().filter(|_| !has_login);
-    let outcome = match (&seen, login) {
-        (Ok(_), Some(login)) => login.join_one(&mut alone, number).await,
-        (Ok(_), None) => Ok(()),
-        (Err(failure), _) => Err(failure.clone()),
+    let outcome = match login {
+        Some(login) => login.join_one(&mut alone, number).await,
+        None => Ok(()),
     };
-    Probed { alone, seen: seen.ok(), outcome }
+    if outcome.is_ok() {
+        delete_discarded(&mut alone, number, &shared).await;
+    }
+    Probed { alone: Some(alone), outcome, took: start.elapsed() }
 }
 
-/// A discovered address must lead to the listed node of the same cluster. Another cluster, even a clone, may be there.
-async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> Answer<Seen> {
-    let server = alone.servers.get_mut(number).ok_or(Failure::Interrupted)?;
+/// Checks which HSM is at an address, before it sees a password. Another cluster, even a clone, may be there.
+async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> Answer<()> {
+    let server = alone.servers.get(number).ok_or(Failure::Interrupted)?;
     if let Some(limitation) = server.limitation() {
         let remedy = limitation.remedy().map(|remedy| format!("; {remedy}")).unwrap_or_default();
         return Err(Failure::NotReached(format!("{limitation}{remedy}")));
     }
-    let (hsm_id, presented) =
-        (server.hsm_id().unwrap_or_default().to_owned(), server.certificate().unwrap_or_default());
+    let cluster =
+        server.identity().cloned().ok_or_else(|| Failure::NotReached(server.why_down().to_owned()))?;
+    let hsm_id = server.hsm_id().unwrap_or_default().to_owned();
     let cluster_type = server.cluster_type();
     let members = ask_single(alone, number, ListMembers).await?;
     let before = shared.state().membership.endpoints.get(number).and_then(|endpoint| endpoint.seen.clone());
@@ -248,20 +248,18 @@ async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> Answer
             described => Some(described?.node_id),
         },
     };
-    let cluster_key = certificate::parse(&presented)
-        .map(|presented| presented.public_key().raw.to_vec())
-        .unwrap_or_default();
-    let membership = &shared.state().membership;
-    let is_foreign = membership.endpoints.get(number).is_some_and(|Endpoint { listed, health, .. }| {
-        let has_other_key = membership.cluster_key.as_ref().is_some_and(|key| *key != cluster_key);
-        match listed {
-            Some(listed) => has_other_key || node_id.is_some_and(|own| own != listed.node_id),
-            // The address of a removed HSM may be given to another cluster.
-            None => has_other_key && *health != Health::Untried,
+    let seen = Seen { hsm_id, node_id, cluster, cluster_type, members };
+    shared.state().membership.admit(number, seen).map_err(Failure::NotReached)
+}
+
+/// Deletes the session keys that were [discarded](Connection::discard) while the member was silent.
+async fn delete_discarded(alone: &mut Cluster, number: usize, shared: &Shared) {
+    let discarded =
+        shared.state().membership.endpoints.get_mut(number).map(|endpoint| take(&mut endpoint.discarded));
+    for key in discarded.unwrap_or_default() {
+        // A key that stays ends with its connection.
+        if let Ok(delete) = Question::new(DeleteKey { handle: key.handle }) {
+            alone.perform(&[number], &delete.about([key])).await;
         }
-    });
-    if is_foreign {
-        return Err(Failure::NotReached(format!("{hsm_id} of another cluster is at this address")));
     }
-    Ok(Seen { hsm_id, node_id, cluster_key, cluster_type, members })
 }

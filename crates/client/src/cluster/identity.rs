@@ -1,0 +1,75 @@
+//! Telling clusters apart. One CA may vouch for many clusters, and clones even share their key.
+
+use super::{Cluster, Opened, Server};
+use protocol::message::ClusterId;
+use wire::certificate;
+use wire::link::Link;
+
+/// The cluster of an HSM, as far as its connection shows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ClusterIdentity {
+    /// The public key in the cluster's certificate.
+    pub(crate) key: Vec<u8>,
+    /// HSMs of earlier releases do not send it.
+    pub(crate) id: Option<ClusterId>,
+}
+
+/// Two configured servers, by name, that belong to different clusters.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0} and {1} belong to different clusters; configure the HSMs of one cluster only")]
+pub struct MixedClustersError(pub String, pub String);
+
+impl ClusterIdentity {
+    pub(super) fn of(link: &mut Link) -> Self {
+        let presented = link.certificate().unwrap_or_default();
+        let key = certificate::parse(&presented).map(|presented| presented.public_key().raw.to_vec());
+        Self { key: key.unwrap_or_default(), id: link.cluster_id() }
+    }
+
+    /// Returns whether both are the same cluster, or `None` if they may be clones that do not say so.
+    pub(crate) fn matches(&self, other: &Self) -> Option<bool> {
+        if self.key == other.key {
+            self.id.zip(other.id).map(|(own, other)| own == other)
+        } else {
+            Some(false)
+        }
+    }
+}
+
+impl Cluster {
+    /// Restricts the servers to the cluster of those that are connected now. From then on, a connection that leads to
+    /// another cluster fails.
+    ///
+    /// # Errors
+    ///
+    /// If the connected servers belong to different clusters.
+    pub fn pin(&mut self) -> Result<(), MixedClustersError> {
+        let known: Vec<(&Server, _)> =
+            self.servers.iter().filter_map(|server| Some((server, server.identity()?))).collect();
+        let Some((first, pinned)) = known.iter().min_by_key(|(_, identity)| identity.id.is_none()) else {
+            return Ok(());
+        };
+        if let Some((other, _)) = known.iter().find(|(_, other)| pinned.matches(other) == Some(false)) {
+            return Err(MixedClustersError(first.to_string(), other.to_string()));
+        }
+        self.pinned = Some((*pinned).clone());
+        Ok(())
+    }
+}
+
+impl Opened {
+    /// Turns a connection that leads outside the pinned cluster into a failure.
+    pub(super) fn within(mut self, pinned: Option<&ClusterIdentity>) -> Self {
+        if let (Self::Trusted(link), Some(pinned)) = (&mut self, pinned)
+            && pinned.matches(&ClusterIdentity::of(link)) == Some(false)
+        {
+            return Self::Failed(foreign(link.hsm_id()));
+        }
+        self
+    }
+}
+
+/// Returns the reason why an HSM of another cluster is not used.
+pub(crate) fn foreign(hsm_id: &str) -> String {
+    format!("{hsm_id} of another cluster is at this address")
+}

@@ -1,0 +1,229 @@
+//! Whom a call tries next, and for how long. These are pure functions of the members' [`Health`] and the time.
+//!
+//! A member that falls silent costs one failover timeout. A call that cannot do without it waits [`GRACE`] longer, but that
+//! is a budget for the whole silence, and not for each call.
+
+use std::time::{Duration, Instant};
+
+use crate::health::Health;
+
+/// How much a call needs the members that are in trouble.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Effort {
+    /// Those that failed a moment ago are left alone.
+    Routine,
+    /// All are probed, but silent ones are not waited for.
+    Fresh,
+    /// Silent ones are waited for, too: the call would fail without them.
+    Thorough,
+}
+
+/// What happens when a member does not respond to a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RetryPolicy {
+    /// The next member gets the request after the failover timeout.
+    Failover,
+    /// The request takes seconds, so silence is no sign of trouble. The next member gets it only after a failure.
+    AfterFailure,
+    /// The request must not be done twice: after a lost response, only the same member gets it again.
+    SameMember,
+    /// The caller has another way, so the call fails after the failover timeout.
+    GiveUp,
+    /// The configuration forbids retries, so the member that gets the request has all the time.
+    Off,
+}
+
+/// How long a call waits for a probe, from the moment that some member is ready.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Wait {
+    /// The probe's result is taken if it is there.
+    No,
+    /// Long enough for a member that has recovered to say so. No response is no news.
+    Brief(Duration),
+    /// No response in this time is a timeout.
+    Timeout(Duration),
+}
+
+/// A member that may be able to serve a request.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Candidate {
+    pub(crate) member: usize,
+    /// Whether the request's keys were last seen there.
+    pub(crate) has_keys: bool,
+    /// Whether it is connected, logged in and not silent.
+    pub(crate) is_ready: bool,
+}
+
+/// One member's turn at a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Attempt {
+    pub(crate) member: usize,
+    /// `None` waits as long as any request may take.
+    pub(crate) timeout: Option<Duration>,
+}
+
+/// The pause between two probes of a member that is in trouble.
+const BACKOFF: Duration = Duration::from_secs(1);
+
+/// How much longer than the failover timeout a member may stay silent before calls that need it fail.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// The time in which a member that has recovered connects and logs in.
+const RECOVERY: Duration = Duration::from_secs(2);
+
+/// The brief waits of a routine call, and of any other.
+const GLANCE: Duration = Duration::from_millis(20);
+const LOOK: Duration = Duration::from_millis(200);
+
+/// Returns how long to wait for a probe of a member, or `None` if it is not probed now.
+pub(crate) fn probe_wait(health: &Health, effort: Effort, timeout: Duration, now: Instant) -> Option<Wait> {
+    let is_due = |last: &Instant| now.duration_since(*last) >= BACKOFF;
+    let budget = timeout.saturating_add(GRACE);
+    match (health, effort) {
+        (Health::Down { last_probe, .. } | Health::Silent { last_probe, .. }, Effort::Routine)
+            if !is_due(last_probe) =>
+        {
+            None
+        }
+        (Health::Silent { .. }, Effort::Routine) => Some(Wait::Brief(GLANCE)),
+        (Health::Silent { last_probe, .. }, Effort::Fresh) => {
+            Some(if is_due(last_probe) { Wait::Brief(LOOK) } else { Wait::No })
+        }
+        (Health::Silent { since, last_timeout, .. }, Effort::Thorough) => {
+            let left = budget.saturating_sub(now.duration_since(*since));
+            Some(match is_due(last_timeout) {
+                true => Wait::Timeout(left.max(RECOVERY)),
+                false if left > LOOK => Wait::Timeout(left),
+                false => Wait::Brief(LOOK),
+            })
+        }
+        (Health::Untried | Health::Up | Health::Down { .. }, Effort::Thorough) => Some(Wait::Timeout(budget)),
+        (Health::Untried | Health::Up | Health::Down { .. }, Effort::Routine | Effort::Fresh) => {
+            Some(Wait::Timeout(timeout))
+        }
+    }
+}
+
+/// Returns the effort of each pass over the members.
+pub(crate) fn passes(policy: RetryPolicy) -> &'static [Effort] {
+    match policy {
+        RetryPolicy::Failover | RetryPolicy::Off => &[Effort::Routine, Effort::Thorough],
+        RetryPolicy::AfterFailure | RetryPolicy::SameMember => &[Effort::Fresh, Effort::Thorough],
+        RetryPolicy::GiveUp => &[Effort::Routine],
+    }
+}
+
+/// Returns the attempts of one pass: first the members that had the keys, and of these first those that are ready. Among
+/// equals, the order of the candidates holds.
+pub(crate) fn attempts(
+    mut candidates: Vec<Candidate>,
+    policy: RetryPolicy,
+    effort: Effort,
+    timeout: Duration,
+) -> Vec<Attempt> {
+    let has_fallback = match policy {
+        // A busy cluster is not a hung one: the last pass waits for the response.
+        RetryPolicy::Failover => effort != Effort::Thorough && candidates.len() > 1,
+        RetryPolicy::AfterFailure | RetryPolicy::SameMember | RetryPolicy::Off => false,
+        RetryPolicy::GiveUp => true,
+    };
+    let timeout = has_fallback.then_some(timeout);
+    candidates.sort_by_key(|candidate| (!candidate.has_keys, !candidate.is_ready));
+    candidates.into_iter().map(|Candidate { member, .. }| Attempt { member, timeout }).collect()
+}
+
+impl Wait {
+    pub(crate) fn duration(self) -> Duration {
+        match self {
+            Self::No => Duration::ZERO,
+            Self::Brief(duration) | Self::Timeout(duration) => duration,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::{Duration, Instant};
+
+    use super::Effort::{Fresh, Routine, Thorough};
+    use super::RetryPolicy::{AfterFailure, Failover, GiveUp, Off, SameMember};
+    use super::{Candidate, Wait, attempts, passes, probe_wait};
+    use crate::health::{Health, Observation};
+
+    const TIMEOUT: Duration = Duration::from_secs(3);
+
+    #[test]
+    fn each_state_and_effort_has_its_wait() {
+        let now = Instant::now() + Duration::from_secs(100);
+        let ago = |millis| now.checked_sub(Duration::from_millis(millis)).unwrap();
+        let down = |probe| Health::Down { reason: String::new(), last_probe: ago(probe) };
+        let silent = |since, last_timeout, last_probe| Health::Silent {
+            reason: String::new(),
+            since: ago(since),
+            last_timeout: ago(last_timeout),
+            last_probe: ago(last_probe),
+        };
+        let timeout = |millis| Some(Wait::Timeout(Duration::from_millis(millis)));
+        let brief = |millis| Some(Wait::Brief(Duration::from_millis(millis)));
+        for (health, expected) in [
+            (Health::Untried, [timeout(3000), timeout(3000), timeout(8000)]),
+            (Health::Up, [timeout(3000), timeout(3000), timeout(8000)]),
+            (down(999), [None, timeout(3000), timeout(8000)]),
+            (down(1000), [timeout(3000), timeout(3000), timeout(8000)]),
+            // It has just timed out, and the grace is left.
+            (silent(3000, 0, 0), [None, Some(Wait::No), timeout(5000)]),
+            (silent(4000, 1000, 1000), [brief(20), brief(200), timeout(4000)]),
+            // The grace has just been used up.
+            (silent(8000, 0, 0), [None, Some(Wait::No), brief(200)]),
+            // It may have recovered long ago. A brief probe does not take that chance away.
+            (silent(60_000, 50_000, 50_000), [brief(20), brief(200), timeout(2000)]),
+            (silent(60_000, 50_000, 0), [None, Some(Wait::No), timeout(2000)]),
+        ] {
+            let waits = [Routine, Fresh, Thorough].map(|effort| probe_wait(&health, effort, TIMEOUT, now));
+            assert_eq!(waits, expected, "{health:?}");
+        }
+    }
+
+    #[test]
+    fn calls_in_a_row_time_out_on_a_silent_member_only_once() {
+        for (effort, expected) in [(Routine, 3), (Fresh, 3), (Thorough, 8)] {
+            let mut now = Instant::now();
+            let mut health = Health::Up;
+            let mut timeouts = Duration::ZERO;
+            for _ in 0..5 {
+                let Some(wait) = probe_wait(&health, effort, TIMEOUT, now) else { continue };
+                now += wait.duration();
+                if let Wait::Timeout(waited) = wait {
+                    timeouts += waited;
+                    health = health.after(Observation::gave_up_after(waited), now);
+                }
+            }
+            assert_eq!(timeouts, Duration::from_secs(expected), "{effort:?}");
+        }
+    }
+
+    #[test]
+    fn holders_of_the_keys_come_first_and_ready_ones_before_the_others() {
+        let all = [(false, false), (false, true), (true, false), (true, true), (true, true)];
+        let candidate = |(member, (has_keys, is_ready))| Candidate { member, has_keys, is_ready };
+        let planned =
+            attempts(all.into_iter().enumerate().map(candidate).collect(), Failover, Routine, TIMEOUT);
+        assert_eq!(planned.iter().map(|attempt| attempt.member).collect::<Vec<_>>(), [3, 4, 2, 1, 0]);
+    }
+
+    #[test]
+    fn a_request_has_the_failover_timeout_only_while_there_is_a_fallback() {
+        for (policy, members, expected) in [
+            (Failover, 2, &[Some(TIMEOUT), None][..]),
+            (Failover, 1, &[None, None]),
+            (AfterFailure, 2, &[None, None]),
+            (SameMember, 2, &[None, None]),
+            (Off, 2, &[None, None]),
+            (GiveUp, 1, &[Some(TIMEOUT)]),
+        ] {
+            let candidates = vec![Candidate { member: 0, has_keys: true, is_ready: true }; members];
+            let timeout = |effort: &_| attempts(candidates.clone(), policy, *effort, TIMEOUT)[0].timeout;
+            assert_eq!(passes(policy).iter().map(timeout).collect::<Vec<_>>(), expected, "{policy:?}");
+        }
+    }
+}
