@@ -4,8 +4,8 @@ use serde::Serialize;
 
 use crate::common::without_kind;
 use crate::foreign::escaped;
-use client::Error;
 use client::cluster::Unaskable;
+use client::{Error, Missed};
 use protocol::Refusal;
 
 /// The text of an answer, or why there is none.
@@ -20,6 +20,17 @@ impl Failure {
     /// Says so.
     pub(super) fn new(why: impl Into<String>) -> Self {
         Self(why.into())
+    }
+
+    /// Returns this failure, which says that `what` is not there, only if no HSM has missed the search.
+    pub(super) fn unless_missed(self, what: &str, missed: &Missed) -> Self {
+        if missed.0.is_empty() {
+            return self;
+        }
+        Self(format!(
+            "Cannot tell whether there is {what}, as not every HSM answers. {missed}. Repeat the command when all HSMs can \
+             be reached"
+        ))
     }
 }
 

@@ -7,6 +7,7 @@ use super::answer::{Answer, Failure, done};
 use super::mtls::Mtls;
 use super::password;
 use super::session::Session;
+use super::user::must_have_password;
 use protocol::Secret;
 use protocol::device::{DescribeHsm, HsmDescription};
 use protocol::session::Login;
@@ -50,13 +51,24 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> Answer {
     let users = session.ask_all(ListUsers)?;
     let first = users.iter().flat_map(|(_, users)| users).find(|user| user.user_type == UserType::PreCo);
     let Some(name) = first.map(|user| user.name.clone()) else {
-        return Err(Failure::new("Cluster has already been activated"));
+        let responded: Vec<_> = users.iter().map(|(number, _)| *number).collect();
+        let missed = session.cluster().missed_besides(&responded);
+        return Err(
+            Failure::new("Cluster has already been activated").unless_missed("an HSM to activate", &missed)
+        );
     };
     let password = password::new(session, password)?;
     // A command that missed an HSM is repeated for that one: the others have no such user any more.
     let is_done =
         |(_, users): &&(usize, Vec<UserRow>)| users.iter().all(|user| user.user_type != UserType::PreCo);
     let activated: Vec<_> = users.iter().filter(is_done).map(|(number, _)| *number).collect();
+    for (number, users) in users.iter().filter(is_done) {
+        let is_admin =
+            |user: &&UserRow| user.user_type == UserType::Co && user.name.eq_ignore_ascii_case(&name);
+        if let Some(admin) = users.iter().find(is_admin) {
+            must_have_password(session, *number, admin, &password)?;
+        }
+    }
     let (user_type, first) = (UserType::PreCo, Secret::new(FIRST_PASSWORD.to_owned()));
     session.ask_all(Login { user_type, name: name.clone(), password: first, second_factor: None })?;
     let changed =

@@ -13,13 +13,13 @@ use crate::metrics::{endpoint, get, page};
 use crate::process::{Process, hsmd, keys, run, text, wait_until};
 
 /// Lets files be written up to this length, or without limit.
-fn limit_files(daemon: &Process, size: Option<u64>) {
+pub(crate) fn limit_files(daemon: &Process, size: Option<u64>) {
     let limit = Rlimit { current: size, maximum: None };
     prlimit(Pid::from_raw(daemon.id().cast_signed()), Resource::Fsize, limit).unwrap();
 }
 
 /// An `hsmd` that a limit does not end.
-fn limitable(arguments: &[&str]) -> Process {
+pub(crate) fn limitable(arguments: &[&str]) -> Process {
     let ignoring = ["-c", "trap '' XFSZ; exec \"$@\"", "-", env!("CARGO_BIN_EXE_hsmd")];
     let daemon = Process::start(Command::new("sh").args(ignoring).args(arguments));
     daemon.wait_for_log("ready");

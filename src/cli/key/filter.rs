@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::view::{NAMES, Shown, attributes, bytes, class_name, type_name};
 use crate::cli::answer::Failure;
 use crate::cli::session::Session;
-use client::Key;
+use client::{Key, Missed};
 use protocol::key::{FindKeys, KeyClass, KeyHandle, KeyType, Lifetime};
 use protocol::search::SearchKeys;
 use protocol::{Refusal, key_id};
@@ -56,8 +56,9 @@ impl FromStr for Condition {
 impl Condition {
     /// The only key that fulfils the conditions.
     pub(in crate::cli) fn single(session: &mut Session<'_>, conditions: &[Self]) -> Result<Key, Failure> {
-        match Self::find(session, conditions)?.as_slice() {
-            [] => Err(Failure::new("No key matches the filter")),
+        let (found, missed) = Self::find(session, conditions)?;
+        match found.as_slice() {
+            [] => Err(Failure::new("No key matches the filter").unless_missed("such a key", &missed)),
             [key] => Ok(key.clone()),
             several => Err(Failure(format!(
                 "Key selection criteria matched {} keys. Refine selection criteria to select a single key.",
@@ -75,18 +76,21 @@ impl Condition {
         Ok(key)
     }
 
-    /// All keys that fulfil the conditions, in the order of their references.
-    pub(super) fn find(session: &mut Session<'_>, conditions: &[Self]) -> Result<Vec<Key>, Failure> {
+    /// All keys that fulfil the conditions, in the order of their references; and the HSMs that have not searched.
+    pub(super) fn find(
+        session: &mut Session<'_>,
+        conditions: &[Self],
+    ) -> Result<(Vec<Key>, Missed), Failure> {
         session.account().ok_or(Refusal::NotLoggedIn)?;
         let search = match narrowed(conditions) {
             Some(find) if session.is_crypto_user() => SearchKeys::Usable(find),
-            None if session.is_crypto_user() => return Ok(Vec::new()),
+            None if session.is_crypto_user() => return Ok((Vec::new(), Missed::default())),
             _ if conditions.iter().all(|condition| matches!(condition, Self::Reference(_))) => {
                 SearchKeys::All
             }
             _ => return Err(Failure::new("An admin sees no attributes, and chooses keys by key-reference")),
         };
-        let mut found = session.run(async |cluster| cluster.find(&search).await)?;
+        let (mut found, missed) = session.run(async |cluster| cluster.search(&search).await)?;
         let mut open = Vec::new();
         for condition in conditions {
             match condition {
@@ -96,7 +100,7 @@ impl Condition {
             }
         }
         if open.is_empty() {
-            return Ok(found);
+            return Ok((found, missed));
         }
         let mut matching = Vec::new();
         for key in found {
@@ -106,7 +110,7 @@ impl Condition {
                 matching.push(key);
             }
         }
-        Ok(matching)
+        Ok((matching, missed))
     }
 }
 

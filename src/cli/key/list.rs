@@ -56,7 +56,12 @@ impl List {
         if session.cluster().members().len() < session.cluster().settings().copies {
             return Err(client::Error::Unavailable.into());
         }
-        let found = Condition::find(session, &self.filter)?;
+        let (found, missed) = Condition::find(session, &self.filter)?;
+        for (server, _) in missed.0 {
+            session
+                .console
+                .advise(&format!("{server} does not answer, and may have keys that are not listed"));
+        }
         let start = self.starting_token.unwrap_or_default();
         let names = if self.verbose { Some(Names::of(session)?) } else { None };
         let (mut matched_keys, mut gone) = (Vec::new(), 0);

@@ -1,6 +1,7 @@
 //! `user`: the accounts of a cluster.
 
 mod list;
+mod repeat;
 mod second_factor;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,8 @@ use super::session::Session;
 use protocol::masked::{Existing, ExtractUser, InsertUser};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserRow, is_name};
 use protocol::{Refusal, Secret};
+
+pub(super) use repeat::must_have_password;
 
 /// `user`
 #[derive(Subcommand)]
@@ -151,6 +154,9 @@ impl Create {
         if holding == session.cluster().members() {
             return Err(Refusal::UserExists.into());
         }
+        for (number, user) in found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?))) {
+            must_have_password(session, number, user, &password)?;
+        }
         let (user_type, name) = (self.user.role.user_type(), self.user.username.to_lowercase());
         session.change(&holding, CreateUser { user_type, name, password, second_factor: None })?;
         done(self.user.shown())
@@ -202,10 +208,11 @@ impl Replicate {
         session.choose(Some(&self.source_cluster_id))?;
         session.connect()?;
         let found = self.user.found(session)?;
+        let missed = session.cluster().missed_besides(&Vec::from_iter(found.keys().copied()));
         let (number, id) = found
             .iter()
             .find_map(|(number, user)| Some((*number, user.as_ref()?.id)))
-            .ok_or(Failure::from(Refusal::NoSuchUser))?;
+            .ok_or_else(|| Failure::from(Refusal::NoSuchUser).unless_missed("such a user", &missed))?;
         if found.values().any(Option::is_none) {
             return Err(Failure::new("Specified user is inconsistent across the cluster"));
         }

@@ -4,8 +4,11 @@ mod approvals;
 mod keys;
 mod members;
 mod mtls;
+mod one_cluster;
+mod partial;
 mod published;
 mod replicate;
+mod roster;
 mod scripts;
 mod users;
 

@@ -1,0 +1,42 @@
+//! Repeating a command that set a password on some HSMs only. A login needs all HSMs to accept it, so a second password would
+//! lock the user out with both.
+
+use crate::cli::answer::Failure;
+use crate::cli::session::Session;
+use client::Error;
+use protocol::session::Login;
+use protocol::user::{LOCKOUT, UserRow};
+use protocol::{Refusal, Secret};
+
+/// Checks that an HSM which already has a user has it with this password. The check is a login, so a wrong password counts
+/// there; it is not made if that could lock the user out.
+pub(in crate::cli) fn must_have_password(
+    session: &mut Session<'_>,
+    number: usize,
+    user: &UserRow,
+    password: &Secret,
+) -> Result<(), Failure> {
+    let exists =
+        format!("Nothing was changed: {} already has the user {}", session.cluster().name(number), user.name);
+    let copy = "copy the user to the other HSMs with syncUser in cloudhsm_mgmt_util";
+    if user.second_factor {
+        return Err(Failure(format!("{exists}, with MFA. Delete the user, or {copy}")));
+    }
+    if user.login_failures.saturating_add(1) >= LOCKOUT {
+        return Err(Failure(format!(
+            "{exists}, with too many failed logins to compare the password. Delete the user, or {copy}"
+        )));
+    }
+    let login = Login {
+        user_type: user.user_type,
+        name: user.name.clone(),
+        password: password.clone(),
+        second_factor: None,
+    };
+    match session.wait(async |cluster| cluster.try_login(number, login).await) {
+        Err(Error::Refused(Refusal::LoginFailure)) => {
+            Err(Failure(format!("{exists}, with another password. Repeat the command with that password")))
+        }
+        checked => Ok(checked?),
+    }
+}

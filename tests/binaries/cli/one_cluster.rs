@@ -1,0 +1,112 @@
+//! A client serves one cluster, whatever answers at the addresses that it knows.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::{ADMIN, ALICE, Desk};
+use crate::certificates::openssl;
+use crate::cluster::{Cluster, listed};
+use crate::process::{Process, hsmd, keys, run, text};
+
+const CREATE: &str = "user create --username carol --role crypto-user --password crypto12";
+
+fn clone_of(cluster: &Cluster) -> Cluster {
+    let backup = cluster.path("backup");
+    run(&mut hsmd(&["backup", text(&cluster.path("hsm0")), "--out", text(&backup)]), "").with_code(0);
+    Cluster::clone_of(&backup, 1)
+}
+
+/// Returns a cluster with a key of its own, the same admin password, and a certificate of the same CA.
+fn sister_of(cluster: &Cluster) -> Cluster {
+    let sister = Cluster::activated(1);
+    let own = sister.path("hsm0/cluster.crt");
+    let sign =
+        ["x509", "-in", text(&own), "-CA", "customerCA.crt", "-CAkey", "owner/customerCA.key", "-days", "9"];
+    fs::write(&own, openssl(&cluster.path(""), &sign)).unwrap();
+    for name in ["customerCA.crt", "hsm0/customerCA.crt"] {
+        fs::copy(cluster.path("customerCA.crt"), sister.path(name)).unwrap();
+    }
+    sister
+}
+
+fn run_at(cluster: &Cluster, host: &str, port: u16) -> Process {
+    let address = format!("{host}:{port}");
+    let daemon = Process::start(&mut hsmd(&["run", text(&cluster.path("hsm0")), "--listen", &address]));
+    daemon.wait_for_log("ready");
+    daemon
+}
+
+#[test]
+fn a_list_with_two_clusters_is_refused_by_every_client_but_the_management_console() {
+    for other in [clone_of, sister_of] {
+        let (desk, mut members) = Desk::apart(2);
+        let cluster = &desk.cluster;
+        let other = other(cluster);
+        members.pop();
+        let _other = run_at(&other, &cluster.address(1), cluster.port);
+        for _order in 0..2 {
+            for command in [CREATE, "user list", "cluster hsm-info"] {
+                let refused = desk.refused(ADMIN, &Vec::from_iter(command.split(' ')));
+                assert!(refused.contains("belong to different clusters"), "{command}: {refused}");
+            }
+            let refused = run(&mut keys(&[text(&cluster.config())]), "listUsers\n").with_code(255).stdout;
+            assert!(refused.contains("belong to different clusters"), "{refused}");
+            let users = listed(&cluster.play("listUsers\n").with_code(0).stdout);
+            assert_eq!(users.len(), 2);
+            assert!(!users.concat().concat().contains("carol"), "{users:?}");
+            cluster.write_servers(&Vec::from_iter(cluster.servers().into_iter().rev()));
+            cluster.configure_applications(|cluster| cluster["servers"].as_array_mut().unwrap().reverse());
+        }
+    }
+}
+
+#[test]
+fn another_cluster_that_takes_the_address_of_a_member_later_gets_no_request() {
+    for other in [clone_of, sister_of] {
+        let (desk, mut members) = Desk::apart(2);
+        let cluster = &desk.cluster;
+        let other = other(cluster);
+        let mut session = desk.session();
+        session.log_in(ADMIN);
+        let mut key_tool = Process::start(&mut keys(&[text(&cluster.config())]));
+        key_tool.wait_for("Command:");
+        members.pop();
+        let impostor = run_at(&other, &cluster.address(1), cluster.port);
+        let refused = session.refused(CREATE);
+        assert!(refused.contains("of another cluster is at this address"), "{refused}");
+        key_tool.send(&format!("loginHSM -u CU -s {} -p {}\n", ALICE.1, ALICE.2));
+        key_tool.wait_for("Node id 1 and err state 0x30000085");
+        let audit = run(&mut hsmd(&["audit", text(&other.path("hsm0"))]), "").with_code(0).stdout;
+        let since_start = audit.rsplit("CN_CHANGE_PSWD").next().unwrap();
+        assert!(!since_start.contains("CN_LOGIN"), "{since_start}");
+        drop(impostor);
+        let _member = cluster.run_hsm(1);
+        assert_eq!(session.done(CREATE), json!({ "username": "carol", "role": "crypto-user" }));
+    }
+}
+
+#[test]
+fn a_bundle_replaces_that_of_another_cluster_only_by_force() {
+    let cluster = Cluster::new(1);
+    let out = cluster.path("bundle");
+    let bundle = |cluster: &Cluster, options: &[&str]| {
+        run(
+            hsmd(&["cluster", "bundle", "--dir", text(&cluster.path("")), "--out", text(&out)]).args(options),
+            "",
+        )
+    };
+    let content = || ["customerCA.crt", "cloudhsm-cli.cfg"].map(|name| fs::read(out.join(name)).unwrap());
+    for (other, file) in [(Cluster::new(1), "customerCA.crt"), (clone_of(&cluster), "cloudhsm_mgmt_util.cfg")]
+    {
+        bundle(&cluster, &["--force"]).with_code(0);
+        let before = content();
+        bundle(&cluster, &[]).with_code(0);
+        let refused = bundle(&other, &[]).with_code(1).stderr;
+        assert!(refused.contains(&format!("{file}: belongs to another cluster")), "{refused}");
+        assert_eq!(content(), before);
+        bundle(&other, &["--force"]).with_code(0);
+        let config: Value = serde_json::from_slice(&content()[1]).unwrap();
+        assert_eq!(config["clusters"][0]["cluster"]["servers"][0]["hostname"], other.address(0));
+    }
+}

@@ -1,0 +1,140 @@
+//! `hsmd cluster add-member` and `remove-member`, while clients use the cluster.
+
+use std::fs;
+use std::process::Command;
+
+use super::{ADMIN, ALICE, Desk};
+use crate::cluster::{Cluster, listed};
+use crate::process::{Ended, Process, hsmd, run, text, wait_until};
+use crate::replication::{held, keys_of, officer};
+
+const AES: &str = "key generate-symmetric aes --key-length-bytes 32 --label";
+
+fn words(line: &str) -> Vec<&str> {
+    line.split(' ').collect()
+}
+
+fn change(cluster: &Cluster, line: &str) -> Ended {
+    run(hsmd(&["cluster"]).args(words(line)).args(["--dir", text(&cluster.path(""))]), "")
+}
+
+fn hsms(desk: &Desk) -> usize {
+    desk.done(ALICE, &words("cluster hsm-info"))["hsms"].as_array().unwrap().len()
+}
+
+#[test]
+fn a_dead_member_is_replaced_while_the_cluster_and_its_clients_run() {
+    let cluster = Cluster::activated(3);
+    cluster.follow_keys(Some(1));
+    let desk = Desk { _daemon: cluster.run_hsm(0), cluster, home: tempfile::tempdir().unwrap() };
+    let cluster = &desk.cluster;
+    let dead = cluster.run_hsm(1);
+    let third = cluster.run_hsm(2);
+    officer(cluster, "createUser CU alice crypto123\ny").with_code(0);
+    let mut alice = desk.session();
+    alice.log_in(ALICE);
+    ["a", "b", "c", "d"].iter().for_each(|label| drop(alice.done(&format!("{AES} {label}"))));
+    assert!(change(cluster, "remove-member hsm1").with_code(1).stderr.contains("is running"));
+    dead.kill();
+    fs::remove_dir_all(cluster.path("hsm1")).unwrap();
+    assert!(alice.refused("key delete --filter attr.label=a").starts_with("Done on 2 of 3"));
+
+    change(cluster, "remove-member hsm1").with_code(0);
+    alice.done("key delete --filter attr.label=b");
+    assert_eq!(hsms(&desk), 2);
+
+    let added = change(cluster, "add-member").with_code(0).stdout;
+    assert!(added.contains(&format!("hsm3 at {}:{}", cluster.address(3), cluster.port)), "{added}");
+    let create = words("user create --username bob --role crypto-user --password crypto123");
+    assert!(desk.refused(ADMIN, &create).starts_with("Nothing was changed"), "it would miss the new HSM");
+    alice.refused("key delete --filter attr.label=c");
+    alice.done(&format!("{AES} late"));
+    let new = cluster.run_hsm(3);
+    cluster.play("server 2\nloginHSM PRECO admin password\n").with_code(1);
+    desk.done(ADMIN, &create);
+    wait_until(|| keys_of(&held(cluster)) == ["9(o),10(o)"; 3]);
+    assert_eq!(alice.done(&format!("{AES} e"))["key"]["key-info"]["cluster-coverage"], "full");
+    officer(cluster, "compareHSM").with_code(0);
+
+    let Desk { cluster, home, _daemon: first } = desk;
+    drop((first, third, new));
+    let desk = Desk { _daemon: cluster.run(), cluster, home };
+    assert_eq!(hsms(&desk), 3);
+}
+
+#[test]
+fn a_removed_hsm_that_comes_back_is_no_member() {
+    let (desk, mut others) = Desk::apart(3);
+    let cluster = &desk.cluster;
+    let old_config = fs::read(cluster.path("cloudhsm-pkcs11.cfg")).unwrap();
+    others.pop();
+    // As on another host, which the removal does not reach.
+    run(Command::new("cp").arg("-a").args([cluster.path("hsm2"), cluster.path("elsewhere")]), "")
+        .with_code(0);
+    let removed = change(cluster, "remove-member hsm2").with_code(0).stdout;
+    assert!(removed.contains("hsm2.removed"), "{removed}");
+    change(cluster, "remove-member hsm2").with_code(0);
+    fs::write(cluster.path("cloudhsm-pkcs11.cfg"), old_config).unwrap();
+    let start = |name| {
+        let daemon = Process::start(&mut hsmd(&["run", text(&cluster.path(name))]));
+        daemon.wait_for_log("ready");
+        daemon
+    };
+    let unaware = start("elsewhere");
+    assert_eq!(hsms(&desk), 2);
+    drop(unaware);
+    let _kept = start("hsm2.removed");
+    assert!(desk.refused(ALICE, &words("key list")).contains("belong to different clusters"));
+}
+
+#[test]
+fn a_new_member_never_has_the_node_id_of_an_earlier_one_and_the_clients_keep_their_settings() {
+    let cluster = Cluster::activated(2);
+    cluster.configure_applications(|cluster| cluster["options"]["failover_timeout_ms"] = 7000.into());
+    for (line, code, shown) in [
+        ("remove-member hsm7", 1, "hsm7 is not a member; the members are hsm0, hsm1"),
+        ("remove-member hsm1", 0, "One HSM is left"),
+        ("remove-member hsm0", 1, "hsm0 is the last member"),
+        ("add-member --node-id 1", 1, "the node ID must be 2 to"),
+        ("add-member", 0, "hsm2 at"),
+        ("remove-member hsm0", 0, "hsm0.removed"),
+        ("add-member --node-id 40", 0, "hsm3 at"),
+    ] {
+        let Ended { stdout, stderr, .. } = change(&cluster, line).with_code(code);
+        assert!(format!("{stdout}{stderr}").contains(shown), "{line}: {stdout}{stderr}");
+    }
+    let settings: serde_json::Value =
+        serde_json::from_slice(&fs::read(cluster.path("hsm2/hsmd.json")).unwrap()).unwrap();
+    assert_eq!([&settings["members"][0]["node_id"], &settings["members"][1]["node_id"]], [2, 40]);
+    cluster.configure_applications(|cluster| {
+        assert_eq!(cluster["options"]["failover_timeout_ms"], 7000);
+        assert_eq!(cluster["servers"].as_array().unwrap().len(), 2);
+    });
+    let daemon = cluster.run();
+    assert_eq!(
+        listed(&officer(&cluster, "listUsers").with_code(0).stdout),
+        [["1 CO admin", "2 AU app_user"]; 2]
+    );
+    drop(daemon);
+    fs::remove_dir_all(cluster.path("hsm3")).unwrap();
+    let lost = run(&mut hsmd(&["run", text(&cluster.path(""))]), "").with_code(1).stderr;
+    assert!(lost.contains("hsm3 is missing"), "{lost}");
+}
+
+#[test]
+fn members_that_disagree_about_users_need_a_choice() {
+    let cluster = Cluster::activated(2);
+    let daemon = cluster.run();
+    officer(&cluster, "server 1\ncreateUser CU alice crypto12\ny").with_code(0);
+    let before = fs::read(cluster.path("hsm0/hsmd.json")).unwrap();
+    assert!(change(&cluster, "add-member").with_code(1).stderr.contains("have different users"));
+    let stranger = Cluster::activated(1);
+    let foreign = change(&cluster, &format!("add-member --member {}", text(&stranger.path("hsm0"))));
+    assert!(foreign.with_code(1).stderr.contains("belongs to another cluster"));
+    assert_eq!(fs::read(cluster.path("hsm0/hsmd.json")).unwrap(), before);
+    change(&cluster, &format!("add-member --member {}", text(&cluster.path("hsm1")))).with_code(0);
+    let _new = cluster.run_hsm(2);
+    let users = listed(&cluster.play("listUsers\n").with_code(0).stdout);
+    assert_eq!(users.iter().map(Vec::len).collect::<Vec<_>>(), [2, 3, 3]);
+    drop(daemon);
+}
