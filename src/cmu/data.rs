@@ -68,6 +68,7 @@ impl Data for Vec<KeyRef> {}
 // The commands that ask for these report what came of all of them.
 impl Data for UserPrints {}
 impl Data for KeyPrints {}
+impl Data for protocol::key_summary::KeySummaries {}
 impl Data for Rows<MaskedObject> {}
 impl Data for Rows<Inserted<KeyHandle>> {}
 

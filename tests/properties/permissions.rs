@@ -16,6 +16,7 @@ use protocol::key::{
     GenerateByTemplate, Hash, KeyClass, KeyHandle, KeySpec, KeyType, Lifetime, ListKeys, PublicKeyInfo,
     ReadPublicKey, SetKeyQuorum, ShareKey, Sharing, Sign, SignMechanism, SignScheme, Template, Verify,
 };
+use protocol::key_summary::SummarizeKeys;
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 use protocol::masked::{
     Existing, ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertUser, MaskedObject, Place,
@@ -170,6 +171,7 @@ fn of_keys() -> Vec<Row> {
         (Request::ExtractKeys(ExtractKeys { handles: vec![handle] }), &[CO, CU, AU]),
         (Request::InsertKeys(InsertKeys { copies: Vec::new() }), &[CO, CU, AU]),
         (Request::PrintUsers(PrintUsers), &[CO, CU, AU]),
+        (Request::SummarizeKeys(SummarizeKeys { after: None }), &[CO, CU, AU]),
         (Request::PrintKeys(PrintKeys { after: None }), &[CO, CU, AU]),
     ]
 }

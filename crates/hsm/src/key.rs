@@ -65,7 +65,7 @@ pub struct Key {
 }
 
 impl Key {
-    fn is_usable_by(&self, user: UserId) -> bool {
+    pub(super) fn is_usable_by(&self, user: UserId) -> bool {
         self.attributes.class == KeyClass::Public || self.is_held_by(user)
     }
 

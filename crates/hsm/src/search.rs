@@ -1,9 +1,14 @@
-//! The identities of keys.
+//! Finding and listing keys with their identities.
+
+use std::ops::Bound;
+use std::sync::Arc;
 
 use super::hash::sha256_of;
 use super::{Case, Decide, Decided, Hsm, Key, Ruling};
 use protocol::Refusal;
+use protocol::compare::PAGE;
 use protocol::key::{FindHeldKeys, KeyHandle};
+use protocol::key_summary::{KeySummaries, KeySummary, SummarizeKeys};
 use protocol::search::{KeyRef, SearchKeys};
 
 impl Decide for SearchKeys {
@@ -15,6 +20,27 @@ impl Decide for SearchKeys {
         };
         let found = handles.into_iter().map(|handle| case.hsm.key_ref(handle));
         Ok(Decided::read(found.collect::<Result<_, _>>()?))
+    }
+}
+
+impl Decide for SummarizeKeys {
+    fn decide(&self, case: &Case<'_>) -> Ruling<KeySummaries> {
+        let (caller, _) = case.user()?;
+        let sees_all = case.is_overseer();
+        let after = self.after.map_or(Bound::Unbounded, Bound::Excluded);
+        let mut keys =
+            case.hsm.keys.tokens_after(after).filter(|(_, key)| sees_all || key.is_usable_by(caller));
+        let summary = |(handle, key): (&KeyHandle, &Arc<Key>)| KeySummary {
+            handle: *handle,
+            identity: case.hsm.identity_of(*handle, key),
+            class: key.attributes.class,
+            key_type: key.attributes.key_type,
+            label: key.attributes.label.clone(),
+            owner: key.owner,
+            shared_with: key.shared_with.iter().copied().collect(),
+        };
+        let page = keys.by_ref().take(PAGE).map(summary).collect();
+        Ok(Decided::read(KeySummaries { keys: page, is_last: keys.next().is_none() }))
     }
 }
 

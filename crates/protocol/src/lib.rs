@@ -23,6 +23,7 @@ pub mod flags;
 pub mod key;
 mod key_handle;
 pub mod key_id;
+pub mod key_summary;
 pub mod key_templates;
 mod key_type;
 pub mod masked;

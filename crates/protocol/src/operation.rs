@@ -33,6 +33,7 @@ use super::key::{
     GenerateByTemplate, GenerateKey, KeyDescription, KeyHandle, KeyList, ListKeys, PublicKeyInfo,
     ReadPublicKey, SetKeyQuorum, ShareKey, Sign, Signature, Verify,
 };
+use super::key_summary::{KeySummaries, SummarizeKeys};
 use super::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 use super::masked::{
     ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertUser, Inserted, MaskedObject, Rows,
@@ -320,4 +321,5 @@ operations! {
     8:  CreateKeys        -> Vec<KeyRef>,         CryptoUser,    Change,  0x17,   UseKey;
     9:  AmendKey          -> (),                  CryptoUser,    Change,  0x1f,   ManageKey;
     9:  InspectKey        -> KeyDetails,          User,          None,    -,      -;
+    10: SummarizeKeys     -> KeySummaries,        User,          None,    -,      -;
 }

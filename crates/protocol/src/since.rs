@@ -20,7 +20,8 @@ use super::user::{self, UserType};
 use super::wrapping::WrapMechanism;
 use super::{Refusal, Reply, Request, Visit};
 use super::{
-    attestation, compare, device, key_templates, mutual_tls, random, session, stored_certificate, wrap,
+    attestation, compare, device, key_summary, key_templates, mutual_tls, random, session,
+    stored_certificate, wrap,
 };
 
 /// A part of a request or a reply.
@@ -193,6 +194,7 @@ structs! {
     key::KeyHandle, key::KeyList { keys }, key::KeyTemplate { lifetime }, key::ListKeys, key::PublicKeyInfo,
     key::ReadPublicKey, key::SetKeyQuorum, key::ShareKey { sharing }, key::Sign { mechanism },
     key::SignMechanism { scheme, hash }, key::Signature, key::Template { lifetime }, key::Verify { mechanism },
+    key_summary::KeySummaries { keys }, key_summary::KeySummary { class, key_type }, key_summary::SummarizeKeys,
     key_templates::KeyTemplates { wrap, unwrap }, key_templates::ReadKeyTemplates,
     key_templates::SetKeyTemplates { templates },
     masked::ExtractKey, masked::ExtractKeys, masked::ExtractUser, masked::InsertKey { place, existing },
