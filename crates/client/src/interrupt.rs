@@ -1,6 +1,7 @@
 //! Ctrl-C, or a signal that ends the program, while a command waits for its servers.
 
 use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until};
 
 /// A flag that the console raises and a waiting [`Cluster`](crate::cluster::Cluster) call obeys.
 ///
@@ -32,5 +33,11 @@ impl Interrupt {
     pub async fn raised(&self) {
         // It fails only when the last sender is gone, and `self` is one.
         let _ = self.0.subscribe().wait_for(|raised| *raised).await;
+    }
+
+    /// Returns when the flag is raised, but not before `deadline`.
+    pub(crate) async fn raised_after(&self, deadline: Instant) {
+        self.raised().await;
+        sleep_until(deadline).await;
     }
 }

@@ -7,13 +7,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
+use tokio::time::Instant;
 
 use super::login::LoginEffect;
 use super::round::{Perform, RoundKind};
 use super::{Answer, Cluster, Dial, Failure, Question};
 use protocol::message::{Reservation, Response, Terms};
 use protocol::release::EIGHTH;
-use protocol::{Access, Operation, Refusal};
+use protocol::{Access, Effect, Operation, Refusal};
 use wire::frame::with_terms;
 use wire::link::Link;
 
@@ -41,6 +42,8 @@ struct Asked {
     access: Access,
     login: LoginEffect,
     since: u16,
+    /// Whether the server makes a lasting change.
+    is_commit: bool,
     silence: fn(&dyn Display) -> Failure,
 }
 
@@ -76,12 +79,17 @@ impl Cluster {
         reservation: Option<Reservation>,
     ) -> Calling {
         let terms = Terms { keys: question.keys.clone(), reservation };
-        let (call, login, since) = (K::call(question), question.login.clone(), question.since);
-        self.send(number, Asked { call, terms, access: O::ACCESS, login, since, silence: K::silence })
+        let (call, login, since) = (K::call(question, number), question.login.clone(), question.since);
+        let is_commit = K::IS_COMMIT && O::EFFECT == Effect::Change;
+        self.send(
+            number,
+            Asked { call, terms, access: O::ACCESS, login, since, is_commit, silence: K::silence },
+        )
     }
 
     fn send(&mut self, number: usize, asked: Asked) -> Calling {
-        let Asked { call, terms, access, login, since, silence } = asked;
+        let Asked { call, terms, access, login, since, is_commit, silence } = asked;
+        let grace = self.grace;
         let taken = self.take_link(number, access);
         let (limits, interrupt, pending) = (self.limits, self.interrupt.clone(), self.pending());
         let answered = async move {
@@ -96,16 +104,18 @@ impl Cluster {
             let Ok(call) = (if link.version() < EIGHTH { Ok(call) } else { with_terms(call, &terms) }) else {
                 return (Some(link), Err(Failure::Refused(Refusal::InvalidInput)));
             };
-            // On every failure below the link is dropped with its connection.
-            let interrupted = || (None, Err(Failure::interrupted(silence(&"interrupted"))));
-            if interrupt.is_raised() {
-                return interrupted();
+            if interrupt.is_raised() && (is_commit || grace.is_zero()) {
+                return (Some(link), Err(Failure::Interrupted));
             }
+            // On every failure below the link is dropped with its connection.
+            let deadline = Instant::now() + grace;
             let called = tokio::select! {
                 biased;
                 // An answer that is there counts.
                 called = pending.during(number, dial, link.call(call, &limits)) => called,
-                () = interrupt.raised() => return interrupted(),
+                () = interrupt.raised_after(deadline) => {
+                    return (None, Err(Failure::interrupted(silence(&"interrupted"))));
+                }
             };
             match called {
                 Ok((link, response)) => (Some(link), Ok(response)),
@@ -122,8 +132,11 @@ impl Cluster {
     pub(super) fn end<R>(&mut self, called: Called<R>) -> Answer<R> {
         let Called { number, link, login, answer } = called;
         if let Some(server) = self.servers.get_mut(number) {
-            self.was_logged_out |=
-                server.login().is_some() && matches!(answer, Err(Failure::Refused(Refusal::NotLoggedIn)));
+            if server.login().is_some() && matches!(answer, Err(Failure::Refused(Refusal::NotLoggedIn))) {
+                self.was_logged_out = true;
+                // An officer has closed the user's sessions, perhaps while another server was down.
+                self.kept_logins.clear();
+            }
             server.take_back(link, answer.is_ok().then_some(&login));
         }
         answer

@@ -4,9 +4,9 @@ use std::mem::replace;
 use std::time::Instant;
 
 use super::round::{Perform, Rehearse, RoundKind};
-use super::{Answer, Cluster, Failure, Patience, Question, Reconnected, Server};
-use protocol::Operation;
+use super::{Answer, Cluster, Failure, LoggedIn, Patience, Question, Reconnected, Server};
 use protocol::message::{LEASE, Reservation};
+use protocol::{Operation, Refusal};
 
 /// Decides what to do about failures while a change is made, and receives reports on each server.
 ///
@@ -24,6 +24,9 @@ pub trait Supervisor<O: Operation> {
 
     /// A server that is asked again has been reconnected, or could not be.
     fn reconnected(&mut self, _server: &Server, _how: Reconnected) {}
+
+    /// A retry has repeated a [kept login](Cluster::keep_login).
+    fn logged_in_again(&mut self, _server: &Server, _user: &LoggedIn) {}
 }
 
 impl<O: Operation, F: FnMut(&Server, &Failure) -> Choice> Supervisor<O> for F {
@@ -207,12 +210,33 @@ impl Cluster {
             if choice != Choice::Retry {
                 return Err((in_doubt.unwrap_or(failure), choice));
             }
-            // A call without an answer has dropped its link.
-            let reconnected = self.reconnect(&[number]).await.pop();
-            if let (Some((_, how)), Some(server)) = (reconnected, self.servers.get(number)) {
-                supervisor.reconnected(server, how);
-            }
-            answer = self.ask_one::<O, K>(number, question).await;
+            answer = self.retry::<O, K>(number, question, supervisor).await;
         }
+    }
+
+    /// Sends a request once more. It logs in again only if the server needs that: a change that it has made already is
+    /// confirmed without a login.
+    async fn retry<O: Operation, K: RoundKind<O>>(
+        &mut self,
+        number: usize,
+        question: &Question<O>,
+        supervisor: &mut impl Supervisor<O>,
+    ) -> Answer<K::Reply> {
+        // A call without an answer has dropped its link.
+        let mut reconnected = self.reconnect(&[number]).await.pop().map(|(_, how)| how);
+        let answer = self.ask_one::<O, K>(number, question).await;
+        let resumed = match answer {
+            Err(Failure::Refused(Refusal::NotLoggedIn)) => self.resume_login(number).await,
+            _ => Ok(None),
+        };
+        if let (Ok(Some(_)), Some(Reconnected::Trusted { was })) = (&resumed, &mut reconnected) {
+            *was = None;
+        }
+        if let (Some(how), Some(server)) = (reconnected, self.servers.get(number)) {
+            supervisor.reconnected(server, how);
+        }
+        let (Some(user), Some(server)) = (resumed?, self.servers.get(number)) else { return answer };
+        supervisor.logged_in_again(server, &user);
+        self.ask_one::<O, K>(number, question).await
     }
 }

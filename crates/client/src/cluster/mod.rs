@@ -22,11 +22,13 @@ mod patience;
 mod pending;
 mod question;
 mod reservation;
+mod resume;
 mod round;
 mod server;
 mod unlisted;
 mod users;
 
+use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +37,7 @@ use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::task::yield_now;
-use tokio::time::Sleep;
+use tokio::time::{Instant, Sleep};
 
 use crate::interrupt::Interrupt;
 use protocol::Operation;
@@ -52,13 +54,14 @@ pub use members::{NoMembers, members, proven_members, proven_members_of};
 pub use pending::Pending;
 pub use question::{Question, Unaskable};
 pub use server::{Dial, Limitation, Opened, Owner, Server};
-pub use unlisted::{Clusters, Unlisted, unlisted};
+pub use unlisted::{Clusters, Peers, Unlisted, all_unlisted, peers, unlisted, with_all_members};
 pub use users::proven_users;
 
 pub(crate) use identity::{ClusterIdentity, foreign};
 pub(crate) use patience::Patience;
 
 use call::{Calling, Heard};
+use resume::KeptLogin;
 use round::{Perform, Rehearse, RoundKind};
 
 /// All servers that the console manages, connected or not.
@@ -66,6 +69,10 @@ pub struct Cluster {
     pub(crate) servers: Vec<Server>,
     limits: Limits,
     interrupt: Interrupt,
+    /// How long a server may still take to respond to a request when the interrupt is raised.
+    grace: Duration,
+    /// The logins that a retry may repeat, by server.
+    kept_logins: BTreeMap<usize, KeptLogin>,
     pending: Pending,
     pub(crate) patience: Patience,
     /// Times the patience. It stays set between calls, as to put it off is quicker than to set one.
@@ -101,6 +108,8 @@ impl Cluster {
             servers,
             limits,
             interrupt,
+            grace: Duration::ZERO,
+            kept_logins: BTreeMap::new(),
             pending: Pending::default(),
             patience: Patience::Full,
             timer: None,
@@ -113,6 +122,12 @@ impl Cluster {
     /// Limits how long a call may take from now on, and returns the limit until now.
     pub fn limit_calls(&mut self, limit: Duration) -> Duration {
         std::mem::replace(&mut self.limits.call, limit)
+    }
+
+    /// Makes an interrupt give up only on servers that take longer than `grace` to respond. The others keep their
+    /// connections, and still get every request except a commit. Without a grace period, an interrupt ends all requests.
+    pub fn set_interrupt_grace(&mut self, grace: Duration) {
+        self.grace = grace;
     }
 
     /// The servers that have not answered the current question, kept up to date while it is asked.
@@ -152,6 +167,7 @@ impl Cluster {
         mut after: impl FnMut(&Server, &Opened),
     ) {
         let limits = self.limits;
+        let deadline = Instant::now() + self.grace;
         let chosen = scope.iter().filter_map(|number| self.servers.get(*number));
         let opening: Vec<_> = chosen
             .map(|server| {
@@ -168,8 +184,9 @@ impl Cluster {
             before(server);
             let interrupted = || Opened::Failed("interrupted".to_owned());
             let opened = tokio::select! {
+                biased;
                 opened = &mut opening => opened.unwrap_or_else(|error| Opened::Failed(error.to_string())),
-                () = self.interrupt.raised() => {
+                () = self.interrupt.raised_after(deadline) => {
                     opening.abort();
                     // The aborted task must first drop its connection and leave the list of pending servers. How it
                     // ended does not matter.

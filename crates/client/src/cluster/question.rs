@@ -1,5 +1,6 @@
 //! An operation, encoded for sending to several servers.
 
+use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
 use aws_lc_rs::rand;
@@ -29,6 +30,8 @@ pub struct Question<O> {
     pub(super) keys: Vec<KeyRef>,
     /// Whether it conflicts with other clients' changes of the same thing.
     pub(super) is_ordered: bool,
+    /// The servers that get another form of the operation.
+    variants: BTreeMap<usize, Self>,
     operation: PhantomData<O>,
 }
 
@@ -67,7 +70,25 @@ impl<O: Operation> Question<O> {
         // Random, because no two consoles, which do not know each other, may ever use the same id.
         let mut id = [0; 16];
         rand::fill(&mut id).map_err(|_| Unaskable::NoRandom)?;
-        let id = OperationId(u128::from_be_bytes(id));
+        Self::with_id(OperationId(u128::from_be_bytes(id)), operation)
+    }
+
+    /// Sends one server this form of the operation instead, as part of the same change. User IDs, for example, differ
+    /// from HSM to HSM.
+    ///
+    /// # Errors
+    ///
+    /// If the operation is longer than an HSM accepts.
+    pub fn with_variant(mut self, number: usize, operation: O) -> Result<Self, Unaskable> {
+        self.variants.insert(number, Self::with_id(self.id, operation)?);
+        Ok(self)
+    }
+
+    pub(super) fn for_server(&self, number: usize) -> &Self {
+        self.variants.get(&number).unwrap_or(self)
+    }
+
+    fn with_id(id: OperationId, operation: O) -> Result<Self, Unaskable> {
         let request = operation.into_request();
         let (login, since) = (LoginEffect::of(&request), request.since());
         let limit = if matches!(request, Request::InsertKeys(_)) { MAX_BATCH_CALL } else { MAX_CALL };
@@ -78,7 +99,17 @@ impl<O: Operation> Question<O> {
             return Err(Unaskable::TooLong);
         }
         let is_ordered = Resource::of(&request).is_some();
-        Ok(Self { id, rehearse, perform, login, since, keys: Vec::new(), is_ordered, operation: PhantomData })
+        Ok(Self {
+            id,
+            rehearse,
+            perform,
+            login,
+            since,
+            keys: Vec::new(),
+            is_ordered,
+            variants: BTreeMap::new(),
+            operation: PhantomData,
+        })
     }
 
     /// Has HSMs refuse it unless these handles still name these keys. Those of earlier releases cannot check that.

@@ -12,8 +12,11 @@ pub(super) trait RoundKind<O: Operation> {
     /// The reply of a server that does not refuse.
     type Reply;
 
-    /// The bytes to send.
-    fn call(question: &Question<O>) -> Bytes;
+    /// Whether this is the second round.
+    const IS_COMMIT: bool;
+
+    /// The bytes to send to a server.
+    fn call(question: &Question<O>, number: usize) -> Bytes;
 
     /// Reads the answer to this round; `None` if it is an answer to something else.
     fn understand(answer: message::Response) -> Option<Answer<Self::Reply>>;
@@ -31,8 +34,10 @@ pub(super) struct Perform;
 impl<O: Operation> RoundKind<O> for Rehearse {
     type Reply = ();
 
-    fn call(question: &Question<O>) -> Bytes {
-        question.rehearse.clone()
+    const IS_COMMIT: bool = false;
+
+    fn call(question: &Question<O>, number: usize) -> Bytes {
+        question.for_server(number).rehearse.clone()
     }
 
     fn understand(answer: message::Response) -> Option<Answer<()>> {
@@ -52,8 +57,10 @@ impl<O: Operation> RoundKind<O> for Rehearse {
 impl<O: Operation> RoundKind<O> for Perform {
     type Reply = O::Reply;
 
-    fn call(question: &Question<O>) -> Bytes {
-        question.perform.clone()
+    const IS_COMMIT: bool = true;
+
+    fn call(question: &Question<O>, number: usize) -> Bytes {
+        question.for_server(number).perform.clone()
     }
 
     fn understand(answer: message::Response) -> Option<Answer<O::Reply>> {

@@ -3,11 +3,14 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use tokio::net::lookup_host;
 
-use super::{Cluster, Dial, Server, members};
+use super::{Cluster, Dial, Server, members, proven_members};
 use files::config::{Config, ServerConfig};
 use protocol::device::Member;
+use wire::Limits;
+use wire::link::Address;
 
 /// The HSMs that a server knows and the configuration does not.
 pub struct Unlisted {
@@ -28,20 +31,86 @@ pub enum Clusters {
     Several,
 }
 
-/// Asks one server that has proved that it belongs to the cluster. `None` if there is no such server, it does not
-/// answer, or the configuration is complete.
+/// Returns the first cluster that [`all_unlisted`] finds.
 pub async fn unlisted(cluster: &mut Cluster, config: &Config) -> Option<Unlisted> {
-    let server = cluster.servers().iter().find(|server| server.is_trusted() && server.is_connected())?;
-    let (number, asked) = (server.number(), Server::dial(server));
-    let members = match members::ask(cluster, number).await {
-        Ok(members) => members,
-        Err(reason) => {
-            tracing::debug!(number, reason, "the members are not known");
-            return None;
+    all_unlisted(cluster, config).await.into_iter().next()
+}
+
+/// Asks one trusted server of each cluster for its members, and returns the clusters of which the configuration lacks
+/// some. A cluster whose servers do not answer is left out.
+pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unlisted> {
+    let mut lists: Vec<(Arc<Dial>, Vec<Member>)> = Vec::new();
+    for number in cluster.everywhere() {
+        let server =
+            cluster.servers().get(number).filter(|server| server.is_trusted() && server.is_connected());
+        let Some(dial) = server.map(Server::dial) else { continue };
+        if lists.iter().flat_map(|(_, members)| members).any(|member| dial.is_at(member)) {
+            continue;
         }
-    };
-    let (members, clusters) = not_in(config, members).await;
-    (!members.is_empty()).then_some(Unlisted { asked, members, clusters })
+        match members::ask(cluster, number).await {
+            // A server that is configured by its host name is recognised only by its response.
+            Ok(members) if lists.iter().any(|(_, known)| *known == members) => {}
+            Ok(members) => lists.push((dial, members)),
+            Err(reason) => tracing::debug!(number, reason, "the members are not known"),
+        }
+    }
+    let is_single = lists.len() == 1;
+    let mut unlisted = Vec::new();
+    for (asked, members) in lists {
+        let (members, clusters) = not_in(config, members).await;
+        let clusters = if is_single { clusters } else { Clusters::Several };
+        unlisted.extend((!members.is_empty()).then_some(Unlisted { asked, members, clusters }));
+    }
+    unlisted
+}
+
+/// The other members of a server's cluster.
+#[derive(Default)]
+pub struct Peers {
+    /// The numbers of those that are configured by their addresses.
+    pub listed: Vec<usize>,
+    /// How to reach those that are not configured.
+    pub unlisted: Vec<Dial>,
+}
+
+/// Asks a server for the other members of its cluster. There are none if it does not answer.
+pub async fn peers(cluster: &mut Cluster, config: &Config, number: usize) -> Peers {
+    let members = members::ask(cluster, number).await.unwrap_or_default();
+    let Some(dial) = cluster.servers().get(number).map(Server::dial) else { return Peers::default() };
+    let others = cluster.servers().iter().filter(|server| server.number() != number);
+    let listed = others.filter(|server| members.iter().any(|member| server.dial().is_at(member)));
+    let listed = listed.map(Server::number).collect();
+    let (unlisted, _) = not_in(config, members).await;
+    Peers { listed, unlisted: unlisted.iter().map(|member| dial.moved_to(member)).collect() }
+}
+
+/// Returns the enabled servers of a configuration, followed by all other members of their clusters. A server that does
+/// not answer, or does not authenticate, adds none.
+pub async fn with_all_members(config: &Config, limits: Limits) -> Config {
+    let mut servers: Vec<ServerConfig> = config.servers().cloned().collect();
+    let lists = join_all(config.servers().map(|server| proven_members(server, limits))).await;
+    for (seed, members) in config.servers().zip(lists) {
+        let (missing, _) = not_in(&Config::of(servers.clone()), members.unwrap_or_default()).await;
+        for member in missing {
+            let mut server = ServerConfig::new(&member.hostname, member.port, seed.owner_cert_path());
+            server.certificate.clone_from(&seed.certificate);
+            server.pkey.clone_from(&seed.pkey);
+            servers.push(server);
+        }
+    }
+    Config::of(servers)
+}
+
+impl Dial {
+    fn is_at(&self, member: &Member) -> bool {
+        self.hostname == member.hostname && self.port == member.port
+    }
+
+    /// Returns the way to another member of the same cluster.
+    fn moved_to(&self, Member { hostname, port, .. }: &Member) -> Self {
+        let address = Address::Named(hostname.clone(), *port);
+        Self { name: hostname.clone(), hostname: hostname.clone(), port: *port, address, ..self.clone() }
+    }
 }
 
 /// The members that the configuration lacks, and whether all that it has are members.
