@@ -76,6 +76,7 @@ const SUCCESSORS: &[(&str, Successor)] = &[
     ("insertMaskedObject", TO_A_CLONE),
     ("listAttributes", Gone("`key list --verbose` shows attributes by name")),
     ("listECCCurveIds", Gone("curves are selected by name; see `key generate-asymmetric-pair ec --help`")),
+    ("listKeys", Is("key list")),
     ("listTokens", Is("quorum token-sign list")),
     ("listUsers", Is("user list")),
     ("loginHSM", Is("login --username <user-name> --role <role>")),

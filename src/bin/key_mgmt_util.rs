@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use std::rc::Rc;
 
 use clap::{CommandFactory, Parser};
-use client::cluster::{Cluster, Dial, members, unlisted};
+use client::cluster::{Cluster, Dial, all_unlisted, members};
 use client::interrupt::Interrupt;
 use cloudhsm::arguments::arguments;
 use cloudhsm::command::Known;
@@ -55,6 +55,10 @@ struct Arguments {
 
     #[command(flatten)]
     preparation: Preparation,
+
+    /// When a terminal has line editing, completion and paging [default: auto, or $CLOUDHSM_TERMINAL]
+    #[arg(long, value_name = "MODE")]
+    terminal: Option<console::TerminalMode>,
 
     /// Do not save the command history
     #[arg(long)]
@@ -176,6 +180,9 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     let history = arguments.history();
     let console = console::open_for(work.lines()?, Output::Text, language(), &interrupt, history.as_deref());
     let mut console = console.map_err(wrong)?;
+    if let Some(mode) = arguments.terminal {
+        console.set_mode(mode);
+    }
     let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(wrong)?);
     let is_typed = matches!(work, Work::Session) && console::is_at_terminal();
     let mut log = CommandLog::open(PROGRAM, config).map_err(wrong)?;
@@ -340,7 +347,7 @@ fn open_dev(arguments: &Arguments) -> Result<Target, ExitError> {
 
 /// Reports HSMs that the configuration lacks: new keys would not reach them.
 fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
-    if let Some(unlisted) = session.wait(async |cluster, _| unlisted(cluster, config).await) {
+    for unlisted in session.wait(async |cluster, _| all_unlisted(cluster, config).await) {
         console::report(&format!("{PROGRAM}: {}", advice(path, &unlisted)));
     }
 }

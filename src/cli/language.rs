@@ -113,17 +113,17 @@ fn complete(line: &str) -> Completion {
         }
         let values = option.get_possible_values();
         if !values.is_empty() || option.get_num_args().is_none_or(|count| count.min_values() > 0) {
-            return Completion::Words(values.iter().map(|value| value.get_name().to_owned()).collect());
+            return values.iter().map(|value| value.get_name().to_owned()).collect();
         }
     }
     let commands = command.get_subcommands().filter(|command| !command.is_hide_set());
     let options = command.get_arguments().filter_map(|argument| Some(format!("--{}", argument.get_long()?)));
-    Completion::Words(commands.map(|command| command.get_name().to_owned()).chain(options).collect())
+    commands.map(|command| command.get_name().to_owned()).chain(options).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Completion, complete, redact, without_secrets};
+    use super::{complete, redact, without_secrets};
 
     #[test]
     fn passwords_are_hidden_as_they_are_typed_and_do_not_come_back() {
@@ -147,10 +147,7 @@ mod tests {
 
     #[test]
     fn tab_offers_what_may_follow() {
-        let words = |line| match complete(line) {
-            Completion::Words(words) => words,
-            Completion::Path => vec!["a path".to_owned()],
-        };
+        let words = |line| complete(line).words().unwrap_or_else(|| vec!["a path".to_owned()]);
         assert!(["user", "key", "quit"].iter().all(|word| words("").contains(&(*word).to_owned())));
         assert!(words("user cr").contains(&"create".to_owned()));
         assert!(words("user create --username x ").contains(&"--role".to_owned()));

@@ -16,6 +16,10 @@ ensure this operation is executed on all nodes in the cluster.  \n\
 
 /// Shows the banner and asks whether to continue. End of input means no.
 pub(super) fn confirm(session: &mut Session<'_>) -> Result<(), Stop> {
+    // Ctrl-C has ended a query that the command needs.
+    if session.interrupt.is_raised() {
+        return Err(Stop::not_confirmed("interrupted"));
+    }
     session.console.print(CAUTION);
     confirmed(session)
 }

@@ -1,9 +1,12 @@
 //! A command that makes one lasting change on every server: rehearsed everywhere, then performed.
 
+use std::collections::BTreeSet;
+
 pub(super) use super::change_wording::{AlreadyDone, Change};
 use super::read::success;
 use super::repair::{approvals, repair};
 use super::session::NOTHING_CHANGED;
+use super::steps::{login_line, suitable_user};
 use super::supervision::{Asking, Refusals, Supervision};
 use super::{Session, Stop};
 use client::cluster::{Agreement, Changed, Cluster, Failure, Question};
@@ -28,16 +31,28 @@ impl Change {
         operation: O,
         complete: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<O, Stop>,
     ) -> Result<(), Stop> {
-        let mut run = Run::new(session, self);
-        let question = Question::new(operation)?;
-        let scope = run.start();
         // Rehearsed before anybody signs, so that nobody signs for a change that is refused.
-        let incomplete = run.agree(&scope, &question);
+        self.run_prepared(session, operation, |session, servers| {
+            Ok(Question::new(complete(session, servers)?)?)
+        })
+    }
+
+    /// As [`run`](Self::run), for a change that depends on the servers that make it. The dry run of `probe` settles
+    /// which servers these are, and then `prepare` builds the request for them.
+    pub(super) fn run_prepared<P: Operation, O: Operation>(
+        self,
+        session: &mut Session<'_>,
+        probe: P,
+        prepare: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<Question<O>, Stop>,
+    ) -> Result<(), Stop> {
+        let mut run = Run::new(session, self);
+        let probe = Question::new(probe)?;
+        let scope = run.start();
+        let incomplete = run.agree(&scope, &probe);
         if incomplete.willing().is_empty() {
             return run.finish::<O>(&Changed::default());
         }
-        let completed = complete(run.session, incomplete.willing()).and_then(|op| Ok(Question::new(op)?));
-        let question = completed.map_err(|stop| run.explain(stop))?;
+        let question = prepare(run.session, incomplete.willing()).map_err(|stop| run.explain(stop))?;
         // Rehearsed again: signing takes a person minutes, and the signatures themselves may be refused.
         let agreement = run.agree(incomplete.willing(), &question).after(incomplete);
         let changed =
@@ -55,7 +70,13 @@ struct Run<'a, 'b> {
 
 impl<'a, 'b> Run<'a, 'b> {
     fn new(session: &'a mut Session<'b>, change: Change) -> Self {
-        let asking = Asking { on_refusal: session.on_refusal, is_stopped: false, has_failed: false };
+        let asking = Asking {
+            on_refusal: session.on_refusal,
+            is_stopped: false,
+            has_failed: false,
+            retried: BTreeSet::new(),
+            login: login_line(suitable_user(session, None).as_ref(), None),
+        };
         Self { session, change, asking }
     }
 

@@ -67,7 +67,8 @@ pub(super) const RETRY_IGNORE_ABORT: Question<Choice> = Question {
 
 pub(super) const RETRY_ROLL_BACK_IGNORE: Question<Choice> = Question {
     text: "Retry/rollBack/Ignore?(R/B/I):",
-    answers: &[RETRY, ROLL_BACK, IGNORE],
+    // A rollback and an abort are the same here, and every other prompt takes `A`.
+    answers: &[RETRY, ROLL_BACK, IGNORE, ABORT],
     safe: ROLL_BACK,
     complaint: "Invalid option, please type 'R', 'B' or 'I'\n\n",
 };
@@ -109,6 +110,11 @@ impl<T: Copy + PartialEq> Question<T> {
         console.print(&format!("{}{}\n", self.text, answer.letter));
         tally.asked(self.text, answer.letter, By::Option);
         answer.means
+    }
+
+    /// Returns the letter of the answer that changes nothing.
+    pub(super) fn safe_letter(&self) -> &'static str {
+        self.safe.letter
     }
 
     fn dropped(&self, tally: &mut Tally, why: Unanswered) -> Unanswered {

@@ -56,20 +56,19 @@ pub(super) fn ask_all<O: Operation>(
     Ok(scope.into_iter().zip(answers).collect())
 }
 
-/// As [`ask_all`], and keeps only a part of each reply. `--output json` has the same part.
-pub(super) fn ask_for_some<O: Operation>(
+/// Keeps only a part of each reply. `--output json` has the same part.
+pub(super) fn keep_some<O: Operation>(
     session: &mut Session<'_>,
-    operation: O,
+    mut answers: Answers<O::Reply>,
     keep: impl Fn(&mut O::Reply),
-) -> Result<Answers<O::Reply>, Stop> {
-    let mut answers = ask_all(session, operation)?;
+) -> Answers<O::Reply> {
     for (number, answer) in &mut answers {
         if let Ok(reply) = answer {
             keep(reply);
             session.tally.done::<O>(*number, reply);
         }
     }
-    Ok(answers)
+    answers
 }
 
 /// The line that reports success, with the server's name in global mode.

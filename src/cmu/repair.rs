@@ -1,23 +1,18 @@
 //! The lines that repair a server where a change is missing.
 
 use super::Session;
+use super::steps::{Steps, login_line, suitable_user};
 use protocol::quorum::Service;
 
 /// The lines that make a change on a server that lacks it, as they can be pasted. `entered` is the server in whose server
 /// mode `again` makes the change.
 pub(super) fn repair(session: &Session<'_>, lacking: usize, entered: usize, again: &str) -> String {
-    let login = login(session, [lacking, entered], again);
-    let lines = if session.pinned == Some(entered) {
-        // Both servers need the login.
-        let login = login.map(|login| match lacking == entered {
-            true => vec![login],
-            false => vec!["exit".to_owned(), login, format!("server {entered}")],
-        });
-        [login.unwrap_or_default(), vec![again.to_owned()]].concat()
-    } else {
-        let inside = [format!("server {entered}")].into_iter().chain(login);
-        inside.chain([again.to_owned(), "exit".to_owned()]).collect()
-    };
+    let mut steps = Steps::new(session);
+    if let Some(login) = login(session, [lacking, entered], again) {
+        // A copy needs the login on both servers.
+        steps = steps.in_mode((lacking == entered).then_some(entered), login);
+    }
+    let lines = steps.in_mode(Some(entered), again).lines();
     format!("To repair server {lacking}, enter these lines, one at a time:\n{}\n", lines.join("\n"))
 }
 
@@ -47,9 +42,7 @@ fn login(session: &Session<'_>, servers: [usize; 2], again: &str) -> Option<Stri
     if let Some(name) = activated(again) {
         return Some(format!("loginHSM PRECO {name} -hpswd"));
     }
-    let who = session.cluster.servers().iter().find_map(|server| server.login());
-    let who = who.map(|who| format!("{} {}", who.user_type, who.name));
-    Some(format!("loginHSM {} -hpswd", who.unwrap_or_else(|| "<user-type> <user-name>".to_owned())))
+    Some(login_line(suitable_user(session, None).as_ref(), None))
 }
 
 /// The user whose first password this line gives.

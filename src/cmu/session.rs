@@ -3,21 +3,26 @@
 use std::borrow::Cow;
 use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
+use std::time::Duration;
 
 use tokio::runtime::Runtime;
 
 use super::advice::advice;
 use super::blame::blame;
 use super::commands::enable_e2e::limited_lines;
+use super::key_source::KeySource;
 use super::password::{NextLines, PASSWORD};
 use super::{COMMANDS, Command, Outcome, Stop, Tally};
 use crate::command::{Known, PROMPTED, Usage};
 use crate::common::GotToken;
-use crate::console::Console;
+use crate::console::{Console, Input};
 use crate::session::SessionCore;
 use client::cluster::{Answer, Cluster, Dial, Question, Reconnected, Server, Unaskable};
 use client::interrupt::Interrupt;
 use protocol::Operation;
+
+/// Ctrl-C is meant for a server that hangs. One that responds within this time keeps its connection and its login.
+const INTERRUPT_GRACE: Duration = Duration::from_secs(1);
 
 /// How the question whether to continue with a change is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +64,8 @@ pub struct Session<'a> {
     pub(super) tokens: Vec<GotToken>,
     /// A fact that the user should know if the current command fails.
     pub(super) remark: Option<String>,
+    /// Lists keys for Tab.
+    key_source: KeySource,
 }
 
 impl<'a> Deref for Session<'a> {
@@ -79,12 +86,14 @@ impl<'a> Session<'a> {
     /// A session in global mode; `runtime` drives the connections.
     pub fn new(
         console: &'a mut dyn Console,
-        cluster: Cluster,
+        mut cluster: Cluster,
         interrupt: Interrupt,
         runtime: Rc<Runtime>,
     ) -> Self {
+        cluster.set_interrupt_grace(INTERRUPT_GRACE);
         let name = |number, dial: &Dial| format!("server {number}({})", dial.name);
         Self {
+            key_source: KeySource::new(Rc::clone(&runtime)),
             core: SessionCore::new(console, cluster, interrupt, runtime, name),
             pinned: None,
             tally: Tally::default(),
@@ -181,7 +190,17 @@ impl<'a> Session<'a> {
     /// Completes lines with `known` from now on.
     pub fn complete_for(&mut self, known: Known) {
         known.servers(self.cluster.servers().len());
+        let source = self.key_source.clone();
+        known.list_keys_with(move || source.labels());
         self.known = known;
+    }
+
+    /// Prints the prompt and reads a command line.
+    pub fn read_line(&mut self, prompt: &str) -> Input<String> {
+        self.known.start_line(self.pinned);
+        let scope = self.scope();
+        let SessionCore { cluster, console, .. } = &mut self.core;
+        self.key_source.lend(cluster, scope, || console.line(prompt))
     }
 
     /// Called when a command begins: forgets the previous one, and its interrupt.
@@ -241,6 +260,7 @@ impl<'a> Session<'a> {
 
     /// Reconnects to the servers among these that lost their connection, and prints who has to log in again.
     pub fn reconnect(&mut self, scope: &[usize]) {
+        self.await_tab_requests(scope);
         let lost = self.wait(async |cluster, _| cluster.lost(scope).await);
         if lost.is_empty() {
             return;
@@ -249,6 +269,24 @@ impl<'a> Session<'a> {
             let text = self.server(number).and_then(|server| reconnected_lines(server, how));
             self.console.print(&text.unwrap_or_default());
         }
+    }
+
+    /// Waits for the requests that Tab has given up on: they still have the connections of their servers.
+    fn await_tab_requests(&mut self, scope: &[usize]) {
+        for request in self.key_source.take_overdue(scope) {
+            self.watched(async |cluster| drop(cluster.finish(request.await.unwrap_or_default())));
+        }
+    }
+
+    /// Returns the replies of these servers, without those that fail. Nothing of it counts as the command's result.
+    pub(super) fn replies<O: Operation>(&mut self, scope: &[usize], operation: O) -> Vec<(usize, O::Reply)> {
+        let answers = self.watched(async |cluster| cluster.read(scope, operation).await).unwrap_or_default();
+        scope.iter().zip(answers).filter_map(|(number, answer)| Some((*number, answer.ok()?))).collect()
+    }
+
+    /// As [`replies`](Self::replies), from one server.
+    pub(super) fn reply<O: Operation>(&mut self, number: usize, operation: O) -> Option<O::Reply> {
+        self.replies(&[number], operation).pop().map(|(_, reply)| reply)
     }
 
     /// A server as success and failure lines name it.

@@ -1,7 +1,7 @@
 //! The operator's view of a change: each server's answer, and the decision about a failure.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -10,9 +10,9 @@ use super::failure::failure_lines;
 use super::session::reconnected_lines;
 use super::{OnRefusal, Tally};
 use crate::console::Console;
-use client::cluster::{Choice, Failure, Reconnected, Server, Supervisor};
+use client::cluster::{Choice, Failure, LoggedIn, Reconnected, Server, Supervisor};
 use client::interrupt::Interrupt;
-use protocol::Operation;
+use protocol::{Operation, Refusal};
 
 /// Reports each server's answer, and has failures decided.
 pub(super) struct Supervision<'a, 'b> {
@@ -32,6 +32,10 @@ pub(super) struct Asking {
     /// The operator has aborted, or cannot answer: no more questions are asked.
     pub(super) is_stopped: bool,
     pub(super) has_failed: bool,
+    /// The servers for which the operator has answered Retry.
+    pub(super) retried: BTreeSet<usize>,
+    /// The line that logs in again.
+    pub(super) login: String,
 }
 
 /// The answers to the rehearsal. If all servers refuse for one reason, one answer is enough.
@@ -67,6 +71,10 @@ impl<O: Operation> Supervisor<O> for Supervision<'_, '_> {
         self.print(&reconnected_lines(server, how).unwrap_or_default());
     }
 
+    fn logged_in_again(&mut self, server: &Server, user: &LoggedIn) {
+        self.console.borrow_mut().hint(&format!("Logged in again as {user} on {server}"));
+    }
+
     fn failed(&mut self, server: &Server, failure: &Failure) -> Choice {
         self.count(server, failure);
         if self.was_done(failure) {
@@ -77,6 +85,9 @@ impl<O: Operation> Supervisor<O> for Supervision<'_, '_> {
             Some(choice) => choice,
             None => self.decide(server, failure),
         };
+        if choice == Choice::Retry {
+            self.asking.retried.insert(server.number());
+        }
         if choice == Choice::LeaveOut && self.is_excused(failure) {
             self.tally.excused(server.number(), &self.as_shown(failure));
         } else {
@@ -96,9 +107,29 @@ impl Supervision<'_, '_> {
         for (_, lines) in &alike {
             self.print(lines);
         }
+        if let Some(advice) = self.dead_end(server, failure) {
+            self.console.borrow_mut().hint(&advice);
+        }
         let choice = self.choose();
         self.refusals.decided.extend(alike.into_iter().map(|(number, _)| (number, choice)));
         choice
+    }
+
+    /// Returns the way out if a retry has failed for a reason that lies in this session, so that no other retry can succeed.
+    fn dead_end(&self, server: &Server, failure: &Failure) -> Option<String> {
+        let Failure::Refused(refusal) = failure else { return None };
+        let (reason, next) = match refusal {
+            _ if !self.asking.retried.contains(&server.number()) => return None,
+            Refusal::NotLoggedIn => ("The console cannot log in by itself", self.asking.login.clone()),
+            Refusal::NotAuthorized => ("This user may not do it", format!("help {}", self.change.name)),
+            Refusal::MxnAuthFailed => ("This session lacks the approvals", "help getToken".to_owned()),
+            Refusal::DigestUnknown => {
+                ("The signatures were for an earlier connection", self.change.again.clone())
+            }
+            _ => return None,
+        };
+        let letter = self.change.question.safe_letter();
+        Some(format!("{reason}, so only aborting helps: {letter}, then {next}"))
     }
 
     /// The other servers, if all refuse for this reason and have not been dealt with, and the lines that report it.

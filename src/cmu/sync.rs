@@ -7,11 +7,14 @@ use super::caution::confirmed;
 use super::failure::{failure_lines, usual_context};
 use super::repair::repair;
 use super::session::no_such_server;
+use super::user_ref::UserRef;
 use super::{Session, Stop};
 use client::cluster::{Answer, Failure, Question};
 use client::copying::Copyable;
 use protocol::Operation;
+use protocol::key::{DescribeKey, KeyHandle, ListKeys};
 use protocol::masked::{Difference, Existing, Inserted, KeyCopy, MaskedObject, Rows};
+use protocol::user::{ListUsers, UserRow, UserType};
 
 /// A command that copies one object, and its words.
 pub(super) trait SyncCommand {
@@ -53,14 +56,13 @@ pub(super) struct Route {
     pub(super) destination: usize,
 }
 
-/// Copies an object, and prints how that went.
+/// Copies an object, prints how that went, and returns what the destination did with it.
 pub(super) fn copy<T: SyncCommand>(
     session: &mut Session<'_>,
-    destination: usize,
+    route: Route,
     command: &T,
-) -> Result<(), Stop> {
-    let route = Route::new(session, destination)?;
-    let object = route.query_source(session, T::Kind::extract(&[command.id()]));
+) -> Result<Inserted<<T::Kind as Copyable>::Id>, Stop> {
+    let object = query(session, route.source, T::Kind::extract(&[command.id()]));
     let object = one(T::Kind::extracted(object, 1));
     let object = route.finish(session, command, Half::Extract, object)?;
     // The destination compares first: the object is encrypted, so only an HSM can tell whether it differs.
@@ -70,18 +72,19 @@ pub(super) fn copy<T: SyncCommand>(
         route.confirm_replacing(session, &name, differences)?;
         inserted = route.insert::<T::Kind>(session, &object, Existing::Replace);
     }
-    if let Inserted::Equal(_) = route.finish(session, command, Half::Insert, inserted)? {
+    let inserted = route.finish(session, command, Half::Insert, inserted)?;
+    if let Inserted::Equal(_) = inserted {
         let name = command.name(session, route);
         let place = session.server(route.destination).map(ToString::to_string).unwrap_or_default();
         session.console.print(&format!("{name} is already on {place} and identical\n"));
     }
     session.console.print(&format!("{} success\n", command.command()));
-    Ok(())
+    Ok(inserted)
 }
 
 impl Route {
     /// The route from the pinned server to another one; reconnects to both.
-    fn new(session: &mut Session<'_>, destination: usize) -> Result<Self, Stop> {
+    pub(super) fn new(session: &mut Session<'_>, destination: usize) -> Result<Self, Stop> {
         let Some(source) = session.pinned else {
             return Err(Stop::failed("not in server mode; use server <server-number> to enter it"));
         };
@@ -95,22 +98,26 @@ impl Route {
         Ok(Self { source, destination })
     }
 
-    /// Queries the source for information that the command needs; the reply is not the command's result.
-    pub(super) fn query_source<O: Operation>(
-        self,
-        session: &mut Session<'_>,
-        operation: O,
-    ) -> Answer<O::Reply> {
-        query(session, self.source, operation)
-    }
-
-    /// As [`query_source`](Self::query_source), at the destination.
-    pub(super) fn query_destination<O: Operation>(
-        self,
-        session: &mut Session<'_>,
-        operation: O,
-    ) -> Answer<O::Reply> {
-        query(session, self.destination, operation)
+    /// Returns the owner and the sharers of a key whom the destination lacks.
+    pub(super) fn missing_users(self, session: &mut Session<'_>, handle: KeyHandle) -> Vec<UserRow> {
+        let (Some(here), Some(there)) =
+            (session.reply(self.source, ListUsers), session.reply(self.destination, ListUsers))
+        else {
+            return Vec::new();
+        };
+        let key = session.reply(self.source, DescribeKey { handle });
+        let mut holds_key = |user: &UserRow| match &key {
+            Some(key) => key.owner == user.id || key.shared_with.contains(&user.id),
+            // A CO may not ask for the key itself, only for the keys of each user.
+            None => {
+                let list = session.reply(self.source, ListKeys { user: Some(user.id), hash: false });
+                list.is_some_and(|list| list.keys.iter().any(|(held, _)| *held == handle))
+            }
+        };
+        let is_missing = |user: &UserRow| UserRef::exactly(user.user_type, &user.name).find(&there).is_none();
+        here.into_iter()
+            .filter(|user| user.user_type == UserType::Cu && is_missing(user) && holds_key(user))
+            .collect()
     }
 
     fn insert<K: Copyable>(

@@ -1,11 +1,13 @@
 //! Completion of a line, by the kind of the argument and by what the servers know.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::walk::{Next, Role, Walk};
 use super::{Argument, Kind, Known, Layout, Table};
-use crate::console::Completion;
+use crate::console::{Candidate, Completion};
 use protocol::attribute::{ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, Attribute, SetBy};
 use protocol::quorum::Service;
-use protocol::user::UserType;
+use protocol::user::{UserRow, UserType};
 
 impl<A: ?Sized> Table<A> {
     /// Completes the word at the end of the line.
@@ -13,14 +15,14 @@ impl<A: ?Sized> Table<A> {
     pub fn complete(&self, line: &str, known: &Known) -> Completion {
         let (before, word) = line.rsplit_once(|at: char| at.is_ascii_whitespace()).unwrap_or(("", line));
         let mut typed = before.split_ascii_whitespace();
-        let Some(first) = typed.next() else { return Completion::Words(self.command_names()) };
+        let Some(first) = typed.next() else { return self.command_names() };
         let Ok(command) = self.find(first) else { return Completion::Words(Vec::new()) };
         let mut walk = Walk::new(self.layout, command.arguments);
         let said = typed.map(|word| (walk.take(word), word)).collect();
         Place { table: self, said, word, known }.complete(walk.next())
     }
 
-    fn command_names(&self) -> Vec<String> {
+    fn command_names(&self) -> Completion {
         self.iter().map(|command| command.name.to_owned()).collect()
     }
 }
@@ -50,26 +52,60 @@ impl<A: ?Sized> Place<'_, A> {
                     Completion::Path => return Completion::Path,
                 }
             }
-            words.extend(argument.choices().filter_map(|choice| choice.flag).map(str::to_owned));
+            words.extend(
+                argument.choices().filter_map(|choice| choice.flag).map(|flag| flag.to_owned().into()),
+            );
         }
         Completion::Words(words)
     }
 
     fn values(&self, kind: Kind) -> Completion {
         let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
-        Completion::Words(match kind {
-            Kind::UserType => words(&["CO", "CU", "PRECO", "AU"]),
-            Kind::UserName => self.known.names(self.user_type()).into_iter().collect(),
-            Kind::UserId => self.known.ids(|_| true).iter().map(ToString::to_string).collect(),
+        match kind {
+            Kind::UserType => words(&["CO", "CU", "PRECO"]),
+            Kind::UserName => names(&self.users(self.user_type())).into_iter().collect(),
+            Kind::UserId => self.user_references("", None).into_iter().collect(),
             Kind::UserIds => self.sharers(),
+            Kind::Handle => self.keys(),
             Kind::Server => (0..self.known.server_count()).map(|number| number.to_string()).collect(),
             Kind::Service => words(&["3", "4", "5", "6"]),
             Kind::Attribute => self.attributes(|_| true, Some((ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME))),
             Kind::SettableAttribute => self.attributes(|attribute| attribute.set_by() != SetBy::Nobody, None),
             Kind::Command => self.table.command_names(),
-            Kind::File => return Completion::Path,
-            Kind::Password | Kind::Switch | Kind::Handle | Kind::Number | Kind::Text => Vec::new(),
-        })
+            Kind::File => Completion::Path,
+            Kind::Password | Kind::Switch | Kind::Number | Kind::Text => words(&[]),
+        }
+    }
+
+    fn users(&self, user_type: Option<UserType>) -> Vec<UserRow> {
+        let mut users = self.known.users_in_scope();
+        users.retain(|user| user_type.is_none_or(|user_type| user.user_type == user_type));
+        users
+    }
+
+    /// User IDs with the names beside them or, once a letter is typed after `list`, the names themselves.
+    fn user_references(&self, list: &str, user_type: Option<UserType>) -> Vec<Candidate> {
+        let users = self.users(user_type);
+        let typed = self.word.strip_prefix(list).unwrap_or_default();
+        // Only the console, whose arguments are positional, takes names.
+        if self.table.layout == Layout::InOrder && typed.starts_with(|at: char| !at.is_ascii_digit()) {
+            return names(&users).into_iter().map(Candidate::from).collect();
+        }
+        // One ID may mean different users on different servers.
+        let mut by_id = BTreeMap::<_, BTreeSet<_>>::new();
+        for user in &users {
+            by_id.entry(user.id).or_default().insert(format!("{} {}", user.user_type, user.name));
+        }
+        let described = by_id.into_iter().map(|(id, names)| Candidate {
+            word: id.to_string(),
+            description: Vec::from_iter(names).join(" or "),
+        });
+        described.collect()
+    }
+
+    fn keys(&self) -> Completion {
+        let keys = self.known.keys().into_iter();
+        keys.map(|(handle, label)| Candidate { word: handle.to_string(), description: label }).collect()
     }
 
     /// Type of the user whose name comes next: as it is given before or, for a token, as the service implies. `None` if
@@ -87,21 +123,25 @@ impl<A: ?Sized> Place<'_, A> {
     }
 
     /// The list as far as it is typed, with one more of those whom keys are shared with.
-    fn sharers(&self) -> Vec<String> {
+    fn sharers(&self) -> Completion {
         let list = self.word.rfind(',').and_then(|comma| self.word.get(..=comma)).unwrap_or_default();
-        let ids = self.known.ids(|user| user.user_type == UserType::Cu);
-        let ids = ids.iter().map(ToString::to_string);
-        ids.filter(|id| list.split(',').all(|there| there != id)).map(|id| format!("{list}{id}")).collect()
+        let users = self.user_references(list, Some(UserType::Cu)).into_iter();
+        let others = users.filter(|user| list.split(',').all(|there| there != user.word));
+        others.map(|user| Candidate { word: format!("{list}{}", user.word), ..user }).collect()
     }
 
     /// By their names, or by their numbers once a digit is typed. Sorted side by side, the two would read as a table that
     /// is wrong.
-    fn attributes(&self, is_wanted: fn(&Attribute) -> bool, all: Option<(u32, &'static str)>) -> Vec<String> {
+    fn attributes(&self, is_wanted: fn(&Attribute) -> bool, all: Option<(u32, &'static str)>) -> Completion {
         let wanted = Attribute::ALL.iter().copied().filter(is_wanted);
         let both = wanted.map(|attribute| (attribute.number(), attribute.name())).chain(all);
         let is_numbered = self.word.starts_with(|at: char| at.is_ascii_digit());
         both.map(|(number, name)| if is_numbered { number.to_string() } else { name.to_owned() }).collect()
     }
+}
+
+fn names(users: &[UserRow]) -> BTreeSet<String> {
+    users.iter().map(|user| user.name.clone()).collect()
 }
 
 #[cfg(test)]
@@ -110,6 +150,7 @@ mod tests {
     use crate::cmu::COMMANDS;
     use crate::command::Command;
     use crate::kmu;
+    use protocol::key::KeyHandle;
     use protocol::user::{UserId, UserRow, UserType};
 
     #[test]
@@ -119,8 +160,8 @@ mod tests {
         known.users(0, vec![row(1, UserType::Co, "admin"), row(3, UserType::Cu, "alice")]);
         known.users(1, vec![row(1, UserType::Co, "admin"), row(4, UserType::Cu, "alice")]);
         for (line, expected) in [
-            ("loginHSM ", "CO CU PRECO AU"),
-            ("login C", "CO CU PRECO AU"),
+            ("loginHSM ", "CO CU PRECO"),
+            ("login C", "CO CU PRECO"),
             ("loginHSM CO ", "admin"),
             ("loginHSM PCO ", "admin"),
             ("deleteUser CU a", "alice"),
@@ -141,6 +182,8 @@ mod tests {
             ("shareKey 7 3,", "3,4"),
             ("shareKey 7 9,3,4", "9,3,4"),
             ("shareKey 7 3,4,", ""),
+            ("shareKey 7 3,a", "3,alice"),
+            ("syncUser A", "admin alice"),
             ("getMValue ", "3 4 5 6"),
             ("loginHSM CO admin -file /x ", "-2fa"),
             ("loginHSM CO admin -env ", ""),
@@ -148,9 +191,7 @@ mod tests {
             ("listUsers ", "admin alice"),
             ("nonsense ", ""),
         ] {
-            let Completion::Words(words) = COMMANDS.complete(line, &known) else {
-                panic!("{line} does not end in a path")
-            };
+            let words = COMMANDS.complete(line, &known).words().unwrap();
             assert_eq!(words.join(" "), expected, "{line}");
         }
         for line in
@@ -165,10 +206,7 @@ mod tests {
     #[test]
     fn who_is_gone_and_what_is_no_word_is_not_offered() {
         let known = Known::default();
-        let offered = || match COMMANDS.complete("loginHSM CU ", &known) {
-            Completion::Words(words) => words.join(" "),
-            Completion::Path => panic!("users are no paths"),
-        };
+        let offered = || COMMANDS.complete("loginHSM CU ", &known).words().unwrap().join(" ");
         known.users(0, vec![row(3, UserType::Cu, "alice"), row(4, UserType::Cu, "\x1b[2Jbob")]);
         assert_eq!(offered(), "alice");
         known.users(0, vec![row(5, UserType::Cu, "carol")]);
@@ -188,10 +226,7 @@ mod tests {
 
     #[test]
     fn attributes_are_offered_by_number_and_name_if_the_command_takes_them() {
-        let offered = |line: &str| match COMMANDS.complete(line, &Known::default()) {
-            Completion::Words(words) => words,
-            Completion::Path => panic!("{line} does not end in a path"),
-        };
+        let offered = |line: &str| COMMANDS.complete(line, &Known::default()).words().unwrap();
         for (line, numbers) in [
             ("setAttribute 6 ", "1 3 134 260 261 262 263 264 266 268 370 528"),
             (
@@ -235,13 +270,10 @@ mod tests {
 
     fn check<A: ?Sized>(table: &Table<A>, command: &Command<A>, arguments: &[Argument], known: &Known) {
         let (line, argument) = (before(command.name, arguments), arguments.last().unwrap());
-        let offered = match table.complete(&line, known) {
-            Completion::Path => None,
-            Completion::Words(words) => Some(words),
-        };
+        let offered = table.complete(&line, known).words();
         match argument.kind {
             Kind::File => assert_eq!(offered, None, "{line}"),
-            Kind::Password | Kind::Handle | Kind::Number | Kind::Text => {
+            Kind::Password | Kind::Number | Kind::Text => {
                 let instead = if argument.flag.is_none() { argument.instead } else { &[] };
                 let flags = instead.iter().filter_map(|other| other.flag.map(str::to_owned));
                 assert_eq!(offered, Some(flags.collect()), "{line}");
@@ -254,6 +286,7 @@ mod tests {
     fn check_all<A: ?Sized>(table: &Table<A>) {
         let known = Known::default();
         known.servers(1);
+        known.list_keys_with(|| [(KeyHandle(3), String::new())].into());
         known.users(0, ["CU", "CO"].map(|name| row(3, UserType::parse(name), "alice")).to_vec());
         for command in table.iter() {
             for end in 1..=command.arguments.len() {
@@ -264,10 +297,7 @@ mod tests {
 
     #[test]
     fn flags_are_offered_that_are_not_given_and_files_after_theirs() {
-        let offered = |line: &str| match kmu::COMMANDS.complete(line, &Known::default()) {
-            Completion::Words(words) => Some(words),
-            Completion::Path => None,
-        };
+        let offered = |line: &str| kmu::COMMANDS.complete(line, &Known::default()).words();
         assert!(offered("gen").unwrap().contains(&"genSymKey".to_owned()));
         assert_eq!(offered("deleteKey ").unwrap(), ["-k"]);
         assert_eq!(offered("loginHSM -u CU ").unwrap(), ["-p", "-hpswd", "-s"]);

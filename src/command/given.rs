@@ -203,7 +203,8 @@ impl<'a> Given<'a> {
         &self.words
     }
 
-    fn number_in<N: FromStr>(&self, argument: &Argument, word: &str) -> Result<N, Usage> {
+    /// A part of a value in decimal digits.
+    pub(crate) fn number_in<N: FromStr>(&self, argument: &Argument, word: &str) -> Result<N, Usage> {
         let digits = Some(word).filter(|word| word.bytes().all(|byte| byte.is_ascii_digit()));
         let number = digits.and_then(|digits| digits.parse().ok());
         number.ok_or_else(|| self.invalid(argument, word, "a number"))

@@ -1,6 +1,6 @@
 //! Finding a command by what is typed.
 
-use super::{Command, Names, Table};
+use super::{Command, HELP, Names, Table};
 
 /// Why a word is not a command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -51,6 +51,9 @@ impl<A: ?Sized> Table<A> {
         if let Some(command) = self.named(word) {
             return Ok(command);
         }
+        if word == "?" {
+            return Ok(self.help);
+        }
         let matching: Vec<_> = match self.names {
             Names::Exact(aliases) => {
                 let meant = aliases.iter().filter(|(alias, _)| *alias == word);
@@ -65,6 +68,22 @@ impl<A: ?Sized> Table<A> {
                 let names = several.iter().map(|command| command.name).collect();
                 Err(Unknown::Ambiguous { word: word.to_owned(), names })
             }
+        }
+    }
+
+    /// Turns `COMMAND -h` into `help COMMAND`, unless `-h` is a valid value there, such as a password or a label. Any
+    /// other line is returned as it is.
+    pub(crate) fn or_help<'l>(
+        &self,
+        command: &'static Command<A>,
+        arguments: &'l str,
+    ) -> (&'static Command<A>, &'l str) {
+        let position = arguments.split_ascii_whitespace().position(|word| word == HELP || word == "--help");
+        match position {
+            Some(position) if position == 0 || self.read(command, arguments).is_err() => {
+                (self.help, command.name)
+            }
+            Some(_) | None => (command, arguments),
         }
     }
 

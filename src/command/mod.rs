@@ -140,7 +140,10 @@ impl<A: ?Sized> Table<A> {
         let Ok(given) = Given::read(self.layout, command.arguments, arguments) else { return Vec::new() };
         let lists =
             given.values().filter(|(argument, _)| matches!(argument.kind, Kind::UserId | Kind::UserIds));
-        lists.flat_map(|(argument, _)| given.users(argument).unwrap_or_default()).collect()
+        lists
+            .flat_map(|(_, list)| list.split(','))
+            .filter_map(|id| id.parse().ok().map(protocol::user::UserId))
+            .collect()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::unknown::{is_like_secret, unknown};
 use super::walk::{Role, Walk};
-use super::{Argument, Command, Layout, Table};
+use super::{Argument, Command, Kind, Layout, Table};
 
 /// The words of a line that have been seen.
 pub(super) struct Reader<'t, A: ?Sized + 'static> {
@@ -15,6 +15,8 @@ enum Stage {
     Name,
     /// A command without a secret.
     Public,
+    /// A comment, with the arguments of the command with a secret that its last word may abbreviate.
+    Comment(Option<&'static [Argument]>),
     /// A command with a secret, or a misspelt one.
     Secret(Walk),
     /// No command, and not like one with a secret: its words are shown up to a flag for a password.
@@ -34,6 +36,18 @@ impl<'t, A: ?Sized> Reader<'t, A> {
         let all = word.chars().count();
         match &mut self.stage {
             _ if word.is_empty() => 0,
+            Stage::Name if word.starts_with('#') => {
+                self.stage = self.in_comment(word);
+                all
+            }
+            Stage::Comment(Some(arguments)) if is_first_argument(self.table.layout, word) => {
+                self.stage = Stage::Secret(Walk::new(self.table.layout, arguments));
+                self.shown(word)
+            }
+            Stage::Comment(_) => {
+                self.stage = self.in_comment(word);
+                all
+            }
             Stage::Name => {
                 self.stage = self.named(word);
                 all
@@ -71,6 +85,17 @@ impl<'t, A: ?Sized> Reader<'t, A> {
         }
     }
 
+    /// A comment is shown, but it may be a command that was commented out. An abbreviation such as `login` is also an
+    /// ordinary word, so the next word decides.
+    fn in_comment(&self, word: &str) -> Stage {
+        match self.secret_within(word) {
+            Some(command) if word.to_lowercase().ends_with(&command.name.to_lowercase()) => {
+                Stage::Secret(Walk::new(self.table.layout, command.arguments))
+            }
+            command => Stage::Comment(command.map(|command| command.arguments)),
+        }
+    }
+
     /// The command with a secret that a word behind another command names. Somebody may have joined lines with `;` or `&&`.
     fn secret_within(&self, word: &str) -> Option<&'static Command<A>> {
         let name = word.trim_end_matches(ends_name).rsplit(ends_name).next()?;
@@ -85,9 +110,17 @@ impl<'t, A: ?Sized> Reader<'t, A> {
     /// Whether the next word is a password.
     pub(super) fn awaits_secret(&self) -> bool {
         match &self.stage {
-            Stage::Name | Stage::Public | Stage::Unknown { .. } => false,
+            Stage::Name | Stage::Public | Stage::Comment(_) | Stage::Unknown { .. } => false,
             Stage::Secret(walk) => walk.open.is_some_and(|argument| argument.kind.is_secret()),
         }
+    }
+}
+
+/// Whether the word looks like the first argument of a command with a secret.
+fn is_first_argument(layout: Layout, word: &str) -> bool {
+    match layout {
+        Layout::InOrder => Kind::UserType.fits(word),
+        Layout::ByFlag => word.starts_with('-'),
     }
 }
 

@@ -103,6 +103,11 @@ mod tests {
             ("listUsers && LOGINHSM CO admin co12345", "listUsers && LOGINHSM CO admin *******"),
             ("exit createUser; CU alice crypto12", "exit createUser; CU alice ********"),
             ("deleteUser CU login", "deleteUser CU login"),
+            ("# now the east region is lost", "# now the east region is lost"),
+            ("# login as the second officer", "# login as the second officer"),
+            ("#! server 1 is down", "#! server 1 is down"),
+            ("#loginHSM CO admin co12345", "#loginHSM CO admin *******"),
+            ("# was: login CO admin co12345", "# was: login CO admin *******"),
             ("listUsers", "listUsers"),
             ("deleteUser CU alice", "deleteUser CU alice"),
             ("findAllKeys 3 1 keys.txt", "findAllKeys 3 1 keys.txt"),
@@ -175,6 +180,8 @@ mod tests {
             ("help loginHSM -u CU -p crypto12", "help loginHSM -u CU -p ********"),
             ("genSymKey -t 31 -s 32 -l x y", "genSymKey -t 31 -s 32 -l x y"),
             ("genKey -t 31 -l x y", "genKey -t 31 -l x y"),
+            ("# loginHSM -u CU -p crypto12", "# loginHSM -u CU -p ********"),
+            ("#login as a user -p means", "#login as a user -p means"),
             ("genKey 31 -p crypto12 -l x", "genKey 31 -p ******** ** *"),
             ("genKey -pcrypto12 x", "genKey -p******** *"),
             ("genKey -hpswd crypto12 x", "genKey -hpswd ******** *"),
@@ -267,7 +274,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_line_can_be_shown_as_it_is_typed(line in "(loginHSM|createU|foo|help)( (-2fa|-hpswd|-env|-fd|CO|[A-Za-z*-]{0,9})){0,6}", at in 0usize..60) {
+        fn a_line_can_be_shown_as_it_is_typed(line in "(loginHSM|createU|foo|help|#|# login)( (-2fa|-hpswd|-env|-fd|CO|[A-Za-z*-]{0,9})){0,6}", at in 0usize..60) {
             let whole: Vec<char> = COMMANDS.redact(&line).chars().collect();
             prop_assert_eq!(whole.len(), line.chars().count());
             let beginning: String = line.chars().take(at).collect();

@@ -4,32 +4,93 @@ use std::fs;
 use std::path::Path;
 use std::rc::Rc;
 
+use super::fold::cut;
+use crate::foreign::shown;
+
 /// The completions of the word at the cursor.
 pub enum Completion {
     /// One of these words.
-    Words(Vec<String>),
+    Words(Vec<Candidate>),
     /// A path.
     Path,
+}
+
+/// A word that Tab offers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Candidate {
+    /// The text that is inserted.
+    pub word: String,
+    /// Shown beside the word in the list, such as a key's label. It may be untrusted text.
+    pub description: String,
+}
+
+impl From<String> for Candidate {
+    fn from(word: String) -> Self {
+        Self { word, description: String::new() }
+    }
+}
+
+impl<C: Into<Candidate>> FromIterator<C> for Completion {
+    fn from_iter<I: IntoIterator<Item = C>>(words: I) -> Self {
+        Self::Words(words.into_iter().map(Into::into).collect())
+    }
+}
+
+impl Completion {
+    /// The words without their descriptions; `None` for a path.
+    #[cfg(test)]
+    pub(crate) fn words(self) -> Option<Vec<String>> {
+        let Self::Words(candidates) = self else { return None };
+        Some(candidates.into_iter().map(|candidate| candidate.word).collect())
+    }
 }
 
 /// The completion of a line up to the cursor. It must offer nothing for a secret.
 pub type Complete = Rc<dyn Fn(&str) -> Completion>;
 
-/// The start of the last word of a line, and what may replace the word. A complete word gets a blank after it, so that
-/// the next one can be typed at once.
-pub(super) fn candidates(line: &str, completion: Completion) -> (usize, Vec<String>) {
+/// A completion, ready for the line editor.
+pub(super) struct Suggestion {
+    /// The entry in the list of choices.
+    pub(super) display: String,
+    pub(super) replacement: String,
+}
+
+/// The widest description, in columns.
+const DESCRIPTION_WIDTH: usize = 48;
+
+/// The start of the last word of a line, and what may replace the word. Letter case is ignored. A complete word gets a
+/// blank after it, so that the next one can be typed at once.
+pub(super) fn candidates(line: &str, completion: Completion) -> (usize, Vec<Suggestion>) {
     let start = line.rfind(|at: char| at.is_ascii_whitespace()).map_or(0, |at| at.saturating_add(1));
     let typed = line.get(start..).unwrap_or_default();
-    let mut found = match completion {
+    let mut found: Vec<Suggestion> = match completion {
         Completion::Words(words) => {
-            let fitting = words.into_iter().filter(|word| word.starts_with(typed));
-            fitting.map(|word| format!("{word} ")).collect()
+            words.iter().filter(|candidate| has_prefix(&candidate.word, typed)).map(suggestion).collect()
         }
-        Completion::Path => paths(typed),
+        Completion::Path => {
+            let mut paths = paths(typed);
+            // Two files may differ in case alone.
+            if paths.iter().any(|path| path.starts_with(typed)) {
+                paths.retain(|path| path.starts_with(typed));
+            }
+            paths.into_iter().map(|path| Suggestion { display: path.clone(), replacement: path }).collect()
+        }
     };
-    found.sort_by_cached_key(|word| (word.trim_end().parse::<u64>().ok(), word.clone()));
-    found.dedup();
+    found.sort_by_cached_key(|one| (one.replacement.trim_end().parse::<u64>().ok(), one.replacement.clone()));
+    found.dedup_by(|one, other| one.replacement == other.replacement);
     (start, found)
+}
+
+fn suggestion(Candidate { word, description }: &Candidate) -> Suggestion {
+    let display = match description.as_str() {
+        "" => format!("{word} "),
+        description => format!("{word} ({})", cut(&shown(description), DESCRIPTION_WIDTH)),
+    };
+    Suggestion { display, replacement: format!("{word} ") }
+}
+
+fn has_prefix(word: &str, prefix: &str) -> bool {
+    word.to_lowercase().starts_with(&prefix.to_lowercase())
 }
 
 /// The paths that begin like this one. A folder gets a slash after it, so that its entries can follow. Names with blanks
@@ -44,7 +105,7 @@ fn paths(typed: &str) -> Vec<String> {
         Some((found, is_folder))
     });
     let is_meant = |(found, _): &(String, bool)| {
-        found.starts_with(name)
+        has_prefix(found, name)
             && (name.starts_with('.') || !found.starts_with('.'))
             && !found.contains(|character: char| character.is_whitespace() || character.is_control())
     };
@@ -54,15 +115,28 @@ fn paths(typed: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Completion, candidates};
+    use super::{Candidate, Completion};
+
+    fn candidates(line: &str, completion: Completion) -> (usize, Vec<String>) {
+        let (start, found) = super::candidates(line, completion);
+        (start, found.into_iter().map(|one| one.replacement).collect())
+    }
 
     #[test]
-    fn matching_words_are_offered_whole() {
-        let words = || Completion::Words(["listUsers", "listTokens", "quit"].map(str::to_owned).to_vec());
+    fn matching_words_are_offered_whole_in_any_case() {
+        let words = || ["listUsers", "listTokens", "quit"].map(str::to_owned).into_iter().collect();
         let expected = vec!["listTokens ".to_owned(), "listUsers ".to_owned()];
         assert_eq!(candidates("list", words()), (0, expected));
+        assert_eq!(candidates("LISTu", words()), (0, vec!["listUsers ".to_owned()]));
         assert_eq!(candidates("help  q", words()), (6, vec!["quit ".to_owned()]));
         assert_eq!(candidates("help x", words()), (5, Vec::new()));
+    }
+
+    #[test]
+    fn a_description_is_shown_harmlessly_and_not_inserted() {
+        let key = Candidate { word: "6".to_owned(), description: "a\x1b[2J\nb".to_owned() };
+        let (_, found) = super::candidates("x ", Completion::Words(vec![key]));
+        assert_eq!((found[0].display.as_str(), found[0].replacement.as_str()), ("6 (a?[2J?b)", "6 "));
     }
 
     #[test]
@@ -76,6 +150,7 @@ mod tests {
         let found = |name: &str| candidates(&format!("x {}", path(name)), Completion::Path).1;
         assert_eq!(found(""), [path("ca.crt "), path("certs/")]);
         assert_eq!(found("ce"), [path("certs/")]);
+        assert_eq!(found("CE"), [path("certs/")]);
         assert_eq!(found("."), [path(".hidden ")]);
         assert_eq!(found("none/"), Vec::<String>::new());
     }

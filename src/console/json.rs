@@ -85,6 +85,10 @@ impl<R: Read, W: Write> Console for JsonConsole<R, W> {
         self.script.advise(what);
     }
 
+    fn has_diagnostics(&self) -> bool {
+        self.script.has_diagnostics()
+    }
+
     fn expects_the_original(&self) -> bool {
         self.script.expects_the_original()
     }

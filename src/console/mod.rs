@@ -24,14 +24,14 @@ use std::time::Duration;
 
 use aside::Aside;
 use clap::ValueEnum;
-pub use complete::{Complete, Completion};
+pub use complete::{Candidate, Complete, Completion};
 pub use diagnostics::{exit, logged, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 use signals::SignalWatch;
 pub use signals::{end_by, not_ignored};
-pub use terminal::{Terminal, history_file};
+pub use terminal::{Terminal, TerminalMode, history_file};
 
 use client::interrupt::Interrupt;
 use protocol::Secret;
@@ -67,6 +67,9 @@ pub trait Console {
         None
     }
 
+    /// Chooses when a terminal has the features for people. Other consoles never have them.
+    fn set_mode(&mut self, _mode: TerminalMode) {}
+
     /// Ends a command in JSON mode: `make` turns the text printed so far into one JSON line. Text consoles do nothing.
     fn record(&mut self, _make: &mut dyn FnMut(&str) -> String) {}
 
@@ -84,6 +87,17 @@ pub trait Console {
     /// Advice after a failure. A terminal shows it even before it knows that a person is typing.
     fn hint(&mut self, what: &str) {
         self.advise(what);
+    }
+
+    /// Reports on standard error that a successful command has left something undone. Unlike a hint, it cannot be
+    /// switched off.
+    fn warn(&mut self, what: &str) {
+        self.advise(what);
+    }
+
+    /// Whether anybody sees warnings. If not, as in a transcript, no request is sent only to find one.
+    fn has_diagnostics(&self) -> bool {
+        false
     }
 
     /// Whether the other end may be a program that was written for the original, and waits for each of its questions. People

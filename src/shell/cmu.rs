@@ -4,7 +4,7 @@ use super::Shell;
 use super::stray::{self, Prompt};
 use crate::cmu::{COMMANDS, Session};
 use crate::command::split;
-use crate::console::Console;
+use crate::console::{Console, Input};
 use crate::outcome::Outcome;
 
 impl Shell for Session<'_> {
@@ -20,11 +20,16 @@ impl Shell for Session<'_> {
         Session::begin(self);
     }
 
+    fn read_line(&mut self, prompt: &str) -> Input<String> {
+        Session::read_line(self, prompt)
+    }
+
     /// Blank lines do nothing.
     fn run_line(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
         let (name, outcome) = match COMMANDS.find(word) {
             Ok(command) => {
+                let (command, arguments) = COMMANDS.or_help(command, arguments);
                 let (prompt, server) = (Session::prompt(self), self.pinned.unwrap_or_default());
                 let outcome = self.run(command, arguments);
                 if self.log.is_on() {

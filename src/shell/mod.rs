@@ -32,6 +32,11 @@ pub trait Shell {
     /// Clears an earlier interrupt, so that the next command waits for its servers again.
     fn begin(&mut self);
 
+    /// Prints the prompt and reads a command line.
+    fn read_line(&mut self, prompt: &str) -> Input<String> {
+        self.console().line(prompt)
+    }
+
     /// Runs one line.
     fn run_line(&mut self, line: &str) -> Outcome;
 
@@ -75,7 +80,7 @@ pub fn step(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
     let prompt = shell.prompt();
     let (above, prompt) = prompt.split_at(prompt.rfind('\n').map_or(0, |end| end.saturating_add(1)));
     shell.console().print(above);
-    match shell.console().line(prompt) {
+    match shell.read_line(prompt) {
         Input::Given(line) if line.trim_start().starts_with('#') => Some(Outcome::Done),
         Input::Given(line) => {
             shell.console().commence();

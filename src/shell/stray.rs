@@ -29,6 +29,10 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
         return Some(format!("{word} is a program: run it in a shell"));
     }
     match at {
+        Prompt::Console if word == "whoami" => {
+            Some("To see who is logged in on each server: info".to_owned())
+        }
+        Prompt::Keys if word == "whoami" => Some("To see who is logged in: loginStatus".to_owned()),
         Prompt::Console if word == "sign" => {
             Some("In a shell, cloudhsm_mgmt_util sign approves; in key_mgmt_util, sign uses a key".to_owned())
         }

@@ -11,6 +11,7 @@ use hsmd::storage::settings::HashCost;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use super::operator::PASSWORD;
 use super::session::wait_for_text;
 
 pub(crate) struct Cluster {
@@ -28,36 +29,96 @@ fn net() -> String {
 
 impl Cluster {
     pub(crate) fn run(nodes: usize) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let dir = folder.path().join("cluster");
-        let net = net();
-        let init = Command::new(env!("CARGO_BIN_EXE_hsmd"))
-            .args(["cluster", "init", "--nodes", &nodes.to_string(), "--net", &net, "--dir"])
-            .arg(&dir)
-            .output()
-            .unwrap();
-        assert!(init.status.success(), "{init:?}");
-        let mut cluster = Self { folder, daemons: Vec::new(), net };
+        Self::run_with(nodes, &[])
+    }
+
+    /// A cluster with the COs admin and carol, the CUs alice and bob, and alice's key 6.
+    pub(crate) fn furnished(nodes: usize) -> Self {
+        let cluster = Self::run(nodes);
+        let users = ["CU alice", "CU bob", "CO carol"].map(|user| format!("createUser {user} {PASSWORD}"));
+        let activation = format!("changePswd PRECO admin {PASSWORD}");
+        cluster.play(&[&["loginHSM PRECO admin password".to_owned(), activation][..], &users].concat());
+        cluster.make_key("alice", "first");
+        cluster
+    }
+
+    /// A clone of this cluster as it is now.
+    pub(crate) fn cloned(&self, nodes: usize) -> Self {
+        let backup = self.path("backup");
+        succeed(hsmd().args(["backup", &self.path("cluster/hsm0"), "--out", &backup]));
+        Self::run_with(nodes, &["--from-backup", &backup])
+    }
+
+    fn run_with(nodes: usize, options: &[&str]) -> Self {
+        let mut cluster = Self { folder: tempfile::tempdir().unwrap(), daemons: Vec::new(), net: net() };
+        let init = ["cluster", "init", "--nodes", &nodes.to_string(), "--net", &cluster.net];
+        succeed(hsmd().args(init).args(["--dir", &cluster.path("cluster")]).args(options));
         for node in 0..nodes {
             // What these sessions see of an HSM must not change by itself, and logins need not be slow.
-            let settings = dir.join(format!("hsm{node}/hsmd.json"));
+            let settings = cluster.path(&format!("cluster/hsm{node}/hsmd.json"));
             let mut changed: Value = serde_json::from_slice(&fs::read(&settings).unwrap()).unwrap();
             changed["follow_keys_seconds"] = Value::Null;
             changed["password_hash"] = json!(HashCost::LEAST);
             fs::write(settings, changed.to_string()).unwrap();
-            let log = cluster.log_file(node);
-            let daemon = Command::new(env!("CARGO_BIN_EXE_hsmd"))
-                .arg("run")
-                .arg(dir.join(format!("hsm{node}")))
-                .env("RUST_LOG", "debug")
-                .stdout(Stdio::null())
-                .stderr(fs::File::create(&log).unwrap())
-                .spawn()
-                .unwrap();
+            let daemon = cluster.spawn(node);
             cluster.daemons.push(daemon);
-            wait_for_text(&log, "ready");
         }
         cluster
+    }
+
+    /// Kills an HSM.
+    pub(crate) fn stop(&mut self, node: usize) {
+        self.daemons[node].kill().unwrap();
+        self.daemons[node].wait().unwrap();
+    }
+
+    pub(crate) fn start(&mut self, node: usize) {
+        self.daemons[node] = self.spawn(node);
+    }
+
+    fn spawn(&self, node: usize) -> Child {
+        let log = self.log_file(node);
+        let daemon = hsmd()
+            .args(["run", &self.path(&format!("cluster/hsm{node}"))])
+            .env("RUST_LOG", "debug")
+            .stdout(Stdio::null())
+            .stderr(fs::File::create(&log).unwrap())
+            .spawn()
+            .unwrap();
+        wait_for_text(&log, "ready");
+        daemon
+    }
+
+    /// Runs commands in another console; all must succeed.
+    pub(crate) fn play(&self, lines: &[impl AsRef<str>]) {
+        let [program, config] = <[String; 2]>::try_from(self.console()).unwrap();
+        let lines = lines.iter().flat_map(|line| ["-c", line.as_ref()]);
+        succeed(Command::new(program).args([&config, "--yes"]).args(lines));
+    }
+
+    /// Generates an AES key on every HSM.
+    pub(crate) fn make_key(&self, owner: &str, label: &str) {
+        let mut tool = Command::new(env!("CARGO_BIN_EXE_key_mgmt_util"));
+        tool.args([&self.console()[1], "singlecmd", "loginHSM", "-u", "CU", "-s", owner, "-p", PASSWORD]);
+        succeed(tool.args(["genSymKey", "-t", "31", "-s", "32", "-l", label]));
+    }
+
+    /// The entries of the console's configuration.
+    pub(crate) fn servers(&self) -> Vec<Value> {
+        let config: Value = serde_json::from_slice(&fs::read(&self.console()[1]).unwrap()).unwrap();
+        config["servers"].as_array().unwrap().clone()
+    }
+
+    /// The console with a configuration of these entries.
+    pub(crate) fn console_of(&self, servers: &[&Value]) -> Vec<String> {
+        let config = self.path("chosen.cfg");
+        fs::write(&config, json!({ "servers": servers }).to_string()).unwrap();
+        vec![self.console().remove(0), config]
+    }
+
+    /// The path of a file that is removed with the cluster.
+    pub(crate) fn path(&self, name: &str) -> String {
+        self.folder.path().join(name).display().to_string()
     }
 
     /// What the console calls the HSMs.
@@ -89,6 +150,16 @@ impl Cluster {
             thread::sleep(Duration::from_millis(1));
         }
     }
+}
+
+fn hsmd() -> Command {
+    Command::new(env!("CARGO_BIN_EXE_hsmd"))
+}
+
+#[track_caller]
+pub(crate) fn succeed(command: &mut Command) {
+    let output = command.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
 }
 
 impl Drop for Cluster {

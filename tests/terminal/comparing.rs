@@ -40,7 +40,7 @@ fn many_differences_fit_a_persons_screen_and_a_script_gets_them_all() {
     session.wait_for_row(PROMPT);
     for (line, also) in [("compareHSM", "server <number>"), ("compareHSM 0", "syncHSM all\nexit")] {
         session.send(&format!("{line}\r"));
-        session.wait_for("then syncHSM all\r\n");
+        session.wait_for("then syncHSM all, then exit\r\n");
         session.wait_for_row(PROMPT);
         let screen = session.screen();
         assert!(screen.contains(&format!("{PROMPT}{line}\n")), "{screen}");

@@ -91,7 +91,7 @@ fn a_server_that_stands_still_does_not_keep_tab_from_the_others_users() {
         let before = asked();
         tab(session, "syncUser ");
         session.send("\t");
-        let is_listed = session.has_within(FRESH, "1   2");
+        let is_listed = session.has_within(FRESH, "1 (PRECO admin)  2 (AU app_user)");
         assert!(asked() <= before + 1 || began.elapsed() > FRESH, "Tab Tab asks once: {}", cluster.log(0));
         is_listed
     });

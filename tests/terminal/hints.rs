@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::session::{PROMPT, Session, console};
+use crate::session::{PROMPT, Session, console, without_wait_hint};
 
 /// The output of each line.
 fn paste(variables: &[(&str, &str)]) -> [String; 4] {
@@ -11,7 +11,7 @@ fn paste(variables: &[(&str, &str)]) -> [String; 4] {
     ["loginHSM PRECO admin wrong123", "getKeyInfo 6", "listUsers nobody", "loginHSM PRECO admin password"]
         .map(|line| {
             session.send(&format!("{line}\r"));
-            session.wait_for(PROMPT)
+            without_wait_hint(&session.wait_for(PROMPT))
         })
 }
 

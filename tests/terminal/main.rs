@@ -13,6 +13,8 @@ mod tools;
 #[path = "../common/slot.rs"]
 mod slot;
 
+mod advice;
+mod clones;
 mod cluster;
 mod comparing;
 mod completion;
@@ -20,12 +22,19 @@ mod copying;
 mod directives;
 #[path = "../common/filling.rs"]
 mod filling;
+mod habits;
 mod hints;
 mod history;
 mod keys;
+mod listing;
+mod modes;
+mod names;
 mod officers;
+mod operator;
 mod pager;
 mod person;
+mod recovery;
+mod retry;
 mod second_factor;
 mod secrets;
 mod session;

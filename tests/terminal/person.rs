@@ -1,7 +1,7 @@
 //! What only a person sees: somebody who has pressed an editing key.
 
 use crate::cluster::Cluster;
-use crate::session::{PROMPT, Session, console};
+use crate::session::{PROMPT, Session, console, without_wait_hint};
 use crate::{LEFT, LOGIN};
 
 /// A session of somebody who has shown to be a person.
@@ -98,9 +98,9 @@ fn a_command_that_takes_its_time_says_for_whom_it_waits() {
     cluster.signal(2, "-CONT");
 }
 
-/// A program's lines wait for their prompts, blank ones, too, and nothing stands between.
+/// A program's lines wait for their prompts, blank ones, too.
 #[test]
-fn nobody_else_is_told_and_what_is_typed_ahead_waits() {
+fn nobody_else_gets_a_status_line_and_what_is_typed_ahead_waits() {
     let cluster = Cluster::run(1);
     let mut anybody = Session::start(&cluster.console(), "xterm");
     anybody.wait_for(PROMPT);
@@ -112,7 +112,7 @@ fn nobody_else_is_told_and_what_is_typed_ahead_waits() {
     // Asked later, and told already.
     person.wait_for("Waiting ");
     cluster.signal(0, "-CONT");
-    let listed = anybody.wait_for(PROMPT);
+    let listed = without_wait_hint(&anybody.wait_for(PROMPT));
     assert!(listed.starts_with("Users on server 0("), "{listed}");
     assert_eq!(anybody.wait_for(PROMPT), "\r\n");
     person.wait_for(LOGIN);

@@ -48,7 +48,9 @@ impl Session {
         let mut command = CommandBuilder::from_argv(arguments.iter().map(Into::into).collect());
         let state = tempfile::tempdir().unwrap();
         command.env("XDG_STATE_HOME", state.path());
-        ["NO_COLOR", "PAGER", "LESS"].iter().for_each(|name| command.env_remove(name));
+        ["NO_COLOR", "PAGER", "LESS", "CLOUDHSM_TERMINAL", "CLOUDHSM_HINTS"]
+            .iter()
+            .for_each(|name| command.env_remove(name));
         command.env("PS1", "shell$ ");
         variables.iter().for_each(|(name, value)| command.env(name, value));
         let child = pty.slave.spawn_command(command).unwrap();
@@ -93,6 +95,16 @@ impl Session {
         let before = String::from_utf8_lossy(&self.output.lock().unwrap()[self.cursor..end]).into_owned();
         self.cursor = end + text.len();
         before
+    }
+
+    /// Waits for the first of several texts, and returns what came before it, and the text.
+    pub(crate) fn wait_for_any<'t>(&mut self, texts: &[&'t str]) -> (String, &'t str) {
+        let first = within_deadline(|| {
+            let rest = self.rest();
+            texts.iter().filter_map(|text| Some((rest.find(text)?, *text))).min()
+        });
+        let Some((_, text)) = first else { panic!("none of {texts:?} in {:?}", self.everything()) };
+        (self.wait_for(text), text)
     }
 
     /// Waits until everything since the start is as it should be.
@@ -196,6 +208,11 @@ pub(crate) fn without_status(text: &str) -> String {
     let first = parts.next().unwrap_or_default();
     let rest = parts.map(|part| if part.starts_with("Waiting ") { "" } else { part });
     [first].into_iter().chain(rest).collect()
+}
+
+/// Removes the hint that a program gets when a busy machine takes seconds for a command.
+pub(crate) fn without_wait_hint(text: &str) -> String {
+    text.split_inclusive('\n').filter(|line| !line.starts_with("hint: Waiting for ")).collect()
 }
 
 /// Stories that other programs drive need those programs: `tests/run` installs them.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, Parser, Subcommand, ValueEnum, value_parser};
 use cloudhsm::cmu::{Caution, OnRefusal};
-use cloudhsm::console::{self, Lines, Output};
+use cloudhsm::console::{self, Lines, Output, TerminalMode};
 use cloudhsm::generate::Artifact;
 use cloudhsm::shell::{self, OnError, Unreachable};
 use cloudhsm::testbed::{Driver, Preparation, SessionOptions};
@@ -47,6 +47,10 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) preparation: Preparation,
 
+    /// Also connect to the members of the configured clusters that CONFIG lacks, as further servers
+    #[arg(long, requires = "config")]
+    pub(crate) all_members: bool,
+
     /// Continue without unreachable servers, unless all are; each command names them
     #[arg(long)]
     pub(crate) allow_unreachable: bool,
@@ -69,6 +73,10 @@ pub(crate) struct Arguments {
     /// The format of standard output: the session, or one line of JSON per command
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub(crate) output: Output,
+
+    /// When a terminal has line editing, completion and paging [default: auto]
+    #[arg(long, value_name = "MODE")]
+    pub(crate) terminal: Option<TerminalMode>,
 
     /// Do not save the command history
     #[arg(long)]
@@ -130,6 +138,7 @@ pub(crate) enum Other {
 
 const EXIT_CODES: &str = "\
 Environment:
+  CLOUDHSM_TERMINAL     the default of --terminal
   CLOUDHSM_HINTS        off: print no hints after a failure on a terminal
   CLOUDHSM_COMMAND_LOG  append the commands, without passwords, to this file for `translate`
 

@@ -1,6 +1,6 @@
 //! The console's development cluster, and the banner that says what to type first.
 
-use cloudhsm::console;
+use cloudhsm::console::{self, TerminalMode};
 use cloudhsm::dev::Dev;
 use cloudhsm::plural::counted;
 use cloudhsm::testbed::{ClusterPlan, Testbed};
@@ -44,7 +44,11 @@ fn banner(dev: &Dev, testbed: &Testbed, arguments: &Arguments) -> String {
         None if testbed.is_activated() => String::new(),
         None => ACTIVATION.to_owned(),
     };
+    let terminal = match arguments.terminal.or_else(|| TerminalMode::from_env().ok()) {
+        Some(TerminalMode::Full | TerminalMode::Plain) => "",
+        Some(TerminalMode::Auto) | None => " --terminal full turns on suggestions and paging from the start.",
+    };
     format!(
-        "Development cluster: {hsms} in {program} program, {kept}.\n{clone}{login}help lists the commands.\n"
+        "Development cluster: {hsms} in {program} program, {kept}.\n{clone}{login}help lists the commands.{terminal}\n"
     )
 }

@@ -3,6 +3,7 @@
 mod arguments;
 mod check;
 mod commands;
+mod config;
 mod dev;
 mod hsms;
 mod junit;
@@ -17,19 +18,17 @@ use std::alloc::System;
 use std::fmt::Display;
 use std::io::{Write, stdout};
 use std::mem;
-use std::path::Path;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::Duration;
 
 use arguments::{Arguments, Other};
 use clap::CommandFactory;
-use client::cluster::{Cluster, Dial, proven_users, unlisted};
+use client::cluster::{Cluster, Dial, proven_users};
 use client::interrupt::Interrupt;
 use cloudhsm::cmu::{COMMANDS, Session, is_answer};
 use cloudhsm::command::Known;
 use cloudhsm::command_log::CommandLog;
-use cloudhsm::configure::{advice, no_config};
 use cloudhsm::console::{self, Language, Output};
 use cloudhsm::generate::{Artifact, ManualSection, generate};
 use cloudhsm::shell::{self, Tool, code};
@@ -70,12 +69,14 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
     // Before the connections, which take time: what is typed until now is echoed twice.
     let console = console::open_for(lines, arguments.output, language, &interrupt, history.as_deref());
     let mut console = console.map_err(text)?;
+    if let Some(mode) = arguments.terminal {
+        console.set_mode(mode);
+    }
     let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(text)?);
     let mut log = CommandLog::open(PROGRAM, arguments.config.as_deref()).map_err(text)?;
     let (config, testbed) = match &arguments.config {
         Some(path) => {
-            let config = Config::load(path).map_err(|error| no_config(&error))?;
-            console::warn(PROGRAM, config.warnings());
+            let config = config::load(path, arguments, &runtime)?;
             let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
             (config, Testbed::configured(path, dials))
         }
@@ -111,7 +112,7 @@ fn run_session(session: &mut Session<'_>, arguments: &Arguments, config: &Config
         return code::UNREACHED;
     }
     if let Some(path) = &arguments.config {
-        warn(session, config, path);
+        config::warn(session, config, path);
         session.hint_at_limited_mode();
     }
     shell::run(session, options.on_error).report(PROGRAM, arguments.operator())
@@ -143,13 +144,6 @@ fn prepare(session: &mut Session<'_>, arguments: &Arguments) {
     match arguments.output {
         Output::Text => {}
         Output::Json => session.tally.keep_replies(),
-    }
-}
-
-/// Reports HSMs that the configuration lacks: changes would not reach them, and their users drift apart.
-fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
-    if let Some(unlisted) = session.wait(async |cluster, _| unlisted(cluster, config).await) {
-        console::report(&format!("{PROGRAM}: {}", advice(path, &unlisted)));
     }
 }
 

@@ -26,6 +26,12 @@ pub(crate) fn parse() -> Arguments {
             {
                 console::report(&hint);
             }
+            if env::args_os().len() == 1 {
+                console::report(&format!(
+                    "\nTo try it on two built-in HSMs:\n  {} --dev 2 --terminal full",
+                    crate::PROGRAM
+                ));
+            }
             process::exit(error.exit_code())
         }
         Err(error) => error.exit(),

@@ -1,8 +1,8 @@
 //! How an operation gets the approvals that it lacks.
 
 use super::asked::Asked;
-use super::replies;
 use crate::cmu::Session;
+use crate::cmu::steps::Steps;
 use crate::common::Approvals;
 use crate::foreign::shown;
 use protocol::key::{DescribeKey, KeyHandle};
@@ -14,15 +14,17 @@ pub(super) fn needed(session: &mut Session<'_>, asked: &Asked<'_>, server: usize
     let service = asked.command.permission.and_then(|permission| permission.service);
     let service = service.unwrap_or(Service::UserManagement);
     let key = asked.key.filter(|_| service.is_of_key());
-    let tokens = replies(session, &[server], ListTokens).pop()?;
+    let tokens = session.reply(server, ListTokens)?;
     let m = match key {
-        Some(handle) => replies(session, &[server], DescribeKey { handle }).pop()?.m_value,
-        None => replies(session, &[server], GetMValue { service }).pop()?,
+        Some(handle) => session.reply(server, DescribeKey { handle })?.m_value,
+        None => session.reply(server, GetMValue { service })?,
     };
     let approvals = Approvals::of_token(&tokens, &session.tokens, (service, key.unwrap_or(KeyHandle(0))));
     let name = shown(&session.server(server)?.login()?.name).into_owned();
     let key = key.map(|key| format!(" {key}")).unwrap_or_default();
     let get_token = format!("getToken {} {name} <token-file>{key}", service.number());
     let approvals = approvals.unwrap_or(Approvals::none_of(m));
-    Some(approvals.advice(&get_token, "approveToken <approval-file>"))
+    // The destination of a copy needs a token of its own.
+    let there = |line: &str| Steps::new(session).reaching(&[server], line).text();
+    Some(approvals.advice(&there(&get_token), &there("approveToken <approval-file>")))
 }

@@ -1,10 +1,12 @@
 //! The subject of the line that failed.
 
-use crate::cmu::arguments::{KEY_HANDLE, USER_NAME, USER_TYPE};
+use crate::cmu::arguments::{KEY_HANDLE, SERVER, USER_NAME, USER_TYPE};
+use crate::cmu::user_ref::UserRef;
 use crate::cmu::{COMMANDS, Command};
 use crate::command::{Argument, Given, Kind};
+use protocol::Access;
 use protocol::key::KeyHandle;
-use protocol::user::{UserId, UserType};
+use protocol::user::UserType;
 
 /// A command, with what its arguments name.
 pub(super) struct Asked<'l> {
@@ -12,8 +14,10 @@ pub(super) struct Asked<'l> {
     /// The type and the name, if the command takes both.
     pub(super) user: Option<(UserType, &'l str)>,
     pub(super) key: Option<KeyHandle>,
-    /// The users that a key is to be shared with, or no longer.
-    pub(super) sharers: Vec<UserId>,
+    /// The users that it names by ID or by name alone, such as those that a key is to be shared with.
+    pub(super) users: Vec<UserRef>,
+    /// The server that it copies to.
+    pub(super) destination: Option<usize>,
 }
 
 impl<'l> Asked<'l> {
@@ -26,10 +30,11 @@ impl<'l> Asked<'l> {
         };
         let user = word(&USER_TYPE).map(UserType::parse).zip(word(&USER_NAME));
         let key = word(&KEY_HANDLE).and_then(|word| word.parse().ok()).map(KeyHandle);
-        let ids = command.arguments.iter().find(|argument| argument.kind == Kind::UserIds);
-        let sharers =
-            given.as_ref().zip(ids).and_then(|(given, ids)| given.users(ids).ok()).unwrap_or_default();
-        Self { command, user, key, sharers }
+        let ids =
+            command.arguments.iter().find(|argument| matches!(argument.kind, Kind::UserId | Kind::UserIds));
+        let users = given.as_ref().zip(ids).and_then(|(given, ids)| UserRef::parse_list(given, ids).ok());
+        let destination = word(&SERVER).and_then(|word| word.parse().ok());
+        Self { command, user, key, users: users.unwrap_or_default(), destination }
     }
 
     /// The line to type if it was about this user; a password is asked for.
@@ -37,5 +42,20 @@ impl<'l> Asked<'l> {
         let takes_password = self.command.arguments.iter().any(|argument| argument.kind == Kind::Password);
         let password = if takes_password { " -hpswd" } else { "" };
         format!("{} {user_type} {name}{password}", self.command.name)
+    }
+
+    /// Returns the one type of user that the command is for, if there is only one.
+    pub(super) fn user_type(&self) -> Option<UserType> {
+        match self.command.permission?.access {
+            Access::Officer | Access::Overseer => Some(UserType::Co),
+            Access::CryptoUser => Some(UserType::Cu),
+            Access::Public
+            | Access::Anyone
+            | Access::LoggedIn
+            | Access::OfficerOrSelf
+            | Access::Oneself
+            | Access::User
+            | Access::ByAttribute => None,
+        }
     }
 }

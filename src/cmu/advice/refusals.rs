@@ -21,6 +21,12 @@ pub(super) enum WayOut {
     User,
     /// The user has to log out, or to be logged out.
     Sessions,
+    /// Another key is meant, or it has to be copied.
+    Key,
+    /// The key's owner and sharers have to be copied first.
+    UsersOfKey,
+    /// The handle is another key's.
+    OtherKey,
     /// The cluster needs an owner.
     Owner,
     /// Others have to approve it.
@@ -35,7 +41,7 @@ pub(super) fn way_out(refusal: Refusal) -> WayOut {
     match refusal {
         R::LoginFailure | R::UserLockedOut | R::SignatureInvalid => Account,
         R::NoSuchUser => User,
-        R::InvalidUserType => Line("It takes a CO, a CU or a PRECO"),
+        R::InvalidUserType => Line("The type must be CO, CU or PRECO"),
         R::InvalidInput => Help,
         R::NotLoggedIn => LogIn,
         R::NotAuthorized => LogInAsAnother,
@@ -43,14 +49,14 @@ pub(super) fn way_out(refusal: Refusal) -> WayOut {
         R::NotInitialized => Owner,
         R::MxnAuthFailed => Approvals,
 
-        R::InvalidHandle => Line("A CO lists keys with findAllKeys, a CU with findKey in key_mgmt_util"),
+        R::InvalidHandle => WayOut::Key,
         R::KeyAccessDenied => Line("Only the key's owner may do this, or let others use the key: shareKey"),
-        R::UserOwnsKeys => Line("The user deletes them first, in key_mgmt_util: findKey, deleteKey"),
+        R::UserOwnsKeys => Line("Delete the keys first, as that user in key_mgmt_util: findKey, deleteKey"),
         R::MaskedObjectForeign => {
             Line("What moves: users by createUser, keys by wrapKey and unWrapKey in key_mgmt_util")
         }
-        R::MaskedOwnerMissing => Line("Copy the users first: syncUser, or in server mode syncHSM"),
-        R::HandleTaken => Line("compareHSM shows which keys differ"),
+        R::MaskedOwnerMissing => WayOut::UsersOfKey,
+        R::HandleTaken => WayOut::OtherKey,
 
         R::PublicKeyInvalid => Line("cloudhsm_mgmt_util sign --public-key writes the right file"),
         R::PublicKeyTaken => Line("Each user needs a key of their own: openssl genrsa -out <file> 2048"),

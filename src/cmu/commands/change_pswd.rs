@@ -5,7 +5,7 @@ use crate::cmu::change::Change;
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::rules::{check_password, check_type};
 use crate::cmu::second_factor::AuthFile;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Row, Session, Stop};
 use crate::command::Permission;
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::user::{self, UserType};
@@ -48,11 +48,17 @@ impl Action for ChangePswd {
             ..Change::new(COMMAND.name, again, "listUsers")
         };
         let digest = GetDigest { purpose: Purpose::ChangePassword, user_type, name };
-        match second_factor {
-            None => change.run(session, operation),
+        let result = match &second_factor {
+            None => change.run(session, operation.clone()),
             Some(file) => {
-                file.run(session, change, operation, digest, |op, new| op.second_factor = Some(new))
+                file.run(session, change, operation.clone(), digest, |op, new| op.second_factor = Some(new))
+            }
+        };
+        for number in session.scope() {
+            if matches!(session.tally.row(number), Some(Row::Done(_))) {
+                session.cluster.password_changed(number, &operation);
             }
         }
+        result
     }
 }

@@ -5,8 +5,9 @@ use serde_json::{Value, json};
 use crate::cmu::arguments::{OUTPUT_FILE, SERVER};
 use crate::cmu::compare::others::{self, Other};
 use crate::cmu::compare::{
-    self, Gathered, Items, Left, Name, Part, Plan, brief, differences, gather, plan, servers, text,
+    self, Gathered, Items, Left, Name, Part, Plan, Why, brief, differences, gather, plan, servers, text,
 };
+use crate::cmu::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Given, Permission};
@@ -72,6 +73,7 @@ impl Action for CompareHsm {
             ..screen
         });
         let result = compare(session, &gathered, &certificates, screen);
+        let mut next_source = source;
         if let Some(source) = source {
             let plans = plans(session, &gathered, source)?;
             session.tally.report("plan", || plans.iter().map(Plan::row).collect());
@@ -82,13 +84,16 @@ impl Action for CompareHsm {
                 (None, None) => format!("\n{}", plan_text(source, &plans, "")),
             };
             session.console.list(&text);
+            next_source = useful_source(source, &plans);
         }
-        if matches!(result, Err(Stop::Different)) {
-            let right = source.map_or("<number>".to_owned(), |source| source.to_string());
-            session
-                .console
-                .advise(&format!("To make the others like server {right}: server {right}, then syncHSM all"));
+        // Without a source, only the operator knows which server is right.
+        let right =
+            next_source.map(|number| number.to_string()).or(source.is_none().then(|| "<number>".to_owned()));
+        if let (Err(Stop::Different), Some(right)) = (&result, right) {
+            let steps = format!("server {right}, then syncHSM all, then exit");
+            session.console.hint(&format!("To make the others like server {right}: {steps}"));
         }
+        warn_of_unlisted(session, "Not compared");
         if certificates.is_empty() {
             return result;
         }
@@ -182,6 +187,16 @@ fn plans(session: &Session<'_>, gathered: &Gathered, source: usize) -> Result<Ve
         plan(from, one, &Part::Everything, login.as_ref())
     });
     Ok(planned.collect())
+}
+
+/// Returns the source if it has anything to copy. Otherwise another `syncHSM` from it would change nothing, and it is
+/// a server with users or keys that the source lacks.
+fn useful_source(source: usize, plans: &[Plan]) -> Option<usize> {
+    if !plans.iter().all(Plan::is_empty) {
+        return Some(source);
+    }
+    let has_more = |plan: &&Plan| plan.left.iter().any(|left| left.why == Why::OnlyThere);
+    plans.iter().find(has_more).map(|plan| plan.destination)
 }
 
 /// As [`plan_text`], or what does the same in fewer lines.

@@ -3,8 +3,9 @@
 use std::ops::RangeInclusive;
 
 use crate::cmu::arguments::{OUTPUT_FILE, USER_ID};
-use crate::cmu::read::{ask_for_some, success};
+use crate::cmu::read::{keep_some, success};
 use crate::cmu::report::Report;
+use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Given, Kind, Permission, Usage};
 use crate::common::OutputFile;
@@ -18,7 +19,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "List the keys of a user, or of all users",
     description: "\
 Lists the handles of the keys that a user owns (o) or that are shared with the user (s), as each server has them;
-user id 0 means all users. Public keys are listed for their owner only, session keys not at all. With a key hash of
+the user is given by id or name, and id 0 means all users. Public keys are listed for their owner only, session keys not at all. With a key hash of
 1, the command also shows a hash of the keys of all users, their owners and sharers, if the user has keys. Servers
 that show the same hash have the same keys, owners and sharers; attributes are not part of it. With -k, the lists have
 only these keys, written as compareHSM shows them, such as 6-9,131078. With an output file, the lists are written
@@ -26,10 +27,10 @@ there; its previous content is lost.",
     example: "findAllKeys 3 1",
     permission: Some(Permission::of::<ListKeys>()),
     build: |given| {
-        let user = Some(given.number(&USER_ID)?).filter(|number| *number != 0).map(UserId);
-        let operation = ListKeys { user, hash: given.is_one(&HASH)? };
+        let user = Some(UserRef::parse(given, &USER_ID)?).filter(|user| *user != UserRef::Id(UserId(0)));
+        let hash = given.is_one(&HASH)?;
         let only = given.maybe(&HANDLES, handles)?;
-        Ok(Box::new(FindAllKeys { operation, only, file: given.maybe(&OUTPUT_FILE, OutputFile::parse)? }))
+        Ok(Box::new(FindAllKeys { user, hash, only, file: given.maybe(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 
@@ -51,7 +52,9 @@ fn handles(given: &Given<'_>, argument: &Argument) -> Result<Handles, Usage> {
 type Handles = Vec<RangeInclusive<KeyHandle>>;
 
 struct FindAllKeys {
-    operation: ListKeys,
+    /// All users if it is not given.
+    user: Option<UserRef>,
+    hash: bool,
     /// All keys if it is not given.
     only: Option<Handles>,
     file: Option<OutputFile>,
@@ -59,15 +62,25 @@ struct FindAllKeys {
 
 impl Action for FindAllKeys {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let Self { operation, only, file } = *self;
+        let Self { user, hash, only, file } = *self;
         let success = success(session, COMMAND.name);
         // With hashes, the original prints its blank line after each hash instead.
-        let between = if operation.hash { "" } else { "\n" };
+        let between = if hash { "" } else { "\n" };
         let keep = |list: &mut KeyList| {
             let Some(only) = &only else { return };
             list.keys.retain(|(handle, _)| only.iter().any(|range| range.contains(handle)));
         };
-        let answers = ask_for_some(session, operation, keep)?;
+        let scope = session.scope();
+        session.reconnect(&scope);
+        let mut lists = UserLists(Vec::new());
+        if let Some(name @ UserRef::Name(..)) = &user {
+            lists = UserLists::read(session, &scope);
+            lists.check(name)?;
+        }
+        let question =
+            lists.question(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;
+        let answers = scope.iter().copied().zip(session.perform(&scope, &question)).collect();
+        let answers = keep_some::<ListKeys>(session, answers, keep);
         Report { name: COMMAND.name, between, file }
             .show(session, answers, |server, keys| Ok(format!("{}{}", show(server, &keys), success(server))))
     }

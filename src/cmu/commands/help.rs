@@ -132,7 +132,7 @@ fn approvals(permission: Option<Permission>) -> String {
     format!("Approvals: service {number} ({name}), {when}\n")
 }
 
-/// Names the users who may run a command.
+/// Names the users who may run a command. The AU is left out: it is AWS's own, and nobody can log in as it.
 pub(in crate::cmu) fn who(permission: Option<Permission>) -> &'static str {
     match permission.map(|permission| permission.access) {
         None => "anyone; no HSM is contacted",
@@ -143,8 +143,8 @@ pub(in crate::cmu) fn who(permission: Option<Permission>) -> &'static str {
         Some(Access::OfficerOrSelf) => "a CO, or any user for themselves",
         Some(Access::Oneself) => "a CO or a CU, for themselves",
         Some(Access::CryptoUser) => "a CU",
-        Some(Access::Overseer) => "a CO or the AU",
-        Some(Access::User) => "a CU, a CO or the AU",
+        Some(Access::Overseer) => "a CO",
+        Some(Access::User) => "a CU or a CO",
         Some(Access::ByAttribute) => "the CU who owns the key; a CO for OBJ_ATTR_TRUSTED",
     }
 }

@@ -1,6 +1,6 @@
 //! `listUsers`
 
-use crate::cmu::read::{ask_for_some, list, read};
+use crate::cmu::read::{ask_all, keep_some, list, read};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Given, Kind, Permission};
 use crate::foreign::shown;
@@ -31,7 +31,8 @@ impl Action for ListUsers {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         if let Some(word) = self.word {
             let keep = |users: &mut Vec<UserRow>| users.retain(|user| is_meant(user, &word));
-            let answers = ask_for_some(session, user::ListUsers, keep)?;
+            let answers = ask_all(session, user::ListUsers)?;
+            let answers = keep_some::<user::ListUsers>(session, answers, keep);
             let is_there =
                 answers.iter().any(|(_, answer)| answer.as_ref().is_ok_and(|users| !users.is_empty()));
             list(session, COMMAND.name, answers, |server, users| show(server, &users))?;

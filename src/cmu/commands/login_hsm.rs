@@ -1,11 +1,12 @@
 //! `loginHSM`
 
 use crate::cmu::credentials::{self, Credentials};
-use crate::cmu::read::{read, success};
+use crate::cmu::read::{Answers, ask_all, list, success};
 use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::signing::authdata::AuthData;
+use client::cluster::Failure;
 use protocol::second_factor::{GetDigest, Purpose, SignedDigests};
 use protocol::session::Login;
 use protocol::user::UserType;
@@ -15,7 +16,7 @@ pub(super) static COMMAND: Command = Command {
     arguments: credentials::ARGUMENTS,
     summary: "Log in to the HSMs",
     description: "\
-Logs in to every server, or in server mode to that one. The types are PRECO, CO, CU and AU. Type and password are
+Logs in to every server, or in server mode to that one. The types are PRECO, CO and CU. Type and password are
 case-sensitive, the name is not. -hpswd asks for the password without showing it; -env, -file and -fd read it from
 an environment variable, the first line of a file, or the next line of an open file. Five wrong passwords lock the
 user on the HSM that counted them; changePswd by a CO unlocks the user. A login replaces an earlier one. With -2fa,
@@ -39,7 +40,22 @@ impl Action for LoginHsm {
         };
         let login = Login { user_type, name, password, second_factor };
         let success = success(session, COMMAND.name);
-        read(session, COMMAND.name, login, |server, ()| success(server))
+        let answers = ask_all(session, login.clone())?;
+        keep(session, &login, &answers);
+        list(session, COMMAND.name, answers, |server, ()| success(server))
+    }
+}
+
+/// Keeps the login for Retry: on the servers that accepted it and, if there are any, on those that were not reached.
+fn keep(session: &mut Session<'_>, login: &Login, answers: &Answers<()>) {
+    let is_accepted = answers.iter().any(|(_, answer)| answer.is_ok());
+    for (number, answer) in answers {
+        match answer {
+            // An earlier login still holds there.
+            Err(Failure::Refused(_) | Failure::Limited) => {}
+            _ if is_accepted => session.cluster.keep_login(*number, login),
+            _ => session.cluster.forget_login(*number),
+        }
     }
 }
 

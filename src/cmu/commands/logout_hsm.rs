@@ -19,6 +19,9 @@ struct LogoutHsm;
 
 impl Action for LogoutHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        for number in session.scope() {
+            session.cluster.forget_login(number);
+        }
         let success = success(session, COMMAND.name);
         read(session, COMMAND.name, Logout, |server, ()| success(server))
     }

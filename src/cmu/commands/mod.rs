@@ -20,6 +20,7 @@ mod get_token;
 pub(super) mod help;
 mod info;
 mod list_attributes;
+mod list_keys;
 mod list_tokens;
 mod list_users;
 mod login_hsm;
@@ -60,6 +61,7 @@ pub static COMMANDS: &Table<dyn Action> = &Table {
                 &get_attribute::COMMAND,
                 &get_key_info::COMMAND,
                 &list_attributes::COMMAND,
+                &list_keys::COMMAND,
                 &set_attribute::COMMAND,
                 &share_key::COMMAND,
                 &sync_key::COMMAND,

@@ -3,12 +3,13 @@
 use crate::cmu::arguments::KEY_HANDLE;
 use crate::cmu::caution::confirm;
 use crate::cmu::change::Change;
+use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::foreign::shown;
-use client::cluster::Question;
-use protocol::key::{self, Sharing};
-use protocol::user::{ListUsers, UserId, UserRow};
+use protocol::key::{self, KeyHandle, Sharing};
+use protocol::quorum::ListTokens;
+use protocol::user::{UserId, UserRow, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "shareKey",
@@ -16,15 +17,15 @@ pub(super) static COMMAND: Command = Command {
     summary: "Share a key with other users, or stop sharing it",
     description: "\
 Shares one of your keys with other CUs (1), or stops sharing it (0), on every server, or in server mode on that
-one. The users are given by their ids, separated by commas; listUsers shows them. A public key can be used by
+one. The users are given by their ids or names, separated by commas; listUsers shows them. A public key can be used by
 everyone and is not shared. A user with whom a key is shared may use it, but not change, share or delete it.
 Nothing is changed unless every server agrees.",
     example: "shareKey 262177 4,6 1",
     permission: Some(Permission::of::<key::ShareKey>()),
     build: |given| {
-        let (handle, users) = (given.handle(&KEY_HANDLE)?, given.users(&USERS)?);
+        let (handle, users) = (given.handle(&KEY_HANDLE)?, UserRef::parse_list(given, &USERS)?);
         let sharing = if given.is_one(&SHARING)? { Sharing::Share } else { Sharing::Unshare };
-        Ok(Box::new(ShareKey { operation: key::ShareKey { handle, users, sharing } }))
+        Ok(Box::new(ShareKey { handle, users, sharing }))
     },
 };
 
@@ -33,52 +34,66 @@ const SHARING: Argument =
     Argument { what: "share/unshare key? 1/0", ..Argument::word("(share/unshare key?) 1/0", Kind::Number) };
 
 struct ShareKey {
-    operation: key::ShareKey,
+    handle: KeyHandle,
+    users: Vec<UserRef>,
+    sharing: Sharing,
 }
 
 impl Action for ShareKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let Self { operation } = *self;
-        must_be_the_same_users(session, &operation.users)?;
+    fn run(mut self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        let change = Change::new(COMMAND.name, self.line(), "getKeyInfo");
+        // Keys are shared only with CUs, so a CO of the same name makes nothing ambiguous.
+        self.users = self.users.into_iter().map(|user| user.or_of_type(UserType::Cu)).collect();
+        let scope = session.scope();
+        session.reconnect(&scope);
+        let lists = UserLists::read(session, &scope);
+        for user in &self.users {
+            match user {
+                UserRef::Id(id) => must_be_the_same_user(&lists, *id).inspect_err(|_| {
+                    session.remark = Some("A name in place of the ID is resolved on each server".to_owned());
+                })?,
+                UserRef::Name(..) => lists.check(user)?,
+            }
+        }
         confirm(session)?;
-        let again = again(&operation);
-        Change::new(COMMAND.name, again, "getKeyInfo").run(session, operation)
+        if self.users.iter().all(|user| matches!(user, UserRef::Id(_))) {
+            return change.run(session, self.operation(&[]));
+        }
+        // Retry may bring back a server whose IDs are not known yet. The probe is any request that needs a login.
+        change.run_prepared(session, ListTokens, |session, servers| {
+            UserLists::read(session, servers).question(|users| self.operation(users))
+        })
+    }
+}
+
+impl ShareKey {
+    /// Returns the operation for a server with these users.
+    fn operation(&self, users: &[UserRow]) -> key::ShareKey {
+        let users = self.users.iter().map(|user| user.id_in(users)).collect();
+        key::ShareKey { handle: self.handle, users, sharing: self.sharing }
+    }
+
+    fn line(&self) -> String {
+        let users: Vec<_> = self.users.iter().map(ToString::to_string).collect();
+        let sharing = match self.sharing {
+            Sharing::Share => 1,
+            Sharing::Unshare => 0,
+        };
+        format!("{} {} {} {sharing}", COMMAND.name, self.handle, users.join(","))
     }
 }
 
 /// In global mode an id must mean the same user everywhere. Each HSM assigns its own ids, so a user that syncUser
 /// copied may have a different one.
-fn must_be_the_same_users(session: &mut Session<'_>, ids: &[UserId]) -> Result<(), Stop> {
-    let scope = session.scope();
-    let question = Question::new(ListUsers)?;
-    session.reconnect(&scope);
-    // The command itself reports the servers that do not answer.
-    let lists = session.query(&scope, &question).into_iter().filter_map(Result::ok);
-    let lists: Vec<Vec<UserRow>> = lists.collect();
-    let named = |users: &[UserRow], id: UserId| {
-        let user = users.iter().find(|user| user.id == id)?;
-        Some((user.user_type, user.name.to_ascii_lowercase()))
-    };
-    for id in ids {
-        let mut found: Vec<_> = lists.iter().filter_map(|users| named(users, *id)).collect();
-        found.dedup();
-        if let [(_, one), (_, other), ..] = found.as_slice() {
-            return Err(Stop::failed(format!(
-                "user {id} is {} on one server and {} on another; share the key in server mode, or share it \
-                 on one server and copy it with syncKey",
-                shown(one),
-                shown(other)
-            )));
-        }
-    }
-    Ok(())
-}
-
-fn again(operation: &key::ShareKey) -> String {
-    let users: Vec<_> = operation.users.iter().map(ToString::to_string).collect();
-    let sharing = match operation.sharing {
-        Sharing::Share => 1,
-        Sharing::Unshare => 0,
-    };
-    format!("{} {} {} {sharing}", COMMAND.name, operation.handle, users.join(","))
+fn must_be_the_same_user(lists: &UserLists, id: UserId) -> Result<(), Stop> {
+    let found = lists.0.iter().filter_map(|(_, users)| UserRef::Id(id).find(users));
+    let mut found: Vec<_> = found.map(|user| (user.user_type, user.name.to_ascii_lowercase())).collect();
+    found.dedup();
+    let [(_, one), (_, other), ..] = found.as_slice() else { return Ok(()) };
+    Err(Stop::failed(format!(
+        "user {id} is {} on one server and {} on another; share the key in server mode, or share it on one server \
+         and copy it with syncKey",
+        shown(one),
+        shown(other)
+    )))
 }

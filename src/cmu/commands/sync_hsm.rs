@@ -8,15 +8,16 @@ use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::caution::confirm;
 use crate::cmu::compare::{Gathered, Items, Left, Name, Part, Plan, Why, gather, plan};
 use crate::cmu::failure::{failure_lines, usual_context};
+use crate::cmu::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
 use crate::cmu::transfer::{Counts, Lane, Progress, transfer};
+use crate::cmu::user_ref::UserRef;
 use crate::cmu::{Action, Command, Session, Stop};
-use crate::command::{Argument, Given, Permission};
+use crate::command::{Argument, Permission};
 use crate::plural::counted;
 use client::cluster::Question;
 use client::interrupt::Interrupt;
 use protocol::masked::{ExtractUser, InsertKeys, InsertUser};
-use protocol::user::UserId;
 
 pub(super) static COMMAND: Command = Command {
     name: "syncHSM",
@@ -24,7 +25,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Copy all users and keys to other servers (server mode)",
     description: "\
 Brings another server, or all others, to the users and keys of the server that server mode is for; or only to its
-users, only to its keys, or to the keys of one user, by the user's id on this server. First the servers are compared,
+users, only to its keys, or to the keys of one user, by name or by the user's id on this server. First the servers are compared,
 as by compareHSM, and the command says how much it will copy and what it leaves to a person, and asks. Users are
 copied before their keys, as by syncUser and syncKey and by their rules. What is on the other server already is not
 copied again, so the command can be interrupted and run again. Nothing is deleted, and a key is never replaced by
@@ -38,7 +39,7 @@ the end; users and keys that it has besides do not count.",
         let choice = match () {
             () if given.has(&USERS) => Choice::Users,
             () if given.has(&KEYS) => Choice::Keys,
-            () => given.maybe(&USER_ID, Given::number)?.map_or(Choice::Everything, |id| Choice::KeysOf(UserId(id))),
+            () => given.maybe(&USER_ID, UserRef::parse)?.map_or(Choice::Everything, Choice::KeysOf),
         };
         Ok(Box::new(SyncHsm { destination, choice }))
     },
@@ -60,7 +61,7 @@ enum Choice {
     Everything,
     Users,
     Keys,
-    KeysOf(UserId),
+    KeysOf(UserRef),
 }
 
 impl Action for SyncHsm {
@@ -72,7 +73,7 @@ impl Action for SyncHsm {
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
         let mut work = Work { session, source, scope, part: Part::Everything };
         let gathered = work.gather()?;
-        work.part = self.part(&gathered, source)?;
+        work.part = self.part(work.session, &gathered, source)?;
         let plans = work.plans(&gathered);
         let count = plans.len();
         let plans = work.rehearse(plans);
@@ -105,14 +106,14 @@ impl SyncHsm {
         }
     }
 
-    fn part(&self, gathered: &Gathered, source: usize) -> Result<Part, Stop> {
+    fn part(&self, session: &mut Session<'_>, gathered: &Gathered, source: usize) -> Result<Part, Stop> {
         let id = match (&self.choice, &gathered.only) {
             (Choice::Users, Some(_)) => return Err(Stop::failed("only a CO can copy users")),
             (Choice::Everything | Choice::Keys, Some(owner)) => return Ok(Part::KeysOf(owner.clone())),
             (Choice::Everything, None) => return Ok(Part::Everything),
             (Choice::Users, None) => return Ok(Part::Users),
             (Choice::Keys, None) => return Ok(Part::Keys),
-            (Choice::KeysOf(id), _) => *id,
+            (Choice::KeysOf(user), _) => user.id_on(session, source)?,
         };
         let name = gathered.of(source).and_then(|one| one.name(id)).cloned();
         let nobody = || Stop::failed(format!("server {source} has no user {id}"));
@@ -241,6 +242,7 @@ impl Work<'_, '_> {
             text.push_str("syncHSM success\n");
         }
         self.session.console.print(&text);
+        warn_of_unlisted(self.session, "Not synchronized");
         if is_alike { Ok(()) } else { Err(Stop::Different) }
     }
 }

@@ -7,9 +7,8 @@ use crate::command::Permission;
 use client::cluster::Failure;
 use client::copying::Key;
 use protocol::Refusal;
-use protocol::key::{DescribeKey, KeyHandle, ListKeys};
+use protocol::key::KeyHandle;
 use protocol::masked::InsertKey;
-use protocol::user::{ListUsers, UserId, UserRow, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "syncKey",
@@ -35,7 +34,8 @@ struct SyncKey {
 
 impl Action for SyncKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        copy(session, self.destination, &*self)
+        let route = Route::new(session, self.destination)?;
+        copy(session, route, &*self).map(drop)
     }
 }
 
@@ -67,37 +67,9 @@ impl SyncCommand for SyncKey {
         if *failure != Failure::Refused(Refusal::MaskedOwnerMissing) {
             return;
         }
-        let here = route.query_source(session, ListUsers);
-        let (Ok(here), Ok(there)) = (here, route.query_destination(session, ListUsers)) else { return };
-        let is_there = |user: &UserRow| {
-            there
-                .iter()
-                .any(|other| other.user_type == user.user_type && other.name.eq_ignore_ascii_case(&user.name))
-        };
-        let concerned = self.users(session, route);
-        for user in here.iter().filter(|user| !is_there(user) && concerned.contains(&user.id)) {
+        for user in route.missing_users(session, self.handle) {
             let text = format!("First run: syncUser {} {} (as a CO)\n", user.id, route.destination);
             session.console.print(&text);
         }
-    }
-}
-
-impl SyncKey {
-    /// The key's owner and sharers on the source. A CU may ask for the key itself, a CO only for the keys of each
-    /// user.
-    fn users(&self, session: &mut Session<'_>, route: Route) -> Vec<UserId> {
-        if let Ok(key) = route.query_source(session, DescribeKey { handle: self.handle }) {
-            return [vec![key.owner], key.shared_with].concat();
-        }
-        let users = route.query_source(session, ListUsers).unwrap_or_default();
-        let mut concerned = Vec::new();
-        for user in users.iter().filter(|user| user.user_type == UserType::Cu) {
-            let keys = route.query_source(session, ListKeys { user: Some(user.id), hash: false });
-            let keys = keys.map(|list| list.keys).unwrap_or_default();
-            if keys.iter().any(|(handle, _)| *handle == self.handle) {
-                concerned.push(user.id);
-            }
-        }
-        concerned
     }
 }

@@ -1,7 +1,9 @@
 //! `syncUser`
 
 use crate::cmu::arguments::{SERVER, USER_ID};
+use crate::cmu::members::warn_of_missing_user;
 use crate::cmu::sync::{Half, Route, SyncCommand, copy};
+use crate::cmu::user_ref::UserRef;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::foreign::shown;
@@ -15,30 +17,39 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[USER_ID, SERVER],
     summary: "Copy a user to another server (server mode)",
     description: "\
-Copies the user with this id from the server that server mode is for to another one. Type, name and credentials
+Copies the user with this id or name from the server that server mode is for to another one. Type, name and credentials
 travel encrypted. The id on the other server may differ. If the user exists there with other credentials, the
 command asks before it replaces them; it refuses while the user is logged in there. Id and keys are kept. A CO must
 be logged in on both servers.",
     example: "syncUser 3 1",
     permission: Some(Permission::of::<InsertUser>()),
     build: |given| {
-        let (id, destination) = (given.number(&USER_ID).map(UserId)?, given.number(&SERVER)?);
-        Ok(Box::new(SyncUser { id, destination }))
+        let user = UserRef::parse(given, &USER_ID)?;
+        Ok(Box::new(SyncUser { user, destination: given.number(&SERVER)? }))
     },
 };
 
 struct SyncUser {
-    id: UserId,
+    user: UserRef,
     destination: usize,
 }
 
 impl Action for SyncUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        copy(session, self.destination, &*self)
+        let route = Route::new(session, self.destination)?;
+        let id = self.user.id_on(session, route.source)?;
+        let inserted = copy(session, route, &UserCopy { id })?;
+        warn_of_missing_user(session, route, id, &inserted);
+        Ok(())
     }
 }
 
-impl SyncCommand for SyncUser {
+/// The copy of the user who has this ID on the source.
+struct UserCopy {
+    id: UserId,
+}
+
+impl SyncCommand for UserCopy {
     type Kind = User;
 
     fn command(&self) -> &'static str {
@@ -59,7 +70,7 @@ impl SyncCommand for SyncUser {
 
     /// The user's type and name: on the destination the id may belong to another user.
     fn name(&self, session: &mut Session<'_>, route: Route) -> String {
-        let users = route.query_source(session, ListUsers).unwrap_or_default();
+        let users = session.reply(route.source, ListUsers).unwrap_or_default();
         match users.iter().find(|user| user.id == self.id) {
             Some(user) => format!("User {}({})", shown(&user.name), user.user_type),
             None => format!("User {}", self.id),

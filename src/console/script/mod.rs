@@ -331,6 +331,10 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         }
     }
 
+    fn has_diagnostics(&self) -> bool {
+        self.origin.is_some()
+    }
+
     fn expects_the_original(&self) -> bool {
         false
     }

@@ -73,7 +73,7 @@ impl LineEditor {
 
     /// Loads the history file, and saves the lines of this session so far. Not earlier: a program does not use the history,
     /// and a person does not want a program's lines in it.
-    fn welcome(&mut self) {
+    pub(super) fn open_history(&mut self) {
         let Some(path) = self.history.take() else { return };
         let unwritten = mem::take(&mut self.unwritten);
         let Some(mut file) = HistoryFile::open(&path) else { return };
@@ -95,7 +95,7 @@ impl LineEditor {
         keys: VecDeque<u8>,
         tty: &Arc<Tty>,
     ) -> io::Result<(Input<String>, VecDeque<u8>)> {
-        self.welcome();
+        self.open_history();
         let pump = Pump::start(tty, keys)?;
         self.face_mut(|face| face.begin(pump.near(), prompt, tty))?;
         tty.write(&back_to_prompt(prompt, &typed.visible(), tty.screen().columns));

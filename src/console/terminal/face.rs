@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustix::stdio::dup2_stdin;
-use rustyline::completion::Completer;
+use rustyline::completion::{Completer, Pair};
 use rustyline::highlight::{CmdKind, Highlighter};
 use rustyline::hint::{Hint, Hinter};
 use rustyline::validate::Validator;
@@ -20,7 +20,7 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::secrets::Secrets;
 use crate::console::Language;
-use crate::console::complete::candidates;
+use crate::console::complete::{Suggestion, candidates};
 use crate::console::fold::cut;
 use crate::console::tty::Tty;
 
@@ -120,16 +120,13 @@ fn widen(word: &str, shown: impl Iterator<Item = char>) -> String {
 impl Helper for Face {}
 
 impl Completer for Face {
-    type Candidate = String;
+    type Candidate = Pair;
 
-    fn complete(
-        &self,
-        line: &str,
-        pos: usize,
-        _ctx: &Context<'_>,
-    ) -> rustyline::Result<(usize, Vec<String>)> {
+    fn complete(&self, line: &str, pos: usize, _ctx: &Context<'_>) -> rustyline::Result<(usize, Vec<Pair>)> {
         let line = line.get(..pos).unwrap_or_default();
-        Ok(candidates(line, (self.language.complete)(line)))
+        let (start, found) = candidates(line, (self.language.complete)(line));
+        let pair = |Suggestion { display, replacement }| Pair { display, replacement };
+        Ok((start, found.into_iter().map(pair).collect()))
     }
 }
 

@@ -2,13 +2,16 @@
 
 use std::env;
 
+use super::Reader;
+
 /// Words that expect scripts wait for. They can reach a hint only in a user's name or a path.
 const AWAITED: [&str; 6] = ["success", "failed", "error", "y/n", "password:", "command:"];
 
-pub(super) fn are_wanted() -> bool {
+pub(super) fn are_wanted(reader: Reader) -> bool {
     let has_terminal =
         env::var("TERM").is_ok_and(|term| !term.is_empty() && !term.eq_ignore_ascii_case("dumb"));
-    has_terminal && !env::var("CLOUDHSM_HINTS").is_ok_and(|hints| hints.eq_ignore_ascii_case("off"))
+    (has_terminal || reader == Reader::Person)
+        && !env::var("CLOUDHSM_HINTS").is_ok_and(|hints| hints.eq_ignore_ascii_case("off"))
 }
 
 pub(super) fn lines(advice: &str) -> impl Iterator<Item = String> {
@@ -17,7 +20,7 @@ pub(super) fn lines(advice: &str) -> impl Iterator<Item = String> {
 }
 
 /// Writes `<user-name>` as `USER-NAME`: many scripts take any `>` for the prompt.
-fn plain(line: &str) -> String {
+pub(super) fn plain(line: &str) -> String {
     let mut is_placeholder = false;
     let convert = |character: char| {
         is_placeholder = character == '<' || (is_placeholder && character != '>');

@@ -10,7 +10,7 @@
 //!
 //! Whoever has pressed such a key, or types as a person does (see `typist`), is a person for the rest of the session: lines
 //! are saved for later sessions, a pause in typing shows a hint, wide tables are narrowed, long lists go through a pager, and
-//! a slow command shows which servers it waits for.
+//! a slow command shows which servers it waits for. A [`TerminalMode`] replaces this guess by a choice.
 
 mod directives;
 mod editor;
@@ -18,12 +18,15 @@ mod face;
 mod hints;
 mod history;
 mod keyboard;
+mod mode;
 mod secrets;
 mod signals;
 mod typed_line;
+mod typing;
 mod typist;
 
 pub use history::history_file;
+pub use mode::TerminalMode;
 
 use std::io;
 use std::path::Path;
@@ -32,8 +35,9 @@ use std::time::Duration;
 
 use self::directives::Directives;
 use self::editor::LineEditor;
-use self::keyboard::{Keyboard, Keystroke};
+use self::keyboard::Keyboard;
 use self::typed_line::{Echo, TypedLine};
+use self::typing::{ESCAPE, TAB, TypingEnd};
 use self::typist::Typist;
 use super::fold::{cut, fit, rows};
 use super::tty::{Phase, Tty};
@@ -48,11 +52,14 @@ pub struct Terminal {
     keyboard: Keyboard,
     redact: Redact,
     editor: Option<LineEditor>,
+    mode: TerminalMode,
     reader: Reader,
     typist: Typist,
     /// The text in the cursor's row about a command that waits.
     status: String,
     directives: Directives,
+    /// Whether a plain line has named the servers that the current command waits for.
+    has_reported_wait: bool,
     ended: bool,
 }
 
@@ -73,24 +80,25 @@ impl Terminal {
     ///
     /// # Errors
     ///
-    /// If standard input or output is not a terminal, or the process has no descriptor or thread left.
+    /// If standard input or output is not a terminal, the process has no descriptor or thread left, or
+    /// `CLOUDHSM_TERMINAL` is invalid.
     pub fn open(language: Language, interrupt: Interrupt, history: Option<&Path>) -> io::Result<Self> {
+        let mode = TerminalMode::from_env()?;
         let tty = Arc::new(Tty::open()?);
-        let keyboard = Keyboard::new(Arc::clone(&tty));
-        let (redact, reader) = (language.redact, Reader::Anybody);
-        let editor = LineEditor::new(language, history);
-        let (typist, status) = (Typist::new(), String::new());
-        let terminal = Self {
+        let mut terminal = Self {
+            keyboard: Keyboard::new(Arc::clone(&tty)),
             tty,
-            keyboard,
-            redact,
-            editor,
-            reader,
-            typist,
-            status,
+            redact: language.redact,
+            editor: LineEditor::new(language, history),
+            mode,
+            reader: Reader::Anybody,
+            typist: Typist::new(),
+            status: String::new(),
+            has_reported_wait: false,
             directives: Directives::default(),
             ended: false,
         };
+        terminal.set_mode(mode);
         // After `terminal` is made: if this fails, dropping it gives the terminal back.
         signals::watch(&terminal.tty, interrupt)?;
         Ok(terminal)
@@ -101,6 +109,7 @@ impl Terminal {
             return Input::Ended;
         }
         self.show_status(String::new());
+        self.has_reported_wait = false;
         self.tty.enter(Phase::Asking);
         if self.tty.take_interrupt() {
             self.keyboard.clear();
@@ -127,7 +136,7 @@ impl Terminal {
         self.tty.write(prompt);
         self.typist.ask();
         loop {
-            let pause = (self.reader == Reader::Person).then_some(PAUSE);
+            let pause = self.has_screen().then_some(PAUSE);
             match self.type_on(prompt, &mut line, pause) {
                 TypingEnd::Enter => {
                     self.greet();
@@ -138,11 +147,13 @@ impl Terminal {
                 // With the whole line here already it was pasted, not pressed.
                 TypingEnd::Control(TAB) if self.keyboard.holds_a_line() => line.push(' '),
                 // The answer to `greet`, over a slow line.
-                TypingEnd::Control(ESCAPE) if self.keyboard.hears(b"[0n", Duration::ZERO) => {
+                TypingEnd::Control(ESCAPE)
+                    if self.can_edit() && self.keyboard.hears(b"[0n", Duration::ZERO) =>
+                {
                     self.reader = Reader::Person;
                 }
                 TypingEnd::Control(key) => {
-                    if self.editor.is_none() {
+                    if !self.can_edit() {
                         self.rub_out(&mut line, key);
                     } else if let Some(input) = self.edit(prompt, &line, Some(key)) {
                         return input;
@@ -160,12 +171,21 @@ impl Terminal {
     /// Asks the terminal for its status, once, if a line was typed by hand. People sit at one that answers. Programs do not
     /// answer, so that even one that is mistaken gets no more than this question.
     fn greet(&mut self) {
-        if self.reader == Reader::Anybody && self.editor.is_some() && self.typist.turns_out_a_person() {
+        if self.reader == Reader::Anybody && self.can_edit() && self.typist.turns_out_a_person() {
             self.tty.write("\x1b[5n");
             if self.keyboard.hears(b"\x1b[0n", PATIENCE) {
                 self.reader = Reader::Person;
             }
         }
+    }
+
+    fn can_edit(&self) -> bool {
+        self.editor.is_some() && self.mode != TerminalMode::Plain
+    }
+
+    /// Whether a person reads a terminal that understands escape sequences.
+    fn has_screen(&self) -> bool {
+        self.has_person() && self.can_edit()
     }
 
     /// Hands the line over to the editor, if there is one.
@@ -181,71 +201,6 @@ impl Terminal {
         Some(if self.tty.is_lost() { Input::Ended } else { input })
     }
 
-    /// Asks a question, without the editor.
-    fn ask(&mut self, question: &str, echo: Echo) -> Input<String> {
-        let mut line = TypedLine::new(echo);
-        self.tty.write(question);
-        loop {
-            match self.type_on(question, &mut line, None) {
-                TypingEnd::Enter => return Input::Given(line.into_text()),
-                TypingEnd::Interrupt => return Input::Interrupted,
-                TypingEnd::EndOfInput => return Input::Ended,
-                TypingEnd::Control(key) => self.rub_out(&mut line, key),
-                TypingEnd::Pause => {}
-            }
-        }
-    }
-
-    /// Adds typed characters to the line, up to another key or a pause in typing.
-    fn type_on(&mut self, prompt: &str, line: &mut TypedLine, pause: Option<Duration>) -> TypingEnd {
-        loop {
-            // What arrived at once is echoed at once.
-            if self.keyboard.is_empty() {
-                self.tty.write(&line.unshown());
-            }
-            if !line.is_empty() && pause.is_some_and(|pause| self.keyboard.pauses(pause)) {
-                return TypingEnd::Pause;
-            }
-            match self.keyboard.next() {
-                Keystroke::Text(character) => {
-                    self.typist.press();
-                    line.push(character);
-                }
-                Keystroke::Control(CTRL_Z) => self.suspend(prompt, line),
-                key @ (Keystroke::Control(_) | Keystroke::Enter | Keystroke::HangUp) => {
-                    self.tty.write(&line.unshown());
-                    return self.typing_end(key, line);
-                }
-            }
-        }
-    }
-
-    fn typing_end(&mut self, key: Keystroke, line: &TypedLine) -> TypingEnd {
-        let (line_end, end) = match key {
-            Keystroke::Enter => ("\n", TypingEnd::Enter),
-            Keystroke::Control(CTRL_C) => ("^C\n", TypingEnd::Interrupt),
-            Keystroke::Control(CTRL_D) if line.is_empty() => ("\n", TypingEnd::EndOfInput),
-            Keystroke::Control(other) => ("", TypingEnd::Control(other)),
-            Keystroke::Text(_) | Keystroke::HangUp => ("\n", TypingEnd::EndOfInput),
-        };
-        self.tty.write(line_end);
-        if self.tty.is_lost() { TypingEnd::EndOfInput } else { end }
-    }
-
-    /// The editing keys that work without an editor.
-    fn rub_out(&mut self, line: &mut TypedLine, key: u8) {
-        match key {
-            BACKSPACE | DELETE => self.tty.write(&line.erase()),
-            ESCAPE => self.keyboard.skip_sequence(),
-            CTRL_U => {
-                while !line.is_empty() {
-                    self.tty.write(&line.erase());
-                }
-            }
-            _ => {}
-        }
-    }
-
     /// Replaces what the cursor's row shows while a command waits.
     fn show_status(&mut self, status: String) {
         if status != self.status {
@@ -253,20 +208,15 @@ impl Terminal {
             self.status = status;
         }
     }
-
-    fn suspend(&mut self, prompt: &str, line: &mut TypedLine) {
-        self.tty.write(&line.unshown());
-        self.tty.suspend();
-        // The shell has written in between: prompt and line are shown again.
-        line.forget_shown();
-        self.tty.write(prompt);
-    }
 }
 
 impl Console for Terminal {
     fn line(&mut self, prompt: &str) -> Input<String> {
         let input = self.asking(|terminal| terminal.ask_line(prompt));
         if let (Input::Given(line), Some(editor)) = (&input, &mut self.editor) {
+            if self.mode == TerminalMode::Full {
+                editor.open_history();
+            }
             editor.remember(line);
         }
         self.directives.hear(&input);
@@ -319,7 +269,12 @@ impl Console for Terminal {
     }
 
     fn screen(&self) -> Option<Screen> {
-        (self.reader == Reader::Person && self.editor.is_some()).then(|| self.tty.screen())
+        self.has_screen().then(|| self.tty.screen())
+    }
+
+    fn set_mode(&mut self, mode: TerminalMode) {
+        self.mode = mode;
+        self.reader = if mode == TerminalMode::Full { Reader::Person } else { Reader::Anybody };
     }
 
     fn advise(&mut self, what: &str) {
@@ -331,24 +286,38 @@ impl Console for Terminal {
 
     fn hint(&mut self, what: &str) {
         match self.reader {
-            _ if !hints::are_wanted() => {}
+            _ if !hints::are_wanted(self.reader) => {}
             Reader::Anybody => hints::lines(what).for_each(|line| super::report(&line)),
             Reader::Person => self.advise(what),
         }
+    }
+
+    fn warn(&mut self, what: &str) {
+        self.show_status(String::new());
+        what.lines().for_each(|line| super::report(&hints::plain(line)));
+    }
+
+    fn has_diagnostics(&self) -> bool {
+        true
     }
 
     fn has_person(&self) -> bool {
         self.reader == Reader::Person
     }
 
-    /// For a person only: a program may have typed ahead, and Enter would be taken from it.
+    /// Only a person gets a status line: a program may have typed ahead, and Enter would be taken from it.
     fn still_waiting(&mut self, waited: Duration, pending: &mut dyn FnMut() -> Vec<String>) {
-        if self.reader == Reader::Anybody || waited < PATIENCE {
+        let is_due = if self.has_screen() { waited >= PATIENCE } else { waited >= WAIT_HINT_DELAY };
+        if !is_due || self.has_reported_wait {
             return;
         }
         let names = pending();
         if names.is_empty() {
             return;
+        }
+        if !self.has_screen() {
+            self.has_reported_wait = true;
+            return self.hint(&format!("Waiting for {}; press Ctrl-C to interrupt", names.join(", ")));
         }
         let text = format!("Waiting {} s for {}", waited.as_secs(), names.join(", "));
         if self.keyboard.take_enter() {
@@ -373,28 +342,11 @@ impl Drop for Terminal {
     }
 }
 
-/// The reason why plain typing ended.
-enum TypingEnd {
-    Enter,
-    Interrupt,
-    EndOfInput,
-    /// A control byte that only an editor understands.
-    Control(u8),
-    /// A pause, in which a person may want a hint.
-    Pause,
-}
-
 /// The pause in typing after which the hint is shown. Longer than between the bytes of one key.
 const PAUSE: Duration = Duration::from_millis(60);
 
 /// How long a command may take before a person sees which servers it waits for.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-const CTRL_C: u8 = 3;
-const CTRL_D: u8 = 4;
-const BACKSPACE: u8 = 8;
-const TAB: u8 = 9;
-const CTRL_U: u8 = 21;
-const CTRL_Z: u8 = 26;
-const ESCAPE: u8 = 27;
-const DELETE: u8 = 127;
+/// How long a command may take before a hint names the servers, where there is no status line.
+const WAIT_HINT_DELAY: Duration = Duration::from_secs(2);

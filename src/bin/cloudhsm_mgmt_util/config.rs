@@ -1,0 +1,48 @@
+//! The console's configuration file, and the warnings about it at startup.
+
+use std::path::Path;
+
+use client::cluster::{Clusters, Server, all_unlisted, with_all_members};
+use cloudhsm::cmu::Session;
+use cloudhsm::configure::{advice, no_config};
+use cloudhsm::console;
+use files::config::Config;
+use tokio::runtime::Runtime;
+
+use crate::PROGRAM;
+use crate::arguments::Arguments;
+
+/// Reads the file. With `--all-members`, the members that it lacks follow its servers.
+pub(crate) fn load(path: &Path, arguments: &Arguments, runtime: &Runtime) -> Result<Config, String> {
+    let config = Config::load(path).map_err(|error| no_config(&error))?;
+    console::warn(PROGRAM, config.warnings());
+    Ok(if arguments.all_members {
+        runtime.block_on(with_all_members(&config, arguments.limits()))
+    } else {
+        config
+    })
+}
+
+/// Reports servers that the output cannot tell apart, and members that no change would reach.
+pub(crate) fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
+    let servers = session.cluster.servers();
+    for server in servers {
+        let first = servers.iter().find(|first| first.name() == server.name());
+        // Without a `name`, HSMs on several ports of one host all go by the host's name.
+        let is_named =
+            |first: &&Server| [*first, server].iter().any(|server| server.name() != server.dial().hostname);
+        if let Some(first) = first.filter(|first| first.number() < server.number()).filter(is_named) {
+            console::report(&format!(
+                "{PROGRAM}: servers {} and {} of {} have the same name, {}; check their hostnames",
+                first.number(),
+                server.number(),
+                path.display(),
+                server.name()
+            ));
+        }
+    }
+    for unlisted in session.wait(async |cluster, _| all_unlisted(cluster, config).await) {
+        let option = if unlisted.clusters == Clusters::Several { ", or pass --all-members" } else { "" };
+        console::report(&format!("{PROGRAM}: {}{option}", advice(path, &unlisted)));
+    }
+}

@@ -1,0 +1,66 @@
+//! Advice about users and keys that some servers have and others lack.
+
+use super::asked::Asked;
+use crate::cmu::compare::servers;
+use crate::cmu::steps::{Steps, as_officer};
+use crate::cmu::sync::Route;
+use crate::cmu::user_ref::{UserLists, UserRef};
+use crate::cmu::{Row, Session};
+
+/// Returns the way to copy users to those of these servers that lack them. `None` if none does, or if no other server
+/// has the users.
+pub(super) fn copy_users(
+    session: &mut Session<'_>,
+    users: &[UserRef],
+    candidates: &[usize],
+) -> Option<String> {
+    let everywhere = session.cluster.everywhere();
+    let lists = UserLists::read(session, &everywhere);
+    let has_all = |rows: &[_]| users.iter().all(|user| user.find(rows).is_some());
+    let lacking = lists.0.iter().filter(|(number, rows)| candidates.contains(number) && !has_all(rows));
+    let lacking: Vec<usize> = lacking.map(|(number, _)| *number).collect();
+    let source = session.pinned.into_iter().chain(everywhere).find(|number| has_all(lists.of(*number)))?;
+    let rows = lists.of(source);
+    let mut steps = as_officer(session, &[&[source], lacking.as_slice()].concat());
+    let mut names = Vec::new();
+    for row in users.iter().filter_map(|user| user.find(rows)) {
+        let user = UserRef::exactly(row.user_type, &row.name);
+        for number in lacking.iter().filter(|number| user.find(lists.of(**number)).is_none()) {
+            steps = steps.in_mode(Some(source), format!("syncUser {} {number}", UserRef::naming(row, rows)));
+            names.push(user.to_string());
+        }
+    }
+    names.dedup();
+    let verb = if names.len() == 1 { "is" } else { "are" };
+    (!names.is_empty())
+        .then(|| format!("{} {verb} missing on {}: {}", names.join(", "), servers(&lacking), steps.text()))
+}
+
+/// After the copy of a key whose users the destination lacks.
+pub(super) fn owner_first(
+    session: &mut Session<'_>,
+    asked: &Asked<'_>,
+    destination: usize,
+) -> Option<String> {
+    let route = Route { source: session.pinned?, destination };
+    let missing = route.missing_users(session, asked.key?);
+    let missing: Vec<_> = missing.iter().map(|user| UserRef::exactly(user.user_type, &user.name)).collect();
+    copy_users(session, &missing, &[destination])
+}
+
+/// After a command about a key that these servers do not have.
+pub(super) fn missing_key(session: &Session<'_>, asked: &Asked<'_>, lacking: &[usize]) -> String {
+    let has_key =
+        |number: &usize| matches!(session.tally.row(*number), Some(Row::Done(_) | Row::NotAttempted));
+    let Some((source, handle)) = session.scope().into_iter().find(has_key).zip(asked.key) else {
+        return "To see the keys and their handles: listKeys".to_owned();
+    };
+    let copy = |steps: Steps, number| steps.in_mode(Some(source), format!("syncKey {handle} {number}"));
+    let steps = lacking.iter().fold(Steps::new(session), copy);
+    format!("Key {handle} is missing on {}: {}", servers(lacking), steps.text())
+}
+
+/// After the copy of a key whose handle is another key's on the destination.
+pub(super) fn handle_taken(session: &Session<'_>) -> String {
+    format!("To see both keys: {}", Steps::new(session).in_mode(None, "listKeys").text())
+}

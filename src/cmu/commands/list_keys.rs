@@ -1,0 +1,220 @@
+//! `listKeys`
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use serde_json::{Value, json};
+
+use crate::cmu::compare::{self, ranges};
+use crate::cmu::failure::print_failure;
+use crate::cmu::{Action, Command, Session, Stop};
+use crate::command::{Argument, Given, Kind, Permission};
+use crate::foreign::shown;
+use client::cluster::Question;
+use protocol::key::{KeyClass, KeyHandle, KeyType};
+use protocol::key_summary::{KeySummaries, KeySummary, SummarizeKeys};
+use protocol::user::{ListUsers, UserId, UserRow};
+
+pub(super) static COMMAND: Command = Command {
+    name: "listKeys",
+    arguments: &[WORD],
+    summary: "List keys with their labels, owners and sharing",
+    description: "\
+Shows one table for all servers, or in server mode for that one: each key's handle, type, owner and label, the users
+it is shared with, and the servers that lack it. A CU sees its own keys, keys shared with it, and public keys; a CO
+sees all keys. Session keys are not listed. A key that differs between servers has a row for each version. With a
+word, the command shows only the keys whose labels contain it. AWS's tool has no such command.",
+    example: "listKeys",
+    permission: Some(Permission::of::<SummarizeKeys>()),
+    build: |given| Ok(Box::new(ListKeys { word: given.maybe(&WORD, Given::text)? })),
+};
+
+const WORD: Argument = Argument::word("word", Kind::Text).optional();
+
+struct ListKeys {
+    word: Option<String>,
+}
+
+impl Action for ListKeys {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        let scope = session.scope();
+        session.reconnect(&scope);
+        let keys = session.query_pages(&scope, SummarizeKeys { after: None }, KeySummaries::next)?;
+        let users = session.query(&scope, &Question::new(ListUsers)?);
+        let mut inventory = Inventory::default();
+        let mut failures = Vec::new();
+        for ((number, keys), users) in scope.into_iter().zip(keys).zip(users) {
+            match keys.and_then(|keys| Ok((keys, users?))) {
+                Ok((pages, users)) => {
+                    inventory.add(number, pages, &users);
+                    session.tally.known(number, Value::Null);
+                }
+                Err(failure) => failures.push((number, failure)),
+            }
+        }
+        if !inventory.servers.is_empty() {
+            let rows = inventory.rows(&self.word.unwrap_or_default());
+            session.tally.report("keys", || rows.iter().map(Row::data).collect());
+            session.console.list(&table(&inventory.servers, &rows));
+        }
+        for (number, failure) in &failures {
+            print_failure(session, COMMAND.name, *number, failure);
+        }
+        if failures.is_empty() { Ok(()) } else { Err(Stop::Servers) }
+    }
+}
+
+/// The keys of the servers that answered.
+#[derive(Default)]
+struct Inventory {
+    servers: Vec<usize>,
+    /// The versions under each handle, with the servers that have them.
+    keys: BTreeMap<KeyHandle, Vec<(Version, Vec<usize>)>>,
+}
+
+/// A key as one server has it. Users are named, because their IDs differ between servers.
+#[derive(PartialEq)]
+struct Version {
+    identity: [u8; 16],
+    class: KeyClass,
+    key_type: KeyType,
+    label: String,
+    owner: String,
+    shared_with: BTreeSet<String>,
+}
+
+/// One row of the table.
+struct Row<'a> {
+    handle: KeyHandle,
+    key: &'a Version,
+    /// The servers that have this version.
+    servers: &'a [usize],
+    /// The servers that have no version of this key.
+    missing: Vec<usize>,
+    /// Whether the handle has other rows.
+    differs: bool,
+}
+
+impl Inventory {
+    fn add(&mut self, number: usize, pages: Vec<KeySummaries>, users: &[UserRow]) {
+        self.servers.push(number);
+        let names: HashMap<u32, &str> = users.iter().map(|user| (user.id.0, user.name.as_str())).collect();
+        let name =
+            |id: UserId| names.get(&id.0).map_or_else(|| id.to_string(), |name| name.to_ascii_lowercase());
+        for KeySummary { handle, identity, class, key_type, label, owner, shared_with } in
+            pages.into_iter().flat_map(|page| page.keys)
+        {
+            let shared_with = shared_with.into_iter().map(name).collect();
+            let version = Version { identity, class, key_type, label, owner: name(owner), shared_with };
+            let versions = self.keys.entry(handle).or_default();
+            match versions.iter_mut().find(|(known, _)| *known == version) {
+                Some((_, servers)) => servers.push(number),
+                None => versions.push((version, vec![number])),
+            }
+        }
+    }
+
+    /// Returns the rows of the keys whose labels contain a word, in any case.
+    fn rows(&self, word: &str) -> Vec<Row<'_>> {
+        let word = word.to_lowercase();
+        let mut rows = Vec::new();
+        for (handle, versions) in &self.keys {
+            if !versions.iter().any(|(key, _)| key.label.to_lowercase().contains(&word)) {
+                continue;
+            }
+            for (key, servers) in versions {
+                let has_key = |number: &usize| {
+                    versions
+                        .iter()
+                        .any(|(other, servers)| other.identity == key.identity && servers.contains(number))
+                };
+                let missing = self.servers.iter().copied().filter(|number| !has_key(number)).collect();
+                rows.push(Row { handle: *handle, key, servers, missing, differs: versions.len() > 1 });
+            }
+        }
+        rows
+    }
+}
+
+impl Row<'_> {
+    /// The label is last, so that its text cannot be taken for another column.
+    fn cells(&self) -> [String; 6] {
+        let or_dash = |text: String| if text.is_empty() { "-".to_owned() } else { shown(&text).into_owned() };
+        let class = match self.key.class {
+            KeyClass::Secret => String::new(),
+            class => format!(" {}", class_name(class)),
+        };
+        let version = if self.differs {
+            format!(" (as on {})", ranges(self.servers.iter().copied()))
+        } else {
+            String::new()
+        };
+        [
+            format!("{}{version}", self.handle),
+            format!("{}{class}", type_name(self.key.key_type)),
+            or_dash(self.key.owner.clone()),
+            or_dash(Vec::from_iter(self.key.shared_with.iter().map(String::as_str)).join(",")),
+            or_dash(ranges(self.missing.iter().copied())),
+            shown(&self.key.label).into_owned(),
+        ]
+    }
+
+    fn data(&self) -> Value {
+        json!({
+            "handle": self.handle.0,
+            "type": type_name(self.key.key_type),
+            "class": class_name(self.key.class),
+            "label": self.key.label,
+            "owner": self.key.owner,
+            "shared_with": self.key.shared_with,
+            "servers": self.servers,
+            "missing_on": self.missing,
+        })
+    }
+}
+
+fn table(servers: &[usize], rows: &[Row<'_>]) -> String {
+    let handles: BTreeSet<_> = rows.iter().map(|row| row.handle).collect();
+    let place = compare::servers(servers);
+    let mut text = format!("Keys on {place}:\nNumber of keys found:{}\n", handles.len());
+    if rows.is_empty() {
+        return text;
+    }
+    text.push('\n');
+    let header = ["Handle", "Type", "Owner", "Shared with", "Missing on", "Label"].map(str::to_owned);
+    let lines: Vec<_> = [header].into_iter().chain(rows.iter().map(Row::cells)).collect();
+    let mut widths = [0; 6];
+    for cells in &lines {
+        widths.iter_mut().zip(cells).for_each(|(width, cell)| *width = cell.len().max(*width));
+    }
+    for [columns @ .., label] in &lines {
+        for (cell, width) in columns.iter().zip(widths) {
+            text.push_str(&format!("{cell:width$}  "));
+        }
+        if label.is_empty() {
+            text.truncate(text.trim_end().len());
+        }
+        text.push_str(label);
+        text.push('\n');
+    }
+    text
+}
+
+fn type_name(key_type: KeyType) -> &'static str {
+    match key_type {
+        KeyType::Rsa => "RSA",
+        KeyType::Ec => "EC",
+        KeyType::GenericSecret => "generic",
+        KeyType::TripleDes => "3DES",
+        KeyType::Aes => "AES",
+        KeyType::Dsa => "DSA",
+        KeyType::MlDsa => "ML-DSA",
+    }
+}
+
+fn class_name(class: KeyClass) -> &'static str {
+    match class {
+        KeyClass::Public => "public",
+        KeyClass::Private => "private",
+        KeyClass::Secret => "secret",
+    }
+}

@@ -1,0 +1,92 @@
+//! The keys that Tab completes.
+//!
+//! Listing keys needs the login, so the session lends its connections while a line is typed. A request that takes too
+//! long is not cancelled, which would end the login: it goes on, and the next command waits for it.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::mem;
+use std::rc::Rc;
+use std::time::Duration;
+
+use tokio::runtime::Runtime;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, timeout_at};
+
+use client::cluster::{Called, Cluster, Question};
+use client::interrupt::Interrupt;
+use protocol::key::KeyHandle;
+use protocol::key_summary::{KeySummaries, SummarizeKeys};
+use wire::Limits;
+
+/// How long Tab waits for the keys.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Lists keys on behalf of the line editor. Clones share their state.
+#[derive(Clone)]
+pub(super) struct KeySource {
+    runtime: Rc<Runtime>,
+    state: Rc<RefCell<State>>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The session's cluster and the servers in scope, while a line is typed.
+    loan: Option<(Cluster, Vec<usize>)>,
+    overdue: BTreeMap<usize, Request>,
+}
+
+/// A request in flight, which owns its server's connection.
+type Request = JoinHandle<Vec<Called<KeySummaries>>>;
+
+impl KeySource {
+    pub(super) fn new(runtime: Rc<Runtime>) -> Self {
+        Self { runtime, state: Rc::default() }
+    }
+
+    /// Lets [`labels`](Self::labels) use the cluster while `read` runs.
+    pub(super) fn lend<T>(&self, cluster: &mut Cluster, scope: Vec<usize>, read: impl FnOnce() -> T) -> T {
+        let empty = Cluster::new(Vec::new(), Limits::default(), Interrupt::default());
+        self.state.borrow_mut().loan = Some((mem::replace(cluster, empty), scope));
+        let result = read();
+        if let Some((lent, _)) = self.state.borrow_mut().loan.take() {
+            *cluster = lent;
+        }
+        result
+    }
+
+    /// Returns the keys of the first server in scope that has a login, as far as they arrive in time.
+    pub(super) fn labels(&self) -> BTreeMap<KeyHandle, String> {
+        let mut labels = BTreeMap::new();
+        let State { loan: Some((cluster, scope)), overdue } = &mut *self.state.borrow_mut() else {
+            return labels;
+        };
+        let lost = self.runtime.block_on(cluster.lost(scope));
+        let has_login =
+            |number: &usize| cluster.servers().get(*number).is_some_and(|server| server.login().is_some());
+        let Some(number) = scope.iter().copied().filter(|number| !lost.contains(number)).find(has_login)
+        else {
+            return labels;
+        };
+        let deadline = Instant::now() + TIMEOUT;
+        let mut next = Some(SummarizeKeys { after: None });
+        while let Some(question) = next.take().and_then(|operation| Question::new(operation).ok()) {
+            let mut request = self.runtime.spawn(cluster.start(&[(number, question)]));
+            let Ok(called) = self.runtime.block_on(async { timeout_at(deadline, &mut request).await }) else {
+                overdue.insert(number, request);
+                break;
+            };
+            for page in cluster.finish(called.unwrap_or_default()).into_iter().flatten() {
+                next = page.next();
+                labels.extend(page.keys.into_iter().map(|key| (key.handle, key.label)));
+            }
+        }
+        labels
+    }
+
+    /// Takes the requests to these servers that Tab has given up on.
+    pub(super) fn take_overdue(&self, scope: &[usize]) -> Vec<Request> {
+        let overdue = &mut self.state.borrow_mut().overdue;
+        scope.iter().filter_map(|number| overdue.remove(number)).collect()
+    }
+}

@@ -1,0 +1,120 @@
+//! Warnings about the members of a cluster that a command has not reached.
+//!
+//! AWS's procedure for clones lists one HSM of each cluster. HSMs replicate keys but not users, and an HSM that lacks a
+//! key's owner never gets the key. So a command can succeed on every server and still leave a cluster half synchronized.
+
+use std::path::Path;
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::Session;
+use super::compare::servers;
+use super::sync::Route;
+use super::user_ref::UserRef;
+use client::cluster::{Dial, Peers, Server, all_unlisted, peers, proven_users};
+use files::config::{Config, ServerConfig};
+use protocol::masked::Inserted;
+use protocol::message::PORT;
+use protocol::user::{ListUsers, UserId, UserRow};
+
+/// How long a warning waits for a member.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Names the members that are not among the servers. `verdict` says what the command has not done with them.
+pub(super) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str) {
+    if !should_look(session) {
+        return;
+    }
+    let config = configured(session);
+    let unlisted = session.watched(async |cluster| all_unlisted(cluster, &config).await);
+    for cluster in &unlisted {
+        let members = cluster.members.iter().map(|member| address(&member.hostname, member.port));
+        session.console.warn(&format!(
+            "{verdict}: {}, in the cluster of {} but not in the configuration; start the console with --all-members",
+            members.collect::<Vec<_>>().join(", "),
+            cluster.asked.name
+        ));
+    }
+    if !unlisted.is_empty() {
+        let members = unlisted.iter().flat_map(|cluster| &cluster.members);
+        let rows = members.map(
+            |member| json!({ "node_id": member.node_id, "hostname": member.hostname, "port": member.port }),
+        );
+        session.tally.report("unlisted_members", || rows.collect());
+    }
+}
+
+/// Names the other members of the destination's cluster that still lack a user who was copied. `id` is the source's.
+pub(super) fn warn_of_missing_user(
+    session: &mut Session<'_>,
+    route: Route,
+    id: UserId,
+    inserted: &Inserted<UserId>,
+) {
+    if !should_look(session) {
+        return;
+    }
+    let config = configured(session);
+    let Peers { mut listed, unlisted } =
+        session.watched(async |cluster| peers(cluster, &config, route.destination).await);
+    listed.retain(|number| *number != route.source);
+    if listed.is_empty() && unlisted.is_empty() {
+        return;
+    }
+    let users = session.reply(route.source, ListUsers).unwrap_or_default();
+    let Some(user) = UserRef::Id(id).find(&users) else { return };
+    let copy = format!("syncUser {}", UserRef::naming(user, &users));
+    let name = UserRef::exactly(user.user_type, &user.name);
+
+    let dials: Vec<_> =
+        listed.iter().filter_map(|number| Some(Dial::clone(&*session.server(*number)?.dial()))).collect();
+    let found = listed.iter().zip(presence(session, &dials, &name));
+    let lacking: Vec<usize> =
+        found.filter(|(_, has)| *has == Some(false)).map(|(number, _)| *number).collect();
+    if !lacking.is_empty() {
+        let lines: Vec<_> = lacking.iter().map(|number| format!("{copy} {number}")).collect();
+        session.console.warn(&format!(
+            "{name} is still missing on {}: {}",
+            servers(&lacking),
+            lines.join(", then ")
+        ));
+    }
+    for (dial, has) in unlisted.iter().zip(presence(session, &unlisted, &name)) {
+        let state = match (has, inserted) {
+            (Some(false), _) => "is still missing",
+            (None, _) => "may be missing",
+            // Credentials are compared only after a login.
+            (Some(true), Inserted::Replaced(_)) => "may have other credentials",
+            (Some(true), Inserted::Created(_) | Inserted::Equal(_) | Inserted::Differs(..)) => continue,
+        };
+        session.console.warn(&format!(
+            "{name} {state} on {}, in the cluster of server {} but not in the configuration; start the console with \
+             --all-members, and run {copy} for it",
+            address(&dial.hostname, dial.port),
+            route.destination
+        ));
+    }
+}
+
+fn should_look(session: &Session<'_>) -> bool {
+    session.console.has_diagnostics() && !session.interrupt.is_raised()
+}
+
+/// Returns whether each HSM has the user; `None` if it does not answer. Separate connections are used, so that a member
+/// that hangs costs neither the call timeout nor a login.
+fn presence(session: &mut Session<'_>, dials: &[Dial], user: &UserRef) -> Vec<Option<bool>> {
+    let lists = session.watched(async |_| proven_users(dials, TIMEOUT).await);
+    let has = |users: Vec<UserRow>| user.find(&users).is_some();
+    lists.into_iter().map(|users| users.map(has)).collect()
+}
+
+/// Returns the addresses of the session's servers. An entry that the file disables is not among them.
+fn configured(session: &Session<'_>) -> Config {
+    let dials = session.cluster.servers().iter().map(Server::dial);
+    Config::of(dials.map(|dial| ServerConfig::new(&dial.hostname, dial.port, Path::new(""))))
+}
+
+fn address(hostname: &str, port: u16) -> String {
+    if port == PORT { hostname.to_owned() } else { format!("{hostname}:{port}") }
+}

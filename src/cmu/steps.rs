@@ -1,0 +1,105 @@
+//! Command lines that the console advises, with the `server` and `exit` lines that they need in the current mode.
+
+use super::Session;
+use client::cluster::{LoggedIn, Server};
+use protocol::user::UserType;
+
+/// Lines to enter one after another. They end in the mode in which they began.
+pub(super) struct Steps {
+    start: Option<usize>,
+    /// The pinned server after the lines so far.
+    mode: Option<usize>,
+    lines: Vec<String>,
+}
+
+impl Steps {
+    pub(super) fn new(session: &Session<'_>) -> Self {
+        Self { start: session.pinned, mode: session.pinned, lines: Vec::new() }
+    }
+
+    /// Adds a line that runs in the server mode of `pinned`, or in global mode for `None`.
+    pub(super) fn in_mode(mut self, pinned: Option<usize>, line: impl Into<String>) -> Self {
+        self.switch(pinned);
+        self.lines.push(line.into());
+        self
+    }
+
+    /// Adds a line that must reach these servers, and does no harm on others.
+    pub(super) fn reaching(self, servers: &[usize], line: impl Into<String>) -> Self {
+        let pinned = match servers {
+            [only] if self.mode.is_some() => Some(*only),
+            _ => None,
+        };
+        self.in_mode(pinned, line)
+    }
+
+    /// Returns all lines.
+    pub(super) fn lines(mut self) -> Vec<String> {
+        self.switch(self.start);
+        self.lines
+    }
+
+    /// Returns the lines as a part of a sentence.
+    pub(super) fn text(self) -> String {
+        self.lines().join(", then ")
+    }
+
+    fn switch(&mut self, pinned: Option<usize>) {
+        if pinned != self.mode {
+            self.lines.push(pinned.map_or_else(|| "exit".to_owned(), |number| format!("server {number}")));
+            self.mode = pinned;
+        }
+    }
+}
+
+/// Returns steps that begin with the login of a CO, unless these servers have one.
+pub(super) fn as_officer(session: &Session<'_>, servers: &[usize]) -> Steps {
+    let lacking: Vec<_> =
+        servers.iter().copied().filter(|number| !has_login(session, *number, UserType::Co)).collect();
+    if lacking.is_empty() {
+        return Steps::new(session);
+    }
+    let officer = suitable_user(session, Some(UserType::Co));
+    Steps::new(session).reaching(&lacking, login_line(officer.as_ref(), Some(UserType::Co)))
+}
+
+/// Returns the steps that run these lines on these servers and on no other.
+pub(super) fn on_each(session: &Session<'_>, servers: &[usize], lines: &[String]) -> String {
+    let modes = if servers == session.scope() {
+        vec![session.pinned]
+    } else {
+        servers.iter().copied().map(Some).collect()
+    };
+    let mut steps = Steps::new(session);
+    for mode in modes {
+        steps = lines.iter().fold(steps, |steps, line| steps.in_mode(mode, line));
+    }
+    steps.text()
+}
+
+/// Returns the user who is logged in on a server's current connection.
+pub(super) fn current_user<'s>(session: &'s Session<'_>, number: usize) -> Option<&'s LoggedIn> {
+    session.server(number).filter(|server| server.is_connected()).and_then(Server::login)
+}
+
+pub(super) fn has_login(session: &Session<'_>, number: usize, user_type: UserType) -> bool {
+    current_user(session, number).is_some_and(|user| user.user_type == user_type)
+}
+
+/// Returns a user of this type, or of any, who is logged in on some server, or was until its connection was lost. The
+/// servers in scope come first.
+pub(super) fn suitable_user(session: &Session<'_>, user_type: Option<UserType>) -> Option<LoggedIn> {
+    let numbers = session.scope().into_iter().chain(session.cluster.everywhere());
+    let user =
+        |number| session.server(number)?.login().cloned().or_else(|| session.cluster.kept_login(number));
+    numbers.filter_map(user).find(|user| user_type.is_none_or(|user_type| user.user_type == user_type))
+}
+
+/// Returns the line that logs in a user, or somebody of a type. It prompts for the password, which no advice shows.
+pub(super) fn login_line(user: Option<&LoggedIn>, user_type: Option<UserType>) -> String {
+    match (user, user_type) {
+        (Some(user), _) => format!("loginHSM {} {} -hpswd", user.user_type, user.name),
+        (None, Some(user_type)) => format!("loginHSM {user_type} <user-name> -hpswd"),
+        (None, None) => "loginHSM <user-type> <user-name> -hpswd".to_owned(),
+    }
+}

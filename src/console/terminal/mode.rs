@@ -1,0 +1,36 @@
+//! The choice of when a terminal gets the features for people.
+
+use std::{env, io};
+
+use clap::ValueEnum;
+
+/// When line editing, completion, paging and early validation are on.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub enum TerminalMode {
+    /// From the first editing key, such as Tab or Backspace; safe for expect scripts
+    #[default]
+    Auto,
+    /// From the start
+    Full,
+    /// Never: the output has no escape sequences
+    Plain,
+}
+
+impl TerminalMode {
+    const VARIABLE: &str = "CLOUDHSM_TERMINAL";
+
+    /// Reads `CLOUDHSM_TERMINAL`. An empty value means the default.
+    ///
+    /// # Errors
+    ///
+    /// If the value is not the name of a mode.
+    pub fn from_env() -> io::Result<Self> {
+        let Some(value) = env::var_os(Self::VARIABLE).filter(|value| !value.is_empty()) else {
+            return Ok(Self::default());
+        };
+        Self::from_str(&value.to_string_lossy(), true).map_err(|_| {
+            let message = format!("{} must be auto, full or plain", Self::VARIABLE);
+            io::Error::new(io::ErrorKind::InvalidInput, message)
+        })
+    }
+}

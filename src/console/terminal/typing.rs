@@ -1,0 +1,108 @@
+//! Plain typing: characters are echoed as they arrive, without the line editor and without an escape sequence.
+
+use std::time::Duration;
+
+use super::Terminal;
+use super::keyboard::Keystroke;
+use super::typed_line::{Echo, TypedLine};
+use crate::console::Input;
+
+/// The reason why plain typing ended.
+pub(super) enum TypingEnd {
+    Enter,
+    Interrupt,
+    EndOfInput,
+    /// A control byte that only an editor understands.
+    Control(u8),
+    /// A pause, in which a person may want a hint.
+    Pause,
+}
+
+impl Terminal {
+    /// Asks a question, without the editor.
+    pub(super) fn ask(&mut self, question: &str, echo: Echo) -> Input<String> {
+        let mut line = TypedLine::new(echo);
+        self.tty.write(question);
+        loop {
+            match self.type_on(question, &mut line, None) {
+                TypingEnd::Enter => return Input::Given(line.into_text()),
+                TypingEnd::Interrupt => return Input::Interrupted,
+                TypingEnd::EndOfInput => return Input::Ended,
+                TypingEnd::Control(key) => self.rub_out(&mut line, key),
+                TypingEnd::Pause => {}
+            }
+        }
+    }
+
+    /// Adds typed characters to the line, up to another key or a pause in typing.
+    pub(super) fn type_on(
+        &mut self,
+        prompt: &str,
+        line: &mut TypedLine,
+        pause: Option<Duration>,
+    ) -> TypingEnd {
+        loop {
+            // What arrived at once is echoed at once.
+            if self.keyboard.is_empty() {
+                self.tty.write(&line.unshown());
+            }
+            if !line.is_empty() && pause.is_some_and(|pause| self.keyboard.pauses(pause)) {
+                return TypingEnd::Pause;
+            }
+            match self.keyboard.next() {
+                Keystroke::Text(character) => {
+                    self.typist.press();
+                    line.push(character);
+                }
+                Keystroke::Control(CTRL_Z) => self.suspend(prompt, line),
+                key @ (Keystroke::Control(_) | Keystroke::Enter | Keystroke::HangUp) => {
+                    self.tty.write(&line.unshown());
+                    return self.typing_end(key, line);
+                }
+            }
+        }
+    }
+
+    fn typing_end(&mut self, key: Keystroke, line: &TypedLine) -> TypingEnd {
+        let (line_end, end) = match key {
+            Keystroke::Enter => ("\n", TypingEnd::Enter),
+            Keystroke::Control(CTRL_C) => ("^C\n", TypingEnd::Interrupt),
+            Keystroke::Control(CTRL_D) if line.is_empty() => ("\n", TypingEnd::EndOfInput),
+            Keystroke::Control(other) => ("", TypingEnd::Control(other)),
+            Keystroke::Text(_) | Keystroke::HangUp => ("\n", TypingEnd::EndOfInput),
+        };
+        self.tty.write(line_end);
+        if self.tty.is_lost() { TypingEnd::EndOfInput } else { end }
+    }
+
+    /// The editing keys that work without an editor.
+    pub(super) fn rub_out(&mut self, line: &mut TypedLine, key: u8) {
+        match key {
+            BACKSPACE | DELETE => self.tty.write(&line.erase()),
+            ESCAPE => self.keyboard.skip_sequence(),
+            CTRL_U => {
+                while !line.is_empty() {
+                    self.tty.write(&line.erase());
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn suspend(&mut self, prompt: &str, line: &mut TypedLine) {
+        self.tty.write(&line.unshown());
+        self.tty.suspend();
+        // The shell has written in between: prompt and line are shown again.
+        line.forget_shown();
+        self.tty.write(prompt);
+    }
+}
+
+const CTRL_C: u8 = 3;
+const CTRL_D: u8 = 4;
+const BACKSPACE: u8 = 8;
+pub(super) const TAB: u8 = 9;
+const CTRL_U: u8 = 21;
+const CTRL_Z: u8 = 26;
+pub(super) const ESCAPE: u8 = 27;
+const DELETE: u8 = 127;

@@ -1,0 +1,163 @@
+//! After any sequence of changes, outages, hangs and interrupts, following the console's advice leads to equal HSMs.
+//!
+//! `RECOVERY_SEEDS=4..100` plays other sequences.
+
+use std::env;
+
+use crate::operator::{Operator, Output, PASSWORD, advised, has_failed};
+
+const SERVERS: usize = 3;
+const CHANGES: usize = 10;
+
+const FAULTS: [&str; 8] = [
+    "is down",
+    "restarts",
+    "hangs",
+    "dies after 1",
+    "loses an answer after 1",
+    "hangs up after 1",
+    "stalls after 1",
+    "sends garbage after 1",
+];
+
+#[test]
+fn following_the_advice_leads_to_equal_hsms() {
+    let seeds = env::var("RECOVERY_SEEDS").unwrap_or_else(|_| "1..4".to_owned());
+    let (first, end) = seeds.split_once("..").unwrap();
+    for seed in first.parse().unwrap()..end.parse().unwrap() {
+        println!("seed {seed}");
+        Story::start(seed).play();
+    }
+}
+
+struct Story {
+    operator: Operator,
+    random: u64,
+    /// The server that has a fault.
+    faulty: usize,
+}
+
+impl Story {
+    fn start(seed: u64) -> Self {
+        let setup = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/clone_setup.txt");
+        let program = env!("CARGO_BIN_EXE_cloudhsm_mgmt_util");
+        let arguments = [program, "--dev", &SERVERS.to_string(), "--setup", setup, "--timeout", "4"];
+        Self { operator: Operator::start(&arguments.map(str::to_owned)), random: seed, faulty: 0 }
+    }
+
+    fn play(mut self) {
+        for step in 0..CHANGES {
+            let (user, line) = self.change(step);
+            self.complete(&format!("loginHSM {user} -hpswd"));
+            self.faulty = self.below(SERVERS);
+            let fault = FAULTS[self.below(FAULTS.len())];
+            self.operator.run(&format!("#! server {} {fault}", self.faulty));
+            let text = self.under_fault(&line, fault);
+            self.heal();
+            // Sometimes the operator overlooks the repair, and finds the difference later.
+            let overlooks = self.below(4) == 0;
+            if !overlooks {
+                repair_lines(&text).iter().for_each(|line| drop(self.complete(line)));
+            }
+            self.compare(if overlooks { 2 * SERVERS } else { 0 });
+        }
+    }
+
+    /// Returns a change, and the user who makes it. It may be one that every server refuses.
+    fn change(&mut self, step: usize) -> (&'static str, String) {
+        let user = ["dave", "erin"][self.below(2)];
+        match self.below(6) {
+            0 | 1 => ("CO admin", format!("createUser CU {user} {PASSWORD}")),
+            2 => ("CO admin", format!("deleteUser CU {user}")),
+            3 => ("CO admin", format!("changePswd CU {user} {PASSWORD}")),
+            4 => ("CU alice", format!("shareKey 6 {user} 1")),
+            _ => ("CU alice", format!("setAttribute 6 3 label{step}")),
+        }
+    }
+
+    /// Runs a change, and decides at random when a server fails or hangs.
+    fn under_fault(&mut self, line: &str, fault: &str) -> String {
+        self.operator.session.send(&format!("{line}\r"));
+        let is_impatient = fault == "hangs" && self.below(2) == 0;
+        let mut output = if is_impatient { self.interrupt() } else { self.operator.output(PASSWORD) };
+        let mut text = output.text.clone();
+        let mut retries = 0;
+        while output.asks {
+            let answer = match self.below(4) {
+                _ if retries == 2 => "A",
+                0 => "A",
+                1 => "I",
+                _ => {
+                    retries += 1;
+                    self.heal();
+                    "R"
+                }
+            };
+            output = self.operator.enter(answer);
+            text.push_str(&output.text);
+        }
+        assert!(!text.contains("only aborting helps"), "{}", self.operator.session.everything());
+        text
+    }
+
+    fn interrupt(&mut self) -> Output {
+        let session = &mut self.operator.session;
+        while session.wait_for_any(&["(y/n)?", "press Ctrl-C"]).1 == "(y/n)?" {
+            session.send("y\r");
+        }
+        session.send("\x03");
+        let output = self.operator.output(PASSWORD);
+        if !output.asks {
+            return output;
+        }
+        // The timeout came first, so Ctrl-C ends its prompt.
+        Output { text: output.text + &self.operator.output(PASSWORD).text, asks: false }
+    }
+
+    /// Ends the fault, at either kind of prompt.
+    fn heal(&mut self) {
+        self.operator.enter(&format!("#! server {} is back", self.faulty));
+    }
+
+    /// Runs a line on healthy servers, and follows the hints if it fails. Only a busy machine needs Retry here.
+    fn complete(&mut self, line: &str) -> String {
+        for _ in 0..5 {
+            let text = self.operator.attempt(line);
+            if !has_failed(&text) {
+                return text;
+            }
+            for step in advised(&text).iter().filter(|step| !step.starts_with("Waiting")) {
+                self.operator.attempt(step);
+            }
+        }
+        panic!("{line} does not succeed:\n{}", self.operator.session.everything());
+    }
+
+    /// Asserts that the HSMs are equal after following the advice of `compareHSM` at most so many times.
+    fn compare(&mut self, repairs: usize) {
+        self.complete("loginHSM CO admin -hpswd");
+        for _ in 0..=repairs {
+            let text = self.complete("compareHSM 0");
+            if text.contains("are the same on servers 0-2") {
+                return;
+            }
+            advised(&text).iter().for_each(|line| drop(self.complete(line)));
+        }
+        panic!("the HSMs differ:\n{}", self.operator.session.everything());
+    }
+
+    /// SplitMix64.
+    fn below(&mut self, end: usize) -> usize {
+        self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.random ^ (self.random >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        usize::try_from((mixed ^ (mixed >> 31)) % end as u64).unwrap()
+    }
+}
+
+/// Returns the lines of every block that begins with `To repair server`.
+fn repair_lines(text: &str) -> Vec<String> {
+    let blocks = text.split("one at a time:\n").skip(1);
+    let lines = blocks.flat_map(|block| block.lines().take_while(|line| *line != "exit").chain(["exit"]));
+    lines.map(str::to_owned).collect()
+}
