@@ -62,6 +62,7 @@ impl Data for RandomBytes {}
 impl Data for Vec<CertificateId> {}
 impl Data for Box<StoredCertificate> {}
 impl Data for KeyTemplates {}
+impl Data for protocol::key_properties::KeyProperties {}
 impl Data for protocol::amendment::KeyDetails {}
 impl Data for Vec<KeyRef> {}
 

@@ -3,20 +3,15 @@
 //! Programs want a file with a private key. In its public numbers it is a real one, so that they find the certificate
 //! that belongs to it; where the private number would be, it has a mark and the handle.
 
-use aws_lc_rs::signature::{
-    ECDSA_P256_SHA256_ASN1, ECDSA_P256K1_SHA256_ASN1, ECDSA_P384_SHA384_ASN1, ECDSA_P521_SHA512_ASN1,
-    ParsedPublicKey, VerificationAlgorithm,
-};
 use der::asn1::UintRef;
 use der::{Decode, Encode};
 use pkcs1::{RsaPrivateKey, RsaPrivateKeyRef};
-use pkcs8::ObjectIdentifier;
 use sec1::{EcParameters, EcPrivateKey};
 use zeroize::Zeroizing;
 
 use super::pem_text::encode as pem;
 use protocol::attribute::Attributes;
-use protocol::key::{KeyHandle, KeyType};
+use protocol::key::{Curve, KeyHandle, KeyType};
 
 /// The digit is the version of the layout; four bytes follow, the handle.
 pub(super) const MARK: &[u8] = b"CHSMKEY1";
@@ -31,7 +26,7 @@ pub(crate) fn encode(handle: KeyHandle, attributes: &Attributes) -> Option<Zeroi
             Some(pem("RSA PRIVATE KEY", &der))
         }
         KeyType::Ec if attributes.is_ed25519() => None,
-        KeyType::Ec => Some(pem("EC PRIVATE KEY", &ec(public, &private)?)),
+        KeyType::Ec => Some(pem("EC PRIVATE KEY", &ec(attributes.curve()?, public, &private)?)),
         KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::Dsa | KeyType::MlDsa => None,
     }
 }
@@ -67,27 +62,14 @@ fn rsa(modulus: &[u8], exponent: &[u8], private: &[u8]) -> der::Result<Vec<u8>> 
     key.to_der()
 }
 
-fn ec(point: &[u8], private: &[u8]) -> Option<Vec<u8>> {
-    let (curve, length) = curve(point)?;
+fn ec(curve: Curve, point: &[u8], private: &[u8]) -> Option<Vec<u8>> {
+    let length = usize::try_from(curve.bits().div_ceil(8)).ok()?;
     let mut padded = vec![0; length.checked_sub(private.len())?];
     padded.extend_from_slice(private);
     let key = EcPrivateKey {
         private_key: &padded,
-        parameters: Some(EcParameters::NamedCurve(curve)),
+        parameters: Some(EcParameters::NamedCurve(crypto::curve::oid(curve))),
         public_key: Some(point),
     };
     key.to_der().ok()
-}
-
-/// The curve that a point is on, and the length of its private keys.
-fn curve(point: &[u8]) -> Option<(ObjectIdentifier, usize)> {
-    let curves: [(&'static dyn VerificationAlgorithm, &str, usize); 4] = [
-        (&ECDSA_P256_SHA256_ASN1, "1.2.840.10045.3.1.7", 32),
-        (&ECDSA_P256K1_SHA256_ASN1, "1.3.132.0.10", 32),
-        (&ECDSA_P384_SHA384_ASN1, "1.3.132.0.34", 48),
-        (&ECDSA_P521_SHA512_ASN1, "1.3.132.0.35", 66),
-    ];
-    let found = curves.into_iter().find(|(of, _, _)| ParsedPublicKey::new(*of, point).is_ok())?;
-    let (_, curve, length) = found;
-    Some((ObjectIdentifier::new(curve).ok()?, length))
 }

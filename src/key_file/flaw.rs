@@ -4,16 +4,8 @@ use crypto::oid::{DSA, EC, RSA};
 use der::asn1::UintRef;
 use der::{AnyRef, Decode, Reader};
 use pkcs1::{RsaPrivateKeyRef, RsaPublicKeyRef};
+use pkcs8::PrivateKeyInfoRef;
 use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
-use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
-
-/// P-256, P-384, P-521, secp256k1.
-const CURVES: [ObjectIdentifier; 4] = [
-    ObjectIdentifier::new_unwrap("1.2.840.10045.3.1.7"),
-    ObjectIdentifier::new_unwrap("1.3.132.0.34"),
-    ObjectIdentifier::new_unwrap("1.3.132.0.35"),
-    ObjectIdentifier::new_unwrap("1.3.132.0.10"),
-];
 
 /// Why a key cannot go into an HSM, and where openssl can change that, how.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -30,7 +22,7 @@ pub enum Flaw {
          (with -pubin for a public key)"
     )]
     NamelessCurve,
-    #[error("an EC key on another curve than P-256, P-384, P-521 and secp256k1")]
+    #[error("an EC key on another curve than P-224, P-256, P-384, P-521 and secp256k1")]
     OtherCurve,
     #[error(
         "an EC key in compressed form; openssl ec -pubin -in KEY -conv_form uncompressed -out NEW expands it"
@@ -85,7 +77,7 @@ impl Flaw {
 
     fn of_curve(algorithm: &AlgorithmIdentifierRef<'_>) -> Option<Self> {
         match algorithm.parameters_oid() {
-            Ok(curve) if CURVES.contains(&curve) => None,
+            Ok(curve) if crypto::curve::named(curve).is_some() => None,
             Ok(_) => Some(Self::OtherCurve),
             Err(_) => Some(Self::NamelessCurve),
         }

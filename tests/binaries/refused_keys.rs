@@ -37,7 +37,7 @@ fn the_cause_is_named_for_private_and_public_keys() {
         ("explicit", "an EC key whose curve has no name; openssl ec -in KEY -param_enc named_curve -out NEW"),
         ("small", "an RSA key of 1024 bits; HSMs take 2048 to 4096"),
         ("three", "an RSA key whose public exponent HSMs do not take"),
-        ("brainpool", "an EC key on another curve than P-256, P-384, P-521 and secp256k1"),
+        ("brainpool", "an EC key on another curve than P-224, P-256, P-384, P-521 and secp256k1"),
         ("edwards", "not an RSA, EC or DSA key"),
     ] {
         let private = kept.single(&format!("importPrivateKey -f {folder}{name}.pem -l x -w 6"));

@@ -9,13 +9,14 @@ const fn rsa(bits: u32, exponent: u32) -> KeySpec {
     KeySpec::RsaWithExponent { bits, exponent }
 }
 
-const PAIRS: [KeySpec; 11] = [
+const PAIRS: [KeySpec; 12] = [
     KeySpec::Rsa { bits: 2048 },
     KeySpec::Rsa { bits: 2304 },
     rsa(2048, 195_193),
     rsa(2816, 65_537),
     rsa(3072, 2_147_483_647),
     rsa(4096, 65_539),
+    KeySpec::Ec(Curve::P224),
     KeySpec::Ec(Curve::P256),
     KeySpec::Ec(Curve::P384),
     KeySpec::Ec(Curve::P521),
@@ -58,6 +59,7 @@ fn numbers(spec: KeySpec) -> (u32, String) {
         KeySpec::Rsa { bits } => (bits, "publicExponent: 65537 ".to_owned()),
         KeySpec::RsaWithExponent { bits, exponent } => (bits, format!("publicExponent: {exponent} ")),
         KeySpec::Ec(Curve::P256 | Curve::Secp256k1) => (256, "ASN1 OID: ".to_owned()),
+        KeySpec::Ec(Curve::P224) => (224, "ASN1 OID: secp224r1".to_owned()),
         KeySpec::Ec(Curve::P384) => (384, "ASN1 OID: secp384r1".to_owned()),
         KeySpec::Ec(Curve::P521) => (521, "ASN1 OID: secp521r1".to_owned()),
         KeySpec::Dsa { bits } => (bits, "pub:".to_owned()),
@@ -122,7 +124,7 @@ fn pairs_that_openssl_made_come_in() {
 #[test]
 fn a_private_key_with_a_compressed_point_comes_in_and_a_public_one_does_not() {
     let desk = Openssl::new();
-    for curve in ["prime256v1", "secp384r1", "secp521r1", "secp256k1"] {
+    for curve in ["secp224r1", "prime256v1", "secp384r1", "secp521r1", "secp256k1"] {
         desk.openssl(&format!("ecparam -genkey -noout -name {curve} -out long.pem"));
         desk.openssl("ec -in long.pem -conv_form compressed -out short.pem");
         let der = |name: &str| desk.openssl(&format!("pkcs8 -topk8 -nocrypt -in {name} -outform DER"));

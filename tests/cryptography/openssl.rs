@@ -89,11 +89,12 @@ pub(crate) const P256: Kind = ec(256, "P-256");
 pub(crate) const DSA_2048: Kind = dsa(2048, "dsa-2048-256");
 
 /// Every kind that an HSM holds.
-pub(crate) const KINDS: [Kind; 10] = [
+pub(crate) const KINDS: [Kind; 11] = [
     RSA_2048,
     rsa(2056, "rsa-2056-e195193"),
     rsa(3072, "rsa-3072-e2147483647"),
     rsa(4096, "rsa-4096"),
+    ec(224, "P-224"),
     P256,
     ec(384, "P-384"),
     ec(521, "P-521"),
@@ -110,7 +111,7 @@ pub(crate) const OTHERS: [Kind; 9] = [
     rsa(2048, "rsa-2048-e3"),
     rsa(2048, "rsa-2048-e4294967297"),
     rsa(2048, "rsa-pss-2048"),
-    ec(224, "P-224"),
+    ec(192, "P-192"),
     ec(256, "P-256 -pkeyopt ec_param_enc:explicit"),
     dsa(1024, "dsa-1024-160"),
 ];

@@ -227,7 +227,7 @@ fn copied(key: &NewKey) -> Copied {
         shared_with: vec![(UserType::Cu, "bob".to_owned())],
         m_value: 0,
         approved: 0,
-        templates: None,
+        properties: Default::default(),
     })
 }
 

@@ -98,6 +98,8 @@ async fn a_client_creates_finds_and_deletes_keys_on_an_hsm_without_identities() 
     create(&mut cluster, "new", quorum(3)).await.unwrap_err();
     let frozen = create(&mut cluster, "new", vec![Property::Unmodifiable]).await;
     assert!(matches!(frozen, Err(Error::Refused(Refusal::OlderRelease))));
+    let separate = create(&mut cluster, "new", [quorum(2), vec![Property::UseQuorum(2)]].concat()).await;
+    assert!(matches!(separate, Err(Error::Refused(Refusal::OlderRelease))));
     let key = create(&mut cluster, "new", quorum(2)).await.unwrap();
     let (_, (description, attributes)) = cluster.inspect(&key).await.unwrap().remove(0);
     assert_eq!((description.m_value, attributes), (2, cluster.attributes(&key).await.unwrap()));

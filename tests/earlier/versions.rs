@@ -25,7 +25,7 @@ pub(crate) const VERSIONS: [(u16, usize, usize, &str); 10] = [
     (7, 67, 69, ""),
     (8, 69, 72, ""),
     (9, 71, 79, "Unmodifiable"),
-    (10, Request::NAMES.len(), Refusal::ALL.len(), ""),
+    (10, Request::NAMES.len(), Refusal::ALL.len(), "P224 UseQuorum"),
 ];
 
 #[test]
@@ -76,6 +76,10 @@ pub(crate) fn samples<T: DeserializeOwned>() -> Vec<T> {
     for operation in 0..Request::NAMES.len() {
         let mut bytes = [0; 512];
         bytes[0] = u8::try_from(operation).unwrap();
+        // Every value of an enum inside an enum, if they come first.
+        for (first, second) in (0..12).flat_map(|first| (0..12).map(move |second| (first, second))) {
+            samples.extend(postcard::from_bytes(&[&[bytes[0], first, second], &bytes[3..]].concat()).ok());
+        }
         // A random walk over the encodings that stay valid reaches nested variants, which independent draws rarely do.
         for _ in 0..4000 {
             let length =
@@ -90,6 +94,10 @@ pub(crate) fn samples<T: DeserializeOwned>() -> Vec<T> {
             if let Ok(sample) = postcard::from_bytes(&changed) {
                 samples.extend((changed != bytes || length == 1 && next(255) == 0).then_some(sample));
                 bytes = changed;
+                // A new variant is reached whenever the one before it is.
+                changed[at] += 1;
+                samples
+                    .extend(postcard::from_bytes(&changed).ok().filter(|_| (4..12).contains(&changed[at])));
             }
         }
     }

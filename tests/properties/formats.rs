@@ -126,24 +126,25 @@ fn the_past_of_a_key_is_as_other_members_have_it() {
     let past = lab.world.hsm.offer(&[handle]).pop().unwrap().past;
     let expected = "0101002ee86eb672d4795cc6bc82417de283f00107";
     assert_eq!(hex(&past), expected);
-    assert_eq!(hex(&Event::KeyFollowed { handle, key: None, past }), format!("170600{expected}"));
+    let followed = Event::BareKeyFollowed { handle, key: None, past: past.clone() };
+    assert_eq!(hex(&followed), format!("170600{expected}"));
+    assert_eq!(hex(&Event::KeyFollowed { handle, key: None, past }), format!("260600{expected}"));
     let snapshot = hex(&lab.world.hsm.snapshot());
     let second = format!("{}0106{expected}", hex(&lab.world.hsm));
     let third = format!("{second}00");
     let fourth = format!("{third}000000");
     let fifth = format!("{fourth}00");
     let sixth = format!("{fifth}00");
-    assert_eq!(
-        snapshot,
-        format!("{sixth}0000"),
-        "no certificates, trust anchors, templates, type or unmodifiable keys"
-    );
     for earlier in [
         format!("02{second}"),
         format!("03{third}"),
         format!("04{fourth}"),
         format!("05{fifth}"),
         format!("06{sixth}"),
+        // No certificates, trust anchors, templates, type or unmodifiable keys.
+        format!("07{sixth}0000"),
+        format!("08{fourth}00{}", "0200000100"),
+        format!("08{fourth}0000"),
     ] {
         assert!(Hsm::read_snapshot(&bytes(&earlier)).is_ok_and(|hsm| hex(&hsm.snapshot()) == snapshot));
     }

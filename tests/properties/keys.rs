@@ -72,7 +72,7 @@ fn the_key_hash_tells_handles_values_owners_sharers_and_quorums_apart() {
         shared_with: shared_with.iter().copied().map(UserId).collect(),
         m_value,
         approved: 0,
-        templates: None,
+        properties: Default::default(),
         prints: Prints::default(),
     };
     let hash = |names: [&str; 3], handle, key| {
@@ -107,7 +107,7 @@ fn an_hsm_holds_16666_keys_and_1024_users() {
         shared_with: [].into(),
         m_value: 0,
         approved: 0,
-        templates: None,
+        properties: Default::default(),
         prints: Prints::default(),
     };
     let handles = (6..).map(KeyHandle).take(16_666 - 1);

@@ -13,6 +13,7 @@ mod expected_keys;
 mod find_and_share;
 mod formats;
 mod frozen;
+mod key_properties;
 mod key_templates;
 mod key_users;
 mod keys;

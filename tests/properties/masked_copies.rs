@@ -138,7 +138,7 @@ fn a_full_hsm_takes_no_more_keys() {
         shared_with: [].into(),
         m_value: 0,
         approved: 0,
-        templates: None,
+        properties: Default::default(),
         prints,
     };
     let handles = (key.0 + 1..).map(KeyHandle).take(MAX_KEYS - 2);

@@ -16,6 +16,7 @@ use protocol::key::{
     GenerateByTemplate, Hash, KeyClass, KeyHandle, KeySpec, KeyType, Lifetime, ListKeys, PublicKeyInfo,
     ReadPublicKey, SetKeyQuorum, ShareKey, Sharing, Sign, SignMechanism, SignScheme, Template, Verify,
 };
+use protocol::key_properties::ReadKeyProperties;
 use protocol::key_summary::SummarizeKeys;
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 use protocol::masked::{
@@ -159,6 +160,7 @@ fn of_keys() -> Vec<Row> {
         (Request::DescribeKey(DescribeKey { handle }), &[CU]),
         (Request::ReadAttributes(ReadAttributes { handle }), &[CU]),
         (Request::InspectKey(InspectKey { handle }), &[CO, CU, AU]),
+        (Request::ReadKeyProperties(ReadKeyProperties { handle }), &[CO, CU, AU]),
         (Request::AmendKey(AmendKey { handle, amendment: Amendment::Unmodifiable }), &[CU]),
         (set(Attribute::Encrypt), &[CU]),
         (set(Attribute::Trusted), &[CO]),

@@ -47,6 +47,12 @@ fn hsm1_rejects_user_251_in_the_dry_run_and_keeps_its_type() {
 
     let snapshot = postcard::to_stdvec(&world.hsm.snapshot()).unwrap();
     assert_eq!(Hsm::from_snapshot(&snapshot).unwrap().cluster_type(), ClusterType::Hsm1);
-    let format_6 = Hsm::read_snapshot(&[&[6], &snapshot[..snapshot.len() - 2]].concat()).unwrap();
-    assert_eq!((format_6.cluster_type(), format_6.counts()), (ClusterType::Unrestricted, (250, 0)));
+    // Format 4, then no templates and no versions of certificates; format 7 adds the type and no unmodifiable keys.
+    let format_4 = &snapshot[..snapshot.len() - 6];
+    for (format, rest, expected) in
+        [(6, &[0, 0][..], ClusterType::Unrestricted), (7, &[0, 0, 1, 0], ClusterType::Hsm1)]
+    {
+        let earlier = Hsm::read_snapshot(&[&[format], format_4, rest].concat()).unwrap();
+        assert_eq!((earlier.cluster_type(), earlier.counts()), (expected, (250, 0)));
+    }
 }

@@ -1,20 +1,32 @@
-//! The curve of a key.
+//! The object identifiers of elliptic curves.
 
-use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1, ParsedPublicKey};
+use der::asn1::ObjectIdentifier;
 
-use protocol::attribute::{Attributes, ED25519_BITS};
+use protocol::attribute::Attributes;
 use protocol::key::Curve;
 
-/// The curve of an EC key. HSMs name the size of its field; where two curves have that, the point is on one of them only.
+/// Returns the identifier of a curve (RFC 5480, SEC 2, RFC 8410).
 #[must_use]
-pub fn of(key: &Attributes) -> Option<Curve> {
-    match key.modulus_bits? {
-        ED25519_BITS => Some(Curve::Ed25519),
-        384 => Some(Curve::P384),
-        521 => Some(Curve::P521),
-        _ => {
-            let is_on_p256 = ParsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, key.modulus.as_deref()?).is_ok();
-            Some(if is_on_p256 { Curve::P256 } else { Curve::Secp256k1 })
-        }
+pub fn oid(curve: Curve) -> ObjectIdentifier {
+    match curve {
+        Curve::P224 => const { ObjectIdentifier::new_unwrap("1.3.132.0.33") },
+        Curve::P256 => const { ObjectIdentifier::new_unwrap("1.2.840.10045.3.1.7") },
+        Curve::P384 => const { ObjectIdentifier::new_unwrap("1.3.132.0.34") },
+        Curve::P521 => const { ObjectIdentifier::new_unwrap("1.3.132.0.35") },
+        Curve::Secp256k1 => const { ObjectIdentifier::new_unwrap("1.3.132.0.10") },
+        Curve::Ed25519 => const { ObjectIdentifier::new_unwrap("1.3.101.112") },
     }
+}
+
+/// Returns the curve with this identifier, if HSMs have it.
+#[must_use]
+pub fn named(identifier: ObjectIdentifier) -> Option<Curve> {
+    Curve::ALL.into_iter().find(|curve| oid(*curve) == identifier)
+}
+
+/// Returns the curve of an EC key.
+#[must_use]
+#[deprecated = "use `Attributes::curve`"]
+pub fn of(key: &Attributes) -> Option<Curve> {
+    key.curve()
 }

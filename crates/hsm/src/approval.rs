@@ -21,13 +21,17 @@ impl Case<'_> {
     /// The tokens by which a request is approved: one for each approval that it needs.
     pub(super) fn approvals(&self, request: &Request) -> Result<Vec<u32>, Refusal> {
         let approved = |needed: Needed| {
-            // AWS counts wrapping as management of both keys. An approval to use the wrapping key does, too.
-            let of_wrapping = |service| {
-                (wrapping_key(request) == Some(needed.key))
-                    .then(|| self.approved_token(Needed { service, ..needed }))?
+            if wrapping_key(request) != Some(needed.key) {
+                return self.approved_token(needed).ok_or(Refusal::MxnAuthFailed);
+            }
+            // AWS counts wrapping as management of both keys. A token to use the wrapping key does, too, if it has enough
+            // approvals for both.
+            let token = |service| {
+                let m =
+                    self.hsm.m_of(service, needed.key).max(self.hsm.m_of(Service::ManageKey, needed.key))?;
+                self.approved_token(Needed { service, m, ..needed })
             };
-            let token = of_wrapping(Service::ManageKey).or_else(|| of_wrapping(Service::UseKey));
-            token.or_else(|| self.approved_token(needed)).ok_or(Refusal::MxnAuthFailed)
+            token(Service::ManageKey).or_else(|| token(Service::UseKey)).ok_or(Refusal::MxnAuthFailed)
         };
         self.needed(request).into_iter().map(approved).collect()
     }

@@ -1,11 +1,11 @@
 //! The rules for the attributes of keys.
 
-use super::keys::Keys;
 use super::{Case, Decide, Decided, Event, Key, Ruling};
 use protocol::Refusal;
 use protocol::amendment::{AmendKey, Amendment, InspectKey, KeyDetails};
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, SetBy, Value};
 use protocol::key::{KeyClass, KeyHandle, MAX_ID, MAX_TEXT};
+use protocol::key_properties::KeyProperties;
 
 impl Decide for ReadAttributes {
     fn decide(&self, case: &Case<'_>) -> Ruling<Attributes> {
@@ -15,24 +15,25 @@ impl Decide for ReadAttributes {
 
 impl Decide for InspectKey {
     fn decide(&self, case: &Case<'_>) -> Ruling<KeyDetails> {
-        let key = if case.is_overseer() {
-            case.hsm.keys.token(self.handle)?
-        } else {
-            case.usable_key(self.handle)?
-        };
-        Ok(Decided::read(KeyDetails::new(key.description(), key.attributes.clone())))
+        let key = case.inspectable_key(self.handle)?;
+        let attributes = Attributes { unmodifiable: key.properties.unmodifiable, ..key.attributes.clone() };
+        Ok(Decided::read(KeyDetails::new(key.description(), attributes)))
     }
 }
 
 impl Decide for AmendKey {
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let (handle, key) = (self.handle, &case.own_key(self.handle)?.attributes);
+        let handle = self.handle;
+        let key = case.own_key(handle)?;
         let set = |attribute, value| Event::AttributeSet { handle, attribute, value };
         Ok(Decided::done(match &self.amendment {
-            Amendment::Unmodifiable => Event::KeyFrozen(handle),
-            _ if key.unmodifiable => return Err(Refusal::AttributeReadOnly.into()),
+            Amendment::Unmodifiable => {
+                let properties = KeyProperties { unmodifiable: true, ..key.properties.clone() };
+                Event::KeyPropertiesSet { handle, properties }
+            }
+            _ if key.properties.unmodifiable => return Err(Refusal::AttributeReadOnly.into()),
             Amendment::Id(id) if id.len() <= MAX_ID => set(Attribute::Id, Value::Text(id.clone())),
-            Amendment::Unextractable if key.class != KeyClass::Public => {
+            Amendment::Unextractable if key.attributes.class != KeyClass::Public => {
                 set(Attribute::Extractable, Value::Byte(0))
             }
             _ => return Err(Refusal::InvalidInput.into()),
@@ -50,7 +51,7 @@ impl Decide for SetAttribute {
         // A CO can still withdraw trust, and a client that closes a session can still delete its keys.
         let is_exempt = self.attribute == Attribute::Trusted
             || (self.attribute == Attribute::Destroyable && !key.attributes.token);
-        if key.attributes.unmodifiable && !is_exempt {
+        if key.properties.unmodifiable && !is_exempt {
             return Err(Refusal::AttributeReadOnly.into());
         }
         let after = apply(self, &key.attributes).ok_or(Refusal::InvalidInput)?;
@@ -64,19 +65,7 @@ impl Decide for SetAttribute {
             Event::AttributeSet { handle, attribute, value }
         };
         let guards = if is_about_trust { case.guards(key) } else { Vec::new() };
-        let templates = case.hsm.rest_of_copy(handle, key).filter(|_| becomes_token);
-        Ok(Decided::new((), [set].into_iter().chain(templates).chain(guards).collect()))
-    }
-}
-
-impl Keys {
-    pub(super) fn freeze(&mut self, handle: KeyHandle) {
-        self.change(handle, |key| key.attributes.unmodifiable = true);
-    }
-
-    /// The unmodifiable token keys.
-    pub(super) fn frozen(&self) -> Vec<KeyHandle> {
-        self.tokens().filter(|(_, key)| key.attributes.unmodifiable).map(|(handle, _)| *handle).collect()
+        Ok(Decided::new((), [set].into_iter().chain(guards).collect()))
     }
 }
 

@@ -100,10 +100,13 @@ impl Made {
         fill(buffer, &[b"attributes", fingerprint]);
         // They can always be encoded.
         *buffer = postcard::to_extend(&key.attributes, std::mem::take(buffer)).unwrap_or_default();
-        if let Some(templates) = &key.templates {
+        if let Some(templates) = &key.properties.templates {
             *buffer = postcard::to_extend(templates, std::mem::take(buffer)).unwrap_or_default();
         }
-        buffer.extend(key.attributes.unmodifiable.then_some(1));
+        buffer.extend(key.properties.unmodifiable.then_some(1));
+        if let Some(rest) = key.properties.of_list_only() {
+            *buffer = postcard::to_extend(&rest, std::mem::take(buffer)).unwrap_or_default();
+        }
         Self { handle, value, attributes: short(buffer), size: buffer.len() }
     }
 }

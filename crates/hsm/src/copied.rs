@@ -5,11 +5,12 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::{Material, PasswordHash, QuorumKey};
+use protocol::Since;
 use protocol::attribute::Attributes;
 use protocol::key::KeyHandle;
-use protocol::key::KeyType;
+use protocol::key_properties::KeyProperties;
 use protocol::key_templates::KeyTemplates;
-use protocol::release::{FIFTH, NINTH, SEVENTH};
+use protocol::release::{FIFTH, TENTH};
 use protocol::user::UserType;
 
 /// The content of a masked object. Users are named, as their numbers differ from HSM to HSM.
@@ -35,7 +36,7 @@ pub struct CopiedKey {
     pub approved: u32,
     /// They follow the key, whose format is older.
     #[serde(skip)]
-    pub templates: Option<Arc<KeyTemplates>>,
+    pub properties: KeyProperties,
 }
 
 /// A user on its way to another HSM.
@@ -48,14 +49,15 @@ pub struct CopiedUser {
     pub quorum_key: Option<QuorumKey>,
 }
 
-/// The format. An HSM of an earlier release does not read a key with templates, or an unmodifiable one: it would use the
-/// key without its restrictions.
+/// The format. A key is written as the oldest variant that holds its properties, so that HSMs of earlier releases read
+/// all that they can enforce, and nothing else.
 #[derive(Serialize)]
 enum Written<'a> {
     Key(&'a CopiedKey),
     User(&'a CopiedUser),
     KeyWithTemplates(&'a CopiedKey, &'a KeyTemplates),
     UnmodifiableKey(&'a CopiedKey, Option<&'a KeyTemplates>),
+    KeyWithProperties(&'a CopiedKey, &'a KeyProperties),
 }
 
 /// As [`Written`].
@@ -65,17 +67,19 @@ enum Read {
     User(CopiedUser),
     KeyWithTemplates(CopiedKey, Arc<KeyTemplates>),
     UnmodifiableKey(CopiedKey, Option<Arc<KeyTemplates>>),
+    KeyWithProperties(CopiedKey, KeyProperties),
 }
 
 impl Serialize for Copied {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let written = match self {
-            Self::Key(key) if key.attributes.unmodifiable => {
-                Written::UnmodifiableKey(key, key.templates.as_deref())
+            Self::Key(key) if key.properties.since() >= TENTH => {
+                Written::KeyWithProperties(key, &key.properties)
             }
-            Self::Key(key) => match &key.templates {
-                None => Written::Key(key),
+            Self::Key(key) => match key.properties.templates.as_deref() {
+                templates if key.properties.unmodifiable => Written::UnmodifiableKey(key, templates),
                 Some(templates) => Written::KeyWithTemplates(key, templates),
+                None => Written::Key(key),
             },
             Self::User(user) => Written::User(user),
         };
@@ -85,17 +89,16 @@ impl Serialize for Copied {
 
 impl From<Read> for Copied {
     fn from(read: Read) -> Self {
-        match read {
-            Read::Key(key) => Self::Key(key),
-            Read::User(user) => Self::User(user),
-            Read::KeyWithTemplates(key, templates) => {
-                Self::Key(CopiedKey { templates: Some(templates), ..key })
-            }
-            Read::UnmodifiableKey(mut key, templates) => {
-                key.attributes.unmodifiable = true;
-                Self::Key(CopiedKey { templates, ..key })
-            }
-        }
+        let (key, templates, unmodifiable) = match read {
+            Read::User(user) => return Self::User(user),
+            Read::KeyWithProperties(key, properties) => return Self::Key(CopiedKey { properties, ..key }),
+            Read::Key(key) => (key, None, false),
+            Read::KeyWithTemplates(key, templates) => (key, Some(templates), false),
+            Read::UnmodifiableKey(key, templates) => (key, templates, true),
+        };
+        let properties =
+            KeyProperties { templates, unmodifiable, ..KeyProperties::implied_by(&key.attributes) };
+        Self::Key(CopiedKey { properties, ..key })
     }
 }
 
@@ -103,11 +106,6 @@ impl CopiedKey {
     /// The first version whose HSMs can hold it; `None` if all that replicate can.
     #[must_use]
     pub fn since(&self) -> Option<u16> {
-        let is_of_fifth = self.attributes.key_type == KeyType::MlDsa || self.attributes.is_ed25519();
-        self.attributes
-            .unmodifiable
-            .then_some(NINTH)
-            .or(self.templates.as_ref().map(|_| SEVENTH))
-            .or(is_of_fifth.then_some(FIFTH))
+        Some(self.attributes.since().max(self.properties.since())).filter(|since| *since >= FIFTH)
     }
 }

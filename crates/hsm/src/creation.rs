@@ -1,5 +1,7 @@
 //! The rule for keys that are created in one decision.
 
+use std::sync::Arc;
+
 use super::key_templates::must_suit;
 use super::{Case, Decide, Decided, Event, Hsm, Key, MAX_SHARED, Ruling};
 use protocol::Refusal;
@@ -28,9 +30,7 @@ impl Decide for CreateKeys {
                 case.hsm.give(&mut key, property)?;
             }
             created.push(KeyRef { handle, identity: case.hsm.identity_of(handle, &key) });
-            let templates = case.hsm.rest_of_copy(handle, &key);
             events.push(Event::KeyCreated { handle, key, session: Some(case.caller) });
-            events.extend(templates);
         }
         Ok(Decided { key: created.first().map(|key| key.handle), ..Decided::new(created, events) })
     }
@@ -50,12 +50,15 @@ impl Hsm {
                 }
             }
             Property::Quorum(m) if key.takes_quorum(*m) => key.m_value = *m,
-            Property::Quorum(_) => return Err(Refusal::MValueInvalid),
+            Property::UseQuorum(m) if key.m_value > 1 && key.has_users_for(*m) => {
+                key.properties.use_quorum = Some(*m).filter(|m| *m != key.m_value);
+            }
+            Property::Quorum(_) | Property::UseQuorum(_) => return Err(Refusal::MValueInvalid),
             Property::Templates(templates) => {
                 must_suit(templates, key)?;
-                key.set_templates(templates);
+                key.properties.templates = Some(Arc::new(templates.clone()));
             }
-            Property::Unmodifiable => key.attributes.unmodifiable = true,
+            Property::Unmodifiable => key.properties.unmodifiable = true,
         }
         Ok(())
     }

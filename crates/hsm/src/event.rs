@@ -5,10 +5,12 @@ use serde::{Deserialize, Serialize};
 use super::OfferedCertificate;
 use super::audit::{AuditRecord, KeyRecord, Tallied};
 use super::done::Performed;
+use super::key_format;
 use super::mutual_tls::MutualTlsChange;
 use super::{Challenge, History, Identity, Key, PasswordHash, PublicKey, QuorumKey, SessionId, User};
 use protocol::attribute::{Attribute, Value};
 use protocol::key::{KeyHandle, Sharing};
+use protocol::key_properties::KeyProperties;
 use protocol::key_templates::KeyTemplates;
 use protocol::quorum::{Service, Token};
 use protocol::stored_certificate::{CertificateId, StoredCertificate};
@@ -43,15 +45,8 @@ pub enum Event {
     Performed(Performed),
     /// The audit log has one more record.
     Recorded(AuditRecord),
-    /// A key came to be, or another copy of it took its place.
-    KeyCreated {
-        /// The handle on this node, or that of the key that it is a copy of.
-        handle: KeyHandle,
-        /// With its wrapped value.
-        key: Key,
-        /// The session that it ends with; `None` for a token key.
-        session: Option<SessionId>,
-    },
+    /// [`KeyCreated`](Self::KeyCreated) of earlier releases, without the key's properties.
+    BareKeyCreated { handle: KeyHandle, key: Key, session: Option<SessionId> },
     /// A key is gone.
     KeyDeleted(KeyHandle),
     /// More, or fewer, users may use a key.
@@ -83,8 +78,8 @@ pub enum Event {
     Tallied(Tallied),
     /// The owner of the HSM's folder has unlocked a user.
     Unlocked(UserId),
-    /// A key is now as another HSM of the cluster has it, with the same past; `None` is deleted.
-    KeyFollowed { handle: KeyHandle, key: Option<Key>, past: History },
+    /// [`KeyFollowed`](Self::KeyFollowed) of earlier releases, without the key's properties.
+    BareKeyFollowed { handle: KeyHandle, key: Option<Key>, past: History },
     /// All HSMs of the cluster know that these keys are deleted.
     DeletionsForgotten(Vec<KeyHandle>),
     /// The audit log has one more record, of a command about a key.
@@ -99,18 +94,37 @@ pub enum Event {
     CertificateRemoved(CertificateId),
     /// Another CA vouches for clients, or the HSM is to serve others, too.
     MutualTlsChanged(MutualTlsChange),
-    /// A key has templates for others.
+    /// A key has templates for others. Only earlier releases wrote this.
     KeyTemplatesSet { handle: KeyHandle, templates: KeyTemplates },
-    /// A copy of a key, which has just come, has the templates of the key. This is no change of its own.
+    /// The templates of the bare key that has just come. Only earlier releases wrote this.
     KeyTemplatesCopied { handle: KeyHandle, templates: KeyTemplates },
     /// A certificate, or its removal, was replicated from another HSM.
     CertificateFollowed(OfferedCertificate),
     /// The HSM enforces the restrictions of this type from now on.
     TypeSet(protocol::ClusterType),
-    /// A key is unmodifiable from now on.
+    /// A key is unmodifiable from now on. Only earlier releases wrote this.
     KeyFrozen(KeyHandle),
-    /// A key that has just come is unmodifiable, which its own event cannot say. This is no change of its own.
+    /// The bare key that has just come is unmodifiable. Only earlier releases wrote this.
     KeyCameFrozen(KeyHandle),
+    /// A key came to be, or another copy of it took its place.
+    KeyCreated {
+        /// The handle on this node, or that of the key that it is a copy of.
+        handle: KeyHandle,
+        /// With its wrapped value and its properties.
+        #[serde(with = "key_format::whole")]
+        key: Key,
+        /// The session that it ends with; `None` for a token key.
+        session: Option<SessionId>,
+    },
+    /// A key is now as another HSM of the cluster has it, with the same past; `None` is deleted.
+    KeyFollowed {
+        handle: KeyHandle,
+        #[serde(with = "key_format::optional")]
+        key: Option<Key>,
+        past: History,
+    },
+    /// A key has other properties.
+    KeyPropertiesSet { handle: KeyHandle, properties: KeyProperties },
 }
 
 impl Event {
@@ -148,6 +162,9 @@ impl Event {
             | Self::Tallied(_)
             | Self::KeyRecorded(_)
             | Self::Unlocked(_)
+            | Self::BareKeyCreated { .. }
+            | Self::BareKeyFollowed { .. }
+            | Self::KeyPropertiesSet { .. }
             | Self::KeyCreated { .. }
             | Self::KeyFollowed { .. }
             | Self::DeletionsForgotten(_)

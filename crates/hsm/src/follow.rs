@@ -118,9 +118,7 @@ impl Hsm {
             }
             let past = self.pasts.get(handle).map_or_else(|| past.clone(), |own| past.joined(own));
             taken.push(handle);
-            let templates = key.as_ref().map(|key| self.rest_of_copy(handle, key));
             events.push(Event::KeyFollowed { handle, key, past });
-            events.extend(templates.into_iter().flatten());
             let new = performed
                 .filter(|performed| self.done.get(performed.id).is_none() && answered.insert(performed.id));
             events.extend(new.map(Event::Performed));

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::hash::sha256;
+use super::key_format::BareKey;
 use super::template::with_template;
 use super::{
     Case, Computation, Computed, Decide, Decided, Event, Hsm, Material, No, Prints, Ruling, SessionId, Work,
@@ -19,7 +20,7 @@ use protocol::key::{
     GenerateByTemplate, GenerateKey, Hold, KeyClass, KeyDescription, KeyHandle, KeyList, KeySpec, Lifetime,
     ListKeys, PublicKeyInfo, ReadPublicKey, SetKeyQuorum, ShareKey, Sharing, Template,
 };
-use protocol::key_templates::KeyTemplates;
+use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
 /// How many keys an HSM holds.
@@ -43,6 +44,7 @@ pub struct Wrapped(#[serde(with = "protocol::byte_string")] pub Vec<u8>);
 
 /// A key of an HSM.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "BareKey")]
 pub struct Key {
     /// The key's attributes.
     pub attributes: Attributes,
@@ -52,13 +54,14 @@ pub struct Key {
     pub owner: UserId,
     /// The other CUs who may use it.
     pub shared_with: BTreeSet<UserId>,
-    /// How many users have to approve its use; 0 and 1 mean no approval.
+    /// How many users have to approve its management, and its use unless a property says otherwise; 0 and 1 mean no
+    /// approval.
     pub m_value: u8,
     /// How many changes of it were approved. An older copy has fewer: it must not bring back what they ended.
     pub approved: u32,
-    /// The templates that it has for others, if any. An event of their own brings them, as the format of a key is older.
+    /// Everything that came after the first format of a key. Events and snapshots encode it separately.
     #[serde(skip)]
-    pub templates: Option<Arc<KeyTemplates>>,
+    pub properties: KeyProperties,
     /// Fingerprints of the current value.
     #[serde(skip)]
     pub prints: Prints,
@@ -87,9 +90,13 @@ impl Key {
 
     /// Whether it can get this M value, which is set once.
     pub(super) fn takes_quorum(&self, m: u8) -> bool {
-        let approvers = self.shared_with.len().saturating_add(1).min(MAX_SHARED);
         let is_fit = self.attributes.token && self.attributes.class != KeyClass::Public && self.m_value < 2;
-        is_fit && (2..=approvers).contains(&m.into())
+        is_fit && self.has_users_for(m)
+    }
+
+    /// Whether this is a quorum value that its users can reach.
+    pub(super) fn has_users_for(&self, m: u8) -> bool {
+        (2..=self.shared_with.len().saturating_add(1).min(MAX_SHARED)).contains(&m.into())
     }
 
     pub(super) fn description(&self) -> KeyDescription {

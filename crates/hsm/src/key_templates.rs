@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use super::{Case, Decide, Decided, Event, Hsm, Key, Ruling};
+use super::{Case, Decide, Decided, Event, Key, Ruling};
 use protocol::Refusal;
 use protocol::attribute::{Attribute, Value};
-use protocol::key::{KeyClass, KeyHandle, MAX_ID};
+use protocol::key::{KeyClass, MAX_ID};
+use protocol::key_properties::KeyProperties;
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 
 /// The longest value that is no text, in bytes: an RSA modulus.
@@ -14,40 +15,19 @@ const MAX_BYTES: usize = 512;
 impl Decide for SetKeyTemplates {
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
         let key = case.own_key(self.handle)?;
-        if key.attributes.unmodifiable {
+        if key.properties.unmodifiable {
             return Err(Refusal::AttributeReadOnly.into());
         }
         must_suit(&self.templates, key)?;
-        let (handle, templates) = (self.handle, self.templates.clone());
-        Ok(Decided::done(Event::KeyTemplatesSet { handle, templates }))
+        let templates = Some(Arc::new(self.templates.clone()));
+        let properties = KeyProperties { templates, ..key.properties.clone() };
+        Ok(Decided::done(Event::KeyPropertiesSet { handle: self.handle, properties }))
     }
 }
 
 impl Decide for ReadKeyTemplates {
     fn decide(&self, case: &Case<'_>) -> Ruling<KeyTemplates> {
         Ok(Decided::read(owned(case.usable_key(self.handle)?)))
-    }
-}
-
-impl Hsm {
-    pub(super) fn set_templates(&mut self, handle: KeyHandle, templates: &KeyTemplates) {
-        self.changing(&[handle], |hsm| hsm.keys.set_templates(handle, templates));
-    }
-
-    /// The events that complete a copy of a key: its own event has neither its templates nor whether it is modifiable.
-    pub(super) fn rest_of_copy(&self, handle: KeyHandle, copy: &Key) -> impl Iterator<Item = Event> + use<> {
-        let present = self.keys.token(handle).ok().filter(|present| present.has_value_of(copy));
-        let present = present.and_then(|present| present.templates.as_ref());
-        let templates = owned(copy);
-        let templates =
-            (present != copy.templates.as_ref()).then_some(Event::KeyTemplatesCopied { handle, templates });
-        templates.into_iter().chain(copy.attributes.unmodifiable.then_some(Event::KeyCameFrozen(handle)))
-    }
-}
-
-impl Key {
-    pub(super) fn set_templates(&mut self, templates: &KeyTemplates) {
-        self.templates = (!templates.is_empty()).then(|| Arc::new(templates.clone()));
     }
 }
 
@@ -59,11 +39,11 @@ pub(super) fn must_suit(templates: &KeyTemplates, key: &Key) -> Result<(), Refus
         KeyClass::Secret => true,
     };
     let is_fit = is_for_class && !templates.is_empty() && is_template(wrap) && is_template(unwrap);
-    if is_fit && key.templates.is_none() { Ok(()) } else { Err(Refusal::InvalidInput) }
+    if is_fit && key.properties.templates.is_none() { Ok(()) } else { Err(Refusal::InvalidInput) }
 }
 
 fn owned(key: &Key) -> KeyTemplates {
-    key.templates.as_deref().cloned().unwrap_or_default()
+    key.properties.templates.as_deref().cloned().unwrap_or_default()
 }
 
 /// Whether each attribute is there once, with a value that a key could have.

@@ -12,7 +12,7 @@ use super::{Key, Material, SessionId};
 use protocol::Refusal;
 use protocol::attribute::{Attribute, SetBy, Value};
 use protocol::key::{HANDLES_PER_NODE, KeyHandle, Sharing};
-use protocol::key_templates::KeyTemplates;
+use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
 /// All keys of an HSM. The maps share their parts: a copy costs what changes in it, however many keys there are.
@@ -125,15 +125,10 @@ impl Keys {
         self.token.len().saturating_add(self.session.len())
     }
 
-    pub(super) fn insert(&mut self, handle: KeyHandle, mut key: Key, session: Option<SessionId>) {
-        let replaced = self.get(handle).ok().cloned();
-        if let Some(replaced) = &replaced {
-            self.related.remove(handle, replaced);
+    pub(super) fn insert(&mut self, handle: KeyHandle, key: Key, session: Option<SessionId>) {
+        if let Ok(replaced) = self.get(handle).cloned() {
+            self.related.remove(handle, &replaced);
         }
-        // The event of a key does not have these two.
-        let same = replaced.filter(|replaced| replaced.has_value_of(&key));
-        key.attributes.unmodifiable = same.as_ref().is_some_and(|same| same.attributes.unmodifiable);
-        key.templates = same.and_then(|same| same.templates.clone());
         self.related.add(handle, &key);
         match session {
             None => {
@@ -261,14 +256,10 @@ impl Keys {
         self.remember_trust(handle);
     }
 
-    pub(super) fn set_templates(&mut self, handle: KeyHandle, templates: &KeyTemplates) {
-        self.change(handle, |key| key.set_templates(templates));
-    }
-
-    /// Those of all token keys that have any.
-    pub(super) fn templates(&self) -> Vec<(KeyHandle, Arc<KeyTemplates>)> {
-        let of = |(handle, key): (&KeyHandle, &Arc<Key>)| Some((*handle, key.templates.clone()?));
-        self.token.iter().filter_map(of).collect()
+    /// Returns the properties of all token keys that have any.
+    pub(super) fn properties(&self) -> Vec<(KeyHandle, KeyProperties)> {
+        let having = self.token.iter().filter(|(_, key)| key.properties != KeyProperties::default());
+        having.map(|(handle, key)| (*handle, key.properties.clone())).collect()
     }
 
     pub(super) fn rewrapped<E>(
@@ -350,7 +341,16 @@ mod tests {
         let material = Material { wrapped: Wrapped(Vec::new()), fingerprint };
         let (m_value, approved) = (2, 2_u32.saturating_sub(pick(9)));
         let (owner, shared_with, prints) = (UserId(3), BTreeSet::new(), Prints::default());
-        Key { attributes, material, owner, shared_with, m_value, approved, templates: None, prints }
+        Key {
+            attributes,
+            material,
+            owner,
+            shared_with,
+            m_value,
+            approved,
+            properties: Default::default(),
+            prints,
+        }
     }
 
     /// The answer of the keys to a copy, found by a look at all of them.

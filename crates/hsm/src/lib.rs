@@ -26,6 +26,8 @@ mod handles;
 mod hash;
 mod inventory;
 mod key;
+mod key_format;
+mod key_properties;
 mod key_templates;
 mod keys;
 mod lost;
@@ -254,10 +256,13 @@ impl Hsm {
             Event::CertificateRemoved(id) => self.certificates.remove(*id),
             Event::CertificateFollowed(offered) => self.certificates.follow(offered),
             Event::MutualTlsChanged(change) => self.change_mutual_tls(change),
-            Event::KeyFrozen(handle) => self.changing(&[*handle], |hsm| hsm.keys.freeze(*handle)),
-            Event::KeyCameFrozen(handle) => self.keys.freeze(*handle),
-            Event::KeyTemplatesSet { handle, templates } => self.set_templates(*handle, templates),
-            Event::KeyTemplatesCopied { handle, templates } => self.keys.set_templates(*handle, templates),
+            Event::KeyPropertiesSet { handle, properties } => self.set_properties(*handle, properties),
+            Event::BareKeyCreated { .. }
+            | Event::BareKeyFollowed { .. }
+            | Event::KeyFrozen(_)
+            | Event::KeyCameFrozen(_)
+            | Event::KeyTemplatesSet { .. }
+            | Event::KeyTemplatesCopied { .. } => self.apply_earlier(event),
         }
     }
 

@@ -124,7 +124,7 @@ impl Decide for InsertUser {
         let CopiedUser { user_type, name, password, quorum_key } = copied.clone();
         must_be_manageable(user_type)?;
         let found = case.hsm.find_user(user_type, &name);
-        case.hsm.must_have_no_others_key(found.ok().map(|(id, _)| id), quorum_key.as_ref())?;
+        case.hsm.must_have_no_others_key((user_type, found.ok().map(|(id, _)| id)), quorum_key.as_ref())?;
         let Ok((id, present)) = found else {
             let id = case.hsm.free_user_id()?;
             let user = User::new(user_type, UserName::parse(&name)?, password).with_quorum_key(quorum_key);
@@ -200,8 +200,9 @@ impl Case<'_> {
         };
         let events = match inserted {
             Inserted::Created(_) | Inserted::Replaced(_) => {
-                let templates = self.hsm.rest_of_copy(handle, &key);
-                [Event::KeyCreated { handle, key, session: None }].into_iter().chain(templates).collect()
+                // Not even a CO makes a key modifiable again.
+                key.properties.unmodifiable |= present.is_some_and(|present| present.properties.unmodifiable);
+                vec![Event::KeyCreated { handle, key, session: None }]
             }
             Inserted::Equal(_) | Inserted::Differs(..) => Vec::new(),
         };
@@ -242,7 +243,7 @@ impl Hsm {
             shared_with: key.shared_with.iter().map(name).collect::<Result<_, Refusal>>()?,
             m_value: key.m_value,
             approved: key.approved,
-            templates: key.templates.clone(),
+            properties: key.properties.clone(),
         })
     }
 
@@ -258,7 +259,7 @@ impl Hsm {
             shared_with: copied.shared_with.iter().map(find).collect::<Result<BTreeSet<_>, _>>()?,
             m_value: copied.m_value,
             approved: copied.approved,
-            templates: copied.templates.clone(),
+            properties: copied.properties.clone(),
             prints: Prints::default(),
         })
     }
@@ -270,11 +271,12 @@ fn keep_what_others_decide(key: &mut Key, present: Option<&Arc<Key>>) {
     key.attributes.trusted = present.is_some_and(|present| present.attributes.trusted);
     if let Some(present) = present {
         key.attributes.extractable &= present.attributes.extractable;
-        if present.attributes.unmodifiable {
+        if present.properties.unmodifiable {
             key.attributes = present.attributes.clone();
         }
+        let copied = std::mem::replace(&mut key.properties, present.properties.clone());
+        key.properties.restrict(&copied);
     }
-    key.templates = present.and_then(|present| present.templates.clone()).or(key.templates.take());
 }
 
 /// Decides about a copy whose handle is in use, if it is a copy of the same key.
@@ -299,7 +301,10 @@ fn differences(present: &Key, key: &Key) -> Vec<Difference> {
     named([
         (present.owner != key.owner, Difference::Owner),
         (present.shared_with != key.shared_with, Difference::Sharing),
-        (present.attributes != key.attributes || present.templates != key.templates, Difference::Attributes),
+        (
+            present.attributes != key.attributes || present.properties != key.properties,
+            Difference::Attributes,
+        ),
         (present.m_value != key.m_value || present.approved != key.approved, Difference::MValue),
     ])
 }

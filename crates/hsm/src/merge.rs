@@ -48,7 +48,7 @@ fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
         .retain(|(_, name)| other.shared_with.iter().any(|(_, also)| also.eq_ignore_ascii_case(name)));
     key.m_value = key.m_value.max(other.m_value);
     key.approved = key.approved.max(other.approved);
-    key.templates = key.templates.or_else(|| other.templates.clone());
+    key.properties.restrict(&other.properties);
     let (own, other) = (&mut key.attributes, &other.attributes);
     own.encrypt &= other.encrypt;
     own.decrypt &= other.decrypt;
@@ -59,7 +59,6 @@ fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
     own.derive &= other.derive;
     own.extractable &= other.extractable;
     own.destroyable &= other.destroyable;
-    own.unmodifiable |= other.unmodifiable;
     own.trusted &= other.trusted;
     own.wrap_with_trusted |= other.wrap_with_trusted;
     Some(key)

@@ -103,7 +103,7 @@ impl Decide for RegisterQuorumKey {
         if !(1..=MAX_REGISTRATION_TOKEN).contains(&self.token.len()) || Token::begins(&self.token) {
             return Err(Refusal::InvalidInput.into());
         }
-        let public_key = case.hsm.key_for(Some(id), &self.public_key)?;
+        let public_key = case.hsm.key_for((user.user_type, Some(id)), &self.public_key)?;
         if !public_key.verifies(&self.token, &self.signature) {
             return Err(Refusal::SignatureInvalid.into());
         }
@@ -111,6 +111,9 @@ impl Decide for RegisterQuorumKey {
         Ok(Decided::done(Event::QuorumKeySet { id, key }))
     }
 }
+
+/// A user's type, and its id unless it is new.
+type Account = (UserType, Option<UserId>);
 
 impl Hsm {
     /// Every service with its M value; 1 is none, and keys have M values of their own.
@@ -125,7 +128,10 @@ impl Hsm {
     /// How many have to approve an operation of the service on this key; `None` if nobody has to.
     pub(super) fn m_of(&self, service: Service, key: KeyHandle) -> Option<u8> {
         let m = match service {
-            Service::UseKey | Service::ManageKey => self.keys.get(key).map_or(0, |key| key.m_value),
+            Service::UseKey => {
+                self.keys.get(key).map_or(0, |key| key.properties.use_quorum.unwrap_or(key.m_value))
+            }
+            Service::ManageKey => self.keys.get(key).map_or(0, |key| key.m_value),
             Service::BackupByCu
             | Service::BackupByCo
             | Service::Cloning
@@ -149,22 +155,26 @@ impl Hsm {
         }
     }
 
-    /// Reads a user's new key: nobody else may have it, or one person could approve as two.
-    pub(super) fn key_for(&self, user: Option<UserId>, der: &[u8]) -> Result<PublicKey, Refusal> {
+    /// Reads a user's new key. No other user of that role may have it, or one person could approve as two. A person's
+    /// admin and crypto-user accounts may share it, because they never approve the same token.
+    pub(super) fn key_for(&self, user: Account, der: &[u8]) -> Result<PublicKey, Refusal> {
         let public_key = PublicKey::parse(der)?;
         if self.is_anothers(user, &public_key) { Err(Refusal::PublicKeyTaken) } else { Ok(public_key) }
     }
 
-    fn is_anothers(&self, user: Option<UserId>, public_key: &PublicKey) -> bool {
+    fn is_anothers(&self, (user_type, user): Account, public_key: &PublicKey) -> bool {
+        let is_cu = |user_type| user_type == UserType::Cu;
         self.users.iter().any(|(id, other)| {
-            Some(*id) != user && other.quorum_key.as_ref().is_some_and(|key| key.public_key == *public_key)
+            Some(*id) != user
+                && is_cu(other.user_type) == is_cu(user_type)
+                && other.quorum_key.as_ref().is_some_and(|key| key.public_key == *public_key)
         })
     }
 
     /// Refuses a copied user whose key another user has here.
     pub(super) fn must_have_no_others_key(
         &self,
-        user: Option<UserId>,
+        user: Account,
         key: Option<&QuorumKey>,
     ) -> Result<(), Refusal> {
         match key {
@@ -290,12 +300,13 @@ mod tests {
     #[test]
     fn one_key_is_one_users() {
         let hsm = hsm(2, 2, (0, 0));
-        let of = |user, n| hsm.must_have_no_others_key(user, Some(&key(n)));
+        let of = |user, n| hsm.must_have_no_others_key((UserType::Co, user), Some(&key(n)));
         assert_eq!(of(Some(UserId(1)), 1), Ok(()), "the own one");
         assert_eq!(of(Some(UserId(1)), 2), Err(Refusal::PublicKeyTaken));
         assert_eq!(of(None, 2), Err(Refusal::PublicKeyTaken));
         assert_eq!(of(None, 3), Ok(()));
-        assert_eq!(hsm.must_have_no_others_key(None, None), Ok(()));
+        assert_eq!(hsm.must_have_no_others_key((UserType::Co, None), None), Ok(()));
+        assert_eq!(hsm.must_have_no_others_key((UserType::Cu, None), Some(&key(2))), Ok(()), "another role");
     }
 
     #[test]

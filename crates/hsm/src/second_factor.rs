@@ -101,7 +101,7 @@ impl Case<'_> {
         let (user_type, name) = about;
         must_allow(purpose, user_type)?;
         let user = self.hsm.find_user(user_type, name).ok().map(|(id, _)| id);
-        let public_key = self.hsm.key_for(user, &new.public_key)?;
+        let public_key = self.hsm.key_for((user_type, user), &new.public_key)?;
         self.must_be_signed(&new.signed, &public_key, purpose, about)?;
         Ok(Some(QuorumKey { public_key, is_second_factor: true }))
     }

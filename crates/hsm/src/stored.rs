@@ -14,20 +14,29 @@ use super::quorum::MValues;
 use super::stored_certificate::StoredCertificates;
 use super::version::Histories;
 use super::{Event, Hsm, Identity, User};
-use protocol::Reply;
 use protocol::key::KeyHandle;
+use protocol::key_properties::KeyProperties;
 use protocol::key_templates::KeyTemplates;
 use protocol::message::OperationId;
-use protocol::mutual_tls::MutualTls;
 use protocol::user::UserId;
+use protocol::{ClusterType, Reply};
 
 /// The format of the events of one decision. Number 1 stands for two layouts: `WithoutCredentials` and today's.
 pub const EVENTS: u8 = 2;
 
-/// The format of a snapshot: an [`Hsm`], the pasts of its keys, the certificates of programs, mutual TLS, the templates of
-/// keys, the versions of certificates, and the cluster type with the unmodifiable keys. Number 6 lacks the last of these,
-/// number 5 the last two, and so on; number 1 has two layouts as well.
-pub const SNAPSHOT: u8 = 7;
+/// The format of a snapshot: an [`Hsm`], the pasts of its keys, the certificates of programs, mutual TLS, the versions of
+/// certificates, and a list of tagged sections.
+///
+/// Number 7 has the first four of these, then the templates of keys, the versions of certificates, and the cluster type with
+/// the unmodifiable keys. Number 6 lacks the last of these, number 5 the last two, and so on; number 1 has two layouts.
+pub const SNAPSHOT: u8 = 8;
+
+/// A part of a snapshot. New ones go to the end, and need no new format: a missing section leaves its default.
+#[derive(Serialize, Deserialize)]
+enum Section {
+    ClusterType(ClusterType),
+    KeyProperties(Vec<(KeyHandle, KeyProperties)>),
+}
 
 /// Why something stored is not read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,34 +68,50 @@ impl Hsm {
     /// All that a snapshot holds.
     #[must_use]
     pub fn snapshot(&self) -> impl Serialize {
-        (
-            self,
-            &self.pasts,
-            &self.certificates,
-            &self.mutual_tls,
-            self.keys.templates(),
-            &self.certificates.changes,
-            (self.cluster_type, self.keys.frozen()),
-        )
+        let sections =
+            vec![Section::ClusterType(self.cluster_type), Section::KeyProperties(self.keys.properties())];
+        (self, &self.pasts, &self.certificates, &self.mutual_tls, &self.certificates.changes, sections)
     }
 
     /// Reads what [`snapshot`](Self::snapshot) gave, encoded.
     #[must_use]
     pub fn from_snapshot(bytes: &[u8]) -> Option<Self> {
+        let (mut hsm, rest) = Self::take_format_4(bytes)?;
+        let sections: Vec<Section>;
+        (hsm.certificates.changes, sections) = whole(rest)?;
+        for section in sections {
+            match section {
+                Section::ClusterType(cluster_type) => hsm.cluster_type = cluster_type,
+                Section::KeyProperties(all) => {
+                    for (handle, properties) in all {
+                        hsm.keys.change(handle, |key| key.properties = properties);
+                    }
+                }
+            }
+        }
+        Some(hsm)
+    }
+
+    fn from_format_6_or_7(bytes: &[u8]) -> Option<Self> {
         let (mut hsm, rest) = Self::take_format_5(bytes)?;
         let frozen: Vec<KeyHandle>;
         (hsm.certificates.changes, (hsm.cluster_type, frozen)) =
             whole(rest).or_else(|| Some((whole(rest)?, Default::default())))?;
-        frozen.into_iter().for_each(|handle| hsm.keys.freeze(handle));
+        frozen.into_iter().for_each(|handle| hsm.freeze(handle));
         Some(hsm)
     }
 
     fn take_format_5(bytes: &[u8]) -> Option<(Self, &[u8])> {
-        let ((hsm, pasts, certificates, mutual_tls, templates), rest) =
-            take_from_bytes::<(Self, _, _, _, Vec<(KeyHandle, KeyTemplates)>)>(bytes).ok()?;
-        let mut hsm = Self { pasts, certificates, mutual_tls, ..hsm };
-        templates.iter().for_each(|(handle, templates)| hsm.keys.set_templates(*handle, templates));
+        let (mut hsm, rest) = Self::take_format_4(bytes)?;
+        let (templates, rest) = take_from_bytes::<Vec<(KeyHandle, KeyTemplates)>>(rest).ok()?;
+        templates.iter().for_each(|(handle, templates)| hsm.give_templates(*handle, templates));
         Some((hsm, rest))
+    }
+
+    fn take_format_4(bytes: &[u8]) -> Option<(Self, &[u8])> {
+        let ((hsm, pasts, certificates, mutual_tls), rest) =
+            take_from_bytes::<(Self, _, _, _)>(bytes).ok()?;
+        Some((Self { pasts, certificates, mutual_tls, ..hsm }, rest))
     }
 
     /// Reads a snapshot with its format.
@@ -96,13 +121,10 @@ impl Hsm {
     /// Why not.
     pub fn read_snapshot(stored: &[u8]) -> Result<Self, NotRead> {
         match stored.split_first() {
-            Some((6 | &SNAPSHOT, snapshot)) => Self::from_snapshot(snapshot),
-            Some((5, snapshot)) => {
-                Self::take_format_5(snapshot).filter(|(_, rest)| rest.is_empty()).map(|(hsm, _)| hsm)
-            }
-            Some((4, snapshot)) => whole::<(Self, Histories, StoredCertificates, MutualTls)>(snapshot).map(
-                |(hsm, pasts, certificates, mutual_tls)| Self { pasts, certificates, mutual_tls, ..hsm },
-            ),
+            Some((&SNAPSHOT, snapshot)) => Self::from_snapshot(snapshot),
+            Some((6 | 7, snapshot)) => Self::from_format_6_or_7(snapshot),
+            Some((5, snapshot)) => Self::take_format_5(snapshot).and_then(without_rest),
+            Some((4, snapshot)) => Self::take_format_4(snapshot).and_then(without_rest),
             Some((3, snapshot)) => whole::<(Self, Histories, StoredCertificates)>(snapshot)
                 .map(|(hsm, pasts, certificates)| Self { pasts, certificates, ..hsm }),
             Some((2, snapshot)) => {
@@ -121,7 +143,11 @@ impl Hsm {
 /// A value that takes all bytes. Where two layouts have one number, that tells them apart: as the other one, a value ends
 /// too early or too late.
 fn whole<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    take_from_bytes(bytes).ok().filter(|(_, rest)| rest.is_empty()).map(|(value, _)| value)
+    take_from_bytes(bytes).ok().and_then(without_rest)
+}
+
+fn without_rest<T>((value, rest): (T, &[u8])) -> Option<T> {
+    rest.is_empty().then_some(value)
 }
 
 /// [`Performed`] as it was before it knew what it gave a user.

@@ -7,6 +7,7 @@ use super::{Case, Decided, Event, Hsm, Key, MAX_KEYS, MAX_SHARED, NewKey, Prints
 use protocol::Refusal;
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyHandle, KeyTemplate, Lifetime, MAX_ID, MAX_TEXT, Template};
+use protocol::key_properties::KeyProperties;
 use protocol::user::{UserId, UserType};
 
 impl Case<'_> {
@@ -115,5 +116,6 @@ fn finish(new: &NewKey, template: &Template, owner: UserId) -> Key {
         (template.shared_with.iter().copied().collect(), template.m_value)
     };
     let (material, prints) = (new.material.clone(), Prints::default());
-    Key { attributes, material, owner, shared_with, m_value, approved: 0, templates: None, prints }
+    let properties = KeyProperties::implied_by(&attributes);
+    Key { attributes, material, owner, shared_with, m_value, approved: 0, properties, prints }
 }

@@ -217,11 +217,14 @@ impl Hsm {
         let told =
             (&key.attributes, key.material.fingerprint, name(&key.owner), sharers, key.m_value, key.approved);
         // Most keys have no templates, and HSMs of earlier releases compare these states, too. These types can always be encoded.
-        let hash = key
+        let properties = &key.properties;
+        let hash = properties
             .templates
             .as_ref()
             .map_or_else(|| sha256_of(&told), |templates| sha256_of(&(&told, templates)));
-        let hash = if key.attributes.unmodifiable { sha256_of(&hash) } else { hash }.unwrap_or_default();
+        let hash = if properties.unmodifiable { sha256_of(&hash) } else { hash };
+        let hash =
+            properties.of_list_only().map_or(hash, |rest| sha256_of(&(hash, rest))).unwrap_or_default();
         State(hash.first_chunk().copied().unwrap_or_default())
     }
 }

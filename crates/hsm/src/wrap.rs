@@ -36,7 +36,7 @@ impl Decide for WrapKey {
         if case.hsm.keys.is_guarded(key) && !wrapping.attributes.trusted {
             return Err(Refusal::TrustedKeyNeeded.into());
         }
-        if let Some(templates) = &wrapping.templates
+        if let Some(templates) = &wrapping.properties.templates
             && !key.attributes.have(&templates.wrap)
         {
             return Err(Refusal::TemplateExcludesKey.into());
@@ -74,7 +74,8 @@ impl Case<'_> {
         if !wrapping.attributes.unwrap {
             return Err(Refusal::KeyUnfit.into());
         }
-        let wanted = wrapping.templates.as_ref().map_or(&[][..], |templates| templates.unwrap.as_slice());
+        let wanted =
+            wrapping.properties.templates.as_ref().map_or(&[][..], |templates| templates.unwrap.as_slice());
         let taken = self.take_in(&operation.template, self.unwrapped(operation, wrapping, wanted)?)?;
         let is_excluded =
             |event: &Event| matches!(event, Event::KeyCreated { key, .. } if !key.attributes.have(wanted));

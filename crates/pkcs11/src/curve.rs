@@ -7,6 +7,7 @@ const ALL: [Curve; 5] = [Curve::P256, Curve::P384, Curve::P521, Curve::Secp256k1
 /// The value of `CKA_EC_PARAMS`.
 pub(crate) fn parameters(curve: Curve) -> &'static [u8] {
     match curve {
+        Curve::P224 => b"\x06\x05\x2b\x81\x04\x00\x21",
         Curve::P256 => b"\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07",
         Curve::P384 => b"\x06\x05\x2b\x81\x04\x00\x22",
         Curve::P521 => b"\x06\x05\x2b\x81\x04\x00\x23",

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::about::{About, Access};
+use super::curve::Curve;
 use super::key_handle::KeyHandle;
 use super::key_type::{KeyClass, KeyType};
 use super::service::Service;
@@ -95,12 +96,21 @@ pub struct Attributes {
     pub modulus_bits: Option<u32>,
     /// An RSA key's.
     pub public_exponent: Option<Vec<u8>>,
-    /// `CKA_MODIFIABLE` is false. The encoding is older and lacks it: [`InspectKey`](super::amendment::InspectKey) reads it.
+    /// `CKA_MODIFIABLE` is false. HSMs keep it among a key's properties; only the reply to
+    /// [`InspectKey`](super::amendment::InspectKey) has it here.
     #[serde(skip)]
     pub unmodifiable: bool,
 }
 
 impl Attributes {
+    /// Returns the curve of an EC key. The encoding is older than that property, but the length identifies it.
+    #[must_use]
+    pub fn curve(&self) -> Option<Curve> {
+        Curve::ALL
+            .into_iter()
+            .find(|curve| self.key_type == KeyType::Ec && curve.key_length() == self.value_len)
+    }
+
     /// Whether it is an EC key for Ed25519: the only curve with a field of this size.
     #[must_use]
     pub fn is_ed25519(&self) -> bool {

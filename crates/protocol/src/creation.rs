@@ -44,6 +44,8 @@ pub enum Property {
     Templates(KeyTemplates),
     /// Its owner cannot change its attributes.
     Unmodifiable,
+    /// How many of its users approve each use. It comes after `Quorum`, which then applies to management only.
+    UseQuorum(u8),
 }
 
 impl KeySource {

@@ -4,27 +4,13 @@ use serde::{Deserialize, Serialize};
 
 use super::about::About;
 pub use super::attribute::{ReadAttributes, SetAttribute};
+pub use super::curve::Curve;
 pub use super::key_handle::{HANDLES_PER_NODE, KeyHandle};
 pub use super::key_type::{KeyClass, KeyType};
 pub use super::parameter_set::ParameterSet;
 pub use super::signature::{Hash, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify};
 pub use super::template::{KeyTemplate, Lifetime, MAX_ID, MAX_TEXT, Template};
 use super::user::UserId;
-
-/// An elliptic curve that the original offers. New ones go to the end: the order is the wire format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Curve {
-    /// `NID_X9_62_prime256v1`
-    P256,
-    /// `NID_secp384r1`
-    P384,
-    /// `NID_secp521r1`
-    P521,
-    /// `NID_secp256k1`
-    Secp256k1,
-    /// For EdDSA only. The original's old tools do not have it.
-    Ed25519,
-}
 
 /// The kind and size of a key to be made. New ones go to the end: the order is the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 //! [`operation`] is the table of everything that can be asked. The structs behind it are filed by noun: [`user`],
 //! [`session`], [`quorum`], [`second_factor`], [`key`], [`key_id`], [`key_templates`], [`attribute`], [`flags`], [`cipher`],
 //! [`derivation`], [`wrap`], [`wrapping`], [`wrapped_file`], [`masked`], [`compare`], [`attestation`], [`device`], [`certificate`],
-//! [`stored_certificate`], [`random`], [`creation`], [`search`], [`amendment`].
+//! [`stored_certificate`], [`random`], [`creation`], [`search`], [`amendment`], [`key_properties`].
 //! [`message`] frames a question for the wire, [`refusal`] is the closed list of reasons to say no, and [`release`] says what
 //! older programs know.
 
@@ -17,12 +17,14 @@ pub mod cipher;
 mod cluster_type;
 pub mod compare;
 pub mod creation;
+mod curve;
 pub mod derivation;
 pub mod device;
 pub mod flags;
 pub mod key;
 mod key_handle;
 pub mod key_id;
+pub mod key_properties;
 pub mod key_summary;
 pub mod key_templates;
 mod key_type;

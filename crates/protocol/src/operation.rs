@@ -33,6 +33,7 @@ use super::key::{
     GenerateByTemplate, GenerateKey, KeyDescription, KeyHandle, KeyList, ListKeys, PublicKeyInfo,
     ReadPublicKey, SetKeyQuorum, ShareKey, Sign, Signature, Verify,
 };
+use super::key_properties::{KeyProperties, ReadKeyProperties};
 use super::key_summary::{KeySummaries, SummarizeKeys};
 use super::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 use super::masked::{
@@ -322,4 +323,5 @@ operations! {
     9:  AmendKey          -> (),                  CryptoUser,    Change,  0x1f,   ManageKey;
     9:  InspectKey        -> KeyDetails,          User,          None,    -,      -;
     10: SummarizeKeys     -> KeySummaries,        User,          None,    -,      -;
+    10: ReadKeyProperties -> KeyProperties,       User,          None,    -,      -;
 }

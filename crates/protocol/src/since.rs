@@ -20,7 +20,7 @@ use super::user::{self, UserType};
 use super::wrapping::WrapMechanism;
 use super::{Refusal, Reply, Request, Visit};
 use super::{
-    attestation, compare, device, key_summary, key_templates, mutual_tls, random, session,
+    attestation, compare, device, key_properties, key_summary, key_templates, mutual_tls, random, session,
     stored_certificate, wrap,
 };
 
@@ -99,6 +99,7 @@ enums! {
     Curve {
         Self::P256 | Self::P384 | Self::P521 | Self::Secp256k1 => 1,
         Self::Ed25519 => 5,
+        Self::P224 => 10,
     }
     DeleteTokens {
         Self::OfFile(_) | Self::All => 1,
@@ -148,6 +149,7 @@ enums! {
         Self::SharedWith(_) | Self::Quorum(_) => 8,
         Self::Templates(templates) => 8 & templates,
         Self::Unmodifiable => 9,
+        Self::UseQuorum(_) => 10,
     }
     Purpose { Self::CreateUser | Self::ChangePassword | Self::Login => 1, }
     SearchKeys {
@@ -195,6 +197,7 @@ structs! {
     key::ReadPublicKey, key::SetKeyQuorum, key::ShareKey { sharing }, key::Sign { mechanism },
     key::SignMechanism { scheme, hash }, key::Signature, key::Template { lifetime }, key::Verify { mechanism },
     key_summary::KeySummaries { keys }, key_summary::KeySummary { class, key_type }, key_summary::SummarizeKeys,
+    key_properties::ReadKeyProperties,
     key_templates::KeyTemplates { wrap, unwrap }, key_templates::ReadKeyTemplates,
     key_templates::SetKeyTemplates { templates },
     masked::ExtractKey, masked::ExtractKeys, masked::ExtractUser, masked::InsertKey { place, existing },

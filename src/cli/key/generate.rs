@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::attributes::{Setting, template};
 use super::make::{PrivateQuorum, Quorum, Users, make};
 use super::view::Key;
-use crate::cli::answer::{Answer, Failure, done};
+use crate::cli::answer::{Answer, done};
 use crate::cli::session::Session;
 use protocol::creation::KeySource;
 use protocol::key::{Curve, GenerateByTemplate, KeyClass, KeySpec, ParameterSet};
@@ -143,14 +143,14 @@ enum CurveName {
 }
 
 impl CurveName {
-    fn curve(self) -> Option<Curve> {
+    fn curve(self) -> Curve {
         match self {
-            Self::Prime256v1 | Self::Secp256r1 => Some(Curve::P256),
-            Self::Secp384r1 => Some(Curve::P384),
-            Self::Secp521r1 => Some(Curve::P521),
-            Self::Secp256k1 => Some(Curve::Secp256k1),
-            Self::Ed25519 => Some(Curve::Ed25519),
-            Self::Secp224r1 => None,
+            Self::Prime256v1 | Self::Secp256r1 => Curve::P256,
+            Self::Secp384r1 => Curve::P384,
+            Self::Secp521r1 => Curve::P521,
+            Self::Secp256k1 => Curve::Secp256k1,
+            Self::Ed25519 => Curve::Ed25519,
+            Self::Secp224r1 => Curve::P224,
         }
     }
 }
@@ -167,11 +167,7 @@ impl Pair {
             Self::Rsa(Rsa { halves, modulus_size_bits: bits, public_exponent: exponent }) => {
                 halves.make(session, KeySpec::RsaWithExponent { bits, exponent })
             }
-            Self::Ec(Ec { halves, curve }) => {
-                let curve =
-                    curve.curve().ok_or_else(|| Failure::new("These HSMs make no keys on this curve"))?;
-                halves.make(session, KeySpec::Ec(curve))
-            }
+            Self::Ec(Ec { halves, curve }) => halves.make(session, KeySpec::Ec(curve.curve())),
             Self::MlDsa(MlDsa { halves, mldsa_algorithm }) => {
                 let set = match mldsa_algorithm {
                     Algorithm::MlDsa44 => ParameterSet::MlDsa44,

@@ -49,29 +49,40 @@ pub(super) struct PrivateQuorum {
     use_private_key_quorum_value: Option<u8>,
 }
 
+/// How many users approve the management of a key, and how many its use.
+#[derive(Clone, Copy)]
+pub(super) struct QuorumValues {
+    manage: u8,
+    usage: u8,
+}
+
 impl Quorum {
-    pub(super) fn m(&self) -> Result<Option<u8>, Failure> {
-        m(self.manage_key_quorum_value, self.use_key_quorum_value)
+    pub(super) fn m(&self) -> Result<Option<QuorumValues>, Failure> {
+        QuorumValues::parse(self.manage_key_quorum_value, self.use_key_quorum_value)
     }
 }
 
 impl PrivateQuorum {
-    pub(super) fn m(&self) -> Result<Option<u8>, Failure> {
-        m(self.manage_private_key_quorum_value, self.use_private_key_quorum_value)
+    pub(super) fn m(&self) -> Result<Option<QuorumValues>, Failure> {
+        QuorumValues::parse(self.manage_private_key_quorum_value, self.use_private_key_quorum_value)
     }
 }
 
-/// An HSM has one number for both.
-fn m(manage: Option<u8>, usage: Option<u8>) -> Result<Option<u8>, Failure> {
-    match (manage, usage) {
-        (None, None) => Ok(None),
-        (Some(manage @ 2..), Some(usage @ 2..)) if manage == usage => Ok(Some(manage)),
-        (Some(2..), Some(2..)) => {
-            Err(Failure::new("These HSMs have one quorum value for each key: give both options the same one"))
+impl QuorumValues {
+    fn parse(manage: Option<u8>, usage: Option<u8>) -> Result<Option<Self>, Failure> {
+        match (manage, usage) {
+            (None, None) => Ok(None),
+            (Some(manage @ 2..), Some(usage @ 2..)) => Ok(Some(Self { manage, usage })),
+            _ => Err(Failure::new(
+                "The manage key and use key quorum values must be set to a value greater than 1",
+            )),
         }
-        _ => Err(Failure::new(
-            "The manage key and use key quorum values must be set to a value greater than 1",
-        )),
+    }
+
+    /// Equal values are one property, which HSMs of earlier releases know.
+    fn properties(self) -> impl Iterator<Item = Property> {
+        let usage = (self.usage != self.manage).then_some(Property::UseQuorum(self.usage));
+        [Property::Quorum(self.manage)].into_iter().chain(usage)
     }
 }
 
@@ -80,7 +91,7 @@ pub(super) fn make(
     session: &mut Session<'_>,
     from: &[&client::Key],
     (source, settings): (KeySource, &[&[Setting]]),
-    (users, m): (&Users, Option<u8>),
+    (users, m): (&Users, Option<QuorumValues>),
 ) -> Result<Vec<Key>, Failure> {
     let (names, sharers) = (Names::of(session)?, &users.share_crypto_users);
     let sharing = (!sharers.is_empty()).then(|| Property::SharedWith(sharers.clone()));
@@ -88,14 +99,14 @@ pub(super) fn make(
         |settings: &&[Setting]| Vec::from_iter(are_unmodifiable(settings).then_some(Property::Unmodifiable));
     let mut properties: Vec<_> = settings.iter().map(of_key).collect();
     if let Some(last) = properties.last_mut() {
-        last.extend(sharing.into_iter().chain(m.map(Property::Quorum)));
+        last.extend(sharing.into_iter().chain(m.into_iter().flat_map(QuorumValues::properties)));
     }
     let unknown =
         sharers.iter().find(|name| !names.has(name)).cloned().unwrap_or_else(|| sharers.join(" or "));
     let unknown = format!("User does not exist: crypto-user {unknown}");
     let too_high = format!(
         "The quorum value {} is more than the users of the key, or more than 8",
-        m.unwrap_or_default()
+        m.map_or(0, |m| m.manage.max(m.usage))
     );
     let words = [(Refusal::NoSuchUser, unknown.as_str()), (Refusal::MValueInvalid, &too_high)];
     let keys = session.run_wording(&words, async |cluster| {

@@ -39,7 +39,6 @@ struct Holder {
     key_coverage: &'static str,
 }
 
-/// An HSM has one number for both.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct Quorum {
@@ -201,13 +200,14 @@ impl From<&Attributes> for Shown {
             ec_point: point
                 .and_then(|point| OctetStringRef::new(point).ok()?.to_der().ok())
                 .map(|der| hexadecimal(&der)),
-            curve: crypto::curve::of(key).filter(|_| is_ec).map(curve_name),
+            curve: key.curve().map(curve_name),
         }
     }
 }
 
 fn curve_name(curve: Curve) -> &'static str {
     match curve {
+        Curve::P224 => "secp224r1",
         Curve::P256 => "secp256r1",
         Curve::P384 => "secp384r1",
         Curve::P521 => "secp521r1",
@@ -282,13 +282,19 @@ pub(super) fn view(
     let same = copies.iter().filter(|copy| Some(*copy) == copies.first()).count();
     // 1 is no quorum, too.
     let m = copies.iter().map(|copy| copy.m_value).max().filter(|m| *m > 1).unwrap_or_default();
+    let use_quorum =
+        if m > 1 { session.wait(async |cluster| cluster.use_quorum(key).await) } else { Ok(None) };
+    let Some(use_quorum) = unless_gone(use_quorum)? else { return Ok(None) };
     Ok(copies.first().map(|Copy { attributes, .. }| Key {
         key_reference: reference(key.handle),
         key_info: Info {
             key_owners: holders(|copy| &copy.owners),
             shared_users: holders(|copy| &copy.sharers),
-            key_quorum_values: Quorum { manage_key_quorum_value: m, use_key_quorum_value: m },
-            cluster_coverage: coverage(same),
+            key_quorum_values: Quorum {
+                manage_key_quorum_value: m,
+                use_key_quorum_value: use_quorum.unwrap_or(m),
+            },
+            cluster_coverage: if is_session_key { "session" } else { coverage(same) },
         },
         attributes: attributes.into(),
     }))

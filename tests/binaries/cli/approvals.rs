@@ -152,6 +152,75 @@ fn a_key_is_used_with_the_approval_of_its_users() {
         .done(&format!("{verify} --signature {signature} --key-filter attr.label=q attr.class=public-key"));
 }
 
+/// The example of AWS's guide, with one user fewer.
+#[test]
+fn a_key_has_one_quorum_value_for_management_and_one_for_use() {
+    const CARL: (&str, &str, &str) = ("crypto-user", "carl", "crypto123");
+    let desk = Desk::new(2);
+    desk.done(
+        ADMIN,
+        &["user", "create", "--username", "carl", "--role", "crypto-user", "--password", CARL.2],
+    );
+    let mut session = desk.session();
+    for user in [CARL, BOB, ALICE] {
+        register(&desk, &mut session, user);
+    }
+    for (manage, usage) in [(3, 2), (2, 3)] {
+        let values = |usage| {
+            format!("--manage-private-key-quorum-value {manage} --use-private-key-quorum-value {usage}")
+        };
+        let pair = format!(
+            "key generate-asymmetric-pair ec --curve secp224r1 --public-label p --private-label q{manage} \
+            --private-attributes sign=true --share-crypto-users bob carl"
+        );
+        assert!(session.refused(&format!("{pair} {}", values(4))).starts_with("The quorum value 4 is more"));
+        let made = session.done(&format!("{pair} {}", values(usage)));
+        let shown = json!({ "manage-key-quorum-value": manage, "use-key-quorum-value": usage });
+        assert_eq!(made["private_key"]["key-info"]["key-quorum-values"], shown);
+        assert_eq!(made["private_key"]["attributes"]["curve"], "secp224r1");
+        assert_eq!(
+            ["public_key", "private_key"].map(|half| &made[half]["attributes"]["key-length-bytes"]),
+            [57, 122]
+        );
+
+        let filter = format!("attr.label=q{manage}");
+        let sign = format!("crypto sign ecdsa --hash-function sha224 --data aGVsbG8= --key-filter {filter}");
+        let change = format!("key set-attribute --filter {filter} --name derive --value true");
+        for (service, command, needed) in [("key-usage", sign, usage), ("key-management", change, manage)] {
+            session.done(&format!(
+                "quorum token-sign generate --service {service} --token token --filter {filter}"
+            ));
+            for (count, name) in (1..=needed).zip(["alice", "bob", "carl"]) {
+                desk.sign("token", name, "crypto-user");
+                if count < needed {
+                    let few = format!("currently {count} approvals, but {needed} approvals required");
+                    assert!(session.refused(&format!("{command} --approval token")).ends_with(&few));
+                }
+            }
+            session.done(&format!("{command} --approval token"));
+        }
+    }
+}
+
+#[test]
+fn one_public_key_serves_an_admin_and_a_crypto_user_but_not_two_of_one_role() {
+    let desk = Desk::new(1);
+    let mut session = desk.session();
+    register(&desk, &mut session, ADMIN);
+    let register =
+        "user change-quorum token-sign register --signed-token registration --public-key admin.pub";
+    for user in [ALICE, BOB] {
+        session.log_in(user);
+        session.done("quorum token-sign generate --service registration --token registration");
+        desk.sign("registration", "admin", "admin");
+        if user == ALICE {
+            session.done(register);
+        } else {
+            assert!(session.refused(register).contains("registered for another user"));
+        }
+    }
+}
+
 #[test]
 fn a_second_factor_is_signed_in_a_file() {
     let desk = Desk::new(2);

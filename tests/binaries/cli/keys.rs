@@ -161,7 +161,7 @@ fn too_few_hsms_are_named_as_the_reason() {
     let key = desk.done(ALICE, &[&make[..], &["--session"]].concat())["key"].clone();
     assert_eq!(
         (&key["attributes"]["token"], &key["key-info"]["cluster-coverage"]),
-        (&json!(false), &json!("full"))
+        (&json!(false), &json!("session"))
     );
 }
 

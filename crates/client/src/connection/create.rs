@@ -12,8 +12,9 @@ use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::{DeleteKey, KeyHandle, KeySpec, Lifetime, SetKeyQuorum, ShareKey, Sharing};
 use protocol::key_templates::SetKeyTemplates;
 use protocol::masked::{Existing, ExtractKeys, InsertKeys, KeyCopy};
+use protocol::release::TENTH;
 use protocol::user::ListUsers;
-use protocol::{Operation, Refusal};
+use protocol::{Operation, Refusal, Since};
 
 impl Connection {
     /// Creates a key or a pair: a session key on one member, a token key on all that answer. The others get it by
@@ -99,7 +100,8 @@ impl Connection {
         let is_slow = matches!(&create.source, KeySource::Generate(generate) if needs_primes(generate.spec));
         let policy = if is_slow { RetryPolicy::AfterFailure } else { RetryPolicy::Failover };
         match self.fail_over(from, &question(from, create.clone())?, policy).await {
-            Err(Error::Refused(Refusal::OlderRelease)) => {}
+            // No separate request sets a property of a later version.
+            Err(Error::Refused(Refusal::OlderRelease)) if create.properties.since() < TENTH => {}
             created => {
                 let (maker, keys) = created?;
                 return Ok((
@@ -141,6 +143,7 @@ impl Connection {
             Property::Unmodifiable => {
                 self.ask_member(maker, AmendKey { handle, amendment: Amendment::Unmodifiable }).await
             }
+            Property::UseQuorum(_) => Err(Error::Refused(Refusal::OlderRelease)),
             Property::Quorum(m) => self.ask_member(maker, SetKeyQuorum { handle, m }).await,
             Property::Templates(templates) => {
                 self.ask_member(maker, SetKeyTemplates { handle, templates }).await

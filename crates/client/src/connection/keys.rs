@@ -12,6 +12,7 @@ use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, V
 use protocol::key::{
     DeleteKey, DescribeKey, FindHeldKeys, KeyDescription, KeyHandle, Lifetime, ListKeys, ShareKey, Sharing,
 };
+use protocol::key_properties::ReadKeyProperties;
 use protocol::search::{KeyRef, SearchKeys};
 use protocol::user::{ListUsers, UserId, UserRow, UserType};
 use protocol::{Operation, Refusal};
@@ -247,6 +248,19 @@ impl Connection {
             }
         }
         self.replies(&[key], answers)
+    }
+
+    /// Returns how many users approve the use of a key, if that differs from its M value.
+    ///
+    /// # Errors
+    ///
+    /// If no member has the key.
+    pub async fn use_quorum(&mut self, key: &Key) -> Result<Option<u8>, Error> {
+        match self.ask(&[key], ReadKeyProperties { handle: key.handle }).await {
+            // It holds no such key.
+            Err(Error::Refused(Refusal::OlderRelease)) => Ok(None),
+            properties => Ok(properties?.use_quorum),
+        }
     }
 
     /// Lets a crypto user use a key, or withdraws that.

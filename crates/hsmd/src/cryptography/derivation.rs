@@ -8,12 +8,12 @@ use aws_lc_rs::digest::Context;
 use zeroize::Zeroizing;
 
 use super::data::{Unfit, authenticate};
-use super::keys::ec::Group;
-use super::keys::{Fresh, NotAKey, secret};
+use super::keys::ec::{Group, curve_of_private};
+use super::keys::{Fresh, NotAKey, p224, secret};
 use crypto::digest::algorithm;
 use protocol::cipher::MacMechanism;
 use protocol::derivation::{Derivation, X963};
-use protocol::key::KeyType;
+use protocol::key::{Curve, KeyType};
 
 /// Makes a secret key of `bytes` bytes: of a private key in PKCS #8, or of a secret one.
 ///
@@ -46,16 +46,22 @@ fn agree_with(
     kdf: Option<&X963>,
     length: usize,
 ) -> Result<Zeroizing<Vec<u8>>, Unfit> {
-    let curve = Group::of_private(pkcs8).ok().and_then(|group| group.agreement).ok_or(Unfit)?;
-    let private = PrivateKey::from_private_key_der(curve, pkcs8).map_err(|_| Unfit)?;
-    agree(&private, UnparsedPublicKey::new(curve, public), Unfit, |common| match kdf {
+    let derive = |common: &[u8]| match kdf {
         Some(kdf) => stretch(kdf, common, length),
         // PKCS #11 leaves out the first bytes of a secret that is too long.
         None => {
             let end = common.len().checked_sub(length).and_then(|start| common.get(start..));
             Ok(Zeroizing::new(end.ok_or(Unfit)?.to_vec()))
         }
-    })
+    };
+    let curve = curve_of_private(pkcs8).map_err(|_| Unfit)?;
+    if curve == Curve::P224 {
+        let public = p224::Public::from_point(public).map_err(|_| Unfit)?;
+        return derive(&p224::Private::parse(pkcs8).map_err(|_| Unfit)?.agree(&public));
+    }
+    let algorithm = Group::of(curve).ok().and_then(|group| group.agreement).ok_or(Unfit)?;
+    let private = PrivateKey::from_private_key_der(algorithm, pkcs8).map_err(|_| Unfit)?;
+    agree(&private, UnparsedPublicKey::new(algorithm, public), Unfit, derive)
 }
 
 /// Hashes of the common secret, a counter, and what both sides say (SEC 1, 3.6.1).

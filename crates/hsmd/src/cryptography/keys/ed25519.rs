@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 use super::fresh::{blank, pair_kcv};
 use super::{Fresh, NotAKey};
 use protocol::attribute::{Attributes, ED25519_BITS};
-use protocol::key::{KeyClass, KeyType};
+use protocol::key::{Curve, KeyClass, KeyType};
 
 /// RFC 8410.
 pub(super) const OID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.101.112");
@@ -70,8 +70,7 @@ fn info(key: &VerifyingKey) -> Result<Vec<u8>, NotAKey> {
 
 fn common(class: KeyClass, key: &VerifyingKey) -> Result<Attributes, NotAKey> {
     Ok(Attributes {
-        // That of the private key in PKCS #8, as for the other curves.
-        value_len: 48,
+        value_len: Curve::Ed25519.key_length(),
         kcv: pair_kcv(&info(key)?),
         modulus: Some(key.as_bytes().to_vec()),
         modulus_bits: Some(ED25519_BITS),

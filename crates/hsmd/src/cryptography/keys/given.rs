@@ -39,7 +39,7 @@ pub fn secret(key_type: KeyType, value: &[u8]) -> Result<Fresh, NotAKey> {
 }
 
 /// A private key of this type in PKCS #8: RSA of 2048 to 4096 bits with an odd public exponent from 65537 to
-/// 2147483647, EC on P-256, P-384, P-521, secp256k1 or Ed25519, DSA with a prime of 2048 or 3072 bits. The encoding may be any
+/// 2147483647, EC on P-224, P-256, P-384, P-521, secp256k1 or Ed25519, DSA with a prime of 2048 or 3072 bits. The encoding may be any
 /// that DER allows; the value of the key is the one that the HSM would have written.
 ///
 /// # Errors

@@ -13,6 +13,7 @@ mod fresh;
 mod generate;
 mod given;
 mod ml_dsa;
+pub(super) mod p224;
 mod rsa;
 mod symmetric;
 

@@ -4,41 +4,59 @@ use aws_lc_rs::digest::Digest;
 use aws_lc_rs::signature::{EcdsaKeyPair, ParsedPublicKey};
 
 use super::{NotVerified, Unfit};
-use crate::cryptography::keys::ec::Group;
+use crate::cryptography::keys::ec::{Group, curve_of_private, curve_of_public};
+use crate::cryptography::keys::p224;
+use protocol::key::Curve;
 
 /// A private key on its curve.
-pub(super) struct Pair {
-    group: &'static Group,
-    pair: EcdsaKeyPair,
+pub(super) enum Pair {
+    AwsLc(&'static Group, EcdsaKeyPair),
+    P224(p224::Private),
 }
 
 impl Pair {
     pub(super) fn new(pkcs8: &[u8]) -> Result<Self, Unfit> {
-        let group = Group::of_private(pkcs8).map_err(|_| Unfit)?;
-        Ok(Self { group, pair: EcdsaKeyPair::from_pkcs8(group.signing, pkcs8).map_err(|_| Unfit)? })
+        let curve = curve_of_private(pkcs8).map_err(|_| Unfit)?;
+        if curve == Curve::P224 {
+            return p224::Private::parse(pkcs8).map(Self::P224).map_err(|_| Unfit);
+        }
+        let group = Group::of(curve).map_err(|_| Unfit)?;
+        Ok(Self::AwsLc(group, EcdsaKeyPair::from_pkcs8(group.signing, pkcs8).map_err(|_| Unfit)?))
     }
 
     pub(super) fn sign(&self, hash: &[u8]) -> Result<Vec<u8>, Unfit> {
-        let signature = self.pair.sign_digest(&as_long_as_expected(self.group, hash)?).map_err(|_| Unfit)?;
-        Ok(signature.as_ref().to_vec())
+        match self {
+            Self::AwsLc(group, pair) => {
+                Ok(pair.sign_digest(&digest(group, hash)?).map_err(|_| Unfit)?.as_ref().to_vec())
+            }
+            Self::P224(key) => key.sign(&resized(hash, p224::BYTES)).ok_or(Unfit),
+        }
     }
 }
 
 pub(super) fn verify(spki: &[u8], hash: &[u8], signature: &[u8]) -> Result<(), NotVerified> {
-    let group = Group::of_public(spki).map_err(|_| Unfit)?;
-    let key = ParsedPublicKey::new(group.verification, spki).map_err(|_| Unfit)?;
-    let hash = as_long_as_expected(group, hash)?;
-    key.verify_digest_sig(&hash, signature).map_err(|_| NotVerified::Wrong)
+    let curve = curve_of_public(spki).map_err(|_| Unfit)?;
+    let is_right = if curve == Curve::P224 {
+        p224::Public::parse(spki).map_err(|_| Unfit)?.verifies(&resized(hash, p224::BYTES), signature)
+    } else {
+        let group = Group::of(curve).map_err(|_| Unfit)?;
+        let key = ParsedPublicKey::new(group.verification, spki).map_err(|_| Unfit)?;
+        key.verify_digest_sig(&digest(group, hash)?, signature).is_ok()
+    };
+    if is_right { Ok(()) } else { Err(NotVerified::Wrong) }
+}
+
+fn digest(group: &Group, hash: &[u8]) -> Result<Digest, Unfit> {
+    Digest::import_less_safe(&resized(hash, group.hash.output_len()), group.hash).map_err(|_| Unfit)
 }
 
 /// aws-lc-rs ties one length of hash to each curve, but ECDSA knows no lengths: it takes the leftmost bits of the hash,
 /// as many as the order of the curve has, as a number (FIPS 186-5, 6.4.1). Zeros before a shorter hash do not change
 /// this number, nor does what is cut from a longer one: the expected length is the order's, or on P-521 that of the
 /// longest hash.
-fn as_long_as_expected(group: &Group, hash: &[u8]) -> Result<Digest, Unfit> {
-    let length = group.hash.output_len();
+fn resized(hash: &[u8], length: usize) -> Vec<u8> {
     let left = hash.get(..length).unwrap_or(hash);
     let mut number = vec![0; length.saturating_sub(left.len())];
     number.extend_from_slice(left);
-    Digest::import_less_safe(&number, group.hash).map_err(|_| Unfit)
+    number
 }

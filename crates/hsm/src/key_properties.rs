@@ -1,0 +1,65 @@
+//! The properties of keys, and the events by which earlier releases stored them.
+
+use std::sync::Arc;
+
+use super::{Case, Decide, Decided, Event, Hsm, Key, Ruling};
+use protocol::Refusal;
+use protocol::key::KeyHandle;
+use protocol::key_properties::{KeyProperties, ReadKeyProperties};
+use protocol::key_templates::KeyTemplates;
+
+impl Decide for ReadKeyProperties {
+    fn decide(&self, case: &Case<'_>) -> Ruling<KeyProperties> {
+        Ok(Decided::read(case.inspectable_key(self.handle)?.properties.clone()))
+    }
+}
+
+impl Case<'_> {
+    /// Returns the key if the caller may use it, or copies keys as a CO or the AU does.
+    pub(super) fn inspectable_key(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
+        if self.is_overseer() { self.hsm.keys.token(handle) } else { self.usable_key(handle) }
+    }
+}
+
+impl Hsm {
+    pub(super) fn set_properties(&mut self, handle: KeyHandle, properties: &KeyProperties) {
+        self.changing(&[handle], |hsm| hsm.keys.change(handle, |key| key.properties = properties.clone()));
+    }
+
+    /// Applies an event of an earlier release. A key came without its properties there, which followed in events that
+    /// count as no change.
+    pub(super) fn apply_earlier(&mut self, event: &Event) {
+        match event {
+            Event::BareKeyCreated { handle, key, session } => {
+                let key = self.with_present_properties(*handle, key);
+                self.apply(&Event::KeyCreated { handle: *handle, key, session: *session });
+            }
+            Event::BareKeyFollowed { handle, key, past } => {
+                let key = key.as_ref().map(|key| self.with_present_properties(*handle, key));
+                self.apply(&Event::KeyFollowed { handle: *handle, key, past: past.clone() });
+            }
+            Event::KeyCameFrozen(handle) => self.freeze(*handle),
+            Event::KeyFrozen(handle) => self.changing(&[*handle], |hsm| hsm.freeze(*handle)),
+            Event::KeyTemplatesCopied { handle, templates } => self.give_templates(*handle, templates),
+            Event::KeyTemplatesSet { handle, templates } => {
+                self.changing(&[*handle], |hsm| hsm.give_templates(*handle, templates));
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn freeze(&mut self, handle: KeyHandle) {
+        self.keys.change(handle, |key| key.properties.unmodifiable = true);
+    }
+
+    pub(super) fn give_templates(&mut self, handle: KeyHandle, templates: &KeyTemplates) {
+        let templates = (!templates.is_empty()).then(|| Arc::new(templates.clone()));
+        self.keys.change(handle, |key| key.properties.templates = templates);
+    }
+
+    /// A bare key keeps the properties of the copy that it replaces.
+    fn with_present_properties(&self, handle: KeyHandle, key: &Key) -> Key {
+        let present = self.keys.get(handle).ok().filter(|present| present.has_value_of(key));
+        Key { properties: present.map_or(key, Arc::as_ref).properties.clone(), ..key.clone() }
+    }
+}

@@ -1,0 +1,109 @@
+//! P-224, by the crate `p224`: aws-lc-rs offers no algorithm for it.
+
+use aws_lc_rs::rand;
+use der::asn1::{BitStringRef, OctetStringRef};
+use der::{Decode, Encode};
+use p224::ecdsa::signature::hazmat::{PrehashSigner, PrehashVerifier};
+use p224::ecdsa::{Signature, SigningKey, VerifyingKey};
+use p224::elliptic_curve::sec1::ToEncodedPoint;
+use p224::{PublicKey, SecretKey};
+use pkcs8::PrivateKeyInfoRef;
+use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
+use sec1::EcPrivateKey;
+use zeroize::Zeroizing;
+
+use super::NotAKey;
+use crypto::ecdsa;
+use protocol::key::Curve;
+
+/// The length of a scalar or a coordinate in bytes.
+pub(in crate::cryptography) const BYTES: usize = 28;
+
+/// A private key.
+pub(in crate::cryptography) struct Private(SecretKey);
+
+/// A point of the curve.
+pub(in crate::cryptography) struct Public(PublicKey);
+
+impl Private {
+    pub(super) fn generate() -> Result<Self, NotAKey> {
+        let mut scalar = Zeroizing::new([0; BYTES]);
+        rand::fill(scalar.as_mut_slice())?;
+        // One draw in 2^112 is outside the group's order.
+        SecretKey::from_slice(scalar.as_slice()).map(Self).map_err(|_| NotAKey)
+    }
+
+    /// Reads PKCS #8 that names this curve. A curve or a point inside it must be the key's own.
+    pub(in crate::cryptography) fn parse(pkcs8: &[u8]) -> Result<Self, NotAKey> {
+        let inner = EcPrivateKey::from_der(PrivateKeyInfoRef::from_der(pkcs8)?.private_key.as_bytes())?;
+        // Programs may leave out zeros in front, or add one.
+        let digits = der::asn1::UintRef::new(inner.private_key)?.as_bytes();
+        let zeros = vec![0; BYTES.checked_sub(digits.len()).ok_or(NotAKey)?];
+        let scalar = Zeroizing::new([&zeros, digits].concat());
+        let key = SecretKey::from_slice(&scalar).map_err(|_| NotAKey)?;
+        let curve = inner.parameters.and_then(|parameters| parameters.named_curve());
+        let is_own = |point| PublicKey::from_sec1_bytes(point).ok() == Some(key.public_key());
+        let is_consistent = curve.is_none_or(|curve| curve == crypto::curve::oid(Curve::P224))
+            && inner.public_key.is_none_or(is_own);
+        if is_consistent { Ok(Self(key)) } else { Err(NotAKey) }
+    }
+
+    /// Returns PKCS #8 in the form that aws-lc-rs writes for the other curves.
+    pub(super) fn pkcs8(&self) -> Result<Zeroizing<Vec<u8>>, NotAKey> {
+        let scalar = Zeroizing::new(self.0.to_bytes());
+        let point = self.public().point();
+        let inner = EcPrivateKey { private_key: &scalar, parameters: None, public_key: Some(&point) };
+        let inner = Zeroizing::new(inner.to_der()?);
+        let curve = crypto::curve::oid(Curve::P224);
+        let algorithm = AlgorithmIdentifierRef { oid: crypto::oid::EC, parameters: Some((&curve).into()) };
+        Ok(Zeroizing::new(PrivateKeyInfoRef::new(algorithm, OctetStringRef::new(&inner)?).to_der()?))
+    }
+
+    pub(super) fn public(&self) -> Public {
+        Public(self.0.public_key())
+    }
+
+    /// Returns the ECDSA signature, in DER, of a hash of [`BYTES`] bytes.
+    pub(in crate::cryptography) fn sign(&self, hash: &[u8]) -> Option<Vec<u8>> {
+        let signature: Signature = SigningKey::from(&self.0).sign_prehash(hash).ok()?;
+        ecdsa::sequence(&signature.to_bytes())
+    }
+
+    /// Returns the ECDH secret.
+    pub(in crate::cryptography) fn agree(&self, other: &Public) -> Zeroizing<Vec<u8>> {
+        let scalar = Zeroizing::new(self.0.to_nonzero_scalar());
+        Zeroizing::new(p224::ecdh::diffie_hellman(&*scalar, other.0.as_affine()).raw_secret_bytes().to_vec())
+    }
+}
+
+impl Public {
+    pub(in crate::cryptography) fn from_point(point: &[u8]) -> Result<Self, NotAKey> {
+        PublicKey::from_sec1_bytes(point).map(Self).map_err(|_| NotAKey)
+    }
+
+    /// Reads a SubjectPublicKeyInfo that names this curve.
+    pub(in crate::cryptography) fn parse(spki: &[u8]) -> Result<Self, NotAKey> {
+        Self::from_point(SubjectPublicKeyInfoRef::from_der(spki)?.subject_public_key.raw_bytes())
+    }
+
+    /// Returns the uncompressed point.
+    pub(super) fn point(&self) -> Vec<u8> {
+        self.0.to_encoded_point(false).as_bytes().to_vec()
+    }
+
+    pub(super) fn spki(&self) -> Result<Vec<u8>, NotAKey> {
+        let point = self.point();
+        let curve = crypto::curve::oid(Curve::P224);
+        let algorithm = AlgorithmIdentifierRef { oid: crypto::oid::EC, parameters: Some((&curve).into()) };
+        Ok(SubjectPublicKeyInfoRef { algorithm, subject_public_key: BitStringRef::from_bytes(&point)? }
+            .to_der()?)
+    }
+
+    /// Whether this is the ECDSA signature, in DER, of a hash of [`BYTES`] bytes.
+    pub(in crate::cryptography) fn verifies(&self, hash: &[u8], signature: &[u8]) -> bool {
+        let numbers = ecdsa::numbers(signature, 2 * BYTES);
+        let signature = numbers.and_then(|numbers| Signature::from_slice(&numbers).ok());
+        signature
+            .is_some_and(|signature| VerifyingKey::from(&self.0).verify_prehash(hash, &signature).is_ok())
+    }
+}

@@ -1,0 +1,117 @@
+//! The properties of a stored key that its first format has no place for.
+//!
+//! They are encoded as a list of tagged values, in events, snapshots, masked objects and replies alike. A reader refuses
+//! a tag that it does not know, because it would use the key without that restriction.
+//!
+//! # Adding a property
+//!
+//! Add a field to [`KeyProperties`] and a variant to the end of `Tagged`. The compiler then asks for its conversions,
+//! its protocol version, and how two values are merged.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::Since;
+use super::about::About;
+use super::attribute::Attributes;
+use super::curve::Curve;
+use super::key_handle::KeyHandle;
+use super::key_templates::KeyTemplates;
+use super::release::{NINTH, SEVENTH, TENTH};
+
+/// The properties of one key.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "Vec<Tagged>", into = "Vec<Tagged>")]
+pub struct KeyProperties {
+    /// Its templates for the keys that it wraps and unwraps; never empty.
+    pub templates: Option<Arc<KeyTemplates>>,
+    /// Whether `CKA_MODIFIABLE` is false.
+    pub unmodifiable: bool,
+    /// The curve of an EC key.
+    pub curve: Option<Curve>,
+    /// How many users approve its use, if that differs from its M value, which then applies to management only.
+    pub use_quorum: Option<u8>,
+}
+
+/// One property. New ones go to the end: the order is the format.
+#[derive(Serialize, Deserialize)]
+enum Tagged {
+    Templates(Arc<KeyTemplates>),
+    Unmodifiable,
+    Curve(Curve),
+    UseQuorum(u8),
+}
+
+/// Requests the properties of a key.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ReadKeyProperties {
+    /// For a CU one that it may use; for a CO or the AU any token key.
+    pub handle: KeyHandle,
+}
+
+impl About for ReadKeyProperties {}
+
+impl KeyProperties {
+    /// Returns the properties that follow from a key's attributes: all that a new key has, or one in the first format.
+    #[must_use]
+    pub fn implied_by(attributes: &Attributes) -> Self {
+        Self { curve: attributes.curve(), ..Self::default() }
+    }
+
+    /// Adds the restrictions of another version of the same key.
+    pub fn restrict(&mut self, other: &Self) {
+        let Self { templates, unmodifiable, curve: _, use_quorum } = other;
+        self.templates = self.templates.take().or_else(|| templates.clone());
+        self.unmodifiable |= unmodifiable;
+        self.use_quorum = self.use_quorum.max(*use_quorum);
+    }
+
+    /// Returns the properties that only this list can carry, if there are any. The others must be hashed and masked as
+    /// releases without the list do it.
+    #[must_use]
+    pub fn of_list_only(&self) -> Option<Self> {
+        let rest = Self { templates: None, unmodifiable: false, curve: None, ..self.clone() };
+        (rest != Self::default()).then_some(rest)
+    }
+}
+
+impl Since for KeyProperties {
+    /// Returns the first version whose HSMs can hold a key with these properties.
+    fn since(&self) -> u16 {
+        let since = |tagged| match tagged {
+            Tagged::Templates(_) => SEVENTH,
+            Tagged::Unmodifiable => NINTH,
+            Tagged::Curve(curve) => curve.since(),
+            Tagged::UseQuorum(_) => TENTH,
+        };
+        Vec::from(self.clone()).into_iter().map(since).max().unwrap_or(1)
+    }
+}
+
+impl From<KeyProperties> for Vec<Tagged> {
+    fn from(KeyProperties { templates, unmodifiable, curve, use_quorum }: KeyProperties) -> Self {
+        let all = [
+            templates.map(Tagged::Templates),
+            unmodifiable.then_some(Tagged::Unmodifiable),
+            curve.map(Tagged::Curve),
+            use_quorum.map(Tagged::UseQuorum),
+        ];
+        all.into_iter().flatten().collect()
+    }
+}
+
+impl From<Vec<Tagged>> for KeyProperties {
+    fn from(list: Vec<Tagged>) -> Self {
+        let mut properties = Self::default();
+        for tagged in list {
+            match tagged {
+                Tagged::Templates(templates) => properties.templates = Some(templates),
+                Tagged::Unmodifiable => properties.unmodifiable = true,
+                Tagged::Curve(curve) => properties.curve = Some(curve),
+                Tagged::UseQuorum(m) => properties.use_quorum = Some(m),
+            }
+        }
+        properties
+    }
+}
