@@ -110,11 +110,12 @@ fn value_text(value: &PossibleValue) -> String {
 #[test]
 fn the_restrictions_are_those_of_the_policy_table() {
     let mut table =
-        "\n| Operation | Rejected by | Instead | Evidence |\n| --- | --- | --- | --- |\n".to_owned();
-    for row in hsm::RESTRICTIONS {
-        let types: Vec<_> = row.types.iter().map(ToString::to_string).collect();
-        table +=
-            &format!("| {} | {} | {} | {} |\n", row.operation, types.join(", "), row.remedy, row.evidence);
+        "\n| Operation | Rejected by | Checked by | Instead | Evidence |\n| --- | --- | --- | --- | --- |\n"
+            .to_owned();
+    for hsm::Restriction { operation, types, checker, remedy, evidence, .. } in hsm::RESTRICTIONS {
+        let types = types.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        let checker = if *checker == protocol::restriction::Checker::Client { "client" } else { "HSM" };
+        table += &format!("| {operation} | {types} | {checker} | {remedy} | {evidence} |\n");
     }
     check_below("docs/cluster-types.md", &table);
 }

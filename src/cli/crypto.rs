@@ -300,18 +300,15 @@ fn sign(session: &mut Session<'_>, mechanism: Mechanism<Signing>) -> Answer {
     let key = Condition::available(session, &key_filter)?;
     let handle = key.handle;
     approved.hand_in(session)?;
-    let mut sign = Sign { handle, mechanism, hash };
-    if mechanism.scheme == SignScheme::Ecdsa
-        && session.run(async |cluster| Ok(cluster.settings().allows_weak_ecdsa))?
-    {
-        sign = sign.into_raw_ecdsa(length(session, &key)? / 2);
-    }
-    let Signature(mut signature) = session.ask(&[&key], sign)?;
-    if mechanism.scheme == SignScheme::Ecdsa {
+    let sign = Sign { handle, mechanism, hash };
+    let signature = if mechanism.scheme == SignScheme::Ecdsa {
         let length = length(session, &key)?;
-        let numbers = ecdsa::numbers(&signature, length);
-        signature = numbers.ok_or_else(|| Failure::new("The HSM returned no ECDSA signature"))?;
-    }
+        let sign = session.restrictions().check_hash(sign, length / 2)?;
+        let Signature(der) = session.ask(&[&key], sign)?;
+        ecdsa::numbers(&der, length).ok_or_else(|| Failure::new("The HSM returned no ECDSA signature"))?
+    } else {
+        session.ask(&[&key], sign)?.0
+    };
     done(Signed { key_reference: reference(handle), signature: BASE64.encode(&signature) })
 }
 

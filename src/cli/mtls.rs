@@ -12,10 +12,11 @@ use super::session::Session;
 use protocol::Refusal;
 use protocol::certificate::Certificate;
 use protocol::mutual_tls::{
-    DeregisterTrustAnchor, DescribeMutualTls, MAX_TRUST_ANCHORS, MutualTls, RegisterTrustAnchor,
+    DeregisterTrustAnchor, DescribeMutualTls, MAX_CHAIN, MAX_TRUST_ANCHORS, MutualTls, RegisterTrustAnchor,
     SetMutualTls, TrustAnchor,
 };
-use wire::pem_file::load_chain;
+use protocol::restriction::Rule;
+use wire::pem_file;
 
 /// `cluster mtls`
 #[derive(Subcommand)]
@@ -152,11 +153,17 @@ fn list(session: &mut Session<'_>) -> Result<Vec<(Certificate, Shown)>, Failure>
 impl Register {
     fn run(self, session: &mut Session<'_>) -> Answer {
         let Self { path, approved } = self;
-        let chain = load_chain(Path::new(&path)).map_err(|error| Failure(error.to_string()))?;
+        let file = Path::new(&path);
+        let content = files::read(file, files::limit::CONFIG).map_err(files::unreadable(file));
+        let content = content.map_err(|error| Failure(error.to_string()))?;
+        let chain = pem_file::chain(file, &content).map_err(|error| Failure(error.to_string()))?;
         let chain: Vec<_> = chain.into_iter().map(|der| Certificate(der.to_vec())).collect();
         approved.hand_in(session)?;
         let found: Vec<_> =
             describe(session)?.into_iter().flat_map(|(_, found)| found.trust_anchors).collect();
+        if content.len() > MAX_CHAIN {
+            session.enforce(Rule::TrustAnchorSize)?;
+        }
         // A command that missed an HSM is repeated for that one.
         if found.iter().filter(|anchor| anchor.chain == chain).count() >= session.cluster().members().len() {
             return Err(Failure::new("Invalid Certificate: Trust anchor already exists."));

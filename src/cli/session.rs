@@ -138,6 +138,15 @@ impl<'a> Session<'a> {
         &self.place.cluster
     }
 
+    pub(super) fn restrictions(&self) -> client::Restrictions<'_> {
+        client::Restrictions::new(self.cluster().settings(), self.cluster().cluster_type())
+    }
+
+    /// Handles a command that violates a rule: it fails if the type of the connected cluster has the rule.
+    pub(super) fn enforce(&self, rule: protocol::restriction::Rule) -> Result<(), Failure> {
+        self.restrictions().enforce(rule).map_err(|error| Failure::new(error.to_string()))
+    }
+
     pub(super) fn account(&self) -> Option<Account> {
         self.cluster().user()
     }

@@ -1,19 +1,21 @@
 //! The quotas of the HSM types.
 
-use hsm::{Event, Hsm, Verdict};
-use protocol::key::{KeyHandle, Lifetime};
-use protocol::user::UserType;
+use hsm::{Event, Hsm, SessionId, Verdict};
+use protocol::key::{KeyHandle, Lifetime, ShareKey, Sharing};
+use protocol::restriction::Rule;
+use protocol::user::{UserId, UserType};
 use protocol::{ClusterType, Refusal, Request};
 
 use crate::key_users::{AES, ALICE, KeyUsers, OFFICER, RSA};
 use crate::keys::template;
-use crate::model::{create_user, user};
+use crate::model::{World, create_user, user};
 
 #[test]
 fn the_last_key_of_a_quota_is_created_and_the_next_is_not() {
-    for (cluster_type, spec, quota) in
-        [(ClusterType::Hsm1, AES, 3_300), (ClusterType::Hsm2mNonFips, RSA, 3_333)]
-    {
+    for (cluster_type, spec, quota, rule) in [
+        (ClusterType::Hsm1, AES, 3_300, Rule::Hsm1KeyQuota),
+        (ClusterType::Hsm2mNonFips, RSA, 3_333, Rule::AsymmetricKeyQuota),
+    ] {
         let mut lab = KeyUsers::new();
         let events = lab.world.perform(&Request::GenerateKey(template(spec, Lifetime::Token)), ALICE).events;
         let key = events
@@ -30,6 +32,11 @@ fn the_last_key_of_a_quota_is_created_and_the_next_is_not() {
         lab.ask(ALICE, template(spec, Lifetime::Token)).unwrap();
         assert_eq!(lab.ask(ALICE, template(spec, Lifetime::Session)), Err(Refusal::TooManyKeys));
         assert_eq!(lab.ask(ALICE, template(AES, Lifetime::Token)).is_ok(), spec == RSA);
+        lab.world.apply(vec![Event::TypeSet(ClusterType::Unrestricted)]);
+        assert!(
+            reported(&mut lab.world, &Request::GenerateKey(template(spec, Lifetime::Token)), ALICE)
+                .contains(&rule)
+        );
     }
 }
 
@@ -55,4 +62,36 @@ fn hsm1_rejects_user_251_in_the_dry_run_and_keeps_its_type() {
         let earlier = Hsm::read_snapshot(&[&[format], format_4, rest].concat()).unwrap();
         assert_eq!((earlier.cluster_type(), earlier.counts()), (expected, (250, 0)));
     }
+    world.apply(vec![Event::TypeSet(ClusterType::Unrestricted)]);
+    assert_eq!(reported(&mut world, &create_user("more"), OFFICER), [Rule::Hsm1UserQuota]);
+}
+
+#[test]
+fn hsm2m_shares_a_key_with_seven_users_and_not_with_eight() {
+    let mut lab = KeyUsers::new();
+    let users = (100..108).map(|id| user(id, UserType::Cu, &format!("user{id}")));
+    lab.world.apply(users.chain([Event::TypeSet(ClusterType::Hsm2mFips)]).collect());
+    let handle = lab.make_aes(ALICE);
+    let share = |ids: std::ops::Range<u32>| ShareKey {
+        handle,
+        users: ids.map(UserId).collect(),
+        sharing: Sharing::Share,
+    };
+    lab.ask(ALICE, share(100..107)).unwrap();
+    let mut generate = template(AES, Lifetime::Token);
+    generate.template.shared_with = share(100..108).users;
+    assert_eq!(lab.ask(ALICE, generate.clone()), Err(Refusal::InvalidInput));
+    assert_eq!(lab.ask(ALICE, share(107..108)), Err(Refusal::InvalidInput));
+    lab.world.apply(vec![Event::TypeSet(ClusterType::Unrestricted)]);
+    for request in [Request::GenerateKey(generate), Request::ShareKey(share(107..108))] {
+        assert_eq!(reported(&mut lab.world, &request, ALICE), [Rule::SharingQuota]);
+    }
+}
+
+/// Performs a request, and returns the rules that a report names for it.
+fn reported(world: &mut World, request: &Request, caller: SessionId) -> Vec<Rule> {
+    let before = world.hsm.clone();
+    let decision = world.perform(request, caller);
+    assert!(matches!(decision.verdict, Verdict::Reply(_)));
+    before.violations(request, &decision.events).iter().map(|row| row.rule).collect()
 }

@@ -1,10 +1,15 @@
 //! The settings of a client.
 
+use std::env;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::cluster::Dial;
 use files::config::Pkcs11Cluster;
 use wire::pem_file::PemError;
+
+/// The name of the report file in the directory of `hsmd exec`'s cluster.
+pub const REPORT_FILE: &str = "violations";
 
 /// How to reach a cluster, and what to demand of it.
 #[derive(Clone, Debug)]
@@ -20,6 +25,8 @@ pub struct Settings {
     pub failover_timeout: Duration,
     /// Whether ECDSA may sign a hash that is weaker than the curve in FIPS mode.
     pub allows_weak_ecdsa: bool,
+    /// The file that collects the calls which AWS would have rejected. It is used only if it exists.
+    pub report_file: Option<PathBuf>,
 }
 
 impl Settings {
@@ -32,6 +39,7 @@ impl Settings {
             retries: true,
             failover_timeout: Duration::from_secs(2),
             allows_weak_ecdsa: false,
+            report_file: None,
         }
     }
 
@@ -46,6 +54,8 @@ impl Settings {
             copies: if cluster.needs_two_copies() { 2 } else { 1 },
             retries: cluster.retries(),
             allows_weak_ecdsa: cluster.allows_weak_ecdsa(),
+            report_file: env::var_os("CLOUDHSM_CLUSTER_DIR")
+                .map(|directory| Path::new(&directory).join(REPORT_FILE)),
             failover_timeout: cluster.failover_timeout().unwrap_or(usual.failover_timeout),
             ..usual
         })

@@ -78,7 +78,7 @@ pub use follow::{Followed, Offered};
 pub use key::{FIRST_INDEX, Key, MAX_KEYS, Wrapped};
 pub use lost::Lost;
 pub use mutual_tls::MutualTlsChange;
-pub use policy::{RESTRICTIONS, Restriction};
+pub use protocol::restriction::{RESTRICTIONS, Restriction};
 pub use public_key::PublicKey;
 pub use quorum::QuorumKey;
 pub use second_factor::Challenge;

@@ -5,7 +5,7 @@
 //! [`derivation`], [`wrap`], [`wrapping`], [`wrapped_file`], [`masked`], [`compare`], [`attestation`], [`device`], [`certificate`],
 //! [`stored_certificate`], [`random`], [`creation`], [`search`], [`amendment`], [`key_properties`].
 //! [`message`] frames a question for the wire, [`refusal`] is the closed list of reasons to say no, and [`release`] says what
-//! older programs know.
+//! older programs know. [`restriction`] lists what AWS's cluster types reject.
 
 mod about;
 pub mod amendment;
@@ -37,6 +37,7 @@ pub mod quorum;
 pub mod random;
 pub mod refusal;
 pub mod release;
+pub mod restriction;
 pub mod search;
 pub mod second_factor;
 mod secret;

@@ -48,7 +48,12 @@ pub fn load_only(path: &Path) -> Result<CertificateDer<'static>, PemError> {
     only(path, &files::read(path, limit::CONFIG).map_err(unreadable(path))?)
 }
 
-fn chain(path: &Path, content: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemError> {
+/// As [`load_chain`], from a file's content.
+///
+/// # Errors
+///
+/// As there.
+pub fn chain(path: &Path, content: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemError> {
     match CertificateDer::pem_slice_iter(pem_lines(content).as_bytes()).collect::<Result<Vec<_>, _>>() {
         Ok(chain) if !chain.is_empty() => Ok(chain),
         Ok(_) | Err(_) => Err(PemError::NoCertificate(path.to_owned())),

@@ -16,6 +16,7 @@ _OPTIONS = {
     "nodes": "the number of HSMs",
     "hsm_type": "the HSM type whose restrictions apply, such as hsm2m.medium",
     "mode": "the cluster mode: FIPS or NON_FIPS",
+    "report": "all, to warn also of what only hsm1.medium rejects",
     "setup": "a file of commands that create users and keys, relative to the rootdir",
 }
 

@@ -79,11 +79,12 @@ def start_cluster(
     nodes: int | None = None,
     hsm_type: str | None = None,
     mode: str | None = None,
+    report: str | None = None,
     setup: str | os.PathLike[str] | None = None,
 ) -> Iterator[Cluster]:
     """Starts a cluster, and deletes it on exit. The arguments are the options of `hsmd exec`."""
     hsmd = _find_hsmd()
-    given = {"nodes": nodes, "hsm-type": hsm_type, "mode": mode, "setup": setup and os.fspath(setup)}
+    given = {"nodes": nodes, "hsm-type": hsm_type, "mode": mode, "report": report, "setup": setup and os.fspath(setup)}
     options = [f"--{name}={value}" for name, value in given.items() if value is not None]
     command = [str(hsmd), "exec", *options, "--", sys.executable, "-I", "-c", _CHILD]
     # Without a library, hsmd would pass on another one's path, such as SoftHSM's.

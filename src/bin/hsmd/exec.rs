@@ -7,11 +7,10 @@ use std::sync::Arc;
 
 use cloudhsm::console::report;
 use cloudhsm::dev::TypeArguments;
-use cloudhsm::plural::counted;
 use cloudhsm::testbed::{ClusterPlan, Preparation, Setup, Storage, Testbed};
-use hsmd::engine::Violations;
 
 use super::child::Supervisor;
+use super::rejections::{ClientReport, Scope};
 use super::text;
 
 /// The set-up without `--setup`.
@@ -36,6 +35,9 @@ pub(crate) struct Exec {
     nodes: u32,
     #[command(flatten)]
     kind: TypeArguments,
+    /// The rules by which a cluster without a type reports what AWS would have rejected
+    #[arg(long, value_name = "RULES", default_value = "current")]
+    report: Scope,
     #[command(flatten)]
     preparation: Preparation,
     /// The program and its arguments
@@ -44,7 +46,7 @@ pub(crate) struct Exec {
 }
 
 /// Runs a program, and exits as it does.
-pub(crate) fn exec(Exec { nodes, kind, preparation, command }: Exec) -> Result<(), String> {
+pub(crate) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Exec) -> Result<(), String> {
     let (program, arguments) = command.split_first().ok_or("a program is missing")?;
     let setup = preparation.read_setup().map_err(text)?.unwrap_or_else(|| Setup::of(DEFAULT_SETUP));
     let mut supervisor = Supervisor::start().map_err(text)?;
@@ -54,7 +56,9 @@ pub(crate) fn exec(Exec { nodes, kind, preparation, command }: Exec) -> Result<(
     let testbed = Testbed::start_with(plan, Some(&setup), &preparation).map_err(text)?;
 
     let mut child = Command::new(program);
-    child.args(arguments).envs(testbed.environment().map_err(text)?).env("CLOUDHSM_ROLE", "crypto-user");
+    let environment @ [.., (_, directory)] = &testbed.environment().map_err(text)?;
+    let client_report = ClientReport::create(directory).map_err(text)?;
+    child.args(arguments).envs(environment.clone()).env("CLOUDHSM_ROLE", "crypto-user");
     match testbed.pin() {
         Some(pin) => child.env("CLOUDHSM_PIN", pin.expose()),
         None => child.env_remove("CLOUDHSM_PIN"),
@@ -67,31 +71,11 @@ pub(crate) fn exec(Exec { nodes, kind, preparation, command }: Exec) -> Result<(
         supervisor.run(&mut child).map_err(|error| format!("{program}: {}", files::without_number(&error)));
     drop(testbed);
     if matches!(kind.chosen(), Ok(None)) {
-        report_violations(&violations);
+        client_report.print(&violations, scope);
     }
     match ended? {
         0 => Ok(()),
         code => process::exit(code),
-    }
-}
-
-fn report_violations(violations: &Violations) {
-    let counts = violations.counts();
-    if counts.is_empty() {
-        return;
-    }
-    report(
-        "hsmd: AWS CloudHSM would have rejected these requests (--hsm-type and --mode reject them here too):",
-    );
-    for (row, count) in counts {
-        let types: Vec<_> = row.types.iter().map(ToString::to_string).collect();
-        let requests = counted(usize::try_from(count).unwrap_or(usize::MAX), "request");
-        report(&format!(
-            "  {}: {requests}\n    rejected by: {}\n    instead: {}",
-            row.operation,
-            types.join(", "),
-            row.remedy
-        ));
     }
 }
 

@@ -7,6 +7,7 @@ mod daemon;
 mod exec;
 mod fault;
 mod next;
+mod rejections;
 mod service;
 
 use std::alloc::System;

@@ -3,12 +3,14 @@
 use clap::Args;
 use serde::Serialize;
 
+use super::make::check_label;
 use super::{Chosen, Condition, attributes};
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::approval::Approved;
 use crate::cli::login::Role;
 use crate::cli::session::Session;
 use protocol::Refusal;
+use protocol::attribute::Attribute;
 use protocol::key::Sharing;
 
 #[derive(Args)]
@@ -66,6 +68,9 @@ impl SetAttribute {
         } else {
             let (attribute, value) = attributes::change(&self.name, &self.value)?;
             let key = self.approved_key(session)?;
+            if attribute == Attribute::Label {
+                check_label(session, &self.value)?;
+            }
             session.run(async |cluster| cluster.set_attribute(&key, attribute, value).await)?;
         }
         done(Message { message: "Attribute set successfully" })

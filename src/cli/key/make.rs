@@ -9,6 +9,7 @@ use crate::cli::session::Session;
 use protocol::Refusal;
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::Lifetime;
+use protocol::restriction::Rule;
 
 /// Who may use a new key, and for how long.
 #[derive(Default, Args)]
@@ -86,6 +87,11 @@ impl QuorumValues {
     }
 }
 
+/// Refuses a label that is too long for the cluster's type.
+pub(super) fn check_label(session: &Session<'_>, label: &str) -> Result<(), Failure> {
+    if label.chars().count() > 127 { session.enforce(Rule::LabelLength) } else { Ok(()) }
+}
+
 /// Creates a key or a pair, the public half first, each with its settings. `from` is the key that unwraps it.
 pub(super) fn make(
     session: &mut Session<'_>,
@@ -94,6 +100,7 @@ pub(super) fn make(
     (users, m): (&Users, Option<QuorumValues>),
 ) -> Result<Vec<Key>, Failure> {
     let (names, sharers) = (Names::of(session)?, &users.share_crypto_users);
+    source.templates().iter().try_for_each(|template| check_label(session, &template.label))?;
     let sharing = (!sharers.is_empty()).then(|| Property::SharedWith(sharers.clone()));
     let of_key =
         |settings: &&[Setting]| Vec::from_iter(are_unmodifiable(settings).then_some(Property::Unmodifiable));

@@ -1,16 +1,22 @@
 //! The conditions of the policy table. Those about keys look at the keys that a request would create, so that they cover
 //! every way to create one.
 
+use std::collections::BTreeSet;
+
 use crate::{Event, Hsm};
 use protocol::Request;
 use protocol::amendment::Amendment;
 use protocol::attribute::{Attribute, Attributes};
 use protocol::cipher::{Authenticate, CipherMechanism, Decrypt, Encrypt, MacMechanism, VerifyCode};
 use protocol::creation::{CreateKeys, KeySource};
-use protocol::key::{Hash, KeyClass, KeyHandle, KeyType, Sign, SignScheme, Verify};
+use protocol::key::{Hash, KeyClass, KeyHandle, KeyType, Sharing, Sign, Verify};
 use protocol::quorum::Service;
+use protocol::restriction::Rule;
 use protocol::wrap::{UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey};
 use protocol::wrapping::WrapMechanism;
+
+pub(super) const HSM1_USERS: usize = 250;
+pub(super) const HSM1_KEYS: usize = 3_300;
 
 /// A request that is otherwise allowed.
 pub(super) struct Facts<'a> {
@@ -21,11 +27,48 @@ pub(super) struct Facts<'a> {
 }
 
 impl Facts<'_> {
-    pub(super) fn is_copy(&self) -> bool {
+    pub(super) fn violate(&self, rule: Rule) -> bool {
+        let keys = || self.new_keys().chain(self.signature_key());
+        match rule {
+            Rule::TripleDesGeneration => {
+                !self.is_copy() && self.new_keys().any(|key| key.key_type == KeyType::TripleDes && key.local)
+            }
+            Rule::TripleDesEncryption => self.encrypts_with_triple_des(),
+            Rule::RsaPkcs1Encryption => self.uses_rsa_pkcs1_encryption(),
+            Rule::Ed25519 => keys().any(Attributes::is_ed25519),
+            Rule::GcmDataSize => self.exceeds_gcm_limit(),
+            Rule::CbcDataSize => self.exceeds_cbc_limit(),
+            Rule::HmacDataSize => self.exceeds_hmac_limit(),
+            Rule::GenericSecretSize => {
+                self.new_keys().any(|key| key.key_type == KeyType::GenericSecret && key.value_len > 800)
+            }
+            Rule::AsymmetricKeyQuota => self.exceeds_asymmetric_keys(3_333),
+            Rule::SharingQuota => self.exceeds_sharers(7),
+            Rule::Hsm1KeyQuota => self.exceeds_keys(HSM1_KEYS),
+            Rule::Hsm1UserQuota => self.exceeds_users(HSM1_USERS),
+            Rule::MlDsa => keys().any(|key| key.key_type == KeyType::MlDsa),
+            Rule::MutualTls => self.configures_mutual_tls(),
+            Rule::CertificateStorage => matches!(self.request, Request::StoreCertificate(_)),
+            Rule::FixedAttribute => self.sets_attribute_fixed_on_hsm1(),
+            Rule::DuplicateKeyId => self.repeats_key_id(),
+            // Clients check these.
+            Rule::WeakEcdsaHash
+            | Rule::LabelLength
+            | Rule::TrustAnchorSize
+            | Rule::SinglePartAfterUpdate
+            | Rule::RedundantParameter
+            | Rule::KdfFieldWidth
+            | Rule::FlagOfOtherClass
+            | Rule::CipherUsageOfImportedEcKey
+            | Rule::UnlistedAttribute => false,
+        }
+    }
+
+    fn is_copy(&self) -> bool {
         matches!(self.request, Request::InsertKey(_) | Request::InsertKeys(_))
     }
 
-    pub(super) fn new_keys(&self) -> impl Iterator<Item = &Attributes> {
+    fn new_keys(&self) -> impl Iterator<Item = &Attributes> {
         self.events.iter().filter_map(|event| match event {
             Event::KeyCreated { handle, key, .. } | Event::KeyFollowed { handle, key: Some(key), .. } => {
                 self.key(*handle).is_none().then_some(&key.attributes)
@@ -34,7 +77,7 @@ impl Facts<'_> {
         })
     }
 
-    pub(super) fn signature_key(&self) -> Option<&Attributes> {
+    fn signature_key(&self) -> Option<&Attributes> {
         let (Request::Sign(Sign { handle, .. }) | Request::Verify(Verify { handle, .. })) = self.request
         else {
             return None;
@@ -42,11 +85,11 @@ impl Facts<'_> {
         self.key(*handle)
     }
 
-    pub(super) fn encrypts_with_triple_des(&self) -> bool {
+    fn encrypts_with_triple_des(&self) -> bool {
         matches!(self.request, Request::Encrypt(encrypt) if encrypt.mechanism.key_type() == KeyType::TripleDes)
     }
 
-    pub(super) fn uses_rsa_pkcs1_encryption(&self) -> bool {
+    fn uses_rsa_pkcs1_encryption(&self) -> bool {
         match self.request {
             Request::WrapKey(WrapKey { mechanism, .. })
             | Request::WrapHost(WrapHost { mechanism, .. })
@@ -61,18 +104,11 @@ impl Facts<'_> {
         }
     }
 
-    /// By NIST SP 800-57, a hash and a curve both have half their length as security strength, 256 bits at most.
-    pub(super) fn signs_weak_hash(&self) -> bool {
-        let Request::Sign(Sign { mechanism, .. }) = self.request else { return false };
-        let curve_bits = self.signature_key().and_then(|key| key.modulus_bits).unwrap_or_default();
-        mechanism.scheme == SignScheme::Ecdsa && mechanism.hash.bytes() * 8 < curve_bits.min(512) as usize
-    }
-
-    pub(super) fn exceeds_gcm_limit(&self) -> bool {
+    fn exceeds_gcm_limit(&self) -> bool {
         matches!(self.cipher(), Some((CipherMechanism::AesGcm(_), length)) if length > 16_224)
     }
 
-    pub(super) fn exceeds_cbc_limit(&self) -> bool {
+    fn exceeds_cbc_limit(&self) -> bool {
         match self.cipher() {
             Some((CipherMechanism::AesCbc(_), length)) => length > 16_272,
             Some((CipherMechanism::TripleDesCbc(_), length)) => length > 16_280,
@@ -80,7 +116,7 @@ impl Facts<'_> {
         }
     }
 
-    pub(super) fn exceeds_hmac_limit(&self) -> bool {
+    fn exceeds_hmac_limit(&self) -> bool {
         let (Request::Authenticate(Authenticate { mechanism, data, .. })
         | Request::VerifyCode(VerifyCode { mechanism, data, .. })) = self.request
         else {
@@ -95,30 +131,42 @@ impl Facts<'_> {
         data.expose().len() > limit
     }
 
-    pub(super) fn exceeds_keys(&self, quota: usize) -> bool {
+    fn exceeds_keys(&self, quota: usize) -> bool {
         self.new_keys().count() > quota.saturating_sub(self.hsm.keys.len())
     }
 
-    pub(super) fn exceeds_asymmetric_keys(&self, quota: usize) -> bool {
+    fn exceeds_asymmetric_keys(&self, quota: usize) -> bool {
         let is_private = |key: &&Attributes| key.class == KeyClass::Private;
         let new = self.new_keys().filter(is_private).count();
         // The first two conditions spare most requests a pass over all keys.
         new > 0 && self.exceeds_keys(quota) && self.old_keys().filter(is_private).count() + new > quota
     }
 
-    pub(super) fn exceeds_users(&self, quota: usize) -> bool {
+    /// Copies are exempt, so that a key from hsm1.medium still reaches every member.
+    fn exceeds_sharers(&self, quota: usize) -> bool {
+        self.events.iter().any(|event| match event {
+            Event::KeyCreated { key, .. } => !self.is_copy() && key.shared_with.len() > quota,
+            Event::KeyShared { handle, users, sharing: Sharing::Share } => {
+                let before = self.hsm.keys.get(*handle).into_iter().flat_map(|key| &key.shared_with);
+                before.chain(users).collect::<BTreeSet<_>>().len() > quota
+            }
+            _ => false,
+        })
+    }
+
+    fn exceeds_users(&self, quota: usize) -> bool {
         let is_new = |event: &Event| matches!(event, Event::UserCreated { id, .. } if !self.hsm.users.contains_key(id));
         // A dry run hashes no password, so it has no events.
         let adds_user = matches!(self.request, Request::CreateUser(_)) || self.events.iter().any(is_new);
         adds_user && self.hsm.users.len() >= quota
     }
 
-    pub(super) fn configures_mutual_tls(&self) -> bool {
+    fn configures_mutual_tls(&self) -> bool {
         self.request.service() == Some(Service::Cluster)
             || matches!(self.request, Request::SetMValue(set) if set.service == Service::Cluster)
     }
 
-    pub(super) fn sets_attribute_fixed_on_hsm1(&self) -> bool {
+    fn sets_attribute_fixed_on_hsm1(&self) -> bool {
         match self.request {
             Request::SetAttribute(set) if set.attribute == Attribute::Derive => {
                 self.key(set.handle).is_some_and(|key| key.key_type == KeyType::Rsa)
@@ -129,7 +177,7 @@ impl Facts<'_> {
     }
 
     /// Copies are exempt: a key that one member has accepted must reach the others.
-    pub(super) fn repeats_key_id(&self) -> bool {
+    fn repeats_key_id(&self) -> bool {
         let is_taken =
             |new: &Attributes| self.old_keys().any(|old| old.id == new.id && old.class == new.class);
         !self.is_copy() && self.new_keys().any(|new| !new.id.is_empty() && is_taken(new))

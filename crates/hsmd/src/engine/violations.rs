@@ -7,10 +7,11 @@ use super::Attempt;
 use hsm::{Decision, Hsm, RESTRICTIONS, Restriction, Verdict};
 use protocol::Request;
 use protocol::message::{Resource, Round};
+use protocol::restriction::Rule;
 
-/// The counts for all HSMs of a cluster, by [`Restriction::operation`].
+/// The counts for all HSMs of a cluster, by rule.
 #[derive(Default)]
-pub struct Violations(Mutex<BTreeMap<&'static str, Count>>);
+pub struct Violations(Mutex<BTreeMap<Rule, Count>>);
 
 #[derive(Default)]
 struct Count {
@@ -26,7 +27,15 @@ impl Violations {
     pub fn counts(&self) -> Vec<(&'static Restriction, u64)> {
         let counts = self.lock();
         let total = |count: &Count| count.single + count.replicated.values().max().unwrap_or(&0);
-        RESTRICTIONS.iter().filter_map(|row| Some((row, total(counts.get(row.operation)?)))).collect()
+        RESTRICTIONS.iter().filter_map(|row| Some((row, total(counts.get(&row.rule)?)))).collect()
+    }
+
+    /// Counts the violations in the report file of the clients, which has a rule's name on each line.
+    pub fn count_reported(&self, report: &str) {
+        let mut counts = self.lock();
+        for row in report.lines().filter_map(|name| RESTRICTIONS.iter().find(|row| row.rule.name() == name)) {
+            counts.entry(row.rule).or_default().single += 1;
+        }
     }
 
     pub(super) fn count(&self, hsm: &Hsm, Attempt { request, round, .. }: &Attempt, decision: &Decision) {
@@ -37,7 +46,7 @@ impl Violations {
         }
         for row in hsm.violations(request, &decision.events) {
             let mut counts = self.lock();
-            let count = counts.entry(row.operation).or_default();
+            let count = counts.entry(row.rule).or_default();
             match Resource::of(request) {
                 Some(_) => *count.replicated.entry(hsm.identity().node_id).or_default() += 1,
                 None => count.single += 1,
@@ -45,7 +54,7 @@ impl Violations {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<&'static str, Count>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Rule, Count>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

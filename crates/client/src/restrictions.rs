@@ -1,0 +1,72 @@
+//! The [restrictions](protocol::restriction) that a client checks, because an HSM never sees what they are about.
+//!
+//! A client of an unrestricted cluster allows a violation. If its settings name a report file, it appends the rule's name
+//! to it, as one line.
+
+use std::fs::OpenOptions;
+use std::io::Write;
+
+use crate::{Error, Settings};
+use protocol::key::{Sign, SignScheme};
+use protocol::restriction::Rule;
+use protocol::{ClusterType, Refusal};
+
+/// The restrictions of one cluster.
+pub struct Restrictions<'a> {
+    settings: &'a Settings,
+    cluster_type: ClusterType,
+}
+
+/// A call violates a rule of the cluster's type.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[error("{} is not allowed on {cluster_type}: {}", rule.restriction().operation, rule.restriction().remedy)]
+pub struct RestrictionError {
+    rule: Rule,
+    cluster_type: ClusterType,
+}
+
+impl<'a> Restrictions<'a> {
+    /// Returns the restrictions for a client with these settings.
+    #[must_use]
+    pub fn new(settings: &'a Settings, cluster_type: ClusterType) -> Self {
+        Self { settings, cluster_type }
+    }
+
+    /// Handles a call that violates a rule.
+    ///
+    /// # Errors
+    ///
+    /// If the cluster's type has the rule.
+    pub fn enforce(&self, rule: Rule) -> Result<(), RestrictionError> {
+        let cluster_type = self.cluster_type;
+        if rule.restriction().types.contains(&cluster_type) {
+            return Err(RestrictionError { rule, cluster_type });
+        }
+        if cluster_type == ClusterType::Unrestricted
+            && let Some(path) = &self.settings.report_file
+            // The file exists only if somebody reads it.
+            && let Ok(mut file) = OpenOptions::new().append(true).open(path)
+            && let Err(error) = file.write_all(format!("{}\n", rule.name()).as_bytes())
+        {
+            tracing::warn!("cannot report a violation to {}: {error}", path.display());
+        }
+        Ok(())
+    }
+
+    /// Applies Client SDK 5's rule for ECDSA hashes, and returns the request to send. `order` is the curve's, in bytes.
+    ///
+    /// # Errors
+    ///
+    /// If the hash is weaker than the curve in FIPS mode, unless the settings allow that.
+    pub fn check_hash(&self, sign: Sign, order: usize) -> Result<Sign, Error> {
+        // By NIST SP 800-57, a hash and a curve both have half their length as security strength, 256 bits at most.
+        if sign.mechanism.scheme != SignScheme::Ecdsa || sign.mechanism.hash.bytes() >= order.min(64) {
+            return Ok(sign);
+        }
+        if self.settings.allows_weak_ecdsa {
+            // HSMs of protocol version 9 check the rule themselves.
+            return Ok(sign.into_raw_ecdsa(order));
+        }
+        self.enforce(Rule::WeakEcdsaHash).map(|()| sign).map_err(|_| Error::Refused(Refusal::WeakHash))
+    }
+}
