@@ -1,44 +1,82 @@
 //! Each HSM type and mode rejects what AWS's does, and the default only reports it.
 
+use protocol::ClusterType;
+use protocol::restriction::{RESTRICTIONS, Rule};
+
 use crate::shell::{exec, shell};
 
-const ATTEMPTS: &str = r#"python3 "$PROJECT/tests/applications/restrictions.py""#;
+const ATTEMPTS: &str = r#"python3 -B "$PROJECT/tests/applications/restrictions.py""#;
 
-const FIPS: &str = "3des-generate:FunctionFailed 3des-encrypt:FunctionFailed pkcs1-encrypt:EncryptedDataInvalid \
-    pkcs1-wrap:EncryptedDataInvalid pkcs1-decrypt:EncryptedDataInvalid pkcs1-unwrap:EncryptedDataInvalid \
-    weak-ecdsa:FunctionFailed weak-ecdsa-cli ed25519";
-const SIZES: &str =
-    "secret-801:AttributeValueInvalid gcm-16225:DataLenRange cbc-16288:DataLenRange hmac-16289:DataLenRange";
-const HSM1: &str = "ml-dsa same-id:AttributeValueInvalid derive mtls certificate:FunctionFailed";
+/// Returns how each violation of a rule ends on a type that has it. Quotas take too many keys or users for this test, and are in
+/// `tests/properties/quotas.rs`.
+fn outcomes(rule: Rule) -> &'static [&'static str] {
+    match rule {
+        Rule::AsymmetricKeyQuota | Rule::SharingQuota | Rule::Hsm1KeyQuota | Rule::Hsm1UserQuota => &[],
+        Rule::TripleDesGeneration | Rule::TripleDesEncryption | Rule::MlDsa | Rule::CertificateStorage => {
+            &["0x6"]
+        }
+        Rule::RsaPkcs1Encryption => &["0x40"; 4],
+        Rule::Ed25519 | Rule::GenericSecretSize | Rule::DuplicateKeyId => &["0x13"],
+        Rule::GcmDataSize | Rule::CbcDataSize | Rule::HmacDataSize => &["0x21"],
+        Rule::MutualTls | Rule::FixedAttribute | Rule::TrustAnchorSize => &["failed"],
+        Rule::WeakEcdsaHash => &["0x6", "failed"],
+        Rule::LabelLength => &["failed"; 2],
+        Rule::SinglePartAfterUpdate => &["0x90"],
+        Rule::RedundantParameter => &["0x71"],
+        Rule::KdfFieldWidth => &["0x71"; 4],
+        Rule::FlagOfOtherClass | Rule::CipherUsageOfImportedEcKey => &["0xd1"],
+        Rule::UnlistedAttribute => &["0x12"],
+    }
+}
+
+/// Makes the attempts, checks that the type rejects exactly its rules, and returns standard error.
+fn attempt(options: &str, cluster_type: ClusterType) -> String {
+    let ended = exec(options, ATTEMPTS);
+    for row in RESTRICTIONS {
+        let prefix = format!("{} ", row.rule.name());
+        let found: Vec<_> = ended.stdout.lines().filter_map(|line| line.strip_prefix(&prefix)).collect();
+        let mut expected = outcomes(row.rule).to_vec();
+        if !row.types.contains(&cluster_type) {
+            expected.fill("allowed");
+        }
+        assert_eq!(found, expected, "{prefix}on {cluster_type}");
+    }
+    ended.stderr
+}
 
 #[test]
 fn each_type_rejects_exactly_its_rows() {
     needs!("python");
-    for (options, rejected) in [
-        ("--hsm-type hsm1.medium", [FIPS, SIZES, HSM1].join(" ")),
-        ("--hsm-type hsm2m.medium --mode FIPS", [FIPS, SIZES].join(" ")),
-        ("--hsm-type hsm2m.medium --mode NON_FIPS", SIZES.to_owned()),
+    for (options, cluster_type) in [
+        ("--hsm-type hsm1.medium", ClusterType::Hsm1),
+        ("--hsm-type hsm2m.medium --mode FIPS", ClusterType::Hsm2mFips),
+        ("--hsm-type hsm2m.medium --mode NON_FIPS", ClusterType::Hsm2mNonFips),
     ] {
-        let ended = exec(options, ATTEMPTS);
-        assert_eq!(ended.stdout.trim().replace('\n', " "), rejected, "{options}");
-        assert!(!ended.stderr.contains("would have rejected"), "{}", ended.stderr);
+        let log = attempt(options, cluster_type);
+        assert!(!log.contains("would have rejected"), "{log}");
+        assert_eq!(
+            log.contains("Ed25519 key generation not available"),
+            cluster_type.fips_mode() != 0,
+            "{log}"
+        );
     }
 }
 
 #[test]
-fn the_default_rejects_nothing_and_counts_each_request_once() {
+fn the_default_rejects_nothing_and_reports_each_violation_once() {
     needs!("python");
-    let ended = exec("--nodes 3", ATTEMPTS);
-    assert_eq!(ended.stdout, "");
-    for row in hsm::RESTRICTIONS.iter().filter(|row| !row.operation.starts_with("More than")) {
-        let count = match row.refusal {
-            // C_WrapKey asks an HSM for the length, too.
-            protocol::Refusal::RsaPkcs1InFipsMode => "5 requests",
-            protocol::Refusal::WeakHash => "2 requests",
-            _ => "1 request",
-        };
-        let line = format!("  {}: {count}\n", row.operation);
-        assert!(ended.stderr.contains(&line) && ended.stderr.contains(row.remedy), "{line}{}", ended.stderr);
+    for (options, has_hsm1) in [("--nodes 3 --report all", true), ("", false)] {
+        let report = attempt(options, ClusterType::Unrestricted);
+        for row in RESTRICTIONS {
+            // Two anchors are registered and deregistered.
+            let count = if row.rule == Rule::MutualTls { 4 } else { outcomes(row.rule).len() };
+            if count > 0 && (has_hsm1 || !row.is_hsm1_only()) {
+                let line = format!("  {}: {count} request", row.operation);
+                assert!(report.contains(&line) && report.contains(row.remedy), "{line}\n{report}");
+            } else {
+                assert!(!report.contains(row.operation), "{}\n{report}", row.operation);
+            }
+        }
     }
     assert_eq!(
         exec("", "cloudhsm-cli key generate-symmetric aes --key-length-bytes 32 --label a").stderr,
@@ -54,7 +92,22 @@ fn an_option_allows_weak_ecdsa_hashes() {
         "--hsm-type hsm2m.medium --mode FIPS",
         &format!("{allow}; CLOUDHSM_CONFIG_FILENAME=weak.cfg {ATTEMPTS}"),
     );
-    assert!(ended.stdout.contains("ed25519") && !ended.stdout.contains("ecdsa"), "{}", ended.stdout);
+    assert_eq!(ended.stdout.matches("WeakEcdsaHash allowed").count(), 2, "{}", ended.stdout);
+}
+
+/// The rule is Client SDK 5's.
+#[test]
+fn key_mgmt_util_signs_weak_hashes_unreported() {
+    for options in ["--hsm-type hsm1.medium", "--report all"] {
+        let ended = exec(
+            options,
+            r#"kmu() { key_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" singlecmd loginHSM -u CU -s app -p password1 "$@"; }
+            kmu genECCKeyPair -i 14 -l ec
+            echo data >data
+            kmu sign -f data -k 7 -m 15 -out signature"#,
+        );
+        assert!(!ended.stderr.contains("rejected"), "{}", ended.stderr);
+    }
 }
 
 #[test]

@@ -1,106 +1,32 @@
-"""Calls the library by its exported names, with the numbers of its header, and compares with Python's cryptography.
+"""Compares the library with AWS's tables, with PKCS #11 2.40, and with Python's cryptography.
 
 The argument is `strict` on a cluster with a type, `sdk3` with that token, and otherwise `lenient`.
 """
 
 import hashlib
 import hmac
-import os
-import re
-import struct
 import sys
-from ctypes import CDLL, addressof, byref, c_ulong, create_string_buffer
+from ctypes import addressof, create_string_buffer
 
-from cryptography.hazmat.primitives import hashes, keywrap, serialization
-from cryptography.hazmat.primitives.asymmetric import padding
+from calls import ACTION_PROHIBITED, ACTIVE, ARGUMENTS_BAD, DATA_LEN_RANGE, DESTROYABLE, INCONSISTENT, MECHANISM_INVALID
+from calls import NOT_INITIALIZED, PARAM_INVALID, SIGNATURE_INVALID, TOO_SMALL, TYPE_INVALID, VALUE_INVALID
+from calls import H, KEY, OTHER, address, aes, call, entry, find, make, open_session, output, pair, read, rsa_key, secret
+from calls import session, sign, slot, template, words
+from cryptography.hazmat.primitives import hashes, keywrap
+from cryptography.hazmat.primitives.asymmetric import ec, padding, utils
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.kdf import kbkdf
 from pkcs11 import Attribute as A, KeyType, Mechanism as M, ObjectClass
 
-MODE, PROJECT = sys.argv[1], os.environ["PROJECT"]
-with open(f"{PROJECT}/crates/pkcs11/include/cloudhsm_pkcs11_vendor_defs.h") as header:
-    H = {name: int(value, 0) for name, value in re.findall(r"#define (\w+) (\w+)UL", header.read())}
-ARGUMENTS_BAD, TYPE_INVALID, VALUE_INVALID, ACTION_PROHIBITED, DATA_LEN_RANGE = 0x07, 0x12, 0x13, 0x1B, 0x21
-MECHANISM_INVALID, PARAM_INVALID, ACTIVE, NOT_INITIALIZED, SIGNATURE_INVALID = 0x70, 0x71, 0x90, 0x91, 0xC0
-INCONSISTENT, TOO_SMALL, DESTROYABLE = 0xD1, 0x150, 0x172
-library, kept = CDLL(os.environ["PKCS11_MODULE_PATH"]), []
+MODE = sys.argv[1]
+ENCRYPTED_DATA_LEN_RANGE, NOT_PARALLEL, KEY_HANDLE_INVALID = 0x41, 0x51, 0x60
+UNWRAPPING_KEY_HANDLE_INVALID, WRAPPED_KEY_INVALID, WRAPPING_KEY_HANDLE_INVALID = 0xF0, 0x110, 0x113
+P224, ED25519 = bytes.fromhex("06052b81040021"), bytes.fromhex("06032b6570")
 
 
 def if_strict(code):
     return code if MODE == "strict" else 0
-
-
-def call(name, *arguments, expect=0):
-    code = getattr(library, f"C_{name}")(*(c_ulong(a) if isinstance(a, int) else a for a in arguments))
-    assert code == expect, f"C_{name} returned {code:#x}, not {expect:#x}"
-
-
-def words(*numbers):
-    return struct.pack(f"{len(numbers)}L", *numbers)
-
-
-def address(data):
-    kept.append(create_string_buffer(data))
-    return addressof(kept[-1])
-
-
-def entry(kind, value=b""):
-    """CK_ATTRIBUTE, CK_MECHANISM and CK_PRF_DATA_PARAM have one layout."""
-    value = bytes([value]) if isinstance(value, bool) else words(value) if isinstance(value, int) else value
-    return words(kind, address(value) if value else 0, len(value))
-
-
-def template(values):
-    return b"".join(entry(*pair) for pair in values.items()), len(values)
-
-
-def make(name, *arguments, on=None, expect=0):
-    key = c_ulong()
-    call(name, on or session, *arguments, byref(key), expect=expect)
-    return key.value
-
-
-def output(name, *arguments, room=8192, expect=0):
-    out, length = create_string_buffer(room), c_ulong(room)
-    call(name, session, *arguments, out, byref(length), expect=expect)
-    return out.raw[: length.value]
-
-
-def read(key, kind, expect=0):
-    asked = create_string_buffer(entry(kind, bytes(4096)))
-    call("GetAttributeValue", session, key, asked, 1, expect=expect)
-    return kept[-1].raw[: struct.unpack_from("3L", asked)[2]]
-
-
-def find(values):
-    found, count = (c_ulong * 9)(), c_ulong()
-    call("FindObjectsInit", session, *template(values))
-    call("FindObjects", session, found, 9, byref(count))
-    call("FindObjectsFinal", session)
-    return found[: count.value]
-
-
-def secret(key_type, more):
-    return template({A.CLASS: ObjectClass.SECRET_KEY, A.KEY_TYPE: key_type, **more})
-
-
-def aes(more, **options):
-    return make("CreateObject", *secret(KeyType.AES, {A.VALUE: KEY, **more}), **options)
-
-
-def pair(mechanism, public, private, expect=0):
-    first = c_ulong()
-    second = make("GenerateKeyPair", entry(mechanism), *template(public), *template(private), byref(first), expect=expect)
-    return first.value, second
-
-
-def sign(mechanism, key, data):
-    call("SignInit", session, entry(mechanism), key)
-    return output("Sign", data, len(data))
-
-
-def open_session():
-    return make("OpenSession", 6, None, None, on=slot.value)
 
 
 def test_the_token_and_its_key_wraps():
@@ -139,8 +65,7 @@ def test_the_kdf_separates_label_and_context_and_takes_an_aes_key():
 
 
 def test_an_rsa_key_needs_no_primes():
-    with open(f"{PROJECT}/tests/keys/rsa-2048.pem", "rb") as file:
-        private = serialization.load_pem_private_key(file.read(), None)
+    private = rsa_key()
     public, d = private.public_key().public_numbers(), private.private_numbers().d
     values = {A.CLASS: ObjectClass.PRIVATE_KEY, A.KEY_TYPE: KeyType.RSA, A.SIGN: True}
     values |= {A.MODULUS: public.n.to_bytes(257, "big"), A.PUBLIC_EXPONENT: public.e.to_bytes(3, "big")}
@@ -207,20 +132,90 @@ def test_a_callers_iv():
     gcm = words(address(b"twelve bytes"), 12, 96, 0, 0, 128)
     for name, iv, expect in [
         ("KEY_WRAP_NO_PAD", b"\xa6" * 8, 0),
-        ("KEY_WRAP_NO_PAD", b"\xa7" * 8, if_strict(PARAM_INVALID)),
-        ("KEY_WRAP_ZERO_PAD", b"\xa6" * 8, if_strict(PARAM_INVALID)),
-        ("GCM", gcm, if_strict(PARAM_INVALID)),
+        ("KEY_WRAP_NO_PAD", b"\xa7" * 8, PARAM_INVALID),
+        ("KEY_WRAP_ZERO_PAD", b"\xa6" * 8, PARAM_INVALID),
+        ("KEY_WRAP_ZERO_PAD", b"\xa6\x59\x59\xa6", if_strict(PARAM_INVALID)),
+        ("GCM", gcm, PARAM_INVALID),
+        ("GCM", words(address(bytes(12)), 12, 96, 0, 0, 128), if_strict(PARAM_INVALID)),
         ("GCM", words(0, 0, 0, 0, 0, 128), 0),
     ]:
         output("WrapKey", entry(H[f"CKM_CLOUDHSM_AES_{name}"], iv), key, aes({A.VALUE: OTHER}), expect=expect)
 
 
-KEY, OTHER, PIN, slot = bytes(range(32)), bytes(range(1, 33)), os.environ["CLOUDHSM_PIN"].encode(), c_ulong()
-call("Logout", 1, expect=0x190)
-call("Initialize", None)
-call("GetSlotList", 1, byref(slot), byref(c_ulong(1)))
-session = open_session()
-call("Login", session, 1, PIN, len(PIN))
+def test_the_bits_alone_give_the_length_of_an_iv():
+    iv = create_string_buffer(12)
+    call("EncryptInit", session, entry(M.AES_GCM, words(addressof(iv), 0, 96, 0, 0, 128)), aes({A.ENCRYPT: True}))
+    encrypted = output("Encrypt", b"data", 4)
+    assert AESGCM(KEY).decrypt(iv.raw, encrypted, None) == b"data"
+
+
+def test_ed25519ph_gives_the_signature_of_rfc_8032():
+    seed = "833fe62409237b9d62ec77587520911e9a759cec1d19755b7da901b96dca3d42"
+    expected = "98a70222f0b8121aa9d30f813d683f809e462b469c7ff87639499bb94e6dae41"
+    expected += "31f85042463c2a355a2003d062adf5aaa10b8c61e636062aaad11c2a26083406"
+    wrapped = keywrap.aes_key_wrap_with_padding(KEY, bytes.fromhex("302e020100300506032b657004220420" + seed))
+    unwrap = entry(H["CKM_CLOUDHSM_AES_KEY_WRAP_ZERO_PAD"]), aes({A.UNWRAP: True}), wrapped, len(wrapped)
+    key = make("UnwrapKey", *unwrap, *template({A.CLASS: ObjectClass.PRIVATE_KEY, A.KEY_TYPE: KeyType.EC, A.SIGN: True}))
+    call("SignInit", session, entry(H["CKM_CLOUDHSM_EDDSA"], words(1, 0, 0)), key)
+    assert output("Sign", b"abc", 3).hex() == expected
+
+
+def test_only_ed25519ph_takes_long_messages_and_parts():
+    # AWS's tables allow these flags, although they have no effect.
+    public, private = pair(M.EC_KEY_PAIR_GEN, {A.EC_PARAMS: ED25519, A.VERIFY: True, A.WRAP: True}, {A.SIGN: True, A.DECRYPT: True})
+    prehash, message = entry(H["CKM_CLOUDHSM_EDDSA"], words(1, 0, 0)), bytes(100_000)
+    call("SignInit", session, prehash, private)
+    for part in message[:7], message[7:]:
+        call("SignUpdate", session, part, len(part))
+    signature = output("SignFinal")
+    call("VerifyInit", session, prehash, public)
+    call("VerifyUpdate", session, message, len(message))
+    call("VerifyFinal", session, signature, 64)
+    call("SignInit", session, entry(H["CKM_CLOUDHSM_EDDSA"]), private)
+    output("Sign", message, 16_001, expect=DATA_LEN_RANGE)
+    call("SignInit", session, entry(H["CKM_CLOUDHSM_EDDSA"]), private)
+    call("SignUpdate", session, b"a", 1, expect=MECHANISM_INVALID)
+
+
+def test_p224_signs_with_every_hash():
+    public, private = pair(M.EC_KEY_PAIR_GEN, {A.EC_PARAMS: P224, A.VERIFY: True}, {A.SIGN: True})
+    assert read(private, A.EC_PARAMS) == P224
+    theirs = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP224R1(), read(public, A.EC_POINT)[2:])
+    for mechanism, function, data in [
+        (M.ECDSA_SHA1, hashes.SHA1(), b"data"),
+        (M.ECDSA_SHA224, hashes.SHA224(), b"data"),
+        (M.ECDSA_SHA512, hashes.SHA512(), b"data"),
+        (M.ECDSA, hashes.SHA256(), hashlib.sha256(b"data").digest()),
+    ]:
+        signature = sign(mechanism, private, data)
+        r, s = (int.from_bytes(half, "big") for half in (signature[:28], signature[28:]))
+        theirs.verify(utils.encode_dss_signature(r, s), b"data", ec.ECDSA(function))
+        call("VerifyInit", session, entry(mechanism), public)
+        call("Verify", session, data, len(data), signature, 56)
+
+
+def test_every_key_says_whether_it_was_always_sensitive():
+    generated = make("GenerateKey", entry(M.AES_KEY_GEN), *template({A.VALUE_LEN: 16}))
+    keys = generated, aes({}), *pair(M.EC_KEY_PAIR_GEN, {A.EC_PARAMS: P224}, {})
+    assert b"".join(read(key, A.ALWAYS_SENSITIVE) for key in keys) == b"\1\0\0\1"
+
+
+def test_the_return_values_of_the_standard():
+    key = aes({A.DECRYPT: True, A.WRAP: True, A.UNWRAP: True})
+    for mechanism in entry(M.AES_ECB), entry(M.AES_CBC, bytes(16)), entry(M.AES_CTR, words(1) + bytes(16)):
+        call("DecryptInit", session, mechanism, key)
+        output("Decrypt", bytes(33), 33, expect=ENCRYPTED_DATA_LEN_RANGE)
+    call("GetFunctionStatus", session, expect=NOT_PARALLEL)
+    call("CancelFunction", session, expect=NOT_PARALLEL)
+    wrap, new = entry(H["CKM_CLOUDHSM_AES_KEY_WRAP_NO_PAD"]), secret(KeyType.AES, {})
+    output("WrapKey", wrap, 9999, key, expect=WRAPPING_KEY_HANDLE_INVALID)
+    output("WrapKey", wrap, key, 9999, expect=KEY_HANDLE_INVALID)
+    make("UnwrapKey", wrap, 9999, bytes(40), 40, *new, expect=UNWRAPPING_KEY_HANDLE_INVALID)
+    make("UnwrapKey", wrap, key, bytes(40), 40, *new, expect=WRAPPED_KEY_INVALID)
+    for given in range(1, 15):
+        call("Initialize", words(*(given >> bit & 1 for bit in range(4)), 2, 0), expect=ARGUMENTS_BAD)
+
+
 for name, test in list(globals().items()):
     if name.startswith("test_"):
         test()

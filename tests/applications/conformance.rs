@@ -2,7 +2,7 @@
 
 use crate::shell::{exec, shell};
 
-const SCRIPT: &str = r#"python3 "$PROJECT/tests/applications/conformance.py""#;
+const SCRIPT: &str = r#"python3 -B "$PROJECT/tests/applications/conformance.py""#;
 
 #[test]
 fn the_library_follows_the_tables_and_logs_each_failure() {
@@ -27,6 +27,17 @@ fn the_library_follows_the_tables_and_logs_each_failure() {
 fn a_cluster_with_a_type_checks_arguments_strictly() {
     needs!("python");
     exec("--hsm-type hsm2m.medium --mode NON_FIPS", &format!("{SCRIPT} strict"));
+}
+
+#[test]
+fn every_mechanism_does_what_its_flags_say_and_ignores_no_parameter() {
+    needs!("python");
+    let ended = exec(
+        "--nodes 1",
+        r#"configure-pkcs11 --config "$CLOUDHSM_CONFIG_FILENAME" --aes-key-wrap-mapping no-pad --log-level error >&2
+        python3 -B "$PROJECT/tests/applications/parameters.py""#,
+    );
+    assert!(ended.stdout.starts_with("58 mechanisms, "), "{}", ended.stdout);
 }
 
 #[test]
@@ -73,8 +84,7 @@ fn configure_cli_is_silent_and_knows_aws_options() {
             --server-client-cert-file /c.crt --server-client-key-file /c.key
         jq -e '.clusters[0].cluster | .client_key_path == "/c.key" and .options.enable_ecdsa_with_weak_hash_function' cli.cfg >&2
         fails configure-cli --config cli.cfg -a 192.0.2.1:2225
-        printf 'typedef unsigned long CK_ULONG, CK_MECHANISM_TYPE;\n#include <cloudhsm_pkcs11_vendor_defs.h>\n' >header.c
-        cc -fsyntax-only -Wall -Werror -I "$PROJECT/crates/pkcs11/include" header.c"#,
+        cc -fsyntax-only -Wall -Werror -I "$PROJECT/crates/pkcs11/include" "$PROJECT/tests/applications/vendor_names.c""#,
     );
     assert_eq!(ended.stdout, "");
     assert!(ended.stderr.contains("pass the port with --port"), "{}", ended.stderr);

@@ -126,7 +126,9 @@ static number mechanism(void) {
     switch (place[0]) {
     case 0x1087: case 0x80001087:
         parameters[0] = (number)room(parameters[1] = below(8) ? 12 : below(32));
-        parameters[2] = 96, parameters[5] = below(4) ? 128 : below(300), length = 48;
+        parameters[2] = 8 * parameters[1];
+        if (!below(4)) parameters[1 + below(2)] = 0;
+        parameters[5] = below(4) ? 128 : below(300), length = 48;
         bytes(parameters + 3);
         break;
     case 9: parameters[0] = 0x250, parameters[1] = 2, parameters[2] = 1, length = 40; break;

@@ -1,87 +1,141 @@
-"""Tries each restriction and its nearest allowed neighbour, and prints the names of the attempts that were rejected."""
+"""Violates each restriction, beside its nearest allowed neighbour.
+
+Each line of the output is one violation: the rule's name, and the return value if it was rejected.
+"""
 
 import base64
 import os
 import subprocess
+from contextlib import contextmanager
 
-import pkcs11
-from pkcs11 import Attribute, KeyType, Mechanism, MechanismFlag, ObjectClass
-from pkcs11.util.ec import encode_named_curve_parameters
-
-token = pkcs11.lib(os.environ["PKCS11_MODULE_PATH"]).get_token()
-session = token.open(rw=True, user_pin=os.environ["CLOUDHSM_PIN"])
+from calls import H, Refused, address, aes, call, entry, make, output, pair, read, rsa_keys, secret, session, sign
+from calls import template, words
+from pkcs11 import Attribute as A, KeyType, Mechanism as M, ObjectClass
 
 
-def attempt(name, action):
+@contextmanager
+def violating(rule):
     try:
-        action()
-    except pkcs11.PKCS11Error as error:
-        print(f"{name}:{type(error).__name__}")
+        yield
+        print(rule, "allowed")
+    except Refused as refusal:
+        print(rule, hex(refusal.code))
     except subprocess.CalledProcessError:
-        print(name)
+        print(rule, "failed")
 
 
-def cli(line, **environment):
-    subprocess.run(["cloudhsm-cli", *line.split()], check=True, capture_output=True, env={**os.environ, **environment})
+def run(line, **environment):
+    subprocess.run(line.split(), check=True, capture_output=True, env={**os.environ, **environment})
 
 
 def imported(key_type, length, *uses):
-    value = {Attribute.CLASS: ObjectClass.SECRET_KEY, Attribute.KEY_TYPE: key_type, Attribute.VALUE: os.urandom(length)}
-    return session.create_object({**value, **dict.fromkeys(uses, True)})
+    return make("CreateObject", *secret(key_type, {A.VALUE: os.urandom(length), **dict.fromkeys(uses, True)}))
 
 
-def gcm(length):
-    aes.encrypt(bytes(length), mechanism=Mechanism.AES_GCM, mechanism_param=pkcs11.GCMParams(bytes(bytearray(12))))
+def crypt(verb, mechanism, key, data):
+    call(f"{verb}Init", session, mechanism, key)
+    return output(verb, data, len(data), room=len(data) + 256)
 
 
-des = imported(KeyType.DES3, 24, Attribute.ENCRYPT, Attribute.DECRYPT)
-attempt("3des-generate", lambda: session.generate_key(KeyType.DES3, capabilities=MechanismFlag.DECRYPT))
-attempt("3des-encrypt", lambda: des.encrypt(bytes(8), mechanism=Mechanism.DES3_ECB))
-attempt("3des-decrypt", lambda: des.decrypt(bytes(8), mechanism=Mechanism.DES3_ECB))
+des = imported(KeyType.DES3, 24, A.ENCRYPT, A.DECRYPT)
+crypt("Decrypt", entry(M.DES3_ECB), des, bytes(8))
+with violating("TripleDesGeneration"):
+    make("GenerateKey", entry(M.DES3_KEY_GEN), None, 0)
+with violating("TripleDesEncryption"):
+    crypt("Encrypt", entry(M.DES3_ECB), des, bytes(8))
 
-aes = session.generate_key(KeyType.AES, 256, id=b"1", store=True, template={Attribute.EXTRACTABLE: True})
-public, private = session.generate_keypair(KeyType.RSA, 2048, id=b"1", label="rsa", store=True)
-for name, padding in [("pkcs1", Mechanism.RSA_PKCS), ("oaep", Mechanism.RSA_PKCS_OAEP)]:
-    attempt(f"{name}-encrypt", lambda: public.encrypt(b"data", mechanism=padding))
-    attempt(f"{name}-wrap", lambda: public.wrap_key(aes, mechanism=padding))
-padded = public.encrypt(b"\0\2" + b"\1" * 221 + bytes(33), mechanism=Mechanism.RSA_X_509)
-attempt("pkcs1-decrypt", lambda: private.decrypt(padded, mechanism=Mechanism.RSA_PKCS))
-attempt("pkcs1-unwrap", lambda: private.unwrap_key(ObjectClass.SECRET_KEY, KeyType.AES, padded, mechanism=Mechanism.RSA_PKCS))
-attempt("pkcs1-sign", lambda: private.sign(b"data", mechanism=Mechanism.SHA256_RSA_PKCS))
+key = aes({A.ID: b"1", A.ENCRYPT: True, A.DERIVE: True, A.WRAP: True})
+public, private = rsa_keys()
+oaep, pkcs1 = entry(M.RSA_PKCS_OAEP, words(M.SHA_1, 1, 1, 0, 0)), entry(M.RSA_PKCS)
+crypt("Encrypt", oaep, public, b"data")
+output("WrapKey", oaep, public, key)
+sign(M.SHA256_RSA_PKCS, private, b"data")
+padded = crypt("Encrypt", entry(M.RSA_X_509), public, b"\0\2" + b"\1" * 221 + bytes(33))
+with violating("RsaPkcs1Encryption"):
+    crypt("Encrypt", pkcs1, public, b"data")
+with violating("RsaPkcs1Encryption"):
+    output("WrapKey", pkcs1, public, key)
+with violating("RsaPkcs1Encryption"):
+    crypt("Decrypt", pkcs1, private, padded)
+with violating("RsaPkcs1Encryption"):
+    make("UnwrapKey", pkcs1, private, padded, 256, *secret(KeyType.AES, {}))
 
-curve = {Attribute.EC_PARAMS: encode_named_curve_parameters("secp384r1")}
-verifier, signer = session.create_domain_parameters(KeyType.EC, curve, local=True).generate_keypair(store=True, label="ec")
+P384 = {A.EC_PARAMS: bytes.fromhex("06052b81040022")}
+verifier, signer = pair(M.EC_KEY_PAIR_GEN, {**P384, A.TOKEN: True}, {A.SIGN: True, A.TOKEN: True, A.LABEL: b"ec"})
+sign(M.ECDSA_SHA384, signer, b"data")
+sign(M.ECDSA, signer, bytes(20))
+with violating("WeakEcdsaHash"):
+    sign(M.ECDSA_SHA256, signer, b"data")
+with violating("WeakEcdsaHash"):
+    run("cloudhsm-cli crypto sign ecdsa --hash-function sha256 --key-filter attr.label=ec --data ZGF0YQ==")
+with violating("Ed25519"):
+    pair(M.EC_KEY_PAIR_GEN, {A.EC_PARAMS: bytes.fromhex("06032b6570")}, {})
+
+mac_key = imported(KeyType.GENERIC_SECRET, 800, A.SIGN)
+with violating("GenericSecretSize"):
+    imported(KeyType.GENERIC_SECRET, 801)
+gcm, cbc = entry(H["CKM_CLOUDHSM_AES_GCM"], words(0, 0, 0, 0, 0, 128)), entry(M.AES_CBC, bytes(16))
+crypt("Encrypt", gcm, key, bytes(16_224))
+with violating("GcmDataSize"):
+    crypt("Encrypt", gcm, key, bytes(16_225))
+crypt("Encrypt", cbc, key, bytes(16_272))
+crypt("Encrypt", entry(M.AES_CBC_PAD, bytes(16)), key, bytes(100_000))
+with violating("CbcDataSize"):
+    crypt("Encrypt", cbc, key, bytes(16_288))
+sign(M.SHA256_HMAC, mac_key, bytes(16_288))
+with violating("HmacDataSize"):
+    sign(M.SHA256_HMAC, mac_key, bytes(16_289))
+
+with violating("MlDsa"):
+    pair(H["CKM_CLOUDHSM_ML_DSA_KEY_PAIR_GEN"], {H["CKA_CLOUDHSM_PARAMETER_SET"]: 1}, {})
+with violating("DuplicateKeyId"):
+    aes({A.ID: b"1"})
+with violating("FixedAttribute"):
+    run("cloudhsm-cli key set-attribute --filter attr.label=ec --name id --value 0x02")
+run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ca.key -out ca.crt -subj /CN=ca")
+with open("ca.crt") as file:
+    pem = file.read()
+for rule, size in ("TrustAnchorSize", 6_981), ("MutualTls", 6_980):
+    with open("anchor.crt", "w") as file:
+        file.write(pem.ljust(size, "\n"))
+    admin = {"CLOUDHSM_ROLE": "admin", "CLOUDHSM_PIN": "admin:password1"}
+    with violating(rule):
+        run("cloudhsm-cli cluster mtls register-trust-anchor --path anchor.crt", **admin)
+        run("cloudhsm-cli cluster mtls deregister-trust-anchor --certificate-reference 1", **admin)
+with violating("CertificateStorage"):
+    certificate = {A.CLASS: ObjectClass.CERTIFICATE, A.CERTIFICATE_TYPE: 0, A.SUBJECT: b"0\0"}
+    make("CreateObject", *template({**certificate, A.VALUE: base64.b64decode("".join(pem.splitlines()[1:-1]))}))
+
+GENERATE = "cloudhsm-cli key generate-symmetric aes --key-length-bytes 16 --label "
+run(GENERATE + "a" * 127)
+with violating("LabelLength"):
+    run(GENERATE + "b" * 128)
+with violating("LabelLength"):
+    run(f"cloudhsm-cli key set-attribute --filter attr.label={'a' * 127} --name label --value {'c' * 128}")
+
+call("DigestInit", session, entry(M.SHA256))
+call("DigestUpdate", session, b"a", 1)
+with violating("SinglePartAfterUpdate"):
+    output("Digest", b"b", 1)
+with violating("RedundantParameter"):
+    output("WrapKey", entry(H["CKM_CLOUDHSM_AES_KEY_WRAP_ZERO_PAD"], b"\xa6\x59\x59\xa6"), key, mac_key)
 
 
-def sign(mechanism):
-    digest = os.urandom(20)
-    assert verifier.verify(digest, signer.sign(digest, mechanism=mechanism), mechanism=mechanism)
+def derive(counter_bits, length_bits):
+    parts = entry(H["CK_SP800_108_ITERATION_VARIABLE"], counter_bits) + entry(H["CK_SP800_108_DKM_LENGTH"], words(1, length_bits))
+    kdf = entry(H["CKM_CLOUDHSM_SP800_108_COUNTER_KDF"], words(M.AES_CMAC, 2, address(parts)))
+    make("DeriveKey", kdf, key, *secret(KeyType.AES, {A.VALUE_LEN: 16}))
 
 
-attempt("weak-ecdsa", lambda: sign(Mechanism.ECDSA_SHA256))
-attempt("strong-ecdsa", lambda: sign(Mechanism.ECDSA_SHA384))
-attempt("raw-ecdsa", lambda: sign(Mechanism.ECDSA))
-EC = f"--key-filter attr.label=ec attr.class=private-key --data {base64.b64encode(b'data').decode()}"
-attempt("weak-ecdsa-cli", lambda: cli(f"crypto sign ecdsa --hash-function sha256 {EC}"))
-LABELS = "--public-label a --private-label b"
-attempt("ed25519", lambda: cli(f"key generate-asymmetric-pair ec --curve ed25519 {LABELS}"))
-
-secret = imported(KeyType.GENERIC_SECRET, 800, Attribute.SIGN)
-attempt("secret-801", lambda: imported(KeyType.GENERIC_SECRET, 801))
-for n in 16224, 16225:
-    attempt(f"gcm-{n}", lambda: gcm(n))
-for n in 16272, 16288:
-    attempt(f"cbc-{n}", lambda: aes.encrypt(bytes(n), mechanism=Mechanism.AES_CBC, mechanism_param=bytes(16)))
-attempt("cbc-pad", lambda: aes.encrypt(bytes(100_000), mechanism=Mechanism.AES_CBC_PAD, mechanism_param=bytes(16)))
-for n in 16288, 16289:
-    attempt(f"hmac-{n}", lambda: secret.sign(bytes(n), mechanism=Mechanism.SHA256_HMAC))
-
-attempt("ml-dsa", lambda: cli(f"key generate-asymmetric-pair ml-dsa --mldsa-algorithm ML-DSA-44 {LABELS}"))
-attempt("same-id", lambda: session.generate_key(KeyType.AES, 256, id=b"1", store=True))
-attempt("derive", lambda: cli("key set-attribute --filter attr.label=rsa attr.class=private-key --name derive --value true"))
-subprocess.run("openssl req -x509 -newkey rsa:2048 -nodes -keyout ca.key -out ca.crt -subj /CN=ca".split(), capture_output=True)
-attempt("mtls", lambda: cli("cluster mtls register-trust-anchor --path ca.crt", CLOUDHSM_ROLE="admin", CLOUDHSM_PIN="admin:password1"))
-with open("ca.crt") as pem:
-    der = base64.b64decode("".join(pem.readlines()[1:-1]))
-certificate = {Attribute.CLASS: ObjectClass.CERTIFICATE, Attribute.CERTIFICATE_TYPE: 0, Attribute.VALUE: der}
-attempt("certificate", lambda: session.create_object({**certificate, Attribute.SUBJECT: b"0\0", Attribute.TOKEN: True}))
+derive(16, 8)
+derive(32, 64)
+for widths in (8, 32), (24, 32), (32, 24), (32, 56):
+    with violating("KdfFieldWidth"):
+        derive(*widths)
+with violating("FlagOfOtherClass"):
+    pair(M.EC_KEY_PAIR_GEN, {**P384, A.SIGN: False}, {})
+with violating("CipherUsageOfImportedEcKey"):
+    point = {A.CLASS: ObjectClass.PUBLIC_KEY, A.KEY_TYPE: KeyType.EC, **P384, A.EC_POINT: read(verifier, A.EC_POINT)}
+    make("CreateObject", *template({**point, A.ENCRYPT: True}))
+with violating("UnlistedAttribute"):
+    read(signer, A.VERIFY)

@@ -18,7 +18,6 @@ use protocol::key_id;
 
 use crate::abi::{Attribute, AttributeOut};
 use crate::buffer::count;
-use crate::curve;
 use crate::error::Error;
 use crate::vendor::CKA_CLOUDHSM_PARAMETER_SET;
 
@@ -57,6 +56,7 @@ pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>
         CKA_DERIVE => flag(key.derive),
         CKA_SIGN_RECOVER | CKA_VERIFY_RECOVER if key.key_type == KeyType::Rsa => flag(false),
         CKA_LOCAL => flag(key.local),
+        CKA_ALWAYS_SENSITIVE => flag(key.always_sensitive),
         CKA_DESTROYABLE => flag(key.destroyable),
         CKA_CHECK_VALUE => key.kcv.map(|kcv| kcv.to_vec()).ok_or(Error::AttributeTypeInvalid),
         CKA_MODULUS | CKA_MODULUS_BITS | CKA_PUBLIC_EXPONENT | CKA_EC_PARAMS | CKA_EC_POINT => {
@@ -71,7 +71,6 @@ pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>
         CKA_SENSITIVE => flag(key.sensitive),
         CKA_EXTRACTABLE => flag(key.extractable),
         CKA_NEVER_EXTRACTABLE => flag(key.never_extractable),
-        CKA_ALWAYS_SENSITIVE => flag(key.always_sensitive),
         CKA_WRAP_WITH_TRUSTED => flag(key.wrap_with_trusted),
         _ => Err(Error::AttributeTypeInvalid),
     }
@@ -91,7 +90,6 @@ pub(crate) fn is_of_other_class(kind: CK_ATTRIBUTE_TYPE, class: KeyClass) -> boo
 /// Whether AWS's tables deny a key an attribute that can be read from an unrestricted cluster.
 pub(crate) fn is_unreadable_at_aws(kind: CK_ATTRIBUTE_TYPE, key: &Attributes) -> bool {
     match kind {
-        CKA_ALWAYS_SENSITIVE => key.class == KeyClass::Secret,
         CKA_CHECK_VALUE => key.key_type == KeyType::MlDsa,
         CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE => key.key_type == KeyType::GenericSecret,
         CKA_VALUE => key.key_type == KeyType::Rsa,
@@ -110,7 +108,7 @@ fn public(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
         (KeyType::Rsa, CKA_MODULUS_BITS) if is_public => {
             key.modulus_bits.map(|bits| u64::from(bits).to_ne_bytes().to_vec())
         }
-        (KeyType::Ec, CKA_EC_PARAMS) => crypto::curve::of(key).map(|curve| curve::parameters(curve).to_vec()),
+        (KeyType::Ec, CKA_EC_PARAMS) => key.curve().and_then(|curve| crypto::curve::oid(curve).to_der().ok()),
         // As the original has it.
         (KeyType::Ec, CKA_EC_POINT) if key.is_ed25519() => {
             let info = b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00";

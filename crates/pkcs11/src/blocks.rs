@@ -84,7 +84,7 @@ impl Blocks {
                 self.pass(&rest, compute)
             }
             (End::Bare, _) if rest.is_empty() => Ok(rest),
-            (End::Bare, _) => Err(Error::DataLength),
+            (End::Bare, _) => Err(self.length_error()),
             (End::Padding, Way::Encrypt) => {
                 let padding = block.saturating_sub(rest.len());
                 rest.resize(block, u8::try_from(padding).map_err(|_| Error::DataLength)?);
@@ -92,6 +92,13 @@ impl Blocks {
             }
             (End::Padding, Way::Decrypt) if rest.len() != block => Err(Error::EncryptedDataLength),
             (End::Padding, Way::Decrypt) => without_padding(self.pass(&rest, compute)?),
+        }
+    }
+
+    fn length_error(&self) -> Error {
+        match self.way {
+            Way::Encrypt => Error::DataLength,
+            Way::Decrypt => Error::EncryptedDataLength,
         }
     }
 
@@ -103,7 +110,7 @@ impl Blocks {
     fn pass(&mut self, blocks: &[u8], compute: Compute<'_>) -> Result<Vec<u8>, Error> {
         let left = self.left.checked_sub(blocks.len().div_ceil(self.mechanism.block()) as u128);
         self.left =
-            left.ok_or_else(|| Error::DataLength.about("the counter of ulCounterBits would overflow"))?;
+            left.ok_or_else(|| self.length_error().about("the counter of ulCounterBits would overflow"))?;
         // With room for the final block.
         let mut passed = Vec::with_capacity(blocks.len().saturating_add(self.mechanism.block()));
         // AWS limits the length of a call for unpadded CBC only. The HSM cannot tell the two apart, so padded data stays below it.

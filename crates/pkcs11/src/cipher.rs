@@ -1,10 +1,6 @@
 //! Encryption and decryption of data. All of it goes through an HSM.
 
-use cryptoki_sys::{
-    CK_AES_CTR_PARAMS, CKA_DECRYPT, CKA_ENCRYPT, CKM_AES_CBC, CKM_AES_CBC_PAD, CKM_AES_CTR, CKM_AES_ECB,
-    CKM_AES_GCM, CKM_DES3_CBC, CKM_DES3_CBC_PAD, CKM_DES3_ECB, CKM_RSA_PKCS, CKM_RSA_PKCS_OAEP,
-    CKM_RSA_X_509,
-};
+use cryptoki_sys::{CK_AES_CTR_PARAMS, CKA_DECRYPT, CKA_ENCRYPT};
 
 use client::Key;
 use crypto::sealing::{OneTimeKey, Recipient};
@@ -14,13 +10,36 @@ use protocol::cipher::{CipherMechanism, Decrypt, Encrypt, MAX_DATA};
 use protocol::key::KeyType;
 use protocol::wrap::WrappedBytes;
 
-use crate::abi::{IV, IvBuffer, RawMechanism};
+use crate::abi::{IV, IvBuffer};
 pub(crate) use crate::blocks::Way;
 use crate::blocks::{Blocks, End};
 use crate::error::Error;
-use crate::mechanism::{PKCS1_PADDING, gcm, oaep};
+use crate::parameters::{GcmParameters, PKCS1_PADDING};
 use crate::slot::Slot;
-use crate::vendor::CKM_CLOUDHSM_AES_GCM;
+
+/// How data is encrypted.
+#[derive(Clone)]
+pub(crate) enum CipherMode {
+    Gcm(GcmParameters),
+    /// ECB or CBC.
+    Block(CipherMechanism, End),
+    /// AES-CTR from this counter block, for at most so many blocks.
+    Counter([u8; 16], u128),
+    Rsa(CipherMechanism),
+}
+
+impl CipherMode {
+    /// HSMs count in all 128 bits. That gives the same blocks as a shorter counter until this overflows, which is an error.
+    pub(crate) fn counter(
+        CK_AES_CTR_PARAMS { ulCounterBits: bits, cb }: CK_AES_CTR_PARAMS,
+    ) -> Result<Self, Error> {
+        match bits {
+            128 => Ok(Self::Counter(cb, u128::MAX)),
+            1..128 => Ok(Self::Counter(cb, (1 << bits) - u128::from_be_bytes(cb) % (1 << bits))),
+            _ => Err(Error::parameter("ulCounterBits must be 1 to 128")),
+        }
+    }
+}
 
 /// A key that a session encrypts or decrypts with.
 #[derive(Clone)]
@@ -61,36 +80,19 @@ enum Length {
 
 impl Cipher {
     pub(crate) fn begin(
-        slot: &Slot,
-        mechanism: &RawMechanism,
+        mode: CipherMode,
         (object, key): (Key, &Attributes),
         way: Way,
     ) -> Result<Self, Error> {
-        let modulus = key.modulus.as_ref().map_or(0, Vec::len);
-        let whole = |mechanism| Kind::Whole(mechanism, Iv::None, Length::Modulus(modulus));
-        let blocks = |mechanism, end| Kind::Parts(Blocks::new(mechanism, end, way));
-        let kind = match mechanism.kind() {
-            CKM_AES_GCM | CKM_CLOUDHSM_AES_GCM => {
-                let gcm = gcm(slot, mechanism, way)?;
-                let tag = gcm.tag.bytes();
-                let (iv, longer) = match mechanism.kind() {
-                    CKM_AES_GCM if way == Way::Encrypt => (Iv::Wanted(mechanism.iv_buffer()?), tag),
-                    CKM_AES_GCM => (Iv::Given(mechanism.iv()?), tag),
-                    _ => (Iv::InFront, tag.saturating_add(IV)),
-                };
-                Kind::Whole(CipherMechanism::AesGcm(gcm), iv, Length::Longer(longer))
+        let kind = match mode {
+            CipherMode::Gcm(parameters) => Kind::gcm(parameters, way)?,
+            CipherMode::Block(mechanism, end) => Kind::Parts(Blocks::new(mechanism, end, way)),
+            CipherMode::Counter(first, blocks) => {
+                Kind::Parts(Blocks::new(CipherMechanism::AesCtr(first), End::Bare, way).at_most(blocks))
             }
-            CKM_AES_ECB => blocks(CipherMechanism::AesEcb, End::Bare),
-            CKM_AES_CBC => blocks(CipherMechanism::AesCbc(mechanism.parameter()?), End::Bare),
-            CKM_AES_CBC_PAD => blocks(CipherMechanism::AesCbc(mechanism.parameter()?), End::Padding),
-            CKM_AES_CTR => Kind::Parts(counter(mechanism.parameter()?, way)?),
-            CKM_DES3_ECB => blocks(CipherMechanism::TripleDesEcb, End::Bare),
-            CKM_DES3_CBC => blocks(CipherMechanism::TripleDesCbc(mechanism.parameter()?), End::Bare),
-            CKM_DES3_CBC_PAD => blocks(CipherMechanism::TripleDesCbc(mechanism.parameter()?), End::Padding),
-            CKM_RSA_PKCS => whole(CipherMechanism::RsaPkcs),
-            CKM_RSA_PKCS_OAEP => whole(CipherMechanism::RsaOaep(oaep(mechanism.parameter()?)?)),
-            CKM_RSA_X_509 => whole(CipherMechanism::RsaRaw),
-            _ => return Err(Error::MechanismInvalid),
+            CipherMode::Rsa(mechanism) => {
+                Kind::Whole(mechanism, Iv::None, Length::Modulus(key.modulus.as_ref().map_or(0, Vec::len)))
+            }
         };
         let cipher = Self { key: object, way, kind };
         if key.key_type != cipher.key_type() {
@@ -186,16 +188,18 @@ impl Cipher {
     }
 }
 
-/// HSMs count in all 128 bits. That gives the same blocks as a shorter counter until this overflows, which is an error.
-fn counter(
-    CK_AES_CTR_PARAMS { ulCounterBits: bits, cb }: CK_AES_CTR_PARAMS,
-    way: Way,
-) -> Result<Blocks, Error> {
-    let blocks = Blocks::new(CipherMechanism::AesCtr(cb), End::Bare, way);
-    match bits {
-        128 => Ok(blocks),
-        1..128 => Ok(blocks.at_most((1 << bits) - u128::from_be_bytes(cb) % (1 << bits))),
-        _ => Err(Error::parameter("ulCounterBits must be 1 to 128")),
+impl Kind {
+    fn gcm(parameters: GcmParameters, way: Way) -> Result<Self, Error> {
+        if way == Way::Encrypt {
+            parameters.must_suit_encryption()?;
+        }
+        let tag = parameters.gcm.tag.bytes();
+        let (iv, longer) = match (parameters.iv, way) {
+            (Some(buffer), Way::Encrypt) => (Iv::Wanted(buffer), tag),
+            (Some(buffer), Way::Decrypt) => (Iv::Given(buffer.given()), tag),
+            (None, _) => (Iv::InFront, tag.saturating_add(IV)),
+        };
+        Ok(Self::Whole(CipherMechanism::AesGcm(parameters.gcm), iv, Length::Longer(longer)))
     }
 }
 
@@ -252,6 +256,9 @@ fn decrypt(
         Err(Error::Refused(protocol::Refusal::OlderRelease)) => {
             let recipient = Recipient::new().map_err(|_| Error::Cryptography)?;
             recipient.open(&ask(recipient.public_key())?).map(|data| data.expose().to_vec())
+        }
+        Err(error @ Error::Refused(protocol::Refusal::DataTooLong)) => {
+            return Err(Error::EncryptedDataLength.about(error));
         }
         sealed => one_time_key.open(sealed?),
     };

@@ -19,7 +19,7 @@ pub(crate) fn create(
     template: &Template<'_>,
 ) -> Result<CK_OBJECT_HANDLE, Error> {
     let (class, key_type) = (template.class()?, template.key_type()?);
-    let new = template.for_import(slot.checks(), (class, key_type), parts(class, key_type))?;
+    let new = template.for_import(&slot.restrictions(), (class, key_type), parts(class, key_type))?;
     let properties = template.properties((class, key_type))?;
     let [made] = if class == KeyClass::Public {
         let key = PublicKeyInfo(public_key(template, key_type)?);

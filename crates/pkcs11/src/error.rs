@@ -80,7 +80,9 @@ errors! {
     DataLength = CKR_DATA_LEN_RANGE, "the data has the wrong length for this mechanism and key; pass whole blocks, a \
         digest, or less data";
     EncryptedData = CKR_ENCRYPTED_DATA_INVALID, "the padding is invalid; check the key, the IV and the ciphertext";
-    EncryptedDataLength = CKR_ENCRYPTED_DATA_LEN_RANGE, "the ciphertext has the wrong length; pass all of it";
+    EncryptedDataLength = CKR_ENCRYPTED_DATA_LEN_RANGE, "the ciphertext has the wrong length; pass all of it, within the \
+        mechanism's limit";
+    IvLength = CKR_MECHANISM_PARAM_INVALID, "pIv must point to 12 bytes, with ulIvLen 12, ulIvBits 96, or both";
     IvNotZero = CKR_MECHANISM_PARAM_INVALID, "Iv invalid. Reason: Expect IV to be all 0; pass 12 zero bytes, which the \
         HSM overwrites with the IV that it generates";
     KdfNeeded = CKR_MECHANISM_PARAM_INVALID, "CKD_NULL is disabled; choose a KDF, or run configure-pkcs11 \
@@ -93,8 +95,12 @@ errors! {
     MechanismParameter = CKR_MECHANISM_PARAM_INVALID, "correct the mechanism's parameter";
     NoCertificates = CKR_ATTRIBUTE_VALUE_INVALID, "certificate storage is disabled; run configure-pkcs11 \
         --enable-certificate-storage";
+    NoEd25519 = CKR_ATTRIBUTE_VALUE_INVALID, "Ed25519 key generation not available in FIPS mode; use ECDSA, or a \
+        NON_FIPS cluster";
+    NoParameter = CKR_MECHANISM_PARAM_INVALID, "this mechanism takes no parameter; set pParameter to NULL";
     NotInitialized = CKR_CRYPTOKI_NOT_INITIALIZED, "call C_Initialize first, also in a forked child";
     NotLoggedIn = CKR_USER_NOT_LOGGED_IN, "call C_Login first";
+    NotParallel = CKR_FUNCTION_NOT_PARALLEL, "no function runs in parallel with its caller; remove this call";
     NotPermitted = CKR_KEY_FUNCTION_NOT_PERMITTED, "this usage attribute is false; set it in the key's template, or with \
         cloudhsm-cli key set-attribute";
     NotPrivate = CKR_ATTRIBUTE_VALUE_INVALID, "must be true, also for a public key; pkcs11-tool needs --private";
@@ -121,7 +127,12 @@ errors! {
     TemplateInconsistent = CKR_TEMPLATE_INCONSISTENT, "conflicts with the kind of object or with another attribute; \
         remove or correct it";
     Trusted = CKR_ATTRIBUTE_VALUE_INVALID, "only an admin can mark a key as trusted; use cloudhsm-cli key set-attribute";
+    UnwrappingKeyHandle = CKR_UNWRAPPING_KEY_HANDLE_INVALID, "no key has the handle of the unwrapping key; search for \
+        it again";
     UserType = CKR_USER_TYPE_INVALID, "log in as CKU_USER";
+    WrappedKey = CKR_WRAPPED_KEY_INVALID, "the wrapped key is invalid; check the unwrapping key, the IV, the AAD and \
+        the key type";
+    WrappingKeyHandle = CKR_WRAPPING_KEY_HANDLE_INVALID, "no key has the handle of the wrapping key; search for it again";
 }
 
 impl Error {
@@ -129,6 +140,11 @@ impl Error {
     #[must_use]
     pub fn code(&self) -> CK_RV {
         self.named_code().0
+    }
+
+    /// Whether the library or an HSM knows no key by a handle.
+    pub(crate) fn is_missing_key(&self) -> bool {
+        matches!(self, Self::KeyHandle | Self::Refused(Refusal::InvalidHandle | Refusal::KeyAccessDenied))
     }
 
     /// For functions that take any object, and not only keys.

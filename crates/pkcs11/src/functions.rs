@@ -7,12 +7,15 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use cryptoki_sys::{
     CK_BBOOL, CK_BYTE, CK_C_INITIALIZE_ARGS, CK_FLAGS, CK_INFO, CK_MECHANISM_INFO, CK_MECHANISM_TYPE,
     CK_OBJECT_HANDLE, CK_RV, CK_SESSION_HANDLE, CK_SESSION_INFO, CK_SLOT_ID, CK_SLOT_INFO, CK_TOKEN_INFO,
-    CK_ULONG, CK_USER_TYPE, CK_VERSION, CKF_RW_SESSION, CKF_SERIAL_SESSION, CKR_OK, CKU_USER,
+    CK_ULONG, CK_USER_TYPE, CK_VERSION, CKF_RW_SESSION, CKF_SERIAL_SESSION, CKR_OK,
+    CKU_USER,
 };
 
 use protocol::random::MAX_RANDOM;
 
-use crate::abi::{Attribute, In, InArray, Out, OutArray, OutList, RawMechanism, functions};
+use crate::abi::{
+    Attribute, In, InArray, Out, OutArray, OutList, RawMechanism, functions,
+};
 use crate::attributes::Content;
 use crate::buffer::count;
 use crate::certificates::is_for_certificate;
@@ -145,7 +148,7 @@ functions! {
     C_FindObjectsFinal(handle: Session) session(handle)?.end_find();
     C_EncryptInit(handle: Session, mechanism: Mechanism, key: Object) {
         let session = session(handle)?;
-        with(&mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Way::Encrypt))
+        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Way::Encrypt))
     };
     C_Encrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Single, |session| {
@@ -170,7 +173,7 @@ functions! {
     };
     C_DecryptInit(handle: Session, mechanism: Mechanism, key: Object) {
         let session = session(handle)?;
-        with(&mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Way::Decrypt))
+        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Way::Decrypt))
     };
     C_Decrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Single, |session| {
@@ -195,7 +198,7 @@ functions! {
     };
     C_DigestInit(handle: Session, mechanism: Mechanism) {
         let session = session(handle)?;
-        with(&mechanism.read()?, |mechanism| session.begin_digest(mechanism.kind()))
+        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_digest(mechanism))
     };
     C_Digest(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Digest, Step::Single, |session| {
@@ -217,7 +220,7 @@ functions! {
     };
     C_SignInit(handle: Session, mechanism: Mechanism, key: Object) {
         let session = session(handle)?;
-        with(&mechanism.read()?, |mechanism| session.begin_sign(mechanism, key))
+        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_sign(mechanism, key))
     };
     C_Sign(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Sign, Step::Single, |session| {
@@ -240,7 +243,7 @@ functions! {
     C_SignRecover(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
     C_VerifyInit(handle: Session, mechanism: Mechanism, key: Object) {
         let session = session(handle)?;
-        with(&mechanism.read()?, |mechanism| session.begin_verify(mechanism, key))
+        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_verify(mechanism, key))
     };
     C_Verify(handle: Session, data[length]: Bytes, signature[signature_length]: Bytes) {
         session(handle)?.step(Operation::Verify, Step::Single, |session| session.verify(data?, signature?))
@@ -265,7 +268,9 @@ functions! {
         let place = place.required()?;
         let mechanism = mechanism.read()?;
         let template = Template::consistent(template?)?;
-        place.write(with(&mechanism, |by| making::key(&session.slot, handle, by.kind(), &template))?)
+        place.write(with(&session.slot, &mechanism, |by| {
+            making::key(&session.slot, handle, by.secret_generator()?, &template)
+        })?)
     };
     C_GenerateKeyPair(
         handle: Session, mechanism: Mechanism,
@@ -279,14 +284,18 @@ functions! {
         let mechanism = mechanism.read()?;
         let public = Template::consistent(public?)?;
         let private = Template::consistent(private?)?;
-        let [public, private] = with(&mechanism, |by| making::pair(&session.slot, handle, by.kind(), &public, &private))?;
+        let [public, private] = with(&session.slot, &mechanism, |by| {
+            making::pair(&session.slot, handle, by.pair_generator()?, &public, &private)
+        })?;
         public_place.write(public).and(private_place.write(private))
     };
     C_WrapKey(
         handle: Session, mechanism: Mechanism, wrapping: Object, key: Object, out[out_length]: Buffer
     ) {
         let (session, mechanism, out) = (session(handle)?, mechanism.read()?, out?);
-        let result = with(&mechanism, |by| wrapping::wrap(&session.slot, by, wrapping, key, out.room()));
+        let result = with(&session.slot, &mechanism, |by| {
+            wrapping::wrap(&session.slot, (by.key_wrap()?, wrapping), key, out.room())
+        });
         out.put(result)
     };
     C_UnwrapKey(
@@ -298,7 +307,9 @@ functions! {
         let place = place.required()?;
         let mechanism = mechanism.read()?;
         let (wrapped, template) = (wrapped?, Template::consistent(template?)?);
-        place.write(with(&mechanism, |by| wrapping::unwrap(&session.slot, handle, (by, unwrapping), wrapped, &template))?)
+        place.write(with(&session.slot, &mechanism, |by| {
+            wrapping::unwrap(&session.slot, handle, (by.key_wrap()?, unwrapping), wrapped, &template)
+        })?)
     };
     C_DeriveKey(
         handle: Session, mechanism: Mechanism, base: Object, template[length]: Attributes,
@@ -309,7 +320,9 @@ functions! {
         let place = place.required()?;
         let mechanism = mechanism.read()?;
         let template = Template::consistent(template?)?;
-        place.write(with(&mechanism, |by| deriving::derive(&session.slot, handle, (by, base), &template))?)
+        place.write(with(&session.slot, &mechanism, |by| {
+            deriving::derive(&session.slot, handle, (by.kdf()?, base), &template)
+        })?)
     };
     C_SeedRandom(_: Session, _: Bytes, _: CK_ULONG) unsupported();
     C_GenerateRandom(handle: Session, out[length]: OutArray<CK_BYTE>) {
@@ -319,8 +332,8 @@ functions! {
         }
         Ok(())
     };
-    C_GetFunctionStatus(_: Session) unsupported();
-    C_CancelFunction(_: Session) unsupported();
+    C_GetFunctionStatus(_: Session) Err(Error::NotParallel);
+    C_CancelFunction(_: Session) Err(Error::NotParallel);
     C_WaitForSlotEvent(_: CK_FLAGS, _: Out<CK_SLOT_ID>, _: Bytes) unsupported();
 }
 

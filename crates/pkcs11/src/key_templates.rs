@@ -7,11 +7,12 @@ use cryptoki_sys::{
 use der::Decode;
 use pkcs8::spki::SubjectPublicKeyInfoRef;
 
-use protocol::attribute::{Attribute, Value};
+use protocol::attribute::{Attribute, Attributes, Value};
 use protocol::creation::Property;
 use protocol::key::{KeyClass, KeyType, ReadPublicKey};
 use protocol::key_id;
 use protocol::key_templates::{KeyTemplates, Values};
+use protocol::restriction::Rule;
 
 use crate::attributes::{self, Content};
 use crate::error::Error;
@@ -57,9 +58,7 @@ pub(crate) fn reader(
         let templates = slot.templates(&object)?;
         Ok(if kind == CKA_WRAP_TEMPLATE { templates.wrap } else { templates.unwrap })
     };
-    let is_strict = slot.is_strict();
-    Ok(move |kind| match (kind, key.class) {
-        _ if is_strict && attributes::is_unreadable_at_aws(kind, &key) => Err(Error::AttributeTypeInvalid),
+    let read = move |kind, key: &Attributes| match (kind, key.class) {
         (CKA_VALUE, KeyClass::Public) if key.key_type == KeyType::MlDsa => {
             let (object, _) = slot.object(handle)?;
             let info = slot.ask(&[&object], ReadPublicKey { handle: object.handle })?;
@@ -71,7 +70,13 @@ pub(crate) fn reader(
             Err(Error::AttributeTypeInvalid)
         }
         (CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE, _) => Ok(Content::Template(written(&values(kind)?))),
-        _ => attributes::value(&key, kind).map(Content::Bytes),
+        _ => attributes::value(key, kind).map(Content::Bytes),
+    };
+    Ok(move |kind| match read(kind, &key) {
+        content if !attributes::is_unreadable_at_aws(kind, &key) => content,
+        Ok(content) => slot.enforce(Rule::UnlistedAttribute, Error::AttributeTypeInvalid).map(|()| content),
+        Err(_) if slot.has_type() => Err(Error::AttributeTypeInvalid),
+        Err(error) => Err(error),
     })
 }
 

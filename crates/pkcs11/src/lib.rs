@@ -7,10 +7,11 @@
 //! | --- | --- |
 //! | `library` | the state between `C_Initialize` and `C_Finalize`, which no forked child may touch |
 //! | `session` | an operation that several calls make together: a search, a digest, a signature |
+//! | `mechanism` | the table that lists the mechanisms, parses their parameters and selects their algorithms |
 //! | `slot` | one cluster, and the login to it |
 //! | `objects` | the keys and certificates that the program knows by handles |
 //!
-//! Members, connections, failover and all else about a cluster are [`client::Client`]'s. No thread runs but the caller's, and
+//! Members, connections, failover and all else about a cluster are [`client::Client`]'s. No thread outlives a call, except
 //! a resolver's if the configuration has host names. So a program may fork or exit at any time.
 
 pub mod abi;
@@ -20,10 +21,9 @@ mod buffer;
 mod carrier;
 mod certificates;
 mod cipher;
+mod counter_kdf;
 mod creating;
-mod curve;
 mod deriving;
-mod digest;
 mod encoding;
 mod error;
 pub mod exports;
@@ -36,6 +36,7 @@ mod making;
 mod mechanism;
 mod names;
 mod objects;
+mod parameters;
 mod session;
 mod setup;
 mod signing;

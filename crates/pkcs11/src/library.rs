@@ -38,10 +38,19 @@ const MAX_SESSIONS: usize = 1024;
 /// Reads the configuration, and connects to every cluster in it.
 pub(crate) fn initialize(arguments: Option<CK_C_INITIALIZE_ARGS>) -> Result<(), Error> {
     if let Some(arguments) = arguments {
-        if !arguments.pReserved.is_null() {
+        let CK_C_INITIALIZE_ARGS {
+            CreateMutex: create,
+            DestroyMutex: destroy,
+            LockMutex: lock,
+            UnlockMutex: unlock,
+            ..
+        } = arguments;
+        let is_partial =
+            [destroy, lock, unlock].iter().any(|function| function.is_some() != create.is_some());
+        if !arguments.pReserved.is_null() || is_partial {
             return Err(Error::ArgumentsBad);
         }
-        if arguments.CreateMutex.is_some() && arguments.flags & cryptoki_sys::CKF_OS_LOCKING_OK == 0 {
+        if create.is_some() && arguments.flags & cryptoki_sys::CKF_OS_LOCKING_OK == 0 {
             return Err(Error::CantLock);
         }
     }

@@ -1,41 +1,57 @@
 //! New keys: `C_GenerateKey` and `C_GenerateKeyPair`.
 
 use cryptoki_sys::{
-    CK_MECHANISM_TYPE, CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_DERIVE, CKA_EC_PARAMS, CKA_MODULUS_BITS,
-    CKA_PUBLIC_EXPONENT, CKA_VALUE_LEN, CKM_AES_KEY_GEN, CKM_DES3_KEY_GEN, CKM_EC_KEY_PAIR_GEN,
-    CKM_GENERIC_SECRET_KEY_GEN, CKM_RSA_PKCS_KEY_PAIR_GEN, CKM_RSA_X9_31_KEY_PAIR_GEN,
+    CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_DERIVE, CKA_EC_PARAMS, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT,
+    CKA_VALUE_LEN,
 };
+use der::Decode;
+use pkcs8::ObjectIdentifier;
 
+use protocol::Refusal;
 use protocol::creation::KeySource;
 use protocol::flags::Flags;
 use protocol::key::{Curve, GenerateByTemplate, KeyClass, KeySpec, KeyType, ParameterSet};
 
-use crate::curve;
 use crate::error::Error;
 use crate::slot::Slot;
 use crate::template::{CIPHER_USES, Template, number};
-use crate::vendor::{CKA_CLOUDHSM_PARAMETER_SET, CKM_CLOUDHSM_ML_DSA_KEY_PAIR_GEN};
+use crate::vendor::CKA_CLOUDHSM_PARAMETER_SET;
+
+/// The type of secret key that a mechanism generates.
+#[derive(Clone, Copy)]
+pub(crate) enum SecretGenerator {
+    Aes,
+    GenericSecret,
+    TripleDes,
+}
+
+/// The type of pair that a mechanism generates.
+#[derive(Clone, Copy)]
+pub(crate) enum PairGenerator {
+    Rsa,
+    Ec,
+    MlDsa,
+}
 
 /// Makes a secret key. It may sign and verify unless its template says otherwise, and nothing else unless it says so.
 pub(crate) fn key(
     slot: &Slot,
     session: CK_SESSION_HANDLE,
-    mechanism: CK_MECHANISM_TYPE,
+    generator: SecretGenerator,
     template: &Template<'_>,
 ) -> Result<CK_OBJECT_HANDLE, Error> {
-    let (key_type, spec) = match mechanism {
-        CKM_AES_KEY_GEN => (KeyType::Aes, KeySpec::Aes { bytes: template.number(CKA_VALUE_LEN)? }),
-        CKM_GENERIC_SECRET_KEY_GEN => {
+    let (key_type, spec) = match generator {
+        SecretGenerator::Aes => (KeyType::Aes, KeySpec::Aes { bytes: template.number(CKA_VALUE_LEN)? }),
+        SecretGenerator::GenericSecret => {
             (KeyType::GenericSecret, KeySpec::GenericSecret { bytes: template.number(CKA_VALUE_LEN)? })
         }
-        CKM_DES3_KEY_GEN => (KeyType::TripleDes, KeySpec::TripleDes),
-        _ => return Err(Error::MechanismInvalid),
+        SecretGenerator::TripleDes => (KeyType::TripleDes, KeySpec::TripleDes),
     };
     let uses = Flags { sign: true, verify: true, ..Flags::default() };
     let shape: &[_] = if key_type == KeyType::TripleDes { &[] } else { &[CKA_VALUE_LEN] };
     let kind = (KeyClass::Secret, key_type);
     let properties = template.properties(kind)?;
-    let template = template.for_new(slot.checks(), kind, uses, shape)?;
+    let template = template.for_new(&slot.restrictions(), kind, uses, shape)?;
     let generate = GenerateByTemplate { spec, templates: vec![template] };
     let [made] = slot.create(session, &[], KeySource::Generate(generate), [properties])?;
     Ok(made)
@@ -45,37 +61,37 @@ pub(crate) fn key(
 pub(crate) fn pair(
     slot: &Slot,
     session: CK_SESSION_HANDLE,
-    mechanism: CK_MECHANISM_TYPE,
+    generator: PairGenerator,
     public: &Template<'_>,
     private: &Template<'_>,
 ) -> Result<[CK_OBJECT_HANDLE; 2], Error> {
-    let (key_type, spec, shape): (_, _, &[_]) = match mechanism {
-        CKM_RSA_PKCS_KEY_PAIR_GEN | CKM_RSA_X9_31_KEY_PAIR_GEN => {
-            (KeyType::Rsa, rsa(public)?, &[CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT])
+    let (key_type, spec, shape): (_, _, &[_]) = match generator {
+        PairGenerator::Rsa => (KeyType::Rsa, rsa(public)?, &[CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT]),
+        PairGenerator::Ec => {
+            (KeyType::Ec, KeySpec::Ec(public.parsed(CKA_EC_PARAMS, curve)?), &[CKA_EC_PARAMS])
         }
-        CKM_EC_KEY_PAIR_GEN => {
-            let curve = public.parsed(CKA_EC_PARAMS, curve::with_parameters)?;
-            if curve == Curve::Ed25519 && slot.is_strict() {
-                public.must_not_set(&CIPHER_USES).and(private.must_not_set(&CIPHER_USES))?;
-            }
-            (KeyType::Ec, KeySpec::Ec(curve), &[CKA_EC_PARAMS])
-        }
-        CKM_CLOUDHSM_ML_DSA_KEY_PAIR_GEN => {
-            (KeyType::MlDsa, ml_dsa(public, private)?, &[CKA_CLOUDHSM_PARAMETER_SET])
-        }
-        _ => return Err(Error::MechanismInvalid),
+        PairGenerator::MlDsa => (KeyType::MlDsa, ml_dsa(public, private)?, &[CKA_CLOUDHSM_PARAMETER_SET]),
     };
     let private_shape = if key_type == KeyType::MlDsa { shape } else { &[] };
     let (of_public, of_private) = ((KeyClass::Public, key_type), (KeyClass::Private, key_type));
     let properties = [public.properties(of_public)?, private.properties(of_private)?];
-    let public = public.for_new(slot.checks(), of_public, Flags::default(), shape)?;
-    let private = private.for_new(slot.checks(), of_private, Flags::default(), private_shape)?;
+    let public = public.for_new(&slot.restrictions(), of_public, Flags::default(), shape)?;
+    let private = private.for_new(&slot.restrictions(), of_private, Flags::default(), private_shape)?;
     // They go to other HSMs together, or stay together on one.
     if public.lifetime != private.lifetime {
         return Err(Error::TemplateInconsistent.about("CKA_TOKEN differs between the two keys"));
     }
     let generate = GenerateByTemplate { spec, templates: vec![public, private] };
-    slot.create(session, &[], KeySource::Generate(generate), properties)
+    match slot.create(session, &[], KeySource::Generate(generate), properties) {
+        Err(Error::Refused(Refusal::NotInFipsMode)) if spec == KeySpec::Ec(Curve::Ed25519) => {
+            Err(Error::NoEd25519)
+        }
+        created => created,
+    }
+}
+
+fn curve(parameters: &[u8]) -> Option<Curve> {
+    crypto::curve::named(ObjectIdentifier::from_der(parameters).ok()?)
 }
 
 fn rsa(template: &Template<'_>) -> Result<KeySpec, Error> {

@@ -5,14 +5,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::vec::IntoIter;
 
 use aws_lc_rs::digest::Context;
-use cryptoki_sys::{CK_MECHANISM_TYPE, CK_OBJECT_HANDLE};
+use cryptoki_sys::CK_OBJECT_HANDLE;
 
-use crate::abi::RawMechanism;
+use protocol::restriction::Rule;
+
 use crate::buffer::Room;
 use crate::certificates;
 use crate::cipher::{Cipher, Way};
-use crate::digest;
 use crate::error::Error;
+use crate::mechanism::Mechanism;
 use crate::signing::{Purpose, Signing};
 use crate::slot::Slot;
 use crate::template::Criteria;
@@ -74,9 +75,13 @@ impl Session {
         step: Step,
         call: impl FnOnce(&Self) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let is_mixed =
-            step == Step::Single && self.active().updated.contains(&operation) && self.slot.is_strict();
-        let result = if is_mixed { Err(Error::SinglePartAfterUpdate) } else { call(self) };
+        let is_mixed = step == Step::Single && self.active().updated.contains(&operation);
+        let allowed = if is_mixed {
+            self.slot.enforce(Rule::SinglePartAfterUpdate, Error::SinglePartAfterUpdate)
+        } else {
+            Ok(())
+        };
+        let result = allowed.and_then(|()| call(self));
         let mut active = self.active();
         match &result {
             Ok(()) if step == Step::Update => _ = active.updated.insert(operation),
@@ -111,11 +116,11 @@ impl Session {
         self.active().found.take().map(|_| ()).ok_or(Error::OperationNotInitialized)
     }
 
-    pub(crate) fn begin_digest(&self, mechanism: CK_MECHANISM_TYPE) -> Result<(), Error> {
+    pub(crate) fn begin_digest(&self, mechanism: &Mechanism) -> Result<(), Error> {
         let mut active = self.active();
         must_be_free(active.hashing.as_ref())?;
-        let hash = digest::function(mechanism).ok_or(Error::MechanismInvalid)?;
-        active.hashing = Some((hash.bytes(), digest::begin(hash)));
+        let hash = mechanism.digest()?;
+        active.hashing = Some((hash.bytes(), Context::new(crypto::digest::algorithm(hash))));
         Ok(())
     }
 
@@ -132,7 +137,7 @@ impl Session {
         Ok(hashing.finish().as_ref().to_vec())
     }
 
-    pub(crate) fn begin_sign(&self, mechanism: &RawMechanism, key: CK_OBJECT_HANDLE) -> Result<(), Error> {
+    pub(crate) fn begin_sign(&self, mechanism: &Mechanism, key: CK_OBJECT_HANDLE) -> Result<(), Error> {
         let mut active = self.active();
         must_be_free(active.signing.as_ref())?;
         active.signing = Some(self.signing(mechanism, key, Purpose::Sign)?);
@@ -148,7 +153,7 @@ impl Session {
         take(&mut active.signing, |signing| room.must_fit(signing.length()))?.sign(&self.slot, last)
     }
 
-    pub(crate) fn begin_verify(&self, mechanism: &RawMechanism, key: CK_OBJECT_HANDLE) -> Result<(), Error> {
+    pub(crate) fn begin_verify(&self, mechanism: &Mechanism, key: CK_OBJECT_HANDLE) -> Result<(), Error> {
         let mut active = self.active();
         must_be_free(active.verifying.as_ref())?;
         active.verifying = Some(self.signing(mechanism, key, Purpose::Verify)?);
@@ -166,16 +171,16 @@ impl Session {
 
     pub(crate) fn begin_cipher(
         &self,
-        mechanism: &RawMechanism,
+        mechanism: &Mechanism,
         key: CK_OBJECT_HANDLE,
         way: Way,
     ) -> Result<(), Error> {
         let mut active = self.active();
         must_be_free(active.cipher(way).as_ref())?;
-        *active.cipher(way) =
-            Some(self.slot.begin(key, |key, attributes| {
-                Cipher::begin(&self.slot, mechanism, (key, attributes), way)
-            })?);
+        let mode = mechanism.cipher()?;
+        *active.cipher(way) = Some(
+            self.slot.begin(key, |key, attributes| Cipher::begin(mode.clone(), (key, attributes), way))?,
+        );
         Ok(())
     }
 
@@ -226,11 +231,12 @@ impl Session {
 
     fn signing(
         &self,
-        mechanism: &RawMechanism,
+        mechanism: &Mechanism,
         key: CK_OBJECT_HANDLE,
         purpose: Purpose,
     ) -> Result<Signing, Error> {
-        self.slot.begin(key, |key, attributes| Signing::begin(mechanism, (key, attributes), purpose))
+        let algorithm = mechanism.signature()?;
+        self.slot.begin(key, |key, attributes| Signing::begin(algorithm, (key, attributes), purpose))
     }
 
     fn active(&self) -> MutexGuard<'_, Active> {

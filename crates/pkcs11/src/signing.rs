@@ -1,33 +1,68 @@
 //! Signatures and authentication codes. What is signed is hashed here, and an HSM signs the hash.
 
 use aws_lc_rs::digest::Context;
-use cryptoki_sys::{
-    CK_MECHANISM_TYPE, CK_RSA_PKCS_PSS_PARAMS, CKA_SIGN, CKA_VERIFY, CKM_AES_CMAC, CKM_ECDSA, CKM_ECDSA_SHA1,
-    CKM_ECDSA_SHA224, CKM_ECDSA_SHA256, CKM_ECDSA_SHA384, CKM_ECDSA_SHA512, CKM_RSA_PKCS, CKM_RSA_PKCS_PSS,
-    CKM_RSA_X_509, CKM_SHA_1_HMAC, CKM_SHA1_RSA_PKCS, CKM_SHA1_RSA_PKCS_PSS, CKM_SHA224_HMAC,
-    CKM_SHA224_RSA_PKCS, CKM_SHA224_RSA_PKCS_PSS, CKM_SHA256_HMAC, CKM_SHA256_RSA_PKCS,
-    CKM_SHA256_RSA_PKCS_PSS, CKM_SHA384_HMAC, CKM_SHA384_RSA_PKCS, CKM_SHA384_RSA_PKCS_PSS, CKM_SHA512_HMAC,
-    CKM_SHA512_RSA_PKCS, CKM_SHA512_RSA_PKCS_PSS,
-};
-
+use cryptoki_sys::{CK_EDDSA_PARAMS, CK_FALSE, CK_RSA_PKCS_PSS_PARAMS, CK_TRUE, CKA_SIGN, CKA_VERIFY};
 use zeroize::Zeroizing;
 
 use client::Key;
-use crypto::ecdsa;
+use crypto::{digest, ecdsa};
 use protocol::SecretBytes;
 use protocol::attribute::Attributes;
 use protocol::cipher::{Authenticate, MAX_DATA, MacMechanism, VerifyCode};
 use protocol::key::{
     Hash, KeyClass, KeyType, MAX_MESSAGE, ParameterSet, Sign, SignMechanism, SignScheme, Signature, Verify,
 };
+use protocol::restriction::Rule;
 
 use crate::abi::RawMechanism;
-use crate::buffer::count;
-use crate::digest;
 use crate::error::Error;
-use crate::mechanism::{PKCS1_PADDING, mask};
+use crate::parameters::{PKCS1_PADDING, rsa_hash};
 use crate::slot::Slot;
-use crate::vendor::{CKM_CLOUDHSM_EDDSA, CKM_CLOUDHSM_EXT_MU_ML_DSA, CKM_CLOUDHSM_ML_DSA};
+
+/// How data is signed or authenticated.
+#[derive(Clone, Copy)]
+pub(crate) enum SignatureAlgorithm {
+    /// The library hashes the data with this function, and an HSM signs the hash.
+    Hashed(SignScheme, Hash),
+    /// An HSM signs the caller's bytes, which are a hash of this function if one is named.
+    Whole(SignScheme, Option<Hash>),
+    Mac(MacMechanism),
+}
+
+impl SignatureAlgorithm {
+    /// Parses `CK_RSA_PKCS_PSS_PARAMS`, for a mechanism that hashes with `own` or not at all.
+    pub(crate) fn pss(raw: &RawMechanism, own: Option<Hash>) -> Result<Self, Error> {
+        let CK_RSA_PKCS_PSS_PARAMS { hashAlg: hash, mgf, sLen: salt } = raw.parameter()?;
+        let hash = rsa_hash(hash, mgf)?;
+        let salt = u16::try_from(salt).map_err(|_| Error::parameter("sLen is too long"))?;
+        let scheme = SignScheme::RsaPssWithSalt(salt);
+        match own {
+            None => Ok(Self::Whole(scheme, Some(hash))),
+            Some(own) if own == hash => Ok(Self::Hashed(scheme, hash)),
+            Some(_) => Err(Error::parameter("hashAlg and mgf must use the hash of the mechanism")),
+        }
+    }
+
+    /// Parses the optional `CK_EDDSA_PARAMS`.
+    pub(crate) fn eddsa(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
+        let pure = Self::Whole(SignScheme::Ed25519, None);
+        if !raw.has_parameter() {
+            return Ok(pure);
+        }
+        let parameters: CK_EDDSA_PARAMS = raw.parameter()?;
+        match (parameters.phFlag, parameters.ulContextDataLen) {
+            (_, 1..) => {
+                Err(Error::parameter("ulContextDataLen must be 0, because a context is not supported"))
+            }
+            (CK_TRUE, 0) => Ok(Self::Hashed(SignScheme::Ed25519ph, Hash::Sha512)),
+            (CK_FALSE, 0) => {
+                let refusal = Error::parameter("pParameter must be NULL unless phFlag is true");
+                slot.enforce(Rule::RedundantParameter, refusal).map(|()| pure)
+            }
+            _ => Err(Error::parameter("phFlag must be CK_TRUE or CK_FALSE")),
+        }
+    }
+}
 
 /// A signature or an authentication code that a session makes or checks.
 pub(crate) struct Signing {
@@ -56,21 +91,17 @@ enum Input {
 
 impl Signing {
     pub(crate) fn begin(
-        mechanism: &RawMechanism,
+        algorithm: SignatureAlgorithm,
         (object, key): (Key, &Attributes),
         purpose: Purpose,
     ) -> Result<Self, Error> {
-        let input = Input::of(mechanism, purpose)?;
-        let (key_type, class) = match (&input, purpose) {
-            (Input::Code(code, _), _) => (code.key_type(), KeyClass::Secret),
-            (Input::Data(SignMechanism { scheme, .. }, _) | Input::Whole(scheme, _), Purpose::Sign) => {
-                (scheme.key_type(), KeyClass::Private)
-            }
-            (Input::Data(SignMechanism { scheme, .. }, _) | Input::Whole(scheme, _), Purpose::Verify) => {
-                (scheme.key_type(), KeyClass::Public)
+        let half = if purpose == Purpose::Sign { KeyClass::Private } else { KeyClass::Public };
+        let (key_type, class, is_edwards) = match algorithm {
+            SignatureAlgorithm::Mac(mac) => (mac.key_type(), KeyClass::Secret, false),
+            SignatureAlgorithm::Hashed(scheme, _) | SignatureAlgorithm::Whole(scheme, _) => {
+                (scheme.key_type(), half, scheme.is_ed25519())
             }
         };
-        let is_edwards = matches!(&input, Input::Whole(scheme, _) if scheme.is_ed25519());
         if key.key_type != key_type || key.is_ed25519() != is_edwards {
             return Err(Error::KeyType);
         }
@@ -79,6 +110,7 @@ impl Signing {
         if key.class != class || !is_allowed {
             return Err(Error::NotPermitted.at(usage));
         }
+        let input = Input::of(algorithm);
         let length = if let Input::Code(code, _) = &input { code.bytes() } else { length(key)? };
         Ok(Self { key: object, input, length })
     }
@@ -106,17 +138,24 @@ impl Signing {
             self.update(last)?;
         }
         let Self { key, input, length } = self;
-        let is_raw = matches!(input, Input::Whole(_, None)) || slot.client.settings().allows_weak_ecdsa;
-        let (mechanism, hash) = match input {
+        let is_raw = matches!(input, Input::Whole(_, None));
+        let (mut mechanism, hash) = match input {
             Input::Code(mechanism, data) => {
                 let data = SecretBytes::new(data);
                 return Ok(slot.ask(&[&key], Authenticate { key: key.handle, mechanism, data })?.0);
             }
             input => hashed(input, last, length)?,
         };
+        // `RsaPss` signs faster, but would verify any salt.
+        if matches!(mechanism.scheme, SignScheme::RsaPssWithSalt(salt) if usize::from(salt) == mechanism.hash.bytes())
+        {
+            mechanism.scheme = SignScheme::RsaPss;
+        }
         let sign = Sign { handle: key.handle, mechanism, hash };
-        let Signature(signature) =
-            slot.ask(&[&key], if is_raw { sign.into_raw_ecdsa(length / 2) } else { sign })?;
+        let order = length / 2;
+        let sign =
+            if is_raw { sign.into_raw_ecdsa(order) } else { slot.restrictions().check_hash(sign, order)? };
+        let Signature(signature) = slot.ask(&[&key], sign)?;
         let is_der = mechanism.scheme == SignScheme::Ecdsa;
         if is_der { ecdsa::numbers(&signature, length).ok_or(Error::BadReply) } else { Ok(signature) }
     }
@@ -148,81 +187,15 @@ impl Signing {
 }
 
 impl Input {
-    fn of(mechanism: &RawMechanism, purpose: Purpose) -> Result<Self, Error> {
-        if let Some(code) = code(mechanism.kind()) {
-            return Ok(Self::Code(code, Zeroizing::default()));
+    fn of(algorithm: SignatureAlgorithm) -> Self {
+        match algorithm {
+            SignatureAlgorithm::Hashed(scheme, hash) => {
+                Self::Data(SignMechanism { scheme, hash }, Box::new(Context::new(digest::algorithm(hash))))
+            }
+            SignatureAlgorithm::Whole(scheme, hash) => Self::Whole(scheme, hash),
+            SignatureAlgorithm::Mac(mac) => Self::Code(mac, Zeroizing::default()),
         }
-        let (scheme, hash) = scheme(mechanism.kind()).ok_or(Error::MechanismInvalid)?;
-        if scheme.key_type() == KeyType::MlDsa && mechanism.has_parameter() {
-            return Err(Error::parameter("pParameter must be NULL, because a context is not supported"));
-        }
-        let (scheme, salted) =
-            if scheme == SignScheme::RsaPss { pss(mechanism, hash, purpose)? } else { (scheme, None) };
-        Ok(match hash {
-            Some(hash) => Self::Data(SignMechanism { scheme, hash }, Box::new(digest::begin(hash))),
-            None => Self::Whole(scheme, salted),
-        })
     }
-}
-
-/// The authentication code of a mechanism.
-pub(crate) fn code(mechanism: CK_MECHANISM_TYPE) -> Option<MacMechanism> {
-    match mechanism {
-        CKM_SHA_1_HMAC => Some(MacMechanism::Hmac(Hash::Sha1)),
-        CKM_SHA224_HMAC => Some(MacMechanism::Hmac(Hash::Sha224)),
-        CKM_SHA256_HMAC => Some(MacMechanism::Hmac(Hash::Sha256)),
-        CKM_SHA384_HMAC => Some(MacMechanism::Hmac(Hash::Sha384)),
-        CKM_SHA512_HMAC => Some(MacMechanism::Hmac(Hash::Sha512)),
-        CKM_AES_CMAC => Some(MacMechanism::AesCmac),
-        _ => None,
-    }
-}
-
-/// The scheme of a mechanism, and its hash, if the library hashes.
-fn scheme(mechanism: CK_MECHANISM_TYPE) -> Option<(SignScheme, Option<Hash>)> {
-    Some(match mechanism {
-        CKM_RSA_X_509 => (SignScheme::RsaRaw, None),
-        CKM_RSA_PKCS => (SignScheme::RsaPkcs, None),
-        CKM_SHA1_RSA_PKCS => (SignScheme::RsaPkcs, Some(Hash::Sha1)),
-        CKM_SHA224_RSA_PKCS => (SignScheme::RsaPkcs, Some(Hash::Sha224)),
-        CKM_SHA256_RSA_PKCS => (SignScheme::RsaPkcs, Some(Hash::Sha256)),
-        CKM_SHA384_RSA_PKCS => (SignScheme::RsaPkcs, Some(Hash::Sha384)),
-        CKM_SHA512_RSA_PKCS => (SignScheme::RsaPkcs, Some(Hash::Sha512)),
-        CKM_RSA_PKCS_PSS => (SignScheme::RsaPss, None),
-        CKM_SHA1_RSA_PKCS_PSS => (SignScheme::RsaPss, Some(Hash::Sha1)),
-        CKM_SHA224_RSA_PKCS_PSS => (SignScheme::RsaPss, Some(Hash::Sha224)),
-        CKM_SHA256_RSA_PKCS_PSS => (SignScheme::RsaPss, Some(Hash::Sha256)),
-        CKM_SHA384_RSA_PKCS_PSS => (SignScheme::RsaPss, Some(Hash::Sha384)),
-        CKM_SHA512_RSA_PKCS_PSS => (SignScheme::RsaPss, Some(Hash::Sha512)),
-        CKM_ECDSA => (SignScheme::Ecdsa, None),
-        CKM_ECDSA_SHA1 => (SignScheme::Ecdsa, Some(Hash::Sha1)),
-        CKM_ECDSA_SHA224 => (SignScheme::Ecdsa, Some(Hash::Sha224)),
-        CKM_ECDSA_SHA256 => (SignScheme::Ecdsa, Some(Hash::Sha256)),
-        CKM_ECDSA_SHA384 => (SignScheme::Ecdsa, Some(Hash::Sha384)),
-        CKM_ECDSA_SHA512 => (SignScheme::Ecdsa, Some(Hash::Sha512)),
-        CKM_CLOUDHSM_EDDSA => (SignScheme::Ed25519, None),
-        CKM_CLOUDHSM_ML_DSA => (SignScheme::MlDsa, None),
-        CKM_CLOUDHSM_EXT_MU_ML_DSA => (SignScheme::MlDsaMu, None),
-        _ => return None,
-    })
-}
-
-/// The hash and the salt that PSS's parameters name. `RsaPss` signs faster, but would verify any salt.
-fn pss(
-    mechanism: &RawMechanism,
-    own: Option<Hash>,
-    purpose: Purpose,
-) -> Result<(SignScheme, Option<Hash>), Error> {
-    let parameters: CK_RSA_PKCS_PSS_PARAMS = mechanism.parameter()?;
-    let hash = digest::function(parameters.hashAlg).filter(|hash| own.is_none_or(|own| own == *hash));
-    let hash = hash
-        .filter(|hash| parameters.mgf == mask(*hash))
-        .ok_or_else(|| Error::parameter("hashAlg and mgf must use the hash of the mechanism"))?;
-    if purpose == Purpose::Sign && parameters.sLen == count(hash.bytes()) {
-        return Ok((SignScheme::RsaPss, Some(hash)));
-    }
-    let salt = u16::try_from(parameters.sLen).map_err(|_| Error::parameter("sLen is too long"))?;
-    Ok((SignScheme::RsaPssWithSalt(salt), Some(hash)))
 }
 
 /// Hashes the data, and says how the HSM signs it. `length` is that of the signature.

@@ -5,13 +5,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use aws_lc_rs::digest::{SHA256, digest};
 use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CK_SLOT_ID, CKR_KEY_FUNCTION_NOT_PERMITTED};
 
-use client::{Client, Key};
+use client::{Client, Key, Restrictions};
 use files::config::KeyWrapMapping;
 use protocol::attribute::{Attribute, Attributes, Value};
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::Lifetime;
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates};
 use protocol::random::{GenerateRandom, RandomBytes};
+use protocol::restriction::Rule;
 use protocol::search::SearchKeys;
 use protocol::session::Login;
 use protocol::stored_certificate::CertificateId;
@@ -23,7 +24,7 @@ use crate::carrier::Carrier;
 use crate::error::Error;
 use crate::objects::{Object, Objects};
 use crate::setup::ClusterSetup;
-use crate::template::{Checks, Criteria};
+use crate::template::Criteria;
 
 /// One cluster.
 pub(crate) struct Slot {
@@ -76,12 +77,18 @@ impl Slot {
         first.saturating_add(count(place))
     }
 
-    pub(crate) fn checks(&self) -> Checks {
-        if self.client.cluster_type() == ClusterType::Unrestricted { Checks::Lenient } else { Checks::Strict }
+    /// Whether the cluster has one of AWS's types.
+    pub(crate) fn has_type(&self) -> bool {
+        self.client.cluster_type() != ClusterType::Unrestricted
     }
 
-    pub(crate) fn is_strict(&self) -> bool {
-        self.checks() == Checks::Strict
+    pub(crate) fn restrictions(&self) -> Restrictions<'_> {
+        Restrictions::new(self.client.settings(), self.client.cluster_type())
+    }
+
+    /// Handles a call that violates a rule: it fails with `error` if the cluster's type has the rule.
+    pub(crate) fn enforce(&self, rule: Rule, error: Error) -> Result<(), Error> {
+        self.restrictions().enforce(rule).map_err(|_| error)
     }
 
     /// Random bytes of an HSM.

@@ -10,21 +10,16 @@ use cryptoki_sys::{
     CKA_WRAP_WITH_TRUSTED,
 };
 
+use client::Restrictions;
 use protocol::attribute::Attributes;
 use protocol::flags::Flags;
 use protocol::key::{FindKeys, KeyClass, KeyTemplate, KeyType, Lifetime};
 use protocol::key_id;
+use protocol::restriction::Rule;
 
 use crate::abi::{Attribute, is_template};
 use crate::attributes;
 use crate::error::Error;
-
-/// Whether arguments are checked as AWS's library checks them. Only clusters with a type opt in to that.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Checks {
-    Lenient,
-    Strict,
-}
 
 /// A template: attributes and their values.
 pub(crate) struct Template<'a> {
@@ -125,7 +120,7 @@ impl<'a> Template<'a> {
     /// the caller has read.
     pub(crate) fn for_new(
         &self,
-        checks: Checks,
+        restrictions: &Restrictions<'_>,
         key: (KeyClass, KeyType),
         flags: Flags,
         shape: &[CK_ATTRIBUTE_TYPE],
@@ -134,13 +129,10 @@ impl<'a> Template<'a> {
         let flags = Flags { destroyable: true, ..flags };
         let mut new = KeyTemplate { label, id, flags, extractable: true, lifetime };
         for (kind, value) in self.values.iter().filter(|(kind, _)| !shape.contains(kind)) {
-            let is_lacking = checks == Checks::Strict && attributes::is_of_other_class(*kind, key.0);
-            let applied = if is_lacking {
-                Err(Error::TemplateInconsistent)
-            } else {
-                apply(&mut new, key, *kind, value)
-            };
-            applied.map_err(|error| error.at(*kind))?;
+            apply(&mut new, key, *kind, value).map_err(|error| error.at(*kind))?;
+        }
+        if let Some(kind) = self.kinds().find(|kind| attributes::is_of_other_class(*kind, key.0)) {
+            restrictions.enforce(Rule::FlagOfOtherClass).map_err(|_| Error::TemplateInconsistent.at(kind))?;
         }
         Ok(new)
     }
@@ -148,14 +140,16 @@ impl<'a> Template<'a> {
     /// The same for a key that is imported or unwrapped.
     pub(crate) fn for_import(
         &self,
-        checks: Checks,
+        restrictions: &Restrictions<'_>,
         key: (KeyClass, KeyType),
         shape: &[CK_ATTRIBUTE_TYPE],
     ) -> Result<KeyTemplate, Error> {
-        if key.1 == KeyType::Ec && checks == Checks::Strict {
-            self.must_not_set(&CIPHER_USES)?;
+        if key.1 == KeyType::Ec
+            && let Err(error) = self.must_not_set(&CIPHER_USES)
+        {
+            restrictions.enforce(Rule::CipherUsageOfImportedEcKey).map_err(|_| error)?;
         }
-        self.for_new(checks, key, Flags::default(), shape)
+        self.for_new(restrictions, key, Flags::default(), shape)
     }
 
     /// Refuses a template in which one of these flags is true.

@@ -1,42 +1,108 @@
 //! Keys in and out, encrypted by another key: `C_WrapKey` and `C_UnwrapKey`.
 
-use cryptoki_sys::{
-    CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_VALUE_LEN, CKM_AES_GCM, CKM_AES_KEY_WRAP, CKM_AES_KEY_WRAP_PAD,
-    CKM_RSA_AES_KEY_WRAP, CKM_RSA_PKCS, CKM_RSA_PKCS_OAEP,
-};
+use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_VALUE_LEN};
 
 use files::config::KeyWrapMapping;
 use protocol::Refusal;
 use protocol::creation::KeySource;
+use protocol::restriction::Rule;
 use protocol::wrap::{UnwrapByTemplate, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 
-use crate::abi::RawMechanism;
-use crate::blocks::Way;
+use crate::abi::{IvBuffer, RawMechanism};
 use crate::buffer::Room;
 use crate::error::Error;
 use crate::key_templates::written;
-use crate::mechanism::{gcm, oaep};
+use crate::parameters::{GcmParameters, oaep};
 use crate::slot::Slot;
 use crate::template::Template;
-use crate::vendor::{
-    CKM_CLOUDHSM_AES_GCM, CKM_CLOUDHSM_AES_KEY_WRAP_NO_PAD, CKM_CLOUDHSM_AES_KEY_WRAP_PKCS5_PAD,
-    CKM_CLOUDHSM_AES_KEY_WRAP_ZERO_PAD,
-};
+
+/// How a key is wrapped.
+#[derive(Clone)]
+pub(crate) enum KeyWrap {
+    Gcm(GcmParameters),
+    /// Without an IV of the caller's.
+    Plain(WrapMechanism),
+}
+
+impl KeyWrap {
+    /// Parses `CK_RSA_AES_KEY_WRAP_PARAMS`.
+    pub(crate) fn rsa_aes(raw: &RawMechanism) -> Result<Self, Error> {
+        match raw.rsa_aes()? {
+            // The HSM generates an AES key of 256 bits.
+            (256, parameters) => Ok(Self::Plain(WrapMechanism::RsaAes(oaep(parameters)?))),
+            _ => Err(Error::parameter("ulAESKeyBits must be 256")),
+        }
+    }
+
+    /// Parses the optional IV of AES key wrap. HSMs use only the default one.
+    pub(crate) fn rfc_3394(raw: &RawMechanism, mechanism: WrapMechanism) -> Result<Self, Error> {
+        if raw.has_parameter() && raw.parameter().ok() != Some([0xa6_u8; 8]) {
+            return Err(Error::parameter("the IV of AES key wrap must be NULL or A6A6A6A6A6A6A6A6"));
+        }
+        Ok(Self::Plain(mechanism))
+    }
+
+    /// Parses the optional IV of AES key wrap with padding. HSMs use only the default one.
+    pub(crate) fn rfc_5649(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
+        if raw.has_parameter() {
+            let refusal = Error::parameter("the IV of AES key wrap with padding must be NULL");
+            if raw.parameter().ok() != Some([0xa6_u8, 0x59, 0x59, 0xa6]) {
+                return Err(refusal);
+            }
+            slot.enforce(Rule::RedundantParameter, refusal)?;
+        }
+        Ok(Self::Plain(WrapMechanism::AesWrapPad))
+    }
+
+    /// Parses `CKM_AES_KEY_WRAP`, whose padding the configuration chooses.
+    pub(crate) fn mapped(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
+        match slot.key_wrap_mapping {
+            KeyWrapMapping::NoPad => Self::rfc_3394(raw, WrapMechanism::AesWrap),
+            KeyWrapMapping::Pkcs5Pad => Self::rfc_3394(raw, WrapMechanism::AesWrapPkcs5),
+            _ => Err(unmapped()),
+        }
+    }
+
+    /// Parses `CKM_AES_KEY_WRAP_PAD`, which any mapping enables.
+    pub(crate) fn mapped_with_padding(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
+        if slot.key_wrap_mapping == KeyWrapMapping::None {
+            Err(unmapped())
+        } else {
+            Self::rfc_5649(slot, raw)
+        }
+    }
+
+    fn into_parts(self) -> (WrapMechanism, Option<IvBuffer>) {
+        match self {
+            Self::Gcm(GcmParameters { gcm, iv: None }) => (WrapMechanism::CloudHsmAesGcm(gcm), None),
+            Self::Gcm(GcmParameters { gcm, iv }) => (WrapMechanism::AesGcm(gcm), iv),
+            Self::Plain(mechanism) => (mechanism, None),
+        }
+    }
+}
 
 /// Encrypts a key's value inside an HSM that has both keys.
 pub(crate) fn wrap(
     slot: &Slot,
-    mechanism: &RawMechanism,
-    wrapping: CK_OBJECT_HANDLE,
+    (algorithm, wrapping): (KeyWrap, CK_OBJECT_HANDLE),
     key: CK_OBJECT_HANDLE,
     room: Room,
 ) -> Result<Vec<u8>, Error> {
-    let iv = (mechanism.kind() == CKM_AES_GCM).then(|| mechanism.iv_buffer()).transpose()?;
-    let mechanism = read(slot, mechanism, Way::Encrypt)?;
-    let ((wrapping, _), (key, _)) = (slot.usable(wrapping)?, slot.usable(key)?);
-    let wrapped =
-        slot.ask(&[&key, &wrapping], WrapKey { handle: key.handle, wrapping: wrapping.handle, mechanism })?;
+    if let KeyWrap::Gcm(parameters) = &algorithm {
+        parameters.must_suit_encryption()?;
+    }
+    let (mechanism, iv) = algorithm.into_parts();
+    let request = || {
+        let (wrapping, _) = slot.usable(wrapping)?;
+        let (key, _) = slot.usable(key)?;
+        slot.ask(&[&key, &wrapping], WrapKey { handle: key.handle, wrapping: wrapping.handle, mechanism })
+    };
+    let wrapped = request().map_err(|error| {
+        // An HSM does not say which of the two keys it lacks.
+        let is_gone = error.is_missing_key() && matches!(slot.attributes(wrapping), Err(Error::ObjectHandle));
+        if is_gone { Error::WrappingKeyHandle } else { error }
+    })?;
     // A caller who only learns the length comes again, and needs an IV of zeros for that.
     room.must_fit(wrapped.bytes.len())?;
     if let Some(place) = iv {
@@ -49,24 +115,24 @@ pub(crate) fn wrap(
 pub(crate) fn unwrap(
     slot: &Slot,
     session: CK_SESSION_HANDLE,
-    (mechanism, unwrapping): (&RawMechanism, CK_OBJECT_HANDLE),
+    (algorithm, unwrapping): (KeyWrap, CK_OBJECT_HANDLE),
     bytes: &[u8],
     template: &Template<'_>,
 ) -> Result<CK_OBJECT_HANDLE, Error> {
-    let iv = if mechanism.kind() == CKM_AES_GCM { mechanism.iv()?.to_vec() } else { Vec::new() };
-    let mechanism = read(slot, mechanism, Way::Decrypt)?;
+    let (mechanism, iv) = algorithm.into_parts();
+    let iv = iv.map(|iv| iv.given().to_vec()).unwrap_or_default();
     let kind @ (class, key_type) = (template.class()?, template.key_type()?);
     if template.bytes(CKA_VALUE_LEN).is_some() {
         return Err(Error::AttributeTypeInvalid.at(CKA_VALUE_LEN));
     }
-    let (unwrapping, _) = slot.usable(unwrapping)?;
+    let (unwrapping, _) = slot.usable(unwrapping).map_err(of_unwrapping)?;
     let wrapped = WrappedBytes { bytes: bytes.to_vec(), iv };
     let make = |template: &Template<'_>| {
         let templates = [template.properties(kind)?];
-        let template = template.for_import(slot.checks(), kind, &[])?;
+        let template = template.for_import(&slot.restrictions(), kind, &[])?;
         let (wrapping, mechanism, wrapped) = (unwrapping.handle, mechanism.clone(), wrapped.clone());
         let unwrap = UnwrapByTemplate { wrapping, mechanism, wrapped, class, key_type, template };
-        slot.create(session, &[&unwrapping], KeySource::Unwrap(unwrap), templates)
+        slot.create(session, &[&unwrapping], KeySource::Unwrap(unwrap), templates).map_err(of_unwrapping)
     };
     let [made] = match make(template) {
         Err(Error::Refused(Refusal::TemplateExcludesKey)) => {
@@ -85,38 +151,15 @@ pub(crate) fn unwrap(
     Ok(made)
 }
 
-fn read(slot: &Slot, mechanism: &RawMechanism, way: Way) -> Result<WrapMechanism, Error> {
-    let read = match mechanism.kind() {
-        CKM_AES_KEY_WRAP if slot.key_wrap_mapping == KeyWrapMapping::NoPad => WrapMechanism::AesWrap,
-        CKM_AES_KEY_WRAP if slot.key_wrap_mapping == KeyWrapMapping::Pkcs5Pad => WrapMechanism::AesWrapPkcs5,
-        CKM_AES_KEY_WRAP_PAD if slot.key_wrap_mapping != KeyWrapMapping::None => WrapMechanism::AesWrapPad,
-        CKM_AES_KEY_WRAP | CKM_AES_KEY_WRAP_PAD => {
-            return Err(Error::MechanismInvalid.about("needs configure-pkcs11 --aes-key-wrap-mapping"));
-        }
-        CKM_AES_GCM => WrapMechanism::AesGcm(gcm(slot, mechanism, way)?),
-        CKM_CLOUDHSM_AES_GCM => WrapMechanism::CloudHsmAesGcm(gcm(slot, mechanism, way)?),
-        CKM_CLOUDHSM_AES_KEY_WRAP_NO_PAD => WrapMechanism::AesWrap,
-        CKM_CLOUDHSM_AES_KEY_WRAP_PKCS5_PAD => WrapMechanism::AesWrapPkcs5,
-        CKM_CLOUDHSM_AES_KEY_WRAP_ZERO_PAD => WrapMechanism::AesWrapPad,
-        CKM_RSA_PKCS => WrapMechanism::RsaPkcs,
-        CKM_RSA_PKCS_OAEP => WrapMechanism::RsaOaep(oaep(mechanism.parameter()?)?),
-        CKM_RSA_AES_KEY_WRAP => match mechanism.rsa_aes()? {
-            // The HSM draws an AES key of 256 bits.
-            (256, parameters) => WrapMechanism::RsaAes(oaep(parameters)?),
-            _ => return Err(Error::parameter("ulAESKeyBits must be 256")),
-        },
-        _ => return Err(Error::MechanismInvalid),
-    };
-    let has_own_iv = mechanism.has_parameter()
-        && match read {
-            WrapMechanism::AesWrap | WrapMechanism::AesWrapPkcs5 => {
-                mechanism.parameter().ok() != Some([0xa6_u8; 8])
-            }
-            _ => read == WrapMechanism::AesWrapPad,
-        };
-    if has_own_iv && slot.is_strict() {
-        Err(Error::parameter("the IV of AES key wrap must be NULL"))
-    } else {
-        Ok(read)
+/// Returns the error that PKCS #11 defines for `C_UnwrapKey`.
+fn of_unwrapping(error: Error) -> Error {
+    match error {
+        Error::Refused(Refusal::WrappedKeyInvalid) => Error::WrappedKey,
+        error if error.is_missing_key() => Error::UnwrappingKeyHandle,
+        error => error,
     }
+}
+
+fn unmapped() -> Error {
+    Error::MechanismInvalid.about("needs configure-pkcs11 --aes-key-wrap-mapping")
 }

@@ -4,9 +4,9 @@ use std::marker::PhantomData;
 use std::ptr::NonNull;
 
 use cryptoki_sys::{
-    CK_AES_CTR_PARAMS, CK_ECDH1_DERIVE_PARAMS, CK_GCM_PARAMS, CK_MECHANISM, CK_MECHANISM_TYPE,
-    CK_RSA_AES_KEY_WRAP_PARAMS, CK_RSA_PKCS_OAEP_PARAMS, CK_RSA_PKCS_PSS_PARAMS, CK_ULONG, CKM_AES_GCM,
-    CKM_ECDH1_DERIVE, CKM_RSA_AES_KEY_WRAP,
+    CK_AES_CTR_PARAMS, CK_ECDH1_DERIVE_PARAMS, CK_EDDSA_PARAMS, CK_GCM_PARAMS, CK_MECHANISM,
+    CK_MECHANISM_TYPE, CK_RSA_AES_KEY_WRAP_PARAMS, CK_RSA_PKCS_OAEP_PARAMS, CK_RSA_PKCS_PSS_PARAMS, CK_ULONG,
+    CKM_AES_GCM, CKM_ECDH1_DERIVE, CKM_RSA_AES_KEY_WRAP,
 };
 
 use super::{In, slice_at};
@@ -32,10 +32,13 @@ pub(crate) struct EcdhParameters<'call> {
     pub(crate) public: &'call [u8],
 }
 
-/// Where the caller gets the IV that an HSM draws. This is the one pointer that outlives its call: as at AWS,
+/// The caller's IV, and the place for the one that an HSM generates. This is the one pointer that outlives its call: as at AWS,
 /// `C_Encrypt` writes to what `C_EncryptInit` was given.
 #[derive(Clone, Copy)]
-pub(crate) struct IvBuffer(NonNull<[u8; IV]>);
+pub(crate) struct IvBuffer {
+    place: NonNull<[u8; IV]>,
+    given: [u8; IV],
+}
 
 // SAFETY: the caller keeps it until the operation ends, whichever of its threads goes on with that.
 unsafe impl Send for IvBuffer {}
@@ -62,6 +65,7 @@ unsafe impl Plain for CK_ULONG {}
 unsafe impl<T: Plain, const N: usize> Plain for [T; N] {}
 unsafe impl Plain for CK_AES_CTR_PARAMS {}
 unsafe impl Plain for CK_ECDH1_DERIVE_PARAMS {}
+unsafe impl Plain for CK_EDDSA_PARAMS {}
 unsafe impl Plain for CK_GCM_PARAMS {}
 unsafe impl Plain for CK_RSA_AES_KEY_WRAP_PARAMS {}
 unsafe impl Plain for CK_RSA_PKCS_OAEP_PARAMS {}
@@ -94,15 +98,19 @@ impl<'call> RawMechanism<'call> {
         Ok((unsafe { slice_at(gcm.pAAD, gcm.ulAADLen) }?, gcm.ulTagBits))
     }
 
-    /// A copy of the IV of `CKM_AES_GCM`.
-    pub(crate) fn iv(&self) -> Result<[u8; IV], Error> {
-        // SAFETY: it has this length.
-        self.iv_pointer().map(|iv| unsafe { iv.read() })
-    }
-
-    /// The place for the IV of `CKM_AES_GCM`. A caller who has an IV there expects it to be used, and is refused.
-    pub(crate) fn iv_buffer(&self) -> Result<IvBuffer, Error> {
-        if self.iv()? == [0; IV] { self.iv_pointer().map(IvBuffer) } else { Err(Error::IvNotZero) }
+    /// Returns the IV of AES-GCM; `None` if its pointer is null. Either field may give its length.
+    pub(crate) fn gcm_iv(&self) -> Result<Option<IvBuffer>, Error> {
+        let gcm: CK_GCM_PARAMS = self.parameter_of(&[CKM_AES_GCM, CKM_CLOUDHSM_AES_GCM])?;
+        match (NonNull::<[u8; IV]>::new(gcm.pIv.cast()), gcm.ulIvLen, gcm.ulIvBits) {
+            (None, 0 | 12, 0 | 96) => Ok(None),
+            // SAFETY: it has this length.
+            (Some(place), 12, 0 | 96) | (Some(place), 0, 96) => {
+                Ok(Some(IvBuffer { place, given: unsafe { place.read() } }))
+            }
+            // An empty array, as bindings pass it.
+            (Some(_), 0, 0) => Ok(None),
+            _ => Err(Error::IvLength),
+        }
     }
 
     /// The bits of the AES key, and how RSA encrypts it.
@@ -134,12 +142,6 @@ impl<'call> RawMechanism<'call> {
         Ok((kdf.prf, parts.iter().map(|part| KdfPart(Self(*part, PhantomData))).collect()))
     }
 
-    fn iv_pointer(&self) -> Result<NonNull<[u8; IV]>, Error> {
-        let gcm: CK_GCM_PARAMS = self.parameter_of(&[CKM_AES_GCM])?;
-        let iv = NonNull::new(gcm.pIv.cast()).filter(|_| gcm.ulIvLen == count(IV));
-        iv.ok_or_else(|| Error::parameter("pIv must point to 12 bytes, with ulIvLen 12"))
-    }
-
     fn parameter_of<P: Plain>(&self, kinds: &[CK_MECHANISM_TYPE]) -> Result<P, Error> {
         if kinds.contains(&self.kind()) { self.parameter() } else { Err(Error::MechanismInvalid) }
     }
@@ -161,10 +163,15 @@ impl KdfPart<'_> {
 }
 
 impl IvBuffer {
+    /// Returns what the buffer held when the operation began.
+    pub(crate) fn given(self) -> [u8; IV] {
+        self.given
+    }
+
     pub(crate) fn write(self, iv: &[u8]) -> Result<(), Error> {
         let iv = iv.try_into().map_err(|_| Error::BadReply)?;
         // SAFETY: the caller keeps these bytes until the operation ends, which this does.
-        unsafe { self.0.write(iv) };
+        unsafe { self.place.write(iv) };
         Ok(())
     }
 }

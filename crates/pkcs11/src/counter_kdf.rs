@@ -1,0 +1,138 @@
+//! The parameter of the counter-mode KDF of NIST SP 800-108.
+
+use cryptoki_sys::CK_ULONG;
+
+use protocol::cipher::MacMechanism;
+use protocol::derivation::Derivation;
+use protocol::restriction::Rule;
+
+use crate::abi::KdfPart;
+use crate::error::Error;
+use crate::slot::Slot;
+
+// The types of `CK_PRF_DATA_PARAM`, as AWS's header numbers them.
+const ITERATION_VARIABLE: CK_ULONG = 1;
+const KEY_LENGTH: CK_ULONG = 2;
+const BYTES: CK_ULONG = 3;
+const COUNTER_FORMAT: CK_ULONG = 4;
+const LABEL: CK_ULONG = 5;
+const CONTEXT: CK_ULONG = 6;
+const KEY_LENGTH_FORMAT: CK_ULONG = 7;
+const BYTE_ARRAY: CK_ULONG = 8;
+
+/// A pseudorandom function, and its input around the counter.
+#[derive(Clone)]
+pub(crate) struct CounterKdf {
+    prf: MacMechanism,
+    before: Vec<Field>,
+    counter_bytes: u8,
+    after: Vec<Field>,
+}
+
+/// A part of the input.
+#[derive(Clone)]
+enum Field {
+    Bytes(Vec<u8>),
+    /// The length of the key in bits, rounded up to a multiple of `unit` bytes, as a number of `width` bytes.
+    KeyLength {
+        unit: u64,
+        width: u8,
+    },
+}
+
+impl CounterKdf {
+    pub(crate) fn parse(slot: &Slot, prf: MacMechanism, parts: &[KdfPart]) -> Result<Self, Error> {
+        let mut before = Vec::new();
+        let mut after = Vec::new();
+        let mut counter = None;
+        for part in in_order(parts) {
+            let field = match part.map(|part| (part.kind(), part)) {
+                None => Field::Bytes(vec![0]),
+                Some((ITERATION_VARIABLE | COUNTER_FORMAT, part)) if counter.is_none() => {
+                    counter = Some(whole_bytes(part.value()?, 4)?);
+                    continue;
+                }
+                Some((KEY_LENGTH | KEY_LENGTH_FORMAT, part)) => Field::key_length(part.value()?, prf)?,
+                Some((BYTES | LABEL | CONTEXT | BYTE_ARRAY, part)) => Field::Bytes(part.bytes()?.to_vec()),
+                Some((kind, _)) => {
+                    let rule = format!("pDataParams has an unknown or repeated type {kind}");
+                    return Err(Error::parameter(rule));
+                }
+            };
+            if counter.is_none() { &mut before } else { &mut after }.push(field);
+        }
+        let counter_bytes = counter.ok_or_else(|| Error::parameter("pDataParams lacks a counter format"))?;
+        let is_odd =
+            |field: &Field| matches!(field, Field::KeyLength { width, .. } if !width.is_power_of_two());
+        if !matches!(counter_bytes, 2 | 4) || before.iter().chain(&after).any(is_odd) {
+            let rule = "ulWidthInBits must be 16 or 32 for the counter, and 8, 16, 32 or 64 for the length";
+            slot.enforce(Rule::KdfFieldWidth, Error::parameter(rule))?;
+        }
+        Ok(Self { prf, before, counter_bytes, after })
+    }
+
+    /// Returns the derivation of a key of this length.
+    pub(crate) fn derivation(&self, key_bytes: u32) -> Result<Derivation, Error> {
+        let join = |fields: &[Field]| {
+            let parts = fields.iter().map(|field| field.bytes(key_bytes));
+            parts.collect::<Result<Vec<_>, _>>().map(|parts| parts.concat())
+        };
+        Ok(Derivation::Counter {
+            mechanism: self.prf,
+            before: join(&self.before)?,
+            counter_bytes: self.counter_bytes,
+            after: join(&self.after)?,
+        })
+    }
+}
+
+impl Field {
+    /// Parses `CK_SP800_108_DKM_LENGTH_FORMAT`: the length is the key's own, or that of the MACs that it is cut from.
+    fn key_length([method, bits]: [CK_ULONG; 2], prf: MacMechanism) -> Result<Self, Error> {
+        let unit = match method {
+            1 => 1,
+            2 => prf.bytes() as u64,
+            _ => return Err(Error::parameter("dkmLengthMethod must be 1 or 2")),
+        };
+        Ok(Self::KeyLength { unit, width: whole_bytes(bits, 8)? })
+    }
+
+    fn bytes(&self, key_bytes: u32) -> Result<Vec<u8>, Error> {
+        let (unit, width) = match self {
+            Self::Bytes(bytes) => return Ok(bytes.clone()),
+            Self::KeyLength { unit, width } => (*unit, usize::from(*width)),
+        };
+        let bits = u64::from(key_bytes).next_multiple_of(unit).saturating_mul(8).to_be_bytes();
+        let (high, low) = bits.split_at(bits.len().saturating_sub(width));
+        if high.iter().all(|byte| *byte == 0) {
+            Ok(low.to_vec())
+        } else {
+            Err(Error::parameter("the key length does not fit in ulWidthInBits"))
+        }
+    }
+}
+
+/// The parts as they are concatenated; `None` is a zero byte. With a label or context and no byte arrays, that is counter,
+/// label, zero, context and length, whatever the caller's order.
+fn in_order<'a, 'call>(parts: &'a [KdfPart<'call>]) -> Vec<Option<&'a KdfPart<'call>>> {
+    let has = |kinds: [CK_ULONG; 2]| parts.iter().any(|part| kinds.contains(&part.kind()));
+    let mut ordered: Vec<_> = parts.iter().map(Some).collect();
+    if has([LABEL, CONTEXT]) && !has([BYTES, BYTE_ARRAY]) {
+        ordered.push(None);
+        ordered.sort_by_key(|part| match part.map(KdfPart::kind) {
+            Some(ITERATION_VARIABLE | COUNTER_FORMAT) => 0,
+            Some(LABEL) => 1,
+            None => 2,
+            Some(CONTEXT) => 3,
+            Some(_) => 4,
+        });
+    }
+    ordered
+}
+
+/// The bytes that so many bits are, up to a limit.
+fn whole_bytes(bits: CK_ULONG, most: u8) -> Result<u8, Error> {
+    let bytes =
+        u8::try_from(bits / 8).ok().filter(|bytes| bits.is_multiple_of(8) && (1..=most).contains(bytes));
+    bytes.ok_or_else(|| Error::parameter(format_args!("ulWidthInBits must be 1 to {most} whole bytes")))
+}
