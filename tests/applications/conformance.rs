@@ -41,6 +41,19 @@ fn every_mechanism_does_what_its_flags_say_and_ignores_no_parameter() {
 }
 
 #[test]
+fn the_library_works_in_exit_handlers_and_destructors_and_on_small_stacks() {
+    let ended = exec(
+        "--nodes 1",
+        r#"cc -pthread -Wall -Werror -o call_sites "$PROJECT/tests/applications/call_sites.c" -ldl
+        ./call_sites "$PKCS11_MODULE_PATH" "$CLOUDHSM_PIN""#,
+    );
+    let places = "main thread thread_local pthread_key stack stack stack stack atexit destructor";
+    assert_eq!(ended.stdout, places.replace(' ', " 0\n") + " 0\n", "{}", ended.stderr);
+    let is_logged = |line: &str| line.contains("C_DestroyObject failed");
+    assert!(ended.stderr.lines().all(is_logged) && ended.stderr.lines().count() == 9, "{}", ended.stderr);
+}
+
+#[test]
 fn options_give_the_token_of_sdk_3_and_a_log_file() {
     needs!("python");
     let ended = exec(

@@ -27,7 +27,8 @@ pub(crate) fn to_read(path: &Path) -> PathBuf {
 
 /// Named by a hash, so that no `..` or link leads out of the directory.
 fn stand_in(path: &Path) -> Option<PathBuf> {
-    let directory = SCRATCH.with_borrow(Clone::clone)?;
+    // A program may initialize the PKCS #11 library on a thread that is exiting.
+    let directory = SCRATCH.try_with(|directory| directory.borrow().clone()).ok()??;
     let mut hasher = DefaultHasher::new();
     path::absolute(path).ok().hash(&mut hasher);
     Some(directory.join(hasher.finish().to_string()))

@@ -7,14 +7,14 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use cryptoki_sys::{
     CK_BBOOL, CK_BYTE, CK_C_INITIALIZE_ARGS, CK_FLAGS, CK_INFO, CK_MECHANISM_INFO, CK_MECHANISM_TYPE,
     CK_OBJECT_HANDLE, CK_RV, CK_SESSION_HANDLE, CK_SESSION_INFO, CK_SLOT_ID, CK_SLOT_INFO, CK_TOKEN_INFO,
-    CK_ULONG, CK_USER_TYPE, CK_VERSION, CKF_RW_SESSION, CKF_SERIAL_SESSION, CKR_OK,
+    CK_ULONG, CK_USER_TYPE, CK_VERSION, CKF_RW_SESSION, CKF_SERIAL_SESSION, CKR_GENERAL_ERROR, CKR_OK,
     CKU_USER,
 };
 
 use protocol::random::MAX_RANDOM;
 
 use crate::abi::{
-    Attribute, In, InArray, Out, OutArray, OutList, RawMechanism, functions,
+    Attribute, In, InArray, Out, OutArray, OutList, RawMechanism, functions, on_capable_thread,
 };
 use crate::attributes::Content;
 use crate::buffer::count;
@@ -38,11 +38,13 @@ type Opaque<'call> = In<'call, u8>;
 
 /// Ends a function: no panic may cross into C, and an operator may have to know why it failed.
 pub(crate) fn guarded(name: &str, function: impl FnOnce() -> Result<(), Error>) -> CK_RV {
-    let result = catch_unwind(AssertUnwindSafe(function)).unwrap_or(Err(Error::Panic));
-    let Err(error) = result else { return CKR_OK };
-    // A thread that is exiting may have lost what the log needs.
-    let _ = catch_unwind(AssertUnwindSafe(|| log::failure(name, &error)));
-    error.code()
+    let code = on_capable_thread(|| {
+        let result = catch_unwind(AssertUnwindSafe(function)).unwrap_or(Err(Error::Panic));
+        let Err(error) = result else { return CKR_OK };
+        let _ = catch_unwind(AssertUnwindSafe(|| log::failure(name, &error)));
+        error.code()
+    });
+    code.unwrap_or(CKR_GENERAL_ERROR)
 }
 
 functions! {

@@ -1,13 +1,18 @@
 //! The log: it tells a person what went wrong, as a return value says little.
+//!
+//! It has a subscriber of its own, because that of `tracing-subscriber` panics on a thread that is exiting.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::{fmt, io, process, thread};
+use std::io::{self, Write};
+use std::process;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use tracing::{Event, Level, Subscriber};
-use tracing_subscriber::fmt::format::Writer;
+use tracing::level_filters::LevelFilter;
+use tracing::span::{Attributes, Id, Record};
+use tracing::subscriber::{set_global_default, with_default};
+use tracing::{Event, Level, Metadata, Subscriber};
+use tracing_subscriber::fmt::format::{DefaultFields, Writer};
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
-use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
-use tracing_subscriber::registry::LookupSpan;
+use tracing_subscriber::fmt::{FormatFields, MakeWriter};
 
 use files::config::Log;
 
@@ -15,14 +20,20 @@ use crate::error::Error;
 
 static IS_STARTED: AtomicBool = AtomicBool::new(false);
 
+static NEXT_THREAD: AtomicU64 = AtomicU64::new(1);
+
+thread_local! {
+    /// Unlike `std::thread::current`, it lasts as long as its thread.
+    static THREAD: u64 = NEXT_THREAD.fetch_add(1, Ordering::Relaxed);
+}
+
 /// Writes to the file of the configuration from now on, or to standard error. The first call in a process decides.
 pub(crate) fn start(log: &Log) {
     let level = log.log_level.as_deref().and_then(|level| level.parse().ok()).unwrap_or(Level::WARN);
-    let builder = tracing_subscriber::fmt().with_max_level(level).with_ansi(false).event_format(AwsLine);
     // Whoever started before, or a program that has a log of its own, goes on.
     let _ = match log.open() {
-        Some(file) => builder.with_writer(file).try_init(),
-        None => builder.with_writer(io::stderr).try_init(),
+        Some(output) => set_global_default(AwsLog { level, output }),
+        None => set_global_default(AwsLog { level, output: io::stderr }),
     };
     IS_STARTED.store(true, Ordering::Relaxed);
 }
@@ -34,26 +45,47 @@ pub(crate) fn failure(function: &str, error: &Error) {
     if IS_STARTED.load(Ordering::Relaxed) {
         return log();
     }
-    let early = tracing_subscriber::fmt().with_ansi(false).event_format(AwsLine).with_writer(io::stderr);
-    tracing::subscriber::with_default(early.finish(), log);
+    with_default(AwsLog { level: Level::WARN, output: io::stderr }, log);
 }
 
-/// The line format of AWS's library.
-struct AwsLine;
+/// Writes events in the line format of AWS's library, which shows no spans.
+struct AwsLog<W> {
+    level: Level,
+    output: W,
+}
 
-impl<S: Subscriber + for<'a> LookupSpan<'a>, N: for<'a> FormatFields<'a> + 'static> FormatEvent<S, N>
-    for AwsLine
-{
-    fn format_event(
-        &self,
-        context: &FmtContext<'_, S, N>,
-        mut writer: Writer<'_>,
-        event: &Event<'_>,
-    ) -> fmt::Result {
-        let (level, module) = (event.metadata().level(), event.metadata().target());
-        SystemTime.format_time(&mut writer)?;
-        write!(writer, " {level} [{}] {:?} [{module}] ", process::id(), thread::current().id())?;
-        context.format_fields(writer.by_ref(), event)?;
-        writeln!(writer)
+impl<W: for<'a> MakeWriter<'a> + 'static> Subscriber for AwsLog<W> {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        metadata.is_event() && *metadata.level() <= self.level
     }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        Some(self.level.into())
+    }
+
+    fn event(&self, event: &Event<'_>) {
+        let mut time = String::new();
+        let mut message = String::new();
+        // Writing to a string cannot fail.
+        let _ = SystemTime.format_time(&mut Writer::new(&mut time));
+        let _ = DefaultFields::new().format_fields(Writer::new(&mut message), event);
+        let level = event.metadata().level();
+        let module = event.metadata().target();
+        let thread = THREAD.with(|thread| *thread);
+        let line = format!("{time} {level} [{}] ThreadId({thread}) [{module}] {message}\n", process::id());
+        // A log that cannot be written must not fail the call.
+        let _ = self.output.make_writer().write_all(line.as_bytes());
+    }
+
+    fn new_span(&self, _: &Attributes<'_>) -> Id {
+        Id::from_u64(1)
+    }
+
+    fn record(&self, _: &Id, _: &Record<'_>) {}
+
+    fn record_follows_from(&self, _: &Id, _: &Id) {}
+
+    fn enter(&self, _: &Id) {}
+
+    fn exit(&self, _: &Id) {}
 }

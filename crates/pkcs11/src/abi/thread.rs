@@ -1,0 +1,104 @@
+//! The thread that runs a call.
+//!
+//! A C program may call from places where the client cannot run: `atexit` handlers and the destructors of thread-specific
+//! data come after Rust's thread-local values are destroyed, and a thread's stack may be too small for a TLS handshake.
+//! Such a call moves to a new thread, while the caller waits.
+
+use std::ops::Range;
+use std::sync::mpsc;
+use std::thread::Builder;
+use std::time::Duration;
+use std::{mem, ptr};
+
+use tokio::runtime::Handle;
+
+/// A call stays on its thread if this much stack is left. Unoptimised code needs several times as much.
+const MIN_STACK: usize = if cfg!(debug_assertions) { 768 * 1024 } else { 192 * 1024 };
+
+const NEW_STACK: usize = 2 * 1024 * 1024;
+
+/// A new thread needs the dynamic loader's lock, which a caller inside `dlopen` or `dlclose` holds.
+const START_TIMEOUT: Duration = Duration::from_secs(10);
+
+thread_local! {
+    /// It has no destructor, and so lasts as long as its thread.
+    static STACK: Range<usize> = stack().unwrap_or_default();
+}
+
+/// A call that one thread lends to another.
+struct Lent(&'static mut dyn FnMut());
+
+// SAFETY: the lender waits while the call runs, so its pointers stay valid and no two threads use them at once.
+unsafe impl Send for Lent {}
+
+impl Lent {
+    fn run(self) {
+        (self.0)();
+    }
+}
+
+/// Runs a call on this thread if it can, and otherwise on a new one. Returns `None` if it panicked there.
+pub(crate) fn on_capable_thread<T>(call: impl FnOnce() -> T) -> Option<T> {
+    let mut call = Some(call);
+    let mut result = None;
+    let mut run = || result = call.take().map(|call| call());
+    // Without a new thread, this one is the only chance.
+    if (has_thread_locals() && has_stack()) || on_new_thread(&mut run).is_none() {
+        run();
+    }
+    result
+}
+
+/// The first check on a thread also creates tokio's thread-local value, the only one that a call cannot do without.
+fn has_thread_locals() -> bool {
+    !Handle::try_current().is_err_and(|error| error.is_thread_local_destroyed())
+}
+
+/// The size of a stack that is not the thread's own, such as a coroutine's, is unknown.
+fn has_stack() -> bool {
+    let local = 0_u8;
+    let here = ptr::from_ref(&local).addr();
+    STACK.with(|stack| !stack.contains(&here) || here - stack.start >= MIN_STACK)
+}
+
+/// Returns `None`, and leaves the call alone, if no thread starts.
+fn on_new_thread(call: &mut dyn FnMut()) -> Option<()> {
+    let (start, started) = mpsc::channel();
+    let (lend, lent) = mpsc::channel();
+    let thread = Builder::new().stack_size(NEW_STACK).spawn(move || {
+        // Creating a thread-local value takes the loader's lock.
+        if has_thread_locals() && start.send(()).is_ok() {
+            lent.into_iter().for_each(Lent::run);
+        }
+    });
+    let thread = thread.ok()?;
+    started.recv_timeout(START_TIMEOUT).ok()?;
+    // SAFETY: this function does not return before the thread that has the reference has ended.
+    let call = unsafe { mem::transmute::<&mut dyn FnMut(), &'static mut dyn FnMut()>(call) };
+    lend.send(Lent(call)).ok()?;
+    drop(lend);
+    drop(thread.join());
+    Some(())
+}
+
+/// Returns the addresses of this thread's stack.
+#[cfg(target_os = "linux")]
+fn stack() -> Option<Range<usize>> {
+    let mut attributes = mem::MaybeUninit::uninit();
+    let mut start = ptr::null_mut();
+    let mut size = 0;
+    // SAFETY: the attributes are read and destroyed only after they were initialized.
+    unsafe {
+        if libc::pthread_getattr_np(libc::pthread_self(), attributes.as_mut_ptr()) != 0 {
+            return None;
+        }
+        libc::pthread_attr_getstack(attributes.as_ptr(), &raw mut start, &raw mut size);
+        libc::pthread_attr_destroy(attributes.as_mut_ptr());
+    }
+    Some(start.addr()..start.addr().saturating_add(size))
+}
+
+#[cfg(not(target_os = "linux"))]
+fn stack() -> Option<Range<usize>> {
+    None
+}
