@@ -68,13 +68,13 @@ fn object(session: &Session, verb: &str, label: &str) -> Result<ObjectHandle, Er
     }
 }
 
-struct Application {
+pub(crate) struct Application {
     process: Process,
     serial: String,
 }
 
 impl Application {
-    fn on(cluster: &Cluster) -> Self {
+    pub(crate) fn on(cluster: &Cluster) -> Self {
         let mut process = story_with("long_running::application", &cluster.path("cloudhsm-pkcs11.cfg"));
         process.wait_for("=");
         Self { serial: process.wait_for("\n"), process }
@@ -88,7 +88,7 @@ impl Application {
 
     /// Steps such as `find a, sign a: DeviceError`; without a result they must succeed.
     #[track_caller]
-    fn expect(&mut self, steps: &str) {
+    pub(crate) fn expect(&mut self, steps: &str) {
         for step in steps.split(", ") {
             let (line, expected) = step.split_once(": ").unwrap_or((step, "ok"));
             assert_eq!(self.ask(line), expected, "{line}: {}", self.process.log());

@@ -24,6 +24,7 @@ mod conformance;
 mod dead_ends;
 mod failures;
 mod long_running;
+mod one_delay;
 mod programs;
 mod pytest;
 mod shell;

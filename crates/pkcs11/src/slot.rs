@@ -167,7 +167,9 @@ impl Slot {
             Some(known) if cluster.reaches(&known.key).await => Ok(known),
             Some(_) | None => Carrier::make(cluster).await,
         })?;
-        Ok(lock(&self.carrier).insert(carrier).clone())
+        let Carrier { key } = lock(&self.carrier).insert(carrier).clone();
+        // The caller tries once more with a new one, and only that try waits for a slow HSM.
+        Ok(Carrier { key: if is_lost { key } else { key.replaceable() } })
     }
 
     /// A key with its attributes, as they were last read.
@@ -282,9 +284,13 @@ impl Slot {
     pub(crate) fn end_session(&self, session: CK_SESSION_HANDLE) {
         let ended = self.objects().of_sessions(|of| of == session);
         for handle in ended {
-            let destroyed = match self.destroy(handle) {
+            let discard = || {
+                let key = self.known(handle)?.key;
+                self.client.run(async |cluster| cluster.discard(&key).await).map_err(Error::of_object)
+            };
+            let destroyed = match discard() {
                 Err(Error::Refused(Refusal::KeyNotDestroyable)) => {
-                    self.make_destroyable(handle).and_then(|()| self.destroy(handle))
+                    self.make_destroyable(handle).and_then(|()| discard())
                 }
                 destroyed => destroyed,
             };

@@ -1,0 +1,58 @@
+//! An HSM that falls silent costs an application the failover timeout, and never the 30 seconds of a request.
+
+use std::time::{Duration, Instant};
+
+use crate::cluster;
+use crate::cluster::Cluster;
+use crate::long_running::Application;
+use crate::process::{hsmd, keys, run, text, wait_until};
+
+/// Far above the timeouts that the tests expect, for a busy machine, and below the limit of one request.
+const LIMIT: Duration = Duration::from_secs(25);
+
+fn fault(cluster: &Cluster, fault: &str) {
+    run(&mut hsmd(&["fault", "--dir", text(&cluster.path("")), fault]), "").with_code(0);
+}
+
+/// The number of session keys on the first HSM, which an application with one thread asks first.
+fn session_keys(cluster: &Cluster) -> String {
+    let info = run(&mut keys(&[text(&cluster.config())]), "getPartitionInfo\n").with_code(0).stdout;
+    let line = info.lines().find(|line| line.contains("OccupiedSessionKeys"));
+    line.and_then(|line| line.split(':').next_back()).unwrap_or_else(|| panic!("{info}")).trim().to_owned()
+}
+
+#[test]
+fn a_key_is_created_after_one_delay_whichever_request_meets_the_silence() {
+    let (cluster, _daemon) = cluster(3);
+    cluster.configure_applications(|cluster| cluster["options"]["failover_timeout_ms"] = 1000.into());
+    for verb in ["generate", "import"] {
+        for requests in 0..7 {
+            let mut application = Application::on(&cluster);
+            application.expect(&format!("{verb} before"));
+            fault(&cluster, &format!("server 0 stalls after {requests}"));
+            let start = Instant::now();
+            // Enough requests for one of them to meet the fault.
+            application.expect(&format!("{verb} a, {verb} b, find a, find b"));
+            assert!(start.elapsed() < LIMIT, "{verb} after {requests}: {:?}", start.elapsed());
+            fault(&cluster, "server 0 is back");
+        }
+    }
+}
+
+#[test]
+fn a_session_closes_without_its_silent_hsm_which_deletes_the_keys_when_it_is_back() {
+    let (cluster, _daemon) = cluster(2);
+    let mut application = Application::on(&cluster);
+    application.expect("generate token");
+    (0..20).for_each(|count| application.expect(&format!("import-for-session key{count}")));
+    assert_eq!(session_keys(&cluster), "21", "with the transport key");
+    fault(&cluster, "server 0 hangs");
+    let start = Instant::now();
+    application.expect("close, find token");
+    assert!(start.elapsed() < LIMIT, "{:?}", start.elapsed());
+    fault(&cluster, "server 0 is back");
+    wait_until(|| {
+        application.expect("find token");
+        session_keys(&cluster) == "1"
+    });
+}
