@@ -5,15 +5,11 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use serde_json::Value;
-
-use super::roster::Change;
 use crate::storage::folder::{CA, CONFIG, CSR, FolderError, PKCS11_CONFIG, hsm_folders, read_settings};
 use crate::storage::private_files::{WriteError, replace, replace_json, write_json};
-use files::config::{self, Config, Pkcs11Config, ServerConfig};
-use files::{UnreadableFile, unreadable, without_number};
+use files::config::{Config, Pkcs11Config, ServerConfig};
+use files::{unreadable, without_number};
 use protocol::device::Member;
-use protocol::message::PORT;
 use wire::pem_file::load_chain;
 
 /// Why no client bundle was written.
@@ -33,18 +29,6 @@ pub enum BundleError {
     Write(#[from] WriteError),
     #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
     Io(PathBuf, io::Error),
-}
-
-/// Why a configuration file in a cluster's directory does not list the current members.
-#[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
-pub enum EditError {
-    #[error("the members are changed, but not {0}")]
-    Unreadable(#[from] UnreadableFile),
-    #[error("the members are changed, but not {path}: {1}", path = .0.display())]
-    Invalid(PathBuf, String),
-    #[error("the members are changed, but not {0}")]
-    Write(#[from] WriteError),
 }
 
 /// What happens to the bundle of another cluster in the output directory.
@@ -112,40 +96,6 @@ pub(super) fn write_configs(work: &Path, members: &[Member], place: &Path) -> Re
     let (console, applications) = configs(members, place);
     write_json(&work.join(CONFIG), &console)?;
     write_json(&work.join(PKCS11_CONFIG), &applications)
-}
-
-/// Adds a member to the configuration files in a cluster's directory, or removes it. All other settings stay.
-pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> Result<(), EditError> {
-    for (name, list) in [(CONFIG, "/servers"), (PKCS11_CONFIG, "/clusters/0/cluster/servers")] {
-        let path = cluster.join(name);
-        if !path.exists() {
-            continue;
-        }
-        let text = files::read_text(&path, files::limit::CONFIG).map_err(unreadable(&path))?;
-        let invalid = |reason| EditError::Invalid(path.clone(), reason);
-        let (mut config, _) = config::read::<Value>(&path, &text).map_err(invalid)?;
-        let servers = config.pointer_mut(list).and_then(Value::as_array_mut);
-        edit_servers(servers.ok_or_else(|| invalid("it has no list of servers".to_owned()))?, member, change);
-        replace_json(&path, &config)?;
-    }
-    Ok(())
-}
-
-/// A new entry is a copy of the last one, so that it has the same certificates.
-fn edit_servers(servers: &mut Vec<Value>, member: &Member, change: Change) {
-    let mut entry = servers.last().and_then(Value::as_object).cloned().unwrap_or_default();
-    servers.retain(|server| {
-        let port = server.get("port").and_then(Value::as_u64).unwrap_or(PORT.into());
-        server.get("hostname").and_then(Value::as_str) != Some(&member.hostname)
-            || port != u64::from(member.port)
-    });
-    if change == Change::Add {
-        entry.remove("enable");
-        entry.entry("name").and_modify(|name| *name = member.hostname.clone().into());
-        entry.insert("hostname".to_owned(), member.hostname.clone().into());
-        entry.insert("port".to_owned(), member.port.into());
-        servers.push(entry.into());
-    }
 }
 
 /// Returns the file which shows that `out` serves the clients of another cluster: one with another CA, or else with the same

@@ -16,5 +16,6 @@ pub mod member;
 pub mod pki;
 pub mod rejoin;
 pub mod roster;
+pub mod server_lists;
 pub mod unlock;
 pub mod zeroize;

@@ -8,15 +8,15 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use super::backup::Backup;
-use super::client_files::{EditError, edit_configs};
 use super::clone::{MAX_FIRST_NODE, fill_clone};
 use super::donor::{self, DonorError};
 use super::init::{InitError, MAX_NODES, Names, Options, identity};
 use super::member::{MembersError, set_cluster_name, set_members};
+use super::server_lists::{Change, EditError, edit_configs};
 use crate::serving::control::{self, Ask};
 use crate::serving::socket::is_served;
 use crate::storage::folder::{
-    FolderError, SETTINGS, hsm_folders, numbered_directories, read_cluster_name, read_settings,
+    FolderError, SETTINGS, hsm_folders, numbered_directories, read_cluster_name, read_removed, read_settings,
 };
 use crate::storage::private_files::{WriteError, new_folder};
 use crate::storage::removed::{Removed, Seat};
@@ -132,7 +132,14 @@ pub fn remove(cluster: &Path, name: &str) -> Result<Changed, RosterError> {
         None => roster.unseat(name)?,
     };
     roster.write_lists(&member, Change::Remove)?;
-    edit_configs(cluster, &member, Change::Remove)?;
+    // If this is a repetition, a newer member may have the address by now.
+    if !roster
+        .seats
+        .iter()
+        .any(|seat| seat.member.hostname == member.hostname && seat.member.port == member.port)
+    {
+        edit_configs(cluster, &member, Change::Remove)?;
+    }
     let kept = cluster.join(format!("{name}.removed"));
     if directory.is_dir() {
         // If somebody starts it, it is a cluster of its own: it may have users and keys that are deleted later.
@@ -144,13 +151,6 @@ pub fn remove(cluster: &Path, name: &str) -> Result<Changed, RosterError> {
     roster.reload()?;
     let elsewhere = roster.directories().filter(|other| !other.is_dir()).collect();
     Ok(Changed { member, directory: kept.is_dir().then_some(kept), members: roster.seats.len(), elsewhere })
-}
-
-/// What happens to a member.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Change {
-    Add,
-    Remove,
 }
 
 /// The members of a cluster directory, which no other process changes while this exists.
@@ -170,7 +170,7 @@ impl Roster {
         let directories = numbered_directories(cluster)?;
         let lock = File::open(cluster).and_then(|file| file.lock().map(|()| file));
         let lock = lock.map_err(|error| WriteError::Unwritable(cluster.to_owned(), error))?;
-        let removed = Removed::read(cluster)?;
+        let removed = read_removed(cluster)?;
         let lists = directories.iter().filter_map(|directory| read_settings(directory).ok());
         // After an interrupted addition, some lists are shorter.
         let members = lists.map(|settings| removed.remaining(settings.members)).max_by_key(Vec::len);

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
-use super::removed::Removed;
+use super::removed::{REMOVED, Removed};
 use super::settings::Settings;
 use super::store::{Store, StoreError};
 use super::vault::{Family, Vault};
@@ -109,7 +109,7 @@ pub fn hsm_folders(path: &Path) -> Result<Vec<PathBuf>, FolderError> {
     if present.is_empty() && [STORE, KEY, CERTIFICATE].iter().any(|name| path.join(name).exists()) {
         return Err(FolderError::HalfMade(path.to_owned(), SETTINGS.to_owned()));
     }
-    let removed = Removed::read(path)?;
+    let removed = read_removed(path)?;
     let count =
         present.iter().filter(|hsm| !removed.0.iter().any(|seat| hsm.ends_with(&seat.directory))).count();
     if count == 0 {
@@ -137,6 +137,17 @@ pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, FolderEr
     };
     let sorted: BTreeSet<_> = entries.flatten().filter_map(numbered).collect();
     Ok(sorted.into_iter().map(|(_, path)| path).collect())
+}
+
+/// Reads which members were removed from a cluster's directory.
+pub(crate) fn read_removed(cluster: &Path) -> Result<Removed, FolderError> {
+    let path = cluster.join(REMOVED);
+    match files::read(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
+        Err(error) if error.is_missing() => Ok(Removed::default()),
+        json => {
+            serde_json::from_slice(&json?).map_err(|error| FolderError::Settings(path, error.to_string()))
+        }
+    }
 }
 
 /// Reads the bytes that tell an HSM's cluster from every other, clones included. HSMs that were created together have their

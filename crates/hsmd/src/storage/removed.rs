@@ -7,12 +7,10 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::folder::FolderError;
 use super::private_files::{WriteError, replace_json};
-use files::unreadable;
 use protocol::device::Member;
 
-const FILE: &str = "removed.json";
+pub(super) const REMOVED: &str = "removed.json";
 
 /// The former members of a cluster directory.
 #[derive(Default, Serialize, Deserialize)]
@@ -26,19 +24,8 @@ pub(crate) struct Seat {
 }
 
 impl Removed {
-    pub(crate) fn read(cluster: &Path) -> Result<Self, FolderError> {
-        let path = cluster.join(FILE);
-        match files::read(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
-            Ok(json) => {
-                serde_json::from_slice(&json).map_err(|error| FolderError::Settings(path, error.to_string()))
-            }
-            Err(error) if error.is_missing() => Ok(Self::default()),
-            Err(error) => Err(error.into()),
-        }
-    }
-
     pub(crate) fn write(&self, cluster: &Path) -> Result<(), WriteError> {
-        replace_json(&cluster.join(FILE), self)
+        replace_json(&cluster.join(REMOVED), self)
     }
 
     pub(crate) fn find(&self, directory: &str) -> Option<&Seat> {

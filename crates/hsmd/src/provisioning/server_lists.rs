@@ -1,0 +1,64 @@
+//! Editing the lists of servers in the client configuration files of a cluster's directory.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use crate::storage::folder::{CONFIG, PKCS11_CONFIG};
+use crate::storage::private_files::{WriteError, replace_json};
+use files::{UnreadableFile, config, unreadable};
+use protocol::device::Member;
+use protocol::message::PORT;
+
+/// What happens to a member in a list.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Change {
+    Add,
+    Remove,
+}
+
+/// Why a configuration file in a cluster's directory does not list the current members.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages say it")]
+pub enum EditError {
+    #[error("the members are changed, but not {0}")]
+    Unreadable(#[from] UnreadableFile),
+    #[error("the members are changed, but not {path}: {1}", path = .0.display())]
+    Invalid(PathBuf, String),
+    #[error("the members are changed, but not {0}")]
+    Write(#[from] WriteError),
+}
+
+/// Adds a member to the configuration files in a cluster's directory, or removes it. All other settings stay.
+pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> Result<(), EditError> {
+    for (name, list) in [(CONFIG, "/servers"), (PKCS11_CONFIG, "/clusters/0/cluster/servers")] {
+        let path = cluster.join(name);
+        if !path.exists() {
+            continue;
+        }
+        let text = files::read_text(&path, files::limit::CONFIG).map_err(unreadable(&path))?;
+        let invalid = |reason| EditError::Invalid(path.clone(), reason);
+        let (mut config, _) = config::read::<Value>(&path, &text).map_err(invalid)?;
+        let servers = config.pointer_mut(list).and_then(Value::as_array_mut);
+        edit_servers(servers.ok_or_else(|| invalid("it has no list of servers".to_owned()))?, member, change);
+        replace_json(&path, &config)?;
+    }
+    Ok(())
+}
+
+/// A new entry is a copy of the last one, so that it has the same certificates.
+fn edit_servers(servers: &mut Vec<Value>, member: &Member, change: Change) {
+    let mut entry = servers.last().and_then(Value::as_object).cloned().unwrap_or_default();
+    servers.retain(|server| {
+        let port = server.get("port").and_then(Value::as_u64).unwrap_or(PORT.into());
+        server.get("hostname").and_then(Value::as_str) != Some(&member.hostname)
+            || port != u64::from(member.port)
+    });
+    if change == Change::Add {
+        entry.remove("enable");
+        entry.entry("name").and_modify(|name| *name = member.hostname.clone().into());
+        entry.insert("hostname".to_owned(), member.hostname.clone().into());
+        entry.insert("port".to_owned(), member.port.into());
+        servers.push(entry.into());
+    }
+}
