@@ -123,13 +123,9 @@ fn no_way_back_into_the_cluster_leaves_the_default_password() {
     stop(second);
     // The owner's files, with a CA of a kind that AWS accepts.
     fs::write(cluster.path("ca.key"), rsa_key("owner")).unwrap();
-    let run_openssl = |line: &str| openssl(&cluster.path(""), &Vec::from_iter(line.split(' ')));
-    let ca = run_openssl("req -new -x509 -key ca.key -subj /CN=owner");
-    for name in ["customerCA.crt", "hsm0/customerCA.crt"] {
-        fs::write(cluster.path(name), &ca).unwrap();
-    }
-    let signed = run_openssl("x509 -in hsm0/cluster.crt -CA customerCA.crt -CAkey ca.key");
-    fs::write(cluster.path("hsm0/cluster.crt"), signed).unwrap();
+    let ca = openssl(&cluster.path(""), &["req", "-new", "-x509", "-key", "ca.key", "-subj", "/CN=owner"]);
+    fs::write(cluster.path("customerCA.crt"), ca).unwrap();
+    reissue(&cluster.path("hsm0"), &cluster.path(""), "ca.key");
     let [hsm, away, certificate, anchor] =
         ["hsm1", "away/hsm1", "hsm0/cluster.crt", "hsm0/customerCA.crt"].map(|name| cluster.path(name));
     let initialize = |dir: &Path| {
@@ -156,4 +152,15 @@ fn no_way_back_into_the_cluster_leaves_the_default_password() {
         stop(daemon);
         zeroize(&cluster, &id).with_code(0);
     }
+}
+
+/// Has another CA, whose files are in `ca_directory`, issue the certificate of the HSM in `hsm`.
+pub(crate) fn reissue(hsm: &Path, ca_directory: &Path, ca_key: &str) {
+    let ca = ca_directory.join("customerCA.crt");
+    let request = openssl(hsm, &["x509", "-x509toreq", "-in", "cluster.crt", "-signkey", "cluster.key"]);
+    fs::write(ca_directory.join("request"), request).unwrap();
+    let signed =
+        openssl(ca_directory, &["x509", "-req", "-in", "request", "-CA", text(&ca), "-CAkey", ca_key]);
+    fs::write(hsm.join("cluster.crt"), signed).unwrap();
+    fs::write(hsm.join("customerCA.crt"), fs::read(ca).unwrap()).unwrap();
 }

@@ -5,9 +5,9 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::{ADMIN, ALICE, Desk};
-use crate::certificates::openssl;
 use crate::cluster::{Cluster, listed};
 use crate::process::{Process, hsmd, keys, run, text};
+use crate::zeroize::reissue;
 
 const CREATE: &str = "user create --username carol --role crypto-user --password crypto12";
 
@@ -20,13 +20,7 @@ fn clone_of(cluster: &Cluster) -> Cluster {
 /// Returns a cluster with a key of its own, the same admin password, and a certificate of the same CA.
 fn sister_of(cluster: &Cluster) -> Cluster {
     let sister = Cluster::activated(1);
-    let own = sister.path("hsm0/cluster.crt");
-    let sign =
-        ["x509", "-in", text(&own), "-CA", "customerCA.crt", "-CAkey", "owner/customerCA.key", "-days", "9"];
-    fs::write(&own, openssl(&cluster.path(""), &sign)).unwrap();
-    for name in ["customerCA.crt", "hsm0/customerCA.crt"] {
-        fs::copy(cluster.path("customerCA.crt"), sister.path(name)).unwrap();
-    }
+    reissue(&sister.path("hsm0"), &cluster.path(""), "owner/customerCA.key");
     sister
 }
 

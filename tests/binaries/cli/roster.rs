@@ -97,6 +97,7 @@ fn a_new_member_never_has_the_node_id_of_an_earlier_one_and_the_clients_keep_the
         ("remove-member hsm0", 1, "hsm0 is the last member"),
         ("add-member --node-id 1", 1, "the node ID must be 2 to"),
         ("add-member", 0, "hsm2 at"),
+        ("remove-member hsm1", 0, "hsm1.removed"),
         ("remove-member hsm0", 0, "hsm0.removed"),
         ("add-member --node-id 40", 0, "hsm3 at"),
     ] {
