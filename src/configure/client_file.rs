@@ -35,9 +35,10 @@ impl ClientFile {
     }
 
     /// The HSM that the file names, by each port where it may listen.
-    pub(super) fn servers(&self) -> Vec<HostPort> {
+    pub(super) fn servers(&self) -> Result<Vec<HostPort>, ConfigureError> {
+        self.config.require_address(self.file.path())?;
         let address = |server: ServerConfig| HostPort { hostname: server.hostname, port: server.port };
-        self.config.servers().into_iter().map(address).collect()
+        Ok(self.config.servers().into_iter().map(address).collect())
     }
 
     fn server(&self) -> HostPort {

@@ -48,6 +48,24 @@ impl Document {
         self.edit(|text, object| setting(text, object, path, value));
     }
 
+    /// Removes the key at the end of the path, with its comma.
+    pub(super) fn remove(&mut self, path: &[&str]) {
+        self.edit(|_, root| {
+            let (key, above) = path.split_last()?;
+            let object = above.iter().try_fold(root, |object, key| object.get_object(key))?;
+            let properties = &object.properties;
+            let index = properties.iter().position(|property| property.name.as_str() == *key)?;
+            let removed = properties.get(index)?;
+            let before = index.checked_sub(1).and_then(|before| properties.get(before));
+            let range = match (properties.get(index.saturating_add(1)), before) {
+                (Some(next), _) => removed.start()..next.start(),
+                (None, Some(before)) => before.end()..removed.end(),
+                (None, None) => object.start().saturating_add(1)..object.end().saturating_sub(1),
+            };
+            Some(Edit(range, String::new()))
+        });
+    }
+
     /// The texts of an array's elements.
     pub(super) fn elements(&self, key: &str) -> Vec<String> {
         let blanked = blanked(&self.text);

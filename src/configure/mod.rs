@@ -98,6 +98,13 @@ pub enum ConfigureError {
     /// The HSM does not prove that it belongs to the cluster whose CA certificate is there.
     #[error("{0}\n{path} must be the customerCA.crt of this HSM's cluster", path = .1.display())]
     NotProved(NoMembers, PathBuf),
+    /// There is no CA certificate by which the HSM could prove it.
+    #[error(
+        "{0}\n{path} must be the customerCA.crt of this HSM's cluster; `configure --cluster DIR` installs it from a \
+         cluster directory",
+        path = .1.display()
+    )]
+    NoCa(NoMembers, PathBuf),
     /// The client certificate or its key cannot be used.
     #[error(transparent)]
     Identity(#[from] PemError),
@@ -110,6 +117,13 @@ pub enum ConfigureError {
     /// No cluster of the file has this id.
     #[error("{path}: no cluster has the id {1}", path = .0.display())]
     NoSuchCluster(PathBuf, String),
+    /// An edit could be meant for any of the file's clusters.
+    #[error(
+        "{}: the file has several clusters; select one with `--cluster-id`, or add one with `add-cluster` \
+         (configure-cli, configure-pkcs11)",
+        .0.display()
+    )]
+    SeveralClusters(PathBuf),
     /// Without a cluster, the file would be of no use.
     #[error("{path}: {1} is the only cluster, and stays", path = .0.display())]
     OnlyCluster(PathBuf, String),
@@ -146,7 +160,7 @@ impl Files {
         let client = ClientFile::open(self.client.clone().unwrap_or(CLIENT_FILE.into()));
         let (client, console) = both(client, self.open_the_console())?;
         let warnings = warnings(Some(&client), Some(&console));
-        let named = client.servers().into_iter();
+        let named = client.servers()?.into_iter();
         let seeds = named.map(|named| HostPort { port: port.unwrap_or(named.port), ..named });
         let seeds: Vec<_> = seeds.map(|seed| console.server_at(&seed)).collect();
         let members = proven_members_of(&seeds, limits).await;
@@ -217,6 +231,9 @@ fn both<A, B>(
 
 fn no_members(error: NoMembers, asked: &[ServerConfig]) -> ConfigureError {
     match (error, asked.first()) {
+        (error @ NoMembers::NotProved { .. }, Some(server)) if !server.owner_cert_path().exists() => {
+            ConfigureError::NoCa(error, server.owner_cert_path().to_owned())
+        }
         (error @ NoMembers::NotProved { .. }, Some(server)) => {
             ConfigureError::NotProved(error, server.owner_cert_path().to_owned())
         }

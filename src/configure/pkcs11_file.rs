@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::document::Document;
 use super::replace::{Change, CurrentFile};
 use super::{ConfigTemplate, ConfigureError, HostPort, Plan, path_text};
-use files::config::{Pkcs11Config, blanked};
+use files::config::{PLACEHOLDER, Pkcs11Cluster, Pkcs11Config};
 
 /// The PKCS #11 library's configuration, where the original's package puts it.
 pub const PKCS11_FILE: &str = "/opt/cloudhsm/etc/cloudhsm-pkcs11.cfg";
@@ -22,7 +22,7 @@ const NEW_CLUSTER: &str =
 /// Settings to change; all others stay.
 #[derive(Default)]
 pub struct Pkcs11Settings {
-    /// The cluster's id, by which it can be removed.
+    /// The cluster's id. It selects the entry that has it; without it, new `servers` remove the entry's id.
     pub cluster_id: Option<String>,
     /// All HSMs of the cluster; none stands for those that are there.
     pub servers: Vec<HostPort>,
@@ -46,12 +46,12 @@ pub struct Pkcs11Settings {
     pub logging: Vec<(&'static str, String)>,
 }
 
-/// Which cluster of the file is edited.
+/// Which cluster of the file is edited, unless one has the id in the settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WhichCluster {
-    /// The first one.
+    /// The first one, which must be the only one.
     First,
-    /// A new one, after all others: one more slot.
+    /// A new one, after all others: one more slot. It takes the place of one that has only the placeholder.
     New,
 }
 
@@ -71,23 +71,47 @@ impl Pkcs11Settings {
     }
 
     pub(super) fn apply_to(self, file: CurrentFile, which: WhichCluster) -> Result<Plan, ConfigureError> {
-        let (values, options, logging) = (self.of_cluster()?, self.options, self.logging);
-        edit(file, &logging, |_, clusters| {
-            if which == WhichCluster::New {
-                clusters.push(NEW_CLUSTER.to_owned());
+        let values = self.of_cluster()?;
+        edit(file, &self.logging, |path, clusters| {
+            if values.is_empty() && self.options.is_empty() {
+                return Ok(());
             }
-            let edited = if which == WhichCluster::New { clusters.last_mut() } else { clusters.first_mut() };
-            if let Some(edited) = edited {
-                let mut cluster = Document::new(edited);
-                for (key, value) in &values {
-                    cluster.set(&[&["cluster"], *key].concat(), value);
-                }
-                for (key, value) in &options {
-                    cluster.set(&["cluster", "options", key], value);
-                }
-                *edited = cluster.to_string();
+            let index = self
+                .target(clusters, which)
+                .ok_or_else(|| ConfigureError::SeveralClusters(path.to_owned()))?;
+            if index == clusters.len() {
+                clusters.push(Entry { text: NEW_CLUSTER.to_owned(), id: None, is_placeholder: false });
             }
+            let Some(entry) = clusters.get_mut(index) else { return Ok(()) };
+            let mut cluster = Document::new(&entry.text);
+            if self.cluster_id.is_none() && !self.servers.is_empty() {
+                // These HSMs may be another cluster's, which the id would then select.
+                cluster.remove(&["cluster", "cluster_id"]);
+            }
+            for (key, value) in &values {
+                cluster.set(&[&["cluster"], *key].concat(), value);
+            }
+            for (key, value) in &self.options {
+                cluster.set(&["cluster", "options", key], value);
+            }
+            entry.text = cluster.to_string();
+            // Earlier releases added a cluster as often as they were asked to.
+            let later = index.saturating_add(1)..;
+            clusters
+                .extract_if(later, |other| other.id.is_some() && other.id == self.cluster_id)
+                .for_each(drop);
             Ok(())
+        })
+    }
+
+    /// Returns the index of the entry to edit, which is the number of entries for a new one; `None` if that is not clear.
+    fn target(&self, clusters: &[Entry], which: WhichCluster) -> Option<usize> {
+        let named = clusters.iter().position(|entry| entry.id.is_some() && entry.id == self.cluster_id);
+        named.or_else(|| match which {
+            WhichCluster::First => (clusters.len() == 1).then_some(0),
+            WhichCluster::New => {
+                clusters.iter().position(|entry| entry.is_placeholder).or(Some(clusters.len()))
+            }
         })
     }
 
@@ -137,32 +161,45 @@ pub fn remove_cluster(
     cluster_id: &str,
 ) -> Result<Plan, ConfigureError> {
     edit(CurrentFile::open(file, template)?, &[], |path, clusters| {
-        let has_id = |cluster: &String| {
-            let cluster: Value = serde_json::from_str(&blanked(cluster)).unwrap_or_default();
-            cluster.pointer("/cluster/cluster_id").and_then(Value::as_str) == Some(cluster_id)
-        };
-        let place = clusters.iter().position(has_id);
-        let place =
-            place.ok_or_else(|| ConfigureError::NoSuchCluster(path.to_owned(), cluster_id.to_owned()))?;
-        if clusters.len() == 1 {
+        let count = clusters.len();
+        clusters.retain(|entry| entry.id.as_deref() != Some(cluster_id));
+        if clusters.len() == count {
+            return Err(ConfigureError::NoSuchCluster(path.to_owned(), cluster_id.to_owned()));
+        }
+        if clusters.is_empty() {
             return Err(ConfigureError::OnlyCluster(path.to_owned(), cluster_id.to_owned()));
         }
-        clusters.remove(place);
         Ok(())
     })
+}
+
+/// An element of `clusters`.
+struct Entry {
+    /// As it is written.
+    text: String,
+    id: Option<String>,
+    is_placeholder: bool,
+}
+
+impl Entry {
+    fn new((text, cluster): (String, &Pkcs11Cluster)) -> Self {
+        let is_placeholder = cluster.servers().iter().all(|server| server.hostname == PLACEHOLDER);
+        Self { text, id: cluster.id().map(str::to_owned), is_placeholder }
+    }
 }
 
 /// Edits the clusters of a file, each as it is written, and the log's settings.
 fn edit(
     file: CurrentFile,
     logging: &[(&'static str, String)],
-    change: impl FnOnce(&Path, &mut Vec<String>) -> Result<(), ConfigureError>,
+    change: impl FnOnce(&Path, &mut Vec<Entry>) -> Result<(), ConfigureError>,
 ) -> Result<Plan, ConfigureError> {
     let config = Pkcs11Config::from_text(file.path(), file.text())?;
     let mut document = Document::of(file.path(), file.text())?;
-    let mut clusters = document.elements("clusters");
+    let mut clusters =
+        document.elements("clusters").into_iter().zip(config.clusters()).map(Entry::new).collect();
     change(file.path(), &mut clusters)?;
-    document.replace_elements("clusters", &clusters);
+    document.replace_elements("clusters", &clusters.into_iter().map(|entry| entry.text).collect::<Vec<_>>());
     for (key, value) in logging {
         document.set(&["logging", key], &value.as_str().into());
     }

@@ -49,6 +49,7 @@ mod library;
 mod life;
 mod log;
 mod metrics;
+mod misspelt;
 mod notify;
 mod officers;
 mod output_files;

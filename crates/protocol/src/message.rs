@@ -22,6 +22,9 @@ pub const MEMBER: u16 = 0x8000;
 /// The port that an HSM listens on by default.
 pub const PORT: u16 = 2225;
 
+/// The port that the original's client daemon and Client SDK 5 use. In a configuration it stands for [`PORT`].
+pub const CLIENT_PORT: u16 = 2223;
+
 /// The client's first frame.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Hello {

@@ -39,7 +39,7 @@ struct Arguments {
     #[command(subcommand)]
     command: Option<Change>,
 
-    /// Addresses of the cluster's HSMs, without ports; they replace those in the file
+    /// Addresses of the cluster's HSMs, without ports; they replace those in the file, and its cluster id
     #[arg(short = 'a', value_name = "IP", num_args = 1.., value_parser = hostname, conflicts_with = "cluster_id")]
     ip: Vec<String>,
 
@@ -134,7 +134,7 @@ struct ClusterArguments {
     #[arg(long, value_name = "ID", value_parser = ClusterId::parse)]
     cluster_id: Option<ClusterId>,
 
-    /// Region of the cluster [default: from the environment, or us-east-1]
+    /// Region of the cluster [default: from the environment or ~/.aws/config, or us-east-1]
     #[arg(long, requires = "cluster_id", value_parser = Region::parse)]
     region: Option<Region>,
 
@@ -171,7 +171,7 @@ struct ClusterArguments {
 
 #[derive(Subcommand)]
 enum Change {
-    /// Add a cluster as a new slot
+    /// Add a cluster as a new slot, or update the one with this id
     #[command(mut_arg("cluster_id", |id| id.required(true)))]
     AddCluster(ClusterArguments),
     /// Remove a cluster and its slot

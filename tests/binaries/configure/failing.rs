@@ -130,7 +130,8 @@ fn an_hsm_that_proves_nothing_is_not_asked() {
     fs::remove_file(&ca).unwrap();
     let refused = files.refuse(&["--cmu", &address, "--port", &port]);
     let missing = "partition owner certificate not exist at given path";
-    assert_eq!(refused, format!("{unproved} ({missing}, {})\n{way_out}\n", ca.display()));
+    let install = "`configure --cluster DIR` installs it from a cluster directory";
+    assert_eq!(refused, format!("{unproved} ({missing}, {})\n{way_out}; {install}\n", ca.display()));
 }
 
 #[test]

@@ -42,7 +42,8 @@ impl Files {
     fn with(text: &str) -> Self {
         let home = tempfile::tempdir().unwrap();
         let (client, console) = (home.path().join(".client"), home.path().join(".cmu"));
-        fs::copy("config/cloudhsm_client.cfg", &client).unwrap();
+        let template = fs::read_to_string("config/cloudhsm_client.cfg").unwrap();
+        fs::write(&client, template.replace("%%HSM_IP_ADDRESS%%", "10.10.4.20")).unwrap();
         fs::write(&console, text).unwrap();
         let model = serde_json::from_str::<Value>(text).unwrap()["servers"][0].clone();
         Self { home, client, console, model }

@@ -104,3 +104,51 @@ fn a_file_that_is_missing_or_damaged_is_named() {
     assert!(damaged.contains(text(&file)) && damaged.contains("clusters"), "{damaged}");
     configure(&file, &[]).with_code(2);
 }
+
+/// Returns a file with a cluster for each id; an empty one stands for a cluster without an id.
+fn with_clusters(directory: &Path, ids: &[&str]) -> std::path::PathBuf {
+    let entry = |id: &&str| {
+        let id = if id.is_empty() { String::new() } else { format!(r#", "cluster_id": "{id}""#) };
+        format!(r#"{{"cluster": {{"hsm_ca_file": "ca", "servers": [{{"hostname": "a"}}]{id}}}}}"#)
+    };
+    let file = directory.join("cloudhsm-pkcs11.cfg");
+    fs::write(
+        &file,
+        format!(r#"{{"clusters": [{}]}}"#, ids.iter().map(entry).collect::<Vec<_>>().join(", ")),
+    )
+    .unwrap();
+    file
+}
+
+#[test]
+fn new_addresses_remove_the_id_and_other_edits_keep_it() {
+    let directory = tempfile::tempdir().unwrap();
+    let last = fs::read_to_string(with_clusters(directory.path(), &["cluster-a"])).unwrap();
+    let first = TEMPLATE.replace("\"hsm_ca_file\"", "\"cluster_id\": \"cluster-a\", // A\n\"hsm_ca_file\"");
+    let file = directory.path().join("cloudhsm-pkcs11.cfg");
+    for content in [last, first] {
+        fs::write(&file, content).unwrap();
+        configure(&file, &["--hsm-ca-cert", "/ca.crt"]).with_code(0);
+        assert!(fs::read_to_string(&file).unwrap().contains("cluster-a"));
+        configure(&file, &["-a", "10.0.2.9"]).with_code(0);
+        let written = fs::read_to_string(&file).unwrap();
+        assert!(!written.contains("cluster_id") && written.contains("10.0.2.9"), "{written}");
+    }
+}
+
+#[test]
+fn with_several_clusters_an_edit_needs_a_target() {
+    let directory = tempfile::tempdir().unwrap();
+    for ids in [["cluster-a", "cluster-b"], ["", "cluster-b"]] {
+        let file = with_clusters(directory.path(), &ids);
+        let before = fs::read(&file).unwrap();
+        for edit in [&["-a", "10.0.2.9"][..], &["--hsm-ca-cert", "/ca.crt"], &["--enable-sdk3-token"]] {
+            assert!(configure(&file, edit).with_code(1).stderr.contains("has several clusters"), "{edit:?}");
+            assert_eq!(fs::read(&file).unwrap(), before);
+        }
+        configure(&file, &["--log-level", "info"]).with_code(0);
+    }
+    let file = with_clusters(directory.path(), &["cluster-a", "cluster-b", "cluster-a"]);
+    configure(&file, &["remove-cluster", "--cluster-id", "cluster-a"]).with_code(0);
+    assert!(!fs::read_to_string(&file).unwrap().contains("cluster-a"));
+}

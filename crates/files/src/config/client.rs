@@ -6,10 +6,10 @@ use serde::Deserialize;
 
 use super::console::{Config, ConfigError, ServerConfig};
 use super::format::{Format, explain};
-use super::lenient;
 use super::warning::Warning;
+use super::{lenient, placeholder};
 use crate::{limit, read_text_or_pipe, unreadable};
-use protocol::message::PORT;
+use protocol::message::{CLIENT_PORT, PORT};
 
 /// The configuration of `key_mgmt_util`: the client daemon's file, or the console's.
 pub enum KeyConfig {
@@ -60,9 +60,11 @@ impl KeyConfig {
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let text = read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?;
         if Format::Console.matches(&text) {
-            return Config::from_text(path, &text).map(Self::Console);
+            return Config::from_text(path, &text)?.configured(path).map(Self::Console);
         }
-        ClientConfig::parse(path, &text, &[Format::Client, Format::Console]).map(Self::Client)
+        let config = ClientConfig::parse(path, &text, &[Format::Client, Format::Console])?;
+        config.require_address(path)?;
+        Ok(Self::Client(config))
     }
 
     /// Things that the file should not have.
@@ -107,11 +109,20 @@ impl ClientConfig {
         &self.warnings
     }
 
+    /// Checks that the file names an HSM; `path` is only for the error.
+    ///
+    /// # Errors
+    ///
+    /// If it still has the [placeholder](super::PLACEHOLDER).
+    pub fn require_address(&self, path: &Path) -> Result<(), ConfigError> {
+        placeholder::refuse(path, [self.server.hostname.as_str()].into_iter(), "`configure -a IP`")
+    }
+
     /// The HSM that the file names, by each port where it may listen: the first that answers is it.
     #[must_use]
     pub fn servers(&self) -> Vec<ServerConfig> {
         let written = self.member(&self.server.hostname, self.server.port);
-        let is_daemons = written.port == DAEMON_PORT;
+        let is_daemons = written.port == CLIENT_PORT;
         [written].into_iter().chain(is_daemons.then(|| self.server())).collect()
     }
 
@@ -119,7 +130,7 @@ impl ClientConfig {
     #[must_use]
     pub fn server(&self) -> ServerConfig {
         let port = match self.server.port {
-            DAEMON_PORT => PORT,
+            CLIENT_PORT => PORT,
             port => port,
         };
         self.member(&self.server.hostname, port)
@@ -134,10 +145,6 @@ impl ClientConfig {
         server
     }
 }
-
-/// The port in the original's client file: there, the HSM that it names was reached through a daemon. The same HSM
-/// listens for these programs on [`PORT`], unless its owner gave it this one.
-pub(super) const DAEMON_PORT: u16 = 2223;
 
 fn one() -> usize {
     1
@@ -157,12 +164,14 @@ mod tests {
         KeyConfig::load(&path).map_err(|error| error.to_string())
     }
 
+    fn example() -> String {
+        include_str!("../../../../config/cloudhsm_client.cfg")
+            .replace(super::placeholder::PLACEHOLDER, "10.10.4.20")
+    }
+
     #[test]
     fn the_shipped_example_is_read() {
-        let Ok(KeyConfig::Client(config)) = load(include_str!("../../../../config/cloudhsm_client.cfg"))
-        else {
-            panic!("not a client's file")
-        };
+        let Ok(KeyConfig::Client(config)) = load(&example()) else { panic!("not a client's file") };
         let server = config.server();
         assert_eq!((server.hostname.as_str(), server.port), ("10.10.4.20", 2225));
         assert_eq!(server.owner_cert_path(), Path::new("/opt/cloudhsm/etc/customerCA.crt"));
@@ -187,7 +196,7 @@ mod tests {
         let console =
             load("{\"servers\": [{\"hostname\": \"a\"},]}").unwrap_or_else(|error| panic!("{error}"));
         assert!(matches!(console, KeyConfig::Console(_)) && console.warnings().len() == 1);
-        let text = include_str!("../../../../config/cloudhsm_client.cfg").replacen('{', "{ # mine", 1);
+        let text = example().replacen('{', "{ # mine", 1);
         let client = load(&text).unwrap_or_else(|error| panic!("{error}"));
         assert!(matches!(client, KeyConfig::Client(_)) && client.warnings().len() == 1);
     }

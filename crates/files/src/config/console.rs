@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::format::{Format, explain};
 use super::lenient::Lenient;
+use super::placeholder;
 use super::relocation::relocate;
 use super::warning::{Oddity, Warning};
 use crate::{UnreadableFile, limit, read_text_or_pipe, unreadable};
@@ -109,7 +110,15 @@ impl Config {
     ///
     /// If it is not a configuration with at least one enabled server.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)
+        Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)?
+            .configured(path)
+    }
+
+    /// Refuses a file that still has the placeholder.
+    pub(super) fn configured(self, path: &Path) -> Result<Self, ConfigError> {
+        let hostnames = self.servers().map(|server| server.hostname.as_str());
+        placeholder::refuse(path, hostnames, "`configure --cmu IP`")?;
+        Ok(self)
     }
 
     /// Parses a file's text; `path` is for errors and relative paths.
@@ -119,7 +128,7 @@ impl Config {
     /// If it is not a configuration with at least one enabled server.
     pub fn from_text(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let mut lenient = Lenient::read(text);
-        let mut config = Self::parse(&lenient).map_err(|message| {
+        let mut config = Self::parse(&mut lenient).map_err(|message| {
             ConfigError::Invalid(path.to_owned(), explain(text, &[Format::Console], message))
         })?;
         for (index, server) in config.servers.iter().enumerate().filter(|(index, _)| config.is_twice(*index))
@@ -180,7 +189,7 @@ impl Config {
         server.is_enabled() && enabled.any(|other| other.is_at(&server.hostname, server.port))
     }
 
-    fn parse(lenient: &Lenient<'_>) -> Result<Self, String> {
+    fn parse(lenient: &mut Lenient<'_>) -> Result<Self, String> {
         let config: Self = lenient.parse()?;
         for server in config.servers().filter(|server| server.server_ssl == Switch::No) {
             tracing::warn!(server = server.name(), "server_ssl is \"no\"; TLS is used all the same");
@@ -264,7 +273,7 @@ mod tests {
     #[test]
     fn the_shipped_example_is_complete_and_kept() {
         let text = include_str!("../../../../config/cloudhsm_mgmt_util.cfg");
-        let config = Config::parse(&Lenient::read(text)).unwrap();
+        let config = Config::parse(&mut Lenient::read(text)).unwrap();
         let again = serde_json::to_value(&config).unwrap();
         assert_eq!(again, serde_json::from_str::<serde_json::Value>(text).unwrap());
     }
@@ -272,7 +281,7 @@ mod tests {
     #[test]
     fn a_disabled_server_is_left_out_and_others_close_the_gap() {
         let text = r#"{"servers": [{"hostname": "a"}, {"hostname": "b", "enable": "no"}, {"hostname": "c", "name": "C"}]}"#;
-        let config = Config::parse(&Lenient::read(text)).unwrap();
+        let config = Config::parse(&mut Lenient::read(text)).unwrap();
         assert_eq!(config.servers().map(ServerConfig::name).collect::<Vec<_>>(), ["a", "C"]);
     }
 
@@ -307,7 +316,7 @@ mod tests {
     #[test]
     fn unknown_keys_are_ignored() {
         let text = r#"{"servers": [{"hostname": "a", "zone": {"x": 1}}], "comment": "kept by other tools"}"#;
-        assert!(Config::parse(&Lenient::read(text)).is_ok());
+        assert!(Config::parse(&mut Lenient::read(text)).is_ok());
     }
 
     #[test]
@@ -319,7 +328,7 @@ mod tests {
             (r#"{"servers": [{"hostname": "a", "enable": "on"}]}"#, "servers[0].enable: "),
             (r#"{"servers": []} x"#, "trailing characters"),
         ] {
-            let error = Config::parse(&Lenient::read(text)).unwrap_err();
+            let error = Config::parse(&mut Lenient::read(text)).unwrap_err();
             assert!(error.contains(expected), "{text}: {error}");
         }
     }

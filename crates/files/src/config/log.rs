@@ -26,13 +26,15 @@ impl Log {
     /// The file to write to; `None` is standard error.
     #[must_use]
     pub fn file(&self) -> Option<&Path> {
-        self.log_file.as_deref().filter(|_| self.log_type.as_deref().is_none_or(|kind| kind == "file"))
+        self.log_file
+            .as_deref()
+            .filter(|_| self.log_type.as_deref().is_none_or(|kind| kind.eq_ignore_ascii_case("file")))
     }
 
     /// Opens that file, or the current one of a rotation. `None` if there is none, or it cannot be written.
     #[must_use]
     pub fn open(&self) -> Option<RollingFileAppender> {
-        let rotation = match self.log_interval.as_deref() {
+        let rotation = match self.log_interval.as_deref().map(str::to_ascii_lowercase).as_deref() {
             Some("hourly") => Rotation::HOURLY,
             Some("daily") => Rotation::DAILY,
             Some("weekly") => Rotation::WEEKLY,

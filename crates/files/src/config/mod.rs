@@ -6,6 +6,7 @@ mod format;
 mod lenient;
 mod log;
 mod pkcs11;
+mod placeholder;
 mod relocation;
 mod warning;
 
@@ -14,4 +15,5 @@ pub use console::{Config, ConfigError, ServerConfig};
 pub use lenient::{blanked, read};
 pub use log::Log;
 pub use pkcs11::{KeyWrapMapping, Pkcs11Cluster, Pkcs11Config};
+pub use placeholder::PLACEHOLDER;
 pub use warning::{Oddity, Warning};

@@ -6,17 +6,16 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::client::DAEMON_PORT;
 use super::console::{ConfigError, ServerConfig};
 use super::format::{Format, explain};
-use super::lenient;
 use super::log::Log;
 use super::relocation::relocate;
 use super::warning::Warning;
+use super::{lenient, placeholder};
 use crate::{limit, read_text_or_pipe, unreadable};
-use protocol::message::PORT;
+use protocol::message::{CLIENT_PORT, PORT};
 
-/// The whole file. Unknown keys are ignored.
+/// The whole file. Unknown keys cause a warning.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Pkcs11Config {
     clusters: Vec<Entry>,
@@ -114,7 +113,12 @@ impl Pkcs11Config {
     ///
     /// If it is not a configuration with an enabled server in each cluster.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)
+        let config =
+            Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)?;
+        let servers = config.clusters().flat_map(|cluster| &cluster.servers).filter(|server| server.enable);
+        let remedy = "`configure-cli -a IP` or `configure-pkcs11 -a IP`";
+        placeholder::refuse(path, servers.map(|server| server.hostname.as_str()), remedy)?;
+        Ok(config)
     }
 
     /// Parses a file's text; `path` is for errors and relative paths.
@@ -239,7 +243,7 @@ impl Pkcs11Cluster {
     /// Whether an HSM that does not answer is asked again.
     #[must_use]
     pub fn retries(&self) -> bool {
-        self.options.default_retry_mode.as_deref() != Some("off")
+        self.options.default_retry_mode.as_ref().is_none_or(|mode| !mode.eq_ignore_ascii_case("off"))
     }
 
     /// How long to wait for an HSM before another is asked, if that is configured.
@@ -250,7 +254,7 @@ impl Pkcs11Cluster {
 
     fn server(&self, Address { hostname, port, .. }: &Address) -> ServerConfig {
         // The port of the original's HSMs.
-        let port = if *port == DAEMON_PORT { PORT } else { *port };
+        let port = if *port == CLIENT_PORT { PORT } else { *port };
         let mut server = ServerConfig::new(hostname, port, &self.hsm_ca_file);
         let first = |paths: [&Option<PathBuf>; 2]| {
             paths.into_iter().flatten().find(|path| !path.as_os_str().is_empty()).cloned().unwrap_or_default()

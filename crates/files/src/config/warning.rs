@@ -37,6 +37,22 @@ pub enum Oddity {
     #[error("{hostname}:{port} is listed twice; this entry is ignored")]
     #[expect(missing_docs, reason = "the names say it")]
     Twice { hostname: String, port: u16 },
+    /// A key that has no meaning in its place, and the known key that it resembles.
+    #[error("the key {key:?} is ignored: {}", advice(key, *similar))]
+    #[expect(missing_docs, reason = "the names say it")]
+    UnknownKey { key: String, similar: Option<&'static str> },
+    /// A word that its key does not take.
+    #[error("{value:?} is not a known value; use one of {}", choices.join(", "))]
+    #[expect(missing_docs, reason = "the names say it")]
+    UnknownValue { value: String, choices: &'static [&'static str] },
+}
+
+fn advice(key: &str, similar: Option<&str>) -> String {
+    match similar {
+        Some(similar) if similar == key => "it does not belong here".to_owned(),
+        Some(similar) => format!("a similar key is {similar:?}"),
+        None => "it is not known".to_owned(),
+    }
 }
 
 impl Oddity {
@@ -46,7 +62,11 @@ impl Oddity {
             Self::Quoted(number) => number.to_string(),
             Self::Boolean(true) => "\"yes\"".to_owned(),
             Self::Boolean(false) => "\"no\"".to_owned(),
-            Self::Comment | Self::Comma | Self::Twice { .. } => String::new(),
+            Self::Comment
+            | Self::Comma
+            | Self::Twice { .. }
+            | Self::UnknownKey { .. }
+            | Self::UnknownValue { .. } => String::new(),
         }
     }
 }

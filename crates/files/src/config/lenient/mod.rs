@@ -2,7 +2,9 @@
 //! type where it is clear what is meant.
 
 mod blank;
+mod spelling;
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
 
@@ -57,18 +59,39 @@ impl<'a> Lenient<'a> {
         Self { original, blanked, json, oddities }
     }
 
-    /// The file as a type. Keys that the type does not know are ignored, unless it denies them.
+    /// The file as a type. Keys that the type does not know are ignored, unless it denies them; misspelt ones are noted.
     ///
     /// # Errors
     ///
     /// Which key is wrong, and where; or where something follows the end, which would be ignored otherwise.
-    pub(super) fn parse<T: DeserializeOwned>(&self) -> Result<T, String> {
+    pub(super) fn parse<T: DeserializeOwned>(&mut self) -> Result<T, String> {
         let mut json = serde_json::Deserializer::from_str(&self.json);
-        let mut ignored = |path: serde_ignored::Path<'_>| tracing::debug!(key = %path, "ignored");
+        let mut unknown = BTreeSet::new();
+        let mut ignored = |path: serde_ignored::Path<'_>| {
+            tracing::debug!(key = %path, "ignored");
+            unknown.insert(keys(&path));
+        };
         let known = serde_ignored::Deserializer::new(&mut json, &mut ignored);
         let parsed = serde_path_to_error::deserialize(known).map_err(|error| error.to_string())?;
         json.end().map_err(|error| format!("{error}: nothing may follow the last closing bracket"))?;
+        self.note_misspellings(&unknown);
         Ok(parsed)
+    }
+
+    fn note_misspellings(&mut self, unknown: &BTreeSet<Vec<String>>) {
+        let Some(root) = parse(&self.blanked) else { return };
+        for path in unknown.iter().take(MAX_UNKNOWN) {
+            let path: Vec<&str> = path.iter().map(String::as_str).collect();
+            let Some(oddity) = spelling::unknown_key(&path) else { continue };
+            visit(&root, &path, &mut |value| self.oddities.push((value.start(), oddity.clone())));
+        }
+        for (path, choices) in spelling::CHOICES {
+            visit(&root, path, &mut |value| {
+                let oddity =
+                    value.as_string_lit().and_then(|text| spelling::unknown_value(&text.value, choices));
+                self.oddities.extend(oddity.map(|oddity| (value.start(), oddity)));
+            });
+        }
     }
 
     /// The text for a strict parser.
@@ -110,12 +133,27 @@ impl<'a> Lenient<'a> {
 ///
 /// If it is not JSON, or a setting is missing or wrong; the message names the setting.
 pub fn read<T: DeserializeOwned>(path: &Path, text: &str) -> Result<(T, Vec<Warning>), String> {
-    let lenient = Lenient::read(text);
+    let mut lenient = Lenient::read(text);
     Ok((lenient.parse()?, lenient.warnings(path)))
 }
 
 /// The mark that some editors put before a text.
 const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// How many unknown keys are examined; each is searched for in the whole file.
+const MAX_UNKNOWN: usize = 200;
+
+/// Returns the keys on the way to a value, without the indexes of arrays.
+fn keys(path: &serde_ignored::Path<'_>) -> Vec<String> {
+    use serde_ignored::Path::{Map, NewtypeStruct, NewtypeVariant, Root, Seq, Some};
+    match path {
+        Root => Vec::new(),
+        Map { parent, key } => [keys(parent), vec![key.clone()]].concat(),
+        Seq { parent, .. } | Some { parent } | NewtypeStruct { parent } | NewtypeVariant { parent } => {
+            keys(parent)
+        }
+    }
+}
 
 /// The values of the wrong type, with their place.
 fn replacements(json: &str) -> Vec<(Range<usize>, Oddity)> {

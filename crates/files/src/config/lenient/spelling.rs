@@ -1,0 +1,50 @@
+//! Keys and values that no program knows. They have no effect, so a misspelt one must not go unnoticed.
+
+use super::super::warning::Oddity;
+
+/// The keys of all client configurations, at any depth.
+const KEYS: &str = "aes_key_wrap_mapping certificate client client_cert_hsm_tls_path client_cert_path \
+    client_key_hsm_tls_path client_key_path cluster cluster_id clusters create_object_minimum_nodes created_in \
+    default_retry_mode disable_key_availability_check e2e_encryption e2e_owner_crt_path enable enable_certificate_storage \
+    enable_ecdh_without_kdf enable_ecdsa_with_weak_hash_function enable_sdk3_token failover_timeout_ms hostname hsm_ca_file \
+    log_file log_interval log_level log_type logging name options owner_cert_path pkey port server servers ssl type";
+
+/// Keys that the original's tools or ours write, and that mean nothing here.
+const UNUSED: [&str; 4] = [
+    "client.log_level",
+    "ssl.server_ssl",
+    "scard.ssl",
+    "clusters.cluster.options.disable_validate_key_at_init",
+];
+
+/// The keys whose value is one of a few words, in either case.
+pub(super) const CHOICES: [(&[&str], &[&str]); 4] = [
+    (&["logging", "log_type"], &["term", "file"]),
+    (&["logging", "log_level"], &["off", "error", "warn", "info", "debug", "trace"]),
+    (&["logging", "log_interval"], &["never", "hourly", "daily", "weekly"]),
+    (&["clusters", "cluster", "options", "default_retry_mode"], &["off", "standard"]),
+];
+
+/// Returns the warning for an ignored key, given with the keys above it. Other tools keep keys of their own in the files
+/// of Client SDK 3, so there only one that resembles a known key is reported.
+pub(super) fn unknown_key(path: &[&str]) -> Option<Oddity> {
+    let (key, above) = path.split_last().filter(|_| !UNUSED.contains(&path.join(".").as_str()))?;
+    let similar = similar(key);
+    let is_sdk5 = matches!(above.first(), Some(&("clusters" | "logging")));
+    (is_sdk5 || similar.is_some()).then(|| Oddity::UnknownKey { key: (*key).to_owned(), similar })
+}
+
+/// Returns the warning for a value that is none of the choices.
+pub(super) fn unknown_value(value: &str, choices: &'static [&'static str]) -> Option<Oddity> {
+    let is_known = choices.iter().any(|choice| choice.eq_ignore_ascii_case(value));
+    (!is_known).then(|| Oddity::UnknownValue { value: value.to_owned(), choices })
+}
+
+fn similar(key: &str) -> Option<&'static str> {
+    let letters = |key: &str| key.replace(['_', '-', ' '], "").to_lowercase();
+    let written = letters(key);
+    let distances =
+        KEYS.split_ascii_whitespace().map(|known| (strsim::osa_distance(&written, &letters(known)), known));
+    let most = if written.len() < 6 { 1 } else { 2 };
+    distances.filter(|(distance, _)| *distance <= most).min().map(|(_, known)| known)
+}
