@@ -5,6 +5,7 @@
 #[path = "../common/slot.rs"]
 mod slot;
 
+mod anchors;
 #[path = "../common/test_keys.rs"]
 mod test_keys;
 mod workplace;
@@ -236,14 +237,18 @@ const UNSUITABLE: &[(&str, &str, &str)] = &[
     (
         "good.crt",
         "rsa1024.crt",
-        "rsa1024.crt: the trust anchor's key is RSA-1024; it must be RSA-2048 or RSA-4096",
+        "rsa1024.crt: the trust anchor's key is RSA-1024; it must be RSA-2048, RSA-3072, RSA-4096, P-256, P-384 or P-521",
     ),
     (
         "good.crt",
         "rsa2050.crt",
-        "rsa2050.crt: the trust anchor's key is RSA-2050; it must be RSA-2048 or RSA-4096",
+        "rsa2050.crt: the trust anchor's key is RSA-2050; it must be RSA-2048, RSA-3072, RSA-4096, P-256, P-384 or P-521",
     ),
-    ("good.crt", "ec.crt", "ec.crt: the trust anchor's key is EC; it must be RSA-2048 or RSA-4096"),
+    (
+        "good.crt",
+        "ec.crt",
+        "ec.crt: the trust anchor's key is of type 1.3.132.0.10; it must be RSA-2048, RSA-3072, RSA-4096, P-256, P-384 or P-521",
+    ),
     (
         "good.crt",
         "no_ca.crt",
@@ -281,8 +286,8 @@ fn make_unsuitable_files(desk: &Workplace) {
     make_ca("same_name", &rsa_key("same_name"), subject, "-days 3652");
     make_ca("rsa1024", &key_of("rsa-1024"), subject, "-days 3652");
     make_ca("rsa2050", &key_of("rsa-2050"), subject, "-days 3652");
-    let p256 = desk.openssl("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256");
-    make_ca("ec", &p256, subject, "-days 3652");
+    let k256 = desk.openssl("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:secp256k1");
+    make_ca("ec", &k256, subject, "-days 3652");
     make_ca("no_ca", &rsa_key("no_ca"), subject, "-days 3652 -addext basicConstraints=CA:FALSE");
     desk.openssl(&format!("req -new -key expired.key -subj {subject} -out ca.csr"));
     desk.openssl("x509 -req -in ca.csr -signkey expired.key -days -1 -extfile ca.ext -out expired_ca.crt");

@@ -69,6 +69,13 @@ impl Workplace {
         command.args(arguments).current_dir(self.folder.path()).output().unwrap()
     }
 
+    /// Runs a program that must succeed, and returns its output.
+    pub(crate) fn program(&self, path: &str, words: &str) -> String {
+        succeeded(
+            &Command::new(path).args(words.split(' ')).current_dir(self.folder.path()).output().unwrap(),
+        )
+    }
+
     /// What `hsmd cluster initialize` says: nothing but success, or the reason.
     pub(crate) fn initialize(&self, signed: &str, anchor: &str) -> Result<(), String> {
         let arguments =

@@ -199,7 +199,7 @@ pub(crate) async fn ask<O: Asked>(console: &mut Cluster, operation: O) -> Result
     console.perform(&[0], &question).await.pop().unwrap()
 }
 
-fn openssl(folder: &Path, words: &str) -> Vec<u8> {
+pub(crate) fn openssl(folder: &Path, words: &str) -> Vec<u8> {
     let output = Command::new("openssl").args(words.split_whitespace()).current_dir(folder).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     output.stdout

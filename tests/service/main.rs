@@ -6,6 +6,7 @@
 mod slot;
 
 mod account;
+mod chain;
 mod deaths;
 mod hsm_types;
 mod joining;

@@ -15,6 +15,7 @@ use protocol::attestation::{Attest, Attestation, Statement};
 use protocol::attribute::Attributes;
 use protocol::certificate::{Certificate, CertificateKind, GetCertificate};
 use protocol::key::KeyHandle;
+use wire::certificate::{check_message, parse};
 
 /// Whether a key is as it should be.
 pub type AsExpected<'a> = &'a dyn Fn(&Attributes) -> bool;
@@ -98,7 +99,12 @@ fn signed(server: &Server, certificate: &Certificate, attestation: &Attestation)
     let Attestation { statement, signature } = attestation;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?;
     let now = i64::try_from(now.as_secs()).ok()?;
-    let anchor = server.dial().anchor().ok()?;
-    anchor.check_message(&certificate.0, statement, signature, now).ok()?;
+    let parsed = parse(&certificate.0).ok()?;
+    // The handshake has verified this key, through intermediate CAs that the client's own file may lack.
+    let is_verified = server.identity().is_some_and(|identity| identity.key == parsed.public_key().raw);
+    if !is_verified {
+        server.dial().anchor().ok()?.check(&certificate.0, now).ok()?;
+    }
+    check_message(&parsed, statement, signature).ok()?;
     Statement::decode(statement)
 }

@@ -1,13 +1,19 @@
-//! The owner's CA certificate, `customerCA.crt`: the console's trust anchor.
+//! The owner's CA certificates, `customerCA.crt`: the clients' trust anchor.
 
 use std::path::{Path, PathBuf};
 
+use x509_parser::certificate::X509Certificate;
+
 use super::certificate::{self, Distrust};
+use super::path::{check_issuers, is_self_issued};
 use super::pem_file::{self, PemError};
 
-/// A self-signed CA certificate, its signature verified.
-#[derive(Clone, Debug)]
-pub struct Anchor(Vec<u8>);
+/// A self-signed root CA, perhaps after intermediate CAs that lead to it. All signatures are verified.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Anchor(Vec<Vec<u8>>);
+
+/// The most certificates in an anchor, as at AWS.
+const MAX_CHAIN: usize = 4;
 
 /// Why a file cannot be the trust anchor.
 #[derive(Debug, thiserror::Error)]
@@ -15,12 +21,21 @@ pub enum AnchorError {
     /// The original's words.
     #[error("partition owner certificate not exist at given path")]
     Missing(PathBuf),
-    /// It does not hold exactly one certificate, or that certificate is unusable.
+    /// It holds no certificate, or one that is unusable.
     #[error(transparent)]
     File(#[from] PemError),
     /// For instance, the cluster's own certificate instead of the CA's.
     #[error("{}: not a self-signed CA certificate", .0.display())]
     NotSelfSigned(PathBuf),
+    /// The certificates are unrelated, in another order, or lack the root.
+    #[error(
+        "{path}: not a chain from the issuing CA to a self-signed root, each certificate followed by its issuer: {1}",
+        path = .0.display()
+    )]
+    NotAChain(PathBuf, Distrust),
+    /// With their number.
+    #[error("{path}: {1} certificates in the file, at most {MAX_CHAIN} are allowed", path = .0.display())]
+    TooLong(PathBuf, usize),
 }
 
 impl Anchor {
@@ -28,10 +43,10 @@ impl Anchor {
     ///
     /// # Errors
     ///
-    /// If the file does not hold exactly one self-signed certificate.
+    /// If the file holds neither one self-signed certificate nor a chain that ends with one.
     pub fn load(path: &Path) -> Result<Self, AnchorError> {
-        match pem_file::load_only(path) {
-            Ok(der) => Self::from_der(&der, path),
+        match pem_file::load_chain(path) {
+            Ok(chain) => Self::from_chain(&chain, path),
             Err(PemError::Unreadable(error)) if error.is_missing() => {
                 Err(AnchorError::Missing(path.to_owned()))
             }
@@ -39,9 +54,46 @@ impl Anchor {
         }
     }
 
-    /// The certificate in DER.
+    /// Takes a root certificate; `path` is only for errors.
+    ///
+    /// # Errors
+    ///
+    /// If it is not self-signed.
+    pub fn from_der(der: &[u8], path: &Path) -> Result<Self, AnchorError> {
+        Self::from_chain(&[der], path)
+    }
+
+    /// Takes the CA that signs for the cluster, then each issuer in turn; `path` is only for errors.
+    ///
+    /// # Errors
+    ///
+    /// If that is no chain, or the last is not self-signed.
+    pub fn from_chain(chain: &[impl AsRef<[u8]>], path: &Path) -> Result<Self, AnchorError> {
+        if chain.len() > MAX_CHAIN {
+            return Err(AnchorError::TooLong(path.to_owned(), chain.len()));
+        }
+        let unusable = |source| PemError::Unusable(path.to_owned(), source);
+        let broken = |source| AnchorError::NotAChain(path.to_owned(), source);
+        let parsed = parse_all(chain).map_err(unusable)?;
+        let root = match parsed.split_last() {
+            Some((root, _)) if is_self_issued(root) => root,
+            Some((_, [_, ..])) => return Err(broken(Distrust::Issuer)),
+            Some((_, [])) | None => return Err(AnchorError::NotSelfSigned(path.to_owned())),
+        };
+        certificate::check_signature(root.public_key(), root).map_err(unusable)?;
+        check_issuers(&parsed).map_err(broken)?;
+        Ok(Self(chain.iter().map(|der| der.as_ref().to_vec()).collect()))
+    }
+
+    /// Returns the root certificate in DER.
     #[must_use]
     pub fn der(&self) -> &[u8] {
+        self.0.last().map(Vec::as_slice).unwrap_or_default()
+    }
+
+    /// Returns all its certificates in DER, the root last.
+    #[must_use]
+    pub fn chain(&self) -> &[Vec<u8>] {
         &self.0
     }
 
@@ -51,7 +103,7 @@ impl Anchor {
     ///
     /// The first check that failed.
     pub fn check(&self, certificate: &[u8], now: i64) -> Result<(), Distrust> {
-        certificate::check(&certificate::parse(&self.0)?, &certificate::parse(certificate)?, now)
+        self.check_through(certificate, &[] as &[&[u8]], now)
     }
 
     /// Whether the holder of a key that this CA vouches for, at `now`, has signed a message.
@@ -70,18 +122,30 @@ impl Anchor {
         certificate::check_message(&certificate::parse(certificate)?, message, signature)
     }
 
-    /// Takes a certificate; `path` is only for errors.
+    /// As [`check`](Self::check), with the issuers that an HSM presents. An anchor with intermediate CAs trusts only those.
     ///
     /// # Errors
     ///
-    /// If it is not self-signed.
-    pub fn from_der(der: &[u8], path: &Path) -> Result<Self, AnchorError> {
-        let unusable = |source| PemError::Unusable(path.to_owned(), source);
-        let ca = certificate::parse(der).map_err(unusable)?;
-        if ca.issuer().as_raw() != ca.subject().as_raw() {
-            return Err(AnchorError::NotSelfSigned(path.to_owned()));
+    /// The first check that failed.
+    pub fn check_through(
+        &self,
+        certificate: &[u8],
+        issuers: &[impl AsRef<[u8]>],
+        now: i64,
+    ) -> Result<(), Distrust> {
+        let mut path = vec![certificate::parse(certificate)?];
+        if self.0.len() == 1 && issuers.len() <= MAX_CHAIN {
+            let mut issuers = parse_all(issuers)?;
+            // Only an owner's chain ends with its root. That of an uninitialized HSM must not pass for one.
+            if issuers.pop().is_some_and(|root| is_self_issued(&root)) {
+                path.extend(issuers);
+            }
         }
-        certificate::check_signature(ca.public_key(), &ca).map_err(unusable)?;
-        Ok(Self(der.to_vec()))
+        path.extend(parse_all(&self.0)?);
+        certificate::check_path(&path, now)
     }
+}
+
+fn parse_all(chain: &[impl AsRef<[u8]>]) -> Result<Vec<X509Certificate<'_>>, Distrust> {
+    chain.iter().map(|der| certificate::parse(der.as_ref())).collect()
 }

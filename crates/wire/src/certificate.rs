@@ -2,22 +2,22 @@
 //!
 //! The cluster certificate is what `openssl x509 -req` makes from the cluster's CSR: X.509 version 1, without a
 //! name that a host could be checked against. webpki, rustls's own verifier, refuses version 1, so all checks are
-//! here: strict DER, issuer, signature (SHA-2 only), dates, and a subject that only an HSM has.
+//! our own: strict DER, the path to the root, signatures (SHA-2 only), dates, and a subject that only an HSM has.
 
 use aws_lc_rs::signature::{
-    ECDSA_P256_SHA256_ASN1, ECDSA_P256_SHA384_ASN1, ECDSA_P384_SHA256_ASN1, ECDSA_P384_SHA384_ASN1,
-    ECDSA_P521_SHA512_ASN1, ED25519, RSA_PKCS1_2048_8192_SHA256, RSA_PKCS1_2048_8192_SHA384,
-    RSA_PKCS1_2048_8192_SHA512, RSA_PSS_2048_8192_SHA256, UnparsedPublicKey, VerificationAlgorithm,
+    ECDSA_P256_SHA256_ASN1, ECDSA_P384_SHA384_ASN1, ECDSA_P521_SHA512_ASN1, ED25519,
+    RSA_PSS_2048_8192_SHA256, UnparsedPublicKey, VerificationAlgorithm,
 };
 use der::asn1::{AnyRef, BitStringRef};
 use der::{Decode, Reader, SliceReader, Tag, TagNumber, Tagged};
 use rustls::crypto::aws_lc_rs::sign::any_supported_type;
 use rustls_pki_types::PrivateKeyDer;
-use x509_parser::asn1_rs;
 use x509_parser::certificate::X509Certificate;
-use x509_parser::extensions::ParsedExtension;
 use x509_parser::prelude::FromDer;
-use x509_parser::x509::SubjectPublicKeyInfo;
+
+use super::path;
+pub use super::path::vouches_for_version_1;
+pub use super::signature::{KeyAlgorithm, check_signature};
 
 /// Prefix of a cluster certificate's common name. Without this check the holder of any certificate from the same
 /// CA, a client's for instance, could pose as an HSM.
@@ -38,6 +38,14 @@ pub enum Distrust {
     /// Or the clock is wrong.
     #[error("certificate is not yet valid")]
     NotYetValid,
+    /// An issuer lacks the extensions of a CA, or they forbid it to sign certificates.
+    #[error("invalid CA certificate")]
+    NotACa,
+    #[error("path length constraint exceeded")]
+    PathLength,
+    /// A critical extension, or constraints on names, that cannot be evaluated.
+    #[error("a CA certificate has the unsupported extension {0}")]
+    Extension(String),
     /// The CA signed it for something other than an HSM.
     #[error("subject is not an HSM's")]
     Subject,
@@ -70,12 +78,13 @@ pub fn parse(der: &[u8]) -> Result<X509Certificate<'_>, Distrust> {
 ///
 /// The first check that failed.
 pub fn check(ca: &X509Certificate<'_>, certificate: &X509Certificate<'_>, now: i64) -> Result<(), Distrust> {
-    if certificate.issuer().as_raw() != ca.subject().as_raw() {
-        return Err(Distrust::Issuer);
-    }
-    check_signature(ca.public_key(), certificate)?;
-    check_dates(ca, now)?;
-    check_dates(certificate, now)?;
+    check_path(&[certificate.clone(), ca.clone()], now)
+}
+
+/// As [`check`], for a cluster's certificate followed by each issuer in turn.
+pub(crate) fn check_path(path: &[X509Certificate<'_>], now: i64) -> Result<(), Distrust> {
+    let [certificate, _, ..] = path else { return Err(Distrust::Issuer) };
+    path::check(path, now)?;
     let is_hsm = |name: &str| name.starts_with(SUBJECT);
     let mut names = certificate.subject().iter_common_name();
     if names.next().and_then(|name| name.as_str().ok()).is_some_and(is_hsm) && names.next().is_none() {
@@ -83,21 +92,6 @@ pub fn check(ca: &X509Certificate<'_>, certificate: &X509Certificate<'_>, now: i
     } else {
         Err(Distrust::Subject)
     }
-}
-
-/// Verifies the signature on a certificate with the issuer's public key.
-///
-/// # Errors
-///
-/// [`Distrust::Signature`] or [`Distrust::Algorithm`].
-pub fn check_signature(
-    key: &SubjectPublicKeyInfo<'_>,
-    certificate: &X509Certificate<'_>,
-) -> Result<(), Distrust> {
-    let algorithm = algorithm(key, certificate)?;
-    UnparsedPublicKey::new(algorithm, &key.subject_public_key.data)
-        .verify(certificate.tbs_certificate.as_ref(), &certificate.signature_value.data)
-        .map_err(|_| Distrust::Signature)
 }
 
 /// Verifies an HSM's signature of a message with the key of its certificate: the kind of key says how it signs.
@@ -111,14 +105,13 @@ pub fn check_message(
     signature: &[u8],
 ) -> Result<(), Distrust> {
     let key = certificate.public_key();
-    let kind = key.algorithm.algorithm.to_id_string();
-    let algorithm: &'static dyn VerificationAlgorithm = match (kind.as_str(), curve(key).as_deref()) {
-        ("1.2.840.113549.1.1.1", None) => &RSA_PSS_2048_8192_SHA256,
-        ("1.2.840.10045.2.1", Some("1.2.840.10045.3.1.7")) => &ECDSA_P256_SHA256_ASN1,
-        ("1.2.840.10045.2.1", Some("1.3.132.0.34")) => &ECDSA_P384_SHA384_ASN1,
-        ("1.2.840.10045.2.1", Some("1.3.132.0.35")) => &ECDSA_P521_SHA512_ASN1,
-        ("1.3.101.112", None) => &ED25519,
-        _ => return Err(Distrust::Algorithm(kind)),
+    let algorithm: &'static dyn VerificationAlgorithm = match KeyAlgorithm::of(key) {
+        KeyAlgorithm::Rsa(_) => &RSA_PSS_2048_8192_SHA256,
+        KeyAlgorithm::P256 => &ECDSA_P256_SHA256_ASN1,
+        KeyAlgorithm::P384 => &ECDSA_P384_SHA384_ASN1,
+        KeyAlgorithm::P521 => &ECDSA_P521_SHA512_ASN1,
+        KeyAlgorithm::Ed25519 => &ED25519,
+        KeyAlgorithm::Other(oid) => return Err(Distrust::Algorithm(oid)),
     };
     UnparsedPublicKey::new(algorithm, &key.subject_public_key.data)
         .verify(message, signature)
@@ -145,34 +138,6 @@ pub fn check_dates(certificate: &X509Certificate<'_>, now: i64) -> Result<(), Di
     } else {
         Ok(())
     }
-}
-
-fn algorithm(
-    key: &SubjectPublicKeyInfo<'_>,
-    certificate: &X509Certificate<'_>,
-) -> Result<&'static dyn VerificationAlgorithm, Distrust> {
-    let signature = certificate.signature_algorithm.algorithm.to_id_string();
-    let algorithm: &'static dyn VerificationAlgorithm = match (signature.as_str(), curve(key).as_deref()) {
-        ("1.2.840.113549.1.1.11", None) => &RSA_PKCS1_2048_8192_SHA256,
-        ("1.2.840.113549.1.1.12", None) => &RSA_PKCS1_2048_8192_SHA384,
-        ("1.2.840.113549.1.1.13", None) => &RSA_PKCS1_2048_8192_SHA512,
-        ("1.2.840.10045.4.3.2", Some("1.2.840.10045.3.1.7")) => &ECDSA_P256_SHA256_ASN1,
-        ("1.2.840.10045.4.3.3", Some("1.2.840.10045.3.1.7")) => &ECDSA_P256_SHA384_ASN1,
-        ("1.2.840.10045.4.3.2", Some("1.3.132.0.34")) => &ECDSA_P384_SHA256_ASN1,
-        ("1.2.840.10045.4.3.3", Some("1.3.132.0.34")) => &ECDSA_P384_SHA384_ASN1,
-        ("1.2.840.10045.4.3.4", Some("1.3.132.0.35")) => &ECDSA_P521_SHA512_ASN1,
-        ("1.3.101.112", None) => &ED25519,
-        _ => return Err(Distrust::Algorithm(signature)),
-    };
-    Ok(algorithm)
-}
-
-/// `None` unless it is an elliptic curve's key.
-fn curve(key: &SubjectPublicKeyInfo<'_>) -> Option<String> {
-    // An RSA key has NULL here, and `as_oid` does not look at the tag.
-    let parameters =
-        key.algorithm.parameters.as_ref().filter(|parameters| parameters.tag() == asn1_rs::Tag::Oid)?;
-    parameters.as_oid().ok().map(|oid| oid.to_id_string())
 }
 
 /// Whether the bytes around the signed part are canonical DER, and name the same algorithm as the signed part.
@@ -207,38 +172,4 @@ fn algorithm_of_signed_part<'der>(signed: &mut SliceReader<'der>) -> Result<&'de
 #[must_use]
 pub fn is_version_1(der: &[u8]) -> bool {
     parse(der).is_ok_and(|certificate| certificate.version().0 == 0 && certificate.extensions().is_empty())
-}
-
-/// Whether a client's certificate of version 1 leads to a trusted CA, through the first few of `intermediates` in order.
-#[must_use]
-pub fn vouches_for_version_1(ca: &[u8], leaf: &[u8], intermediates: &[impl AsRef<[u8]>], now: i64) -> bool {
-    let (true, Ok(ca), Ok(mut subject)) = (is_version_1(leaf), parse(ca), parse(leaf)) else { return false };
-    let issues = |issuer: &X509Certificate<'_>, subject: &X509Certificate<'_>| {
-        // Constraints on names are not evaluated here, so a CA that has them vouches for nothing.
-        subject.issuer().as_raw() == issuer.subject().as_raw()
-            && matches!(issuer.name_constraints(), Ok(None))
-            && check_dates(subject, now).and_then(|()| check_signature(issuer.public_key(), subject)).is_ok()
-    };
-    for (below, next) in (0..6).zip(intermediates) {
-        match parse(next.as_ref()) {
-            Ok(next) if !issues(&ca, &subject) && may_issue(&next, below) && issues(&next, &subject) => {
-                subject = next;
-            }
-            _ => break,
-        }
-    }
-    issues(&ca, &subject)
-}
-
-/// Whether an intermediate certificate is a CA's for clients, with so many other CAs below it.
-fn may_issue(issuer: &X509Certificate<'_>, below: u32) -> bool {
-    issuer.is_ca()
-        && issuer.extensions().iter().all(|extension| match extension.parsed_extension() {
-            ParsedExtension::BasicConstraints(basic) => {
-                basic.path_len_constraint.is_none_or(|most| below <= most)
-            }
-            ParsedExtension::KeyUsage(usage) => usage.key_cert_sign(),
-            ParsedExtension::ExtendedKeyUsage(usage) => usage.client_auth,
-            _ => !extension.critical,
-        })
 }

@@ -8,8 +8,10 @@ pub mod certificate;
 pub mod frame;
 pub mod identity;
 pub mod link;
+mod path;
 pub mod pem_file;
 mod quiet;
+mod signature;
 pub mod verifier;
 
 use std::future::Future;

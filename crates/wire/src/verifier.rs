@@ -131,14 +131,14 @@ impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
-        _intermediates: &[CertificateDer<'_>],
+        intermediates: &[CertificateDer<'_>],
         _server_name: &ServerName<'_>,
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         if let Trust::Owner(anchor) = &self.trust {
             let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
-            anchor.check(end_entity, now).map_err(invalid)?;
+            anchor.check_through(end_entity, intermediates, now).map_err(invalid)?;
         }
         Ok(ServerCertVerified::assertion())
     }

@@ -70,7 +70,7 @@ pub(crate) enum Cluster {
         /// Cluster certificate issued from the CSR (PEM)
         #[arg(long, required_unless_present = "member", requires = "trust_anchor")]
         signed_cert: Option<PathBuf>,
-        /// CA certificate, customerCA.crt: self-signed, RSA-2048 or RSA-4096 (PEM)
+        /// CA certificate, customerCA.crt: self-signed, or a chain from the issuing CA to the root (PEM)
         #[arg(long, requires = "signed_cert")]
         trust_anchor: Option<PathBuf>,
         /// Copy the certificates, users and keys from this HSM of the same cluster, to rejoin a zeroized HSM

@@ -60,12 +60,13 @@ pub struct Acceptor {
 impl Tls {
     /// rustls cannot parse a certificate of X.509 version 1, and does not check that it belongs to the key. That is done here.
     pub(super) fn new(
+        directory: &Path,
         key: &PrivateKeyDer<'_>,
         certificates: &Certificates,
         client_ca: Option<&Path>,
     ) -> Result<Self, TlsError> {
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let chain = chain(certificates)?;
+        let chain = chain(directory, certificates)?;
         if !chain.first().is_some_and(|leaf| certificate::is_about(leaf, key)) {
             let leaf = if certificates.owner.is_some() { CERTIFICATE } else { HARDWARE_SIGNED };
             return Err(TlsError::OtherKey(leaf));
@@ -104,13 +105,15 @@ fn load_clients(ca: &Path, provider: Arc<CryptoProvider>) -> Result<ClientCas, T
 }
 
 /// The certificates that the HSM presents: the owner's for the cluster's key, or the maker's chain before that.
-fn chain(certificates: &Certificates) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+fn chain(directory: &Path, certificates: &Certificates) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let der = |certificate: &Certificate| CertificateDer::from(certificate.0.clone());
     let Some(owner) = &certificates.owner else {
         return Ok(vec![der(&certificates.cluster_by_hardware), der(&certificates.hardware)]);
     };
     let now = time::OffsetDateTime::now_utc().unix_timestamp();
-    let anchor = Anchor::from_der(&owner.root.0, Path::new(CA)).map_err(FolderError::from)?;
+    let anchor = Anchor::load(&directory.join(CA)).map_err(FolderError::from)?;
     anchor.check(&owner.cluster.0, now).map_err(TlsError::NotEndorsed)?;
-    Ok(vec![der(&owner.cluster)])
+    // Clients that have only the root need the intermediate CAs.
+    let issuers = if anchor.chain().len() > 1 { anchor.chain() } else { &[] };
+    Ok([der(&owner.cluster)].into_iter().chain(issuers.iter().cloned().map(CertificateDer::from)).collect())
 }

@@ -12,7 +12,7 @@ use super::rejoin::{RejoinError, rejoin};
 use crate::storage::folder::{CA, CERTIFICATE, CSR, Folder, FolderError, ZEROIZED, hsm_folders};
 use crate::storage::private_files::{WriteError, remove, replace};
 use crate::storage::store::StoreError;
-use hsm::OwnerCertificates;
+use signed::{MAX_ANCHOR, anchor_pem};
 use wire::anchor::{Anchor, AnchorError};
 use wire::certificate::Distrust;
 use wire::pem_file::PemError;
@@ -37,13 +37,15 @@ pub enum InitializeError {
     /// Consoles would trust another CA.
     #[error("{}: exists and is not the trust anchor; the console's configuration refers to it", .0.display())]
     OtherConsoleCa(PathBuf),
-    /// One of the two files does not hold exactly one valid certificate.
+    /// One of the two files does not hold valid certificates.
     #[error(transparent)]
     File(#[from] PemError),
-    /// The guide allows these two.
-    #[error("{path}: the trust anchor's key is {1}; it must be RSA-2048 or RSA-4096", path = .0.display())]
+    /// The guide allows only these.
+    #[error("{path}: the trust anchor's key is {1}; it must be RSA-2048, RSA-3072, RSA-4096, P-256, P-384 or P-521", path = .0.display())]
     AnchorKey(PathBuf, String),
-    /// The trust anchor is not self-signed.
+    #[error("{}: the trust anchor is larger than {MAX_ANCHOR} bytes", .0.display())]
+    AnchorSize(PathBuf),
+    /// The trust anchor does not lead to a self-signed root.
     #[error(transparent)]
     Anchor(#[from] AnchorError),
     #[error("{}: not a CA certificate: its extensions do not allow it to sign certificates", .0.display())]
@@ -77,17 +79,17 @@ pub fn initialize(dir: &Path, signed: &Signed) -> Result<(), InitializeError> {
     if !hsms.iter().any(is_waiting) && dir.join(CA).exists() {
         return Err(InitializeError::Already(dir.to_owned()));
     }
-    let owner = signed.check_all(&hsms)?;
-    let consoles = consoles_ca(dir, &hsms, &owner)?;
+    let (owner, anchor) = signed.check_all(&hsms)?;
+    let consoles = consoles_ca(dir, &hsms, &anchor)?;
     // This closes the stores of the others, which may be copied from.
     let waiting: Vec<StoppedHsm> = hsms.into_iter().filter(is_waiting).collect();
     for hsm in &waiting {
         rejoin(&hsm.path, &hsm.folder, signed.member())?;
-        replace(&hsm.path.join(CA), owner.root.pem().as_bytes())?;
+        replace(&hsm.path.join(CA), anchor_pem(&anchor).as_bytes())?;
         replace(&hsm.path.join(CERTIFICATE), owner.cluster.pem().as_bytes())?;
     }
     if let Some(folder) = consoles {
-        replace(&folder.join(CA), owner.root.pem().as_bytes())?;
+        replace(&folder.join(CA), anchor_pem(&anchor).as_bytes())?;
     }
     // Last, as an HSM without its CSR counts as initialized: until then it ignores what was written above.
     let files = waiting.iter().flat_map(|hsm| [CSR, ZEROIZED].map(|name| hsm.path.join(name)));
@@ -107,13 +109,13 @@ fn hold(path: PathBuf) -> Result<StoppedHsm, InitializeError> {
 fn consoles_ca<'a>(
     dir: &'a Path,
     hsms: &[StoppedHsm],
-    owner: &OwnerCertificates,
+    anchor: &Anchor,
 ) -> Result<Option<&'a Path>, InitializeError> {
     let path = dir.join(CA);
     match (hsms.iter().any(|hsm| hsm.path == dir), Anchor::load(&path)) {
         (true, _) => Ok(None),
         (false, Err(AnchorError::Missing(_))) => Ok(Some(dir)),
-        (false, Ok(anchor)) if anchor.der() == owner.root.0 => Ok(None),
+        (false, Ok(there)) if there == *anchor || there.chain() == [anchor.der()] => Ok(None),
         (false, Ok(_) | Err(_)) => Err(InitializeError::OtherConsoleCa(path)),
     }
 }

@@ -3,10 +3,9 @@
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
-use rustls_pki_types::PrivateKeyDer;
+use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use time::OffsetDateTime;
 use x509_parser::certificate::X509Certificate;
-use x509_parser::public_key::{PublicKey, RSAPublicKey};
 
 use super::{InitializeError, StoppedHsm};
 use crate::storage::folder::{CA, CERTIFICATE};
@@ -14,14 +13,14 @@ use files::unreadable;
 use hsm::OwnerCertificates;
 use protocol::certificate::Certificate;
 use wire::anchor::Anchor;
-use wire::certificate;
+use wire::certificate::{self, KeyAlgorithm};
 use wire::pem_file::{self, PemError};
 
 /// The certificates from the cluster's owner.
 pub struct Signed {
     /// The cluster's certificate, made from the CSR.
     pub certificate: Given,
-    /// The CA that made it, `customerCA.crt`.
+    /// The CA that made it, perhaps followed by its issuers: `customerCA.crt`.
     pub trust_anchor: Given,
     /// The giver of the certificates.
     pub from: Source,
@@ -56,15 +55,17 @@ impl Given {
         Self { name: name.into(), pem: Some(pem.as_bytes().to_vec()) }
     }
 
-    fn certificate(&self) -> Result<Certificate, InitializeError> {
-        let pem = match &self.pem {
-            Some(pem) => Cow::from(pem),
-            None => files::read_or_pipe(&self.name, files::limit::CONFIG)
-                .map_err(unreadable(&self.name))
-                .map_err(PemError::from)?
-                .into(),
+    fn pem(&self) -> Result<Cow<'_, [u8]>, PemError> {
+        let Some(pem) = &self.pem else {
+            return Ok(files::read_or_pipe(&self.name, files::limit::CONFIG)
+                .map_err(unreadable(&self.name))?
+                .into());
         };
-        let only = pem_file::only(&self.name, &pem)?;
+        Ok(pem.into())
+    }
+
+    fn certificate(&self) -> Result<Certificate, InitializeError> {
+        let only = pem_file::only(&self.name, &self.pem()?)?;
         certificate::parse(&only).map_err(|distrust| PemError::Unusable(self.name.clone(), distrust))?;
         Ok(Certificate(only.to_vec()))
     }
@@ -89,11 +90,19 @@ impl Signed {
     ///
     /// If they are not what the cluster's CSR asked for.
     pub fn check(&self, keys: &[&PrivateKeyDer<'_>]) -> Result<OwnerCertificates, InitializeError> {
+        self.check_with_anchor(keys).map(|(owner, _)| owner)
+    }
+
+    fn check_with_anchor(
+        &self,
+        keys: &[&PrivateKeyDer<'_>],
+    ) -> Result<(OwnerCertificates, Anchor), InitializeError> {
         let Self { certificate, trust_anchor, from } = self;
         let now = OffsetDateTime::now_utc().unix_timestamp();
-        let owner =
-            OwnerCertificates { root: trust_anchor.certificate()?, cluster: certificate.certificate()? };
-        let anchor = check_anchor(&trust_anchor.name, &owner.root, *from, now)?;
+        let chain = pem_file::chain(&trust_anchor.name, &trust_anchor.pem()?)?;
+        let cluster = certificate.certificate()?;
+        let anchor = check_anchor(&trust_anchor.name, &chain, *from, now)?;
+        let owner = OwnerCertificates { root: Certificate(anchor.der().to_vec()), cluster };
         if !keys.iter().all(|key| certificate::is_about(&owner.cluster.0, key)) {
             return Err(InitializeError::OtherKey(certificate.name.clone()));
         }
@@ -102,52 +111,67 @@ impl Signed {
             trust_anchor: trust_anchor.name.clone(),
             source,
         })?;
-        Ok(owner)
+        Ok((owner, anchor))
     }
 
     /// As [`check`](Self::check), and that no HSM has other certificates already.
-    pub(super) fn check_all(&self, hsms: &[StoppedHsm]) -> Result<OwnerCertificates, InitializeError> {
+    pub(super) fn check_all(
+        &self,
+        hsms: &[StoppedHsm],
+    ) -> Result<(OwnerCertificates, Anchor), InitializeError> {
         let keys: Vec<_> = hsms.iter().map(|hsm| &hsm.folder.key).collect();
-        let owner = self.check(&keys)?;
+        let (owner, anchor) = self.check_with_anchor(&keys)?;
         let has_other =
             |hsm: &&StoppedHsm| hsm.folder.certificates.owner.as_ref().is_some_and(|has| *has != owner);
         match hsms.iter().find(has_other) {
             Some(hsm) => Err(InitializeError::AlreadyOtherwise(hsm.path.clone())),
-            None => Ok(owner),
+            None => Ok((owner, anchor)),
         }
     }
 }
 
-/// Whether the CA is self-signed, may sign certificates, and has a kind of key that the guide allows.
-fn check_anchor(path: &Path, root: &Certificate, from: Source, now: i64) -> Result<Anchor, InitializeError> {
+/// The largest trust anchor that AWS takes, in bytes of PEM.
+pub(super) const MAX_ANCHOR: usize = 16 * 1024;
+
+/// Checks that the CAs lead to a self-signed root, may sign certificates, and are of a kind that the guide allows.
+fn check_anchor(
+    path: &Path,
+    chain: &[CertificateDer<'_>],
+    from: Source,
+    now: i64,
+) -> Result<Anchor, InitializeError> {
     let unusable = |distrust| PemError::Unusable(path.to_owned(), distrust);
-    let ca = certificate::parse(&root.0).map_err(unusable)?;
-    let found = key_name(&ca);
-    // `hsmd cluster init` makes a CA of another kind.
-    if from == Source::Owner && found != "RSA-2048" && found != "RSA-4096" {
-        return Err(InitializeError::AnchorKey(path.to_owned(), found));
+    let cas =
+        chain.iter().map(|der| certificate::parse(der)).collect::<Result<Vec<_>, _>>().map_err(unusable)?;
+    // A member's CA may be from `hsmd cluster init`, or from an earlier release with other rules.
+    let is_new = from == Source::Owner;
+    let mut keys = cas.iter().map(|ca| KeyAlgorithm::of(ca.public_key()));
+    if let Some(key) = keys.find(|key| is_new && !is_allowed(key)) {
+        return Err(InitializeError::AnchorKey(path.to_owned(), key.to_string()));
     }
-    let anchor = Anchor::from_der(&root.0, path)?;
-    if !may_sign_certificates(&ca) {
+    let anchor = Anchor::from_chain(chain, path)?;
+    if is_new && anchor_pem(&anchor).len() > MAX_ANCHOR {
+        return Err(InitializeError::AnchorSize(path.to_owned()));
+    }
+    let is_constrained = |ca: &X509Certificate<'_>| !is_new || ca.extensions().is_empty() || ca.is_ca();
+    if !cas.last().is_some_and(|root| may_sign_certificates(root) && is_constrained(root)) {
         return Err(InitializeError::NotACa(path.to_owned()));
     }
-    certificate::check_dates(&ca, now).map_err(unusable)?;
+    cas.iter().try_for_each(|ca| certificate::check_dates(ca, now)).map_err(unusable)?;
     Ok(anchor)
 }
 
-fn key_name(certificate: &X509Certificate<'_>) -> String {
-    match certificate.public_key().parsed() {
-        Ok(PublicKey::RSA(key)) => format!("RSA-{}", bits(&key)),
-        Ok(PublicKey::EC(_)) => "EC".to_owned(),
-        Ok(_) | Err(_) => format!("of algorithm {}", certificate.public_key().algorithm.algorithm),
+fn is_allowed(key: &KeyAlgorithm) -> bool {
+    match key {
+        KeyAlgorithm::Rsa(bits) => [2048, 3072, 4096].contains(bits),
+        KeyAlgorithm::P256 | KeyAlgorithm::P384 | KeyAlgorithm::P521 => true,
+        KeyAlgorithm::Ed25519 | KeyAlgorithm::Other(_) => false,
     }
 }
 
-fn bits(key: &RSAPublicKey<'_>) -> usize {
-    let mut digits = key.modulus.iter().copied().skip_while(|byte| *byte == 0);
-    let first = digits.next().unwrap_or_default();
-    let bits_of_first = usize::try_from(u8::BITS.saturating_sub(first.leading_zeros())).unwrap_or_default();
-    digits.count().saturating_mul(8).saturating_add(bits_of_first)
+/// Returns the text of `customerCA.crt`.
+pub(super) fn anchor_pem(anchor: &Anchor) -> String {
+    anchor.chain().iter().map(|der| Certificate(der.clone()).pem()).collect()
 }
 
 /// Without these extensions it may: so does OpenSSL treat a self-signed certificate.

@@ -1,0 +1,113 @@
+//! Certification paths through intermediate CAs.
+//!
+//! webpki takes neither a certificate of X.509 version 1 nor SHA-224, both of which AWS's guide leads to. A path is never
+//! searched for here: its certificates come in order.
+
+use x509_parser::certificate::X509Certificate;
+use x509_parser::extensions::{GeneralName, NameConstraints, ParsedExtension};
+
+use super::certificate::{Distrust, check_dates, check_signature, is_version_1, parse};
+
+/// Checks that each certificate of a path was issued by the next, and that all are valid at `now`. The last is the root.
+pub(crate) fn check(path: &[X509Certificate<'_>], now: i64) -> Result<(), Distrust> {
+    check_issuers(path)?;
+    path.iter().rev().try_for_each(|certificate| check_dates(certificate, now))?;
+    // A root that signs the leaf itself is trusted as it is.
+    if path.len() <= 2 {
+        return Ok(());
+    }
+    for (index, issuer) in path.iter().enumerate().skip(1) {
+        let is_root = index.saturating_add(1) == path.len();
+        // Without extensions it is a CA only as a root: anybody's certificate of version 1 would be one otherwise.
+        if !(is_root && issuer.extensions().is_empty()) {
+            check_constraints(issuer, path.get(..index).unwrap_or_default())?;
+        }
+    }
+    Ok(())
+}
+
+/// Checks the names and signatures that link each certificate to the next.
+pub(crate) fn check_issuers(path: &[X509Certificate<'_>]) -> Result<(), Distrust> {
+    path.iter().zip(path.iter().skip(1)).try_for_each(|(subject, issuer)| check_issuer(issuer, subject))
+}
+
+/// Whether a certificate names itself as its issuer.
+pub(crate) fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
+    certificate.issuer().as_raw() == certificate.subject().as_raw()
+}
+
+/// Whether a client's certificate of version 1 leads to a trusted CA, through the first few of `intermediates` in order.
+#[must_use]
+pub fn vouches_for_version_1(ca: &[u8], leaf: &[u8], intermediates: &[impl AsRef<[u8]>], now: i64) -> bool {
+    let (true, Ok(ca), Ok(leaf)) = (is_version_1(leaf), parse(ca), parse(leaf)) else { return false };
+    let issues = |issuer: &X509Certificate<'_>, subject: &X509Certificate<'_>| {
+        // A CA with constraints on names vouches only for what webpki can check.
+        matches!(issuer.name_constraints(), Ok(None))
+            && check_dates(subject, now).and_then(|()| check_issuer(issuer, subject)).is_ok()
+    };
+    let is_for_clients = |issuer: &X509Certificate<'_>| {
+        issuer.extended_key_usage().is_ok_and(|usage| usage.is_none_or(|usage| usage.value.client_auth))
+    };
+    let mut path = vec![leaf];
+    let mut intermediates = intermediates.iter().take(6).map_while(|der| parse(der.as_ref()).ok());
+    while let Some(subject) = path.last() {
+        if issues(&ca, subject) {
+            return true;
+        }
+        match intermediates.next() {
+            Some(next)
+                if is_for_clients(&next)
+                    && issues(&next, subject)
+                    && check_constraints(&next, &path).is_ok() =>
+            {
+                path.push(next);
+            }
+            Some(_) | None => break,
+        }
+    }
+    false
+}
+
+fn check_issuer(issuer: &X509Certificate<'_>, subject: &X509Certificate<'_>) -> Result<(), Distrust> {
+    if subject.issuer().as_raw() != issuer.subject().as_raw() {
+        return Err(Distrust::Issuer);
+    }
+    check_signature(issuer.public_key(), subject)
+}
+
+/// Checks that a CA's extensions allow the certificates below it, of which the first is the leaf.
+fn check_constraints(issuer: &X509Certificate<'_>, below: &[X509Certificate<'_>]) -> Result<(), Distrust> {
+    if !issuer.is_ca() {
+        return Err(Distrust::NotACa);
+    }
+    let cas = u32::try_from(below.len().saturating_sub(1)).unwrap_or(u32::MAX);
+    for extension in issuer.extensions() {
+        match extension.parsed_extension() {
+            ParsedExtension::BasicConstraints(basic)
+                if basic.path_len_constraint.is_some_and(|most| cas > most) =>
+            {
+                return Err(Distrust::PathLength);
+            }
+            ParsedExtension::KeyUsage(usage) if !usage.key_cert_sign() => return Err(Distrust::NotACa),
+            ParsedExtension::NameConstraints(names) if !below.iter().all(|it| is_unaffected(it, names)) => {
+                return Err(Distrust::Extension(extension.oid.to_id_string()));
+            }
+            ParsedExtension::BasicConstraints(_)
+            | ParsedExtension::KeyUsage(_)
+            | ParsedExtension::NameConstraints(_)
+            | ParsedExtension::ExtendedKeyUsage(_)
+            | ParsedExtension::CertificatePolicies(_) => {}
+            _ if extension.critical => return Err(Distrust::Extension(extension.oid.to_id_string())),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Whether a certificate has no name of a kind that is constrained. Names are not matched against the constraints.
+fn is_unaffected(certificate: &X509Certificate<'_>, constraints: &NameConstraints<'_>) -> bool {
+    let mut subtrees = constraints.permitted_subtrees.iter().chain(&constraints.excluded_subtrees).flatten();
+    matches!(certificate.subject_alternative_name(), Ok(None))
+        && certificate.subject().iter_email().next().is_none()
+        && !subtrees.any(|subtree| matches!(subtree.base, GeneralName::DirectoryName(_)))
+}

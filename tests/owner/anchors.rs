@@ -1,0 +1,197 @@
+//! The trust anchors that AWS's guide allows: every key and signature, and chains through intermediate CAs.
+
+use std::fs;
+use std::path::Path;
+
+use time::OffsetDateTime;
+use wire::anchor::Anchor;
+use wire::certificate::Distrust;
+use wire::pem_file::load_only;
+
+use crate::test_keys::{key_of, rsa_key};
+use crate::workplace::Workplace;
+use crate::{ACTIVATE, CONFIG};
+
+const CA: &str = "basicConstraints=critical,CA:TRUE\nkeyUsage=critical,keyCertSign\n";
+
+fn ec_key(desk: &Workplace, curve: &str) -> String {
+    desk.openssl(&format!("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:{curve}"))
+}
+
+/// Makes `NAME.crt` for the key in `NAME.key`, or for a new one. A CA that is its own issuer is a root.
+fn certify(desk: &Workplace, name: &str, issuer: &str, extensions: &str, options: &str) {
+    if !desk.path(&format!("{name}.key")).exists() {
+        desk.write(&format!("{name}.key"), &ec_key(desk, "P-256"));
+    }
+    desk.write("extensions", extensions);
+    desk.openssl(&format!("req -new -key {name}.key -subj /CN={name} -out ca.csr"));
+    let signer = if name == issuer { "-signkey".to_owned() } else { format!("-CA {issuer}.crt -CAkey") };
+    let extensions = if extensions.is_empty() { "" } else { "-extfile extensions" };
+    desk.openssl(&format!(
+        "x509 -req -in ca.csr {signer} {issuer}.key -days 9 {extensions} {options} -out {name}.crt"
+    ));
+}
+
+/// Makes `cluster.crt`.
+fn sign(desk: &Workplace, issuer: &str, options: &str) {
+    let csr = desk.owners("ClusterCsr.csr");
+    desk.openssl(&format!(
+        "x509 -req -in {csr} -CA {issuer}.crt -CAkey {issuer}.key -days 9 {options} -out cluster.crt"
+    ));
+}
+
+/// Makes `chain.crt`.
+fn join(desk: &Workplace, names: &str) {
+    let read = |name| fs::read_to_string(desk.path(&format!("{name}.crt"))).unwrap();
+    desk.write("chain.crt", &names.split(' ').map(read).collect::<String>());
+}
+
+fn now() -> i64 {
+    OffsetDateTime::now_utc().unix_timestamp()
+}
+
+#[test]
+fn every_key_and_signature_of_the_guide_is_verified() {
+    let desk = Workplace::with_csr(1);
+    let pss = "-sigopt rsa_padding_mode:pss";
+    let rsa = ["", pss, &format!("{pss} -sigopt rsa_pss_saltlen:digest")].map(str::to_owned);
+    let rsa_keys = ["rsa-2048", "rsa-3072", "rsa-4096"].map(|name| (key_of(name), &rsa[..]));
+    let ec_keys = ["P-256", "P-384", "P-521"].map(|curve| (ec_key(&desk, curve), &rsa[..1]));
+    copy_directory(&desk, "D", "new");
+    for (key, paddings) in rsa_keys.into_iter().chain(ec_keys).chain([(key_of("rsa-pss-2048"), &rsa[1..2])]) {
+        desk.write("root.key", &key);
+        for (padding, hash) in paddings.iter().flat_map(|it| [224, 256, 384, 512].map(|bits| (it, bits))) {
+            let options = format!("-sha{hash} {padding}");
+            certify(&desk, "root", "root", CA, &options);
+            sign(&desk, "root", &options);
+            let anchor =
+                Anchor::load(&desk.path("root.crt")).unwrap_or_else(|error| panic!("{options}: {error}"));
+            let mut certificate = load_only(&desk.path("cluster.crt")).unwrap().to_vec();
+            assert_eq!(anchor.check(&certificate, now()), Ok(()), "{options}");
+            let serial_number = 16;
+            certificate[serial_number] ^= 1;
+            assert_eq!(anchor.check(&certificate, now()), Err(Distrust::Signature), "{options}");
+        }
+        assert_eq!(desk.initialize("cluster.crt", "root.crt"), Ok(()));
+        let daemon = desk.run("D");
+        assert!(desk.console(CONFIG, "").1.contains("E2E enabled"));
+        drop(daemon);
+        copy_directory(&desk, "new", "D");
+    }
+}
+
+fn copy_directory(desk: &Workplace, from: &str, to: &str) {
+    desk.program("rm", &format!("-rf {to}"));
+    desk.program("cp", &format!("-a {from} {to}"));
+}
+
+#[test]
+fn every_client_trusts_a_chain_or_its_root() {
+    let desk = Workplace::with_csr(2);
+    desk.write("root.key", &rsa_key("root"));
+    certify(&desk, "root", "root", "", "-sigopt rsa_padding_mode:pss");
+    certify(
+        &desk,
+        "policy",
+        "root",
+        &format!("{CA}nameConstraints=critical,permitted;DNS:example.com"),
+        "-sha224",
+    );
+    certify(&desk, "division", "policy", &format!("{CA}certificatePolicies=critical,1.2.3"), "-sha512");
+    certify(&desk, "issuing", "division", "basicConstraints=CA:TRUE,pathlen:0", "");
+    sign(&desk, "issuing", "");
+    join(&desk, "issuing division policy root");
+    assert_eq!(desk.initialize("cluster.crt", "chain.crt"), Ok(()));
+    assert_eq!(fs::read(desk.path("D/customerCA.crt")).unwrap(), fs::read(desk.path("chain.crt")).unwrap());
+    desk.program(env!("CARGO_BIN_EXE_hsmd"), "backup D/hsm0 --out backup");
+    let port = desk.port;
+    desk.program(
+        env!("CARGO_BIN_EXE_hsmd"),
+        &format!("cluster init --dir C --from-backup backup --nodes 1 --net 127.0.2.0 --port {port}"),
+    );
+    let (_daemon, _clone) = (desk.run("D"), desk.run("C"));
+    assert!(desk.console("C/cloudhsm_mgmt_util.cfg", "").1.contains("E2E enabled"));
+    desk.console(CONFIG, &format!("{ACTIVATE}createUser CU app password1\ny\n"));
+    for trusted in ["chain.crt", "root.crt"] {
+        fs::copy(desk.path(trusted), desk.path("D/customerCA.crt")).unwrap();
+        assert_eq!(desk.console(CONFIG, "").1.matches("E2E enabled").count(), 2, "{trusted}");
+        let generate = "singlecmd loginHSM -u CU -s app -p password1 genSymKey -t 31 -s 16 -l a -attest";
+        desk.program(env!("CARGO_BIN_EXE_key_mgmt_util"), &format!("{CONFIG} {generate}"));
+        let users =
+            desk.program(env!("CARGO_BIN_EXE_cloudhsm-cli"), "--config D/cloudhsm-pkcs11.cfg user list");
+        assert!(users.contains("\"full\""), "{users}");
+    }
+    let openssl = desk.openssl(&format!("s_client -connect 127.0.1.1:{port} -showcerts"));
+    assert_eq!(openssl.matches("BEGIN CERTIFICATE").count(), 5);
+    // A client that names its intermediate CA trusts no other one of the same root.
+    certify(&desk, "sibling", "root", CA, "");
+    join(&desk, "sibling root");
+    fs::copy(desk.path("chain.crt"), desk.path("D/customerCA.crt")).unwrap();
+    assert!(
+        desk.console(CONFIG, "").1.contains("Certificate ERROR: [unable to get local issuer certificate]")
+    );
+}
+
+/// The extensions and options of an intermediate CA below `upper`, and what is wrong with it.
+const INTERMEDIATES: [(&str, &str, &str, &str); 10] = [
+    ("root", CA, "-days -1", "certificate has expired"),
+    ("root", CA, "-sha1", "unsupported signature algorithm"),
+    ("root", "", "", "invalid CA certificate"),
+    ("root", "basicConstraints=CA:FALSE", "", "invalid CA certificate"),
+    ("root", "keyUsage=keyCertSign", "", "invalid CA certificate"),
+    ("root", "basicConstraints=CA:TRUE\nkeyUsage=digitalSignature", "", "invalid CA certificate"),
+    ("root", "basicConstraints=CA:TRUE\n1.2.3=critical,ASN1:NULL", "", "unsupported extension 1.2.3"),
+    (
+        "root",
+        "basicConstraints=CA:TRUE\nnameConstraints=permitted;dirName:d\n[d]\nO=x",
+        "",
+        "unsupported extension",
+    ),
+    ("last", CA, "", "path length constraint exceeded"),
+    ("forged", CA, "", "Certificate signature failure"),
+];
+
+#[test]
+fn a_wrong_expired_or_non_ca_issuer_is_refused_by_the_hsm_and_by_clients() {
+    let desk = Workplace::with_csr(1);
+    certify(&desk, "root", "root", CA, "");
+    for extension in ["key", "crt"] {
+        fs::rename(desk.path(&format!("root.{extension}")), desk.path(&format!("forged.{extension}")))
+            .unwrap();
+    }
+    certify(&desk, "root", "root", CA, "");
+    certify(&desk, "last", "root", "basicConstraints=CA:TRUE,pathlen:0", "");
+    let der = |name: &str| load_only(&desk.path(&format!("{name}.crt"))).unwrap();
+    let root = Anchor::from_der(&der("root"), Path::new("root")).unwrap();
+    for (upper, extensions, options, reason) in INTERMEDIATES {
+        certify(&desk, "issuing", upper, extensions, options);
+        sign(&desk, "issuing", "");
+        let chain = if upper == "last" { "issuing last root" } else { "issuing root" };
+        join(&desk, chain);
+        let refusal = desk.initialize("cluster.crt", "chain.crt").unwrap_err();
+        assert!(refusal.contains(reason), "{extensions} {options}: {refusal}");
+        let presented: Vec<_> = chain.split(' ').map(der).collect();
+        let distrust = root.check_through(&der("cluster"), &presented, now()).unwrap_err().to_string();
+        assert!(distrust.contains(reason), "{extensions} {options}: {distrust}");
+    }
+    certify(&desk, "issuing", "root", CA, "");
+    certify(&desk, "bare", "bare", "keyUsage=keyCertSign", "");
+    let names: Vec<String> = (0..900).map(|number| format!("DNS:{number}.example.com")).collect();
+    certify(&desk, "large", "large", &format!("{CA}subjectAltName={}", names.join(",")), "");
+    for (chain, reason) in [
+        ("root issuing", "not a chain"),
+        ("issuing last", "not a chain"),
+        ("issuing last root", "not a chain"),
+        ("last root", "unable to get local issuer"),
+        ("root", "unable to get local issuer"),
+        ("issuing root root root root", "at most 4"),
+        ("bare", "not a CA certificate"),
+        ("large", "larger than 16384 bytes"),
+    ] {
+        join(&desk, chain);
+        let refusal = desk.initialize("cluster.crt", "chain.crt").unwrap_err();
+        assert!(refusal.contains(reason), "{chain}: {refusal}");
+    }
+    join(&desk, "issuing root");
+    assert_eq!(desk.initialize("cluster.crt", "chain.crt"), Ok(()));
+}
