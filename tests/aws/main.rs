@@ -10,6 +10,7 @@ mod tools;
 mod slot;
 
 mod client;
+mod configure;
 mod kills;
 mod model;
 mod moment;
@@ -25,8 +26,6 @@ use std::env;
 use std::path::Path;
 use std::process::Command;
 
-use client::{ask, look};
-use model::Call;
 use owner::Owner;
 use service::{Service, unused_port};
 
@@ -66,36 +65,6 @@ fn terraform_finds_the_states_that_it_waits_for() {
         .unwrap();
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success() && out == "done\n", "{out}{err}");
-}
-
-/// As `configure-pkcs11 --cluster-id` asks AWS for them.
-#[test]
-fn a_cluster_of_the_service_is_configured_by_its_id() {
-    let folder = tempfile::tempdir().unwrap();
-    let service = Service::start(&folder.path().join("account"), &unused_port().to_string());
-    let done = |call: Call| assert_eq!(ask(&service.address, 0, &call, ""), Some(Ok(())), "{call:?}");
-    done(Call::CreateCluster { region: 0, source: None });
-    let id = look(&service.address).unwrap().clusters.into_keys().next().unwrap();
-    done(Call::CreateHsm { cluster: id.clone(), zone: 'a' });
-    let address = look(&service.address).unwrap().clusters[&id].hsms.values().next().unwrap().1.clone();
-
-    let file = folder.path().join("cloudhsm-pkcs11.cfg");
-    std::fs::copy("config/cloudhsm-pkcs11.cfg", &file).unwrap();
-    let configure = |words: &[&str]| {
-        let mut program = Command::new(env!("CARGO_BIN_EXE_configure-pkcs11"));
-        program.args(words).arg("--config").arg(&file);
-        program.env("AWS_ACCESS_KEY_ID", "any").env("AWS_SECRET_ACCESS_KEY", "any");
-        let ended = program.env("AWS_ENDPOINT_URL", format!("http://{}", service.address)).output().unwrap();
-        assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
-        let config = serde_json::from_slice::<serde_json::Value>(&std::fs::read(&file).unwrap()).unwrap();
-        let clusters = config["clusters"].as_array().unwrap().iter();
-        clusters
-            .map(|one| one["cluster"]["servers"][0]["hostname"].as_str().unwrap().to_owned())
-            .collect::<Vec<_>>()
-    };
-    assert_eq!(configure(&["add-cluster", "--cluster-id", &id]), ["10.10.4.20", &address]);
-    assert_eq!(configure(&["remove-cluster", "--cluster-id", &id]), ["10.10.4.20"]);
-    assert_eq!(configure(&["--cluster-id", &id, "--region", "us-east-1"]), [address]);
 }
 
 #[test]

@@ -132,3 +132,17 @@ fn a_wrong_configuration_ends_it_at_once() {
     let ended = run(&mut client(&[text(&cluster.config())]), "").with_code(2);
     assert!(ended.stderr.contains("missing field"), "{}", ended.stderr);
 }
+
+#[test]
+fn an_hsm_on_the_default_port_serves_on_2223_too_unless_that_is_taken() {
+    let cluster = Cluster::on_the_usual_port(2);
+    let _taken = std::net::TcpListener::bind((cluster.address(1), 2223)).unwrap();
+    let daemon = cluster.run();
+    daemon.wait_for_log(&format!("cannot listen on {}:2223", cluster.address(1)));
+    alter(&cluster, |servers| servers[0]["port"] = 2223.into());
+    assert_eq!(cluster.play("listUsers\n").with_code(0).stdout.matches("app_user").count(), 2);
+    drop(daemon);
+    let elsewhere = Cluster::new(1);
+    let _daemon = elsewhere.run();
+    std::net::TcpListener::bind((elsewhere.address(0), 2223)).unwrap();
+}

@@ -84,3 +84,59 @@ fn a_failure_names_the_shape_in_full() {
     let wrong_type = call(&service, "DeleteCluster", &[("ClusterId", Value::Bytes(vec![1]))]);
     assert_eq!(exception(&wrong_type), malformed);
 }
+
+/// Values of every kind in RFC 8949 that no input of the model has.
+const FOREIGN: [&[u8]; 14] = [
+    b"\x42\x01\xff",
+    b"\x5f\x41\x01\x40\xff",
+    b"\xc1\x1a\x51\x4b\x67\xb0",
+    b"\xc1\xfb\x41\xd4\x52\xd9\xec\x20\x00\x00",
+    b"\xc3\x51\xff\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0",
+    b"\xc4\x82\x21\x19\x6a\xb3",
+    b"\xd8\x20\x61a",
+    b"\x3b\xff\xff\xff\xff\xff\xff\xff\xff",
+    b"\xf9\x7e\x00",
+    b"\xf9\x3e\x00",
+    b"\xf0",
+    b"\xf8\xff",
+    b"\xa1\x01\x41\x02",
+    b"\x9f\xbf\x61a\x41\x00\xff\xf7\xff",
+];
+
+#[test]
+fn an_unknown_member_is_skipped_whatever_its_type_and_a_known_one_is_not() {
+    let service = Service::open();
+    for value in FOREIGN {
+        let with = |name: &[u8]| {
+            sent(&service, "DescribeClusters", &[b"\xbf", name, value, b"\x6aMaxResults\x02\xff"].concat())
+        };
+        assert_eq!(with(b"\x63New").0.status, 200, "{value:x?}");
+        for known in [&b"\x69NextToken"[..], b"\x67Filters"] {
+            let refused = (400, "com.amazonaws.cloudhsmv2#SerializationException");
+            assert_eq!(exception(&with(known)), refused, "{value:x?}");
+        }
+    }
+}
+
+#[test]
+fn values_of_indefinite_length_are_read() {
+    let service = Service::open();
+    let body = b"\xbf\x7f\x63Hsm\x60\x64Type\xff\x7f\x64hsm1\x67.medium\xff\
+        \x69SubnetIds\x9f\x7f\x67subnet-\x680e358c43\xff\xff\xff";
+    let (answer, value) = sent(&service, "CreateCluster", body);
+    assert_eq!(answer.status, 200, "{value:?}");
+    assert_eq!(member(&value, &["Cluster", "HsmType"]).as_text(), Some("hsm1.medium"));
+    for end in 1..body.len() {
+        assert_eq!(sent(&service, "CreateCluster", &body[..end]).0.status, 400, "{end}");
+    }
+}
+
+#[test]
+fn a_request_with_a_target_header_is_rejected() {
+    let service = Service::open();
+    for name in ["X-Amz-Target", "x-amzn-target"] {
+        let headers = [HEADERS[0], HEADERS[1], (name, "BaldrApiService.DescribeClusters")];
+        let answer = ask(service.address, &post(&path("DescribeClusters"), &headers, b"\xa0"));
+        assert_eq!((answer.status, answer.header("smithy-protocol")), (400, "rpc-v2-cbor"));
+    }
+}

@@ -11,12 +11,13 @@ use serde_json::{Value, json};
 
 use crate::http::{exchange, reason};
 use crate::model::names::{ClusterId, Region};
+use crate::profile::{ProfileError, configured_region, variable};
 
 /// Where a service is asked.
 pub struct Asked {
     /// Such as `http://127.0.0.1:4225`; `None` stands for the environment's, or this one.
     pub endpoint: Option<String>,
-    /// `None` stands for the environment's, or us-east-1.
+    /// `None` stands for the environment's or the AWS profile's, or us-east-1.
     pub region: Option<Region>,
 }
 
@@ -32,6 +33,10 @@ pub enum NotDescribed {
     Unreachable(String, io::Error),
     #[error("the credentials of the environment cannot sign a request")]
     Credentials,
+    #[error(transparent)]
+    Profile(#[from] ProfileError),
+    #[error("{0}, from the environment or the AWS profile, is not the name of a region")]
+    Region(String),
     #[error("{0}: {1}")]
     Refused(String, String),
     #[error("{0} has no HSM in {1}; `aws cloudhsmv2 create-hsm` makes one")]
@@ -47,17 +52,10 @@ impl Asked {
     ///
     /// If nobody answers, or the cluster has no HSM there.
     pub fn addresses(&self, cluster: &ClusterId) -> Result<Vec<String>, NotDescribed> {
-        let variable = |names: &[&str]| {
-            names.iter().find_map(|name| env::var(name).ok()).filter(|value| !value.is_empty())
-        };
         let endpoint = self.endpoint.clone();
         let endpoint = endpoint.or_else(|| variable(&["AWS_ENDPOINT_URL_CLOUDHSM_V2", "AWS_ENDPOINT_URL"]));
         let endpoint = endpoint.unwrap_or_else(|| DEFAULT.to_owned());
-        let region = self.region.clone().or_else(|| {
-            variable(&["AWS_REGION", "AWS_DEFAULT_REGION"]).and_then(|name| Region::parse(&name).ok())
-        });
-        let region = region.or_else(|| Region::parse("us-east-1").ok());
-        let region = region.ok_or_else(|| NotDescribed::Endpoint(endpoint.clone()))?;
+        let region = self.region.clone().map_or_else(default_region, Ok)?;
 
         let host = endpoint.strip_prefix("http://").map(|rest| rest.trim_end_matches('/'));
         let host = host.filter(|host| host.contains(':') && !host.contains('/'));
@@ -76,6 +74,11 @@ impl Asked {
             hsms.filter_map(|hsm| hsm.get("EniIp")?.as_str().map(str::to_owned)).collect();
         if addresses.is_empty() { Err(NotDescribed::NoHsm(cluster.clone(), region)) } else { Ok(addresses) }
     }
+}
+
+fn default_region() -> Result<Region, NotDescribed> {
+    let name = configured_region()?.unwrap_or_else(|| "us-east-1".to_owned());
+    Region::parse(&name).map_err(|_| NotDescribed::Region(name))
 }
 
 /// Signed, if the environment has credentials: only with `--credentials` does the service ask for it.

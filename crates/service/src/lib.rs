@@ -14,4 +14,5 @@ pub mod failure;
 pub mod front;
 mod http;
 pub mod model;
+pub mod profile;
 pub mod run;

@@ -32,6 +32,7 @@ use files::without_number;
 use hsm::Lost;
 use protocol::Refusal;
 use protocol::device::Member;
+use protocol::message::{CLIENT_PORT, PORT};
 use wire::Limits;
 
 /// An HSM that serves until it is stopped.
@@ -108,11 +109,12 @@ impl Running {
         settings.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         let address = listen.unwrap_or(settings.listen);
         let client_ca = settings.client_ca.as_ref().map(|file| folder.join(file));
-        let tls = Tls::new(&key, &certificates, client_ca.as_deref())?;
+        let tls = Tls::new(folder, &key, &certificates, client_ca.as_deref())?;
         let hasher = Hasher::new(settings.password_hash)?;
         let unusable = |error| RunError::Listen(address, error);
         let listener = server::listen(address).map_err(unusable)?;
         let address = listener.local_addr().map_err(unusable)?;
+        let second_address = client_address(address, &settings.members);
         let hsm_id = hsm.identity().hsm_id.clone();
         if certificates.owner.is_none() {
             tracing::warn!(%hsm_id, "not initialized: only public requests are answered; see `hsmd cluster initialize`");
@@ -151,7 +153,12 @@ impl Running {
         let control = serve_owner(folder, &shared, &stop);
         let serving = tokio::spawn(server::serve(listener, shared, stop.clone()));
         let serving_elsewhere = Vec::new();
-        Ok(Self { hsm_id, address, shared: weak, stop, serving, serving_elsewhere, engine: ended, control })
+        let mut running =
+            Self { hsm_id, address, shared: weak, stop, serving, serving_elsewhere, engine: ended, control };
+        if let Some(Err(error)) = second_address.map(|address| running.listen_also(address)) {
+            tracing::warn!(hsm_id = %running.hsm_id, "{error}; clients use port {PORT}");
+        }
+        Ok(running)
     }
 
     /// Serves on another address, too.
@@ -254,4 +261,10 @@ fn serve_owner(
         tracing::warn!(hsm_id = %shared.hsm_id, %error, "no backup, audit or unlock of this HSM while it runs");
     });
     Some(tokio::spawn(control.ok()?.with_faults(shared).serve(shared.engine.clone(), stop.clone())))
+}
+
+/// Returns the second address of an HSM on the default port, which start scripts probe; `None` if a member may need it.
+fn client_address(address: SocketAddr, members: &[Member]) -> Option<SocketAddr> {
+    let is_free = members.iter().all(|member| member.port != CLIENT_PORT);
+    (address.port() == PORT && is_free).then(|| SocketAddr::new(address.ip(), CLIENT_PORT))
 }

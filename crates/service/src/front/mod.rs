@@ -13,6 +13,7 @@
 mod answer;
 pub mod auth;
 mod body;
+mod cbor;
 pub mod limits;
 pub mod listening;
 mod protocol;

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
+use super::cbor;
 use super::refusal::Refusal;
 use crate::account::operation::Encode;
 
@@ -41,7 +42,7 @@ impl Protocol {
         }
         let value: Value = match self {
             Self::Json => serde_json::from_slice(body).map_err(malformed)?,
-            Self::Cbor => read_cbor(body)?,
+            Self::Cbor => cbor::read(body).map_err(malformed)?,
         };
         if value.is_object() { Ok(value) } else { Err(malformed("it is not a structure")) }
     }
@@ -68,11 +69,6 @@ impl Encode for Protocol {
         }
         Some(body.into())
     }
-}
-
-fn read_cbor(mut body: &[u8]) -> Result<Value, Refusal> {
-    let value = ciborium::from_reader(&mut body).map_err(malformed)?;
-    if body.is_empty() { Ok(value) } else { Err(malformed("bytes follow it")) }
 }
 
 fn malformed(reason: impl std::fmt::Display) -> Refusal {

@@ -57,6 +57,14 @@ fn call(request: &Parts, path: &str) -> Result<Route, Astray> {
     let rpc = path.strip_prefix(OPERATIONS);
     let protocol = if rpc.is_some() { Protocol::Cbor } else { Protocol::Json };
     let astray = |refusal| Astray { protocol, refusal };
+    // The protocol requires it: a proxy might authorize the header's operation, and this service run the path's.
+    let target =
+        ["X-Amz-Target", "X-Amzn-Target"].into_iter().find(|name| request.headers.contains_key(*name));
+    if let Some(name) = target.filter(|_| rpc.is_some()) {
+        return Err(astray(Refusal::Serialization(format!(
+            "A CBOR request must not have the header {name}."
+        ))));
+    }
     let name = match rpc {
         Some(name) => Some(name).filter(|_| header(request, "smithy-protocol") == "rpc-v2-cbor"),
         None if path == "/" => header(request, "x-amz-target").strip_prefix(TARGETS),

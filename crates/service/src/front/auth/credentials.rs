@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
+use crate::profile::{Profile, ProfileError, profiles};
 use files::{self, UnreadableFile, unreadable};
 
 /// The credentials of callers, by access key.
@@ -26,8 +27,8 @@ pub enum CredentialsError {
     Unreadable(#[from] UnreadableFile),
     #[error("{path}: profile [{profile}] has no {name}", path = .path.display())]
     Half { path: PathBuf, profile: String, name: &'static str },
-    #[error("{path}: line {line} is neither a [profile] nor a setting", path = .path.display())]
-    Line { path: PathBuf, line: usize },
+    #[error(transparent)]
+    Profile(#[from] ProfileError),
     #[error("{path}: no profile has an aws_access_key_id", path = .0.display())]
     Empty(PathBuf),
 }
@@ -36,8 +37,6 @@ const ACCESS_KEY: &str = "aws_access_key_id";
 const SECRET_KEY: &str = "aws_secret_access_key";
 /// The older name counts first, as in the AWS CLI.
 const SESSION_TOKENS: [&str; 2] = ["aws_security_token", "aws_session_token"];
-
-type Profile = BTreeMap<String, Zeroizing<String>>;
 
 impl Credentials {
     /// Reads the profiles of a file. Those without keys, as the ones that assume a role, are passed over.
@@ -91,28 +90,6 @@ impl Credentials {
         }
         Ok(())
     }
-}
-
-/// The profiles, whose settings may stand in any order. As in the AWS CLI, a later setting replaces an earlier one.
-fn profiles(path: &Path, text: &str) -> Result<BTreeMap<String, Profile>, CredentialsError> {
-    let mut profiles = BTreeMap::<String, Profile>::new();
-    let mut current: Option<&mut Profile> = None;
-    for (line, number) in text.lines().map(str::trim).zip(1..) {
-        if line.is_empty() || line.starts_with(['#', ';']) {
-            continue;
-        }
-        if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-            current = Some(profiles.entry(name.0.trim().to_owned()).or_default());
-            continue;
-        }
-        let (Some(profile), Some((name, value))) = (&mut current, line.split_once(['=', ':'])) else {
-            return Err(CredentialsError::Line { path: path.to_owned(), line: number });
-        };
-        if !value.trim().is_empty() {
-            profile.insert(name.trim().to_ascii_lowercase(), Zeroizing::new(value.trim().to_owned()));
-        }
-    }
-    Ok(profiles)
 }
 
 #[cfg(test)]

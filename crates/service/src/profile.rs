@@ -1,0 +1,93 @@
+//! AWS's shared files, `~/.aws/config` and `~/.aws/credentials`, and the region that a client finds through them.
+
+use std::collections::BTreeMap;
+use std::env;
+use std::path::{Path, PathBuf};
+
+use zeroize::Zeroizing;
+
+use files::{UnreadableFile, limit, read_text_or_pipe, unreadable};
+
+/// Why a file of profiles cannot be read.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages say it")]
+pub enum ProfileError {
+    #[error(transparent)]
+    Unreadable(#[from] UnreadableFile),
+    #[error("{path}: line {line} is neither a [profile] nor a setting", path = .path.display())]
+    Line { path: PathBuf, line: usize },
+}
+
+/// The settings of a section, by their names in lower case.
+pub(crate) type Profile = BTreeMap<String, Zeroizing<String>>;
+
+/// Returns the name of the region in the environment, or else in the selected profile.
+pub(crate) fn configured_region() -> Result<Option<String>, ProfileError> {
+    if let Some(region) = variable(&["AWS_REGION", "AWS_DEFAULT_REGION"]) {
+        return Ok(Some(region));
+    }
+    let name = variable(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]).unwrap_or_else(|| "default".to_owned());
+    let mut credentials = shared_file("AWS_SHARED_CREDENTIALS_FILE", "credentials")?;
+    let mut config = shared_file("AWS_CONFIG_FILE", "config")?;
+    // In the order of the SDKs. In `config`, only the default profile may lack the prefix.
+    let sections = [
+        credentials.remove(&name),
+        config.remove(&format!("profile {name}")),
+        config.remove(&name).filter(|_| name == "default"),
+    ];
+    let region = sections.into_iter().flatten().find_map(|mut profile| profile.remove("region"));
+    // A comment may follow it.
+    Ok(region.and_then(|region| region.split_whitespace().next().map(str::to_owned)))
+}
+
+/// Returns the first of these environment variables that is not empty.
+pub(crate) fn variable(names: &[&str]) -> Option<String> {
+    names.iter().filter_map(|name| env::var(name).ok()).find(|value| !value.is_empty())
+}
+
+/// Reads the file that a variable names, or else the one in `~/.aws`. A missing file has no profiles.
+fn shared_file(named_by: &str, name: &str) -> Result<BTreeMap<String, Profile>, ProfileError> {
+    let path = variable(&[named_by]).unwrap_or_else(|| format!("~/.aws/{name}"));
+    let path = match path.strip_prefix("~/").zip(env::home_dir()) {
+        Some((below, home)) => home.join(below),
+        None => PathBuf::from(path),
+    };
+    match read_text_or_pipe(&path, limit::CONFIG).map_err(unreadable(&path)) {
+        Err(error) if error.is_missing() => Ok(BTreeMap::new()),
+        text => profiles(&path, &text?),
+    }
+}
+
+/// Parses the sections of a file. As in the AWS CLI, a later setting replaces an earlier one, and the lines that are
+/// indented below a setting belong to it.
+pub(crate) fn profiles(path: &Path, text: &str) -> Result<BTreeMap<String, Profile>, ProfileError> {
+    let mut profiles = BTreeMap::<String, Profile>::new();
+    let mut current: Option<&mut Profile> = None;
+    // The indentation of the last setting, if that has no value on its own line.
+    let mut parent = None;
+    for (whole, number) in text.lines().zip(1..) {
+        let line = whole.trim();
+        let indentation = whole.len().saturating_sub(whole.trim_start().len());
+        if line.is_empty()
+            || line.starts_with(['#', ';'])
+            || parent.is_some_and(|parent| indentation > parent)
+        {
+            continue;
+        }
+        parent = None;
+        if let Some((name, _)) = line.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+            current =
+                Some(profiles.entry(name.split_whitespace().collect::<Vec<_>>().join(" ")).or_default());
+            continue;
+        }
+        let (Some(profile), Some((name, value))) = (&mut current, line.split_once(['=', ':'])) else {
+            return Err(ProfileError::Line { path: path.to_owned(), line: number });
+        };
+        if value.trim().is_empty() {
+            parent = Some(indentation);
+        } else {
+            profile.insert(name.trim().to_ascii_lowercase(), Zeroizing::new(value.trim().to_owned()));
+        }
+    }
+    Ok(profiles)
+}
