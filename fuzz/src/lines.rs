@@ -82,6 +82,7 @@ fn login_of_cmu(line: &str) {
     words.truncate(words.len().min(secret + 3));
     let before = words[..secret].join(" ") + " ";
     if let Completion::Words(offered) = (CMU.complete)(&before) {
+        let offered: Vec<_> = offered.into_iter().map(|candidate| candidate.word).collect();
         assert_eq!(offered, ["-hpswd", "-env", "-file", "-fd"], "{before:?}");
     } else {
         panic!("a file is offered for a password: {before:?}");

@@ -57,6 +57,11 @@ pub(crate) fn block(name: &str, content: &str) -> Block {
             continue;
         }
         let (prompt, typed) = line.split_at(prompt(line));
+        // A terminal prompts again after a directive. A pipe shows nothing of it, and reads on.
+        if typed.starts_with("#!") {
+            script.push_str(&format!("printf '%s\\n' '{typed}' >&\"${{input[{name}]}}\"\n"));
+            continue;
+        }
         if !typed.is_empty() {
             script.push_str(&format!("types {name} '{typed}'\n"));
         }

@@ -15,7 +15,7 @@ fn a_person_reads_a_long_list_page_by_page_and_may_leave_it() {
     let mut session = person(&console(), &[]);
     session.send("help\r");
     session.wait_for(EARLY);
-    session.wait_until(|shown| shown.contains("delToken"));
+    session.wait_until(|shown| shown.contains("approveToken"));
     session.send("q");
     session.wait_for_row(PROMPT);
     assert!(!session.everything().contains(LAST), "{}", session.screen());

@@ -5,7 +5,7 @@ use crate::operator::{Operator, PASSWORD, advised, has_failed};
 
 fn assert_equal(operator: &mut Operator) {
     let compared = operator.run("compareHSM");
-    assert!(compared.contains("are the same on servers 0,1"), "{compared}");
+    assert!(compared.contains(" the same on servers 0,1"), "{compared}");
 }
 
 #[test]

@@ -136,6 +136,7 @@ impl Cluster {
                 self.was_logged_out = true;
                 // An officer has closed the user's sessions, perhaps while another server was down.
                 self.kept_logins.clear();
+                server.take_back(None, Some(&LoginEffect::Gone));
             }
             server.take_back(link, answer.is_ok().then_some(&login));
         }
