@@ -75,7 +75,8 @@ pub fn set_members(folder: &Path, members: &[Member]) -> Result<(), MembersError
 /// If the file cannot be written.
 pub fn set_cluster_name(folder: &Path, name: &[u8]) -> Result<(), WriteError> {
     let path = folder.join(CLUSTER_NAME);
-    if std::fs::read(&path).is_ok_and(|before| before == name) { Ok(()) } else { replace(&path, name) }
+    let before = files::read(&path, files::limit::CONFIG);
+    if before.is_ok_and(|before| before == name) { Ok(()) } else { replace(&path, name) }
 }
 
 /// Why an HSM's settings are as they were.
