@@ -6,6 +6,7 @@ use std::collections::HashMap;
 use similar::{Algorithm, DiffOp, capture_diff_slices};
 
 use super::advice::reworded;
+use super::earlier_help::with_earlier_help;
 
 /// The line that stands for [`CAUTION`].
 const SHORTHAND: &str = "[caution]\n";
@@ -43,12 +44,16 @@ pub fn with_wildcards(expected: &str, printed: &str) -> String {
 }
 
 /// As [`with_wildcards`], for a file that a person has saved. A terminal makes blanks of tabs when text is copied, and
-/// editors and git hooks remove blanks at the end of lines: so lines match if their words do. Repair advice may have
-/// the wording of another release.
+/// editors and git hooks remove blanks at the end of lines: so lines match if their words do. Repair advice and help
+/// may have the wording of another release.
 #[must_use]
 pub fn as_saved(expected: &str, printed: &str) -> String {
     let merged = merge(expected, printed, Blanks::AsSaved);
-    if merged == expected { merged } else { merge(expected, &reworded(expected, printed), Blanks::AsSaved) }
+    if merged == expected {
+        return merged;
+    }
+    let printed = with_earlier_help(expected, &reworded(expected, printed));
+    merge(expected, &printed, Blanks::AsSaved)
 }
 
 /// The words of a line, with one blank between them.

@@ -12,6 +12,7 @@
 mod advice;
 mod compare;
 mod diff;
+mod earlier_help;
 pub(crate) mod line;
 mod password;
 mod player;
