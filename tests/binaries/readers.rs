@@ -126,7 +126,7 @@ fn every_form_has_the_same_meaning() {
         forms.push(("with blank lines around it", format!("\n{content}\n \n").into()));
         match reader.kind {
             Kind::Script => {
-                forms.push(("with the line ends of old Macs", content.replace('\n', "\r").into()))
+                forms.push(("with the line ends of old Macs", content.replace('\n', "\r").into()));
             }
             Kind::Config | Kind::Pem => forms.push(("indented", content.replace('\n', "  \n\t").into())),
         }

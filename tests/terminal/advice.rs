@@ -310,7 +310,7 @@ fn approvals_are_collected_for_the_server_that_needs_them() {
             assert!(steps[0].starts_with(&format!("others sign {token} ")), "{steps:?}");
             sign(officer, &["--approval", &format!("{approval}{officer}"), "--approver", officer, &token]);
             steps[1..].iter().for_each(|step| {
-                drop(operator.run(&step.replace("APPROVAL-FILE", &format!("{approval}{officer}"))))
+                drop(operator.run(&step.replace("APPROVAL-FILE", &format!("{approval}{officer}"))));
             });
         }
         operator.run(line);

@@ -72,7 +72,9 @@ impl Operator {
 }
 
 pub(crate) fn has_failed(text: &str) -> bool {
-    [" failed:", " failed on ", "Not compared: server", "Unknown command"].iter().any(|word| text.contains(word))
+    [" failed:", " failed on ", "Not compared: server", "Unknown command"]
+        .iter()
+        .any(|word| text.contains(word))
 }
 
 /// Returns the command lines that the last hint names, with its placeholders as they are.

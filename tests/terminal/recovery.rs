@@ -2,7 +2,7 @@
 //!
 //! `RECOVERY_SEEDS=4..100` plays other sequences.
 
-use std::env;
+use std::{env, thread};
 
 use crate::operator::{Operator, Output, PASSWORD, advised, has_failed};
 
@@ -25,8 +25,9 @@ fn following_the_advice_leads_to_equal_hsms() {
     let seeds = env::var("RECOVERY_SEEDS").unwrap_or_else(|_| "1..4".to_owned());
     let (first, end) = seeds.split_once("..").unwrap();
     for seed in first.parse().unwrap()..end.parse().unwrap() {
-        println!("seed {seed}");
-        Story::start(seed).play();
+        let story =
+            thread::Builder::new().name(format!("seed {seed}")).spawn(move || Story::start(seed).play());
+        assert!(story.unwrap().join().is_ok(), "seed {seed}");
     }
 }
 

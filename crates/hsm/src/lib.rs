@@ -205,6 +205,7 @@ impl Hsm {
     }
 
     /// Makes a change that is already durable. It cannot fail: whatever could be wrong was decided before.
+    #[expect(clippy::too_many_lines, reason = "a table with an arm for each event")]
     pub fn apply(&mut self, event: &Event) {
         match event {
             Event::Made(identity) => self.identity = identity.clone(),

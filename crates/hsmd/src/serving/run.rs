@@ -116,12 +116,7 @@ impl Running {
         let address = listener.local_addr().map_err(unusable)?;
         let second_address = client_address(address, &settings.members);
         let hsm_id = hsm.identity().hsm_id.clone();
-        if certificates.owner.is_none() {
-            tracing::warn!(%hsm_id, "not initialized: only public requests are answered; see `hsmd cluster initialize`");
-        }
-        if hsm.is_every_officer_locked_out() {
-            tracing::warn!(%hsm_id, "every CO is locked out: nobody can manage users; see `hsmd unlock`");
-        }
+        warn_if_unmanageable(&hsm, &certificates);
         let Settings { members, max_connections, without_login, max_idle_seconds, .. } = settings;
         let max_connections = places.map_or(max_connections, |places| places.min(max_connections));
         let attester = Attester::new(&key).map_err(TlsError::from)?;
@@ -267,4 +262,15 @@ fn serve_owner(
 fn client_address(address: SocketAddr, members: &[Member]) -> Option<SocketAddr> {
     let is_free = members.iter().all(|member| member.port != CLIENT_PORT);
     (address.port() == PORT && is_free).then(|| SocketAddr::new(address.ip(), CLIENT_PORT))
+}
+
+/// Logs the reasons why nobody can manage the HSM yet, or any more.
+fn warn_if_unmanageable(hsm: &hsm::Hsm, certificates: &hsm::Certificates) {
+    let hsm_id = &hsm.identity().hsm_id;
+    if certificates.owner.is_none() {
+        tracing::warn!(%hsm_id, "not initialized: only public requests are answered; see `hsmd cluster initialize`");
+    }
+    if hsm.is_every_officer_locked_out() {
+        tracing::warn!(%hsm_id, "every CO is locked out: nobody can manage users; see `hsmd unlock`");
+    }
 }

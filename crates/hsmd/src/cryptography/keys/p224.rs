@@ -41,7 +41,7 @@ impl Private {
         let zeros = vec![0; BYTES.checked_sub(digits.len()).ok_or(NotAKey)?];
         let scalar = Zeroizing::new([&zeros, digits].concat());
         let key = SecretKey::from_slice(&scalar).map_err(|_| NotAKey)?;
-        let curve = inner.parameters.and_then(|parameters| parameters.named_curve());
+        let curve = inner.parameters.and_then(sec1::EcParameters::named_curve);
         let is_own = |point| PublicKey::from_sec1_bytes(point).ok() == Some(key.public_key());
         let is_consistent = curve.is_none_or(|curve| curve == crypto::curve::oid(Curve::P224))
             && inner.public_key.is_none_or(is_own);
