@@ -12,6 +12,7 @@ use hsmd::engine::Violations;
 use hsmd::provisioning::backup::Backup;
 use hsmd::provisioning::clone::clone_cluster;
 use hsmd::storage::settings::HashCost;
+use hsmd::storage::store::Store;
 use protocol::device::Member;
 
 /// The HSMs of a clone are named 127.0.2.1, 127.0.2.2 and so on.
@@ -30,13 +31,20 @@ impl Dev {
         directory: &Path,
     ) -> Result<Self, DevError> {
         init_if_absent(directory, nodes, kind.chosen()?, HashCost::LEAST)?;
-        Self::run(directory, nodes, &[])
+        Self::run(directory, nodes, &[]).inspect(Self::set_temporary)
     }
 
     /// Starts a clone.
     pub(crate) fn start_clone(backup: &Backup, nodes: u32, directory: &Path) -> Result<Self, DevError> {
         clone_cluster(directory, &new_cluster(nodes, CLONE_NET, HashCost::LEAST), backup, None)?;
-        Self::run(directory, Some(nodes), &[])
+        Self::run(directory, Some(nodes), &[]).inspect(Self::set_temporary)
+    }
+
+    fn set_temporary(&self) {
+        let Role::Runs(hsms, _) = &self.role else { return };
+        for engine in hsms.running.iter().filter_map(super::Running::engine) {
+            hsms.block_on(engine.with_store(Store::set_temporary));
+        }
     }
 
     /// Returns a backup of the first HSM of this cluster, whose directory is given.

@@ -108,16 +108,7 @@ fn commands_that_read_change_no_file() {
 /// `PROPTEST_RNG_SEED` repeats a run, and `PROPTEST_CASES` makes it longer.
 #[test]
 fn random_damage_never_silently_returns_to_an_older_state() {
-    let cluster = Cluster::activated(1);
-    let (daemon, mut console) = (cluster.run(), cluster.logged_in());
-    (0..11).for_each(|count| drop(console.command(&format!("createUser CU user{count} crypto12\ny"))));
-    daemon.kill();
-    // redb cannot tell damage to its last commit from a crash during it.
-    for (sound, lost) in [
-        (files(&cluster.path("hsm0")), 1),
-        (left_by("91ca691-killed"), 0),
-        (left_by("91ca691-killed-busy"), 0),
-    ] {
+    for sound in [killed_after_a_change(), left_by("91ca691-killed"), left_by("91ca691-killed-busy")] {
         let whole = open(&sound).unwrap();
         let in_use = |name| {
             let bytes = sound.get(Path::new(name))?;
@@ -136,11 +127,39 @@ fn random_damage_never_silently_returns_to_an_older_state() {
                 damaged.remove(Path::new(name));
             }
             if let Ok(hsm) = open(&damaged) {
-                let behind = whole.audit_head().sequence - hsm.audit_head().sequence;
-                prop_assert!(hsm == whole || (1..=lost).contains(&behind), "{name}: {behind} behind");
+                prop_assert!(hsm == whole, "{name} has returned to an older state");
             }
             Ok(())
         };
         runner.run(&(any::<Index>(), any::<Index>(), 0..20_u8, 0..8_u8), damage).unwrap();
     }
+}
+
+#[test]
+fn no_bit_of_the_header_or_of_the_last_commit_brings_a_deleted_officer_back() {
+    let sound = killed_after_a_change();
+    let whole = open(&sound).unwrap();
+    let store = &sound[Path::new(STORE)];
+    // The flags, and a bit of each slot's roots, transaction id and checksum.
+    let header = (0..8).map(|bit| (9, bit)).chain((64..320).step_by(8).map(|at| (at, 0)));
+    let names = store.windows(7).enumerate().filter(|(_, bytes)| *bytes == b"mallory");
+    let mut refused = 0;
+    for (at, bit) in header.chain(names.map(|(at, _)| (at, 0))) {
+        match open(&with(&sound, STORE, |bytes| bytes[at] ^= 1 << bit)) {
+            Ok(hsm) => assert!(hsm == whole, "bit {bit} of byte {at} leads to an older state"),
+            Err(_) => refused += 1,
+        }
+    }
+    assert!(refused > 0);
+}
+
+/// Returns the files of an HSM that was killed right after it had deleted a CO.
+fn killed_after_a_change() -> Files {
+    let cluster = Cluster::activated(1);
+    let (daemon, mut console) = (cluster.run(), cluster.logged_in());
+    (0..10).for_each(|count| drop(console.command(&format!("createUser CU user{count} crypto12\ny"))));
+    console.command("createUser CO mallory officer12\ny");
+    assert!(console.command("deleteUser CO mallory").contains("success"));
+    daemon.kill();
+    files(&cluster.path("hsm0"))
 }

@@ -7,6 +7,7 @@
 //! tables, [`audit`] those of the others.
 
 pub mod audit;
+mod header;
 mod journal;
 mod opening;
 mod overlay;
@@ -38,6 +39,8 @@ pub struct Store {
 enum Mode {
     ReadOnly,
     ReadWrite,
+    /// As `ReadWrite`, for a store that is not opened again after a crash.
+    Temporary,
 }
 
 /// Why a store cannot be opened, read or written.
@@ -86,7 +89,14 @@ impl Store {
         self.path.as_deref()
     }
 
-    /// Makes decisions durable, all or none, with one fsync.
+    /// Saves the second sync of each commit, for a store that is removed when the program ends.
+    pub fn set_temporary(&mut self) {
+        if self.mode == Mode::ReadWrite {
+            self.mode = Mode::Temporary;
+        }
+    }
+
+    /// Makes decisions durable, all or none.
     ///
     /// # Errors
     ///
@@ -144,9 +154,18 @@ impl Store {
     fn begin_write(&self) -> Result<WriteTransaction, StoreError> {
         match self.mode {
             Mode::ReadOnly => Err(StoreError::ReadOnly),
-            Mode::ReadWrite => self.database.begin_write().map_err(failed),
+            Mode::ReadWrite => begin_two_phase(&self.database),
+            Mode::Temporary => self.database.begin_write().map_err(failed),
         }
     }
+}
+
+/// After a crash, redb drops a last commit whose checksums are wrong, as one that never finished. With two phases, which
+/// cost a second sync, it knows that the commit had finished, and reports the damage.
+fn begin_two_phase(database: &Database) -> Result<WriteTransaction, StoreError> {
+    let mut transaction = database.begin_write().map_err(failed)?;
+    transaction.set_two_phase_commit(true);
+    Ok(transaction)
 }
 
 fn failed(error: impl Into<redb::Error>) -> StoreError {

@@ -14,10 +14,11 @@ use redb::{
     Builder, Database, DatabaseError, ReadableDatabase, ReadableTable, StorageBackend, WriteTransaction,
 };
 
+use super::header::prefer_newest_commit;
 use super::journal::{self, Journal};
 use super::overlay::Overlay;
 use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
-use super::{Mode, Store, StoreError, add_rows, audit, failed};
+use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, failed};
 use crate::storage::disk;
 use hsm::{Event, Hsm, NotRead};
 
@@ -45,7 +46,7 @@ impl Store {
     /// As [`create`](Self::create).
     pub fn create_from(path: &Path, hsm: &Hsm, record: &Event) -> Result<(), StoreError> {
         let database = create_file(path)?;
-        let transaction = database.begin_write().map_err(failed)?;
+        let transaction = begin_two_phase(&database)?;
         write_first(&transaction, hsm, record)?;
         transaction.commit().map_err(failed)
     }
@@ -57,7 +58,7 @@ impl Store {
     /// As [`create`](Self::create), or if this one cannot be read.
     pub fn create_next(&self, path: &Path, hsm: &Hsm, record: &Event) -> Result<(), StoreError> {
         let database = create_file(path)?;
-        let transaction = database.begin_write().map_err(failed)?;
+        let transaction = begin_two_phase(&database)?;
         self.copy_audit(&transaction)?;
         write_first(&transaction, hsm, record)?;
         transaction.commit().map_err(failed)
@@ -79,7 +80,9 @@ impl Store {
             // It was not closed, perhaps because a sync failed.
             disk::rewrite(&file)?;
         }
-        let database = FileBackend::new(file).and_then(|file| builder().create_with_backend(file));
+        let file = FileBackend::new(file).map_err(unreadable)?;
+        prefer_newest_commit(&file)?;
+        let database = builder().create_with_backend(file);
         let opened = Self::load(database.map_err(unreadable)?, Some(path), Mode::ReadWrite)?;
         match fs::remove_file(journal::path(path)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
@@ -118,7 +121,9 @@ impl Store {
             return Err(StoreError::Unreadable("the file is empty".to_owned()));
         }
         let opened = panic::catch_unwind(panic::AssertUnwindSafe(|| {
-            let mut database = builder.create_with_backend(Overlay::over(file)?).map_err(unreadable)?;
+            let overlay = Overlay::over(file)?;
+            prefer_newest_commit(&overlay)?;
+            let mut database = builder.create_with_backend(overlay).map_err(unreadable)?;
             let is_sound = database.check_integrity().map_err(unreadable)?;
             if is_sound { Self::load(database, Some(path), Mode::ReadOnly) } else { Err(damaged()) }
         }));
@@ -131,7 +136,7 @@ impl Store {
 
     fn load(database: Database, path: Option<&Path>, mode: Mode) -> Result<(Self, Hsm), StoreError> {
         // A write transaction makes the tables that are missing, so that there is one way to read them.
-        let transaction = database.begin_write().map_err(failed)?;
+        let transaction = begin_two_phase(&database)?;
         let journal = path.map_or(Ok(None), |path| Journal::migrate(path, &transaction))?;
         let (snapshot, mut hsm) = newest_snapshot(&transaction)?;
         let last = replay(&transaction, snapshot, &mut hsm)?;
@@ -167,7 +172,7 @@ fn replay(tables: &WriteTransaction, mut last: u64, hsm: &mut Hsm) -> Result<u64
 fn write_history(database: &Database, events: &[Event]) -> Result<(), StoreError> {
     let mut rows = Vec::new();
     add_rows(&mut rows, 1, events)?;
-    let transaction = database.begin_write().map_err(failed)?;
+    let transaction = begin_two_phase(database)?;
     write_rows(&transaction, &rows)?;
     transaction.commit().map_err(failed)
 }
