@@ -6,6 +6,7 @@ mod applications;
 mod approvals;
 mod attacks;
 mod certificates;
+mod closed_sessions;
 mod copies;
 mod derivation;
 mod expected_approvals;

@@ -80,6 +80,11 @@ pub(crate) fn login(user_type: UserType, name: &str, right: bool) -> Request {
     Request::Login(Login { user_type, name: name.to_owned(), password, second_factor: None })
 }
 
+pub(crate) fn resume(user_type: UserType, name: &str, age_ms: u64) -> Request {
+    let Request::Login(login) = login(user_type, name, true) else { panic!("it is a login") };
+    Request::ResumeLogin(protocol::session::ResumeLogin { login, age_ms })
+}
+
 pub(crate) fn create_user(name: &str) -> Request {
     let (name, password) = (name.to_owned(), Secret::new(RIGHT.to_owned()));
     Request::CreateUser(CreateUser { user_type: UserType::Cu, name, password, second_factor: None })
@@ -89,7 +94,7 @@ pub(crate) fn create_user(name: &str) -> Request {
 pub(crate) fn right_password(request: &Request) -> Worked {
     let hash = PasswordHash(request.password().map_or(RIGHT, Secret::expose).to_owned());
     match request {
-        Request::Login(_) => Worked::Checked { hash, right: true },
+        Request::Login(_) | Request::ResumeLogin(_) => Worked::Checked { hash, right: true },
         _ => Worked::Hashed(hash),
     }
 }

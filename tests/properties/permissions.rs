@@ -127,6 +127,7 @@ fn of_users(caller: Caller) -> Vec<Row> {
         (Request::GetCertificate(GetCertificate { kind: CertificateKind::CustomerRoot }), ANYBODY),
         (Request::GetDigest(digest), ANYBODY),
         (model::login(own_type, "caller", true), ANYBODY),
+        (model::resume(own_type, "caller", 0), ANYBODY),
         (Request::Logout(Logout), LOGGED_IN),
         (Request::GetTicket(GetTicket), LOGGED_IN),
         (Request::JoinLogin(JoinLogin { user_type: own_type, name: "caller".to_owned(), ticket }), ANYBODY),

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
 
 use crate::ask::{Answers, ask, ask_single};
 use crate::cluster::{Answer, Cluster, Failure, Server, Unaskable};
@@ -46,6 +47,7 @@ pub fn outcome(answers: &Answers<()>) -> Result<(), Option<&Failure>> {
 /// to compare.
 pub struct Joinable {
     login: Login,
+    began: Instant,
     known: Mutex<Known>,
 }
 
@@ -90,7 +92,7 @@ impl Joinable {
 
     /// Takes over a login that these HSMs have accepted.
     pub(crate) async fn of(cluster: &mut Cluster, scope: &[usize], login: Login) -> Self {
-        let joinable = Self { login, known: Mutex::default() };
+        let joinable = Self { login, began: Instant::now(), known: Mutex::default() };
         joinable.get_tickets(cluster, scope).await;
         joinable
     }
@@ -135,7 +137,11 @@ impl Joinable {
         if self.known().refused.contains(&id) {
             return wrong;
         }
-        let answer = ask_single(cluster, number, self.login.clone()).await;
+        // An HSM's own ticket has shown already that the sessions were not closed, and needs no clock for that.
+        let answer = match own {
+            Some(_) => ask_single(cluster, number, self.login.clone()).await,
+            None => cluster.repeat_login(number, self.login.clone(), self.began).await,
+        };
         if answer == wrong {
             self.known().refused.insert(id);
         }

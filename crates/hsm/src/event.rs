@@ -125,6 +125,8 @@ pub enum Event {
     },
     /// A key has other properties.
     KeyPropertiesSet { handle: KeyHandle, properties: KeyProperties },
+    /// A user's sessions were closed, at this time in microseconds since 1970. Earlier logins cannot be resumed.
+    SessionsClosed { user: UserId, at: u64 },
 }
 
 impl Event {
@@ -157,6 +159,7 @@ impl Event {
             | Self::LoginFailed(_)
             | Self::LoggedIn { .. }
             | Self::LoggedOut(_)
+            | Self::SessionsClosed { .. }
             | Self::Performed(_)
             | Self::Recorded(_)
             | Self::Tallied(_)

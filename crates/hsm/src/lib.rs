@@ -125,6 +125,9 @@ pub struct Hsm {
     mutual_tls: MutualTls,
     #[serde(skip)]
     cluster_type: ClusterType,
+    /// When each user's sessions were last closed, in microseconds since 1970.
+    #[serde(skip)]
+    sessions_closed: OrdMap<UserId, u64>,
     #[serde(skip)]
     sessions: Sessions,
     #[serde(skip)]
@@ -221,6 +224,7 @@ impl Hsm {
             Event::TicketGiven { session, hash } => self.sessions.give_ticket(*session, *hash),
             Event::LoginJoined { session, user } => self.join(*session, *user),
             Event::LoggedOut(session) => self.log_out(*session),
+            Event::SessionsClosed { user, at } => drop(self.sessions_closed.insert(*user, *at)),
             Event::Performed(performed) => {
                 self.pasts.name(performed.id);
                 self.done.remember(performed.clone());
@@ -309,6 +313,7 @@ impl Hsm {
             certificates: self.certificates.clone(),
             mutual_tls: self.mutual_tls.clone(),
             cluster_type: self.cluster_type,
+            sessions_closed: self.sessions_closed.clone(),
             sessions: Sessions::default(),
             tokens: Tokens::default(),
             challenges: Challenges::default(),

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::hash::sha256;
 use super::{Case, Decide, Decided, Event, Hsm, No, Ruling, User, Work, Worked};
-use protocol::session::{GetTicket, JoinLogin, Login, Logout, Ticket};
+use protocol::session::{GetTicket, JoinLogin, Login, Logout, ResumeLogin, Ticket};
 use protocol::user::UserId;
 use protocol::{Refusal, SecretBytes};
 
@@ -60,6 +60,14 @@ impl Decide for Login {
     }
 }
 
+impl Decide for ResumeLogin {
+    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
+        let (id, _) = case.hsm.find_user(self.login.user_type, &self.login.name)?;
+        let began = case.env.now.saturating_sub(self.age_ms.saturating_mul(1000));
+        if case.hsm.closed_at(id) > began { Err(Refusal::LoginEnded.into()) } else { self.login.decide(case) }
+    }
+}
+
 impl Decide for Logout {
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
         Ok(Decided::done(Event::LoggedOut(case.caller)))
@@ -69,8 +77,11 @@ impl Decide for Logout {
 impl Decide for GetTicket {
     fn decide(&self, case: &Case<'_>) -> Ruling<Ticket> {
         let Some(Worked::Random(random)) = case.env.worked else { return Err(No::Needs(Work::Random)) };
+        let (id, user) = case.user()?;
+        let generation = case.hsm.generation(id);
+        let random = random.get(..generation.as_flattened().len()).unwrap_or_default();
         let proof =
-            SecretBytes::new([random.as_slice(), stamp(case.user()?.1).as_flattened()].concat().into());
+            SecretBytes::new([generation.as_flattened(), random, stamp(user).as_flattened()].concat().into());
         let given = Event::TicketGiven { session: case.caller, hash: sha256(proof.expose()) };
         Ok(Decided::new(Ticket { session: case.caller.0, proof }, vec![given]))
     }
@@ -86,11 +97,14 @@ impl Decide for JoinLogin {
         let [method, password] = stamp(user);
         let given = proof.expose().get(32..).and_then(|given| given.strip_prefix(&method));
         let is_stale = given.is_some_and(|given| sha256(given) != sha256(&password));
+        let [issuer, closed] = case.hsm.generation(named);
+        let is_closed = proof.expose().strip_prefix(&issuer).is_some_and(|rest| !rest.starts_with(&closed));
         match case.hsm.user_of(SessionId(*session)) {
             Some((user, _)) if is_known && user == named => {
                 Ok(Decided::done(Event::LoginJoined { session: case.caller, user }))
             }
             None if is_known => Err(Refusal::LoginEnded.into()),
+            _ if is_closed => Err(Refusal::LoginEnded.into()),
             _ if is_stale => Err(Refusal::PasswordChanged.into()),
             _ => Err(Refusal::LoginFailure.into()),
         }
@@ -116,6 +130,17 @@ impl Hsm {
         self.tokens.end_session(session);
         self.challenges.remove(session);
         self.keys.end_session(Some(session));
+    }
+
+    /// Returns when a user's sessions were last closed, or 0.
+    pub(super) fn closed_at(&self, user: UserId) -> u64 {
+        self.sessions_closed.get(&user).copied().unwrap_or_default()
+    }
+
+    /// Returns the beginning of a ticket: which HSM gave it, and after which closing of the user's sessions.
+    fn generation(&self, user: UserId) -> [[u8; 8]; 2] {
+        let issuer = sha256(self.identity.hsm_id.as_bytes()).first_chunk().copied().unwrap_or_default();
+        [issuer, self.closed_at(user).to_be_bytes()]
     }
 
     /// The user of a session.

@@ -36,6 +36,7 @@ pub const SNAPSHOT: u8 = 8;
 enum Section {
     ClusterType(ClusterType),
     KeyProperties(Vec<(KeyHandle, KeyProperties)>),
+    SessionsClosed(imbl::OrdMap<UserId, u64>),
 }
 
 /// Why something stored is not read.
@@ -68,8 +69,11 @@ impl Hsm {
     /// All that a snapshot holds.
     #[must_use]
     pub fn snapshot(&self) -> impl Serialize {
-        let sections =
+        let mut sections =
             vec![Section::ClusterType(self.cluster_type), Section::KeyProperties(self.keys.properties())];
+        if !self.sessions_closed.is_empty() {
+            sections.push(Section::SessionsClosed(self.sessions_closed.clone()));
+        }
         (self, &self.pasts, &self.certificates, &self.mutual_tls, &self.certificates.changes, sections)
     }
 
@@ -82,6 +86,7 @@ impl Hsm {
         for section in sections {
             match section {
                 Section::ClusterType(cluster_type) => hsm.cluster_type = cluster_type,
+                Section::SessionsClosed(times) => hsm.sessions_closed = times,
                 Section::KeyProperties(all) => {
                     for (handle, properties) in all {
                         hsm.keys.change(handle, |key| key.properties = properties);

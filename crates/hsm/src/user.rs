@@ -170,7 +170,10 @@ impl Decide for EndSessions {
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
         let (id, _) = case.hsm.find_user(self.user_type, &self.name)?;
         let sessions = case.hsm.sessions_of(id).filter(|session| *session != case.caller);
-        Ok(Decided::new((), sessions.map(Event::LoggedOut).collect()))
+        // Tickets must see a change even if the clock was set back.
+        let at = case.env.now.max(case.hsm.closed_at(id).saturating_add(1));
+        let closed = Event::SessionsClosed { user: id, at };
+        Ok(Decided::new((), sessions.map(Event::LoggedOut).chain([closed]).collect()))
     }
 }
 
@@ -224,6 +227,7 @@ impl Hsm {
     pub(super) fn remove_user(&mut self, id: UserId) {
         self.changing(&self.keys.shared_with(id), |hsm| {
             hsm.users.remove(&id);
+            hsm.sessions_closed.remove(&id);
             hsm.keys.forget_user(id);
         });
         // Do not record these changes under the operation's id: another HSM that receives the keys by replication has

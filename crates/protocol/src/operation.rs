@@ -50,7 +50,7 @@ use super::quorum::{
 use super::random::{GenerateRandom, RandomBytes};
 use super::search::{KeyRef, SearchKeys};
 use super::second_factor::{Digest, GetDigest};
-use super::session::{GetTicket, JoinLogin, Login, Logout, Ticket};
+use super::session::{GetTicket, JoinLogin, Login, Logout, ResumeLogin, Ticket};
 use super::stored_certificate::{
     CertificateId, ListCertificates, ReadCertificate, RemoveCertificate, StoreCertificate, StoredCertificate,
 };
@@ -324,4 +324,5 @@ operations! {
     9:  InspectKey        -> KeyDetails,          User,          None,    -,      -;
     10: SummarizeKeys     -> KeySummaries,        User,          None,    -,      -;
     10: ReadKeyProperties -> KeyProperties,       User,          None,    -,      -;
+    10: ResumeLogin       -> (),                  Anyone,        Session, 0x0d,   -;
 }

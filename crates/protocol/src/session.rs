@@ -36,6 +36,30 @@ impl About for Login {
     }
 }
 
+/// Repeats a login with a password that the client has kept. It is refused as [ended](super::Refusal::LoginEnded), without
+/// counting a failure, if the user's sessions were closed since the original login.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct ResumeLogin {
+    /// The original login.
+    pub login: Login,
+    /// Milliseconds since then. A duration needs no common clock.
+    pub age_ms: u64,
+}
+
+impl About for ResumeLogin {
+    fn subject(&self) -> Option<(UserType, &str)> {
+        self.login.subject()
+    }
+
+    fn password(&self) -> Option<&Secret> {
+        self.login.password()
+    }
+
+    fn is_signed(&self) -> bool {
+        self.login.is_signed()
+    }
+}
+
 /// Ends the connection's login; the connection stays.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Logout;
@@ -55,7 +79,8 @@ pub struct Ticket {
     /// The session that got it.
     pub session: u32,
     /// Random bytes. Since version 8 a stamp of the password's hash follows, by which any HSM of the cluster tells whether
-    /// that password would still be accepted.
+    /// that password would still be accepted. Since version 10 the first 16 bytes tell the HSM that gave the ticket whether
+    /// the user's sessions were closed since.
     pub proof: SecretBytes,
 }
 

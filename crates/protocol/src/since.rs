@@ -211,6 +211,7 @@ structs! {
     search::KeyRef,
     second_factor::Digest, second_factor::GetDigest { purpose, user_type },
     session::GetTicket, session::JoinLogin { user_type }, session::Login { user_type }, session::Logout, session::Ticket,
+    session::ResumeLogin { login },
     stored_certificate::CertificateId, stored_certificate::ListCertificates, stored_certificate::ReadCertificate,
     stored_certificate::RemoveCertificate, stored_certificate::StoreCertificate,
     Box<stored_certificate::StoredCertificate>,

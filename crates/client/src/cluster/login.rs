@@ -5,6 +5,7 @@
 use std::fmt;
 
 use protocol::Request;
+use protocol::session::ResumeLogin;
 use protocol::user::UserType;
 
 /// The user who is logged in on a connection, as given at the login.
@@ -28,6 +29,9 @@ pub(super) enum LoginEffect {
 impl LoginEffect {
     pub(super) fn of(request: &Request) -> Self {
         if let Request::Login(login) = request {
+            return Self::Now(LoggedIn { user_type: login.user_type, name: login.name.clone() });
+        }
+        if let Request::ResumeLogin(ResumeLogin { login, .. }) = request {
             return Self::Now(LoggedIn { user_type: login.user_type, name: login.name.clone() });
         }
         if let Request::JoinLogin(join) = request {

@@ -2,15 +2,19 @@
 //!
 //! A restarted HSM knows no ticket, so this needs the password. It is kept only for callers that ask for that.
 
+use std::time::Instant;
+
 use super::round::Perform;
 use super::{Answer, Cluster, Failure, LoggedIn, Question, Server};
 use protocol::quorum::ListTokens;
-use protocol::session::Login;
+use protocol::session::{Login, ResumeLogin};
 use protocol::user::{ChangePassword, UserType};
+use protocol::{Operation, Refusal};
 
 /// A login that can be repeated.
 pub(super) struct KeptLogin {
     login: Login,
+    began: Instant,
 }
 
 impl Cluster {
@@ -19,7 +23,7 @@ impl Cluster {
     pub fn keep_login(&mut self, number: usize, login: &Login) {
         self.forget_login(number);
         if login.second_factor.is_none() {
-            self.kept_logins.insert(number, KeptLogin { login: login.clone() });
+            self.kept_logins.insert(number, KeptLogin { login: login.clone(), began: Instant::now() });
         }
     }
 
@@ -51,8 +55,7 @@ impl Cluster {
     pub(super) async fn resume_login(&mut self, number: usize) -> Answer<Option<LoggedIn>> {
         self.check_other_logins(number).await;
         let Some(kept) = self.kept_logins.get(&number) else { return Ok(None) };
-        let Ok(login) = Question::new(kept.login.clone()) else { return Ok(None) };
-        match self.ask_one::<_, Perform>(number, &login).await {
+        match self.repeat_login(number, kept.login.clone(), kept.began).await {
             Ok(()) => Ok(self.kept_login(number)),
             Err(Failure::Refused(_)) => {
                 self.forget_login(number);
@@ -62,6 +65,20 @@ impl Cluster {
             Err(Failure::NoAnswer(reason)) => Err(Failure::NotReached(reason)),
             Err(failure) => Err(failure),
         }
+    }
+
+    /// Repeats a login that began earlier, unless the server has closed the user's sessions since.
+    pub(crate) async fn repeat_login(&mut self, number: usize, login: Login, began: Instant) -> Answer<()> {
+        let age_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
+        match self.perform_on(number, ResumeLogin { login: login.clone(), age_ms }).await {
+            Err(Failure::Refused(Refusal::OlderRelease)) => self.perform_on(number, login).await,
+            answer => answer,
+        }
+    }
+
+    async fn perform_on<O: Operation>(&mut self, number: usize, operation: O) -> Answer<O::Reply> {
+        let question = Question::new(operation).map_err(|error| Failure::Refused(error.refusal()))?;
+        self.ask_one::<_, Perform>(number, &question).await
     }
 
     /// Finds out whether an officer has closed the user's sessions on the other servers while this one was down. A

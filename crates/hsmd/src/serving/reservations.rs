@@ -48,7 +48,7 @@ impl Reservations {
     /// Holds a login back while its user is being changed. Otherwise this HSM would refuse in the second round what the
     /// others do.
     pub(super) async fn wait_if_login(&self, request: &Request) {
-        let Request::Login(_) = request else { return };
+        let (Request::Login(_) | Request::ResumeLogin(_)) = request else { return };
         let (user, start) = (subject(request), Instant::now());
         let is_about_user = |lease: &Lease| lease.is_valid() && lease.subject == user;
         while start.elapsed() < LEASE

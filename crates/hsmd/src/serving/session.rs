@@ -199,7 +199,7 @@ async fn serve_calls(
         guest.is_at(Stage::Waiting);
         shared.requests.count(name, &answer);
         match answer {
-            Ok(Some(Reply::Login(()) | Reply::JoinLogin(()))) => {
+            Ok(Some(Reply::Login(()) | Reply::JoinLogin(()) | Reply::ResumeLogin(()))) => {
                 guest.logged_in();
                 frames.set_limit(MAX_BATCH_CALL);
             }
