@@ -84,7 +84,8 @@ fn a_value_in_another_case_is_obeyed_and_a_misspelt_key_is_shown() {
     let stderr = run(&mut cli(&["--config", text(&config), "user", "list"]), "").with_code(0).stderr;
     let warning = "the key \"enable-sdk3-token\" is ignored: a similar key is \"enable_sdk3_token\"\n";
     assert!(stderr.ends_with(warning) && stderr.lines().count() == 1, "{stderr}");
-    assert!(fs::read_to_string(log).unwrap().contains("DEBUG"));
+    run(&mut cli(&["--config", text(&config), "key", "list"]), "").with_code(1);
+    assert!(fs::read_to_string(log).unwrap().contains("command failed"));
 }
 
 #[test]
