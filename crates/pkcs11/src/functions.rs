@@ -14,7 +14,7 @@ use cryptoki_sys::{
 use protocol::random::MAX_RANDOM;
 
 use crate::abi::{
-    Attribute, In, InArray, Out, OutArray, OutList, RawMechanism, functions, on_capable_thread,
+    Attribute, AttributeOut, In, InArray, Out, OutArray, OutList, RawMechanism, functions, on_capable_thread,
 };
 use crate::attributes::Content;
 use crate::buffer::count;
@@ -125,7 +125,9 @@ functions! {
             let value = |kind| certificates::value(&certificate, kind).map(Content::Bytes);
             return attributes::answer(value, asked);
         }
-        attributes::answer(key_templates::reader(slot, key)?, asked)
+        let kinds: Vec<_> = asked.iter().map(AttributeOut::kind).collect();
+        let reader = key_templates::reader(slot, key, &kinds)?;
+        attributes::answer(reader, asked)
     };
     C_SetAttributeValue(handle: Session, object: Object, template[length]: Attributes) {
         let session = session(handle)?;

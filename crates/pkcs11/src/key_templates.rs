@@ -1,7 +1,7 @@
 //! Templates that a key has for others: `CKA_WRAP_TEMPLATE` and `CKA_UNWRAP_TEMPLATE`.
 
 use cryptoki_sys::{
-    CK_ATTRIBUTE_TYPE, CK_OBJECT_HANDLE, CK_ULONG, CKA_MODIFIABLE, CKA_UNWRAP_TEMPLATE, CKA_VALUE,
+    CK_ATTRIBUTE_TYPE, CK_OBJECT_HANDLE, CK_ULONG, CKA_CLASS, CKA_MODIFIABLE, CKA_UNWRAP_TEMPLATE, CKA_VALUE,
     CKA_WRAP_TEMPLATE,
 };
 use der::Decode;
@@ -47,10 +47,11 @@ impl Template<'_> {
     }
 }
 
-/// Reads any attribute of a key as it is now. An HSM is asked for the templates only if one of them is wanted.
+/// Reads these attributes of a key as it is now. An HSM is asked for the templates only if one of them is wanted.
 pub(crate) fn reader(
     slot: &Slot,
     handle: CK_OBJECT_HANDLE,
+    kinds: &[CK_ATTRIBUTE_TYPE],
 ) -> Result<impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Content, Error>, Error> {
     let key = slot.attributes(handle)?;
     let values = move |kind| -> Result<_, Error> {
@@ -72,8 +73,11 @@ pub(crate) fn reader(
         (CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE, _) => Ok(Content::Template(written(&values(kind)?))),
         _ => attributes::value(key, kind).map(Content::Bytes),
     };
+    // A caller who also asks for the class is probing, as bindings do for every key, and expects some attributes to fail.
+    let is_probe = kinds.contains(&CKA_CLASS);
     Ok(move |kind| match read(kind, &key) {
         content if !attributes::is_unreadable_at_aws(kind, &key) => content,
+        Ok(content) if is_probe && !slot.has_type() => Ok(content),
         Ok(content) => slot.enforce(Rule::UnlistedAttribute, Error::AttributeTypeInvalid).map(|()| content),
         Err(_) if slot.has_type() => Err(Error::AttributeTypeInvalid),
         Err(error) => Err(error),
