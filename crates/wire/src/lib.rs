@@ -5,6 +5,7 @@
 
 pub mod anchor;
 pub mod certificate;
+mod distrust;
 pub mod frame;
 pub mod identity;
 pub mod link;
@@ -13,6 +14,7 @@ pub mod pem_file;
 mod quiet;
 mod signature;
 pub mod verifier;
+mod x509;
 
 use std::future::Future;
 use std::pin::Pin;

@@ -6,7 +6,9 @@
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::{GeneralName, NameConstraints, ParsedExtension};
 
-use super::certificate::{Distrust, check_dates, check_signature, is_version_1, parse};
+use super::distrust::Distrust;
+use super::signature::check_signature;
+use super::x509::{check_dates, is_version_1, parse};
 
 /// Checks that each certificate of a path was issued by the next, and that all are valid at `now`. The last is the root.
 pub(crate) fn check(path: &[X509Certificate<'_>], now: i64) -> Result<(), Distrust> {

@@ -17,7 +17,7 @@ use x509_parser::public_key::RSAPublicKey;
 use x509_parser::signature_algorithm::RsaSsaPssParams;
 use x509_parser::x509::{AlgorithmIdentifier, SubjectPublicKeyInfo};
 
-use super::certificate::Distrust;
+use super::distrust::Distrust;
 
 /// The type of a certificate's public key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

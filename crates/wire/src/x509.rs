@@ -1,0 +1,69 @@
+//! One X.509 certificate by itself: its encoding, version and dates.
+
+use der::asn1::{AnyRef, BitStringRef};
+use der::{Decode, Reader, SliceReader, Tag, TagNumber, Tagged};
+use x509_parser::certificate::X509Certificate;
+use x509_parser::prelude::FromDer;
+
+use super::distrust::Distrust;
+
+/// Parses a certificate; trailing bytes are an error.
+///
+/// # Errors
+///
+/// [`Distrust::Malformed`].
+pub fn parse(der: &[u8]) -> Result<X509Certificate<'_>, Distrust> {
+    match X509Certificate::from_der(der) {
+        Ok(([], certificate)) if has_strict_frame(der) => Ok(certificate),
+        Ok(_) | Err(_) => Err(Distrust::Malformed),
+    }
+}
+
+/// Checks the validity period.
+///
+/// # Errors
+///
+/// [`Distrust::Expired`] or [`Distrust::NotYetValid`].
+pub fn check_dates(certificate: &X509Certificate<'_>, now: i64) -> Result<(), Distrust> {
+    if now > certificate.validity().not_after.timestamp() {
+        Err(Distrust::Expired)
+    } else if now < certificate.validity().not_before.timestamp() {
+        Err(Distrust::NotYetValid)
+    } else {
+        Ok(())
+    }
+}
+
+/// Whether it is what `openssl x509 -req` of OpenSSL 3.0 makes, and webpki refuses.
+#[must_use]
+pub fn is_version_1(der: &[u8]) -> bool {
+    parse(der).is_ok_and(|certificate| certificate.version().0 == 0 && certificate.extensions().is_empty())
+}
+
+/// Whether the bytes around the signed part are canonical DER, and name the same algorithm as the signed part.
+/// x509-parser accepts other encodings: without this check a certificate could be altered and still verify.
+fn has_strict_frame(der: &[u8]) -> bool {
+    let frame = AnyRef::from_der(der).and_then(|certificate| {
+        certificate.sequence(|certificate| {
+            let signed_algorithm = certificate.sequence(algorithm_of_signed_part)?;
+            let algorithm = certificate.tlv_bytes()?;
+            let signature = BitStringRef::decode(certificate)?;
+            Ok::<_, der::Error>(algorithm == signed_algorithm && signature.unused_bits() == 0)
+        })
+    });
+    frame.unwrap_or(false)
+}
+
+/// The second field, or the third if the first is the version (absent in version 1).
+fn algorithm_of_signed_part<'der>(signed: &mut SliceReader<'der>) -> Result<&'der [u8], der::Error> {
+    const VERSION: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(0) };
+    if Tag::peek(signed)? == VERSION {
+        signed.tlv_bytes()?;
+    }
+    let serial_number = AnyRef::decode(signed)?;
+    serial_number.tag().assert_eq(Tag::Integer)?;
+    let algorithm = signed.tlv_bytes()?;
+    // The signature covers the rest, so it cannot be altered.
+    signed.drain(signed.remaining_len())?;
+    Ok(algorithm)
+}
