@@ -63,15 +63,9 @@ fn retry_goes_on_with_a_daemon_that_was_killed_and_restarted() {
     console.wait_for(RETRY_IGNORE_ABORT);
     daemons.push(cluster.run_hsm(0));
     console.send("r\n");
-    let retried = console.wait_for(RETRY_IGNORE_ABORT);
-    assert!(retried.contains("use loginHSM again"), "{retried}");
-    console.send("a\n");
-    console.wait_for(PROMPT);
-    assert_eq!(listed(&console.command("listUsers")), [NEW_USERS; 3]);
-    let login = console.command(&format!("loginHSM CO admin {CO_PASSWORD}"));
-    assert_eq!(login.matches("success").count(), 3, "{login}");
-    console.send(&format!("{ALICE}y\n"));
-    console.wait_for(PROMPT);
+    let retried = console.wait_for(PROMPT);
+    assert_eq!(retried.matches("createUser success").count(), 3, "{retried}");
+    console.wait_for_log("Logged in again as admin(CO) on server 0(");
     assert_equal_with_alice(&mut console);
 }
 

@@ -50,13 +50,17 @@ fn nobody_is_told_to_remove_another_clusters_hsms() {
     let _daemons = [cluster.run(), clone.run()];
     let other = clone.servers().remove(0);
     alter(&cluster, |servers| servers[1] = other);
-    let (config, missing) = (cluster.config(), format!("{}:{}", cluster.address(1), cluster.port));
-    let warning = format!(
-        "cloudhsm_mgmt_util: the cluster of {} has HSMs that {} lacks: {missing}; add them to its servers\n",
-        cluster.address(0),
-        config.display()
-    );
-    assert_eq!(cluster.play("quit\n").with_code(0).stderr, warning);
+    let warning = |of: &Cluster| {
+        format!(
+            "cloudhsm_mgmt_util: the cluster of {} has HSMs that {} lacks: {}:{}; add them to its servers, or pass \
+             --all-members\n",
+            of.address(0),
+            cluster.config().display(),
+            of.address(1),
+            of.port
+        )
+    };
+    assert_eq!(cluster.play("quit\n").with_code(0).stderr, warning(&cluster) + &warning(&clone));
 }
 
 #[test]
