@@ -9,12 +9,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use aws_lc_rs::rand;
 
 use crate::ask::ask;
-use crate::cluster::{Cluster, Failure, Server};
+use crate::cluster::{Cluster, Failure, Opened, Server};
 use protocol::Operation;
 use protocol::attestation::{Attest, Attestation, Statement};
 use protocol::attribute::Attributes;
 use protocol::certificate::{Certificate, CertificateKind, GetCertificate};
 use protocol::key::KeyHandle;
+use wire::Limits;
 use wire::certificate::{check_message, parse};
 
 /// Whether a key is as it should be.
@@ -72,7 +73,7 @@ async fn is_proved(
     let kind = CertificateKind::ClusterByCustomer;
     let certificate = asked(cluster, number, GetCertificate { kind }).await?;
     let Some(server) = cluster.servers().get(number) else { return Ok(None) };
-    Ok(signed(server, &certificate, &attestation).map(|statement| {
+    Ok(signed(server, &certificate, &attestation).await.map(|statement| {
         let described: Vec<KeyHandle> = statement.keys.iter().map(|(handle, _)| *handle).collect();
         statement.nonce == nonce
             && Some(statement.hsm_id.as_str()) == server.hsm_id()
@@ -95,15 +96,19 @@ async fn asked<O: Operation>(
 }
 
 /// The statement, if the cluster's key signed it.
-fn signed(server: &Server, certificate: &Certificate, attestation: &Attestation) -> Option<Statement> {
+async fn signed(server: &Server, certificate: &Certificate, attestation: &Attestation) -> Option<Statement> {
     let Attestation { statement, signature } = attestation;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?;
     let now = i64::try_from(now.as_secs()).ok()?;
     let parsed = parse(&certificate.0).ok()?;
-    // The handshake has verified this key, through intermediate CAs that the client's own file may lack.
-    let is_verified = server.identity().is_some_and(|identity| identity.key == parsed.public_key().raw);
-    if !is_verified {
-        server.dial().anchor().ok()?.check(&certificate.0, now).ok()?;
+    let dial = server.dial();
+    if dial.anchor().ok()?.check(&certificate.0, now).is_err() {
+        // The file may lack intermediate CAs, which an HSM presents only in a handshake. It is a new handshake, because
+        // the file may have changed since the session's.
+        let is_same_key = server.identity().is_some_and(|identity| identity.key == parsed.public_key().raw);
+        if !is_same_key || !matches!(dial.open(&Limits::default()).await, Opened::Trusted(_)) {
+            return None;
+        }
     }
     check_message(&parsed, statement, signature).ok()?;
     Statement::decode(statement)
