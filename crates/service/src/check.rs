@@ -1,4 +1,4 @@
-//! `hsmd service --check`: asks a service for its health, where there is no other HTTP client, as in a container.
+//! `hsmd service --check`: a health check for places without an HTTP client, such as the container image.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
@@ -6,36 +6,39 @@ use std::time::Duration;
 
 use crate::http::{exchange, reason};
 
-/// Why a service does not count as healthy.
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::Unhealthy;
+
+/// A failed health check.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
-pub enum Unhealthy {
+#[expect(missing_docs, reason = "the messages document the variants")]
+pub enum HealthCheckError {
     #[error("{0}: {error}", error = reason(.1))]
     Unreachable(SocketAddr, io::Error),
-    /// The service's lines about its HSMs.
+    /// The service's description of its unhealthy HSMs.
     #[error("{0}")]
+    #[doc(alias = "Unhealthy")]
     Troubles(String),
 }
 
-/// To connect.
-const LIMIT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-const QUESTION: &str = "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+const REQUEST: &str = "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
 
-/// Asks the service that listens on an address.
+/// Checks the health of the service that listens on an address.
 ///
 /// # Errors
 ///
-/// If it does not answer, or says that not everything runs.
-pub fn check(listen: SocketAddr) -> Result<(), Unhealthy> {
+/// Fails if the service does not respond or reports an unhealthy HSM.
+pub fn check(listen: SocketAddr) -> Result<(), HealthCheckError> {
     let address = reachable(listen);
-    let answer =
-        TcpStream::connect_timeout(&address, LIMIT).and_then(|tcp| exchange(tcp, QUESTION.as_bytes()));
-    let answer = answer.map_err(|error| Unhealthy::Unreachable(address, error))?;
-    if answer.is_ok { Ok(()) } else { Err(Unhealthy::Troubles(answer.body.trim_end().to_owned())) }
+    let response = TcpStream::connect_timeout(&address, CONNECT_TIMEOUT)
+        .and_then(|tcp| exchange(tcp, REQUEST.as_bytes()));
+    let response = response.map_err(|error| HealthCheckError::Unreachable(address, error))?;
+    if response.is_ok { Ok(()) } else { Err(HealthCheckError::Troubles(response.body.trim_end().to_owned())) }
 }
 
-/// A service that listens on all addresses also listens on the loopback one.
+/// Replaces a wildcard address with the loopback address.
 fn reachable(listen: SocketAddr) -> SocketAddr {
     let ip = match listen.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),

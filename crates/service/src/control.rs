@@ -1,4 +1,4 @@
-//! Questions of an account's owner that AWS's API has no operation for. They come through a socket in the folder.
+//! The control socket in the account's directory, for requests that AWS's API has no operation for.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,70 +13,75 @@ use super::model::names::{BackupId, ClusterId};
 use files::without_number;
 use hsmd::serving::socket::{self, Socket, encode};
 
-/// A question of the owner.
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::NotBackedUp;
+
+/// A request on the control socket.
 #[derive(Serialize, Deserialize)]
-enum Ask {
-    /// For a backup now: a `Result<BackupId, String>`.
+enum ControlRequest {
+    /// Takes a backup now. The response is a `Result<BackupId, String>`.
     BackUp(ClusterId),
 }
 
-/// How long an asker waits: calls before this one may create HSMs.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// How long a client waits. Its request may be queued behind others that create HSMs.
+const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The socket of a running service.
+/// The control socket of a running service.
 pub(super) struct Control;
 
 impl Control {
-    /// Answers whoever connects, until `stop`.
+    /// Serves the socket until `stop` is cancelled.
     pub(super) fn listen(dir: &Path, account: Account, stop: CancellationToken) -> JoinHandle<()> {
         let socket = Socket::listen(dir);
         tokio::spawn(async move {
-            let answer = move |ask| {
+            let handle = move |request| {
                 let account = account.clone();
-                async move { answer(ask, &account).await }
+                async move { handle(request, &account).await }
             };
             match socket {
-                Ok(socket) => socket.serve(answer, stop).await,
-                // For one, a socket's path is limited to about 100 bytes. The service goes on all the same.
-                Err(error) => tracing::warn!(%error, "no backup on request while the service runs"),
+                Ok(socket) => socket.serve(handle, stop).await,
+                // A socket's path is limited to about 100 bytes, for example. The API works without the socket.
+                Err(error) => tracing::warn!(%error, "on-demand backups are unavailable"),
             }
         })
     }
 }
 
-async fn answer(ask: Ask, account: &Account) -> Option<zeroize::Zeroizing<Vec<u8>>> {
-    match ask {
-        Ask::BackUp(cluster) => {
-            let made = account.back_up(cluster.clone()).await;
-            match &made {
-                Ok(backup) => tracing::info!(%cluster, %backup, "backup on request"),
-                Err(reason) => tracing::warn!(%cluster, %reason, "no backup on request"),
+async fn handle(request: ControlRequest, account: &Account) -> Option<zeroize::Zeroizing<Vec<u8>>> {
+    match request {
+        ControlRequest::BackUp(cluster) => {
+            let result = account.back_up(cluster.clone()).await;
+            match &result {
+                Ok(backup) => tracing::info!(%cluster, %backup, "on-demand backup"),
+                Err(reason) => tracing::warn!(%cluster, %reason, "on-demand backup failed"),
             }
-            encode(&made.map_err(|failure| failure.to_string()))
+            encode(&result.map_err(|error| error.to_string()))
         }
     }
 }
 
-/// Why there is no backup.
+/// An error requesting an on-demand backup.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
-pub enum NotBackedUp {
-    #[error("{dir}: no service is running on this folder; start it with `hsmd service --dir {dir}`", dir = .0.display())]
+#[expect(missing_docs, reason = "the messages document the variants")]
+pub enum OnDemandBackupError {
+    #[error("{dir}: no service is running in this directory; start it with `hsmd service --dir {dir}`", dir = .0.display())]
     NotRunning(PathBuf),
-    #[error("{path}: the running service does not answer: {error}", path = .0.display(), error = without_number(.1))]
+    #[error("{path}: the running service does not respond: {error}", path = .0.display(), error = without_number(.1))]
     Unanswered(PathBuf, io::Error),
-    /// The service's reason.
+    /// The service refused, for this reason.
     #[error("{0}")]
     Refused(String),
 }
 
-/// Asks the service that is running on a folder to back up a cluster now.
+/// Requests an on-demand backup of a cluster from the service that runs in a directory.
 ///
 /// # Errors
 ///
-/// If none is running, or the cluster cannot be backed up.
-pub fn back_up(dir: &Path, cluster: ClusterId) -> Result<BackupId, NotBackedUp> {
-    let answer = socket::ask::<Result<BackupId, String>>(dir, &Ask::BackUp(cluster), PATIENCE);
-    let answer = answer.map_err(|error| NotBackedUp::Unanswered(dir.to_owned(), error))?;
-    answer.ok_or_else(|| NotBackedUp::NotRunning(dir.to_owned()))?.map_err(NotBackedUp::Refused)
+/// Fails if no service is running there, or the cluster cannot be backed up.
+pub fn back_up(dir: &Path, cluster: ClusterId) -> Result<BackupId, OnDemandBackupError> {
+    let response = socket::ask::<Result<BackupId, String>>(dir, &ControlRequest::BackUp(cluster), TIMEOUT);
+    let response = response.map_err(|error| OnDemandBackupError::Unanswered(dir.to_owned(), error))?;
+    response
+        .ok_or_else(|| OnDemandBackupError::NotRunning(dir.to_owned()))?
+        .map_err(OnDemandBackupError::Refused)
 }

@@ -1,4 +1,4 @@
-//! Asks a service where the HSMs of a cluster are, as the original's configuration tools ask AWS.
+//! A `DescribeClusters` client, with which the configure tools find a cluster's HSMs by its ID.
 
 use std::net::TcpStream;
 use std::time::SystemTime;
@@ -13,20 +13,23 @@ use crate::http::{exchange, reason};
 use crate::model::names::{ClusterId, Region};
 use crate::profile::{ProfileError, configured_region, variable};
 
-/// Where a service is asked.
-pub struct Asked {
-    /// Such as `http://127.0.0.1:4225`; `None` stands for the environment's, or this one.
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{Asked, NotDescribed};
+
+/// The service and region in which to look up a cluster.
+pub struct ClusterLookup {
+    /// The service's URL. The default is the one in the environment, or else `http://127.0.0.1:4225`.
     pub endpoint: Option<String>,
-    /// `None` stands for the environment's or the AWS profile's, or us-east-1.
+    /// The region. The default is the one in the environment or the AWS profile, or else us-east-1.
     pub region: Option<Region>,
 }
 
-/// Why the addresses are not known.
+/// An error looking up a cluster's addresses.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
-pub enum NotDescribed {
+#[expect(missing_docs, reason = "the messages document the variants")]
+pub enum DescribeError {
     #[error(
-        "{0}: not the address of an `hsmd service`, such as {DEFAULT}; AWS is not asked, as its HSMs speak another protocol"
+        "{0}: not the address of an `hsmd service`, such as {DEFAULT_ENDPOINT}; AWS is not contacted, because its HSMs use another protocol"
     )]
     Endpoint(String),
     #[error("{0}: {error}; does `hsmd service` run there?", error = reason(.1))]
@@ -39,50 +42,54 @@ pub enum NotDescribed {
     Region(String),
     #[error("{0}: {1}")]
     Refused(String, String),
-    #[error("{0} has no HSM in {1}; `aws cloudhsmv2 create-hsm` makes one")]
+    #[error("{0} has no HSM in {1}; `aws cloudhsmv2 create-hsm` creates one")]
     NoHsm(ClusterId, Region),
 }
 
-const DEFAULT: &str = "http://127.0.0.1:4225";
+const DEFAULT_ENDPOINT: &str = "http://127.0.0.1:4225";
 
-impl Asked {
-    /// The addresses of a cluster's HSMs, the first one's first.
+impl ClusterLookup {
+    /// Returns the addresses of a cluster's HSMs in creation order.
     ///
     /// # Errors
     ///
-    /// If nobody answers, or the cluster has no HSM there.
-    pub fn addresses(&self, cluster: &ClusterId) -> Result<Vec<String>, NotDescribed> {
+    /// Fails if the service is unreachable or refuses, or the cluster has no HSM.
+    pub fn addresses(&self, cluster: &ClusterId) -> Result<Vec<String>, DescribeError> {
         let endpoint = self.endpoint.clone();
         let endpoint = endpoint.or_else(|| variable(&["AWS_ENDPOINT_URL_CLOUDHSM_V2", "AWS_ENDPOINT_URL"]));
-        let endpoint = endpoint.unwrap_or_else(|| DEFAULT.to_owned());
+        let endpoint = endpoint.unwrap_or_else(|| DEFAULT_ENDPOINT.to_owned());
         let region = self.region.clone().map_or_else(default_region, Ok)?;
 
         let host = endpoint.strip_prefix("http://").map(|rest| rest.trim_end_matches('/'));
         let host = host.filter(|host| host.contains(':') && !host.contains('/'));
-        let host = host.ok_or_else(|| NotDescribed::Endpoint(endpoint.clone()))?;
+        let host = host.ok_or_else(|| DescribeError::Endpoint(endpoint.clone()))?;
         let body = json!({ "Filters": { "clusterIds": [cluster] } }).to_string();
         let request = request(host, &region, &body)?;
-        let answer = TcpStream::connect(host).and_then(|tcp| exchange(tcp, request.as_bytes()));
-        let answer = answer.map_err(|error| NotDescribed::Unreachable(endpoint.clone(), error))?;
-        let read: Value = serde_json::from_str(&answer.body).unwrap_or_default();
-        if !answer.is_ok {
-            let said = read.get("Message").or_else(|| read.get("message")).and_then(Value::as_str);
-            return Err(NotDescribed::Refused(endpoint, said.unwrap_or("it refuses").to_owned()));
+        let response = TcpStream::connect(host).and_then(|tcp| exchange(tcp, request.as_bytes()));
+        let response = response.map_err(|error| DescribeError::Unreachable(endpoint.clone(), error))?;
+        let read: Value = serde_json::from_str(&response.body).unwrap_or_default();
+        if !response.is_ok {
+            let message = read.get("Message").or_else(|| read.get("message")).and_then(Value::as_str);
+            return Err(DescribeError::Refused(
+                endpoint,
+                message.unwrap_or("the request was refused").to_owned(),
+            ));
         }
         let hsms = read.pointer("/Clusters/0/Hsms").and_then(Value::as_array).into_iter().flatten();
         let addresses: Vec<_> =
             hsms.filter_map(|hsm| hsm.get("EniIp")?.as_str().map(str::to_owned)).collect();
-        if addresses.is_empty() { Err(NotDescribed::NoHsm(cluster.clone(), region)) } else { Ok(addresses) }
+        if addresses.is_empty() { Err(DescribeError::NoHsm(cluster.clone(), region)) } else { Ok(addresses) }
     }
 }
 
-fn default_region() -> Result<Region, NotDescribed> {
+fn default_region() -> Result<Region, DescribeError> {
     let name = configured_region()?.unwrap_or_else(|| "us-east-1".to_owned());
-    Region::parse(&name).map_err(|_| NotDescribed::Region(name))
+    Region::parse(&name).map_err(|_| DescribeError::Region(name))
 }
 
-/// Signed, if the environment has credentials: only with `--credentials` does the service ask for it.
-fn request(host: &str, region: &Region, body: &str) -> Result<String, NotDescribed> {
+/// Builds the request, and signs it if the environment has credentials. Only a service started with `--credentials`
+/// requires a signature.
+fn request(host: &str, region: &Region, body: &str) -> Result<String, DescribeError> {
     let headers = [
         ("host", host),
         ("content-type", "application/x-amz-json-1.1"),
@@ -109,7 +116,7 @@ fn request(host: &str, region: &Region, body: &str) -> Result<String, NotDescrib
                 let request = SignableRequest::new("POST", &url, headers.into_iter(), body).ok()?;
                 Some(sign(request, &parameters.into()).ok()?.into_parts().0)
             });
-        let signed = signed.ok_or(NotDescribed::Credentials)?;
+        let signed = signed.ok_or(DescribeError::Credentials)?;
         signed.headers().for_each(|(name, value)| add(name, value));
     }
     Ok(format!("{head}\r\n{body}"))

@@ -1,4 +1,4 @@
-//! One request over plain HTTP, where the few calls of a command need no client library.
+//! A minimal HTTP client, for the two commands that send one request to the local service.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -6,31 +6,31 @@ use std::time::Duration;
 
 use files::without_number;
 
-/// For each part of the answer.
-const LIMIT: Duration = Duration::from_secs(5);
+/// The timeout of each read and write.
+const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Bytes of an answer.
-const MAX: u64 = 4 * 1024 * 1024;
+/// The size limit of a response, in bytes.
+const MAX_RESPONSE: u64 = 4 * 1024 * 1024;
 
-/// An answer without its headers.
-pub(crate) struct Answer {
+/// A response, without its headers.
+pub(crate) struct Response {
     pub(crate) is_ok: bool,
     pub(crate) body: String,
 }
 
-/// Sends a whole request, which has to say `Connection: close`, and reads the answer.
-pub(crate) fn exchange(mut tcp: TcpStream, request: &[u8]) -> io::Result<Answer> {
-    tcp.set_read_timeout(Some(LIMIT))?;
-    tcp.set_write_timeout(Some(LIMIT))?;
+/// Sends a request and reads until the server closes, so the request must have `Connection: close`.
+pub(crate) fn exchange(mut tcp: TcpStream, request: &[u8]) -> io::Result<Response> {
+    tcp.set_read_timeout(Some(TIMEOUT))?;
+    tcp.set_write_timeout(Some(TIMEOUT))?;
     tcp.write_all(request)?;
-    let mut answer = Vec::new();
-    tcp.take(MAX).read_to_end(&mut answer)?;
-    let answer = String::from_utf8_lossy(&answer);
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
-    Ok(Answer { is_ok: head.starts_with("HTTP/1.1 200 "), body: body.to_owned() })
+    let mut response = Vec::new();
+    tcp.take(MAX_RESPONSE).read_to_end(&mut response)?;
+    let response = String::from_utf8_lossy(&response);
+    let (head, body) = response.split_once("\r\n\r\n").unwrap_or((&response, ""));
+    Ok(Response { is_ok: head.starts_with("HTTP/1.1 200 "), body: body.to_owned() })
 }
 
-/// The words of an error.
+/// Returns an error's message without the error number.
 pub(crate) fn reason(error: &io::Error) -> String {
     without_number(error).to_string()
 }

@@ -1,18 +1,21 @@
-//! The service around the HSMs: an AWS account in a folder, with the operations of CloudHSM's control plane.
+//! An emulation of the CloudHSM API, which creates, runs and backs up software HSMs.
 //!
-//! * [`model`]: what the operations take and give, as in the vendor's service model, which says what a member may be.
-//! * [`failure`]: how operations fail.
-//! * [`account`]: what the operations do: clusters, HSMs that run, and backups, in a folder. One table lists them.
-//! * [`front`]: the account over HTTP, as AWS's clients call it. [`run`] serves it, [`check`] asks whether it is well, and
-//!   [`describe`] where the HSMs of a cluster are. [`control`]: what only the folder's owner can ask.
+//! * [`model`] has the inputs and outputs of the operations, with the constraints of AWS's service model, and [`error`]
+//!   has their exceptions.
+//! * [`account`] implements the operations, and stores their state in a directory.
+//! * [`api`] serves an account over HTTP, and [`run`] is the daemon's main loop.
+//! * [`check`], [`describe`] and [`control`] are the clients that this project's own commands use.
 
 pub mod account;
+pub mod api;
 pub mod check;
 pub mod control;
+mod deprecated;
 pub mod describe;
-pub mod failure;
-pub mod front;
+pub mod error;
 mod http;
 pub mod model;
 pub mod profile;
 pub mod run;
+
+pub use deprecated::{failure, front};

@@ -8,9 +8,9 @@ use zeroize::Zeroizing;
 
 use files::{UnreadableFile, limit, read_text_or_pipe, unreadable};
 
-/// Why a file of profiles cannot be read.
+/// An error reading a file of profiles.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum ProfileError {
     #[error(transparent)]
     Unreadable(#[from] UnreadableFile),
@@ -18,7 +18,7 @@ pub enum ProfileError {
     Line { path: PathBuf, line: usize },
 }
 
-/// The settings of a section, by their names in lower case.
+/// The settings of a section, keyed by their lower-case names.
 pub(crate) type Profile = BTreeMap<String, Zeroizing<String>>;
 
 /// Returns the name of the region in the environment, or else in the selected profile.
@@ -29,14 +29,14 @@ pub(crate) fn configured_region() -> Result<Option<String>, ProfileError> {
     let name = variable(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]).unwrap_or_else(|| "default".to_owned());
     let mut credentials = shared_file("AWS_SHARED_CREDENTIALS_FILE", "credentials")?;
     let mut config = shared_file("AWS_CONFIG_FILE", "config")?;
-    // In the order of the SDKs. In `config`, only the default profile may lack the prefix.
+    // The SDKs search in this order. In `config`, only the default profile may lack the prefix.
     let sections = [
         credentials.remove(&name),
         config.remove(&format!("profile {name}")),
         config.remove(&name).filter(|_| name == "default"),
     ];
     let region = sections.into_iter().flatten().find_map(|mut profile| profile.remove("region"));
-    // A comment may follow it.
+    // A comment may follow the value.
     Ok(region.and_then(|region| region.split_whitespace().next().map(str::to_owned)))
 }
 

@@ -1,4 +1,4 @@
-//! `hsmd service`: opens the account of a folder, and answers for it until a signal.
+//! `hsmd service`: opens an account's directory and serves its API until a signal arrives.
 
 use std::io;
 use std::net::SocketAddr;
@@ -8,12 +8,12 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use super::account::{self, Account, OpenError};
+use super::api::ApiServer;
+use super::api::auth::credentials::{Credentials, CredentialsError};
+use super::api::auth::{AccessPolicy, Authenticator};
+use super::api::limits::Limits;
+use super::api::listener::Listener;
 use super::control::Control;
-use super::front::Front;
-use super::front::auth::credentials::{Credentials, CredentialsError};
-use super::front::auth::{Entry, Gate};
-use super::front::limits::Limits;
-use super::front::listening::Listening;
 use super::model::names::Region;
 use files::without_number;
 use hsmd::process;
@@ -21,19 +21,19 @@ use monitoring::notify;
 
 /// The options of `hsmd service`.
 pub struct Options {
-    /// Where the API is served.
+    /// The address of the API.
     pub listen: SocketAddr,
-    /// The callers who are answered; everybody if there is no file, which only a loopback address allows.
+    /// The file of accepted credentials. Without one, any caller is accepted, and `listen` must be a loopback address.
     pub credentials: Option<PathBuf>,
-    /// The region of calls without a signature.
+    /// The region of unsigned requests.
     pub default_region: Region,
-    /// How the account is opened.
+    /// The account's settings.
     pub account: account::Options,
 }
 
-/// Why the service ended early.
+/// An error starting the service.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum ServiceError {
     #[error("--listen {0}: other machines can reach this address, so --credentials is required")]
     Unguarded(SocketAddr),
@@ -51,49 +51,49 @@ pub enum ServiceError {
 ///
 /// # Errors
 ///
-/// If the folder, the address or the credentials cannot be used. Then no HSM is left running.
+/// Fails if the directory, the address or the credentials are unusable. No HSM is left running then.
 pub async fn run(dir: &Path, options: Options) -> Result<(), ServiceError> {
     let Options { listen, credentials, default_region, account } = options;
-    let entry = entry(listen, credentials.as_deref())?;
+    let policy = policy(listen, credentials.as_deref())?;
     process::protect_memory();
     process::allow_all_files();
-    // Before anything is started, so that a signal during the start stops the HSMs in order, too.
+    // Install the handlers first, so that a signal during start-up also stops the HSMs cleanly.
     let mut signals = Signals::listen()?;
-    // Bound before the HSMs start, which takes time: a client waits instead of being refused.
-    let listening = Listening::on(listen).map_err(|error| ServiceError::Listen(listen, error))?;
+    // Starting the HSMs takes time. Bind first, so that early clients wait instead of being refused.
+    let listener = Listener::on(listen).map_err(|error| ServiceError::Listen(listen, error))?;
     let account = Account::open(dir, account).await?;
     let stop = CancellationToken::new();
     let control = Control::listen(dir, account.clone(), stop.clone());
-    let front = Front::new(account.clone(), Gate::new(entry, default_region), Limits::default());
-    tracing::info!(address = %listening.address, "listening");
-    notify::ready_at(listening.address);
+    let api = ApiServer::new(account.clone(), Authenticator::new(policy, default_region), Limits::default());
+    tracing::info!(address = %listener.address, "listening");
+    notify::ready_at(listener.address);
     tracing::info!("ready");
     let watched = account.clone();
     let watchdog = notify::keep_watchdog(move || watched.running());
     tokio::spawn(stop.clone().run_until_cancelled_owned(watchdog));
-    let serving = tokio::spawn(listening.serve(front, stop.clone()));
+    let serving = tokio::spawn(listener.serve(api, stop.clone()));
     signals.next().await;
     notify::stopping();
     tracing::info!("stopping");
     stop.cancel();
-    // A panic has been reported already.
+    // The panic hook has already reported any panic.
     let _ = serving.await;
     let _ = control.await;
     account.close().await;
     Ok(())
 }
 
-fn entry(listen: SocketAddr, credentials: Option<&Path>) -> Result<Entry, ServiceError> {
+fn policy(listen: SocketAddr, credentials: Option<&Path>) -> Result<AccessPolicy, ServiceError> {
     let Some(file) = credentials else {
         if !listen.ip().to_canonical().is_loopback() {
             return Err(ServiceError::Unguarded(listen));
         }
-        tracing::warn!("any credentials are taken, and none are needed: signatures are not verified");
-        return Ok(Entry::Everybody);
+        tracing::warn!("any caller is accepted: signatures are not verified");
+        return Ok(AccessPolicy::Everybody);
     };
     let credentials = Credentials::read(file)?;
     tracing::info!(access_keys = credentials.len(), "signatures are verified");
-    Ok(Entry::Owners(credentials))
+    Ok(AccessPolicy::Owners(credentials))
 }
 
 struct Signals {

@@ -1,4 +1,4 @@
-//! The core that all parts of an account share: its state, its turn and its HSMs.
+//! The shared internals of an account: its state, its locks and its running HSMs.
 
 use std::fs::File;
 use std::future::Future;
@@ -8,88 +8,91 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::Options;
-use super::file::Places;
-use super::hsms::Units;
+use super::directory::Paths;
 use super::state::{Backup, Cluster, Phase, State};
-use crate::failure::Failure;
+use super::supervisor::Supervisor;
+use crate::error::ApiError;
 use crate::model::names::{BackupId, ClusterId, Region};
 
 pub(super) struct Core {
-    pub(super) places: Places,
+    pub(super) paths: Paths,
     pub(super) options: Options,
-    /// As it is on the disk.
+    /// The last committed state.
     state: Mutex<Arc<State>>,
-    /// Whoever changes something has it, from the first look to the last commit: so calls are ordered.
-    turn: tokio::sync::Mutex<()>,
-    /// One commit at a time: the change to ACTIVE needs no turn.
-    commits: tokio::sync::Mutex<()>,
-    pub(super) units: Units,
+    /// Serializes mutating operations. Each holds it from its first read to its last commit.
+    operation_lock: tokio::sync::Mutex<()>,
+    /// Serializes commits. This is separate because read operations also commit, when they detect an activation.
+    commit_lock: tokio::sync::Mutex<()>,
+    pub(super) supervisor: Supervisor,
     pub(super) closing: CancellationToken,
-    /// No other process opens the folder as long as this is open.
+    /// Keeps other processes out of the directory.
     lock: File,
 }
 
 impl Core {
-    pub(super) fn new(places: Places, options: Options, state: State, lock: File) -> Self {
-        let units = Units::new(options.clock.clone(), options.ports);
+    pub(super) fn new(paths: Paths, options: Options, state: State, lock: File) -> Self {
+        let supervisor = Supervisor::new(options.clock.clone(), options.ports);
         Self {
-            places,
+            paths,
             options,
             state: Mutex::new(Arc::new(state)),
-            turn: tokio::sync::Mutex::default(),
-            commits: tokio::sync::Mutex::default(),
-            units,
+            operation_lock: tokio::sync::Mutex::default(),
+            commit_lock: tokio::sync::Mutex::default(),
+            supervisor,
             closing: CancellationToken::new(),
             lock,
         }
     }
 
-    /// Does something as a whole, in its turn: also if the client is gone meanwhile.
-    pub(super) async fn whole<T: Send + 'static>(
+    /// Runs a mutating operation under the operation lock. The work is spawned, so that it completes even if the client
+    /// disconnects and the caller's future is dropped.
+    pub(super) async fn exclusively<T: Send + 'static>(
         self: &Arc<Self>,
-        work: impl Future<Output = Result<T, Failure>> + Send + 'static,
-    ) -> Result<T, Failure> {
+        work: impl Future<Output = Result<T, ApiError>> + Send + 'static,
+    ) -> Result<T, ApiError> {
         let core = Arc::clone(self);
         let done = tokio::spawn(async move {
-            let _turn = core.turn.lock().await;
+            let _guard = core.operation_lock.lock().await;
             if core.closing.is_cancelled() {
                 return Err(closed());
             }
             work.await
         });
-        done.await.unwrap_or_else(|error| Err(Failure::internal(error)))
+        done.await.unwrap_or_else(|error| Err(ApiError::internal(error)))
     }
 
-    /// The state without what is gone by now.
+    /// Returns the current state, without expired resources.
     pub(super) fn state(&self) -> State {
         self.stored().at(self.now(), self.pace())
     }
 
-    /// With what is gone by now.
+    /// Returns the last committed state, which may contain expired resources.
     pub(super) fn stored(&self) -> Arc<State> {
         Arc::clone(&self.state.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Makes a change, durably; if the disk fails, nothing is changed.
-    pub(super) async fn commit(&self, change: impl FnOnce(&mut State)) -> Result<Arc<State>, Failure> {
-        let _alone = self.commits.lock().await;
+    /// Applies a change and writes it to disk. If the write fails, the state is unchanged.
+    pub(super) async fn commit(&self, change: impl FnOnce(&mut State)) -> Result<Arc<State>, ApiError> {
+        let _guard = self.commit_lock.lock().await;
         if self.closing.is_cancelled() {
             return Err(closed());
         }
         let mut next = self.state();
         change(&mut next);
-        let (next, places) = (Arc::new(next), self.places.clone());
+        let next = Arc::new(next);
+        let paths = self.paths.clone();
         let written = Arc::clone(&next);
-        blocking(move || places.save(&written).map_err(Failure::internal)).await?;
+        blocking(move || paths.save(&written).map_err(ApiError::internal)).await?;
         *self.state.lock().unwrap_or_else(PoisonError::into_inner) = Arc::clone(&next);
         Ok(next)
     }
 
-    /// Stops everything, in a turn; then another process may open the folder, whoever holds this still.
+    /// Stops all HSMs and unlocks the directory, even if other handles to the account remain. The caller holds the
+    /// operation lock.
     pub(super) async fn close(&self) {
         self.closing.cancel();
-        self.units.stop_all().await;
-        let _alone = self.commits.lock().await;
+        self.supervisor.stop_all().await;
+        let _guard = self.commit_lock.lock().await;
         if let Err(error) = self.lock.unlock() {
             tracing::debug!(%error, "the account's lock is released when the program ends");
         }
@@ -99,40 +102,40 @@ impl Core {
         self.options.clock.now()
     }
 
-    /// In microseconds, as all times here.
+    /// Returns the duration of in-progress states, in microseconds.
     pub(super) fn pace(&self) -> u64 {
         u64::try_from(self.options.pace.as_micros()).unwrap_or(u64::MAX)
     }
 }
 
-fn closed() -> Failure {
-    Failure::internal("The service is shutting down.")
+fn closed() -> ApiError {
+    ApiError::internal("The service is shutting down.")
 }
 
-/// Work that waits for the disk or computes for long.
+/// Runs disk or processor-bound work on the blocking thread pool.
 pub(super) async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
-) -> Result<T, Failure> {
-    spawn_blocking(work).await.unwrap_or_else(|error| Err(Failure::internal(error)))
+    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
+) -> Result<T, ApiError> {
+    spawn_blocking(work).await.unwrap_or_else(|error| Err(ApiError::internal(error)))
 }
 
 impl State {
-    /// A cluster of a region that is not deleted.
-    pub(super) fn cluster(&self, region: &Region, id: &ClusterId) -> Result<&Cluster, Failure> {
+    /// Looks up a cluster in a region. Deleted clusters are not found.
+    pub(super) fn cluster(&self, region: &Region, id: &ClusterId) -> Result<&Cluster, ApiError> {
         let found = self.clusters.get(id).filter(|cluster| cluster.region == *region);
         match found {
             Some(cluster) if cluster.phase != Phase::Deleted => Ok(cluster),
             Some(_) | None => {
-                Err(Failure::ResourceNotFound(format!("CloudHSM cluster {id} does not exist in {region}.")))
+                Err(ApiError::ResourceNotFound(format!("CloudHSM cluster {id} does not exist in {region}.")))
             }
         }
     }
 
-    /// A backup of a region, also one that is to be deleted.
-    pub(super) fn backup(&self, region: &Region, id: &BackupId) -> Result<&Backup, Failure> {
+    /// Looks up a backup in a region, including one that is pending deletion.
+    pub(super) fn backup(&self, region: &Region, id: &BackupId) -> Result<&Backup, ApiError> {
         let found = self.backups.get(id).filter(|backup| backup.region == *region);
         found.ok_or_else(|| {
-            Failure::ResourceNotFound(format!("CloudHSM backup {id} does not exist in {region}."))
+            ApiError::ResourceNotFound(format!("CloudHSM backup {id} does not exist in {region}."))
         })
     }
 }

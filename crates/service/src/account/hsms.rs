@@ -1,193 +1,309 @@
-//! The account's HSMs, as they run in this process.
+//! The API operations that create and delete HSMs.
 
-use std::collections::BTreeMap;
-use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
 
-use tokio::time::timeout;
-
-use super::ports::Ports;
-use crate::model::names::{ClusterId, HsmId};
-use hsm;
-use hsmd::engine::Engine;
-use hsmd::engine::clock::Clock;
-use hsmd::provisioning::member::set_cluster_name;
-use hsmd::serving::probe::Probe;
-use hsmd::serving::run::{RunError, Running};
+use super::backup_files::{BackupFiles, read_backup};
+use super::core::{Core, blocking};
+use super::directory::create_private_directory;
+use super::ids::{generate_ec2_id, generate_hsm_id};
+use super::net::free_address;
+use super::state::{self, Cluster, Hsm, Phase, State};
+use crate::error::ApiError;
+use crate::model::hsm::{CreateHsm, CreateHsmOutput, DeleteHsm, DeleteHsmOutput};
+use crate::model::names::{BackupId, ClusterId, EniId, HsmId, Region};
+use hsm::Identity;
+use hsmd::provisioning::backup::Backup;
+use hsmd::provisioning::member;
 use protocol::device::Member;
-use protocol::{ClusterType, Refusal};
 
-/// All HSMs that should run.
-pub(super) struct Units {
-    all: Mutex<BTreeMap<HsmId, Unit>>,
-    clock: Clock,
-    /// Where other machines reach them.
-    ports: Option<Ports>,
+/// AWS's limit on the HSMs in a cluster.
+const MAX_HSMS: usize = 28;
+
+/// An HSM that is being created.
+struct NewHsm {
+    id: HsmId,
+    identity: Identity,
+    record: Hsm,
 }
 
-/// An HSM that runs, or why it does not.
-enum Unit {
-    Running(Running),
-    Down(String),
+/// A backup whose record has not been committed yet.
+type NewBackup = (BackupId, state::Backup);
+
+impl Core {
+    pub(super) async fn create_hsm(
+        self: Arc<Self>,
+        region: Region,
+        input: CreateHsm,
+    ) -> Result<CreateHsmOutput, ApiError> {
+        self.notice_activations(&region).await;
+        let first = self.try_to_create_hsm(&region, &input).await;
+        match (first, &input.ip_address) {
+            // Another account on this machine may have bound the address first. A second attempt picks a new one.
+            (Err(ApiError::Service(_)), None) => self.try_to_create_hsm(&region, &input).await,
+            (first, _) => first,
+        }
+    }
+
+    async fn try_to_create_hsm(
+        &self,
+        region: &Region,
+        input: &CreateHsm,
+    ) -> Result<CreateHsmOutput, ApiError> {
+        let state = self.state();
+        let id = input.cluster_id.clone();
+        let cluster = state.cluster(region, &id)?;
+        self.ensure_accepts_hsm(&id, cluster)?;
+        let new = self.new_hsm(&state, cluster, input)?;
+        let hsm_id = new.id.clone();
+        let record = new.record.clone();
+        let provisioned = self.provision(&state, (&id, cluster), new).await;
+        let directory = self.paths.hsm(&id, &hsm_id);
+        let started = match provisioned {
+            Ok(backup) => self.supervisor.start(&id, &hsm_id, &directory).await.map(|()| backup),
+            Err(error) => return self.undo_creation(&hsm_id, error).await,
+        };
+        let backup = match started {
+            Ok(backup) => backup,
+            Err(reason) => return self.undo_creation(&hsm_id, ApiError::Service(reason)).await,
+        };
+        if let Some(cluster_type) = cluster.enforced
+            && let Err(refusal) = self.supervisor.set_type(&hsm_id, cluster_type).await
+        {
+            return self.undo_creation(&hsm_id, ApiError::internal(refusal.text())).await;
+        }
+        // Provisioning took time, and the `--pace` period starts only now.
+        let record = Hsm { created: self.now(), ..record };
+        if self.is_joining(&record) {
+            // The HSM is known to start. Maintenance starts it again when the period ends.
+            self.supervisor.stop(&hsm_id).await;
+        }
+        let committed = self.commit(|state| add(state, &id, (hsm_id.clone(), record), backup)).await;
+        let state = match committed {
+            Ok(state) => state,
+            Err(error) => return self.undo_creation(&hsm_id, error).await,
+        };
+        self.update_members(&id, &state).await;
+        self.supervisor.start_replication(&hsm_id);
+        self.created(&state, &id, &hsm_id)
+    }
+
+    fn ensure_accepts_hsm(&self, id: &ClusterId, cluster: &Cluster) -> Result<(), ApiError> {
+        self.ensure_idle(id, cluster)?;
+        if cluster.phase != Phase::Active && !cluster.hsms.is_empty() {
+            // This is AWS's wording. Clients match on "already" and continue.
+            return Err(ApiError::InvalidRequest(format!(
+                "Cluster '{id}' already contains an HSM but has not yet been fully activated"
+            )));
+        }
+        if cluster.hsms.len() >= MAX_HSMS {
+            return Err(ApiError::InvalidRequest(format!(
+                "Cluster {id} has {MAX_HSMS} HSMs, the most it can have."
+            )));
+        }
+        Ok(())
+    }
+
+    fn new_hsm(&self, state: &State, cluster: &Cluster, input: &CreateHsm) -> Result<NewHsm, ApiError> {
+        let zone = input.availability_zone.clone();
+        let Some(subnet) = cluster.subnets.get(&zone) else {
+            let reason = format!("Cluster {} has no subnet in {zone}.", input.cluster_id);
+            return Err(ApiError::InvalidRequest(reason));
+        };
+        let address = free_address(cluster, &zone, input.ip_address.as_ref(), self.options.port)?;
+        let node_id = state.nodes.get(&cluster.family).copied().unwrap_or_default();
+        let (id, identity) = generate_hsm_id(state, node_id)?;
+        let interface = EniId::parse(&generate_ec2_id(state, "eni-")?).map_err(ApiError::internal)?;
+        let subnet = subnet.clone();
+        let created = self.now();
+        let record = Hsm { zone, subnet, interface, address, node_id, created, deleted: None };
+        Ok(NewHsm { id, identity, record })
+    }
+
+    /// Creates the HSM's directory: empty for an uninitialized cluster, and otherwise restored from a backup. Returns
+    /// that backup if a new one was taken.
+    async fn provision(
+        &self,
+        state: &State,
+        (id, cluster): (&ClusterId, &Cluster),
+        new: NewHsm,
+    ) -> Result<Option<NewBackup>, ApiError> {
+        let cluster_directory = self.paths.cluster(id);
+        let directory = self.paths.hsm(id, &new.id);
+        let own = self.member(new.record.node_id, new.record.address);
+        let password_hash = self.options.password_hash;
+        if cluster.phase == Phase::Uninitialized {
+            let provisioned = blocking(move || {
+                create_private_directory(&cluster_directory).map_err(ApiError::internal)?;
+                member::first(&directory, &new.identity, &own, password_hash).map_err(ApiError::internal)
+            });
+            return provisioned.await.map(|()| None);
+        }
+        let (new_backup, backup) = match self.newest(id, cluster).await {
+            Some(newest) => {
+                let (backup_id, record, backup) = self.back_up(state, (id, cluster), &newest).await?;
+                (Some((backup_id, record)), backup)
+            }
+            None => (None, self.seed(id).await?),
+        };
+        let mut members = self.members(cluster);
+        members.push(own);
+        let provisioned = blocking(move || {
+            create_private_directory(&cluster_directory).map_err(ApiError::internal)?;
+            member::joining(&directory, &new.identity, &members, &backup).map_err(ApiError::internal)
+        });
+        provisioned.await.map(|()| new_backup)
+    }
+
+    /// Returns the most recently managed HSM, or any HSM if none is running. Crashed HSMs are restarted first, because
+    /// one of them may have the latest users.
+    pub(super) async fn newest(&self, cluster_id: &ClusterId, cluster: &Cluster) -> Option<HsmId> {
+        let mut newest: Option<(u64, &HsmId)> = None;
+        for (id, _) in cluster.hsms.iter().filter(|(_, hsm)| hsm.deleted.is_none()) {
+            if self.supervisor.was_started(id) && self.supervisor.down_reason(id).is_some() {
+                self.restart(cluster_id, id).await;
+            }
+            if let Some((time, _)) = self.supervisor.last_managed(id).await
+                && newest.is_none_or(|(before, _)| time > before)
+            {
+                newest = Some((time, id));
+            }
+        }
+        let any = || cluster.hsms.iter().find(|(_, hsm)| hsm.deleted.is_none()).map(|(id, _)| id);
+        newest.map(|(_, id)| id).or_else(any).cloned()
+    }
+
+    async fn seed(&self, id: &ClusterId) -> Result<Backup, ApiError> {
+        let seed = self.paths.seed(id);
+        blocking(move || read_backup(&seed)).await
+    }
+
+    async fn undo_creation<T>(&self, id: &HsmId, error: ApiError) -> Result<T, ApiError> {
+        self.supervisor.stop(id).await;
+        self.clean().await;
+        Err(error)
+    }
+
+    fn created(&self, state: &State, id: &ClusterId, hsm_id: &HsmId) -> Result<CreateHsmOutput, ApiError> {
+        let cluster = state.clusters.get(id).ok_or_else(|| ApiError::internal("the cluster is gone"))?;
+        let hsm = cluster.hsms.get(hsm_id).ok_or_else(|| ApiError::internal("the HSM is gone"))?;
+        let mut moment = self.moment();
+        moment.now = hsm.created;
+        Ok(CreateHsmOutput { hsm: self.describe_hsm(id, cluster, (hsm_id, hsm), moment)? })
+    }
+
+    pub(super) async fn delete_hsm(
+        self: Arc<Self>,
+        region: Region,
+        input: DeleteHsm,
+    ) -> Result<DeleteHsmOutput, ApiError> {
+        let state = self.state();
+        let id = &input.cluster_id;
+        let cluster = state.cluster(&region, id)?;
+        let hsm_id = find(cluster, &input)?;
+        self.ensure_idle(id, cluster)?;
+        // Stop the HSM first, so that the backup contains every change that it acknowledged.
+        self.supervisor.stop(&hsm_id).await;
+        let deleted = self.delete_stopped((id, cluster), &hsm_id).await;
+        if deleted.is_err() {
+            self.restart(id, &hsm_id).await;
+        }
+        let state = deleted?;
+        self.update_members(id, &state).await;
+        self.clean().await;
+        Ok(DeleteHsmOutput { hsm_id })
+    }
+
+    async fn delete_stopped(
+        &self,
+        (id, cluster): (&ClusterId, &Cluster),
+        hsm_id: &HsmId,
+    ) -> Result<Arc<State>, ApiError> {
+        let backup = match cluster.phase {
+            // The HSM has no data yet, and no certificate with which clients could trust a restored copy.
+            Phase::Uninitialized => None,
+            Phase::Initialized | Phase::Active | Phase::Deleted => {
+                let (backup_id, record, _) = self.back_up(&self.state(), (id, cluster), hsm_id).await?;
+                self.keep_seed(id, &backup_id).await?;
+                Some((backup_id, record))
+            }
+        };
+        let now = self.now();
+        let committed = self.commit(|state| {
+            state.add_backup(backup);
+            let cluster = state.clusters.get_mut(id);
+            if let Some(hsm) = cluster.and_then(|cluster| cluster.hsms.get_mut(hsm_id)) {
+                hsm.deleted = Some(now);
+            }
+        });
+        committed.await
+    }
+
+    /// Keeps a private copy of the backup, so that a cluster that loses its last HSM can get a new one even after the
+    /// backup expires.
+    async fn keep_seed(&self, id: &ClusterId, backup: &BackupId) -> Result<(), ApiError> {
+        let from = self.paths.backup(backup);
+        let to = self.paths.seed(id);
+        blocking(move || BackupFiles::read(&from)?.write(&to)).await
+    }
+
+    /// Writes the cluster's member list to each HSM's settings, and passes it to the running HSMs.
+    pub(super) async fn update_members(&self, id: &ClusterId, state: &State) {
+        let Some(cluster) = state.clusters.get(id) else { return };
+        let members = self.members(cluster);
+        for (hsm_id, _) in cluster.hsms.iter().filter(|(_, hsm)| self.should_run(hsm)) {
+            let directory = self.paths.hsm(id, hsm_id);
+            let all = members.clone();
+            let written = blocking(move || member::set_members(&directory, &all).map_err(ApiError::internal));
+            if let Err(error) = written.await {
+                // The list is written again at the next start.
+                tracing::warn!(%hsm_id, %error, "cannot write the member list to the HSM's settings");
+            }
+            self.supervisor.set_members(hsm_id, members.clone()).await;
+        }
+    }
+
+    /// Returns whether an HSM has finished joining and has not been deleted.
+    pub(super) fn should_run(&self, hsm: &Hsm) -> bool {
+        hsm.deleted.is_none() && !self.is_joining(hsm)
+    }
+
+    /// Returns whether `--pace` keeps an HSM in `CREATE_IN_PROGRESS`. As at AWS, clients do not see it yet, so it
+    /// misses the users that they create meanwhile.
+    fn is_joining(&self, hsm: &Hsm) -> bool {
+        self.pace() > 0 && self.moment().is_in_progress(hsm.created)
+    }
+
+    fn members(&self, cluster: &Cluster) -> Vec<Member> {
+        let alive = cluster.hsms.values().filter(|hsm| self.should_run(hsm));
+        let mut members: Vec<Member> = alive.map(|hsm| self.member(hsm.node_id, hsm.address)).collect();
+        members.sort_by_key(|member| member.node_id);
+        members
+    }
+
+    pub(super) fn member(&self, node_id: u32, address: Ipv4Addr) -> Member {
+        Member { node_id, hostname: address.to_string(), port: self.options.port }
+    }
 }
 
-/// How long an HSM may take to answer.
-const PATIENCE: Duration = Duration::from_secs(2);
+fn add(state: &mut State, id: &ClusterId, (hsm_id, hsm): (HsmId, Hsm), backup: Option<NewBackup>) {
+    state.add_backup(backup);
+    let Some(cluster) = state.clusters.get_mut(id) else { return };
+    state.used.extend([hsm_id.to_string(), hsm.interface.to_string()]);
+    state.nodes.insert(cluster.family.clone(), hsm.node_id.saturating_add(1));
+    cluster.hsms.insert(hsm_id, hsm);
+}
 
-impl Units {
-    pub(super) fn new(clock: Clock, ports: Option<Ports>) -> Self {
-        Self { all: Mutex::default(), clock, ports }
-    }
-
-    fn all(&self) -> MutexGuard<'_, BTreeMap<HsmId, Unit>> {
-        self.all.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Starts an HSM of a cluster; on a failure it is down, and the failure is returned, too.
-    pub(super) async fn start(&self, cluster: &ClusterId, id: &HsmId, folder: &Path) -> Result<(), String> {
-        let begun = match set_cluster_name(folder, cluster.as_str().as_bytes()) {
-            Ok(()) => self.begin(folder).await.map_err(|error| error.to_string()),
-            Err(error) => Err(error.to_string()),
-        };
-        let (unit, result) = match begun {
-            Ok(running) => (Unit::Running(running), Ok(())),
-            Err(reason) => (Unit::Down(reason.clone()), Err(reason)),
-        };
-        self.all().insert(id.clone(), unit);
-        result
-    }
-
-    /// Lets an HSM ask the others of its cluster for keys, which have to know it by then.
-    pub(super) fn follow_keys(&self, id: &HsmId) {
-        if let Some(Unit::Running(running)) = self.all().get(id) {
-            running.follow_keys();
-        }
-    }
-
-    /// Makes a running HSM enforce a type, durably.
-    pub(super) async fn set_type(&self, id: &HsmId, cluster_type: ClusterType) -> Result<(), Refusal> {
-        let engine = self.engine(id).ok_or(Refusal::ShuttingDown)?;
-        engine.by_owner(move |_, _| Ok(vec![hsm::Event::TypeSet(cluster_type)])).await
-    }
-
-    async fn begin(&self, folder: &Path) -> Result<Running, RunError> {
-        let mut running = Running::start_at(folder, None, self.clock.clone()).await?;
-        tracing::info!(hsm_id = %running.hsm_id, address = %running.address, "listening");
-        let Some(address) = self.ports.and_then(|ports| ports.published(running.address)) else {
-            return Ok(running);
-        };
-        match running.listen_also(address) {
-            Ok(()) => {
-                tracing::info!(hsm_id = %running.hsm_id, %address, "listening");
-                Ok(running)
-            }
-            Err(error) => {
-                running.stop().await;
-                Err(error)
-            }
-        }
-    }
-
-    /// Stops an HSM, after its open calls, and forgets it.
-    pub(super) async fn stop(&self, id: &HsmId) {
-        let unit = self.all().remove(id);
-        if let Some(Unit::Running(running)) = unit {
-            running.stop().await;
-        }
-    }
-
-    /// Returns whether an HSM was started, whether or not that succeeded.
-    pub(super) fn was_started(&self, id: &HsmId) -> bool {
-        self.all().contains_key(id)
-    }
-
-    /// The HSM's engine, if it runs.
-    pub(super) fn engine(&self, id: &HsmId) -> Option<Engine> {
-        match self.all().get(id)? {
-            Unit::Running(running) if running.is_alive() => running.engine(),
-            Unit::Running(_) | Unit::Down(_) => None,
-        }
-    }
-
-    /// Why an HSM does not run; `None` if it does.
-    pub(super) fn trouble(&self, id: &HsmId) -> Option<String> {
-        match self.all().get(id) {
-            Some(Unit::Running(running)) if running.is_alive() => None,
-            Some(Unit::Running(_)) => Some("The HSM ended unexpectedly and is started again.".to_owned()),
-            Some(Unit::Down(reason)) => Some(format!("The HSM does not start: {reason}")),
-            None => Some("The HSM is not started yet.".to_owned()),
-        }
-    }
-
-    /// The state of an HSM that runs and answers.
-    pub(super) async fn snapshot(&self, id: &HsmId) -> Option<hsm::Hsm> {
-        let engine = self.engine(id)?;
-        timeout(PATIENCE, engine.snapshot()).await.ok().flatten()
-    }
-
-    /// When somebody last managed an HSM that runs, and its state. An HSM that only joined or started is older than one
-    /// on which something was done.
-    pub(super) async fn last_managed(&self, id: &HsmId) -> Option<(u64, hsm::Hsm)> {
-        let (engine, hsm) = (self.engine(id)?, self.snapshot(id).await?);
-        let before_last = hsm.audit_head().sequence.saturating_sub(1);
-        let part = engine.with_store(move |store| store.audit_part(before_last).ok());
-        let part = timeout(PATIENCE, part).await.ok().flatten().flatten();
-        let records = part.and_then(|part| part.records().ok()).unwrap_or_default();
-        // Number 0 says when the HSM was made.
-        let last = records.last().filter(|record| record.sequence > 0);
-        Some((last.map_or(0, |record| record.time), hsm))
-    }
-
-    pub(super) async fn set_members(&self, id: &HsmId, members: Vec<Member>) {
-        if let Some(Unit::Running(running)) = self.all().get(id) {
-            running.set_members(&members);
-        }
-        if let Some(engine) = self.engine(id) {
-            engine.set_members(members).await;
-        }
-    }
-
-    /// Kills an HSM's tasks, to test how it recovers.
-    pub(super) fn abort(&self, id: &HsmId) {
-        if let Some(Unit::Running(running)) = self.all().get(id) {
-            running.abort();
-        }
-    }
-
-    /// How many HSMs run, and how many do not.
-    pub(super) fn count(&self) -> (usize, usize) {
-        let all = self.all();
-        let running =
-            all.values().filter(|unit| matches!(unit, Unit::Running(running) if running.is_alive()));
-        let active = running.count();
-        (active, all.len().saturating_sub(active))
-    }
-
-    /// For monitoring: the HSMs that run, and why the others do not.
-    pub(super) fn look(&self) -> (Vec<Probe>, Vec<String>) {
-        let all = self.all();
-        let running = all.values().filter_map(|unit| match unit {
-            Unit::Running(running) => Some(Probe::of(running)),
-            Unit::Down(_) => None,
-        });
-        let down = all.iter().filter_map(|(id, unit)| match unit {
-            Unit::Running(_) => None,
-            Unit::Down(reason) => Some(format!("{id}: {reason}\n")),
-        });
-        (running.collect(), down.collect())
-    }
-
-    /// Stops all at once.
-    pub(super) async fn stop_all(&self) {
-        let all = std::mem::take(&mut *self.all());
-        let stopping = all.into_values().filter_map(|unit| match unit {
-            Unit::Running(running) => Some(tokio::spawn(running.stop())),
-            Unit::Down(_) => None,
-        });
-        for stopped in stopping.collect::<Vec<_>>() {
-            // A panic has been reported already.
-            let _ = stopped.await;
-        }
-    }
+/// Finds the HSM that a request names by exactly one of `HsmId`, `EniId` and `EniIp`.
+fn find(cluster: &Cluster, input: &DeleteHsm) -> Result<HsmId, ApiError> {
+    let is_match: &dyn Fn(&HsmId, &Hsm) -> bool = match (&input.hsm_id, &input.eni_id, &input.eni_ip) {
+        (Some(id), None, None) => &move |hsm_id, _| hsm_id == id,
+        (None, Some(interface), None) => &move |_, hsm| hsm.interface == *interface,
+        (None, None, Some(address)) => &move |_, hsm| hsm.address.to_string() == address.as_str(),
+        _ => return Err(ApiError::invalid("Specify exactly one of HsmId, EniId and EniIp.")),
+    };
+    let found = cluster.hsms.iter().find(|(id, hsm)| hsm.deleted.is_none() && is_match(id, hsm));
+    found
+        .map(|(id, _)| id.clone())
+        .ok_or_else(|| ApiError::ResourceNotFound(format!("Cluster {} has no such HSM.", input.cluster_id)))
 }

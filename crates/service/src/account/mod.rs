@@ -1,30 +1,31 @@
-//! An AWS account in a folder: its clusters in all regions, HSMs that run in this process, and backups.
+//! An emulated AWS account, stored in a directory: its clusters in all regions, their HSMs, and backups.
 //!
-//! `core` has the state, which a `file` keeps, and the turn of each call. A call does its work first, and then makes it
-//! count with one commit: if it is cut before that, the next start removes what no state mentions; after it, nothing is
-//! left to do but to remove. [`operation`] lists the operations, which are in `clusters`, `hsm_types`, `owner`, `members` (HSMs), `backups` and `tags`; `net` and
-//! `ports` say where HSMs listen; `view` describes what they change, `paging` divides lists. `hsms` are those that run,
-//! `upkeep` is what happens by itself.
+//! Each mutating operation prepares its files first, and then takes effect in a single commit of the state file. If it
+//! is interrupted before the commit, the next start removes the files that the state does not refer to. After the
+//! commit, only cleanup remains.
+//!
+//! [`operation`] lists the API operations. `core` holds the state and the locks, `supervisor` runs the HSMs, and
+//! `maintenance` does periodic work.
 
 mod backup_files;
 mod backups;
 mod clusters;
 mod core;
-mod file;
+mod directory;
 mod hsm_types;
 mod hsms;
 mod ids;
-mod members;
+mod initialize;
+mod maintenance;
+mod messages;
 mod net;
 pub mod operation;
-mod owner;
 mod paging;
 mod ports;
 mod state;
+mod supervisor;
 mod tags;
-mod upkeep;
 mod view;
-mod wording;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -32,7 +33,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::failure::Failure;
+use crate::error::ApiError;
 use crate::model::names::{AvailabilityZone, BackupId, ClusterId, HsmId, SubnetId};
 use hsmd::engine::clock::Clock;
 use hsmd::serving::probe::{Probe, look_at};
@@ -41,117 +42,122 @@ use monitoring::metrics::page::{self, Waiting};
 use protocol::message::PORT;
 
 use self::core::Core;
-use self::file::Places;
+use self::directory::Paths;
 
-pub use self::file::OpenError;
+pub use self::directory::OpenError;
 pub use self::ports::Ports;
 
-/// A handle to the account; clones lead to the same one.
+/// A handle to an account. Clones refer to the same account.
 #[derive(Clone)]
 pub struct Account(Arc<Core>);
 
-/// How an account is opened.
+/// The settings with which an account is opened.
 #[derive(Clone)]
 pub struct Options {
-    /// How long each state in progress lasts.
+    /// How long each `_IN_PROGRESS` state lasts.
     pub pace: Duration,
-    /// The port of all HSMs.
+    /// The port on which all HSMs listen.
     pub port: u16,
-    /// Where other machines reach HSMs, if at all.
+    /// The ports on which other machines can reach the HSMs, if any.
     pub ports: Option<Ports>,
-    /// The zones of subnets that have to be in certain ones.
+    /// Fixed Availability Zones for particular subnets.
     pub subnets: BTreeMap<SubnetId, AvailabilityZone>,
-    /// For new HSMs.
+    /// The cost of password hashes on new HSMs.
     pub password_hash: HashCost,
-    /// Tests set it ahead.
+    /// The source of time, which tests can advance.
     pub clock: Clock,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        let (password_hash, clock) = (HashCost::default(), Clock::default());
-        let (ports, subnets) = (None, BTreeMap::new());
+        let password_hash = HashCost::default();
+        let clock = Clock::default();
+        let ports = None;
+        let subnets = BTreeMap::new();
         Self { pace: Duration::ZERO, port: PORT, ports, subnets, password_hash, clock }
     }
 }
 
-/// Whether everything that should run does.
+/// The health of an account's HSMs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Health {
-    /// It does.
+    /// All HSMs are healthy.
+    #[doc(alias = "Healthy")]
     Well,
-    /// A line for each trouble, each with a line end.
+    /// Some are not. The text has one newline-terminated line for each problem.
+    #[doc(alias = "Unhealthy")]
     Troubles(String),
 }
 
 impl Account {
-    /// Opens the account in a folder, which is made if it is missing, and starts its HSMs. A call that was cut is finished
-    /// or undone. An HSM that does not start is shown as DEGRADED and tried again.
+    /// Opens the account in a directory, creating it if necessary, and starts its HSMs.
+    ///
+    /// An interrupted operation is completed or undone. An HSM that fails to start is reported as DEGRADED and retried.
     ///
     /// # Errors
     ///
-    /// If the folder cannot be used, or another process uses it.
+    /// Fails if the directory is unusable or another process has locked it.
     pub async fn open(dir: &Path, options: Options) -> Result<Self, OpenError> {
-        let (places, state, lock) = Places::take(dir)?;
-        let core = Arc::new(Core::new(places, options, state, lock));
-        core.recover().await.map_err(|failure| OpenError::Damaged(dir.to_owned(), failure.to_string()))?;
-        tokio::spawn(Arc::clone(&core).keep_up());
+        let (paths, state, lock) = Paths::open(dir)?;
+        let core = Arc::new(Core::new(paths, options, state, lock));
+        core.recover().await.map_err(|error| OpenError::Damaged(dir.to_owned(), error.to_string()))?;
+        tokio::spawn(Arc::clone(&core).maintain());
         Ok(Self(core))
     }
 
-    /// Stops all HSMs, after the call that is under way. Every acknowledged change is stored.
+    /// Waits for the current operation, and stops all HSMs. Every acknowledged change is already on disk.
     pub async fn close(self) {
         let core = Arc::clone(&self.0);
-        // It fails only if it is closed already.
+        // This fails only if the account is already closed.
         let _ = self
             .0
-            .whole(async move {
+            .exclusively(async move {
                 core.close().await;
                 Ok(())
             })
             .await;
     }
 
-    /// For `GET /health`. A cluster without an owner is no trouble: it waits for one.
+    /// Checks the HSMs' health, for `GET /health`. An uninitialized cluster counts as healthy.
     pub async fn health(&self) -> Health {
-        let (running, mut troubles) = self.0.units.look();
-        troubles.push(page::troubles(&look_at(&running).await, Waiting::IsWell));
-        let troubles = troubles.concat();
-        if troubles.is_empty() { Health::Well } else { Health::Troubles(troubles) }
+        let (running, mut problems) = self.0.supervisor.probes();
+        problems.push(page::troubles(&look_at(&running).await, Waiting::IsWell));
+        let problems = problems.concat();
+        if problems.is_empty() { Health::Well } else { Health::Troubles(problems) }
     }
 
-    /// The HSMs that run now.
+    /// Returns a probe for each running HSM.
     #[must_use]
     pub fn running(&self) -> Vec<Probe> {
-        self.0.units.look().0
+        self.0.supervisor.probes().0
     }
 
-    /// For `GET /metrics`: a page in the OpenMetrics text format, of all HSMs that run.
+    /// Returns the metrics of all running HSMs in the OpenMetrics text format.
     ///
     /// # Errors
     ///
-    /// If it cannot be formatted.
+    /// Fails if the metrics cannot be formatted.
     pub async fn metrics(&self) -> Result<String, fmt::Error> {
         page::metrics(look_at(&self.running()).await)
     }
 
-    /// For `GET /metrics`, too: how many HSMs are ACTIVE, and how many DEGRADED.
+    /// Returns the numbers of ACTIVE and DEGRADED HSMs.
     #[must_use]
     pub fn hsms(&self) -> (usize, usize) {
-        self.0.units.count()
+        self.0.supervisor.count()
     }
 
-    /// Kills an HSM's tasks, to test how it recovers.
+    /// Aborts an HSM's tasks, to test recovery.
     pub fn abort(&self, hsm: &HsmId) {
-        self.0.units.abort(hsm);
+        self.0.supervisor.abort(hsm);
     }
 
-    /// Makes a backup of a cluster's newest HSM now; the API has no operation for that.
+    /// Takes a backup of a cluster on demand, which AWS's API has no operation for.
     ///
     /// # Errors
     ///
-    /// If there is no such cluster, or it has nothing to back up.
-    pub async fn back_up(&self, cluster: ClusterId) -> Result<BackupId, Failure> {
-        self.0.whole(Arc::clone(&self.0).back_up_on_request(cluster)).await
+    /// Fails if the cluster does not exist, is not initialized, or has no HSM.
+    pub async fn back_up(&self, cluster: ClusterId) -> Result<BackupId, ApiError> {
+        self.0.exclusively(Arc::clone(&self.0).back_up_on_demand(cluster)).await
     }
 }

@@ -1,24 +1,24 @@
-//! Lists in parts. A part begins after the place where the one before ended, so that what comes or goes meanwhile neither
-//! repeats nor hides anything else.
+//! Pagination. A token holds the sort key of the last item returned, so that adding or deleting items between requests
+//! neither repeats nor skips the others.
 
 use std::fmt::Display;
 
 use data_encoding::BASE64URL_NOPAD;
 
-use crate::failure::Failure;
+use crate::error::ApiError;
 use crate::model::names::NextToken;
 
-/// The place of something in its list; places are in the order of the list.
+/// An item's sort key. Its first letter identifies the sort order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place(String);
+pub(super) struct SortKey(String);
 
-impl Place {
+impl SortKey {
     pub(super) fn oldest_first(created: u64, id: &impl Display) -> Self {
         Self(format!("o{created:020}{id}"))
     }
 
-    /// After everything that is the oldest first.
-    pub(super) fn at_the_end(created: u64, id: &impl Display) -> Self {
+    /// Returns a key that sorts after all keys of [`Self::oldest_first`].
+    pub(super) fn last(created: u64, id: &impl Display) -> Self {
         Self(format!("oz{created:020}{id}"))
     }
 
@@ -31,51 +31,52 @@ impl Place {
     }
 }
 
-/// The next part of a list, and the token of the one after.
+/// Returns the page that follows `token`, and the token of the next page if there is one.
 ///
 /// # Errors
 ///
-/// If the token is not one of this list's.
+/// Fails if the token is invalid or belongs to a list with another sort order.
 pub(super) fn page<T>(
-    mut all: Vec<(Place, T)>,
+    mut all: Vec<(SortKey, T)>,
     token: Option<&NextToken>,
     max: usize,
-) -> Result<(Vec<T>, Option<String>), Failure> {
+) -> Result<(Vec<T>, Option<String>), ApiError> {
     all.sort_by(|(first, _), (second, _)| first.cmp(second));
     if let Some(token) = token.filter(|token| !token.as_str().is_empty()) {
-        let after = read(token).ok_or_else(|| Failure::invalid("NextToken is not valid."))?;
-        let is_of_another =
-            |(place, _): &(Place, T)| place.0.as_bytes().first() != after.0.as_bytes().first();
-        if all.first().is_some_and(is_of_another) {
-            return Err(Failure::invalid("NextToken is not one of this list."));
+        let after = read(token).ok_or_else(|| ApiError::invalid("NextToken is not valid."))?;
+        let has_other_order =
+            |(sort_key, _): &(SortKey, T)| sort_key.0.as_bytes().first() != after.0.as_bytes().first();
+        if all.first().is_some_and(has_other_order) {
+            return Err(ApiError::invalid("NextToken is not one of this list."));
         }
-        all.retain(|(place, _)| *place > after);
+        all.retain(|(sort_key, _)| *sort_key > after);
     }
-    let last = all.get(max.saturating_sub(1)).map(|(place, _)| place.clone());
-    let next_token = last.filter(|_| all.len() > max).map(|place| BASE64URL_NOPAD.encode(place.0.as_bytes()));
+    let last = all.get(max.saturating_sub(1)).map(|(sort_key, _)| sort_key.clone());
+    let next_token =
+        last.filter(|_| all.len() > max).map(|sort_key| BASE64URL_NOPAD.encode(sort_key.0.as_bytes()));
     Ok((all.into_iter().take(max).map(|(_, item)| item).collect(), next_token))
 }
 
-fn read(token: &NextToken) -> Option<Place> {
+fn read(token: &NextToken) -> Option<SortKey> {
     let bytes = BASE64URL_NOPAD.decode(token.as_str().as_bytes()).ok()?;
-    String::from_utf8(bytes).ok().filter(|place| place.starts_with(['o', 'n', 't'])).map(Place)
+    String::from_utf8(bytes).ok().filter(|sort_key| sort_key.starts_with(['o', 'n', 't'])).map(SortKey)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Place, page};
+    use super::{SortKey, page};
     use crate::model::names::NextToken;
 
     #[test]
-    fn a_list_goes_on_after_what_was_shown_even_if_that_is_gone() {
-        let all = |numbers: &[usize]| numbers.iter().map(|n| (Place::number(*n), *n)).collect::<Vec<_>>();
-        let (shown, token) = page(all(&[3, 1, 2]), None, 2).unwrap();
-        assert_eq!(shown, [1, 2]);
+    fn a_page_follows_the_last_item_even_if_that_was_deleted() {
+        let all = |numbers: &[usize]| numbers.iter().map(|n| (SortKey::number(*n), *n)).collect::<Vec<_>>();
+        let (items, token) = page(all(&[3, 1, 2]), None, 2).unwrap();
+        assert_eq!(items, [1, 2]);
         let token = NextToken::parse(&token.unwrap()).unwrap();
         assert_eq!(page(all(&[1, 3, 4]), Some(&token), 2).unwrap(), (vec![3, 4], None));
         assert_eq!(page(all(&[]), Some(&token), 2).unwrap(), (vec![], None));
         assert!(page(all(&[1]), Some(&NextToken::parse("???").unwrap()), 2).is_err());
-        let other = vec![(Place::oldest_first(1, &"a"), 1)];
+        let other = vec![(SortKey::oldest_first(1, &"a"), 1)];
         assert!(page(other, Some(&token), 2).is_err());
     }
 }

@@ -1,11 +1,11 @@
-//! Where HSMs are reached from other machines, as from outside a container.
+//! The ports on which HSMs can be reached from other machines, or from outside a container.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use super::net::{HOSTS, NETS};
 
-/// Ports of all interfaces. Which one an HSM has follows from its address alone, so that it can be published before the
-/// HSM exists.
+/// A range of ports on all interfaces. An HSM's port depends only on its address, so it can be published before the HSM
+/// exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ports {
     first: u16,
@@ -13,21 +13,22 @@ pub struct Ports {
 }
 
 impl Ports {
-    /// Reads a range, such as `20000-20199`.
+    /// Parses a range such as `20000-20199`.
     ///
     /// # Errors
     ///
-    /// If it is not one.
+    /// Fails unless the text is two non-zero ports in ascending order.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let wrong = || "not a range of ports, such as 20000-20199".to_owned();
-        let (first, last) = text.split_once('-').ok_or_else(wrong)?;
-        let port = |text: &str| text.parse().ok().filter(|port| *port > 0).ok_or_else(wrong);
-        let (first, last) = (port(first)?, port(last)?);
-        if first > last { Err(wrong()) } else { Ok(Self { first, last }) }
+        let invalid = || "not a range of ports, such as 20000-20199".to_owned();
+        let (first, last) = text.split_once('-').ok_or_else(invalid)?;
+        let port = |text: &str| text.parse().ok().filter(|port| *port > 0).ok_or_else(invalid);
+        let first = port(first)?;
+        let last = port(last)?;
+        if first > last { Err(invalid()) } else { Ok(Self { first, last }) }
     }
 
-    /// The last digits of a port are those of the cluster, the zone and the HSM, which count from 0. `None` if the HSM has
-    /// no port in the range.
+    /// Returns an HSM's public address, or `None` if its port would be outside the range. The hundreds, tens and units
+    /// of the offset are the zero-based numbers of the cluster, the zone and the HSM.
     pub(super) fn published(self, hsm: SocketAddr) -> Option<SocketAddr> {
         let IpAddr::V4(address) = hsm.ip() else { return None };
         let [_, net, zone, host] = address.octets();
@@ -60,8 +61,8 @@ mod tests {
 
     #[test]
     fn a_range_has_two_ends_in_order() {
-        for wrong in ["", "20000", "20000-", "-20000", "20001-20000", "0-10", "1-65536", "a-b", "1-2-3"] {
-            assert!(Ports::parse(wrong).is_err(), "{wrong}");
+        for invalid in ["", "20000", "20000-", "-20000", "20001-20000", "0-10", "1-65536", "a-b", "1-2-3"] {
+            assert!(Ports::parse(invalid).is_err(), "{invalid}");
         }
         assert!(Ports::parse("20000-20000").is_ok());
     }

@@ -1,4 +1,4 @@
-//! The account's state, as it is stored.
+//! The account's persistent state. Field and variant names are part of the format of `account.json`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -11,16 +11,16 @@ use crate::model::names::{
     TagValue,
 };
 
-/// Everything but the HSMs' own folders and the backups' files. Times are microseconds since 1970.
+/// All of an account's state except the HSMs' directories and the backup files. Times are microseconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct State {
     pub(super) version: u32,
-    /// Every id that was ever given: none is given twice.
+    /// Every ID ever issued, so that none is reused.
     pub(super) used: BTreeSet<String>,
     pub(super) clusters: BTreeMap<ClusterId, Cluster>,
     pub(super) backups: BTreeMap<BackupId, Backup>,
-    /// The next node id of each clone family, which is named after its first cluster: two HSMs of a family with the same
-    /// one would give the same handle to different keys.
+    /// The next node ID of each family of clones, keyed by the family's first cluster. Two HSMs of a family with the
+    /// same node ID would give the same handle to different keys.
     pub(super) nodes: BTreeMap<ClusterId, u32>,
 }
 
@@ -38,33 +38,33 @@ pub(super) struct Cluster {
     pub(super) region: Region,
     pub(super) created: u64,
     pub(super) phase: Phase,
-    /// The last step, and its time.
+    /// The last state transition, and when it began.
     pub(super) step: (Step, u64),
     pub(super) retention_days: u16,
     pub(super) hsm_type: HsmType,
-    /// From the old type to a new one: until when that can be undone.
+    /// The previous HSM type, while a type change can still be rolled back.
     pub(super) rollback: Option<Rollback>,
     pub(super) mode: ClusterMode,
-    /// The type that its HSMs enforce. Clusters of earlier releases have none. Neither have those created as hsm1.medium,
-    /// which serve scripts from before AWS's restrictions.
+    /// The cluster type that the HSMs enforce. Clusters stored without this field have none. Neither do those created
+    /// as hsm1.medium, which serve scripts written before AWS's restrictions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) enforced: Option<protocol::ClusterType>,
     pub(super) network_type: NetworkType,
     pub(super) security_group: String,
     pub(super) subnets: BTreeMap<AvailabilityZone, SubnetId>,
     pub(super) source: Option<BackupId>,
-    /// The certificate that the owner's CA made, in PEM.
+    /// The cluster certificate that the customer's CA signed, in PEM.
     pub(super) certificate: Option<String>,
     pub(super) tags: Tags,
     pub(super) family: ClusterId,
-    /// Its HSMs have addresses in 127.`net`.0.0.
+    /// The second octet of the HSMs' addresses.
     pub(super) net: u8,
     pub(super) hsms: BTreeMap<HsmId, Hsm>,
 }
 
 pub(super) type Tags = BTreeMap<TagKey, TagValue>;
 
-/// Where a cluster is in its life.
+/// A cluster's lifecycle state, apart from transitions in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Phase {
     Uninitialized,
@@ -73,7 +73,7 @@ pub(super) enum Phase {
     Deleted,
 }
 
-/// A step that takes a while at AWS, and as long here as `--pace` says.
+/// A state transition. It takes minutes at AWS, and the `--pace` period here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Step {
     Create,
@@ -97,7 +97,7 @@ pub(super) struct Hsm {
     pub(super) address: Ipv4Addr,
     pub(super) node_id: u32,
     pub(super) created: u64,
-    /// When it was stopped for good.
+    /// When the HSM was deleted.
     pub(super) deleted: Option<u64>,
 }
 
@@ -107,9 +107,9 @@ pub(super) struct Backup {
     pub(super) cluster: ClusterId,
     pub(super) family: ClusterId,
     pub(super) created: u64,
-    pub(super) copy: Option<Copied>,
+    pub(super) copy: Option<CopyOrigin>,
     pub(super) never_expires: bool,
-    /// When it will be gone, if it was deleted.
+    /// When the backup will be erased, if it is pending deletion.
     pub(super) gone_at: Option<u64>,
     pub(super) tags: Tags,
     pub(super) hsm_type: HsmType,
@@ -117,23 +117,23 @@ pub(super) struct Backup {
     pub(super) policy: Option<ResourcePolicy>,
 }
 
-/// Where a copy comes from.
+/// The origin of a backup that was copied from another region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Copied {
+pub(super) struct CopyOrigin {
     pub(super) at: u64,
     pub(super) region: Region,
     pub(super) backup: BackupId,
 }
 
-/// The version of the file.
+/// The format version of `account.json`.
 pub(super) const VERSION: u32 = 1;
 
-/// How long a deleted cluster is still described: enough for clients that wait to see DELETED.
-const REMEMBERED: u64 = 5 * 60 * 1_000_000;
+/// How long a deleted cluster is still listed, for clients that poll until they see DELETED.
+const DELETED_VISIBLE_FOR: u64 = 5 * 60 * 1_000_000;
 
 pub(super) const DAY: u64 = 24 * 60 * 60 * 1_000_000;
 
-/// The retention of backups whose cluster is gone, too.
+/// The default retention period, which also applies to the backups of deleted clusters.
 pub(super) const RETENTION_DAYS: u16 = 90;
 
 impl Default for State {
@@ -149,20 +149,21 @@ impl Default for State {
 }
 
 impl State {
-    /// This state without what is gone by now.
+    /// Returns the state at a given time, without the resources that have expired by then.
     pub(super) fn at(&self, now: u64, pace: u64) -> Self {
         let mut state = self.clone();
         for cluster in state.clusters.values_mut() {
             cluster.hsms.retain(|_, hsm| hsm.deleted.is_none_or(|since| now <= since.saturating_add(pace)));
             cluster.rollback.take_if(|rollback| rollback.until <= now);
         }
-        let remembered = |step: (Step, u64)| now <= step.1.saturating_add(pace).saturating_add(REMEMBERED);
-        state.clusters.retain(|_, cluster| cluster.phase != Phase::Deleted || remembered(cluster.step));
-        state.backups.retain(|id, backup| !self.is_gone(id, backup, now));
+        let is_visible =
+            |step: (Step, u64)| now <= step.1.saturating_add(pace).saturating_add(DELETED_VISIBLE_FOR);
+        state.clusters.retain(|_, cluster| cluster.phase != Phase::Deleted || is_visible(cluster.step));
+        state.backups.retain(|id, backup| !self.is_expired(id, backup, now));
         state
     }
 
-    fn is_gone(&self, id: &BackupId, backup: &Backup, now: u64) -> bool {
+    fn is_expired(&self, id: &BackupId, backup: &Backup, now: u64) -> bool {
         match backup.gone_at {
             Some(at) => at <= now,
             None if backup.never_expires => false,
@@ -173,27 +174,27 @@ impl State {
     fn expires(&self, backup: &Backup) -> u64 {
         let cluster = self.clusters.get(&backup.cluster);
         let days = cluster.map_or(RETENTION_DAYS, |cluster| cluster.retention_days);
-        backup.made().saturating_add(u64::from(days).saturating_mul(DAY))
+        backup.stored_at().saturating_add(u64::from(days).saturating_mul(DAY))
     }
 
-    /// As at AWS, the last backup of a cluster does not expire.
+    /// Returns whether a backup is the last one of a live cluster. As at AWS, that one never expires.
     fn is_last(&self, id: &BackupId, backup: &Backup) -> bool {
         let is_alive =
             self.clusters.get(&backup.cluster).is_some_and(|cluster| cluster.phase != Phase::Deleted);
         is_alive && self.last_backup(&backup.cluster).is_some_and(|(last, _)| last == id)
     }
 
-    /// The newest backup of a cluster that is not deleted; copies do not count.
+    /// Returns a cluster's newest backup, ignoring copies and those pending deletion.
     pub(super) fn last_backup(&self, cluster: &ClusterId) -> Option<(&BackupId, &Backup)> {
-        let of_it = |(_, backup): &(&BackupId, &Backup)| {
+        let is_candidate = |(_, backup): &(&BackupId, &Backup)| {
             backup.cluster == *cluster && backup.copy.is_none() && backup.gone_at.is_none()
         };
-        self.backups.iter().filter(of_it).max_by_key(|(_, backup)| backup.created)
+        self.backups.iter().filter(is_candidate).max_by_key(|(_, backup)| backup.created)
     }
 }
 
 impl Cluster {
-    /// Its HSMs, in the order in which they were made.
+    /// Returns the cluster's HSMs in creation order.
     pub(super) fn in_order(&self) -> Vec<(&HsmId, &Hsm)> {
         let mut hsms: Vec<_> = self.hsms.iter().collect();
         hsms.sort_by_key(|(_, hsm)| (hsm.created, hsm.node_id));
@@ -202,8 +203,8 @@ impl Cluster {
 }
 
 impl Backup {
-    /// When this one was made, be it as a copy.
-    pub(super) fn made(&self) -> u64 {
+    /// Returns when the backup was taken or, for a copy, when it was copied.
+    pub(super) fn stored_at(&self) -> u64 {
         self.copy.as_ref().map_or(self.created, |copy| copy.at)
     }
 }

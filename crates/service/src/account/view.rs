@@ -1,10 +1,10 @@
-//! How clusters, HSMs and backups are described to clients.
+//! Converts stored clusters, HSMs and backups to their descriptions in API responses.
 
 use std::path::Path;
 
 use super::core::Core;
 use super::state::{Backup, Cluster, Hsm, Phase, Step, Tags};
-use crate::failure::Failure;
+use crate::error::ApiError;
 use crate::model::backup::{self, BackupState};
 use crate::model::cluster::{
     self, BackupRetentionPolicy, BackupRetentionType, Certificates, ClusterState, NetworkType,
@@ -15,10 +15,10 @@ use crate::model::tag::Tag;
 use crate::model::timestamp::Timestamp;
 use hsmd::storage::folder::{CSR, HARDWARE, HARDWARE_SIGNED};
 
-/// All resources here belong to this account.
+/// The ID of the one emulated account.
 pub(super) const ACCOUNT: &str = "000000000000";
 
-/// The moment of which something is described.
+/// The time at which a resource is described, and the `--pace` period. Both are in microseconds.
 #[derive(Clone, Copy)]
 pub(super) struct Moment {
     pub(super) now: u64,
@@ -26,8 +26,8 @@ pub(super) struct Moment {
 }
 
 impl Moment {
-    /// Whether what began at a time goes on: at least for the answer to the call that began it.
-    pub(super) fn is_during(self, began: u64) -> bool {
+    /// Returns whether a transition is still in progress. It always is in the response to the request that began it.
+    pub(super) fn is_in_progress(self, began: u64) -> bool {
         self.now <= began || self.now < began.saturating_add(self.pace)
     }
 }
@@ -36,11 +36,11 @@ impl Cluster {
     pub(super) fn state(&self, moment: Moment) -> ClusterState {
         let (step, began) = self.step;
         match (step, self.phase) {
-            (Step::Create, _) if moment.is_during(began) => ClusterState::CreateInProgress,
-            (Step::Initialize, _) if moment.is_during(began) => ClusterState::InitializeInProgress,
-            (Step::Modify, _) if moment.is_during(began) => ClusterState::ModifyInProgress,
-            (Step::RollBack, _) if moment.is_during(began) => ClusterState::RollbackInProgress,
-            (Step::Delete, _) if moment.is_during(began) => ClusterState::DeleteInProgress,
+            (Step::Create, _) if moment.is_in_progress(began) => ClusterState::CreateInProgress,
+            (Step::Initialize, _) if moment.is_in_progress(began) => ClusterState::InitializeInProgress,
+            (Step::Modify, _) if moment.is_in_progress(began) => ClusterState::ModifyInProgress,
+            (Step::RollBack, _) if moment.is_in_progress(began) => ClusterState::RollbackInProgress,
+            (Step::Delete, _) if moment.is_in_progress(began) => ClusterState::DeleteInProgress,
             (_, Phase::Uninitialized) => ClusterState::Uninitialized,
             (_, Phase::Initialized) => ClusterState::Initialized,
             (_, Phase::Active) => ClusterState::Active,
@@ -59,7 +59,7 @@ impl Core {
         id: &ClusterId,
         cluster: &Cluster,
         moment: Moment,
-    ) -> Result<cluster::Cluster, Failure> {
+    ) -> Result<cluster::Cluster, ApiError> {
         let state = cluster.state(moment);
         let hsms = cluster.in_order().into_iter().map(|hsm| self.describe_hsm(id, cluster, hsm, moment));
         let hsms = hsms.collect::<Result<Vec<_>, _>>()?;
@@ -87,18 +87,20 @@ impl Core {
         })
     }
 
-    /// The certificates of the first HSM that runs; the CSR only as long as it is to be signed.
+    /// Returns the certificates of the first active HSM, and its CSR while the cluster is uninitialized.
     fn certificates(&self, id: &ClusterId, cluster: &Cluster, hsms: &[hsm::Hsm]) -> Certificates {
         let cluster_certificate = cluster.certificate.clone();
         let active = hsms.iter().find(|hsm| hsm.state == HsmState::Active);
         let Some(hsm) = active else {
             return Certificates { cluster_certificate, ..Certificates::default() };
         };
-        let folder = self.places.hsm(id, &hsm.hsm_id);
-        let hardware = read(&folder.join(HARDWARE));
+        let directory = self.paths.hsm(id, &hsm.hsm_id);
+        let hardware = read(&directory.join(HARDWARE));
         Certificates {
-            cluster_csr: (cluster.phase == Phase::Uninitialized).then(|| read(&folder.join(CSR))).flatten(),
-            hsm_certificate: read(&folder.join(HARDWARE_SIGNED)),
+            cluster_csr: (cluster.phase == Phase::Uninitialized)
+                .then(|| read(&directory.join(CSR)))
+                .flatten(),
+            hsm_certificate: read(&directory.join(HARDWARE_SIGNED)),
             aws_hardware_certificate: hardware.clone(),
             manufacturer_hardware_certificate: hardware,
             cluster_certificate,
@@ -111,17 +113,17 @@ impl Core {
         cluster: &Cluster,
         (id, hsm): (&HsmId, &Hsm),
         moment: Moment,
-    ) -> Result<hsm::Hsm, Failure> {
-        let trouble = self.units.trouble(id);
-        let (state, state_message) = match (hsm.deleted, trouble) {
+    ) -> Result<hsm::Hsm, ApiError> {
+        let down_reason = self.supervisor.down_reason(id);
+        let (state, state_message) = match (hsm.deleted, down_reason) {
             (Some(_), _) => (HsmState::DeleteInProgress, None),
-            (None, _) if moment.is_during(hsm.created) => (HsmState::CreateInProgress, None),
+            (None, _) if moment.is_in_progress(hsm.created) => (HsmState::CreateInProgress, None),
             (None, None) => (HsmState::Active, Some("HSM created.".to_owned())),
-            (None, Some(trouble)) => (HsmState::Degraded, Some(trouble)),
+            (None, Some(down_reason)) => (HsmState::Degraded, Some(down_reason)),
         };
         let eni_ip_v6 = match cluster.network_type {
             NetworkType::Ipv4 => None,
-            // It leads to the same socket. The loopback interface has no other IPv6 addresses to give.
+            // The loopback interface has no spare IPv6 addresses, and the mapped one reaches the same socket.
             NetworkType::DualStack => {
                 Some(parse(&hsm.address.to_ipv6_mapped().to_string(), IpV6Address::parse)?)
             }
@@ -145,7 +147,7 @@ impl Backup {
     pub(super) fn state(&self, moment: Moment) -> BackupState {
         match self.gone_at {
             Some(_) => BackupState::PendingDeletion,
-            None if moment.is_during(self.made()) => BackupState::CreateInProgress,
+            None if moment.is_in_progress(self.stored_at()) => BackupState::CreateInProgress,
             None => BackupState::Ready,
         }
     }
@@ -171,17 +173,16 @@ impl Backup {
     }
 }
 
-/// The ARN of a backup.
 pub(super) fn arn(region: &Region, id: &BackupId) -> String {
     format!("arn:{}:cloudhsm:{region}:{ACCOUNT}:backup/{id}", partition(region))
 }
 
-/// The group of regions that shares accounts and data.
+/// Returns the AWS partition of a region. Backups cannot be copied between partitions.
 pub(super) fn partition(region: &Region) -> &'static str {
     if region.as_str().contains("-gov-") { "aws-us-gov" } else { "aws" }
 }
 
-/// There is one in each region.
+/// Returns the ID of a region's only VPC: the FNV-1a hash of the region's name.
 pub(super) fn vpc(region: &Region) -> String {
     let hash = region.as_str().bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
@@ -193,7 +194,7 @@ pub(super) fn tags(tags: &Tags) -> Vec<Tag> {
     tags.iter().map(|(key, value)| Tag { key: key.clone(), value: value.clone() }).collect()
 }
 
-/// In the words of AWS, where they are known.
+/// Returns AWS's message for a state, where it is public.
 fn state_message(state: ClusterState) -> Option<&'static str> {
     match state {
         ClusterState::InitializeInProgress => {
@@ -216,7 +217,7 @@ fn read(path: &Path) -> Option<String> {
     files::read_text(path, files::limit::CONFIG).ok().map(String::from)
 }
 
-/// Reads a stored text, which follows the model's patterns.
-fn parse<T>(text: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<T, Failure> {
-    parse(text).map_err(Failure::internal)
+/// Parses a stored value, which is expected to match the service model's pattern.
+fn parse<T>(text: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<T, ApiError> {
+    parse(text).map_err(ApiError::internal)
 }

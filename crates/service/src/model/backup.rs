@@ -1,4 +1,4 @@
-//! Backups as the service describes them.
+//! The shapes of the backup operations.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,10 +8,13 @@ use super::names::{BackupId, ClusterId, HsmType, NextToken, Region};
 use super::tag::{Tag, TagList};
 use super::timestamp::Timestamp;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::WhichBackup;
+
 /// The state of a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub enum BackupState {
     CreateInProgress,
     Ready,
@@ -21,7 +24,7 @@ pub enum BackupState {
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct Backup {
     pub backup_id: BackupId,
     pub backup_arn: String,
@@ -37,7 +40,7 @@ pub struct Backup {
     pub source_backup: Option<BackupId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub source_cluster: Option<ClusterId>,
-    /// When it will be gone for good.
+    /// When a backup that is pending deletion will be erased.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete_timestamp: Option<Timestamp>,
     pub tag_list: Vec<Tag>,
@@ -48,7 +51,7 @@ pub struct Backup {
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct DestinationBackup {
     pub create_timestamp: Timestamp,
     pub source_region: Region,
@@ -58,7 +61,7 @@ pub struct DestinationBackup {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct DescribeBackups {
     pub next_token: Option<NextToken>,
     pub max_results: Option<UpTo<50>>,
@@ -69,7 +72,7 @@ pub struct DescribeBackups {
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct DescribeBackupsOutput {
     pub backups: Vec<Backup>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -78,7 +81,7 @@ pub struct DescribeBackupsOutput {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct CopyBackupToRegion {
     pub destination_region: Region,
     pub backup_id: BackupId,
@@ -87,14 +90,14 @@ pub struct CopyBackupToRegion {
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct CopyBackupToRegionOutput {
     pub destination_backup: DestinationBackup,
 }
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct ModifyBackupAttributes {
     pub backup_id: BackupId,
     pub never_expires: bool,
@@ -103,15 +106,15 @@ pub struct ModifyBackupAttributes {
 /// The input of `DeleteBackup` and `RestoreBackup`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
-pub struct WhichBackup {
+#[expect(missing_docs, reason = "named as in the service model")]
+pub struct BackupInput {
     pub backup_id: BackupId,
 }
 
 /// The output of `DeleteBackup`, `RestoreBackup` and `ModifyBackupAttributes`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct BackupOutput {
     pub backup: Backup,
 }

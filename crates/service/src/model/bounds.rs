@@ -1,4 +1,4 @@
-//! Numbers, lists and filters within the limits of the model.
+//! Numbers, lists and filters that enforce the service model's limits when they are deserialized.
 
 use std::collections::BTreeMap;
 
@@ -11,18 +11,18 @@ use super::names::FilterField;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UpTo<const MAX: usize>(usize);
 
-/// One to `MAX` of something.
+/// A list of 1 to `MAX` items.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct List<T, const MAX: usize>(Vec<T>);
 
-/// Filters of a list: for each field the values that are wanted.
+/// The filters of a `Describe` operation: the accepted values of each field.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Filters(BTreeMap<FilterField, Vec<String>>);
 
 const MAX_FILTERS: usize = 30;
 
 impl<const MAX: usize> UpTo<MAX> {
-    /// The number.
+    /// Returns the number.
     #[must_use]
     pub const fn get(self) -> usize {
         self.0
@@ -44,7 +44,7 @@ impl<'de, const MAX: usize> Deserialize<'de> for UpTo<MAX> {
 }
 
 impl<T, const MAX: usize> List<T, MAX> {
-    /// Its members.
+    /// Returns the items.
     #[must_use]
     pub fn into_vec(self) -> Vec<T> {
         self.0
@@ -65,7 +65,7 @@ impl<'de, T: Deserialize<'de>, const MAX: usize> Deserialize<'de> for List<T, MA
 }
 
 impl Filters {
-    /// Each field with its values.
+    /// Iterates over the fields and their accepted values.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &[String])> {
         self.0.iter().map(|(field, values)| (field.as_str(), values.as_slice()))
     }

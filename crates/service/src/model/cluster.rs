@@ -1,4 +1,4 @@
-//! Clusters as the service describes them.
+//! The shapes of the cluster operations.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use super::timestamp::Timestamp;
 /// The state of a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub enum ClusterState {
     CreateInProgress,
     Uninitialized,
@@ -33,14 +33,14 @@ pub enum ClusterState {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub enum ClusterMode {
     Fips,
     NonFips,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub enum NetworkType {
     #[default]
     #[serde(rename = "IPV4")]
@@ -52,7 +52,7 @@ pub enum NetworkType {
 /// How long backups are kept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct BackupRetentionPolicy {
     #[serde(rename = "Type", skip_serializing_if = "Option::is_none")]
     pub kind: Option<BackupRetentionType>,
@@ -62,14 +62,14 @@ pub struct BackupRetentionPolicy {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub enum BackupRetentionType {
     Days,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct Cluster {
     /// Always `DEFAULT`.
     pub backup_policy: &'static str,
@@ -98,10 +98,10 @@ pub struct Cluster {
     pub mode: Option<ClusterMode>,
 }
 
-/// All in PEM.
+/// A cluster's certificates and CSR, in PEM.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct Certificates {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_csr: Option<String>,
@@ -117,7 +117,7 @@ pub struct Certificates {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct CreateCluster {
     pub backup_retention_policy: Option<BackupRetentionPolicy>,
     pub hsm_type: HsmType,
@@ -131,14 +131,14 @@ pub struct CreateCluster {
 /// The output of `CreateCluster`, `ModifyCluster` and `DeleteCluster`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct ClusterOutput {
     pub cluster: Cluster,
 }
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct DescribeClusters {
     pub filters: Option<Filters>,
     pub next_token: Option<NextToken>,
@@ -147,7 +147,7 @@ pub struct DescribeClusters {
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct DescribeClustersOutput {
     pub clusters: Vec<Cluster>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -156,7 +156,7 @@ pub struct DescribeClustersOutput {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct InitializeCluster {
     pub cluster_id: ClusterId,
     pub signed_cert: Cert,
@@ -165,7 +165,7 @@ pub struct InitializeCluster {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct InitializeClusterOutput {
     pub state: ClusterState,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -174,7 +174,7 @@ pub struct InitializeClusterOutput {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct ModifyCluster {
     pub cluster_id: ClusterId,
     pub hsm_type: Option<HsmType>,
@@ -183,7 +183,7 @@ pub struct ModifyCluster {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct DeleteCluster {
     pub cluster_id: ClusterId,
 }

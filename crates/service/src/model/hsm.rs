@@ -1,4 +1,4 @@
-//! HSMs as the service describes them.
+//! The shapes of the HSM operations.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,7 @@ use super::names::{AvailabilityZone, ClusterId, EniId, HsmId, HsmType, IpAddress
 /// The state of an HSM.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub enum HsmState {
     CreateInProgress,
     Active,
@@ -18,15 +18,15 @@ pub enum HsmState {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct Hsm {
     pub availability_zone: AvailabilityZone,
     pub cluster_id: ClusterId,
     pub subnet_id: SubnetId,
     pub eni_id: EniId,
-    /// Where the console connects.
+    /// The address to which clients connect.
     pub eni_ip: IpAddress,
-    /// In clusters of the network type DUALSTACK.
+    /// The IPv6 address, in DUALSTACK clusters only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub eni_ip_v6: Option<IpV6Address>,
     pub hsm_id: HsmId,
@@ -38,7 +38,7 @@ pub struct Hsm {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct CreateHsm {
     pub cluster_id: ClusterId,
     pub availability_zone: AvailabilityZone,
@@ -47,15 +47,15 @@ pub struct CreateHsm {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct CreateHsmOutput {
     pub hsm: Hsm,
 }
 
-/// Exactly one of the optional members names the HSM.
+/// The input of `DeleteHsm`. Exactly one of the optional members must be given.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct DeleteHsm {
     pub cluster_id: ClusterId,
     pub hsm_id: Option<HsmId>,
@@ -65,7 +65,7 @@ pub struct DeleteHsm {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct DeleteHsmOutput {
     pub hsm_id: HsmId,
 }

@@ -1,8 +1,7 @@
-//! The inputs and outputs of the operations. A member's type holds the model's constraints, so that whatever was
-//! decoded is within the model's limits.
+//! The inputs and outputs of the API operations, named as in AWS's service model.
 //!
-//! [`decode`](mod@decode) reads an input. [`text`] and [`bounds`] have the limits, [`names`] the patterns, and
-//! [`timestamp`] the one member that the two protocols write differently. The rest is a file for each noun.
+//! Each member's type enforces the model's constraints, so a decoded input is valid. [`text`], [`names`] and [`bounds`]
+//! define those types, and [`decode`](mod@decode) reports violations.
 
 pub mod backup;
 pub mod bounds;

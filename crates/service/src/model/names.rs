@@ -1,13 +1,13 @@
-//! The patterns of identifiers and other texts.
+//! The string types of the service model, with their patterns and lengths.
 
 use super::text::{ANY, Kind, Text};
 
-/// Makes a type of [`Text`] for each row: its pattern, and its length in characters if that is limited.
+/// Defines a [`Text`] type for each row, from its pattern and an optional range of lengths.
 macro_rules! texts {
     ($($(#[$doc:meta])* $name:ident: $pattern:expr $(, $lengths:expr)?;)*) => {
         $($(#[$doc])* pub type $name = Text<kinds::$name>;)*
 
-        /// Marks that tell one [`Text`] from another.
+        /// The marker types that distinguish the kinds of [`Text`].
         pub mod kinds {
             use std::ops::RangeInclusive;
 
@@ -28,44 +28,44 @@ macro_rules! texts {
 }
 
 texts! {
-    /// As in the model.
+    /// A backup's ID.
     BackupId: r"backup-[2-7a-zA-Z]{11,16}";
-    /// A backup's id or ARN.
+    /// A backup's ID or ARN.
     BackupArn: r"^(arn:aws(-(us-gov))?:cloudhsm:([a-z]{2}(-(gov|isob|iso))?-(east|west|north|south|central){1,2}-[0-9]{1}):[0-9]{12}:backup/)?backup-[2-7a-zA-Z]{11,16}";
-    /// Days, in digits.
+    /// A number of days.
     BackupRetentionValue: r"[0-9]+", 1..=3;
-    /// PEM; of certificates, CSRs and keys alike.
+    /// Certificates in PEM.
     Cert: r"[a-zA-Z0-9+-/=\s]*", 0..=20_000;
     /// The ARN of a backup, a cluster or an HSM.
     CloudHsmArn: r"arn:aws(-(us-gov))?:cloudhsm:([a-z]{2}(-(gov|isob|iso))?-(east|west|north|south|central){1,2}-[0-9]{1}):[0-9]{12}:(backup/backup|cluster/cluster|hsm/hsm)-[2-7a-zA-Z]{11,16}";
-    /// As in the model.
+    /// A cluster's ID.
     ClusterId: r"cluster-[2-7a-zA-Z]{11,16}";
-    /// The id of an HSM's network interface.
+    /// The ID of an HSM's network interface.
     EniId: r"eni-[0-9a-fA-F]{8,17}";
-    /// Such as `us-east-1a`.
+    /// An Availability Zone, such as `us-east-1a`.
     AvailabilityZone: r"[a-z]{2}(-(gov))?-(east|west|north|south|central){1,2}-\d[a-z]";
     /// The name of a filter.
     FilterField: r"[a-zA-Z0-9_-]+";
-    /// As in the model.
+    /// An HSM's ID.
     HsmId: r"hsm-[2-7a-zA-Z]{11,16}";
-    /// Such as `hsm1.medium`.
+    /// An HSM type, such as `hsm1.medium`.
     HsmType: r"((p|)hsm[0-9][a-z.]*\.[a-zA-Z]+)", 0..=32;
-    /// IPv4.
+    /// An IPv4 address.
     IpAddress: r"\d{1,3}\.\d{1,3}\.\d{1,3}\.\d{1,3}";
-    /// IPv6.
+    /// An IPv6 address.
     IpV6Address: ANY, 0..=100;
-    /// Where a list goes on.
+    /// A pagination token.
     NextToken: ANY, 0..=256;
-    /// As in the model.
+    /// A region, such as `us-east-1`.
     Region: r"[a-z]{2}(-(gov))?-(east|west|north|south|central){1,2}-\d";
-    /// A cluster's id or a backup's.
+    /// The ID of a cluster or a backup.
     ResourceId: r"(?:cluster|backup)-[2-7a-zA-Z]{11,16}";
-    /// JSON.
+    /// A policy document in JSON.
     ResourcePolicy: ANY, 1..=20_000;
-    /// As in the model.
+    /// A subnet's ID.
     SubnetId: r"subnet-[0-9a-fA-F]{8,17}";
-    /// As in the model.
+    /// The key of a tag.
     TagKey: r"^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$", 1..=128;
-    /// As in the model.
+    /// The value of a tag.
     TagValue: r"^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$", 0..=256;
 }

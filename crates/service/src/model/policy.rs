@@ -4,9 +4,12 @@ use serde::{Deserialize, Serialize};
 
 use super::names::{CloudHsmArn, ResourcePolicy};
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::WhichPolicy;
+
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct PutResourcePolicy {
     pub resource_arn: Option<CloudHsmArn>,
     pub policy: Option<ResourcePolicy>,
@@ -15,15 +18,15 @@ pub struct PutResourcePolicy {
 /// The input of `GetResourcePolicy` and `DeleteResourcePolicy`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
-pub struct WhichPolicy {
+#[expect(missing_docs, reason = "named as in the service model")]
+pub struct PolicyInput {
     pub resource_arn: Option<CloudHsmArn>,
 }
 
 /// The output of `PutResourcePolicy` and `DeleteResourcePolicy`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct PolicyOutput {
     pub resource_arn: CloudHsmArn,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -32,7 +35,7 @@ pub struct PolicyOutput {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct GetResourcePolicyOutput {
     pub policy: ResourcePolicy,
 }

@@ -5,15 +5,18 @@ use serde::{Deserialize, Serialize};
 use super::bounds::{List, UpTo};
 use super::names::{NextToken, ResourceId, TagKey, TagValue};
 
-/// Most tags of a resource, and of a request.
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::Nothing;
+
+/// The limit on the tags of a resource, and of a request.
 pub const MAX_TAGS: usize = 50;
 
-/// The tags that a request gives.
+/// The tags in a request.
 pub type TagList = List<Tag, MAX_TAGS>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct Tag {
     pub key: TagKey,
     pub value: TagValue,
@@ -21,7 +24,7 @@ pub struct Tag {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct TagResource {
     pub resource_id: ResourceId,
     pub tag_list: TagList,
@@ -29,7 +32,7 @@ pub struct TagResource {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct UntagResource {
     pub resource_id: ResourceId,
     pub tag_key_list: List<TagKey, MAX_TAGS>,
@@ -37,7 +40,7 @@ pub struct UntagResource {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct ListTags {
     pub resource_id: ResourceId,
     pub next_token: Option<NextToken>,
@@ -46,11 +49,11 @@ pub struct ListTags {
 
 /// The output of [`TagResource`] and [`UntagResource`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Nothing {}
+pub struct EmptyOutput {}
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(missing_docs, reason = "the model's names")]
+#[expect(missing_docs, reason = "named as in the service model")]
 pub struct ListTagsOutput {
     pub tag_list: Vec<Tag>,
     #[serde(skip_serializing_if = "Option::is_none")]

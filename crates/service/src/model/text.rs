@@ -1,4 +1,4 @@
-//! Text that follows a pattern of the model.
+//! Strings that are validated against the service model's constraints.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,18 +11,18 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
-/// The pattern of a text that may be anything.
+/// The pattern that accepts any string.
 pub(super) const ANY: &str = "";
 
-/// The model's constraints on a text.
+/// The constraints of one string type.
 pub trait Kind {
-    /// As the model writes it, for the whole text.
+    /// The regular expression that the whole string must match, as the model writes it.
     const PATTERN: &'static str;
-    /// In characters.
+    /// The permitted lengths, in characters.
     const LENGTHS: RangeInclusive<usize> = 0..=usize::MAX;
 }
 
-/// A text of one kind.
+/// A string that satisfies the constraints `K`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Text<K> {
     text: String,
@@ -30,13 +30,14 @@ pub struct Text<K> {
 }
 
 impl<K: Kind> Text<K> {
-    /// Reads a text.
+    /// Validates a string.
     ///
     /// # Errors
     ///
-    /// The constraint that it does not meet, in the words of AWS.
+    /// Returns the violated constraint, in AWS's wording.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let (length, limits) = (text.chars().count(), K::LENGTHS);
+        let length = text.chars().count();
+        let limits = K::LENGTHS;
         if length < *limits.start() {
             return Err(format!("Member must have length greater than or equal to {}", limits.start()));
         }
@@ -51,7 +52,7 @@ impl<K: Kind> Text<K> {
 }
 
 impl<K> Text<K> {
-    /// The text.
+    /// Returns the string.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.text
@@ -76,10 +77,10 @@ impl<'de, K: Kind> Deserialize<'de> for Text<K> {
     }
 }
 
-/// Each pattern is compiled once.
+/// The cache of compiled patterns.
 static COMPILED: LazyLock<Mutex<BTreeMap<&'static str, Option<Regex>>>> = LazyLock::new(Mutex::default);
 
-/// The classes of Unicode that the model's patterns have: letters, blanks and digits.
+/// The Unicode classes in the model's patterns: letters, separators and numbers.
 const CLASSES: &str = r"\p{L}\p{Z}\p{N}";
 
 fn matches(pattern: &'static str, text: &str) -> bool {
@@ -92,8 +93,8 @@ fn matches(pattern: &'static str, text: &str) -> bool {
     regex.is_some_and(|regex| regex.is_match(&text))
 }
 
-/// Digits and blanks are those of ASCII, as in the vendor's engine. The small engine here knows no classes of Unicode, so an
-/// `a` stands for them, in the pattern and in the text.
+/// Compiles a pattern. `\d` and `\s` match only ASCII, as at AWS. regex-lite has no Unicode classes, so `a` stands for
+/// them in both the pattern and the string.
 fn compile(pattern: &str) -> Option<Regex> {
     Regex::new(&format!(r"\A(?:{})\z", pattern.replace(CLASSES, "a"))).ok()
 }

@@ -1,4 +1,4 @@
-//! Moments.
+//! Timestamps, which the two protocols encode differently.
 
 use ciborium::tag::Required;
 use serde::{Serialize, Serializer};
@@ -8,7 +8,7 @@ use serde::{Serialize, Serializer};
 pub struct Timestamp(pub u64);
 
 impl Timestamp {
-    /// Seconds since 1970, with milliseconds as a fraction.
+    /// Returns the seconds since 1970, to the millisecond.
     #[must_use]
     #[expect(clippy::cast_precision_loss, reason = "so many milliseconds are exact until the year 287396")]
     pub fn seconds(self) -> f64 {
@@ -17,7 +17,7 @@ impl Timestamp {
 }
 
 impl Serialize for Timestamp {
-    /// A number in JSON; in CBOR the same number with tag 1.
+    /// Writes the seconds as a number, with tag 1 in CBOR.
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {
             serializer.serialize_f64(self.seconds())

@@ -1,10 +1,12 @@
-//! Reads a CBOR body as a JSON value. A newer client may send members of any type, which the protocol requires to be skipped;
-//! ciborium's own reader fails at some of them.
+//! Reads a CBOR body as a JSON value.
+//!
+//! The protocol requires unknown members of any type to be skipped. ciborium's own reader fails on some types, so this
+//! one uses its low-level decoder.
 
 use ciborium_ll::{Decoder, Header, simple};
 use serde_json::{Map, Value, json};
 
-/// Why a body is not one CBOR value.
+/// An error reading a CBOR body.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CborError {
     #[error("it ends too early")]
@@ -17,7 +19,7 @@ pub(super) enum CborError {
     Trailing,
 }
 
-/// As for JSON.
+/// The nesting limit, which equals serde_json's.
 const MAX_DEPTH: usize = 128;
 
 pub(super) fn read(body: &[u8]) -> Result<Value, CborError> {
@@ -27,8 +29,9 @@ pub(super) fn read(body: &[u8]) -> Result<Value, CborError> {
     if reader.0.offset() == body.len() { Ok(value) } else { Err(CborError::Trailing) }
 }
 
-/// Stands for a value that JSON lacks. No input of the model is a list of lists of lists, so a known member refuses it.
-fn foreign() -> Value {
+/// Returns a placeholder for a value that JSON cannot represent. No input member is a list of lists of lists, so a
+/// known member rejects it and an unknown one is skipped.
+fn placeholder() -> Value {
     json!([[[]]])
 }
 
@@ -41,18 +44,18 @@ impl Reader<'_> {
         Ok(match header {
             Header::Positive(number) => number.into(),
             Header::Negative(number) => {
-                i64::try_from(number).map_or_else(|_| foreign(), |number| (!number).into())
+                i64::try_from(number).map_or_else(|_| placeholder(), |number| (!number).into())
             }
             Header::Float(number) if number.is_finite() => number.into(),
             Header::Simple(simple::FALSE) => false.into(),
             Header::Simple(simple::TRUE) => true.into(),
             Header::Simple(simple::NULL | simple::UNDEFINED) => Value::Null,
-            Header::Float(_) | Header::Simple(_) => foreign(),
+            Header::Float(_) | Header::Simple(_) => placeholder(),
             Header::Text(length) => self.text(length)?.into(),
-            Header::Bytes(length) => self.skip_bytes(length).map(|()| foreign())?,
+            Header::Bytes(length) => self.skip_bytes(length).map(|()| placeholder())?,
             Header::Tag(_) => {
                 let header = self.0.pull()?;
-                self.value(header, depth).map(|_| foreign())?
+                self.value(header, depth).map(|_| placeholder())?
             }
             Header::Array(length) => self.items(length, depth)?.into(),
             Header::Map(length) => {
@@ -63,7 +66,7 @@ impl Reader<'_> {
         })
     }
 
-    /// Reads so many values, or without a length all before a break.
+    /// Reads `length` values or, for an indefinite length, all values up to a break.
     fn items(&mut self, length: Option<usize>, depth: usize) -> Result<Vec<Value>, CborError> {
         let mut items = Vec::new();
         while Some(items.len()) != length {
@@ -83,7 +86,7 @@ impl Reader<'_> {
         let mut items = items.into_iter();
         let mut members = Map::new();
         while let Some((key, value)) = items.next().zip(items.next()) {
-            let Value::String(key) = key else { return Ok(foreign()) };
+            let Value::String(key) = key else { return Ok(placeholder()) };
             members.insert(key, value);
         }
         Ok(members.into())

@@ -1,4 +1,4 @@
-//! Counts calls by operation and outcome, for the page that monitoring reads.
+//! The API's metrics: calls by operation and outcome.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,12 +11,12 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
-use super::trouble::Trouble;
+use super::request_error::RequestError;
 use crate::account::operation::Operation;
 
-/// Answered calls, since the program started. The counters are atomic: counting takes no lock.
+/// Lock-free counters of the calls completed since the program started.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tally(Arc<Counters>);
+pub(super) struct CallMetrics(Arc<Counters>);
 
 type Counters = [Outcomes; Operation::ALL.len()];
 
@@ -27,22 +27,22 @@ struct Outcomes {
     failed: AtomicU64,
 }
 
-impl Tally {
-    pub(super) fn count(&self, operation: Operation, trouble: Option<&Trouble>) {
+impl CallMetrics {
+    pub(super) fn count(&self, operation: Operation, error: Option<&RequestError>) {
         let counted = self.rows().find(|(row, _)| *row == operation);
         let Some((_, Outcomes { ok, refused, failed })) = counted else { return };
-        let counter = match trouble {
+        let counter = match error {
             None => ok,
-            Some(trouble) if trouble.status().is_server_error() => failed,
+            Some(error) if error.status().is_server_error() => failed,
             Some(_) => refused,
         };
         counter.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// A page in the OpenMetrics text format, with the number of HSMs that are ACTIVE and DEGRADED.
+    /// Renders the metrics in the OpenMetrics text format. `hsms` has the numbers of ACTIVE and DEGRADED HSMs.
     pub(super) fn page(&self, hsms: (usize, usize)) -> Result<String, fmt::Error> {
         let mut registry = Registry::with_prefix("hsmd_service");
-        registry.register_collector(Box::new(Page { tally: self.clone(), hsms }));
+        registry.register_collector(Box::new(Page { calls: self.clone(), hsms }));
         let mut page = String::new();
         text::encode(&mut page, &registry)?;
         Ok(page)
@@ -55,7 +55,7 @@ impl Tally {
 
 #[derive(Debug)]
 struct Page {
-    tally: Tally,
+    calls: CallMetrics,
     hsms: (usize, usize),
 }
 
@@ -66,12 +66,12 @@ impl Collector for Page {
         for (state, number) in [("ACTIVE", active), ("DEGRADED", degraded)] {
             ConstGauge::new(number as u64).encode(family.encode_family(&[("state", state)])?)?;
         }
-        self.tally.encode(&mut encoder)
+        self.calls.encode(&mut encoder)
     }
 }
 
-impl Tally {
-    /// Every operation with every outcome, even at zero: monitoring can see a first increase only from zero.
+impl CallMetrics {
+    /// Encodes every counter, even at zero, so that monitoring can detect its first increase.
     fn encode(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
         let help = "Answered calls by operation and outcome.";
         let mut family = encoder.encode_descriptor("calls", help, None, MetricType::Counter)?;

@@ -5,26 +5,26 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 
 use super::cbor;
-use super::refusal::Refusal;
+use super::http_error::HttpError;
 use crate::account::operation::Encode;
 
-/// How a request and its answer are written.
+/// The encoding of a request and its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Protocol {
     Json,
     Cbor,
 }
 
-/// An error, as clients read it.
+/// An error in the form in which clients receive it.
 pub(super) struct Exception<'a> {
-    /// Without a namespace.
+    /// The shape's name, without a namespace.
     pub(super) name: &'a str,
-    /// The name of the shape's text.
+    /// The name of the member that holds the message.
     pub(super) member: &'static str,
     pub(super) text: String,
 }
 
-/// In front of a shape's name, which has to be absolute in CBOR.
+/// The prefix of exception names in CBOR, where they must be absolute.
 const NAMESPACE: &str = "com.amazonaws.cloudhsmv2#";
 
 impl Protocol {
@@ -35,8 +35,8 @@ impl Protocol {
         }
     }
 
-    /// The value of a request's body; an empty one is the empty structure.
-    pub(super) fn read(self, body: &[u8]) -> Result<Value, Refusal> {
+    /// Decodes a request body. An empty body is an empty structure.
+    pub(super) fn read(self, body: &[u8]) -> Result<Value, HttpError> {
         if body.is_empty() {
             return Ok(Value::Object(Map::new()));
         }
@@ -71,8 +71,8 @@ impl Encode for Protocol {
     }
 }
 
-fn malformed(reason: impl std::fmt::Display) -> Refusal {
-    Refusal::Serialization(format!("The body cannot be read: {reason}"))
+fn malformed(reason: impl std::fmt::Display) -> HttpError {
+    HttpError::Serialization(format!("The body cannot be read: {reason}"))
 }
 
 #[cfg(test)]
@@ -104,8 +104,8 @@ mod tests {
             (Protocol::Cbor, b"\xa1\x01\x02"),
         ];
         for (protocol, body) in bodies {
-            let refusal = protocol.read(body).unwrap_err();
-            assert_eq!(refusal.name(), "SerializationException", "{protocol:?} {body:x?}");
+            let error = protocol.read(body).unwrap_err();
+            assert_eq!(error.name(), "SerializationException", "{protocol:?} {body:x?}");
         }
         let deep = [b"{\"a\":".repeat(100_000), b"{\"a\":".to_vec()].concat();
         assert!(Protocol::Json.read(&deep).is_err());

@@ -1,4 +1,6 @@
-//! The account's folder and its file, which is replaced as a whole: after a crash it is the one before or the one after.
+//! The layout of an account's directory, and its state file.
+//!
+//! The state file is replaced atomically, so a crash leaves either the old state or the new one.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind};
@@ -12,11 +14,12 @@ use crate::model::names::{BackupId, ClusterId, HsmId};
 use files::without_number;
 use hsmd::storage::private_files::{WriteError, replace_json};
 
-/// Why there is no account.
+/// An error opening an account's directory.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum OpenError {
     #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
+    #[doc(alias = "Directory")]
     Folder(PathBuf, io::Error),
     #[error("{}: another hsmd serves this account", .0.display())]
     InUse(PathBuf),
@@ -30,46 +33,46 @@ pub enum OpenError {
     Write(#[from] WriteError),
 }
 
-/// Where everything is in the account's folder.
+/// The paths in an account's directory.
 #[derive(Clone, Debug)]
-pub(super) struct Places(PathBuf);
+pub(super) struct Paths(PathBuf);
 
 const FILE: &str = "account.json";
 const LOCK: &str = "lock";
 const CLUSTERS: &str = "clusters";
 const BACKUPS: &str = "backups";
 
-impl Places {
-    /// Takes the folder, which is made if it is missing, for as long as the file lives.
-    pub(super) fn take(dir: &Path) -> Result<(Self, State, File), OpenError> {
+impl Paths {
+    /// Opens the directory, creating it if necessary. The returned file locks it until it is dropped.
+    pub(super) fn open(dir: &Path) -> Result<(Self, State, File), OpenError> {
         let failed = |error| OpenError::Folder(dir.to_owned(), error);
-        private_folder(dir).map_err(|error| match error.kind() {
+        create_private_directory(dir).map_err(|error| match error.kind() {
             ErrorKind::AlreadyExists => failed(Errno::NOTDIR.into()),
             _ => failed(error),
         })?;
-        // HSMs that are found later have to have the same paths, wherever the program is then.
-        let places = Self(dir.canonicalize().map_err(failed)?);
-        let file = places.0.join(FILE);
+        // Use absolute paths, which stay valid if the working directory changes.
+        let paths = Self(dir.canonicalize().map_err(failed)?);
+        let file = paths.0.join(FILE);
         let is_new = !file.exists();
-        let is_odd = |name: &str| ![LOCK, CLUSTERS, BACKUPS].contains(&name) && !name.starts_with(".tmp");
+        let is_foreign = |name: &str| ![LOCK, CLUSTERS, BACKUPS].contains(&name) && !name.starts_with(".tmp");
         let mut entries = fs::read_dir(dir).map_err(failed)?.flatten();
-        if is_new && entries.any(|entry| is_odd(&entry.file_name().to_string_lossy())) {
+        if is_new && entries.any(|entry| is_foreign(&entry.file_name().to_string_lossy())) {
             return Err(OpenError::Foreign(dir.to_owned()));
         }
-        let lock = OpenOptions::new().create(true).append(true).mode(0o600).open(places.0.join(LOCK));
+        let lock = OpenOptions::new().create(true).append(true).mode(0o600).open(paths.0.join(LOCK));
         let lock = lock.map_err(failed)?;
         lock.try_lock().map_err(|error| match error {
             TryLockError::WouldBlock => OpenError::InUse(dir.to_owned()),
             TryLockError::Error(error) => failed(error),
         })?;
         for name in [CLUSTERS, BACKUPS] {
-            private_folder(&places.0.join(name)).map_err(failed)?;
+            create_private_directory(&paths.0.join(name)).map_err(failed)?;
         }
         let state = if is_new { State::default() } else { read(&file)? };
         if is_new {
-            places.save(&state)?;
+            paths.save(&state)?;
         }
-        Ok((places, state, lock))
+        Ok((paths, state, lock))
     }
 
     pub(super) fn save(&self, state: &State) -> Result<(), WriteError> {
@@ -80,27 +83,27 @@ impl Places {
         self.0.join(CLUSTERS).join(cluster.as_str())
     }
 
-    /// An ordinary folder of `hsmd`.
+    /// Returns an HSM's directory, which `hsmd run` could also open.
     pub(super) fn hsm(&self, cluster: &ClusterId, hsm: &HsmId) -> PathBuf {
         self.cluster(cluster).join(hsm.as_str())
     }
 
-    /// An ordinary backup of `hsmd`. Its key is beside it.
+    /// Returns the path of a backup, in the format of `hsmd backup`.
     pub(super) fn backup(&self, backup: &BackupId) -> PathBuf {
         self.0.join(BACKUPS).join(backup_file(backup))
     }
 
-    /// The backup that a cluster's next HSM is made from while the cluster has none.
+    /// Returns the path of the backup from which a cluster without HSMs creates its next one.
     pub(super) fn seed(&self, cluster: &ClusterId) -> PathBuf {
         self.cluster(cluster).join(SEED)
     }
 
-    /// The backup that a rollback restores, as long as the cluster can go back to its old type.
+    /// Returns the path of the backup that a rollback to the previous HSM type restores.
     pub(super) fn before_type_change(&self, cluster: &ClusterId) -> PathBuf {
         self.cluster(cluster).join(BEFORE_TYPE_CHANGE)
     }
 
-    /// Removes what no state mentions: what a cut call had begun, or had still to remove.
+    /// Removes files that the state does not refer to: those of deleted resources and of interrupted operations.
     pub(super) fn remove_orphans(&self, state: &State) {
         for (name, path) in entries(&self.0.join(CLUSTERS)) {
             let found = ClusterId::parse(&name).ok().and_then(|id| state.clusters.get(&id));
@@ -147,21 +150,21 @@ fn read(file: &Path) -> Result<State, OpenError> {
     }
 }
 
-pub(super) fn private_folder(path: &Path) -> io::Result<()> {
+pub(super) fn create_private_directory(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
-fn entries(folder: &Path) -> impl Iterator<Item = (String, PathBuf)> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+fn entries(directory: &Path) -> impl Iterator<Item = (String, PathBuf)> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries.map(|entry| (entry.file_name().to_string_lossy().into_owned(), entry.path()))
 }
 
-/// Removes a file or folder. If that fails, the next start finds it again.
+/// Removes a file or directory. A failure is only logged, because the next cleanup tries again.
 fn remove(path: &Path) {
     let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
     if let Err(error) = removed
         && error.kind() != ErrorKind::NotFound
     {
-        tracing::warn!(path = %path.display(), %error, "cannot remove what is deleted");
+        tracing::warn!(path = %path.display(), %error, "cannot remove a deleted resource");
     }
 }

@@ -1,10 +1,10 @@
-//! Refusals before a call reaches the account, in the words of AWS.
+//! Errors that reject a request before it reaches the account. They use AWS's wording where that is public.
 
 use hyper::StatusCode;
 
-/// Why a request does not reach the account.
+/// A transport, routing or authentication error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Refusal {
+pub(super) enum HttpError {
     #[error("Missing Authentication Token")]
     MissingAuthenticationToken,
     #[error("{0}")]
@@ -27,13 +27,13 @@ pub(super) enum Refusal {
     HeadTooLarge(usize),
     #[error("The request did not arrive in time.")]
     TooSlow,
-    /// The connection broke: nobody reads the answer.
+    /// The connection broke, so the response will not be read.
     #[error("The request did not arrive whole.")]
-    Cut,
+    Truncated,
 }
 
-impl Refusal {
-    /// The name by which SDKs know it.
+impl HttpError {
+    /// Returns the exception name that SDKs recognize.
     pub(super) const fn name(&self) -> &'static str {
         match self {
             Self::MissingAuthenticationToken => "MissingAuthenticationTokenException",
@@ -41,7 +41,7 @@ impl Refusal {
             Self::UnrecognizedClient => "UnrecognizedClientException",
             Self::InvalidSignature(_) => "InvalidSignatureException",
             Self::OtherHost => "AccessDeniedException",
-            Self::Serialization(_) | Self::Cut => "SerializationException",
+            Self::Serialization(_) | Self::Truncated => "SerializationException",
             Self::UnknownOperation => "UnknownOperationException",
             Self::UnsupportedMediaType(_) => "UnsupportedMediaTypeException",
             Self::TooLarge(_) => "RequestEntityTooLargeException",
@@ -56,7 +56,9 @@ impl Refusal {
             | Self::UnrecognizedClient
             | Self::InvalidSignature(_)
             | Self::OtherHost => StatusCode::FORBIDDEN,
-            Self::IncompleteSignature(_) | Self::Serialization(_) | Self::Cut => StatusCode::BAD_REQUEST,
+            Self::IncompleteSignature(_) | Self::Serialization(_) | Self::Truncated => {
+                StatusCode::BAD_REQUEST
+            }
             Self::UnknownOperation => StatusCode::NOT_FOUND,
             Self::UnsupportedMediaType(_) => StatusCode::UNSUPPORTED_MEDIA_TYPE,
             Self::TooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,

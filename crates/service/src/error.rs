@@ -1,14 +1,14 @@
-//! How an operation fails.
+//! The errors of API operations.
 
 use std::fmt::Display;
 
-/// The exceptions of the service model.
+/// An exception of the service model.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[expect(missing_docs, reason = "the model's names")]
-pub enum Failure {
+#[expect(missing_docs, reason = "named as in the service model")]
+pub enum ApiError {
     #[error("{0}")]
     AccessDenied(String),
-    /// A fault of this program or its machine; clients try again.
+    /// A bug or a failure of the host. Clients retry.
     #[error("{0}")]
     InternalFailure(String),
     #[error("{0}")]
@@ -23,8 +23,8 @@ pub enum Failure {
     Tag(String),
 }
 
-impl Failure {
-    /// The shape's name, `__type` in an answer.
+impl ApiError {
+    /// Returns the exception's name, which is the `__type` of the response.
     #[must_use]
     pub const fn kind(&self) -> &'static str {
         match self {
@@ -38,7 +38,7 @@ impl Failure {
         }
     }
 
-    /// The HTTP status: only an internal failure is a fault of the server in the model.
+    /// Returns the HTTP status. The service model treats only an internal failure as a server error.
     #[must_use]
     pub const fn status(&self) -> u16 {
         match self {

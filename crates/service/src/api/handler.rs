@@ -1,4 +1,4 @@
-//! One request, one answer.
+//! Handles one HTTP request.
 
 use std::time::SystemTime;
 
@@ -9,12 +9,12 @@ use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Request, Response, StatusCode};
 
-use super::Front;
+use super::ApiServer;
 use super::body;
 use super::protocol::Protocol;
+use super::request_error::RequestError;
 use super::request_id::RequestId;
-use super::route::{Astray, Route, route};
-use super::trouble::Trouble;
+use super::route::{Route, RouteError, route};
 use crate::account::Health;
 use crate::account::operation::Operation;
 use crate::model::names::Region;
@@ -25,22 +25,21 @@ const RPC_V2_CBOR: HeaderValue = HeaderValue::from_static("rpc-v2-cbor");
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 const PLAIN: &str = "text/plain; charset=utf-8";
 
-/// The body of an answer.
-type Whole = Full<Bytes>;
+type Body = Full<Bytes>;
 
-pub(super) async fn answer(front: &Front, request: Request<Incoming>) -> Response<Whole> {
+pub(super) async fn handle(api: &ApiServer, request: Request<Incoming>) -> Response<Body> {
     let id = RequestId::new();
     let (head, body) = request.into_parts();
     let mut response = match route(&head) {
-        Ok(Route::Health) => health(front).await,
-        Ok(Route::Metrics) => metrics(front).await,
+        Ok(Route::Health) => health(api).await,
+        Ok(Route::Metrics) => metrics(api).await,
         Ok(Route::Call(protocol, operation)) => {
-            let outcome = front.answer(protocol, operation, &head, body, id).await;
-            outcome.map_or_else(|trouble| exception(protocol, &trouble), |body| done(protocol, body))
+            let outcome = api.handle(protocol, operation, &head, body, id).await;
+            outcome.map_or_else(|error| exception(protocol, &error), |body| success(protocol, body))
         }
-        Err(Astray { protocol, refusal }) => {
-            tracing::info!(request_id = %id, outcome = refusal.name(), "request");
-            exception(protocol, &refusal.into())
+        Err(RouteError { protocol, error }) => {
+            tracing::info!(request_id = %id, outcome = error.name(), "request");
+            exception(protocol, &error.into())
         }
     };
     if let Ok(id) = HeaderValue::from_str(&id.to_string()) {
@@ -49,27 +48,28 @@ pub(super) async fn answer(front: &Front, request: Request<Incoming>) -> Respons
     response
 }
 
-impl Front {
-    /// Answers a call, counts it and logs it.
-    async fn answer(
+impl ApiServer {
+    /// Runs an API call, and records it in the metrics and the log.
+    async fn handle(
         &self,
         protocol: Protocol,
         operation: Operation,
         head: &Parts,
         body: Incoming,
         id: RequestId,
-    ) -> Result<Bytes, Trouble> {
+    ) -> Result<Bytes, RequestError> {
         let mut region = None;
         let outcome = self.call(protocol, operation, head, body, &mut region).await;
-        self.tally.count(operation, outcome.as_ref().err());
-        let (operation, region) = (operation.name(), region.as_ref().map_or("", Region::as_str));
+        self.calls.count(operation, outcome.as_ref().err());
+        let operation = operation.name();
+        let region = region.as_ref().map_or("", Region::as_str);
         match &outcome {
             Ok(_) => tracing::info!(request_id = %id, operation, region, outcome = "ok", "call"),
-            Err(trouble) if trouble.status().is_server_error() => {
-                tracing::error!(request_id = %id, operation, region, outcome = trouble.name(), %trouble, "call");
+            Err(error) if error.status().is_server_error() => {
+                tracing::error!(request_id = %id, operation, region, outcome = error.name(), %error, "call");
             }
-            Err(trouble) => {
-                tracing::info!(request_id = %id, operation, region, outcome = trouble.name(), "call");
+            Err(error) => {
+                tracing::info!(request_id = %id, operation, region, outcome = error.name(), "call");
             }
         }
         outcome
@@ -81,26 +81,26 @@ impl Front {
         operation: Operation,
         head: &Parts,
         body: Incoming,
-        at: &mut Option<Region>,
-    ) -> Result<Bytes, Trouble> {
+        region_for_log: &mut Option<Region>,
+    ) -> Result<Bytes, RequestError> {
         let body = body::read(body, self.limits.body).await?;
-        let region = self.gate.region(head, &body, SystemTime::now())?;
-        *at = Some(region.clone());
+        let region = self.authenticator.region(head, &body, SystemTime::now())?;
+        *region_for_log = Some(region.clone());
         let input = protocol.read(&body)?;
         Ok(self.account.call(operation, &region, &input, &protocol).await?)
     }
 }
 
-async fn health(front: &Front) -> Response<Whole> {
-    match front.account.health().await {
+async fn health(api: &ApiServer) -> Response<Body> {
+    match api.account.health().await {
         Health::Well => response(StatusCode::OK, PLAIN, "ok\n"),
         Health::Troubles(lines) => response(StatusCode::SERVICE_UNAVAILABLE, PLAIN, lines),
     }
 }
 
-/// The account's page, and the calls on the same one.
-async fn metrics(front: &Front) -> Response<Whole> {
-    match (front.account.metrics().await, front.tally.page(front.account.hsms())) {
+/// Returns the HSMs' metrics followed by the API's own.
+async fn metrics(api: &ApiServer) -> Response<Body> {
+    match (api.account.metrics().await, api.calls.page(api.account.hsms())) {
         (Ok(account), Ok(calls)) => {
             let page = format!("{}{calls}", account.trim_end_matches("# EOF\n"));
             response(StatusCode::OK, OPEN_METRICS, page)
@@ -111,15 +111,15 @@ async fn metrics(front: &Front) -> Response<Whole> {
     }
 }
 
-fn exception(protocol: Protocol, trouble: &Trouble) -> Response<Whole> {
-    in_protocol(protocol, trouble.status(), protocol.write_exception(trouble.exception()))
+fn exception(protocol: Protocol, error: &RequestError) -> Response<Body> {
+    in_protocol(protocol, error.status(), protocol.write_exception(error.exception()))
 }
 
-fn done(protocol: Protocol, body: Bytes) -> Response<Whole> {
+fn success(protocol: Protocol, body: Bytes) -> Response<Body> {
     in_protocol(protocol, StatusCode::OK, body)
 }
 
-fn in_protocol(protocol: Protocol, status: StatusCode, body: Bytes) -> Response<Whole> {
+fn in_protocol(protocol: Protocol, status: StatusCode, body: Bytes) -> Response<Body> {
     let mut response = response(status, protocol.content_type(), body);
     match protocol {
         Protocol::Json => {}
@@ -128,7 +128,7 @@ fn in_protocol(protocol: Protocol, status: StatusCode, body: Bytes) -> Response<
     response
 }
 
-fn response(status: StatusCode, content_type: &'static str, body: impl Into<Bytes>) -> Response<Whole> {
+fn response(status: StatusCode, content_type: &'static str, body: impl Into<Bytes>) -> Response<Body> {
     let mut response = Response::new(Full::new(body.into()));
     *response.status_mut() = status;
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));

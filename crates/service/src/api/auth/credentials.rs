@@ -12,16 +12,16 @@ use files::{self, UnreadableFile, unreadable};
 #[derive(Default)]
 pub struct Credentials(BTreeMap<String, Secret>);
 
-/// The secret of an access key's owner.
+/// The secret part of a caller's credentials.
 pub(super) struct Secret {
     pub(super) key: Zeroizing<String>,
     /// The token of temporary credentials.
     pub(super) session_token: Option<Zeroizing<String>>,
 }
 
-/// Why a file of credentials cannot be used.
+/// An error reading a credentials file.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum CredentialsError {
     #[error(transparent)]
     Unreadable(#[from] UnreadableFile),
@@ -35,15 +35,16 @@ pub enum CredentialsError {
 
 const ACCESS_KEY: &str = "aws_access_key_id";
 const SECRET_KEY: &str = "aws_secret_access_key";
-/// The older name counts first, as in the AWS CLI.
+/// The names of the session token setting. As in the AWS CLI, the older name takes precedence.
 const SESSION_TOKENS: [&str; 2] = ["aws_security_token", "aws_session_token"];
 
 impl Credentials {
-    /// Reads the profiles of a file. Those without keys, as the ones that assume a role, are passed over.
+    /// Reads the credentials of all profiles in a file. Profiles without keys, such as those that assume a role, are
+    /// skipped.
     ///
     /// # Errors
     ///
-    /// If the file cannot be read, is in another format, or has no access key at all.
+    /// Fails if the file is unreadable or malformed, or contains no access key.
     pub fn read(path: &Path) -> Result<Self, CredentialsError> {
         let text = files::read_text(path, files::limit::CONFIG).map_err(unreadable(path))?;
         let mut credentials = Self::default();
@@ -56,13 +57,13 @@ impl Credentials {
         Ok(credentials)
     }
 
-    /// How many access keys there are.
+    /// Returns the number of access keys.
     #[must_use]
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether nobody may call.
+    /// Returns whether there is no access key.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
@@ -99,8 +100,8 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<Credentials, String> {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("credentials");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("credentials");
         fs::write(&path, text).unwrap();
         let name = format!("{}: ", path.display());
         Credentials::read(&path).map_err(|error| error.to_string().replace(&name, ""))
@@ -125,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_file_without_an_access_key_is_refused() {
-        let refusals = [
+        let cases = [
             ("", "no profile has an aws_access_key_id"),
             ("[a]\nregion = us-east-1\n", "no profile has an aws_access_key_id"),
             ("[a]\naws_access_key_id = A\n", "profile [a] has no aws_secret_access_key"),
@@ -133,8 +134,8 @@ mod tests {
             ("aws_access_key_id = A\n", "line 1 is neither a [profile] nor a setting"),
             ("[a]\nwords\n", "line 2 is neither a [profile] nor a setting"),
         ];
-        for (text, refusal) in refusals {
-            assert_eq!(read(text).err().unwrap(), refusal, "{text:?}");
+        for (text, error) in cases {
+            assert_eq!(read(text).err().unwrap(), error, "{text:?}");
         }
     }
 }

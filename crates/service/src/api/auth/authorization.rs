@@ -1,23 +1,23 @@
 //! The `Authorization` header of Signature Version 4:
 //! `AWS4-HMAC-SHA256 Credential=<key>/<date>/<region>/<service>/aws4_request, SignedHeaders=<a;b>, Signature=<hex>`.
 
-use crate::front::refusal::Refusal;
+use crate::api::http_error::HttpError;
 
-/// The parts of the authorization header. Nothing of it is verified yet.
+/// A parsed `Authorization` header, not yet verified.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Authorization<'a> {
     pub(super) access_key: &'a str,
     pub(super) scope: Scope<'a>,
-    /// In lower case.
+    /// The names of the signed headers, in lower case.
     pub(super) signed_headers: Vec<String>,
-    /// In hexadecimal digits.
+    /// The signature, in hexadecimal.
     pub(super) signature: &'a str,
 }
 
 /// The scope of a signing key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Scope<'a> {
-    /// As in `20150830`.
+    /// A date such as `20150830`.
     pub(super) date: &'a str,
     pub(super) region: &'a str,
     pub(super) service: &'a str,
@@ -26,17 +26,18 @@ pub(super) struct Scope<'a> {
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 
 impl<'a> Authorization<'a> {
-    pub(super) fn parse(header: &'a str) -> Result<Self, Refusal> {
+    pub(super) fn parse(header: &'a str) -> Result<Self, HttpError> {
         let parameters = header.trim().strip_prefix(ALGORITHM).filter(|rest| rest.starts_with([' ', ',']));
         let parameters = parameters.ok_or_else(|| {
-            Refusal::IncompleteSignature(format!("Authorization header requires algorithm '{ALGORITHM}'."))
+            HttpError::IncompleteSignature(format!("Authorization header requires algorithm '{ALGORITHM}'."))
         })?;
         let named = |name: &str| {
             let value = parameters.split(',').filter_map(|parameter| parameter.trim().split_once('='));
             value.filter(|(key, _)| *key == name).map(|(_, value)| value).find(|value| !value.is_empty())
         };
-        let (credential, signed_headers, signature) =
-            (named("Credential"), named("SignedHeaders"), named("Signature"));
+        let credential = named("Credential");
+        let signed_headers = named("SignedHeaders");
+        let signature = named("Signature");
         let (Some(credential), Some(signed_headers), Some(signature)) =
             (credential, signed_headers, signature)
         else {
@@ -54,20 +55,20 @@ impl<'a> Authorization<'a> {
     }
 }
 
-fn missing(parameters: &[(&str, Option<&str>)]) -> Refusal {
+fn missing(parameters: &[(&str, Option<&str>)]) -> HttpError {
     let missing = parameters.iter().filter(|(_, value)| value.is_none());
     let sentences = missing.map(|(name, _)| format!("Authorization header requires '{name}' parameter."));
-    Refusal::IncompleteSignature(sentences.collect::<Vec<_>>().join(" "))
+    HttpError::IncompleteSignature(sentences.collect::<Vec<_>>().join(" "))
 }
 
-/// The access key may contain a slash, so the parts are counted from the end.
-fn split(credential: &str) -> Result<(&str, Scope<'_>), Refusal> {
+/// Splits a credential into access key and scope. It counts from the end, because the key may contain a slash.
+fn split(credential: &str) -> Result<(&str, Scope<'_>), HttpError> {
     let parts: Vec<&str> = credential.rsplitn(5, '/').collect();
     match parts[..] {
         ["aws4_request", service, region, date, access_key] if !access_key.is_empty() => {
             Ok((access_key, Scope { date, region, service }))
         }
-        _ => Err(Refusal::IncompleteSignature(
+        _ => Err(HttpError::IncompleteSignature(
             "Credential must have exactly 5 slash-delimited elements, e.g. \
              keyid/date/region/service/aws4_request."
                 .to_owned(),
@@ -82,7 +83,7 @@ mod tests {
     const SCOPE: Scope<'_> = Scope { date: "20150830", region: "us-east-1", service: "cloudhsm" };
 
     #[test]
-    fn a_header_is_read_with_and_without_blanks() {
+    fn a_header_is_parsed_with_and_without_spaces() {
         for comma in [", ", ",", " , "] {
             let header = [
                 "AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/20150830/us-east-1/cloudhsm/aws4_request",
@@ -102,20 +103,20 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
-        let refusal = |header: &str| Authorization::parse(header).unwrap_err().to_string();
+    fn missing_parameters_are_named() {
+        let error = |header: &str| Authorization::parse(header).unwrap_err().to_string();
         assert_eq!(
-            refusal("AWS4-HMAC-SHA256 Credential=a, Signature="),
+            error("AWS4-HMAC-SHA256 Credential=a, Signature="),
             "Authorization header requires 'SignedHeaders' parameter. Authorization header requires 'Signature' \
              parameter."
         );
         let other = "Authorization header requires algorithm 'AWS4-HMAC-SHA256'.";
         for header in ["", "Bearer token", "AWS4-HMAC-SHA256", "AWS4-HMAC-SHA256X Credential=a"] {
-            assert_eq!(refusal(header), other, "{header}");
+            assert_eq!(error(header), other, "{header}");
         }
         for credential in ["a", "a/b/c/d", "/20150830/us-east-1/cloudhsm/aws4_request", "a/b/c/d/e"] {
             let header = format!("AWS4-HMAC-SHA256 Credential={credential},SignedHeaders=host,Signature=0");
-            assert!(refusal(&header).starts_with("Credential must have exactly 5"), "{credential}");
+            assert!(error(&header).starts_with("Credential must have exactly 5"), "{credential}");
         }
     }
 }

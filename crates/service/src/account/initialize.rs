@@ -1,11 +1,11 @@
-//! A cluster gets its owner.
+//! `InitializeCluster`, which installs the certificate that the customer's CA has signed.
 
 use std::path::Path;
 use std::sync::Arc;
 
 use super::core::{Core, blocking};
 use super::state::{Cluster, Phase, State, Step};
-use crate::failure::Failure;
+use crate::error::ApiError;
 use crate::model::cluster::{InitializeCluster, InitializeClusterOutput};
 use crate::model::hsm::HsmState;
 use crate::model::names::{ClusterId, HsmId, Region};
@@ -18,7 +18,7 @@ impl Core {
         self: Arc<Self>,
         region: Region,
         input: InitializeCluster,
-    ) -> Result<InitializeClusterOutput, Failure> {
+    ) -> Result<InitializeClusterOutput, ApiError> {
         let state = self.state();
         let id = &input.cluster_id;
         let cluster = state.cluster(&region, id)?;
@@ -28,22 +28,22 @@ impl Core {
             trust_anchor: Given::named("TrustAnchor", input.trust_anchor.as_str()),
             from: Source::Owner,
         };
-        let folder = self.places.hsm(id, &hsm_id);
-        let path = folder.clone();
-        // First all checks, as long as the HSM serves.
+        let directory = self.paths.hsm(id, &hsm_id);
+        let path = directory.clone();
+        // Validate before stopping the HSM, so that a bad request does not interrupt it.
         let signed = blocking(move || check(&path, signed)).await?;
-        self.units.stop(&hsm_id).await;
-        let path = folder.clone();
-        let installed = blocking(move || initialize(&path, &signed).map_err(Failure::internal)).await;
-        let restarted = self.units.start(id, &hsm_id, &folder).await;
-        self.units.follow_keys(&hsm_id);
+        self.supervisor.stop(&hsm_id).await;
+        let path = directory.clone();
+        let installed = blocking(move || initialize(&path, &signed).map_err(ApiError::internal)).await;
+        let restarted = self.supervisor.start(id, &hsm_id, &directory).await;
+        self.supervisor.start_replication(&hsm_id);
         installed?;
         if let Err(reason) = restarted {
-            // The upkeep goes on trying.
+            // Maintenance keeps retrying.
             tracing::warn!(%hsm_id, reason, "the HSM does not start after the cluster's initialization");
         }
         let now = self.now();
-        let state = self.commit(|state| has_owner(state, id, &folder, now)).await?;
+        let state = self.commit(|state| mark_initialized(state, id, &directory, now)).await?;
         let cluster = state.cluster(&region, id)?;
         let mut moment = self.moment();
         moment.now = now;
@@ -51,11 +51,11 @@ impl Core {
         Ok(InitializeClusterOutput { state: described.state, state_message: described.state_message })
     }
 
-    /// The cluster's only HSM, if it waits for the owner's certificate.
-    fn uninitialized(&self, id: &ClusterId, cluster: &Cluster) -> Result<HsmId, Failure> {
-        self.must_be_still(id, cluster)?;
+    /// Returns the only HSM of a cluster that is ready to be initialized.
+    fn uninitialized(&self, id: &ClusterId, cluster: &Cluster) -> Result<HsmId, ApiError> {
+        self.ensure_idle(id, cluster)?;
         if cluster.phase != Phase::Uninitialized {
-            return Err(Failure::InvalidRequest(format!("Cluster {id} is already initialized.")));
+            return Err(ApiError::InvalidRequest(format!("Cluster {id} is already initialized.")));
         }
         let moment = self.moment();
         let hsms = cluster.hsms.iter().map(|hsm| self.describe_hsm(id, cluster, hsm, moment));
@@ -64,34 +64,35 @@ impl Core {
                 return Ok(hsm.hsm_id);
             }
         }
-        Err(Failure::InvalidRequest(format!(
+        Err(ApiError::InvalidRequest(format!(
             "Cluster {id} has no active HSM: create one with CreateHsm first."
         )))
     }
 
-    /// Notes the owners of clusters whose initialization was cut after the HSM had its certificate.
+    /// Completes initializations that were interrupted after the certificate was installed, but before the commit.
     pub(super) fn complete_initializations(&self, state: &mut State) {
         let waiting = state.clusters.iter().filter(|(_, cluster)| cluster.phase == Phase::Uninitialized);
-        let has_owner_now = |folder: &Path| folder.join(KEY).exists() && !folder.join(CSR).exists();
+        let is_initialized = |directory: &Path| directory.join(KEY).exists() && !directory.join(CSR).exists();
         let hsms = waiting.flat_map(|(id, cluster)| {
-            cluster.hsms.keys().map(move |hsm| (id.clone(), self.places.hsm(id, hsm)))
+            cluster.hsms.keys().map(move |hsm| (id.clone(), self.paths.hsm(id, hsm)))
         });
-        for (id, folder) in hsms.filter(|(_, folder)| has_owner_now(folder)).collect::<Vec<_>>() {
-            has_owner(state, &id, &folder, self.now());
+        for (id, directory) in hsms.filter(|(_, directory)| is_initialized(directory)).collect::<Vec<_>>() {
+            mark_initialized(state, &id, &directory, self.now());
         }
     }
 }
 
-fn check(folder: &Path, signed: Signed) -> Result<Signed, Failure> {
-    let key = pem_file::load_key(&folder.join(KEY)).map_err(Failure::internal)?;
-    signed.check(&[&key]).map_err(Failure::invalid)?;
+fn check(directory: &Path, signed: Signed) -> Result<Signed, ApiError> {
+    let key = pem_file::load_key(&directory.join(KEY)).map_err(ApiError::internal)?;
+    signed.check(&[&key]).map_err(ApiError::invalid)?;
     Ok(signed)
 }
 
-fn has_owner(state: &mut State, id: &ClusterId, folder: &Path, now: u64) {
+fn mark_initialized(state: &mut State, id: &ClusterId, directory: &Path, now: u64) {
     if let Some(cluster) = state.clusters.get_mut(id) {
         cluster.certificate =
-            files::read_text(folder.join(CERTIFICATE), files::limit::CONFIG).ok().map(String::from);
-        (cluster.phase, cluster.step) = (Phase::Initialized, (Step::Initialize, now));
+            files::read_text(directory.join(CERTIFICATE), files::limit::CONFIG).ok().map(String::from);
+        cluster.phase = Phase::Initialized;
+        cluster.step = (Step::Initialize, now);
     }
 }

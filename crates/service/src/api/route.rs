@@ -1,11 +1,11 @@
-//! Routing of requests, by their first line and headers alone.
+//! Routes requests by their method, path and headers.
 
 use hyper::Method;
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 
+use super::http_error::HttpError;
 use super::protocol::Protocol;
-use super::refusal::Refusal;
 use crate::account::operation::Operation;
 
 /// The target of a request.
@@ -16,25 +16,25 @@ pub(super) enum Route {
     Call(Protocol, Operation),
 }
 
-/// A request that leads nowhere, and the protocol to say so in.
+/// A routing error, and the protocol in which to report it.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Astray {
+pub(super) struct RouteError {
     pub(super) protocol: Protocol,
-    pub(super) refusal: Refusal,
+    pub(super) error: HttpError,
 }
 
-/// In the URLs of Smithy RPC v2.
+/// The path prefix of operations in Smithy RPC v2.
 const OPERATIONS: &str = "/service/BaldrApiService/operation/";
 
-/// In the `X-Amz-Target` header of AWS JSON.
+/// The prefix of the `X-Amz-Target` header in AWS JSON.
 const TARGETS: &str = "BaldrApiService.";
 
-/// Bytes of a request's first line and headers; session tokens are the longest of them.
+/// The size limit of the request line and headers, in bytes. It leaves space for long session tokens.
 pub(super) const MAX_HEAD: usize = 64 * 1024;
 
-pub(super) fn route(request: &Parts) -> Result<Route, Astray> {
+pub(super) fn route(request: &Parts) -> Result<Route, RouteError> {
     if head_length(request) > MAX_HEAD {
-        return Err(Astray { protocol: Protocol::Json, refusal: Refusal::HeadTooLarge(MAX_HEAD) });
+        return Err(RouteError { protocol: Protocol::Json, error: HttpError::HeadTooLarge(MAX_HEAD) });
     }
     let path = request.uri.path();
     let reads = matches!(request.method, Method::GET | Method::HEAD);
@@ -45,7 +45,7 @@ pub(super) fn route(request: &Parts) -> Result<Route, Astray> {
     }
 }
 
-/// As sent, but for blanks that may be there or not.
+/// Returns the size of the request line and headers, apart from optional white space.
 fn head_length(request: &Parts) -> usize {
     let first = request.method.as_str().len() + request.uri.to_string().len() + " HTTP/1.1\r\n".len();
     let header =
@@ -53,15 +53,16 @@ fn head_length(request: &Parts) -> usize {
     request.headers.iter().map(header).sum::<usize>() + first
 }
 
-fn call(request: &Parts, path: &str) -> Result<Route, Astray> {
+fn call(request: &Parts, path: &str) -> Result<Route, RouteError> {
     let rpc = path.strip_prefix(OPERATIONS);
     let protocol = if rpc.is_some() { Protocol::Cbor } else { Protocol::Json };
-    let astray = |refusal| Astray { protocol, refusal };
-    // The protocol requires it: a proxy might authorize the header's operation, and this service run the path's.
+    let rejected = |error| RouteError { protocol, error };
+    // The protocol requires this check: a proxy might authorize the header's operation while this service runs the
+    // path's.
     let target =
         ["X-Amz-Target", "X-Amzn-Target"].into_iter().find(|name| request.headers.contains_key(*name));
     if let Some(name) = target.filter(|_| rpc.is_some()) {
-        return Err(astray(Refusal::Serialization(format!(
+        return Err(rejected(HttpError::Serialization(format!(
             "A CBOR request must not have the header {name}."
         ))));
     }
@@ -71,17 +72,17 @@ fn call(request: &Parts, path: &str) -> Result<Route, Astray> {
         None => None,
     };
     let operation = name.filter(|_| request.method == Method::POST).and_then(Operation::parse);
-    let operation = operation.ok_or_else(|| astray(Refusal::UnknownOperation))?;
-    // Before anything else is looked at: a page in a browser can send other types of content to a loopback address
-    // without asking first.
-    if !is_of(protocol, header(request, CONTENT_TYPE.as_str())) {
-        return Err(astray(Refusal::UnsupportedMediaType(protocol.content_type())));
+    let operation = operation.ok_or_else(|| rejected(HttpError::UnknownOperation))?;
+    // This prevents cross-site requests: a web page can send form and text content to a loopback address without a CORS
+    // preflight.
+    if !has_content_type(protocol, header(request, CONTENT_TYPE.as_str())) {
+        return Err(rejected(HttpError::UnsupportedMediaType(protocol.content_type())));
     }
     Ok(Route::Call(protocol, operation))
 }
 
-/// A content type may have parameters, as in `application/x-amz-json-1.1; charset=utf-8`.
-fn is_of(protocol: Protocol, content_type: &str) -> bool {
+/// Returns whether a content type is the protocol's, ignoring parameters such as `; charset=utf-8`.
+fn has_content_type(protocol: Protocol, content_type: &str) -> bool {
     let name = content_type.split(';').next().unwrap_or_default().trim();
     name.eq_ignore_ascii_case(protocol.content_type())
 }
@@ -105,7 +106,7 @@ mod tests {
             request = request.header(*name, *value);
         }
         let parts = request.body(()).unwrap().into_parts().0;
-        route(&parts).map_err(|astray| (astray.protocol, astray.refusal.name()))
+        route(&parts).map_err(|rejected| (rejected.protocol, rejected.error.name()))
     }
 
     #[test]
@@ -125,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rest_is_no_operation() {
+    fn other_requests_are_unknown_operations() {
         let unknown = |protocol| Err((protocol, "UnknownOperationException"));
         let target = [("x-amz-target", "BaldrApiService.CreateHsm"), ("content-type", JSON)];
         assert_eq!(routed("GET", "/", &target), unknown(Protocol::Json));

@@ -1,4 +1,4 @@
-//! The id of an answer, which clients show and the log names.
+//! Request IDs, which appear in both the response and the log.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ pub(super) struct RequestId([u8; 16]);
 impl RequestId {
     pub(super) fn new() -> Self {
         let mut bytes = [0; 16];
-        // An id that is not random only makes the log harder to read.
+        // A failure only makes the log harder to search.
         let _ = rand::fill(&mut bytes);
         bytes[6] = bytes[6] & 0x0f | 0x40;
         bytes[8] = bytes[8] & 0x3f | 0x80;

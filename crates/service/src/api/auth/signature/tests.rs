@@ -1,13 +1,13 @@
-//! Against the signatures that AWS has published, and against clients that do something wrong.
+//! Tests against AWS's published signatures, and against misbehaving clients.
 
 use hyper::Request;
 use time::macros::datetime;
 use zeroize::Zeroizing;
 
 use super::*;
-use crate::front::auth::credentials::Credentials;
+use crate::api::auth::credentials::Credentials;
 
-/// A signed request: its published signature, its first line, its headers in order, its body.
+/// A request with its published signature.
 struct Example {
     signature: &'static str,
     service: &'static str,
@@ -89,7 +89,7 @@ fn parts(example: &Example) -> Parts {
 }
 
 #[test]
-fn the_published_signatures_come_out() {
+fn the_published_signatures_are_reproduced() {
     let time = datetime!(2015-08-30 12:36:00 UTC).into();
     for example in EXAMPLES {
         let mut names: Vec<&str> = example.headers.iter().map(|(name, _)| *name).collect();
@@ -102,8 +102,8 @@ fn the_published_signatures_come_out() {
             example.signature
         );
         let signed = Authorization::parse(&header).unwrap();
-        let made = signature(&parts(example), example.body.as_bytes(), &signed, &secret(), time);
-        assert_eq!(made.unwrap(), example.signature, "{} {}", example.method, example.uri);
+        let computed = signature(&parts(example), example.body.as_bytes(), &signed, &secret(), time);
+        assert_eq!(computed.unwrap(), example.signature, "{} {}", example.method, example.uri);
     }
 }
 
@@ -111,7 +111,7 @@ const TARGET: (&str, &str) = ("x-amz-target", "BaldrApiService.DescribeClusters"
 const TOKEN: (&str, &str) = ("x-amz-security-token", "token");
 const NOW: OffsetDateTime = datetime!(2015-08-30 12:36:00 UTC);
 
-/// A client, and what it does to a request after signing it.
+/// A client that may alter a request after signing it.
 struct Client {
     access_key: &'static str,
     service: &'static str,
@@ -150,8 +150,9 @@ impl Client {
         let unsigned = with("0");
         let unsigned = Authorization::parse(&unsigned).unwrap();
         let body = self.body.as_bytes();
-        let made = signature(&self.request(&self.signed), body, &unsigned, &secret(), NOW.into()).unwrap();
-        let header = with(&made);
+        let computed =
+            signature(&self.request(&self.signed), body, &unsigned, &secret(), NOW.into()).unwrap();
+        let header = with(&computed);
         let sent = self.request(&[&self.signed[..], &self.added].concat());
         let known = Credentials::for_tests([
             ("AKIDEXAMPLE", secret()),
@@ -159,7 +160,7 @@ impl Client {
         ]);
         let signed = Authorization::parse(&header).unwrap();
         let verified = verify(&sent, self.sent_body.as_bytes(), &signed, &known, self.now.into());
-        verified.map_err(|refusal| format!("{}: {refusal}", refusal.name()))
+        verified.map_err(|error| format!("{}: {error}", error.name()))
     }
 
     fn request(&self, headers: &[(&str, &str)]) -> Parts {
@@ -172,7 +173,7 @@ impl Client {
 }
 
 #[test]
-fn an_owner_of_credentials_is_let_in() {
+fn a_caller_with_credentials_is_accepted() {
     client().sends().unwrap();
     // A header that a proxy added.
     Client { added: vec![("via", "1.1 proxy")], ..client() }.sends().unwrap();
@@ -185,12 +186,12 @@ fn an_owner_of_credentials_is_let_in() {
 }
 
 #[test]
-fn nobody_else_is() {
+fn other_callers_are_rejected() {
     let mismatch = "InvalidSignatureException: The request signature we calculated does not match";
     let unknown = "UnrecognizedClientException: The security token included in the request is invalid.";
     let refused = |client: Client, sentence: &str| {
-        let refusal = client.sends().unwrap_err();
-        assert!(refusal.starts_with(sentence), "{refusal}");
+        let error = client.sends().unwrap_err();
+        assert!(error.starts_with(sentence), "{error}");
     };
     refused(Client { sent_body: "{ }", ..client() }, mismatch);
     refused(Client { added: vec![HOST], ..client() }, mismatch);
@@ -217,19 +218,19 @@ fn nobody_else_is() {
 
 #[test]
 fn a_recorded_request_is_good_for_a_quarter_of_an_hour() {
-    let refusal = |client: Client| client.sends().unwrap_err();
+    let error = |client: Client| client.sends().unwrap_err();
     assert_eq!(
-        refusal(Client { now: NOW + Duration::seconds(901), ..client() }),
+        error(Client { now: NOW + Duration::seconds(901), ..client() }),
         "InvalidSignatureException: Signature expired: 20150830T123600Z is now earlier than 20150830T123601Z \
          (20150830T125101Z - 15 min.)"
     );
     assert_eq!(
-        refusal(Client { now: NOW - Duration::seconds(901), ..client() }),
+        error(Client { now: NOW - Duration::seconds(901), ..client() }),
         "InvalidSignatureException: Signature not yet current: 20150830T123600Z is still later than \
          20150830T123559Z (20150830T122059Z + 15 min.)"
     );
     assert_eq!(
-        refusal(Client { day: "20150831", ..client() }),
+        error(Client { day: "20150831", ..client() }),
         "InvalidSignatureException: Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date \
          from HTTP: '20150831' != '20150830', from '20150830T123600Z'."
     );
@@ -237,10 +238,10 @@ fn a_recorded_request_is_good_for_a_quarter_of_an_hour() {
     for date in ["", "2015-08-30", "20150830T126000Z", "99991231T235959Z+", "Sun, 30 Aug 2015 12:36:00 GMT"] {
         let sentence =
             format!("IncompleteSignatureException: Date must be in ISO-8601 'basic format'. Got '{date}'");
-        assert!(refusal(other_date(date)).starts_with(&sentence), "{date}");
+        assert!(error(other_date(date)).starts_with(&sentence), "{date}");
     }
     for (date, day) in [("00000101T000000Z", "00000101"), ("99991231T235959Z", "99991231")] {
-        let far = refusal(Client { day, ..other_date(date) });
+        let far = error(Client { day, ..other_date(date) });
         assert!(far.starts_with("InvalidSignatureException: Signature"), "{far}");
     }
 }

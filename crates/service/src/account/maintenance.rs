@@ -1,0 +1,153 @@
+//! Periodic maintenance: restarts HSMs, takes daily backups, and removes expired resources.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::core::{Core, blocking};
+use super::state::{Cluster, DAY, Phase, State};
+use crate::error::ApiError;
+use crate::model::names::{ClusterId, HsmId};
+
+/// How often maintenance runs.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+impl Core {
+    /// Repairs the state after a crash, and starts all HSMs. Any that fail to start are retried later.
+    pub(super) async fn recover(&self) -> Result<(), ApiError> {
+        let state = self
+            .commit(|state| {
+                self.drop_missing(state);
+                self.complete_initializations(state);
+            })
+            .await?;
+        self.clean().await;
+        self.start_missing(&state).await;
+        Ok(())
+    }
+
+    /// Forgets HSMs and backups whose files are missing. A commit that reported an error may have reached the disk
+    /// nevertheless, and refer to files that were then removed.
+    fn drop_missing(&self, state: &mut State) {
+        let paths = self.paths.clone();
+        for (id, cluster) in &mut state.clusters {
+            cluster.hsms.retain(|hsm, _| exists_or_log(&paths.hsm(id, hsm)));
+        }
+        state.backups.retain(|id, _| exists_or_log(&paths.backup(id)));
+    }
+
+    /// Runs maintenance until the account is closed.
+    pub(super) async fn maintain(self: Arc<Self>) {
+        let closing = self.closing.clone();
+        while closing.run_until_cancelled(sleep(INTERVAL)).await.is_some() {
+            let core = Arc::clone(&self);
+            if let Err(error) = self.exclusively(async move { core.maintain_once().await }).await
+                && !closing.is_cancelled()
+            {
+                tracing::warn!(%error, "the account's maintenance failed and will be retried");
+            }
+        }
+    }
+
+    async fn maintain_once(&self) -> Result<(), ApiError> {
+        let mut state = self.state();
+        self.start_missing(&state).await;
+        self.complete_initializations(&mut state);
+        if *self.stored() != state {
+            self.commit(|state| self.complete_initializations(state)).await?;
+        }
+        self.clean().await;
+        self.back_up_daily(&state).await
+    }
+
+    /// Starts the HSMs whose `--pace` period has ended, so that a caller who reads `ACTIVE` can use them at once.
+    pub(super) async fn start_due(self: &Arc<Self>) -> Result<(), ApiError> {
+        let state = self.stored();
+        let mut hsms = state.clusters.values().flat_map(|cluster| &cluster.hsms);
+        if self.pace() == 0 || !hsms.any(|(id, hsm)| self.should_run(hsm) && !self.supervisor.was_started(id))
+        {
+            return Ok(());
+        }
+        let core = Arc::clone(self);
+        self.exclusively(async move {
+            core.start_missing(&core.state()).await;
+            Ok(())
+        })
+        .await
+    }
+
+    async fn start_missing(&self, state: &State) {
+        for (id, cluster) in &state.clusters {
+            let missing: Vec<_> = cluster
+                .hsms
+                .iter()
+                .filter(|(hsm_id, hsm)| self.should_run(hsm) && self.supervisor.down_reason(hsm_id).is_some())
+                .map(|(hsm_id, _)| hsm_id)
+                .collect();
+            if missing.iter().any(|hsm_id| !self.supervisor.was_started(hsm_id)) {
+                self.update_members(id, state).await;
+            }
+            for hsm_id in missing {
+                self.restart(id, hsm_id).await;
+            }
+        }
+    }
+
+    /// Starts or restarts an HSM, unless it is still joining.
+    pub(super) async fn restart(&self, cluster: &ClusterId, id: &HsmId) {
+        let state = self.stored();
+        let record = state.clusters.get(cluster).and_then(|cluster| cluster.hsms.get(id));
+        if !record.is_some_and(|hsm| self.should_run(hsm)) {
+            return;
+        }
+        let directory = self.paths.hsm(cluster, id);
+        let before = self.supervisor.down_reason(id);
+        // A crashed HSM may still hold its store open.
+        self.supervisor.stop(id).await;
+        let started = self.supervisor.start(cluster, id, &directory).await;
+        self.supervisor.start_replication(id);
+        if let Err(reason) = started
+            && before != self.supervisor.down_reason(id)
+        {
+            tracing::error!(hsm_id = %id, reason, "the HSM failed to start and will be retried");
+        }
+    }
+
+    async fn back_up_daily(&self, state: &State) -> Result<(), ApiError> {
+        let now = self.now();
+        let is_due = |(id, cluster): &(&ClusterId, &Cluster)| {
+            let last = state.last_backup(id).map_or(cluster.created, |(_, backup)| backup.created);
+            matches!(cluster.phase, Phase::Initialized | Phase::Active) && now > last.saturating_add(DAY)
+        };
+        for (id, cluster) in state.clusters.iter().filter(is_due) {
+            if let Some(backup) = self.back_up_newest(id, cluster).await? {
+                tracing::info!(cluster = %id, %backup, "daily backup");
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the files of deleted resources. The caller holds the operation lock, or else the files of an uncommitted
+    /// operation would be removed too.
+    pub(super) async fn clean(&self) {
+        let paths = self.paths.clone();
+        let state = self.stored();
+        let cleaned = blocking(move || {
+            paths.remove_orphans(&state);
+            Ok(())
+        });
+        if let Err(error) = cleaned.await {
+            tracing::warn!(%error, "cannot remove the files of deleted resources");
+        }
+    }
+}
+
+fn exists_or_log(path: &Path) -> bool {
+    let exists = path.exists();
+    if !exists {
+        tracing::error!(path = %path.display(), "is missing, so its resource is removed from the account");
+    }
+    exists
+}

@@ -1,0 +1,200 @@
+//! Starts, stops and monitors the account's HSMs, which all run in this process.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::time::timeout;
+
+use super::ports::Ports;
+use crate::model::names::{ClusterId, HsmId};
+use hsm;
+use hsmd::engine::Engine;
+use hsmd::engine::clock::Clock;
+use hsmd::provisioning::member::set_cluster_name;
+use hsmd::serving::probe::Probe;
+use hsmd::serving::run::{RunError, Running};
+use protocol::device::Member;
+use protocol::{ClusterType, Refusal};
+
+/// The HSMs that should be running.
+pub(super) struct Supervisor {
+    all: Mutex<BTreeMap<HsmId, Instance>>,
+    clock: Clock,
+    /// The ports on which other machines can reach the HSMs.
+    ports: Option<Ports>,
+}
+
+/// A running HSM, or the reason why it failed to start.
+enum Instance {
+    Running(Running),
+    Down(String),
+}
+
+/// How long to wait for an HSM's engine.
+const ENGINE_TIMEOUT: Duration = Duration::from_secs(2);
+
+impl Supervisor {
+    pub(super) fn new(clock: Clock, ports: Option<Ports>) -> Self {
+        Self { all: Mutex::default(), clock, ports }
+    }
+
+    fn all(&self) -> MutexGuard<'_, BTreeMap<HsmId, Instance>> {
+        self.all.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Starts an HSM. A failure is returned, and also recorded as the reason why the HSM is down.
+    pub(super) async fn start(
+        &self,
+        cluster: &ClusterId,
+        id: &HsmId,
+        directory: &Path,
+    ) -> Result<(), String> {
+        let started = match set_cluster_name(directory, cluster.as_str().as_bytes()) {
+            Ok(()) => self.launch(directory).await.map_err(|error| error.to_string()),
+            Err(error) => Err(error.to_string()),
+        };
+        let (instance, result) = match started {
+            Ok(running) => (Instance::Running(running), Ok(())),
+            Err(reason) => (Instance::Down(reason.clone()), Err(reason)),
+        };
+        self.all().insert(id.clone(), instance);
+        result
+    }
+
+    /// Starts key replication on an HSM. Its peers must already list it as a member.
+    pub(super) fn start_replication(&self, id: &HsmId) {
+        if let Some(Instance::Running(running)) = self.all().get(id) {
+            running.follow_keys();
+        }
+    }
+
+    /// Makes a running HSM enforce a cluster type from now on, also after restarts.
+    pub(super) async fn set_type(&self, id: &HsmId, cluster_type: ClusterType) -> Result<(), Refusal> {
+        let engine = self.engine(id).ok_or(Refusal::ShuttingDown)?;
+        engine.by_owner(move |_, _| Ok(vec![hsm::Event::TypeSet(cluster_type)])).await
+    }
+
+    async fn launch(&self, directory: &Path) -> Result<Running, RunError> {
+        let mut running = Running::start_at(directory, None, self.clock.clone()).await?;
+        tracing::info!(hsm_id = %running.hsm_id, address = %running.address, "listening");
+        let Some(address) = self.ports.and_then(|ports| ports.published(running.address)) else {
+            return Ok(running);
+        };
+        match running.listen_also(address) {
+            Ok(()) => {
+                tracing::info!(hsm_id = %running.hsm_id, %address, "listening");
+                Ok(running)
+            }
+            Err(error) => {
+                running.stop().await;
+                Err(error)
+            }
+        }
+    }
+
+    /// Stops an HSM once its pending calls have completed, and stops tracking it.
+    pub(super) async fn stop(&self, id: &HsmId) {
+        let instance = self.all().remove(id);
+        if let Some(Instance::Running(running)) = instance {
+            running.stop().await;
+        }
+    }
+
+    /// Returns whether an HSM's start was attempted.
+    pub(super) fn was_started(&self, id: &HsmId) -> bool {
+        self.all().contains_key(id)
+    }
+
+    /// Returns an HSM's engine if it is running.
+    pub(super) fn engine(&self, id: &HsmId) -> Option<Engine> {
+        match self.all().get(id)? {
+            Instance::Running(running) if running.is_alive() => running.engine(),
+            Instance::Running(_) | Instance::Down(_) => None,
+        }
+    }
+
+    /// Returns why an HSM is down, or `None` if it is running.
+    pub(super) fn down_reason(&self, id: &HsmId) -> Option<String> {
+        match self.all().get(id) {
+            Some(Instance::Running(running)) if running.is_alive() => None,
+            Some(Instance::Running(_)) => Some("The HSM ended unexpectedly and is started again.".to_owned()),
+            Some(Instance::Down(reason)) => Some(format!("The HSM does not start: {reason}")),
+            None => Some("The HSM is not started yet.".to_owned()),
+        }
+    }
+
+    /// Returns an HSM's state, or `None` if it is down or does not respond in time.
+    pub(super) async fn snapshot(&self, id: &HsmId) -> Option<hsm::Hsm> {
+        let engine = self.engine(id)?;
+        timeout(ENGINE_TIMEOUT, engine.snapshot()).await.ok().flatten()
+    }
+
+    /// Returns the time of a running HSM's last audited operation, and its state. An HSM that has only been created has
+    /// time 0.
+    pub(super) async fn last_managed(&self, id: &HsmId) -> Option<(u64, hsm::Hsm)> {
+        let engine = self.engine(id)?;
+        let hsm = self.snapshot(id).await?;
+        let before_last = hsm.audit_head().sequence.saturating_sub(1);
+        let part = engine.with_store(move |store| store.audit_part(before_last).ok());
+        let part = timeout(ENGINE_TIMEOUT, part).await.ok().flatten().flatten();
+        let records = part.and_then(|part| part.records().ok()).unwrap_or_default();
+        // Record 0 only marks the HSM's creation.
+        let last = records.last().filter(|record| record.sequence > 0);
+        Some((last.map_or(0, |record| record.time), hsm))
+    }
+
+    pub(super) async fn set_members(&self, id: &HsmId, members: Vec<Member>) {
+        if let Some(Instance::Running(running)) = self.all().get(id) {
+            running.set_members(&members);
+        }
+        if let Some(engine) = self.engine(id) {
+            engine.set_members(members).await;
+        }
+    }
+
+    /// Aborts an HSM's tasks, to test recovery.
+    pub(super) fn abort(&self, id: &HsmId) {
+        if let Some(Instance::Running(running)) = self.all().get(id) {
+            running.abort();
+        }
+    }
+
+    /// Returns the numbers of HSMs that are running and down.
+    pub(super) fn count(&self) -> (usize, usize) {
+        let all = self.all();
+        let running = all
+            .values()
+            .filter(|instance| matches!(instance, Instance::Running(running) if running.is_alive()));
+        let active = running.count();
+        (active, all.len().saturating_sub(active))
+    }
+
+    /// Returns a probe for each running HSM, and a line of explanation for each one that failed to start.
+    pub(super) fn probes(&self) -> (Vec<Probe>, Vec<String>) {
+        let all = self.all();
+        let running = all.values().filter_map(|instance| match instance {
+            Instance::Running(running) => Some(Probe::of(running)),
+            Instance::Down(_) => None,
+        });
+        let down = all.iter().filter_map(|(id, instance)| match instance {
+            Instance::Running(_) => None,
+            Instance::Down(reason) => Some(format!("{id}: {reason}\n")),
+        });
+        (running.collect(), down.collect())
+    }
+
+    /// Stops all HSMs concurrently.
+    pub(super) async fn stop_all(&self) {
+        let all = std::mem::take(&mut *self.all());
+        let stopping = all.into_values().filter_map(|instance| match instance {
+            Instance::Running(running) => Some(tokio::spawn(running.stop())),
+            Instance::Down(_) => None,
+        });
+        for stopped in stopping.collect::<Vec<_>>() {
+            // The panic hook has already reported any panic.
+            let _ = stopped.await;
+        }
+    }
+}

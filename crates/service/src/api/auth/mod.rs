@@ -1,0 +1,80 @@
+//! Authenticates API calls and determines their region, which only the signature's credential scope names.
+
+mod authorization;
+pub mod credentials;
+mod signature;
+
+use std::net::IpAddr;
+use std::time::SystemTime;
+
+use hyper::header::{AUTHORIZATION, HOST};
+use hyper::http::request::Parts;
+use hyper::http::uri::Authority;
+
+use super::http_error::HttpError;
+use crate::model::names::Region;
+use authorization::Authorization;
+use credentials::Credentials;
+
+/// Checks the signatures of requests.
+pub struct Authenticator {
+    policy: AccessPolicy,
+    /// The region of unsigned requests.
+    default_region: Region,
+}
+
+/// The callers that the service accepts.
+pub enum AccessPolicy {
+    /// Any caller. Signatures are optional and are not verified.
+    Everybody,
+    /// Only callers who sign with one of these credentials.
+    Owners(Credentials),
+}
+
+impl Authenticator {
+    /// Creates an authenticator that assigns unsigned requests to `default_region`.
+    #[must_use]
+    pub const fn new(policy: AccessPolicy, default_region: Region) -> Self {
+        Self { policy, default_region }
+    }
+
+    /// Authenticates a request and returns its region.
+    pub(super) fn region(&self, request: &Parts, body: &[u8], now: SystemTime) -> Result<Region, HttpError> {
+        let header = request.headers.get(AUTHORIZATION).map(|value| value.to_str().unwrap_or_default());
+        match (header, &self.policy) {
+            (None, AccessPolicy::Everybody) => {
+                check_host(request)?;
+                Ok(self.default_region.clone())
+            }
+            (None, AccessPolicy::Owners(_)) => Err(HttpError::MissingAuthenticationToken),
+            (Some(header), policy) => {
+                let signed = Authorization::parse(header)?;
+                match policy {
+                    AccessPolicy::Owners(known) => signature::verify(request, body, &signed, known, now)?,
+                    AccessPolicy::Everybody => check_host(request)?,
+                }
+                region(signed.scope.region)
+            }
+        }
+    }
+}
+
+/// Prevents DNS rebinding. Without credentials, any local program may call the service. A web page must not, but it
+/// could if its own host name resolved to this machine, so only `localhost` and IP addresses are accepted.
+fn check_host(request: &Parts) -> Result<(), HttpError> {
+    let Some(host) = request.headers.get(HOST) else { return Ok(()) };
+    let authority: Option<Authority> = host.to_str().ok().and_then(|host| host.parse().ok());
+    let name = authority.as_ref().map(Authority::host).unwrap_or_default();
+    let address = name.trim_matches(['[', ']']);
+    if name == "localhost" || name.ends_with(".localhost") || address.parse::<IpAddr>().is_ok() {
+        return Ok(());
+    }
+    Err(HttpError::OtherHost)
+}
+
+fn region(name: &str) -> Result<Region, HttpError> {
+    Region::parse(name).map_err(|_| {
+        let sentence = format!("Credential should be scoped to a valid region, not '{name}'.");
+        HttpError::InvalidSignature(sentence)
+    })
+}
