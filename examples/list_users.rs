@@ -1,4 +1,4 @@
-//! Lists the users of every HSM of a configuration: `cargo run --example list_users -- <config>`.
+//! Lists the users on every HSM in a configuration: `cargo run --example list_users -- <config>`.
 
 use std::path::Path;
 
@@ -17,10 +17,10 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let everywhere = cluster.everywhere();
     cluster.open(&everywhere, |_| (), |_, _| ()).await;
 
-    let answers = cluster.read(&everywhere, ListUsers).await?;
+    let responses = cluster.read(&everywhere, ListUsers).await?;
     #[expect(clippy::print_stdout, reason = "an example may")]
-    for (server, answer) in cluster.servers().iter().zip(answers) {
-        match answer {
+    for (server, response) in cluster.servers().iter().zip(responses) {
+        match response {
             Ok(users) => println!("{server}: {users:?}"),
             Err(failure) => println!("{server}: {failure}"),
         }

@@ -1,4 +1,4 @@
-//! Makes an AES key on every HSM of a cluster, as a crypto user:
+//! Generates an AES key on every HSM of a cluster, as a crypto user:
 //! `PASSWORD=… cargo run --example make_key -- <config> <user>`.
 
 use std::error::Error;
@@ -28,7 +28,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Logs in, makes the key, and logs out.
+/// Logs in, generates the key, and logs out.
 pub async fn make_key(config: &Path, user: &str, password: String) -> Result<Created, Box<dyn Error>> {
     let config = Config::load(config)?;
     let dials = config.servers().map(Dial::new).collect::<Result<_, _>>()?;
@@ -36,10 +36,11 @@ pub async fn make_key(config: &Path, user: &str, password: String) -> Result<Cre
     let everywhere = cluster.everywhere();
     cluster.open(&everywhere, |_| (), |_, _| ()).await;
 
-    let (name, password) = (user.to_owned(), Secret::new(password));
+    let name = user.to_owned();
+    let password = Secret::new(password);
     let login = Login { user_type: UserType::Cu, name, password, second_factor: None };
-    let answers = log_in(&mut cluster, login).await?;
-    outcome(&answers).map_err(|failure| failure.map_or("no server".to_owned(), ToString::to_string))?;
+    let responses = log_in(&mut cluster, login).await?;
+    outcome(&responses).map_err(|failure| failure.map_or("no server".to_owned(), ToString::to_string))?;
 
     let template = Template {
         label: "example".to_owned(),
@@ -50,10 +51,10 @@ pub async fn make_key(config: &Path, user: &str, password: String) -> Result<Cre
         m_value: 0,
     };
     let key = GenerateKey { spec: KeySpec::Aes { bytes: 32 }, template };
-    // One HSM makes the key, and the others get a copy. If fewer than all have it, it is deleted again.
+    // One HSM generates the key, and the others receive a copy. If any does not, the key is deleted again.
     let reach = Reach::AllHsms(Minimum { hsms: everywhere.len(), timeout: None });
-    let makers = by_login(&cluster);
-    let created = create(&mut cluster, &makers, key, Vec::clone, reach, &mut |_| ()).await?;
+    let candidates = by_login(&cluster);
+    let created = create(&mut cluster, &candidates, key, Vec::clone, reach, &mut |_| ()).await?;
     log_out(&mut cluster).await?;
     Ok(created)
 }

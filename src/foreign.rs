@@ -1,14 +1,14 @@
-//! Text that came from an HSM, a label or a file: it may try to control the terminal or to forge lines.
+//! Sanitizes untrusted text, such as a key's label, which could otherwise control the terminal or forge output lines.
 //!
-//! Some characters are not shown but change how others are: control characters, which move the cursor and end lines, and
-//! Unicode's format characters, which reverse the direction of what follows (U+202E) or vanish.
+//! Two kinds of character are invisible but affect others: control characters, which move the cursor and end lines, and
+//! Unicode format characters, which can reverse the direction of the text that follows (U+202E).
 
 use std::borrow::Cow;
 use std::fmt::Write;
 
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 
-/// Whether a character must not reach a terminal.
+/// Returns whether a character must not reach a terminal.
 #[must_use]
 pub fn is_unsafe(character: char) -> bool {
     if character.is_ascii() {
@@ -23,16 +23,16 @@ pub fn is_unsafe(character: char) -> bool {
     )
 }
 
-/// One value, on one line: a `?` stands for each character that must not reach a terminal.
+/// Sanitizes a single-line value by replacing each unsafe character with `?`.
 #[must_use]
 pub fn shown(value: &str) -> Cow<'_, str> {
     if value.contains(is_unsafe) { value.replace(is_unsafe, "?").into() } else { value.into() }
 }
 
-/// Text of several lines with tabs, as commands print it; otherwise as [`shown`].
+/// Sanitizes command output. Unlike [`shown`], this keeps line breaks and tabs.
 #[must_use]
 pub fn printed(text: &str) -> Cow<'_, str> {
-    // Most text is plain, and without a way out the loop compares many bytes at once.
+    // Most text is plain ASCII. A fold has no early exit, so the compiler can vectorize it.
     let is_plain = |byte| matches!(byte, b' '..=b'~' | b'\n' | b'\r' | b'\t');
     if text.bytes().fold(true, |are_plain, byte| are_plain & is_plain(byte)) {
         return text.into();
@@ -41,8 +41,8 @@ pub fn printed(text: &str) -> Cow<'_, str> {
     if text.contains(is_unsafe) { text.replace(is_unsafe, "?").into() } else { text.into() }
 }
 
-/// JSON that shows no such character, with the same values: in JSON they can stand in strings only, and there `\u202e` is
-/// the same as the character.
+/// Sanitizes JSON without changing its values. Unsafe characters can occur only inside strings, where a `\u` escape is
+/// equivalent.
 #[must_use]
 pub fn escaped(json: &str) -> Cow<'_, str> {
     let is_unsafe = |character: char| !character.is_ascii() && is_unsafe(character);
@@ -53,7 +53,7 @@ pub fn escaped(json: &str) -> Cow<'_, str> {
     for character in json.chars() {
         if is_unsafe(character) {
             for unit in character.encode_utf16(&mut [0; 2]) {
-                // Writing to a string does not fail.
+                // Writing to a string cannot fail.
                 let _ = write!(escaped, "\\u{unit:04x}");
             }
         } else {
@@ -67,7 +67,7 @@ pub fn escaped(json: &str) -> Cow<'_, str> {
 mod tests {
     use super::{escaped, is_unsafe, printed, shown};
 
-    /// ESC, DEL, NEL, CSI, line and paragraph separators, marks and overrides of direction, invisible ones, a tag.
+    /// Control characters, line and paragraph separators, bidirectional controls, and other invisible characters.
     const UNSAFE: &str = "\u{1b}\u{7f}\u{85}\u{9b}\u{2028}\u{2029}\u{61c}\u{200b}\u{200e}\u{202a}\u{202e}\u{2066}\u{2069}\u{feff}\u{e0041}";
 
     #[test]

@@ -1,4 +1,4 @@
-//! Completion scripts and the manual page, made from a program's command line.
+//! Generates shell completions and manual pages from a program's command-line definition.
 
 use std::io;
 
@@ -7,7 +7,7 @@ use clap_complete::Shell;
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, bold, roman};
 
-/// The texts that `--generate` makes.
+/// The kinds of output of `--generate`.
 #[derive(Clone, Copy, ValueEnum)]
 pub enum Artifact {
     /// Completions for bash
@@ -20,7 +20,7 @@ pub enum Artifact {
     Man,
 }
 
-/// The section of the manual that a program's page is in.
+/// The section of the manual that a page belongs to.
 #[derive(Clone, Copy)]
 pub enum ManualSection {
     /// Programs that people and scripts run.
@@ -29,12 +29,11 @@ pub enum ManualSection {
     Daemons = 8,
 }
 
-/// The text of one artifact. `prompt` has the commands that people type at the program's prompt, as a syntax line and a
-/// summary, for the manual page.
+/// Generates one artifact. `prompt` has the syntax and summary of each interactive command, for the manual page.
 ///
 /// # Errors
 ///
-/// Those of clap's writer; writing to memory has none.
+/// Returns the errors of clap's renderer, which do not occur when it writes to memory.
 pub fn generate(
     command: Command,
     artifact: Artifact,
@@ -50,16 +49,18 @@ pub fn generate(
 }
 
 fn completions(mut command: Command, shell: Shell) -> Vec<u8> {
-    let (name, mut script) = (command.get_name().to_owned(), Vec::new());
+    let name = command.get_name().to_owned();
+    let mut script = Vec::new();
     clap_complete::generate(shell, &mut command, name, &mut script);
     script
 }
 
-/// One page for a program, its subcommands and the commands at its prompt.
+/// Renders one page for a program, its subcommands and its interactive commands.
 fn manual_page(command: Command, section: ManualSection, prompt: &[(String, &str)]) -> io::Result<Vec<u8>> {
     let mut command = command.disable_help_subcommand(true);
     command.build();
-    let (page, mut written) = (Man::new(with_usage(command.clone())), title(&command, section));
+    let page = Man::new(with_usage(command.clone()));
+    let mut written = title(&command, section);
     page.render_name_section(&mut written)?;
     page.render_synopsis_section(&mut written)?;
     page.render_description_section(&mut written)?;
@@ -73,20 +74,21 @@ fn manual_page(command: Command, section: ManualSection, prompt: &[(String, &str
     Ok(written)
 }
 
-/// The title line. clap's own leaves out the empty date, so that the version would be taken for it.
+/// Renders the title line. clap omits the empty date, so that `man` would show the version in its place.
 fn title(command: &Command, section: ManualSection) -> Vec<u8> {
-    let (name, version) = (command.get_name(), command.get_version().unwrap_or_default());
+    let name = command.get_name();
+    let version = command.get_version().unwrap_or_default();
     format!(".TH {} {} \"\" \"{name} {version}\"\n", name.to_uppercase(), section as u8).into_bytes()
 }
 
-/// The command with the help's usage line as its synopsis: clap's own synopsis has no values of options.
+/// Makes the help's usage line the synopsis, because clap's own synopsis omits the values of options.
 fn with_usage(mut command: Command) -> Command {
     let usage = command.render_usage().to_string();
     command.override_usage(usage.trim_start_matches("Usage: ").to_owned())
 }
 
-/// A section for a subcommand that does something by itself, and for each of its own subcommands. clap would refer to
-/// pages that do not exist.
+/// Renders a section for each runnable subcommand, recursively. clap would instead refer to separate pages, which do
+/// not exist.
 fn describe(command: &Command, written: &mut Vec<u8>) -> io::Result<()> {
     if !command.is_subcommand_required_set() {
         describe_itself(command, written)?;
@@ -101,7 +103,8 @@ fn describe_itself(command: &Command, written: &mut Vec<u8>) -> io::Result<()> {
         let is_described = option.is_global_set() || option.get_id() == "help";
         option.hide(is_described)
     });
-    let (page, mut sections) = (Man::new(own), Vec::new());
+    let page = Man::new(own);
+    let mut sections = Vec::new();
     page.render_synopsis_section(&mut sections)?;
     page.render_description_section(&mut sections)?;
     page.render_options_section(&mut sections)?;
@@ -120,7 +123,7 @@ fn at_prompt(commands: &[(String, &str)]) -> Roff {
     list
 }
 
-/// Examples and exit codes, line by line: re-wrapped, their tables would be destroyed.
+/// Renders the examples and exit codes without filling, which would destroy their tables.
 fn note(heading: &str, command: &Command) -> Roff {
     let mut note = Roff::new();
     if let Some(text) = command.get_after_help() {

@@ -1,6 +1,6 @@
-//! Numbers with their words.
+//! Formats counts with regular English plurals.
 
-/// `1 key`, `2 keys`
+/// Formats a count and its noun, as in `1 key` or `2 keys`.
 #[must_use]
 pub fn counted(number: usize, word: &str) -> String {
     format!("{number} {word}{}", if number == 1 { "" } else { "s" })

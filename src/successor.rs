@@ -1,11 +1,11 @@
-//! The successors of the old tools' commands: those of `cloudhsm-cli`.
+//! Maps the commands of `cloudhsm_mgmt_util` and `key_mgmt_util` to their equivalents in `cloudhsm-cli`.
 
-/// The successor of a command.
+/// The `cloudhsm-cli` equivalent of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Successor {
-    /// This command, with the old names of its values between brackets.
+    /// The equivalent command, with the old command's argument names in angle brackets.
     Is(&'static str),
-    /// There is none, and this is the way now.
+    /// There is no equivalent. The text says what to do instead.
     Gone(&'static str),
 }
 
@@ -22,7 +22,7 @@ const PLAIN_IN: Successor =
     Gone("keys are not imported in plaintext; encrypt the key with an RSA public key, then use `key unwrap`");
 const ONE_KEY: Successor = Is("key list --verbose --filter key-reference=<handle>");
 
-/// Both tools' commands; one that both have does the same in both.
+/// The commands of both old tools. A name that they share has the same successor.
 const SUCCESSORS: &[(&str, Successor)] = &[
     ("Error2String", Gone("errors are reported as text, not as codes")),
     (
@@ -108,13 +108,13 @@ const SUCCESSORS: &[(&str, Successor)] = &[
     ),
 ];
 
-/// The successor of a command of either tool.
+/// Looks up the successor of a command of either tool.
 #[must_use]
 pub fn successor(name: &str) -> Option<Successor> {
     SUCCESSORS.iter().find(|(old, _)| *old == name).map(|(_, successor)| *successor)
 }
 
-/// The old commands that a line for `cloudhsm-cli` replaces, each with the name of the new command.
+/// Returns the old commands that a `cloudhsm-cli` line replaces, each with the name of the new command.
 pub(crate) fn predecessors(line: &str) -> impl Iterator<Item = (&'static str, String)> {
     SUCCESSORS.iter().filter_map(move |(old, successor)| {
         let Is(new) = successor else { return None };

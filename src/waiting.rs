@@ -1,4 +1,4 @@
-//! Waiting, with regular reports of the time so far.
+//! Blocks on a future while reporting progress.
 
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
@@ -8,12 +8,12 @@ use tokio::runtime::Runtime;
 use tokio::task::yield_now;
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
-/// Does the work, and meanwhile calls `report` with the time so far.
+/// Runs `work` to completion, and calls `report` periodically with the elapsed time.
 pub fn watched<T>(runtime: &Runtime, work: impl Future<Output = T>, mut report: impl FnMut(Duration)) -> T {
     let mut work = pin!(work);
     let mut done = None;
     loop {
-        // Without the types of the work and its result, all that waits is compiled once and not for each command.
+        // Erase the future's type, so that the waiting code is compiled once instead of once for each command.
         let end = pin!(poll_fn(|context| work.as_mut().poll(context).map(|result| done = Some(result))));
         runtime.block_on(until(end, &mut report));
         if let Some(done) = done {
@@ -24,14 +24,14 @@ pub fn watched<T>(runtime: &Runtime, work: impl Future<Output = T>, mut report: 
 
 async fn until(mut end: Pin<&mut dyn Future<Output = ()>>, report: &mut dyn FnMut(Duration)) {
     let start = Instant::now();
-    while start.elapsed() < SOON {
+    while start.elapsed() < SPIN_TIME {
         tokio::select! {
             biased;
             () = &mut end => return,
             () = yield_now() => {}
         }
     }
-    let mut ticks = interval_at(start + TICK, TICK);
+    let mut ticks = interval_at(start + REPORT_INTERVAL, REPORT_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
@@ -42,8 +42,9 @@ async fn until(mut end: Pin<&mut dyn Future<Output = ()>>, report: &mut dyn FnMu
     }
 }
 
-/// An HSM near by answers within this time, and to put the thread to sleep and wake it again would take as long.
-const SOON: Duration = Duration::from_micros(100);
+/// How long to poll before sleeping. A local HSM responds within this time, which is about the cost of a sleep and a
+/// wake-up.
+const SPIN_TIME: Duration = Duration::from_micros(100);
 
-/// Short enough that a key pressed meanwhile seems to be answered at once.
-const TICK: Duration = Duration::from_millis(100);
+/// The interval between reports, short enough that a key press seems to take effect at once.
+const REPORT_INTERVAL: Duration = Duration::from_millis(100);

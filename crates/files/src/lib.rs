@@ -1,5 +1,6 @@
-//! Reading and writing the files that people name, and what stops them from being written. [`config`] reads the
-//! configuration files.
+//! Reads and writes the files that users name, with size limits and protection against symbolic link attacks.
+//!
+//! [`config`] parses the configuration files.
 
 pub mod config;
 pub mod limit;
@@ -26,103 +27,103 @@ pub use space::{UnusualSpace, is_comment};
 pub use stream::InUtf8;
 pub use text::{Text, read_text, read_text_or_pipe};
 
-/// A file that cannot be read.
+/// An error reading a file, with the file's path.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {reason}", path.display())]
-#[expect(missing_docs, reason = "the names say it")]
+#[expect(missing_docs, reason = "the field names are self-explanatory")]
 pub struct UnreadableFile {
     pub path: PathBuf,
     pub reason: Unreadable,
 }
 
 impl UnreadableFile {
-    /// Whether nothing is there.
+    /// Returns whether the file does not exist.
     #[must_use]
     pub fn is_missing(&self) -> bool {
         matches!(&self.reason, Unreadable::System(error) if error.kind() == io::ErrorKind::NotFound)
     }
 }
 
-/// Names the file that cannot be read.
+/// Returns a function for `map_err` that adds a file's path to an error.
 pub fn unreadable<R: Into<Unreadable>>(path: &Path) -> impl Fn(R) -> UnreadableFile {
     move |reason| UnreadableFile { path: path.to_owned(), reason: reason.into() }
 }
 
-/// Why a file cannot be read. Whoever shows it names the file, as [`UnreadableFile`] does.
+/// The reason why a file cannot be accessed. The caller adds the path, as [`UnreadableFile`] does.
 #[derive(Debug, thiserror::Error)]
 pub enum Unreadable {
-    /// The system says so.
+    /// The operating system reported an error.
     #[error("{}", without_number(.0))]
     System(#[from] io::Error),
-    /// A folder, a device, a pipe.
+    /// The path is a directory, a device or a pipe.
     #[error("not a file")]
     NotAFile,
-    /// Others could have put it there, or what it leads to.
+    /// The path is a symbolic link that another user could have created or redirected.
     #[error("a symbolic link; name the file itself")]
     Link,
-    /// Larger than any file of its kind.
+    /// The file exceeds this size limit.
     #[error("larger than {0} bytes")]
     TooLarge(u64),
-    /// Another encoding, or no text at all.
+    /// The file is in an unsupported encoding, or is binary.
     #[error("not valid UTF-8")]
     NotText,
-    /// In English text without a byte order mark, every other byte of UTF-16 is one.
+    /// The file contains NUL characters, which suggests UTF-16 without a byte order mark.
     #[error("has NUL characters; if it is UTF-16, save it as UTF-8")]
     Nul,
     /// The line with this number, counted from 1, cannot be decoded.
     #[error("line {0}: {1}")]
     Line(usize, Box<Self>),
-    /// A line was expected.
+    /// The file is empty where a line was expected.
     #[error("empty")]
     Empty,
-    /// A password that is typed there would be seen.
+    /// The path is a terminal, which would echo a password.
     #[error("a terminal; use -hpswd to type a password")]
     Terminal,
 }
 
-/// Why a file is not written. Whoever shows it names the file.
+/// The reason why a file may not be overwritten. The caller adds the path.
 #[derive(Debug, thiserror::Error)]
 pub enum NotWritten {
-    /// Something else, which would be lost.
+    /// The existing file is not of this kind, so its contents would be lost.
     #[error("exists and is not {0}")]
     InTheWay(&'static str),
-    /// The system says so.
+    /// The path cannot be written.
     #[error(transparent)]
     System(#[from] Unreadable),
 }
 
-/// The whole content of a file of at most `limit` bytes.
+/// Reads a regular file of at most `limit` bytes.
 ///
 /// # Errors
 ///
-/// If it is not a file, or larger.
+/// Fails if the path is unreadable, is not a regular file, or is too large.
 pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Unreadable> {
-    // Opening a pipe would wait for whoever writes to it, perhaps for ever.
+    // Check before opening: opening a pipe blocks until it has a writer.
     if !fs::metadata(scratch::to_read(path.as_ref()))?.is_file() {
         return Err(Unreadable::NotAFile);
     }
     read_or_pipe(path, limit)
 }
 
-/// As [`read`], but the path may also be a pipe or a device, for which it waits.
+/// Reads a file, a pipe or a device of at most `limit` bytes. Unlike [`read`], this may block.
 ///
 /// # Errors
 ///
-/// If it cannot be read, or is larger.
+/// Fails if the path is unreadable or has too much data.
 pub fn read_or_pipe(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Unreadable> {
     let file = open_within(path, limit)?;
-    // Capacity for all of it: a vector that grows leaves copies of what may be a secret.
+    // Allocate once: a growing vector would leave copies of a secret in freed memory.
     let capacity = file.metadata()?.len().min(limit).saturating_add(1);
     let mut content = Vec::with_capacity(usize::try_from(capacity).unwrap_or_default());
     file.take(limit.saturating_add(1)).read_to_end(&mut content)?;
     if content.len() as u64 <= limit { Ok(content) } else { Err(Unreadable::TooLarge(limit)) }
 }
 
-/// As [`open`], but refuses a directory, and a file of more than `limit` bytes. The size of a pipe is not known yet.
+/// Opens a file or a pipe, and checks its size. The caller must limit a pipe, whose size is not known in advance.
 ///
 /// # Errors
 ///
-/// If it cannot be opened, or is larger.
+/// Fails if the path cannot be opened, is a directory, or has more than `limit` bytes.
 pub fn open_within(path: impl AsRef<Path>, limit: u64) -> Result<File, Unreadable> {
     let file = open(path)?;
     let metadata = file.metadata()?;
@@ -132,45 +133,45 @@ pub fn open_within(path: impl AsRef<Path>, limit: u64) -> Result<File, Unreadabl
     if metadata.len() > limit { Err(Unreadable::TooLarge(limit)) } else { Ok(file) }
 }
 
-/// Opens a file or a pipe, to read it in parts.
+/// Opens a file or a pipe for streaming.
 ///
 /// # Errors
 ///
-/// The system's.
+/// Returns the operating system's error.
 pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
     File::open(scratch::to_read(path.as_ref()))
 }
 
-/// Whether the path leads to standard input, as `/dev/stdin` does, and that is not a terminal.
+/// Returns whether a path, such as `/dev/stdin`, refers to standard input while that is not a terminal.
 #[must_use]
 pub fn is_standard_input(path: &str) -> bool {
-    let place = |path: &str| fs::metadata(path).map(|found| (found.dev(), found.ino())).ok();
-    !io::stdin().is_terminal() && place(path).is_some_and(|found| Some(found) == place("/dev/fd/0"))
+    let target = |path: &str| fs::metadata(path).map(|found| (found.dev(), found.ino())).ok();
+    !io::stdin().is_terminal() && target(path).is_some_and(|found| Some(found) == target("/dev/fd/0"))
 }
 
-/// Reads the metadata of a file that will be written over; `None` if there is none yet.
+/// Checks that a path can be written, and returns the metadata of the file that would be replaced, if any.
 ///
 /// # Errors
 ///
-/// If no file can be written there.
+/// Fails if no file can be written there.
 pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, Unreadable> {
     if is_standard_output(Path::new(path)) {
         return Ok(None);
     }
-    let path = &through_own_links(&scratch::to_write(Path::new(path)))?;
+    let path = &resolve_own_links(&scratch::to_write(Path::new(path)))?;
     match fs::symlink_metadata(path) {
-        Ok(there) if there.is_file() => {
+        Ok(metadata) if metadata.is_file() => {
             access(path, Access::WRITE_OK).map_err(io::Error::from)?;
-            Ok(Some(there))
+            Ok(Some(metadata))
         }
         Ok(_) => Err(Unreadable::NotAFile),
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
         Err(error) => {
-            let folder = folder_of(path);
-            if !folder.is_dir() {
+            let directory = parent_directory(path);
+            if !directory.is_dir() {
                 return Err(error.into());
             }
-            access(folder, Access::WRITE_OK | Access::EXEC_OK).map_err(io::Error::from)?;
+            access(directory, Access::WRITE_OK | Access::EXEC_OK).map_err(io::Error::from)?;
             Ok(None)
         }
     }
@@ -179,79 +180,82 @@ pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, Unreadabl
 /// The users who may read a file that is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Readers {
-    /// Everybody whom the umask does not exclude; of a file that is there already, whoever could before.
+    /// Anyone that the umask allows. An existing file keeps its permissions.
     Everybody,
-    /// Its owner alone, from now on.
+    /// Only the owner, even if an existing file had wider permissions.
     Owner,
 }
 
-/// Whether anything is there.
+/// Returns whether anything exists at a path, including a dangling link.
 #[must_use]
 pub fn exists(path: &str) -> bool {
     fs::symlink_metadata(scratch::to_read(Path::new(path))).is_ok()
 }
 
-/// Whether both paths lead to the same file.
+/// Returns whether two paths refer to the same file.
 #[must_use]
 pub fn is_same(path: &str, other: &str) -> bool {
-    let place = |path| fs::metadata(path).map(|there| (there.dev(), there.ino()));
-    path == other || matches!((place(path), place(other)), (Ok(one), Ok(two)) if one == two)
+    let target = |path| fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino()));
+    path == other || matches!((target(path), target(other)), (Ok(one), Ok(two)) if one == two)
 }
 
-/// The system's own links, which lead to what this process has open.
+/// Returns whether a path is one of the system's links to this process's open files.
 fn is_standard_output(path: &Path) -> bool {
     ["/dev/stdout", "/dev/stderr"].iter().any(|link| path == Path::new(link)) || path.starts_with("/dev/fd")
 }
 
-fn folder_of(path: &Path) -> &Path {
-    path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."))
+fn parent_directory(path: &Path) -> &Path {
+    path.parent().filter(|directory| *directory != Path::new("")).unwrap_or(Path::new("."))
 }
 
-/// As many symbolic links in a row are followed, as by the system.
+/// The limit on consecutive symbolic links, as in Linux.
 const MAX_LINKS: usize = 40;
 
-/// Where a path leads, through the user's own symbolic links. Others may want to have a file overwritten, or to read what is
-/// written: neither a link nor what it leads to may be theirs, or lie where they could replace it.
-fn through_own_links(path: &Path) -> Result<PathBuf, Unreadable> {
-    let mut place = path.to_owned();
+/// Resolves symbolic links that only this user controls.
+///
+/// Another user could plant a link to have a file overwritten or a secret disclosed. So every link and its target must
+/// be owned by this user, in a directory where nobody else can replace them.
+fn resolve_own_links(path: &Path) -> Result<PathBuf, Unreadable> {
+    let mut target = path.to_owned();
     for _ in 0..MAX_LINKS {
-        let there = match fs::symlink_metadata(&place) {
-            Ok(there) => there,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(place),
+        let metadata = match fs::symlink_metadata(&target) {
+            Ok(metadata) => metadata,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(target),
             Err(error) => return Err(error.into()),
         };
-        // What is named directly is written whoever owns it, if the system allows that.
-        if !there.is_symlink() && place == path {
-            return Ok(place);
+        // A file that is named directly may have any owner.
+        if !metadata.is_symlink() && target == path {
+            return Ok(target);
         }
-        if !is_own(&there) || !is_safe(&fs::metadata(folder_of(&place))?) {
+        if !is_owned_by_user(&metadata) || !is_protected(&fs::metadata(parent_directory(&target))?) {
             return Err(Unreadable::Link);
         }
-        if !there.is_symlink() {
-            return Ok(place);
+        if !metadata.is_symlink() {
+            return Ok(target);
         }
-        place = folder_of(&place).join(fs::read_link(&place)?);
+        target = parent_directory(&target).join(fs::read_link(&target)?);
     }
     Err(io::Error::from(Errno::LOOP).into())
 }
 
-/// Whether it is the user's, or root's, who can do everything anyway.
-fn is_own(there: &fs::Metadata) -> bool {
-    [0, geteuid().as_raw()].contains(&there.uid())
+/// Returns whether a file belongs to this user or to root, who needs no link to do harm.
+fn is_owned_by_user(metadata: &fs::Metadata) -> bool {
+    [0, geteuid().as_raw()].contains(&metadata.uid())
 }
 
-/// Whether nobody else can replace what is in this folder. In a sticky one, such as /tmp, everybody replaces only their own.
-fn is_safe(folder: &fs::Metadata) -> bool {
-    // A user's private group has the user's number.
-    let others = if folder.gid() == folder.uid() { 0o002 } else { 0o022 };
-    is_own(folder) && (folder.mode() & others == 0 || folder.mode() & 0o1000 != 0)
+/// Returns whether other users are unable to replace this user's entries in a directory. A sticky directory, such as
+/// /tmp, qualifies.
+fn is_protected(directory: &fs::Metadata) -> bool {
+    // Group write access is harmless for a private group, whose ID equals the user's.
+    let others = if directory.gid() == directory.uid() { 0o002 } else { 0o022 };
+    is_owned_by_user(directory) && (directory.mode() & others == 0 || directory.mode() & 0o1000 != 0)
 }
 
-/// Writes a file over what is there, through the user's own symbolic links, and not through those of others.
+/// Creates or overwrites a file. Symbolic links are followed only if this user controls them.
 ///
 /// # Errors
 ///
-/// If it cannot be written.
+/// Fails if the file cannot be written.
 pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), Unreadable> {
     let mode = match readers {
         Readers::Everybody => 0o644,
@@ -261,14 +265,14 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
     options.write(true).create(true).truncate(true).mode(mode);
     let mut path = scratch::to_write(path.as_ref());
     if !is_standard_output(&path) {
-        path = through_own_links(&path)?;
-        // A link that has come there since is not the user's.
+        path = resolve_own_links(&path)?;
+        // The path was just resolved, so a link that appears there now was planted by somebody else.
         options.custom_flags(i32::try_from(OFlags::NOFOLLOW.bits()).map_err(io::Error::other)?);
     }
     match options.open(path) {
         Ok(mut file) => {
             if readers == Readers::Owner {
-                // It may have been there for everybody.
+                // The mode passed to `open` does not apply to an existing file.
                 file.set_permissions(Permissions::from_mode(mode))?;
             }
             Ok(file.write_all(content)?)
@@ -278,11 +282,11 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
     }
 }
 
-/// Whether a file may be written over what is there: nothing, an empty file, or another of its kind.
+/// Checks that writing to a path destroys nothing: it is absent, empty, or has a size that `is_of_kind` accepts.
 ///
 /// # Errors
 ///
-/// If something is there that should not be lost.
+/// Fails if another kind of file is there, or the path cannot be written.
 pub fn must_be_free(
     path: &str,
     kind: &'static str,
@@ -290,12 +294,12 @@ pub fn must_be_free(
 ) -> Result<(), NotWritten> {
     match metadata_to_replace(path)? {
         None => Ok(()),
-        Some(there) if there.len() == 0 || is_of_kind(there.len()) => Ok(()),
+        Some(metadata) if metadata.len() == 0 || is_of_kind(metadata.len()) => Ok(()),
         Some(_) => Err(NotWritten::InTheWay(kind)),
     }
 }
 
-/// The system's words, without Rust's `(os error 21)`.
+/// Returns the operating system's message, without Rust's `(os error 21)` suffix.
 #[must_use]
 pub fn without_number(error: &io::Error) -> String {
     let text = error.to_string();
@@ -311,23 +315,23 @@ mod tests {
 
     #[test]
     fn only_files_of_the_right_size_are_read() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
         std::fs::write(path("ten"), b"0123456789").unwrap();
         std::fs::write(path("binary"), [0xff, 0xff]).unwrap();
         assert_eq!(read(path("ten"), 10).unwrap(), b"0123456789");
-        let why = |path: &str, limit| read(path, limit).unwrap_err().to_string();
-        assert_eq!(why(&path("ten"), 9), "larger than 9 bytes");
-        assert_eq!(why(&path("none"), 9), "No such file or directory");
-        assert_eq!(why(&path(""), 9), "not a file");
-        assert_eq!(why("/dev/zero", 9), "not a file");
+        let error = |path: &str, limit| read(path, limit).unwrap_err().to_string();
+        assert_eq!(error(&path("ten"), 9), "larger than 9 bytes");
+        assert_eq!(error(&path("none"), 9), "No such file or directory");
+        assert_eq!(error(&path(""), 9), "not a file");
+        assert_eq!(error("/dev/zero", 9), "not a file");
         assert_eq!(read_text(path("binary"), 9).err().unwrap().to_string(), "line 1: not valid UTF-8");
     }
 
     #[test]
-    fn files_are_written_in_their_place_with_the_mode_of_a_secret() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    fn secrets_are_written_with_owner_only_permissions() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
         let mode = |name: &str| std::fs::metadata(path(name)).unwrap().permissions().mode() & 0o777;
         write(path("shown"), b"1", Readers::Everybody).unwrap();
         write(path("secret"), b"1", Readers::Owner).unwrap();
@@ -340,11 +344,11 @@ mod tests {
 
     #[test]
     fn only_links_that_nobody_else_can_replace_are_written_through() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
         let is_written = |link: &str| {
             std::fs::write(path("file"), b"1").unwrap();
-            let checked = metadata_to_replace(&path(link)).map(|there| there.is_some());
+            let checked = metadata_to_replace(&path(link)).map(|metadata| metadata.is_some());
             let written = write(path(link), b"2", Readers::Owner);
             assert_eq!(checked.is_ok(), written.is_ok(), "{link}");
             written.is_ok_and(|()| std::fs::read(path("file")).unwrap() == b"2")
@@ -357,19 +361,19 @@ mod tests {
         for (mode, expected) in
             [(0o700, [true, true, false, false]), (0o1777, [true, true, false, false]), (0o777, [false; 4])]
         {
-            std::fs::set_permissions(folder.path(), Permissions::from_mode(mode)).unwrap();
-            assert_eq!(links.map(is_written), expected, "in a folder with mode {mode:o}");
+            std::fs::set_permissions(directory.path(), Permissions::from_mode(mode)).unwrap();
+            assert_eq!(links.map(is_written), expected, "in a directory with mode {mode:o}");
         }
         assert_eq!(std::fs::read(path("new")).unwrap(), b"2", "as a link says where a new file goes");
-        std::fs::set_permissions(folder.path(), Permissions::from_mode(0o1777)).unwrap();
-        // Only root can give a link to somebody else.
+        std::fs::set_permissions(directory.path(), Permissions::from_mode(0o1777)).unwrap();
+        // Only root can change a link's owner.
         if lchown(path("relative"), Some(12345), None).is_ok() {
             assert_eq!(links.map(is_written), [false; 4]);
         }
     }
 
     #[test]
-    fn standard_output_is_a_place_to_write_to() {
+    fn standard_output_is_writable() {
         assert!(metadata_to_replace("/dev/stdout").unwrap().is_none());
     }
 }

@@ -1,10 +1,10 @@
 //! The size limits of files that several programs read, in bytes. docs/configuration.md states them.
 
-/// A command file, transcript, set-up file or script to translate: a hundred times a session of thousands of lines.
+/// The limit on a command file, transcript, set-up file or script to translate: a hundred times a long session.
 pub const SCRIPT: u64 = 10_000_000;
 
-/// A configuration, a settings file, or a file of certificates.
+/// The limit on a configuration, settings or certificate file.
 pub const CONFIG: u64 = 1024 * 1024;
 
-/// A backup, or the state of the emulated API: far more than a full cluster needs.
+/// The limit on a backup or on the emulated API's state, which is far more than a full cluster needs.
 pub const STATE: u64 = 1024 * 1024 * 1024;

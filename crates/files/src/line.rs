@@ -1,4 +1,4 @@
-//! Single lines of files and pipes, such as passwords.
+//! Reads single lines, such as passwords, from files and pipes.
 
 use std::fs::File;
 use std::io::{IsTerminal, Read, Seek, SeekFrom};
@@ -9,15 +9,15 @@ use zeroize::Zeroizing;
 use super::text::Encoding;
 use super::{Text, Unreadable};
 
-/// The longest line that is read, in bytes.
+/// The limit on a line's length, in bytes.
 const MAX_LINE: usize = 1024;
 
-/// One line, and where the next one begins: in a file the line at `start`, from a pipe the next one, for whose writer it
-/// waits. Blanks at its end belong to the line.
+/// Reads one line, and returns it with the offset of the next. A file is read at `start`; a pipe blocks until its next
+/// line arrives. Trailing spaces are kept.
 ///
 /// # Errors
 ///
-/// If there is no line, if it is empty or not text, or if the path is a terminal.
+/// Fails if the line is missing, empty, too long or not text, or if the path is a terminal.
 pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), Unreadable> {
     let mut file = File::open(path)?;
     if file.is_terminal() {
@@ -32,9 +32,9 @@ pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), Unreadable> {
         file.seek(SeekFrom::Start(start))?;
     }
     let mut line = Zeroizing::new(Vec::with_capacity(MAX_LINE.saturating_add(1)));
-    // Byte by byte, and none after the line end: whoever opens the same pipe again gets the line after it.
+    // Read unbuffered, so that the next reader of the same pipe gets the next line.
     let mut byte = [0];
-    while !ends(&line, encoding) && file.read(&mut byte)? > 0 {
+    while !is_complete(&line, encoding) && file.read(&mut byte)? > 0 {
         if line.len() > MAX_LINE {
             return Err(Unreadable::TooLarge(MAX_LINE as u64));
         }
@@ -44,13 +44,14 @@ pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), Unreadable> {
         }
     }
     let next = start.saturating_add(line.len() as u64);
-    let content = if ends(&line, encoding) { line.strip_suffix(encoding.line_end()) } else { None };
-    let text = Text::decode_as(encoding, content.unwrap_or(&line))?.without_return();
+    let content = if is_complete(&line, encoding) { line.strip_suffix(encoding.line_end()) } else { None };
+    let text = Text::decode_as(encoding, content.unwrap_or(&line))?.without_carriage_return();
     if text.is_empty() { Err(Unreadable::Empty) } else { Ok((text, next)) }
 }
 
-/// Half of one character and half of the next may look like a line end of UTF-16.
-fn ends(line: &[u8], encoding: Encoding) -> bool {
+/// Returns whether a line is complete. In UTF-16 the terminator must be aligned: halves of two characters can look like
+/// one.
+fn is_complete(line: &[u8], encoding: Encoding) -> bool {
     let end = encoding.line_end();
     line.len().is_multiple_of(end.len()) && line.ends_with(end)
 }
@@ -59,10 +60,10 @@ fn ends(line: &[u8], encoding: Encoding) -> bool {
 mod tests {
     use super::read_line;
 
-    /// All lines of a file with this content.
+    /// Returns all lines of a file with this content.
     fn lines(content: &[u8]) -> Vec<String> {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("password").to_str().unwrap().to_owned();
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("password").to_str().unwrap().to_owned();
         std::fs::write(&path, content).unwrap();
         let mut start = 0;
         std::iter::from_fn(|| {
@@ -76,7 +77,7 @@ mod tests {
     #[test]
     fn a_line_is_the_same_however_it_was_saved() {
         let utf16 = |unit: fn(u16) -> [u8; 2]| {
-            // U+0A00 has the byte of a line end.
+            // U+0A00 contains the byte of a newline.
             "\u{feff}öne\u{a00}\r\ntwo".encode_utf16().flat_map(unit).collect::<Vec<u8>>()
         };
         for content in [

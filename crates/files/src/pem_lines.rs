@@ -1,15 +1,15 @@
-//! PEM files before their blocks are decoded.
+//! Normalizes PEM files before their blocks are decoded.
 
 use zeroize::Zeroizing;
 
-/// The ASCII of a PEM file, without blanks around its lines.
+/// Returns the ASCII text of a PEM file, with each line trimmed.
 ///
-/// All that matters in PEM is ASCII. What else there may be is left out: byte order marks, also those between files that
-/// were joined, the zeros of UTF-16, and comments in any encoding.
+/// PEM is ASCII, so everything else can be dropped: byte order marks (also between concatenated files), the zero bytes
+/// of UTF-16, and comments in any encoding.
 #[must_use]
 pub fn pem_lines(content: &[u8]) -> Zeroizing<String> {
     let is_kept = |byte: &&u8| byte.is_ascii() && **byte != 0;
-    // Room for all of it: a string that grows leaves copies of what may be a private key.
+    // Allocate once: a growing string would leave copies of a private key in freed memory.
     let mut ascii = Zeroizing::new(String::with_capacity(content.len()));
     ascii.extend(content.iter().filter(is_kept).map(|byte| char::from(*byte)));
     let mut lines = Zeroizing::new(String::with_capacity(ascii.len().saturating_add(1)));

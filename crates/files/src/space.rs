@@ -1,4 +1,4 @@
-//! Spaces that look like the ordinary one, as text copied from web pages and word processors has them.
+//! Detects Unicode spaces, which often appear in commands copied from web pages and word processors.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use std::fmt;
 pub struct UnusualSpace(char);
 
 impl UnusualSpace {
-    /// Returns the first one in a command line. Comments are not searched, but `#!` directives are.
+    /// Finds the first unusual space in a command line. Comments are not searched, but `#!` directives are.
     #[must_use]
     pub fn find(line: &str) -> Option<Self> {
         let space = line.chars().find(|character| character.is_whitespace() && !character.is_ascii());
@@ -15,7 +15,7 @@ impl UnusualSpace {
     }
 }
 
-/// Whether a line of a script is a comment, and not a `#!` directive.
+/// Returns whether a line of a script is a comment, and not a `#!` directive.
 #[must_use]
 pub fn is_comment(line: &str) -> bool {
     line.trim_start().strip_prefix('#').is_some_and(|rest| !rest.starts_with('!'))

@@ -1,4 +1,4 @@
-//! Lines that come one after another, from a file or from whoever types them.
+//! Decodes a stream of command lines, from a file, a pipe or a terminal.
 
 use std::io::{Cursor, Error, Read, Result};
 
@@ -7,22 +7,22 @@ use zeroize::Zeroizing;
 use super::text::Encoding;
 use super::{Unreadable, limit};
 
-/// Reads a source in UTF-16 with a byte order mark as UTF-8, and every other one as it is and when it comes.
+/// A reader that converts UTF-16 with a byte order mark to UTF-8, and passes other input through without delay.
 pub struct InUtf8<R> {
     source: R,
-    /// Its beginning, once it was looked at. The rest follows from the source.
-    beginning: Option<Cursor<Zeroizing<Vec<u8>>>>,
+    /// The bytes that were read to detect the encoding. The rest comes directly from the source.
+    head: Option<Cursor<Zeroizing<Vec<u8>>>>,
 }
 
 impl<R: Read> InUtf8<R> {
-    /// Reads this source.
+    /// Wraps a source. Nothing is read until the first call of `read`.
     pub fn new(source: R) -> Self {
-        Self { source, beginning: None }
+        Self { source, head: None }
     }
 
-    /// Waits no longer than for the first bytes, unless they are of UTF-16: nobody types that.
-    fn begin(&mut self, room: usize) -> Result<Zeroizing<Vec<u8>>> {
-        let mut content = Zeroizing::new(vec![0; room]);
+    /// Reads enough to detect the encoding. UTF-16 is read to its end, since it never comes from a person typing.
+    fn read_head(&mut self, capacity: usize) -> Result<Zeroizing<Vec<u8>>> {
+        let mut content = Zeroizing::new(vec![0; capacity]);
         let length = self.source.read(&mut content)?;
         content.truncate(length);
         if matches!(content.as_slice(), [0xfe | 0xff]) {
@@ -35,19 +35,19 @@ impl<R: Read> InUtf8<R> {
         if content.len() as u64 > limit::SCRIPT {
             return Err(Error::other(Unreadable::TooLarge(limit::SCRIPT)));
         }
-        // If a line is not text, the reader of the lines says so.
+        // Invalid text stays invalid, so that the caller reports it with its line number.
         Ok(Encoding::of(&content).to_utf8(&content))
     }
 }
 
 impl<R: Read> Read for InUtf8<R> {
     fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
-        let Some(beginning) = &mut self.beginning else {
-            let content = self.begin(buffer.len())?;
-            // Even if it is empty: a terminal reports the end of input only once.
-            return self.beginning.insert(Cursor::new(content)).read(buffer);
+        let Some(head) = &mut self.head else {
+            let content = self.read_head(buffer.len())?;
+            // Return even an empty result: a terminal reports the end of input only once.
+            return self.head.insert(Cursor::new(content)).read(buffer);
         };
-        match beginning.read(buffer)? {
+        match head.read(buffer)? {
             0 => self.source.read(buffer),
             length => Ok(length),
         }
@@ -60,7 +60,7 @@ mod tests {
 
     use super::InUtf8;
 
-    /// Pieces as they arrive, each by one call.
+    /// A reader that returns one piece for each call.
     struct Pieces(Vec<Vec<u8>>);
 
     impl Read for Pieces {
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_comes_as_it_is_and_at_once() {
+    fn other_input_passes_through_without_delay() {
         for first in [b"q".as_slice(), b"\n", b"\xef\xbb", b"\xe4 in Latin-1", b"\xff\xffno mark"] {
             let mut pieces = InUtf8::new(Pieces(vec![first.to_vec(), b"next".to_vec()]));
             let mut buffer = [0; 64];

@@ -1,8 +1,8 @@
 //! The reader of all text files.
 //!
-//! Editors on Windows begin a file with a byte order mark, or write UTF-16. Both are read here, so that a password or a
-//! command is the same however its file was saved. Other encodings are refused, not guessed: different passwords would
-//! become the same one. Only a comment line may be in any encoding.
+//! Windows editors add a byte order mark or write UTF-16. Both are accepted, so that a password or a command is the
+//! same however its file was saved. Other encodings are refused instead of guessed, because a guess could map different
+//! passwords to the same one. Only comment lines may be in any encoding.
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -13,7 +13,7 @@ use zeroize::Zeroizing;
 
 use super::{Unreadable, is_comment, read, read_or_pipe};
 
-/// Valid UTF-8 without a byte order mark and without NUL characters. It may be a secret, and is wiped.
+/// Decoded text without byte order marks or NUL characters. It may hold a secret, so it is zeroized on drop.
 pub struct Text {
     text: Zeroizing<String>,
     encoding: Encoding,
@@ -22,23 +22,23 @@ pub struct Text {
     latin1: BTreeSet<String>,
 }
 
-/// Written before a text by editors that want to name its encoding.
+/// The byte order mark.
 const MARK: char = '\u{feff}';
 
-/// As [`read`], for a text.
+/// Reads and decodes a regular file of at most `limit` bytes.
 ///
 /// # Errors
 ///
-/// As there, or if it is not text.
+/// Fails like [`read`], or if the file is not text.
 pub fn read_text(path: impl AsRef<Path>, limit: u64) -> Result<Text, Unreadable> {
     Text::decode(&Zeroizing::new(read(path, limit)?))
 }
 
-/// As [`read_or_pipe`], for a text.
+/// Reads and decodes a file or a pipe of at most `limit` bytes.
 ///
 /// # Errors
 ///
-/// As there, or if it is not text.
+/// Fails like [`read_or_pipe`], or if the content is not text.
 pub fn read_text_or_pipe(path: impl AsRef<Path>, limit: u64) -> Result<Text, Unreadable> {
     Text::decode(&Zeroizing::new(read_or_pipe(path, limit)?))
 }
@@ -48,14 +48,14 @@ impl Text {
     ///
     /// # Errors
     ///
-    /// The first line that is not text, unless it is a comment that begins with `#` or `//`.
+    /// Fails at the first line that is not valid text, unless it is a `#` or `//` comment.
     pub fn decode(content: &[u8]) -> Result<Self, Unreadable> {
         let encoding = Encoding::of(content);
         let bytes = encoding.to_utf8(content);
         let mut text = Zeroizing::new(String::with_capacity(bytes.len()));
         let mut latin1 = BTreeSet::new();
         for (number, line) in (1..).zip(lines(&bytes)) {
-            // Files that were joined have a mark on later lines, too.
+            // Concatenated files have marks on later lines too.
             let line = without_marks(line);
             match validate(line) {
                 Ok(line) => text.push_str(line),
@@ -74,12 +74,13 @@ impl Text {
     ///
     /// # Errors
     ///
-    /// If it is in another encoding, or not text.
+    /// Fails if the line is not valid UTF-8 or contains NUL.
     pub fn from_utf8(content: &[u8]) -> Result<Self, Unreadable> {
         Self::decode_as(Encoding::Utf8, content)
     }
 
-    /// Encodes a new text for this text's file in the same way: its encoding, mark and comments keep their bytes.
+    /// Encodes replacement text for the file that this text came from, keeping its encoding, byte order mark and
+    /// Latin-1 comments.
     #[must_use]
     pub fn encode(&self, text: &str) -> Vec<u8> {
         let marked = self.has_mark.then_some(MARK).into_iter().chain(text.chars()).collect::<String>();
@@ -96,14 +97,14 @@ impl Text {
         }
     }
 
-    /// Decodes one line, which may be a password: it is never taken for a comment.
+    /// Decodes one line. It may be a password, so it is never treated as a comment.
     pub(super) fn decode_as(encoding: Encoding, content: &[u8]) -> Result<Self, Unreadable> {
         let text = Zeroizing::new(validate(without_marks(&encoding.to_utf8(content)))?.to_owned());
         Ok(Self { text, encoding, has_mark: false, latin1: BTreeSet::new() })
     }
 
-    /// Removes what the line ends of Windows leave of themselves.
-    pub(super) fn without_return(mut self) -> Self {
+    /// Removes the carriage return of a CRLF line ending.
+    pub(super) fn without_carriage_return(mut self) -> Self {
         if self.text.ends_with('\r') {
             self.text.pop();
         }
@@ -120,7 +121,7 @@ impl Deref for Text {
 }
 
 impl From<Text> for String {
-    /// Wiping it is up to the new owner.
+    /// Takes the text. The caller becomes responsible for zeroizing it.
     fn from(mut text: Text) -> Self {
         mem::take(&mut *text.text)
     }
@@ -151,7 +152,7 @@ fn latin1_comment(line: &[u8]) -> Option<Zeroizing<String>> {
     (is_comment && !line.contains('\0')).then_some(line)
 }
 
-/// How text is encoded.
+/// A supported text encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Encoding {
     Utf8,
@@ -160,7 +161,7 @@ pub(super) enum Encoding {
 }
 
 impl Encoding {
-    /// Reads the byte order mark at the beginning of a file.
+    /// Detects the encoding from the byte order mark.
     pub(super) fn of(content: &[u8]) -> Self {
         match content {
             [0xff, 0xfe, ..] => Self::Utf16Le,
@@ -177,7 +178,7 @@ impl Encoding {
         }
     }
 
-    /// Converts to UTF-8. What is not valid stays so, and is refused with its line.
+    /// Converts to UTF-8. Invalid input produces invalid output, so that it can be reported with its line number.
     pub(super) fn to_utf8(self, content: &[u8]) -> Zeroizing<Vec<u8>> {
         match self {
             Self::Utf8 => Zeroizing::new(content.to_vec()),
@@ -188,10 +189,10 @@ impl Encoding {
 }
 
 fn from_utf16(content: &[u8], unit: fn([u8; 2]) -> u16) -> Zeroizing<Vec<u8>> {
-    /// No UTF-8 has this byte.
+    /// A byte that never occurs in UTF-8.
     const INVALID: u8 = 0xff;
     let (units, rest) = content.as_chunks::<2>();
-    // Capacity for all of it: a vector that grows leaves copies of what may be a secret.
+    // Allocate once: a growing vector would leave copies of a secret in freed memory.
     let mut bytes = Zeroizing::new(Vec::with_capacity(content.len().saturating_mul(2)));
     for character in char::decode_utf16(units.iter().map(|bytes| unit(*bytes))) {
         match character {
@@ -233,11 +234,11 @@ mod tests {
 
     #[test]
     fn no_encoding_is_guessed() {
-        let why = |content: &[u8]| Text::decode(content).err().unwrap().to_string();
-        assert_eq!(why(b"a\nb\r\nc\rgeh\xe4im"), "line 4: not valid UTF-8");
-        assert_eq!(why(b"#! setup geh\xe4im"), "line 1: not valid UTF-8");
-        assert_eq!(why(b"\xff\xfeg\0e"), "line 1: not valid UTF-8");
-        assert_eq!(why(b"\xff\xfe\n\0\0\xd8g\0"), "line 2: not valid UTF-8");
-        assert_eq!(why(b"#\0e\0h\0"), "line 1: has NUL characters; if it is UTF-16, save it as UTF-8");
+        let error = |content: &[u8]| Text::decode(content).err().unwrap().to_string();
+        assert_eq!(error(b"a\nb\r\nc\rgeh\xe4im"), "line 4: not valid UTF-8");
+        assert_eq!(error(b"#! setup geh\xe4im"), "line 1: not valid UTF-8");
+        assert_eq!(error(b"\xff\xfeg\0e"), "line 1: not valid UTF-8");
+        assert_eq!(error(b"\xff\xfe\n\0\0\xd8g\0"), "line 2: not valid UTF-8");
+        assert_eq!(error(b"#\0e\0h\0"), "line 1: has NUL characters; if it is UTF-16, save it as UTF-8");
     }
 }

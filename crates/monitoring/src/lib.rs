@@ -1,7 +1,7 @@
-//! Monitoring of running HSMs, for people and for the service manager. An HSM never waits for either.
+//! Monitoring of running HSMs. It only reads their status, so it never delays them.
 //!
-//! A [`Probe`](hsmd::serving::probe::Probe) looks at one HSM. [`metrics`] serves what it sees over HTTP, and [`notify`]
-//! reports to systemd. Scripts wait until HSMs are [`ready`].
+//! [`metrics`] serves the data of each [`Probe`](hsmd::serving::probe::Probe) over HTTP, [`notify`] reports to systemd,
+//! and [`ready`] lets scripts wait for HSMs to start.
 
 pub mod metrics;
 pub mod notify;

@@ -1,5 +1,4 @@
-//! Notifies the service manager, as systemd's `Type=notify` and `WatchdogSec` expect. Without `NOTIFY_SOCKET` in the
-//! environment nothing is sent.
+//! Notifications for systemd's `Type=notify` and `WatchdogSec`. Nothing is sent unless `NOTIFY_SOCKET` is set.
 
 use std::ffi::OsStr;
 #[cfg(target_os = "linux")]
@@ -14,23 +13,24 @@ use tokio::time::sleep;
 
 use hsmd::serving::probe::{Probe, look_at};
 
-/// All HSMs are listening.
+/// Reports that all HSMs are listening.
 pub fn ready(hsms: usize) {
     notify(&[Ready, Status(&format!("HSMs listening: {hsms}"))]);
 }
 
-/// The service listens, and so do its HSMs.
+/// Reports that the API service and its HSMs are listening.
 pub fn ready_at(address: net::SocketAddr) {
     notify(&[Ready, Status(&format!("serving on {address}"))]);
 }
 
-/// No more connections are accepted.
+/// Reports that shutdown has begun.
 pub fn stopping() {
     notify(&[Stopping, Status("finishing open calls")]);
 }
 
-/// Feeds the watchdog for as long as the engines of all HSMs that run answer; never returns if there is a watchdog. A
-/// process in which one HSM hangs, perhaps on its disk, is restarted with all of them.
+/// Feeds the watchdog while every running HSM responds. Returns at once if there is no watchdog, and otherwise never.
+///
+/// If one HSM hangs, on its disk for example, systemd restarts the whole process.
 pub async fn keep_watchdog(running: impl Fn() -> Vec<Probe>) {
     let Some(limit) = sd_notify::watchdog_enabled().filter(|limit| !limit.is_zero()) else { return };
     loop {
@@ -39,7 +39,7 @@ pub async fn keep_watchdog(running: impl Fn() -> Vec<Probe>) {
         } else {
             tracing::warn!("an HSM does not answer: the service manager's watchdog is not fed");
         }
-        // Twice in each `WatchdogSec`, as systemd recommends, so that one notification may be late.
+        // Notify twice in each period, as systemd recommends, so that one notification may be late.
         sleep(half(limit)).await;
     }
 }
@@ -55,7 +55,7 @@ fn notify(states: &[NotifyState<'_>]) {
     }
 }
 
-/// Not by `sd_notify::notify`, which takes the name of an abstract socket, as in `@name`, for a path.
+/// Sends a notification. `sd_notify::notify` is not used because it mistakes an abstract socket's `@name` for a path.
 fn send(socket: &OsStr, states: &[NotifyState<'_>]) -> io::Result<()> {
     let address = match socket.as_bytes().strip_prefix(b"@") {
         #[cfg(target_os = "linux")]

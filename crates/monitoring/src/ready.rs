@@ -1,4 +1,4 @@
-//! `hsmd wait`: tells a script when it can go on.
+//! `hsmd wait`: blocks until HSMs accept connections.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -9,9 +9,9 @@ use files::without_number;
 use hsmd::serving::socket;
 use hsmd::storage::folder::{FolderError, hsm_folders};
 
-/// Why a script should not go on.
+/// An error waiting for HSMs to start.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum NotReady {
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -21,37 +21,39 @@ pub enum NotReady {
     Unreachable(PathBuf, io::Error),
 }
 
-/// How often it looks.
-const PAUSE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How long `hsmd service`, which was started just before, may take to make its folder.
-const MAKING: Duration = Duration::from_secs(5);
+/// How long a service that has only just been started may take to create its directory.
+const CREATION_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Waits until every HSM of a folder listens, or the service whose account the folder holds.
+/// Waits until every HSM in a directory is listening or, in an account's directory, the API service.
 ///
 /// # Errors
 ///
-/// If that takes longer than `limit`, or the folder is missing.
+/// Fails if that takes longer than `limit`, or the directory does not exist.
 pub fn wait(dir: &Path, limit: Duration) -> Result<(), NotReady> {
     let start = Instant::now();
     loop {
         let missing = match hsm_folders(dir) {
-            Ok(folders) => first_idle(&folders)?,
-            // An account's.
-            Err(FolderError::Foreign(folder)) => first_idle(&[folder])?,
-            Err(FolderError::Missing(_)) if start.elapsed() < MAKING.min(limit) => Some(dir.to_owned()),
+            Ok(folders) => first_not_running(&folders)?,
+            // A directory without HSMs may be an account's.
+            Err(FolderError::Foreign(folder)) => first_not_running(&[folder])?,
+            Err(FolderError::Missing(_)) if start.elapsed() < CREATION_TIMEOUT.min(limit) => {
+                Some(dir.to_owned())
+            }
             Err(error) => return Err(error.into()),
         };
         let Some(idle) = missing else { return Ok(()) };
         if start.elapsed() >= limit {
             return Err(NotReady::TimedOut(idle, limit.as_secs()));
         }
-        thread::sleep(PAUSE);
+        thread::sleep(POLL_INTERVAL);
     }
 }
 
-/// The first folder on which nothing runs. An HSM makes the socket in its folder once it takes connections.
-fn first_idle(folders: &[PathBuf]) -> Result<Option<PathBuf>, NotReady> {
+/// Returns the first directory whose control socket is not being served. An HSM creates that socket once it accepts
+/// connections.
+fn first_not_running(folders: &[PathBuf]) -> Result<Option<PathBuf>, NotReady> {
     for folder in folders {
         let served = socket::is_served(folder);
         if !served.map_err(|error| NotReady::Unreachable(folder.clone(), error))? {

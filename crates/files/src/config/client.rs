@@ -1,4 +1,4 @@
-//! `cloudhsm_client.cfg`: the configuration of the original's client daemon, which names one HSM of the cluster.
+//! `cloudhsm_client.cfg`: the configuration of AWS's client daemon, which names one HSM of the cluster.
 
 use std::path::{Path, PathBuf};
 
@@ -11,15 +11,15 @@ use super::{lenient, placeholder};
 use crate::{limit, read_text_or_pipe, unreadable};
 use protocol::message::{CLIENT_PORT, PORT};
 
-/// The configuration of `key_mgmt_util`: the client daemon's file, or the console's.
+/// The configuration of `key_mgmt_util`, which accepts two formats.
 pub enum KeyConfig {
-    /// It names one HSM, which knows the others.
+    /// A `cloudhsm_client.cfg`. The one HSM that it names reports the other members.
     Client(ClientConfig),
-    /// It names all HSMs.
+    /// A `cloudhsm_mgmt_util.cfg`, which lists all HSMs.
     Console(Config),
 }
 
-/// The settings that mean something here. The daemon's own, such as its socket, are ignored.
+/// The contents of a `cloudhsm_client.cfg`. Settings that concern only AWS's daemon, such as its socket, are ignored.
 #[derive(Clone, Debug, Deserialize)]
 pub struct ClientConfig {
     client: Client,
@@ -52,11 +52,11 @@ struct ClientCertificate {
 }
 
 impl KeyConfig {
-    /// Reads a file of either kind. If it has the key `servers`, it is the console's.
+    /// Reads a file in either format. The key `servers` identifies a `cloudhsm_mgmt_util.cfg`.
     ///
     /// # Errors
     ///
-    /// If it cannot be read or is of neither kind.
+    /// Fails if the file is unreadable or in neither format.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let text = read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?;
         if Format::Console.matches(&text) {
@@ -67,7 +67,7 @@ impl KeyConfig {
         Ok(Self::Client(config))
     }
 
-    /// Things that the file should not have.
+    /// Returns the problems that were tolerated in the file.
     #[must_use]
     pub fn warnings(&self) -> &[Warning] {
         match self {
@@ -76,7 +76,7 @@ impl KeyConfig {
         }
     }
 
-    /// How many HSMs have to hold a new token key. On fewer it is removed again.
+    /// Returns how many HSMs must receive a new token key. A key that reaches fewer is deleted again.
     #[must_use]
     pub fn minimum_nodes(&self) -> usize {
         match self {
@@ -87,11 +87,11 @@ impl KeyConfig {
 }
 
 impl ClientConfig {
-    /// Parses a file's text; `path` is only for the error.
+    /// Parses a file's text. `path` appears in errors and warnings.
     ///
     /// # Errors
     ///
-    /// If it is not JSON, or a setting is missing or wrong.
+    /// Fails if the text is not JSON, or a setting is missing or invalid.
     pub fn from_text(path: &Path, text: &str) -> Result<Self, ConfigError> {
         Self::parse(path, text, &[Format::Client])
     }
@@ -103,30 +103,30 @@ impl ClientConfig {
         Ok(Self { warnings, ..config })
     }
 
-    /// Things that the file should not have.
+    /// Returns the problems that were tolerated in the file.
     #[must_use]
     pub fn warnings(&self) -> &[Warning] {
         &self.warnings
     }
 
-    /// Checks that the file names an HSM; `path` is only for the error.
+    /// Checks that the file names an HSM. `path` appears in the error.
     ///
     /// # Errors
     ///
-    /// If it still has the [placeholder](super::PLACEHOLDER).
+    /// Fails if the file still contains the [placeholder](super::PLACEHOLDER).
     pub fn require_address(&self, path: &Path) -> Result<(), ConfigError> {
         placeholder::refuse(path, [self.server.hostname.as_str()].into_iter(), "`configure -a IP`")
     }
 
-    /// The HSM that the file names, by each port where it may listen: the first that answers is it.
+    /// Returns the configured HSM once for each port on which it may listen, in the order in which to try them.
     #[must_use]
     pub fn servers(&self) -> Vec<ServerConfig> {
         let written = self.member(&self.server.hostname, self.server.port);
-        let is_daemons = written.port == CLIENT_PORT;
-        [written].into_iter().chain(is_daemons.then(|| self.server())).collect()
+        let is_client_port = written.port == CLIENT_PORT;
+        [written].into_iter().chain(is_client_port.then(|| self.server())).collect()
     }
 
-    /// The HSM that the file names, by the port where it most likely listens.
+    /// Returns the configured HSM. AWS's client port, 2223, is mapped to the management port.
     #[must_use]
     pub fn server(&self) -> ServerConfig {
         let port = match self.server.port {
@@ -136,7 +136,7 @@ impl ClientConfig {
         self.member(&self.server.hostname, port)
     }
 
-    /// Another HSM of the same cluster.
+    /// Returns the settings for connecting to another member of the same cluster.
     #[must_use]
     pub fn member(&self, hostname: &str, port: u16) -> ServerConfig {
         let mut server = ServerConfig::new(hostname, port, &self.client.e2e_owner_crt_path);
@@ -158,8 +158,8 @@ mod tests {
     use super::KeyConfig;
 
     fn load(text: &str) -> Result<KeyConfig, String> {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("cloudhsm_client.cfg");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("cloudhsm_client.cfg");
         fs::write(&path, text).unwrap();
         KeyConfig::load(&path).map_err(|error| error.to_string())
     }
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn the_daemons_port_stands_for_the_hsms() {
+    fn the_client_port_is_mapped_to_the_management_port() {
         for (written, port) in [("2223", 2225), ("\"2223\"", 2225), ("2225", 2225), ("2226", 2226)] {
             let text = format!(
                 r#"{{"client": {{"e2e_owner_crt_path": "x"}}, "server": {{"hostname": "a", "port": {written}}}}}"#

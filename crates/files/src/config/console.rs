@@ -1,4 +1,4 @@
-//! `cloudhsm_mgmt_util.cfg`: the console's configuration, as AWS published it and as other tools rewrite it.
+//! `cloudhsm_mgmt_util.cfg`: the console's configuration, in AWS's format and the variants that other tools write.
 
 use std::path::{Path, PathBuf};
 
@@ -12,7 +12,7 @@ use super::warning::{Oddity, Warning};
 use crate::{UnreadableFile, limit, read_text_or_pipe, unreadable};
 use protocol::message::PORT;
 
-/// The whole file. Unknown keys are ignored.
+/// The contents of a `cloudhsm_mgmt_util.cfg`. Unknown keys are ignored.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Config {
     #[serde(default)]
@@ -24,7 +24,7 @@ pub struct Config {
     warnings: Vec<Warning>,
 }
 
-/// The smart card of the original's second factor: kept, never used.
+/// The smart card settings of AWS's format. They are preserved but never used.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(default)]
 struct Scard {
@@ -34,47 +34,47 @@ struct Scard {
     port: u16,
 }
 
-/// One HSM.
+/// The settings for connecting to one HSM.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ServerConfig {
-    /// Unused: an HSM is trusted by `owner_cert_path` alone.
+    /// Unused: trust in an HSM depends only on `owner_cert_path`.
     #[serde(rename = "CAfile", default)]
     ca_file: String,
-    /// Unused, as `CAfile`.
+    /// Unused, like `CAfile`.
     #[serde(rename = "CApath", default)]
     ca_path: String,
-    /// The client's certificate (PEM, X.509 version 3), presented if it and `pkey` exist.
+    /// The client certificate (PEM, X.509 version 3). It is presented if both it and `pkey` exist.
     #[serde(default)]
     pub certificate: PathBuf,
-    /// Where the cluster's CA certificate, `customerCA.crt`, is.
+    /// The location of the cluster's CA certificate, `customerCA.crt`.
     #[serde(default)]
     e2e_encryption: Option<E2e>,
-    /// Whether the console connects to it at all.
+    /// Whether the console connects to this HSM.
     #[serde(default = "Switch::yes")]
     enable: Switch,
-    /// An IP address or a name.
+    /// An IP address or a host name.
     pub hostname: String,
-    /// The name that the console shows; the host name by default.
+    /// The name that the console shows. The default is the host name.
     #[serde(default)]
     name: Option<String>,
-    /// As `e2e_encryption.owner_cert_path`; another of AWS's tools puts it here.
+    /// An alternative to `e2e_encryption.owner_cert_path`, used by related tools.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     owner_cert_path: Option<PathBuf>,
     /// The private key of `certificate`.
     #[serde(default)]
     pub pkey: PathBuf,
-    /// 2225 by default.
+    /// The TCP port. The default is 2225.
     #[serde(default = "default_port")]
     pub port: u16,
     /// Unused: TLS is always on.
     #[serde(default = "Switch::yes")]
     server_ssl: Switch,
-    /// Unused: TLS 1.3 has its own.
+    /// Unused: the TLS 1.3 cipher suites are fixed.
     #[serde(default)]
     ssl_ciphers: String,
 }
 
-/// `enable` is ignored, and the banner says so, as the original's does.
+/// The `e2e_encryption` section. As in AWS's tool, `enable` is ignored and the banner says so.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct E2e {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -89,16 +89,16 @@ enum Switch {
     No,
 }
 
-/// Why a file is not a configuration.
+/// An error loading a configuration file.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
-    /// It is missing, a directory, or closed to this user.
+    /// The file is missing, inaccessible, too large or not text.
     #[error(transparent)]
     Unreadable(#[from] UnreadableFile),
-    /// It is not JSON, or a setting is missing or wrong; the message names the setting.
+    /// The file is not JSON, or the setting named in the message is missing or invalid.
     #[error("{path}: {1}", path = .0.display())]
     Invalid(PathBuf, String),
-    /// There is nothing to connect to.
+    /// The file has no enabled server.
     #[error("{}: no server is enabled", .0.display())]
     NoServer(PathBuf),
 }
@@ -108,33 +108,34 @@ impl Config {
     ///
     /// # Errors
     ///
-    /// If it is not a configuration with at least one enabled server.
+    /// Fails unless the file is a valid configuration with an enabled server.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)?
             .configured(path)
     }
 
-    /// Refuses a file that still has the placeholder.
+    /// Rejects a file that still contains the placeholder address.
     pub(super) fn configured(self, path: &Path) -> Result<Self, ConfigError> {
         let hostnames = self.servers().map(|server| server.hostname.as_str());
         placeholder::refuse(path, hostnames, "`configure --cmu IP`")?;
         Ok(self)
     }
 
-    /// Parses a file's text; `path` is for errors and relative paths.
+    /// Parses a file's text. `path` appears in errors, and is the base of relative paths.
     ///
     /// # Errors
     ///
-    /// If it is not a configuration with at least one enabled server.
+    /// Fails unless the text is a valid configuration with an enabled server.
     pub fn from_text(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let mut lenient = Lenient::read(text);
         let mut config = Self::parse(&mut lenient).map_err(|message| {
             ConfigError::Invalid(path.to_owned(), explain(text, &[Format::Console], message))
         })?;
-        for (index, server) in config.servers.iter().enumerate().filter(|(index, _)| config.is_twice(*index))
+        for (index, server) in
+            config.servers.iter().enumerate().filter(|(index, _)| config.is_duplicate(*index))
         {
-            let twice = Oddity::Twice { hostname: server.hostname.clone(), port: server.port };
-            lenient.add("servers", index, twice);
+            let duplicate = Oddity::Twice { hostname: server.hostname.clone(), port: server.port };
+            lenient.add("servers", index, duplicate);
         }
         for e2e in config.servers.iter_mut().filter_map(|server| server.e2e_encryption.as_mut()) {
             relocate(&mut e2e.owner_cert_path, config.created_in.as_deref(), path);
@@ -146,44 +147,44 @@ impl Config {
         Ok(config)
     }
 
-    /// A configuration of these servers.
+    /// Creates a configuration that lists these servers.
     pub fn of(servers: impl IntoIterator<Item = ServerConfig>) -> Self {
         let servers = servers.into_iter().collect();
         Self { scard: Scard::default(), servers, created_in: None, warnings: Vec::new() }
     }
 
-    /// The enabled servers, in the order of their numbers. One that is listed twice is one server.
+    /// Returns the enabled servers in the order of their numbers, without duplicates.
     pub fn servers(&self) -> impl Iterator<Item = &ServerConfig> {
         let enabled = self.servers.iter().enumerate().filter(|(_, server)| server.is_enabled());
-        enabled.filter(|(index, _)| !self.is_twice(*index)).map(|(_, server)| server)
+        enabled.filter(|(index, _)| !self.is_duplicate(*index)).map(|(_, server)| server)
     }
 
-    /// Makes the paths below this directory relative to the file, wherever it is read from.
+    /// Records the directory in which the file is created, so that paths below it follow the file if it moves.
     #[must_use]
     pub fn created_in(self, directory: &Path) -> Self {
         Self { created_in: Some(directory.to_owned()), ..self }
     }
 
-    /// Things that the file should not have.
+    /// Returns the problems that were tolerated in the file.
     #[must_use]
     pub fn warnings(&self) -> &[Warning] {
         &self.warnings
     }
 
-    /// All servers of the file, the disabled ones included.
+    /// Returns every server entry, including disabled and duplicate ones.
     #[must_use]
     pub fn entries(&self) -> &[ServerConfig] {
         &self.servers
     }
 
-    /// Whether the file sets `e2e_encryption.enable`, which is ignored: the banner mentions it.
+    /// Returns whether the file sets `e2e_encryption.enable`, which the start-up banner reports as ignored.
     #[must_use]
     pub fn sets_e2e(&self) -> bool {
         self.servers().filter_map(|server| server.e2e_encryption.as_ref()).any(|e2e| e2e.enable.is_some())
     }
 
-    /// Whether an earlier server has the same address: two connections to one HSM would report each change twice.
-    fn is_twice(&self, index: usize) -> bool {
+    /// Returns whether an earlier entry has the same address. Two connections to one HSM would apply each change twice.
+    fn is_duplicate(&self, index: usize) -> bool {
         let Some((earlier, [server, ..])) = self.servers.split_at_checked(index) else { return false };
         let mut enabled = earlier.iter().filter(|other| other.is_enabled());
         server.is_enabled() && enabled.any(|other| other.is_at(&server.hostname, server.port))
@@ -199,7 +200,7 @@ impl Config {
 }
 
 impl ServerConfig {
-    /// A server that is named after its host.
+    /// Creates the settings for an HSM, named after its host.
     #[must_use]
     pub fn new(hostname: &str, port: u16, owner_cert_path: &Path) -> Self {
         let e2e = E2e { enable: Some(Switch::Yes), owner_cert_path: owner_cert_path.to_owned() };
@@ -219,33 +220,33 @@ impl ServerConfig {
         }
     }
 
-    /// Whether the console connects to it.
+    /// Returns whether the console connects to this HSM.
     #[must_use]
     pub fn is_enabled(&self) -> bool {
         self.enable == Switch::Yes
     }
 
-    /// Whether it listens at this address.
+    /// Returns whether this entry has the given address.
     #[must_use]
     pub fn is_at(&self, hostname: &str, port: u16) -> bool {
         self.hostname == hostname && self.port == port
     }
 
-    /// The name that the console shows.
+    /// Returns the name that the console shows.
     #[must_use]
     pub fn name(&self) -> &str {
         self.name.as_deref().unwrap_or(&self.hostname)
     }
 
-    /// The CA certificate that vouches for the cluster.
+    /// Returns the path of the cluster's CA certificate.
     #[must_use]
     pub fn owner_cert_path(&self) -> &Path {
-        let of_e2e = self.e2e_encryption.as_ref().map(|e2e| &e2e.owner_cert_path);
-        of_e2e.or(self.owner_cert_path.as_ref()).map_or(Path::new(DEFAULT_OWNER_CERT_PATH), PathBuf::as_path)
+        let nested = self.e2e_encryption.as_ref().map(|e2e| &e2e.owner_cert_path);
+        nested.or(self.owner_cert_path.as_ref()).map_or(Path::new(DEFAULT_OWNER_CERT_PATH), PathBuf::as_path)
     }
 }
 
-/// Where the original's guide puts `customerCA.crt`.
+/// The location of `customerCA.crt` in AWS's user guide.
 const DEFAULT_OWNER_CERT_PATH: &str = "/opt/cloudhsm/etc/customerCA.crt";
 
 impl Switch {
@@ -271,7 +272,7 @@ mod tests {
     use super::{Config, Lenient, ServerConfig};
 
     #[test]
-    fn the_shipped_example_is_complete_and_kept() {
+    fn the_shipped_example_round_trips() {
         let text = include_str!("../../../../config/cloudhsm_mgmt_util.cfg");
         let config = Config::parse(&mut Lenient::read(text)).unwrap();
         let again = serde_json::to_value(&config).unwrap();
@@ -307,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_is_where_it_is_in_the_file() {
+    fn an_error_has_its_position_in_the_original_text() {
         let text = "{ // é\n\"servers\": [{\"hostname\": 1,}],}";
         let error = Config::from_text(Path::new("x"), text).unwrap_err().to_string();
         assert!(error.contains("line 2 column 26"), "{error}");

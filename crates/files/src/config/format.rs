@@ -1,4 +1,5 @@
-//! The three formats of configuration files. They lie in one folder under similar names, so people mix them up.
+//! Recognizes the three configuration formats. Their files share a directory and have similar names, so they are often
+//! mixed up.
 
 use serde_json::Value;
 
@@ -11,9 +12,9 @@ pub(super) enum Format {
     Pkcs11,
 }
 
-/// Adds to a parser's `reason` which file is needed, if the text has a format that is not `accepted`.
+/// Extends a parser's `reason` with the name of the right file, if the text is in a format that is not `accepted`.
 pub(super) fn explain(text: &str, accepted: &[Format], reason: String) -> String {
-    // The accepted ones come first: a file may have keys that its format does not know.
+    // Try the accepted formats first, because a file may also contain keys of another format.
     let mut formats = accepted.iter().chain(&[Format::Console, Format::Client, Format::Pkcs11]);
     match formats.find(|format| format.matches(text)) {
         Some(found) if !accepted.contains(found) => {
@@ -25,7 +26,7 @@ pub(super) fn explain(text: &str, accepted: &[Format], reason: String) -> String
 }
 
 impl Format {
-    /// Whether the text is JSON with the key that only this format has.
+    /// Returns whether the text is JSON with the top-level key that identifies this format.
     pub(super) fn matches(self, text: &str) -> bool {
         let key = match self {
             Self::Console => "servers",

@@ -5,25 +5,25 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use tracing_appender::rolling::{RollingFileAppender, Rotation};
 
-/// Where a client writes what went wrong.
+/// A client's logging settings.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Log {
-    /// `term` is standard error, and so is any other value but `file`, the default if there is a `log_file`.
+    /// `file` selects `log_file`, and is the default if that is set. Any other value selects standard error.
     #[serde(skip_serializing_if = "Option::is_none")]
     log_type: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     log_file: Option<PathBuf>,
-    /// `error`, `warn`, `info`, `debug` or `trace`.
+    /// The verbosity: `error`, `warn`, `info`, `debug` or `trace`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_level: Option<String>,
-    /// How often a file ends, and the next one begins: `hourly`, `daily` or `weekly`. Their names end with the date.
+    /// The rotation interval: `hourly`, `daily` or `weekly`. Rotated files have the date appended to their name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_interval: Option<String>,
 }
 
 impl Log {
-    /// The file to write to; `None` is standard error.
+    /// Returns the log file, or `None` if the log goes to standard error.
     #[must_use]
     pub fn file(&self) -> Option<&Path> {
         self.log_file
@@ -31,7 +31,7 @@ impl Log {
             .filter(|_| self.log_type.as_deref().is_none_or(|kind| kind.eq_ignore_ascii_case("file")))
     }
 
-    /// Opens that file, or the current one of a rotation. `None` if there is none, or it cannot be written.
+    /// Opens the log file. Returns `None` if none is configured or it cannot be written.
     #[must_use]
     pub fn open(&self) -> Option<RollingFileAppender> {
         let rotation = match self.log_interval.as_deref().map(str::to_ascii_lowercase).as_deref() {
@@ -41,8 +41,9 @@ impl Log {
             Some(_) | None => Rotation::NEVER,
         };
         let path = self.file()?;
-        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let directory =
+            path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
         let name = path.file_name()?.to_str()?;
-        RollingFileAppender::builder().rotation(rotation).filename_prefix(name).build(folder).ok()
+        RollingFileAppender::builder().rotation(rotation).filename_prefix(name).build(directory).ok()
     }
 }

@@ -1,4 +1,4 @@
-//! Configuration files, as people write them: those of the original's programs, and how any is read.
+//! The configuration files of AWS's tools, and a lenient reader for them.
 
 mod client;
 mod console;

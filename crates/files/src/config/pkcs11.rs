@@ -1,4 +1,4 @@
-//! `cloudhsm-pkcs11.cfg`: the configuration of the PKCS #11 library, in the layout that the original's tool writes.
+//! The configuration format of Client SDK 5, as in `cloudhsm-pkcs11.cfg` and `cloudhsm-cli.cfg`.
 
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
@@ -15,11 +15,11 @@ use super::{lenient, placeholder};
 use crate::{limit, read_text_or_pipe, unreadable};
 use protocol::message::{CLIENT_PORT, PORT};
 
-/// The whole file. Unknown keys cause a warning.
+/// The contents of a Client SDK 5 configuration file. Unknown keys cause a warning.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Pkcs11Config {
     clusters: Vec<Entry>,
-    /// The library's log.
+    /// The client's logging settings.
     #[serde(default)]
     pub logging: Log,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -28,29 +28,29 @@ pub struct Pkcs11Config {
     warnings: Vec<Warning>,
 }
 
-/// One slot.
+/// One element of `clusters`, which the PKCS #11 library presents as a slot.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Entry {
-    /// `hsm1` for every type of HSM.
+    /// Always `hsm1`, whatever the HSM type.
     #[serde(rename = "type", default = "hsm1")]
     kind: String,
     cluster: Pkcs11Cluster,
 }
 
-/// A cluster that programs use.
+/// The settings for one cluster.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Pkcs11Cluster {
-    /// The id by which `cloudhsm-cli --cluster-id` chooses it.
+    /// The ID that `cloudhsm-cli --cluster-id` selects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cluster_id: Option<String>,
     hsm_ca_file: PathBuf,
     servers: Vec<Address>,
-    /// For HSMs that ask for one.
+    /// The client certificate, for HSMs that require one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     client_cert_path: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     client_key_path: Option<PathBuf>,
-    /// Other names of the last two. A file may have both.
+    /// Alternative names of the previous two settings. A file may contain both pairs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     client_cert_hsm_tls_path: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -72,33 +72,32 @@ struct Address {
 #[serde(default)]
 struct Options {
     disable_key_availability_check: bool,
-    /// Off by default, as with the original.
+    /// Off by default, as at AWS.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     enable_certificate_storage: bool,
-    /// Off by default, too.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     enable_ecdh_without_kdf: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     enable_ecdsa_with_weak_hash_function: bool,
-    /// `off` has the library ask an HSM only once.
+    /// The value `off` disables retries.
     #[serde(skip_serializing_if = "Option::is_none")]
     default_retry_mode: Option<String>,
-    /// Not an option of the original.
+    /// An extension of this project.
     #[serde(skip_serializing_if = "Option::is_none")]
     failover_timeout_ms: Option<NonZeroU32>,
-    /// Nor is this.
+    /// An extension of this project.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     enable_sdk3_token: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     aes_key_wrap_mapping: Option<KeyWrapMapping>,
 }
 
-/// The meaning of `CKM_AES_KEY_WRAP`. Unless that is `None`, `CKM_AES_KEY_WRAP_PAD` is RFC 5649.
+/// The meaning of `CKM_AES_KEY_WRAP`. Except with `None`, `CKM_AES_KEY_WRAP_PAD` means RFC 5649.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum KeyWrapMapping {
-    /// Both are rejected, as in Client SDK 5.
+    /// Both mechanisms are rejected, as in Client SDK 5.
     None,
     /// RFC 3394, as in the standard.
     NoPad,
@@ -111,7 +110,7 @@ impl Pkcs11Config {
     ///
     /// # Errors
     ///
-    /// If it is not a configuration with an enabled server in each cluster.
+    /// Fails unless the file is a valid configuration with an enabled server in each cluster.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let config =
             Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)?;
@@ -121,11 +120,11 @@ impl Pkcs11Config {
         Ok(config)
     }
 
-    /// Parses a file's text; `path` is for errors and relative paths.
+    /// Parses a file's text. `path` appears in errors, and is the base of relative paths.
     ///
     /// # Errors
     ///
-    /// If it is not a configuration with an enabled server in each cluster.
+    /// Fails unless the text is a valid configuration with an enabled server in each cluster.
     pub fn from_text(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let read = lenient::read::<Self>(path, text);
         let (mut config, warnings) = read.map_err(|message| {
@@ -141,19 +140,20 @@ impl Pkcs11Config {
         Ok(Self { warnings, ..config })
     }
 
-    /// Makes the paths below this directory relative to the file, wherever it is read from.
+    /// Records the directory in which the file is created, so that paths below it follow the file if it moves.
     #[must_use]
     pub fn created_in(self, directory: &Path) -> Self {
         Self { created_in: Some(directory.to_owned()), ..self }
     }
 
-    /// Things that the file should not have.
+    /// Returns the problems that were tolerated in the file.
     #[must_use]
     pub fn warnings(&self) -> &[Warning] {
         &self.warnings
     }
 
-    /// The configuration for one cluster with these HSMs. A single HSM cannot have its keys on a second one.
+    /// Creates the configuration of one cluster. With a single HSM, the key availability check is disabled, because it
+    /// could never pass.
     #[must_use]
     pub fn of(servers: &[(String, u16)], ca_file: &Path) -> Self {
         let address = |(hostname, port): &(String, u16)| Address {
@@ -183,77 +183,77 @@ impl Pkcs11Config {
         }
     }
 
-    /// The clusters, in the order of their slots.
+    /// Returns the clusters in slot order.
     pub fn clusters(&self) -> impl Iterator<Item = &Pkcs11Cluster> {
         self.clusters.iter().map(|entry| &entry.cluster)
     }
 }
 
 impl Pkcs11Cluster {
-    /// The enabled HSMs.
+    /// Returns the enabled HSMs.
     #[must_use]
     pub fn servers(&self) -> Vec<ServerConfig> {
         let enabled = self.servers.iter().filter(|server| server.enable);
         enabled.map(|server| self.server(server)).collect()
     }
 
-    /// The cluster's id, if it has one.
+    /// Returns the cluster's ID, if the file gives one.
     #[must_use]
     pub fn id(&self) -> Option<&str> {
         self.cluster_id.as_deref()
     }
 
-    /// Whether a token key must be on two HSMs before it is used.
+    /// Returns whether the key availability check is on: a token key must then be on two HSMs before it is used.
     #[must_use]
     pub fn needs_two_copies(&self) -> bool {
         !self.options.disable_key_availability_check
     }
 
-    /// Whether programs may keep certificates in the HSMs.
+    /// Returns whether applications may store certificates in the HSMs.
     #[must_use]
     pub fn stores_certificates(&self) -> bool {
         self.options.enable_certificate_storage
     }
 
-    /// Whether what an ECDH has in common may become a key as it is, without a key derivation function.
+    /// Returns whether an ECDH shared secret may become a key without a key derivation function.
     #[must_use]
     pub fn derives_bare(&self) -> bool {
         self.options.enable_ecdh_without_kdf
     }
 
-    /// Whether ECDSA may sign a hash that is weaker than the curve in FIPS mode.
+    /// Returns whether ECDSA may sign a hash that is weaker than the curve in FIPS mode.
     #[must_use]
     pub fn allows_weak_ecdsa(&self) -> bool {
         self.options.enable_ecdsa_with_weak_hash_function
     }
 
-    /// Whether the token has the label and slot id of Client SDK 3.
+    /// Returns whether the token has the label and slot ID of Client SDK 3.
     #[must_use]
     pub fn has_sdk3_token(&self) -> bool {
         self.options.enable_sdk3_token
     }
 
-    /// By default that of the SDK whose token it has.
+    /// Returns the meaning of `CKM_AES_KEY_WRAP`. The default is that of the SDK whose token is emulated.
     #[must_use]
     pub fn key_wrap_mapping(&self) -> KeyWrapMapping {
-        let of_sdk = if self.has_sdk3_token() { KeyWrapMapping::Pkcs5Pad } else { KeyWrapMapping::None };
-        self.options.aes_key_wrap_mapping.unwrap_or(of_sdk)
+        let default = if self.has_sdk3_token() { KeyWrapMapping::Pkcs5Pad } else { KeyWrapMapping::None };
+        self.options.aes_key_wrap_mapping.unwrap_or(default)
     }
 
-    /// Whether an HSM that does not answer is asked again.
+    /// Returns whether a request that gets no response is retried.
     #[must_use]
     pub fn retries(&self) -> bool {
         self.options.default_retry_mode.as_ref().is_none_or(|mode| !mode.eq_ignore_ascii_case("off"))
     }
 
-    /// How long to wait for an HSM before another is asked, if that is configured.
+    /// Returns the configured time to wait for an HSM before failing over to another.
     #[must_use]
     pub fn failover_timeout(&self) -> Option<Duration> {
         self.options.failover_timeout_ms.map(|limit| Duration::from_millis(limit.get().into()))
     }
 
     fn server(&self, Address { hostname, port, .. }: &Address) -> ServerConfig {
-        // The port of the original's HSMs.
+        // Files written for AWS name its client port, which an HSM here may not have been able to bind.
         let port = if *port == CLIENT_PORT { PORT } else { *port };
         let mut server = ServerConfig::new(hostname, port, &self.hsm_ca_file);
         let first = |paths: [&Option<PathBuf>; 2]| {
@@ -285,14 +285,14 @@ mod tests {
     use super::Pkcs11Config;
 
     fn load(text: &str) -> Result<Pkcs11Config, String> {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("cloudhsm-pkcs11.cfg");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("cloudhsm-pkcs11.cfg");
         fs::write(&path, text).unwrap();
         Pkcs11Config::load(&path).map_err(|error| error.to_string())
     }
 
     #[test]
-    fn the_layout_of_the_original_is_read() {
+    fn the_aws_layout_is_read() {
         let config = load(
             r#"{
               "clusters": [{

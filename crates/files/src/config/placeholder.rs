@@ -1,13 +1,13 @@
-//! The text that packaged configurations have in the place of an HSM's address.
+//! The placeholder that packaged configuration files contain instead of an HSM's address.
 
 use std::path::Path;
 
 use super::ConfigError;
 
-/// The original's placeholder.
+/// The placeholder for an HSM's address, as in AWS's packages.
 pub const PLACEHOLDER: &str = "%%HSM_IP_ADDRESS%%";
 
-/// Refuses a file that was not configured yet; `remedy` names the commands that do that.
+/// Rejects a file that has not been configured yet. `remedy` names the commands that configure it.
 pub(super) fn refuse<'a>(
     path: &Path,
     mut hostnames: impl Iterator<Item = &'a str>,

@@ -1,49 +1,49 @@
-//! Things that a configuration file may have although it should not.
+//! Warnings about problems that are tolerated in a configuration file.
 
 use std::fmt;
 use std::path::PathBuf;
 
-/// Something in a file that is accepted but should be corrected. Whoever reads the file reports it.
+/// A problem in a file that was accepted but should be corrected. The program that loads the file reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning {
-    /// The file.
+    /// The file that has the problem.
     pub path: PathBuf,
-    /// From 1.
+    /// The line of the first occurrence, starting at 1.
     pub line: usize,
-    /// In characters, from 1.
+    /// The column in characters, starting at 1.
     pub column: usize,
-    /// The thing that is there.
+    /// The kind of problem.
     pub oddity: Oddity,
-    /// How many more times the file has it.
+    /// The number of further occurrences.
     pub repeated: usize,
 }
 
-/// A thing that is wrong.
+/// The kind of problem that a [`Warning`] reports.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Oddity {
-    /// `//`, `#` or `/* */`.
+    /// A `//`, `#` or `/* */` comment.
     #[error("a comment is not JSON; it is ignored")]
     Comment,
-    /// A comma after the last element or key.
+    /// A trailing comma in an array or object.
     #[error("a comma before a closing bracket is not JSON; it is ignored")]
     Comma,
     /// A number in quotes.
     #[error("\"{0}\" should be a number, without quotes")]
     Quoted(u32),
-    /// `true` or `false` for `"yes"` or `"no"`.
+    /// `true` or `false` instead of `"yes"` or `"no"`.
     #[error("{0} should be {meaning}", meaning = self.meaning())]
     Boolean(bool),
-    /// An HSM that an earlier entry names, too.
+    /// A server entry that duplicates an earlier one.
     #[error("{hostname}:{port} is listed twice; this entry is ignored")]
-    #[expect(missing_docs, reason = "the names say it")]
+    #[expect(missing_docs, reason = "the field names are self-explanatory")]
     Twice { hostname: String, port: u16 },
-    /// A key that has no meaning in its place, and the known key that it resembles.
+    /// An unknown or misplaced key, and the known key that it resembles.
     #[error("the key {key:?} is ignored: {}", advice(key, *similar))]
-    #[expect(missing_docs, reason = "the names say it")]
+    #[expect(missing_docs, reason = "the field names are self-explanatory")]
     UnknownKey { key: String, similar: Option<&'static str> },
-    /// A word that its key does not take.
+    /// A value that is not among its setting's choices.
     #[error("{value:?} is not a known value; use one of {}", choices.join(", "))]
-    #[expect(missing_docs, reason = "the names say it")]
+    #[expect(missing_docs, reason = "the field names are self-explanatory")]
     UnknownValue { value: String, choices: &'static [&'static str] },
 }
 
@@ -56,7 +56,7 @@ fn advice(key: &str, similar: Option<&str>) -> String {
 }
 
 impl Oddity {
-    /// The meaning of a value of the wrong type, as JSON.
+    /// Returns the JSON that replaces a value of the wrong type.
     pub(super) fn meaning(&self) -> String {
         match self {
             Self::Quoted(number) => number.to_string(),

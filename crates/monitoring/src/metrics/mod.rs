@@ -1,7 +1,7 @@
-//! The endpoint for monitoring: `/metrics` and `/health` over plain HTTP.
+//! The monitoring endpoint: `/metrics` and `/health` over plain HTTP.
 //!
-//! It needs no login and shows no secrets. Requests are limited in number, size and time, so that neither a scraper
-//! that hangs nor one that asks too often delays an HSM's clients.
+//! The endpoint needs no login and shows no secrets. Requests are limited in number, size and time, so that a stalled
+//! or overeager scraper cannot delay an HSM's clients.
 
 pub mod page;
 
@@ -28,20 +28,20 @@ use page::Waiting;
 use hsmd::serving::probe::{Probe, look_at};
 use hsmd::serving::server;
 
-/// The endpoint: bound, but not answering yet.
+/// A bound monitoring endpoint that is not being served yet.
 pub struct MetricsServer {
-    /// The address, with the port that the system chose, if that was left open.
+    /// The bound address, including the port that the system chose for port 0.
     pub address: SocketAddr,
     listener: TcpListener,
 }
 
-/// Connections at a time; more wait until one ends.
+/// The limit on concurrent connections. Further ones wait.
 const MAX_CONNECTIONS: usize = 8;
 
-/// From accepting a connection to the end of the answer; there is one request in a connection.
-const LIMIT: Duration = Duration::from_secs(5);
+/// The time limit of a connection, which carries one request.
+const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Bytes of a request.
+/// The size limit of a request, in bytes.
 const MAX_REQUEST: usize = 8 * 1024;
 
 const OPEN_METRICS: HeaderValue =
@@ -54,7 +54,7 @@ impl MetricsServer {
     ///
     /// # Errors
     ///
-    /// If the address is in use, or not this machine's.
+    /// Fails if the address is in use or is not local.
     pub async fn listen(address: SocketAddr) -> io::Result<Self> {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
@@ -64,7 +64,7 @@ impl MetricsServer {
         Ok(Self { address, listener })
     }
 
-    /// Answers requests about these HSMs until `stop`.
+    /// Serves the metrics of these HSMs until `stop` is cancelled.
     pub async fn serve(self, hsms: Vec<Probe>, stop: CancellationToken) {
         let hsms: Arc<[Probe]> = hsms.into();
         let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS));
@@ -74,7 +74,7 @@ impl MetricsServer {
             let hsms = Arc::clone(&hsms);
             tokio::spawn(async move {
                 let _permit = permit;
-                match timeout(LIMIT, connection(tcp, hsms)).await {
+                match timeout(TIMEOUT, connection(tcp, hsms)).await {
                     Ok(Ok(())) => {}
                     Ok(Err(error)) => tracing::debug!(%client, %error, "a request for metrics failed"),
                     Err(_) => tracing::debug!(%client, "a request for metrics timed out"),
@@ -87,18 +87,18 @@ impl MetricsServer {
 async fn connection(tcp: TcpStream, hsms: Arc<[Probe]>) -> hyper::Result<()> {
     let service = service_fn(|request| {
         let hsms = Arc::clone(&hsms);
-        async move { Ok::<_, Infallible>(answer(&request, &hsms).await) }
+        async move { Ok::<_, Infallible>(handle(&request, &hsms).await) }
     });
     let mut http = http1::Builder::new();
     http.keep_alive(false).max_buf_size(MAX_REQUEST);
     http.serve_connection(TokioIo::new(tcp), service).await
 }
 
-async fn answer(request: &Request<Incoming>, hsms: &[Probe]) -> Response<String> {
+async fn handle(request: &Request<Incoming>, hsms: &[Probe]) -> Response<String> {
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
-        let mut refusal = text(StatusCode::METHOD_NOT_ALLOWED, "GET only\n");
-        refusal.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
-        return refusal;
+        let mut response = text(StatusCode::METHOD_NOT_ALLOWED, "GET only\n");
+        response.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
+        return response;
     }
     match request.uri().path() {
         "/metrics" => metrics(hsms).await,

@@ -1,5 +1,6 @@
-//! The pages: numbers, labelled with an HSM's id and an operation's name, and nothing else. No user's or key's name
-//! may appear here.
+//! Renders the metrics and health pages.
+//!
+//! Anyone can read them, so labels hold only HSM IDs and operation names, never the name of a user or a key.
 
 use std::fmt;
 
@@ -14,100 +15,99 @@ use hsm::Totals;
 use hsmd::engine::status::{Changes, Counters, Status};
 use hsmd::serving::probe::Sight;
 
-/// A number that each HSM has.
-struct Number {
+/// The definition of a metric that has one value for each HSM.
+struct Metric {
     name: &'static str,
     help: &'static str,
     kind: Kind,
-    of: Origin,
+    source: Source,
 }
 
 enum Kind {
     Gauge,
-    /// Never decreases.
     Counter,
 }
 
-/// Where a number comes from. All but `Sight` are known only for an HSM that answers.
-enum Origin {
+/// The source of a metric's value. Only the first is available when an HSM's engine does not respond.
+enum Source {
     Sight(fn(&Sight) -> u64),
     Status(fn(&Status) -> u64),
     Totals(fn(&Totals) -> u64),
     Counters(fn(&Counters) -> u64),
 }
 
-const NUMBERS: [Number; 20] = [
-    gauge("up", "Whether the HSM answers.", Origin::Sight(|sight| u64::from(sight.status.is_some()))),
-    gauge("connections", "Open connections.", Origin::Sight(|sight| sight.connections as u64)),
+const METRICS: [Metric; 20] = [
+    gauge("up", "Whether the HSM answers.", Source::Sight(|sight| u64::from(sight.status.is_some()))),
+    gauge("connections", "Open connections.", Source::Sight(|sight| sight.connections as u64)),
     gauge(
         "connections_without_login",
         "Open connections without a login.",
-        Origin::Sight(|sight| sight.without_login as u64),
+        Source::Sight(|sight| sight.without_login as u64),
     ),
     counter(
         "pushed_out",
         "Connections without a login closed to make room for others.",
-        Origin::Sight(|sight| sight.pushed_out),
+        Source::Sight(|sight| sight.pushed_out),
     ),
     counter(
         "no_login_in_time",
         "Connections closed because nobody logged in in time.",
-        Origin::Sight(|sight| sight.timed_out),
+        Source::Sight(|sight| sight.timed_out),
     ),
     counter(
         "keys_followed",
         "Keys made, changed or deleted as another member has them.",
-        Origin::Sight(|sight| sight.following.followed),
+        Source::Sight(|sight| sight.following.followed),
     ),
     gauge(
         "keys_behind",
         "Keys that another member has in a newer version.",
-        Origin::Sight(|sight| sight.following.behind as u64),
+        Source::Sight(|sight| sight.following.behind as u64),
     ),
     gauge(
         "keys_unordered",
         "Handles that name another key on another member.",
-        Origin::Sight(|sight| sight.following.unordered as u64),
+        Source::Sight(|sight| sight.following.unordered as u64),
     ),
     gauge(
         "members_unreached",
         "Members that keys do not follow from now.",
-        Origin::Sight(|sight| sight.following.unreached as u64),
+        Source::Sight(|sight| sight.following.unreached as u64),
     ),
-    gauge("takes_changes", "Whether the HSM takes changes.", Origin::Status(takes_changes)),
-    gauge("logged_in_sessions", "Connections with a login.", Origin::Totals(|totals| totals.logins as u64)),
-    gauge("users", "Users of all types.", Origin::Totals(|totals| totals.users as u64)),
-    gauge("locked_out_users", "Users locked out.", Origin::Totals(|totals| totals.locked_out as u64)),
-    gauge("keys", "Token and session keys.", Origin::Totals(|totals| totals.keys as u64)),
-    gauge("tokens", "Quorum tokens held.", Origin::Totals(|totals| totals.tokens as u64)),
+    gauge("takes_changes", "Whether the HSM takes changes.", Source::Status(takes_changes)),
+    gauge("logged_in_sessions", "Connections with a login.", Source::Totals(|totals| totals.logins as u64)),
+    gauge("users", "Users of all types.", Source::Totals(|totals| totals.users as u64)),
+    gauge("locked_out_users", "Users locked out.", Source::Totals(|totals| totals.locked_out as u64)),
+    gauge("keys", "Token and session keys.", Source::Totals(|totals| totals.keys as u64)),
+    gauge("tokens", "Quorum tokens held.", Source::Totals(|totals| totals.tokens as u64)),
     gauge(
         "audit_sequence",
         "Number of the last audit record.",
-        Origin::Totals(|totals| totals.audit_sequence),
+        Source::Totals(|totals| totals.audit_sequence),
     ),
-    counter("reboots", "Starts since the HSM was made.", Origin::Totals(|totals| totals.reboots.into())),
+    counter("reboots", "Starts since the HSM was made.", Source::Totals(|totals| totals.reboots.into())),
     counter(
         "login_failures",
         "Failed logins that count towards a lockout.",
-        Origin::Counters(|counters| counters.login_failures),
+        Source::Counters(|counters| counters.login_failures),
     ),
-    counter("store_commits", "Commits of the store.", Origin::Counters(|counters| counters.commits)),
-    counter("store_failures", "Failures of the store.", Origin::Counters(|counters| counters.store_failures)),
+    counter("store_commits", "Commits of the store.", Source::Counters(|counters| counters.commits)),
+    counter("store_failures", "Failures of the store.", Source::Counters(|counters| counters.store_failures)),
 ];
 
-const fn gauge(name: &'static str, help: &'static str, of: Origin) -> Number {
-    Number { name, help, kind: Kind::Gauge, of }
+const fn gauge(name: &'static str, help: &'static str, source: Source) -> Metric {
+    Metric { name, help, kind: Kind::Gauge, source }
 }
 
-const fn counter(name: &'static str, help: &'static str, of: Origin) -> Number {
-    Number { name, help, kind: Kind::Counter, of }
+const fn counter(name: &'static str, help: &'static str, source: Source) -> Metric {
+    Metric { name, help, kind: Kind::Counter, source }
 }
 
 fn takes_changes(status: &Status) -> u64 {
     u64::from(status.changes == Changes::Taken)
 }
 
-/// The page, in the OpenMetrics text format.
+/// Renders the metrics in the OpenMetrics text format.
 pub fn metrics(sights: Vec<Sight>) -> Result<String, fmt::Error> {
     let mut registry = Registry::with_prefix("hsmd");
     registry.register_collector(Box::new(Page(sights)));
@@ -116,19 +116,19 @@ pub fn metrics(sights: Vec<Sight>) -> Result<String, fmt::Error> {
     Ok(page)
 }
 
-/// How an HSM counts that waits for its owner's certificate.
+/// Whether an uninitialized HSM counts as healthy.
 #[derive(Clone, Copy)]
 pub enum Waiting {
-    /// Trouble: its cluster should be in use.
+    /// Unhealthy: the cluster is expected to be in use.
     IsTrouble,
-    /// All is well: the cluster is new.
+    /// Healthy: the cluster may be new.
     IsWell,
 }
 
-/// A line for each HSM that is not fully usable; empty if all are.
+/// Returns a line for each HSM that is not fully usable, or an empty string if all are healthy.
 pub fn troubles(sights: &[Sight], waiting: Waiting) -> String {
     let lines = sights.iter().filter_map(|sight| {
-        let trouble = match (sight.status.map(|status| status.changes), waiting) {
+        let problem = match (sight.status.map(|status| status.changes), waiting) {
             (Some(Changes::Taken), _) | (Some(Changes::NotInitialized), Waiting::IsWell) => return None,
             (Some(Changes::NotInitialized), Waiting::IsTrouble) => "not initialized",
             (Some(Changes::StoreFailed), _) => {
@@ -136,7 +136,7 @@ pub fn troubles(sights: &[Sight], waiting: Waiting) -> String {
             }
             (None, _) => "does not answer",
         };
-        Some(format!("{}: {trouble}\n", sight.hsm_id))
+        Some(format!("{}: {problem}\n", sight.hsm_id))
     });
     lines.collect()
 }
@@ -149,23 +149,23 @@ impl Collector for Page {
         encoder
             .encode_descriptor("build", "The program.", None, MetricType::Info)?
             .encode_info(&[("version", env!("CARGO_PKG_VERSION"))])?;
-        for number in &NUMBERS {
-            self.number(number, &mut encoder)?;
+        for definition in &METRICS {
+            self.definition(definition, &mut encoder)?;
         }
         self.requests(&mut encoder)
     }
 }
 
 impl Page {
-    fn number(&self, number: &Number, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
-        let Number { name, help, kind, of } = number;
+    fn definition(&self, definition: &Metric, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
+        let Metric { name, help, kind, source } = definition;
         let metric_type = match kind {
             Kind::Gauge => MetricType::Gauge,
             Kind::Counter => MetricType::Counter,
         };
         let mut family = encoder.encode_descriptor(name, help, None, metric_type)?;
         for sight in &self.0 {
-            let Some(value) = of.value(sight) else { continue };
+            let Some(value) = source.value(sight) else { continue };
             let labels = [("hsm", sight.hsm_id.as_str())];
             let metric = family.encode_family(&labels)?;
             match kind {
@@ -190,14 +190,14 @@ impl Page {
     }
 }
 
-impl Origin {
+impl Source {
     fn value(&self, sight: &Sight) -> Option<u64> {
         let status = sight.status.as_ref();
         match self {
-            Self::Sight(number) => Some(number(sight)),
-            Self::Status(number) => Some(number(status?)),
-            Self::Totals(number) => Some(number(&status?.totals)),
-            Self::Counters(number) => Some(number(&status?.counters)),
+            Self::Sight(definition) => Some(definition(sight)),
+            Self::Status(definition) => Some(definition(status?)),
+            Self::Totals(definition) => Some(definition(&status?.totals)),
+            Self::Counters(definition) => Some(definition(&status?.counters)),
         }
     }
 }

@@ -1,66 +1,66 @@
-//! Comments and commas too many, replaced by blanks: all that is left stays in its place.
+//! Replaces comments and trailing commas with spaces, so that error positions still match the original text.
 
 use crate::config::warning::Oddity;
 
-/// The text without comments and without commas before closing brackets, with as many bytes.
+/// Returns the text with spaces in place of its comments and trailing commas. Byte offsets are preserved.
 #[must_use]
 pub fn blanked(text: &str) -> String {
     blank(text).0
 }
 
-/// The blanked text, and what was blanked in it.
+/// Returns the cleaned text, and the offset and kind of everything that was replaced.
 pub(super) fn blank(text: &str) -> (String, Vec<(usize, Oddity)>) {
     let mut blanked = String::with_capacity(text.len());
     let mut found = Vec::new();
-    let mut before = Before::Nothing;
+    let mut previous = Previous::Other;
     while let Some(rest) = text.get(blanked.len()..).filter(|rest| !rest.is_empty()) {
         let at = blanked.len();
         let (token, length) = token(rest);
         let word = rest.get(..length).unwrap_or(rest);
-        match (token, before) {
+        match (token, previous) {
             (Token::Comment, _) => {
                 found.push((at, Oddity::Comment));
                 blanked.extend(word.bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }));
                 continue;
             }
-            (Token::Closing, Before::Comma(comma)) => {
+            (Token::Closing, Previous::Comma(comma)) => {
                 found.push((comma, Oddity::Comma));
                 blanked.replace_range(comma..=comma, " ");
-                before = Before::Value;
+                previous = Previous::Value;
             }
-            (Token::Blank, _) => {}
-            (Token::Comma, Before::Value) => before = Before::Comma(at),
-            (Token::Value | Token::Closing, _) => before = Before::Value,
-            (Token::Comma | Token::Opening, _) => before = Before::Nothing,
+            (Token::Whitespace, _) => {}
+            (Token::Comma, Previous::Value) => previous = Previous::Comma(at),
+            (Token::Value | Token::Closing, _) => previous = Previous::Value,
+            (Token::Comma | Token::Opening, _) => previous = Previous::Other,
         }
         blanked.push_str(word);
     }
     (blanked, found)
 }
 
-/// The last token before this one; blanks and comments do not count.
+/// The previous token, ignoring white space and comments.
 #[derive(Clone, Copy)]
-enum Before {
-    /// Nothing that a comma could follow.
-    Nothing,
-    /// A value, or a part of one.
+enum Previous {
+    /// A token that a comma cannot follow, or the start of the text.
+    Other,
+    /// A value, or part of one.
     Value,
-    /// A comma after a value, here.
+    /// A comma after a value, at this offset.
     Comma(usize),
 }
 
 enum Token {
     Comment,
-    Blank,
+    Whitespace,
     Comma,
-    /// A bracket or a colon, which a value follows.
+    /// An opening bracket or a colon.
     Opening,
     Closing,
     /// A string, or one character of another value.
     Value,
 }
 
-/// The first token of a text, and its length.
+/// Returns the first token of a text, and its length in bytes.
 fn token(text: &str) -> (Token, usize) {
     let first = text.chars().next().unwrap_or_default();
     match first {
@@ -70,7 +70,7 @@ fn token(text: &str) -> (Token, usize) {
             Some(length) => (Token::Comment, length.saturating_add(4)),
             None => (Token::Value, text.len()),
         },
-        ' ' | '\t' | '\r' | '\n' => (Token::Blank, 1),
+        ' ' | '\t' | '\r' | '\n' => (Token::Whitespace, 1),
         ',' => (Token::Comma, 1),
         '[' | '{' | ':' => (Token::Opening, 1),
         ']' | '}' => (Token::Closing, 1),
@@ -79,18 +79,18 @@ fn token(text: &str) -> (Token, usize) {
     }
 }
 
-/// The length of the first line, without its end.
+/// Returns the length of the first line, without its terminator.
 fn line(text: &str) -> usize {
     text.find(['\r', '\n']).unwrap_or(text.len())
 }
 
-/// The length of the string with which a text begins, quotes included.
+/// Returns the length of the string literal at the start of a text, including its quotes.
 fn string(text: &str) -> usize {
     let mut is_escaped = false;
-    let end = text.char_indices().skip(1).find(|(_, letter)| {
-        let ends = *letter == '"' && !is_escaped;
-        is_escaped = *letter == '\\' && !is_escaped;
-        ends
+    let end = text.char_indices().skip(1).find(|(_, character)| {
+        let is_complete = *character == '"' && !is_escaped;
+        is_escaped = *character == '\\' && !is_escaped;
+        is_complete
     });
     end.map_or(text.len(), |(at, _)| at.saturating_add(1))
 }
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_comma_after_a_value_may_be_too_many() {
+    fn only_a_trailing_comma_after_a_value_is_removed() {
         for (text, expected) in [
             ("[1,]", "[1 ]"),
             ("{\"a\":[{},[],\"x\" , //\n],}", "{\"a\":[{},[],\"x\"     \n] }"),

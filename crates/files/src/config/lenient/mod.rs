@@ -1,5 +1,6 @@
-//! Configuration files as people write them: JSON with comments, commas before closing brackets, and values of the wrong
-//! type where it is clear what is meant.
+//! A lenient JSON reader for hand-written configuration files.
+//!
+//! Comments, trailing commas, and values of the wrong type whose meaning is clear are accepted with a warning.
 
 mod blank;
 mod spelling;
@@ -17,16 +18,16 @@ use super::warning::{Oddity, Warning};
 
 pub use blank::blanked;
 
-/// A file's text, and what it means as JSON.
+/// A file's text, and its translation to strict JSON.
 pub(super) struct Lenient<'a> {
     original: &'a str,
-    /// Without comments and commas too many, but with everything else in its place.
+    /// The text without comments and trailing commas. Its offsets are those of `original`.
     blanked: String,
     json: String,
-    oddities: Vec<(usize, Oddity)>,
+    problems: Vec<(usize, Oddity)>,
 }
 
-/// The keys whose value is a number, of either file.
+/// The paths of all settings whose value is a number.
 const NUMBERS: &[&[&str]] = &[
     &["servers", "port"],
     &["scard", "port"],
@@ -35,7 +36,7 @@ const NUMBERS: &[&[&str]] = &[
     &["clusters", "cluster", "servers", "port"],
 ];
 
-/// The keys whose value is `"yes"` or `"no"`.
+/// The paths of all settings whose value is `"yes"` or `"no"`.
 const SWITCHES: &[&[&str]] = &[
     &["servers", "enable"],
     &["servers", "server_ssl"],
@@ -44,26 +45,26 @@ const SWITCHES: &[&[&str]] = &[
 ];
 
 impl<'a> Lenient<'a> {
-    /// Reads a text. One that is not even JSON with comments stays as it is: the JSON parser then says why.
+    /// Translates a text to strict JSON. Syntax errors are left for [`Self::parse`] to report.
     pub(super) fn read(text: &'a str) -> Self {
         let original = text.trim_start_matches(BYTE_ORDER_MARK);
-        let (blanked, mut oddities) = blank::blank(original);
+        let (blanked, mut problems) = blank::blank(original);
         let mut json = blanked.clone();
         let mut replacements = replacements(&blanked);
-        // From the end on, as each moves what follows it.
+        // Replace from the end, because each replacement shifts the offsets after it.
         replacements.sort_by_key(|(range, _)| std::cmp::Reverse(range.start));
         for (range, oddity) in replacements {
             json.replace_range(range.clone(), &oddity.meaning());
-            oddities.push((range.start, oddity));
+            problems.push((range.start, oddity));
         }
-        Self { original, blanked, json, oddities }
+        Self { original, blanked, json, problems }
     }
 
-    /// The file as a type. Keys that the type does not know are ignored, unless it denies them; misspelt ones are noted.
+    /// Deserializes the text. Unknown keys are ignored, and those that look misspelt produce a warning.
     ///
     /// # Errors
     ///
-    /// Which key is wrong, and where; or where something follows the end, which would be ignored otherwise.
+    /// Returns a message with the invalid key and its position. Text after the final bracket is an error too.
     pub(super) fn parse<T: DeserializeOwned>(&mut self) -> Result<T, String> {
         let mut json = serde_json::Deserializer::from_str(&self.json);
         let mut unknown = BTreeSet::new();
@@ -74,32 +75,32 @@ impl<'a> Lenient<'a> {
         let known = serde_ignored::Deserializer::new(&mut json, &mut ignored);
         let parsed = serde_path_to_error::deserialize(known).map_err(|error| error.to_string())?;
         json.end().map_err(|error| format!("{error}: nothing may follow the last closing bracket"))?;
-        self.note_misspellings(&unknown);
+        self.warn_about_misspellings(&unknown);
         Ok(parsed)
     }
 
-    fn note_misspellings(&mut self, unknown: &BTreeSet<Vec<String>>) {
+    fn warn_about_misspellings(&mut self, unknown: &BTreeSet<Vec<String>>) {
         let Some(root) = parse(&self.blanked) else { return };
         for path in unknown.iter().take(MAX_UNKNOWN) {
             let path: Vec<&str> = path.iter().map(String::as_str).collect();
             let Some(oddity) = spelling::unknown_key(&path) else { continue };
-            visit(&root, &path, &mut |value| self.oddities.push((value.start(), oddity.clone())));
+            visit(&root, &path, &mut |value| self.problems.push((value.start(), oddity.clone())));
         }
         for (path, choices) in spelling::CHOICES {
             visit(&root, path, &mut |value| {
                 let oddity =
                     value.as_string_lit().and_then(|text| spelling::unknown_value(&text.value, choices));
-                self.oddities.extend(oddity.map(|oddity| (value.start(), oddity)));
+                self.problems.extend(oddity.map(|oddity| (value.start(), oddity)));
             });
         }
     }
 
-    /// The text for a strict parser.
+    /// Returns the text as strict JSON.
     pub(super) fn json(&self) -> &str {
         &self.json
     }
 
-    /// Adds an oddity of an array's element.
+    /// Adds a warning about an element of the top-level array `key`.
     pub(super) fn add(&mut self, key: &str, index: usize, oddity: Oddity) {
         let start = match parse(&self.blanked) {
             Some(Value::Object(root)) => {
@@ -107,14 +108,14 @@ impl<'a> Lenient<'a> {
             }
             _ => None,
         };
-        self.oddities.push((start.unwrap_or_default(), oddity));
+        self.problems.push((start.unwrap_or_default(), oddity));
     }
 
-    /// All oddities, in the order of the text; equal ones are one warning, about the first of them.
+    /// Returns the warnings in file order. Equal ones are merged into the first.
     pub(super) fn warnings(mut self, path: &Path) -> Vec<Warning> {
-        self.oddities.sort_by_key(|(at, _)| *at);
+        self.problems.sort_by_key(|(at, _)| *at);
         let mut warnings: Vec<Warning> = Vec::new();
-        for (at, oddity) in self.oddities {
+        for (at, oddity) in self.problems {
             match warnings.iter_mut().find(|warning| warning.oddity == oddity) {
                 Some(warning) => warning.repeated = warning.repeated.saturating_add(1),
                 None => {
@@ -127,23 +128,22 @@ impl<'a> Lenient<'a> {
     }
 }
 
-/// Reads a configuration file's text; `path` is for the warnings.
+/// Parses a configuration file leniently. `path` appears in the warnings.
 ///
 /// # Errors
 ///
-/// If it is not JSON, or a setting is missing or wrong; the message names the setting.
+/// Fails if the text is not JSON, or the setting named in the message is missing or invalid.
 pub fn read<T: DeserializeOwned>(path: &Path, text: &str) -> Result<(T, Vec<Warning>), String> {
     let mut lenient = Lenient::read(text);
     Ok((lenient.parse()?, lenient.warnings(path)))
 }
 
-/// The mark that some editors put before a text.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
-/// How many unknown keys are examined; each is searched for in the whole file.
+/// The limit on unknown keys to check for misspellings. Each check searches the whole file.
 const MAX_UNKNOWN: usize = 200;
 
-/// Returns the keys on the way to a value, without the indexes of arrays.
+/// Returns the keys in a path, without array indexes.
 fn keys(path: &serde_ignored::Path<'_>) -> Vec<String> {
     use serde_ignored::Path::{Map, NewtypeStruct, NewtypeVariant, Root, Seq, Some};
     match path {
@@ -155,7 +155,7 @@ fn keys(path: &serde_ignored::Path<'_>) -> Vec<String> {
     }
 }
 
-/// The values of the wrong type, with their place.
+/// Finds the values of the wrong type, with their byte ranges.
 fn replacements(json: &str) -> Vec<(Range<usize>, Oddity)> {
     let Some(root) = parse(json) else { return Vec::new() };
     let mut found = Vec::new();
@@ -173,7 +173,7 @@ fn parse(json: &str) -> Option<Value<'_>> {
     parse_to_ast(json, &CollectOptions::default(), &ParseOptions::default()).ok()?.value
 }
 
-/// Visits the values at a path, in every element of the arrays on its way.
+/// Visits the values at a path, descending into every element of any array along it.
 fn visit(value: &Value<'_>, path: &[&str], visitor: &mut dyn FnMut(&Value<'_>)) {
     match (value, path) {
         (Value::Array(array), [_, ..]) => {
@@ -197,7 +197,7 @@ fn boolean(value: &Value<'_>) -> Option<Oddity> {
     Some(Oddity::Boolean(value.as_boolean_lit()?.value))
 }
 
-/// Line and column, in characters, from 1.
+/// Converts a byte offset to a line and a column. Both start at 1, and columns count characters.
 fn position(text: &str, at: usize) -> (usize, usize) {
     let before = text.get(..at).unwrap_or_default();
     let start = before.rfind('\n').map_or(0, |end| end.saturating_add(1));
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_oddities_are_reported_once() {
+    fn equal_problems_are_reported_once() {
         let text = "\u{feff}// ä\n{ /* ä */ # x\n\"servers\": [{\"port\": \"1\"}, {\"port\": \"1\"},], }\n";
         assert_eq!(
             warned(text),
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_oddities_is_left_as_it_is() {
+    fn strict_json_is_unchanged() {
         for text in [
             include_str!("../../../../../config/cloudhsm_client.cfg"),
             "{",

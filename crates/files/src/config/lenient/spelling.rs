@@ -1,4 +1,4 @@
-//! Keys and values that no program knows. They have no effect, so a misspelt one must not go unnoticed.
+//! Warnings for unknown keys and values. These have no effect, so a misspelt setting would otherwise go unnoticed.
 
 use super::super::warning::Oddity;
 
@@ -9,7 +9,7 @@ const KEYS: &str = "aes_key_wrap_mapping certificate client client_cert_hsm_tls_
     enable_ecdh_without_kdf enable_ecdsa_with_weak_hash_function enable_sdk3_token failover_timeout_ms hostname hsm_ca_file \
     log_file log_interval log_level log_type logging name options owner_cert_path pkey port server servers ssl type";
 
-/// Keys that the original's tools or ours write, and that mean nothing here.
+/// Keys that the configure tools write but that have no effect here.
 const UNUSED: [&str; 4] = [
     "client.log_level",
     "ssl.server_ssl",
@@ -17,7 +17,7 @@ const UNUSED: [&str; 4] = [
     "clusters.cluster.options.disable_validate_key_at_init",
 ];
 
-/// The keys whose value is one of a few words, in either case.
+/// The settings whose value is one of a few words, compared case-insensitively.
 pub(super) const CHOICES: [(&[&str], &[&str]); 4] = [
     (&["logging", "log_type"], &["term", "file"]),
     (&["logging", "log_level"], &["off", "error", "warn", "info", "debug", "trace"]),
@@ -25,8 +25,8 @@ pub(super) const CHOICES: [(&[&str], &[&str]); 4] = [
     (&["clusters", "cluster", "options", "default_retry_mode"], &["off", "standard"]),
 ];
 
-/// Returns the warning for an ignored key, given with the keys above it. Other tools keep keys of their own in the files
-/// of Client SDK 3, so there only one that resembles a known key is reported.
+/// Returns the warning for an ignored key, given its path. Other tools store their own keys in Client SDK 3's files, so
+/// there a key is reported only if it resembles a known one.
 pub(super) fn unknown_key(path: &[&str]) -> Option<Oddity> {
     let (key, above) = path.split_last().filter(|_| !UNUSED.contains(&path.join(".").as_str()))?;
     let similar = similar(key);
@@ -34,7 +34,7 @@ pub(super) fn unknown_key(path: &[&str]) -> Option<Oddity> {
     (is_sdk5 || similar.is_some()).then(|| Oddity::UnknownKey { key: (*key).to_owned(), similar })
 }
 
-/// Returns the warning for a value that is none of the choices.
+/// Returns the warning for a value that is not among the choices.
 pub(super) fn unknown_value(value: &str, choices: &'static [&'static str]) -> Option<Oddity> {
     let is_known = choices.iter().any(|choice| choice.eq_ignore_ascii_case(value));
     (!is_known).then(|| Oddity::UnknownValue { value: value.to_owned(), choices })
