@@ -1,4 +1,4 @@
-//! Comparing HSMs and making them alike, from the program's start to its end, with the logins.
+//! Times `compareHSM` and `syncHSM` as whole processes, including their logins.
 
 use std::cell::Cell;
 use std::fs;
@@ -19,27 +19,27 @@ use serde_json::Value;
 use tokio::runtime::Runtime;
 use wire::Limits;
 
-use super::hsms::{Hsms, PASSWORD, add_keys, ask, session};
+use super::hsms::{Hsms, PASSWORD, add_keys, send, session};
 use super::process::{Background, run, wait_for};
 use super::rounds::{Comparison, Row};
 
-/// The source, twelve that get all keys, one that gets some, and two to see how the time grows.
+/// The number of HSMs: the source, twelve that receive all keys, one that receives some, and two for growth rates.
 const NODES: u8 = 16;
 
-/// How many keys there are when it is measured how the time grows.
+/// The two key counts between which growth is measured.
 const FEW: usize = 2_000;
 const MANY: usize = 8_000;
 
-/// How many users there are at first, beside the first three.
+/// The smaller of the two user counts, not counting the three initial users.
 const FEW_USERS: usize = MAX_USERS / 4;
 
-/// How many servers are compared at most.
+/// The largest number of servers in a comparison.
 const SERVERS: usize = 8;
 
-/// How often servers are compared in one session, as once takes little longer than the logins.
+/// The comparisons in one session. A single one would be lost in the time of the logins.
 const TIMES: u32 = 40;
 
-/// Keys that a turn of the script copies, one line each.
+/// The keys that one round of the `syncKey` script copies.
 const LINES: usize = 500;
 
 pub(crate) fn compare() -> Vec<Row> {
@@ -63,17 +63,18 @@ pub(crate) fn compare() -> Vec<Row> {
         [2, SERVERS].map(|servers| (servers, bench.one_comparison(&(0..servers).collect::<Vec<_>>())));
     rows.push(exponent("comparing, by servers", times[0], times[1]));
     drop(bench);
-    rows.push(copying_guarded(&runtime));
+    rows.push(copying_with_quorum(&runtime));
     rows
 }
 
-/// A CU copies keys with an M value: the HSM must look for approved changes, and for guarded keys of the same value.
-fn copying_guarded(runtime: &Runtime) -> Row {
+/// Measures a CU copying keys with an M value, for which the HSM must search for approvals and for protected keys with
+/// the same material.
+fn copying_with_quorum(runtime: &Runtime) -> Row {
     let hsms = Hsms::start(3, 96);
     let officer = [format!("loginHSM CO admin {PASSWORD}"), "createUser CU bob bobpassword1".to_owned()];
     session(hsms.console().arg("--yes"), &officer.each_ref().map(String::as_str));
     let bench = Bench { hsms, login: "loginHSM CU alice alicepw1".to_owned() };
-    // The officer, the appliance user and alice came first.
+    // User 4 is bob, after the CO, the appliance user and alice.
     let template = Template { m_value: 2, shared_with: vec![UserId(4)], ..Template::default() };
     let [few, many] = [(FEW, FEW, 1), (MANY, MANY - FEW, 2)].map(|(keys, more, server)| {
         runtime.block_on(add_keys(&bench.hsms, more, &template));
@@ -94,13 +95,14 @@ impl Bench {
             let copied = self.beyond_login(server, || self.copy_users(server, users));
             (users, copied, self.one_comparison(&[0, server]))
         });
-        // Like the other one again.
+        // Give server 14 the users that server 15 has.
         self.copy_users(14, MAX_USERS - 3 - FEW_USERS);
         exponents(["copying, by users", "comparing, by users"], sizes)
     }
 
     fn copying(&self) -> Vec<Row> {
-        let (next, line) = (Cell::new(1), Cell::new(0));
+        let next = Cell::new(1);
+        let line = Cell::new(0);
         let copy = || {
             let server = next.replace(next.get() + 1);
             self.copy_keys(server, MAX_KEYS) / u32::try_from(MAX_KEYS).unwrap()
@@ -132,33 +134,33 @@ impl Bench {
         comparison.run(|| self.compare_time(&[0, 1, 2], 1), || self.list_time())
     }
 
-    /// Copies the users that a server lacks, so many.
+    /// Copies the users that a server lacks, and checks their number.
     fn copy_users(&self, server: usize, users: usize) -> Duration {
         self.copy(server, "users", &format!(": {users} users and 0 keys copied\n"))
     }
 
-    /// Copies all keys, so many, to a server.
+    /// Copies all keys to a server, and checks their number.
     fn copy_keys(&self, server: usize, keys: usize) -> Duration {
         self.copy(server, "keys", &format!(": 0 users and {keys} keys copied\n"))
     }
 
-    fn copy(&self, server: usize, what: &str, account: &str) -> Duration {
+    fn copy(&self, server: usize, what: &str, summary: &str) -> Duration {
         let start = Instant::now();
         let lines = [&self.login, "server 0", &format!("syncHSM 1 {what}")];
         let copied = session(self.console(&[0, server]).arg("--yes"), &lines);
         let time = start.elapsed();
-        assert!(copied.contains(account) && copied.contains("syncHSM success\n"), "{copied}");
+        assert!(copied.contains(summary) && copied.contains("syncHSM success\n"), "{copied}");
         time
     }
 
-    /// What a session with a server takes more than one that only logs in.
+    /// Returns the time of `work` minus that of a session that only logs in.
     fn beyond_login(&self, server: usize, work: impl Fn() -> Duration) -> Duration {
         let mut logins: Vec<_> = (0..5).map(|_| self.compare_time(&[0, server], 0)).collect();
         logins.sort();
         work().saturating_sub(logins[2])
     }
 
-    /// A comparison alone, without the logins.
+    /// Returns the median time of one comparison, without the logins.
     fn one_comparison(&self, servers: &[usize]) -> Duration {
         let mut times: Vec<_> = (0..5)
             .map(|_| {
@@ -170,7 +172,7 @@ impl Bench {
         times[2]
     }
 
-    /// Copies some keys to server 13, a line each.
+    /// Copies keys to server 13, with one `syncKey` line for each.
     fn copy_lines(&self, from: usize) -> Duration {
         let keys = (from..from + LINES).map(|index| format!("syncKey {} 1\n", index + 6));
         let script = format!("{}\nserver 0\n{}", self.login, keys.collect::<String>());
@@ -181,21 +183,21 @@ impl Bench {
         start.elapsed()
     }
 
-    fn back_up_and_restore(&self, turn: u8) -> Duration {
-        let (backup, folder) =
-            (self.hsms.path().join(format!("backup{turn}")), self.hsms.path().join(format!("clone{turn}")));
+    fn back_up_and_restore(&self, round: u8) -> Duration {
+        let backup = self.hsms.path().join(format!("backup{round}"));
+        let directory = self.hsms.path().join(format!("clone{round}"));
         let start = Instant::now();
         let hsmd = || Command::new(env!("CARGO_BIN_EXE_hsmd"));
         run(hsmd().arg("backup").arg(self.hsms.path().join("cluster/hsm0")).arg("--out").arg(&backup));
-        let net = format!("127.{}.0.0", 100 + turn);
+        let net = format!("127.{}.0.0", 100 + round);
         let init = ["cluster", "init", "--nodes", "1", "--net", &net, "--from-backup"];
-        run(hsmd().args(init).arg(&backup).arg("--dir").arg(&folder));
-        let _daemon = Background::start(hsmd().arg("run").arg(&folder));
-        wait_for(SocketAddr::from((Ipv4Addr::new(127, 100 + turn, 0, 1), 2225)));
+        run(hsmd().args(init).arg(&backup).arg("--dir").arg(&directory));
+        let _daemon = Background::start(hsmd().arg("run").arg(&directory));
+        wait_for(SocketAddr::from((Ipv4Addr::new(127, 100 + round, 0, 1), 2225)));
         start.elapsed()
     }
 
-    /// A session that compares servers so many times.
+    /// Times a session that runs `compareHSM` the given number of times.
     fn compare_time(&self, servers: &[usize], times: u32) -> Duration {
         let mut console = self.console(servers);
         console.args(["-c", &self.login]);
@@ -215,7 +217,7 @@ impl Bench {
         start.elapsed()
     }
 
-    /// The console with some of the servers.
+    /// Returns a console command whose configuration has only these servers.
     fn console(&self, servers: &[usize]) -> Command {
         let path: PathBuf = self.hsms.path().join("cluster/cloudhsm_mgmt_util.cfg");
         let mut config: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
@@ -228,25 +230,26 @@ impl Bench {
         console
     }
 
-    /// Makes more users on server 0.
+    /// Creates users on server 0.
     async fn add_users(&self, numbers: &[usize]) {
         let officers = join_all(numbers.chunks(numbers.len().div_ceil(4)).map(async |numbers| {
             let mut cluster = Cluster::new(self.hsms.dials(), Limits::default(), Interrupt::default());
             cluster.open(&[0], |_| (), |_, _| ()).await;
-            let (name, password) = ("admin".to_owned(), Secret::new(PASSWORD.to_owned()));
-            ask(&mut cluster, Login { user_type: UserType::Co, name, password, second_factor: None }).await;
+            let name = "admin".to_owned();
+            let password = Secret::new(PASSWORD.to_owned());
+            send(&mut cluster, Login { user_type: UserType::Co, name, password, second_factor: None }).await;
             for number in numbers {
                 let name = format!("user{number}");
                 let password = Secret::new("a password".to_owned());
                 let user_type = UserType::Cu;
-                ask(&mut cluster, CreateUser { user_type, name, password, second_factor: None }).await;
+                send(&mut cluster, CreateUser { user_type, name, password, second_factor: None }).await;
             }
         }));
         officers.await;
     }
 }
 
-/// How the times to copy and to compare grow.
+/// Returns the growth exponents of copying and of comparing.
 fn exponents(what: [&'static str; 2], sizes: [(usize, Duration, Duration); 2]) -> [Row; 2] {
     let [few, many] = sizes;
     let [copying, comparing] = what;
@@ -256,9 +259,13 @@ fn exponents(what: [&'static str; 2], sizes: [(usize, Duration, Duration); 2]) -
     ]
 }
 
-/// How the time grows: 1 is linear.
-fn exponent(what: &'static str, (few, little): (usize, Duration), (many, much): (usize, Duration)) -> Row {
-    let growth = (much.as_secs_f64() / little.as_secs_f64()).ln() / (many as f64 / few as f64).ln();
+/// Returns the exponent with which time grows with size: 1 is linear.
+fn exponent(
+    what: &'static str,
+    (few, few_time): (usize, Duration),
+    (many, many_time): (usize, Duration),
+) -> Row {
+    let growth = (many_time.as_secs_f64() / few_time.as_secs_f64()).ln() / (many as f64 / few as f64).ln();
     let comparison =
         Comparison { what, peer: "the exponent of a linear growth", budget: Some(1.1), rounds: 1 };
     comparison.counted(growth)

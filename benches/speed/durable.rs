@@ -1,4 +1,4 @@
-//! Changes that survive a power cut, compared with appending to a file and syncing it each time.
+//! Times changes that survive a power failure, against appending to a file and syncing it.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -13,20 +13,20 @@ use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::key::{GenerateKey, KeyHandle, KeySpec, Template};
 use tokio::runtime::Builder;
 
-use super::hsms::{Hsms, ask};
+use super::hsms::{Hsms, send};
 use super::process::{Background, is_installed, run};
 use super::rounds::{Comparison, Row, time_each};
 
 const CLIENTS: usize = 50;
 
-/// The changes of one turn, by all clients together.
+/// The changes in one round, by all clients together.
 const CHANGES: u32 = 1000;
 
 const PEER: &str = "append and fdatasync";
 
 pub(crate) fn compare() -> Vec<Row> {
     let hsms = Hsms::start(1, 95);
-    // As the programs do.
+    // The real programs also use a single-threaded runtime.
     let runtime = Builder::new_current_thread().enable_all().build().unwrap();
     let (mut clients, key) = runtime.block_on(connect(&hsms));
     let one = |clients: &mut [Cluster]| runtime.block_on(change(clients, key));
@@ -44,36 +44,36 @@ pub(crate) fn compare() -> Vec<Row> {
     rows
 }
 
-/// The clients, all logged in as the crypto user who owns the key.
+/// Connects all clients as one crypto user, and generates a key for them to change.
 async fn connect(hsms: &Hsms) -> (Vec<Cluster>, KeyHandle) {
     let mut clients = join_all((0..CLIENTS).map(|_| hsms.alice())).await;
     let spec = KeySpec::Aes { bytes: 32 };
     let new = GenerateKey { spec, template: Template::default() };
-    let handles = ask(&mut clients[0], new).await;
+    let handles = send(&mut clients[0], new).await;
     (clients, handles[0])
 }
 
-/// The time of one change, while each of these clients makes one after another.
+/// Returns the mean time of a change while all clients send changes concurrently.
 async fn change(clients: &mut [Cluster], key: KeyHandle) -> Duration {
     let each = CHANGES / u32::try_from(clients.len()).unwrap();
     let start = Instant::now();
     let changing = clients.iter_mut().enumerate().map(async |(client, cluster)| {
         for number in 0..each {
             let value = Value::Text(format!("label {number} of client {client}"));
-            ask(cluster, SetAttribute { handle: key, attribute: Attribute::Label, value }).await;
+            send(cluster, SetAttribute { handle: key, attribute: Attribute::Label, value }).await;
         }
     });
     join_all(changing).await;
     start.elapsed() / CHANGES
 }
 
-/// Appends about as many bytes as a change and its audit record have.
+/// Appends about the size of a change and its audit record.
 fn append(file: &mut File) {
     file.write_all(&[7; 360]).unwrap();
     file.sync_data().unwrap();
 }
 
-/// The HSM's syncs per change, counted by strace. The snapshot after every 4096 changes needs one more.
+/// Counts the HSM's syncs for each change with strace. A snapshot adds one every 4,096 changes.
 fn count_syncs(what: &'static str, hsms: &Hsms, mut changes: impl FnMut() -> Duration) -> Row {
     if !is_installed("strace") {
         return Row::Skipped { what, missing: "strace" };
@@ -84,17 +84,17 @@ fn count_syncs(what: &'static str, hsms: &Hsms, mut changes: impl FnMut() -> Dur
         .args(["-f", "-e", "trace=fsync,fdatasync", "-p", &hsms.daemon.0.id().to_string(), "-o"])
         .arg(&trace);
     let strace = Background(strace.stdin(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
-    // Until strace is attached to the HSM.
+    // Give strace time to attach.
     thread::sleep(Duration::from_millis(500));
     changes();
     run(Command::new("kill").args(["-INT", &strace.0.id().to_string()]));
-    drop_after_end(strace);
+    wait_for_exit(strace);
     let comparison = Comparison { what, peer: "one each", budget: Some(1.0), rounds: 1 };
     comparison.counted(f64::from(syncs(&trace)) / f64::from(CHANGES))
 }
 
-fn drop_after_end(mut strace: Background) {
-    // Its exit code is not 0, as it was interrupted.
+fn wait_for_exit(mut strace: Background) {
+    // The exit status is not checked, because strace was interrupted.
     let _ = strace.0.wait().unwrap();
 }
 

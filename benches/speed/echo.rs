@@ -1,4 +1,4 @@
-//! TLS servers that answer every request with the same bytes: the least that a fan-out can cost.
+//! TLS servers that send a fixed response to every request: the lower bound for the cost of a fan-out.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -19,49 +19,50 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::process::Background;
 
-/// The argument that makes this program the servers' process. The folder, the number of servers and the length of a
-/// request follow it.
+/// The argument that makes this executable run the servers. The directory, the number of servers and the request length
+/// follow it.
 pub(crate) const SERVE: &str = "serve-echoes";
 
 const NAME: &str = "localhost";
 
-/// The file with the answer.
-const ANSWER: &str = "answer";
+/// The file that holds the response.
+const RESPONSE_FILE: &str = "answer";
 
-/// Servers in a process of their own, and a connection to each.
-pub(crate) struct Echoes {
+/// Echo servers in a separate process, and a connection to each.
+pub(crate) struct EchoServers {
     _servers: Background,
     links: Vec<TlsStream<TcpStream>>,
     request: Vec<u8>,
-    answer_len: usize,
+    response_len: usize,
 }
 
-impl Echoes {
-    /// Starts servers, with their files in `folder`, and connects to each.
-    pub(crate) async fn start(folder: &Path, count: usize, request: Vec<u8>, answer: &[u8]) -> Self {
-        let made = rcgen::generate_simple_self_signed([NAME.to_owned()]).unwrap();
-        fs::write(folder.join("crt"), made.cert.der()).unwrap();
-        fs::write(folder.join("key"), made.signing_key.serialize_der()).unwrap();
-        fs::write(folder.join(ANSWER), answer).unwrap();
+impl EchoServers {
+    /// Starts the servers, with their files in `directory`, and connects to each.
+    pub(crate) async fn start(directory: &Path, count: usize, request: Vec<u8>, response: &[u8]) -> Self {
+        let generated = rcgen::generate_simple_self_signed([NAME.to_owned()]).unwrap();
+        fs::write(directory.join("crt"), generated.cert.der()).unwrap();
+        fs::write(directory.join("key"), generated.signing_key.serialize_der()).unwrap();
+        fs::write(directory.join(RESPONSE_FILE), response).unwrap();
         let mut servers = Command::new(std::env::current_exe().unwrap());
-        servers.arg(SERVE).arg(folder).args([count.to_string(), request.len().to_string()]);
+        servers.arg(SERVE).arg(directory).args([count.to_string(), request.len().to_string()]);
         let mut servers = servers.stdout(Stdio::piped()).spawn().unwrap();
         let ports = ports(&mut servers, count);
-        let connector = connector(made.cert.der().clone());
+        let connector = connector(generated.cert.der().clone());
         let links = join_all(ports.into_iter().map(|port| connect(&connector, port))).await;
-        Self { _servers: Background(servers), links, request, answer_len: answer.len() }
+        Self { _servers: Background(servers), links, request, response_len: response.len() }
     }
 
-    /// Asks all of them at once and waits for all answers.
-    pub(crate) async fn ask_all(&mut self) {
-        let (request, answer_len) = (&self.request, self.answer_len);
-        let asking = self.links.iter_mut().map(async |link| {
+    /// Sends the request to all servers concurrently, and waits for all responses.
+    pub(crate) async fn send_to_all(&mut self) {
+        let request = &self.request;
+        let response_len = self.response_len;
+        let exchanges = self.links.iter_mut().map(async |link| {
             link.write_all(request).await.unwrap();
             link.flush().await.unwrap();
-            let mut answer = vec![0; answer_len];
-            link.read_exact(&mut answer).await.unwrap();
+            let mut response = vec![0; response_len];
+            link.read_exact(&mut response).await.unwrap();
         });
-        join_all(asking).await;
+        join_all(exchanges).await;
     }
 }
 
@@ -83,25 +84,26 @@ async fn connect(connector: &TlsConnector, port: u16) -> TlsStream<TcpStream> {
     connector.connect(ServerName::try_from(NAME).unwrap(), tcp).await.unwrap()
 }
 
-/// The servers' process: prints their ports and serves until it is killed.
-pub(crate) fn serve(words: &[String]) {
-    let [folder, count, request_len] = words else { panic!("{words:?}") };
-    let (folder, request_len) = (Path::new(folder), request_len.parse().unwrap());
-    let answer: Arc<[u8]> = fs::read(folder.join(ANSWER)).unwrap().into();
-    let chain = vec![CertificateDer::from(fs::read(folder.join("crt")).unwrap())];
-    let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(fs::read(folder.join("key")).unwrap()));
+/// Runs the servers: prints their ports, and serves until the process is killed.
+pub(crate) fn serve(arguments: &[String]) {
+    let [directory, count, request_len] = arguments else { panic!("{arguments:?}") };
+    let directory = Path::new(directory);
+    let request_len = request_len.parse().unwrap();
+    let response: Arc<[u8]> = fs::read(directory.join(RESPONSE_FILE)).unwrap().into();
+    let chain = vec![CertificateDer::from(fs::read(directory.join("crt")).unwrap())];
+    let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(fs::read(directory.join("key")).unwrap()));
     let config = ServerConfig::builder_with_protocol_versions(&[&TLS13]).with_no_client_auth();
     let acceptor = TlsAcceptor::from(Arc::new(config.with_single_cert(chain, key).unwrap()));
     let servers =
-        (0..count.parse().unwrap()).map(|_| echo(acceptor.clone(), request_len, Arc::clone(&answer)));
-    // A runtime with many threads, as hsmd's.
+        (0..count.parse().unwrap()).map(|_| echo(acceptor.clone(), request_len, Arc::clone(&response)));
+    // Use a multi-threaded runtime, as hsmd does.
     Runtime::new().unwrap().block_on(async {
         join_all(servers.map(tokio::spawn)).await;
     });
 }
 
-/// One server, for one client.
-async fn echo(acceptor: TlsAcceptor, request_len: usize, answer: Arc<[u8]>) {
+/// Serves one client on a new port.
+async fn echo(acceptor: TlsAcceptor, request_len: usize, response: Arc<[u8]>) {
     let listener = TcpListener::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))).await.unwrap();
     println!("{}", listener.local_addr().unwrap().port());
     std::io::stdout().flush().unwrap();
@@ -110,7 +112,7 @@ async fn echo(acceptor: TlsAcceptor, request_len: usize, answer: Arc<[u8]>) {
     let mut tls = acceptor.accept(tcp).await.unwrap();
     let mut request = vec![0; request_len];
     while tls.read_exact(&mut request).await.is_ok() {
-        tls.write_all(&answer).await.unwrap();
+        tls.write_all(&response).await.unwrap();
         tls.flush().await.unwrap();
     }
 }

@@ -1,4 +1,4 @@
-//! One command to many servers, over connections that are already open.
+//! Times one command sent to many servers over open connections.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{ChildStdin, ChildStdout, Stdio};
@@ -11,8 +11,8 @@ use protocol::message::{Call, OperationId, Round};
 use protocol::user::ListUsers;
 use wire::{Limits, frame};
 
-use super::echo::Echoes;
-use super::hsms::{Hsms, folder};
+use super::echo::EchoServers;
+use super::hsms::{Hsms, directory};
 use super::process::Background;
 use super::rounds::{Comparison, Row, time_each};
 
@@ -24,12 +24,12 @@ pub(crate) fn compare() -> Vec<Row> {
     let hsms = Hsms::start(SERVERS, 94);
     let mut console = Console::start(&hsms);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let files = folder();
-    let mut echoes = runtime.block_on(async {
-        let (call, answer) = bytes_of_one(&hsms).await;
-        Echoes::start(files.path(), SERVERS.into(), framed(&call), &framed(&answer)).await
+    let files = directory();
+    let mut echo_servers = runtime.block_on(async {
+        let (call, response) = exchange_bytes(&hsms).await;
+        EchoServers::start(files.path(), SERVERS.into(), framed(&call), &framed(&response)).await
     });
-    let floor = || time_each(COMMANDS, || runtime.block_on(echoes.ask_all()));
+    let floor = || time_each(COMMANDS, || runtime.block_on(echo_servers.send_to_all()));
     let what = "`listUsers` on 28 servers";
     let peer = "the same bytes, bare tokio-rustls";
     vec![Comparison { what, peer, budget: Some(2.0), rounds: 15 }.run(|| console.commands(), floor)]
@@ -45,7 +45,8 @@ struct Console {
 impl Console {
     fn start(hsms: &Hsms) -> Self {
         let mut child = hsms.console().stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let (input, output) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
+        let input = child.stdin.take().unwrap();
+        let output = child.stdout.take().unwrap();
         Self { input, lines: BufReader::new(output).lines(), _process: Background(child) }
     }
 
@@ -58,18 +59,18 @@ impl Console {
     }
 }
 
-/// The request that the console sends to each server, and the answer.
-async fn bytes_of_one(hsms: &Hsms) -> (Bytes, Bytes) {
+/// Returns the bytes of the request that the console sends to each server, and of the response.
+async fn exchange_bytes(hsms: &Hsms) -> (Bytes, Bytes) {
     let round = Round::Perform(OperationId(1));
     let call = frame::encode(&Call { round, request: ListUsers.into_request() }).unwrap();
     let Opened::Trusted(link) = hsms.dials().remove(0).open(&Limits::default()).await else {
         panic!("not connected")
     };
-    let (_, answer) = link.call(call.clone(), &Limits::default()).await.unwrap();
-    (call, frame::encode(&answer).unwrap())
+    let (_, response) = link.call(call.clone(), &Limits::default()).await.unwrap();
+    (call, frame::encode(&response).unwrap())
 }
 
-/// A frame: the message after its length.
+/// Prefixes a message with its length.
 fn framed(message: &[u8]) -> Vec<u8> {
     let length = u32::try_from(message.len()).unwrap();
     [&length.to_be_bytes(), message].concat()

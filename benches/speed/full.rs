@@ -1,4 +1,4 @@
-//! A change on an HSM that is full, compared with the same change on an HSM with one key.
+//! Times a change on a full HSM, against the same change on an HSM with one key.
 
 use std::time::{Duration, Instant};
 
@@ -14,14 +14,15 @@ use protocol::user::{CreateUser, UserType};
 use tokio::runtime::Runtime;
 use wire::Limits;
 
-use super::hsms::{Hsms, PASSWORD, add_keys, ask};
+use super::hsms::{Hsms, PASSWORD, add_keys, send};
 use super::rounds::{Comparison, Row};
 
-/// The changes of one turn.
+/// The changes in one round.
 const CHANGES: u32 = 500;
 
 pub(crate) fn compare() -> Vec<Row> {
-    let (full, empty) = (Hsms::start(1, 93), Hsms::start(1, 94));
+    let full = Hsms::start(1, 93);
+    let empty = Hsms::start(1, 94);
     let runtime = Runtime::new().unwrap();
     let (mut full_client, full_key) = runtime.block_on(async {
         fill_with_users(&full).await;
@@ -29,7 +30,7 @@ pub(crate) fn compare() -> Vec<Row> {
     });
     let (mut empty_client, empty_key) = runtime.block_on(async {
         let mut client = empty.alice().await;
-        let key = make(&mut client).await;
+        let key = generate_key(&mut client).await;
         (client, key)
     });
     let comparison =
@@ -40,44 +41,45 @@ pub(crate) fn compare() -> Vec<Row> {
     )]
 }
 
-/// As many users as an HSM holds.
+/// Creates users up to the HSM's limit.
 async fn fill_with_users(hsms: &Hsms) {
     let officers = join_all((0..4).map(async |officer| {
         let mut cluster = Cluster::new(hsms.dials(), Limits::default(), Interrupt::default());
         cluster.open(&cluster.everywhere(), |_| (), |_, _| ()).await;
-        let (name, password) = ("admin".to_owned(), Secret::new(PASSWORD.to_owned()));
-        ask(&mut cluster, Login { user_type: UserType::Co, name, password, second_factor: None }).await;
-        // Three are there: the officer, the appliance user and alice.
+        let name = "admin".to_owned();
+        let password = Secret::new(PASSWORD.to_owned());
+        send(&mut cluster, Login { user_type: UserType::Co, name, password, second_factor: None }).await;
+        // The CO, the appliance user and alice already exist.
         for number in (officer..MAX_USERS - 3).step_by(4) {
             let name = format!("user{number}");
             let password = Secret::new("a password".to_owned());
             let user_type = UserType::Cu;
-            ask(&mut cluster, CreateUser { user_type, name, password, second_factor: None }).await;
+            send(&mut cluster, CreateUser { user_type, name, password, second_factor: None }).await;
         }
         cluster
     }));
     drop(officers.await);
 }
 
-/// As many keys as an HSM holds, and a client of their owner.
+/// Generates keys up to the HSM's limit. Returns a client of their owner, and the first key.
 async fn fill_with_keys(hsms: &Hsms) -> (Cluster, KeyHandle) {
     let mut client = hsms.alice().await;
-    let first = make(&mut client).await;
+    let first = generate_key(&mut client).await;
     add_keys(hsms, MAX_KEYS - 1, &Template::default()).await;
     (client, first)
 }
 
-async fn make(cluster: &mut Cluster) -> KeyHandle {
+async fn generate_key(cluster: &mut Cluster) -> KeyHandle {
     let spec = KeySpec::Aes { bytes: 32 };
-    ask(cluster, GenerateKey { spec, template: Template::default() }).await[0]
+    send(cluster, GenerateKey { spec, template: Template::default() }).await[0]
 }
 
-/// The time of one change.
+/// Returns the mean time of a change.
 async fn change(cluster: &mut Cluster, handle: KeyHandle) -> Duration {
     let start = Instant::now();
     for number in 0..CHANGES {
         let value = Value::Text(format!("label {number}"));
-        ask(cluster, SetAttribute { handle, attribute: Attribute::Label, value }).await;
+        send(cluster, SetAttribute { handle, attribute: Attribute::Label, value }).await;
     }
     start.elapsed() / CHANGES
 }

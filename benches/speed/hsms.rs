@@ -1,4 +1,4 @@
-//! A cluster of HSMs in a real `hsmd` process, activated, with one crypto user.
+//! A fixture: an activated cluster with one crypto user, in a real `hsmd` process.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,10 +18,10 @@ use wire::Limits;
 
 use super::process::{Background, output, run};
 
-/// The officer's password.
+/// The CO's password.
 pub(crate) const PASSWORD: &str = "officerpw1";
 
-/// Those who make keys.
+/// The number of concurrent clients that generate keys.
 const CLIENTS: usize = 50;
 
 const ACTIVATE: &str = "\
@@ -32,56 +32,58 @@ createUser CU alice alicepw1
 y
 ";
 
-/// Runs until it is dropped.
+/// A cluster that runs until it is dropped.
 pub(crate) struct Hsms {
-    // Killed before the folder goes.
+    // Declared first, so that the process is killed before its directory is removed.
     pub(crate) daemon: Background,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Hsms {
-    /// Starts all HSMs in one process, as `hsmd run` does; `net` is the second number of their addresses.
+    /// Starts the HSMs in one `hsmd run` process. `net` is the second octet of their addresses.
     pub(crate) fn start(nodes: u8, net: u8) -> Self {
-        let folder = folder();
-        let cluster = folder.path().join("cluster");
-        let (nodes_word, net_word) = (nodes.to_string(), format!("127.{net}.0.0"));
-        let init = ["cluster", "init", "--nodes", &nodes_word, "--net", &net_word, "--dir"];
+        let directory = directory();
+        let cluster = directory.path().join("cluster");
+        let nodes_text = nodes.to_string();
+        let net_text = format!("127.{net}.0.0");
+        let init = ["cluster", "init", "--nodes", &nodes_text, "--net", &net_text, "--dir"];
         run(Command::new(env!("CARGO_BIN_EXE_hsmd")).args(init).arg(&cluster));
-        // What a command copies must not come by itself.
-        (0..nodes).for_each(|node| follow_nobody(&cluster.join(format!("hsm{node}/hsmd.json"))));
+        // Replication would copy the keys whose copying is being measured.
+        (0..nodes).for_each(|node| disable_replication(&cluster.join(format!("hsm{node}/hsmd.json"))));
         let daemon = Background::start(Command::new(env!("CARGO_BIN_EXE_hsmd")).arg("run").arg(&cluster));
         run(Command::new(env!("CARGO_BIN_EXE_hsmd")).arg("wait").arg(&cluster));
-        let hsms = Self { daemon, folder };
+        let hsms = Self { daemon, directory };
         let script = hsms.path().join("activate.txt");
         fs::write(&script, ACTIVATE).unwrap();
         run(hsms.console().arg("-f").arg(script));
         hsms
     }
 
-    /// A folder on the same disk.
+    /// Returns a directory on the same disk as the HSMs.
     pub(crate) fn path(&self) -> &Path {
-        self.folder.path()
+        self.directory.path()
     }
 
-    /// The console with the cluster's configuration.
+    /// Returns a console command for this cluster.
     pub(crate) fn console(&self) -> Command {
         let mut console = Command::new(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"));
         console.arg(self.config());
         console
     }
 
-    /// How to connect to the HSMs.
+    /// Returns the connection settings of each HSM.
     pub(crate) fn dials(&self) -> Vec<Dial> {
         let config = Config::load(&self.config()).unwrap();
         config.servers().map(|server| Dial::new(server).unwrap()).collect()
     }
 
-    /// A connection that is logged in as the crypto user.
+    /// Connects, and logs in as the crypto user.
     pub(crate) async fn alice(&self) -> Cluster {
         let mut cluster = Cluster::new(self.dials(), Limits::default(), Interrupt::default());
         cluster.open(&cluster.everywhere(), |_| (), |_, _| ()).await;
-        let (name, password) = ("alice".to_owned(), Secret::new("alicepw1".to_owned()));
-        ask(&mut cluster, Login { user_type: UserType::Cu, name, password, second_factor: None }).await;
+        let name = "alice".to_owned();
+        let password = Secret::new("alicepw1".to_owned());
+        send(&mut cluster, Login { user_type: UserType::Cu, name, password, second_factor: None }).await;
         cluster
     }
 
@@ -90,37 +92,37 @@ impl Hsms {
     }
 }
 
-fn follow_nobody(settings: &Path) {
+fn disable_replication(settings: &Path) {
     let mut json: Value = serde_json::from_slice(&fs::read(settings).unwrap()).unwrap();
     json["follow_keys_seconds"] = Value::Null;
     fs::write(settings, json.to_string()).unwrap();
 }
 
-/// Performs an operation on server 0. It has to succeed.
-pub(crate) async fn ask<O: Operation>(cluster: &mut Cluster, operation: O) -> O::Reply {
-    let question = Question::new(operation).unwrap();
-    let Some(Ok(reply)) = cluster.perform(&[0], &question).await.pop() else { panic!("not done") };
+/// Runs an operation on server 0, and panics if it fails.
+pub(crate) async fn send<O: Operation>(cluster: &mut Cluster, operation: O) -> O::Reply {
+    let request = Question::new(operation).unwrap();
+    let Some(Ok(reply)) = cluster.perform(&[0], &request).await.pop() else { panic!("not done") };
     reply
 }
 
-/// Makes so many more keys of alice's on server 0.
+/// Generates `count` keys for the crypto user on server 0.
 pub(crate) async fn add_keys(hsms: &Hsms, count: usize, template: &Template) {
     let mut clients = join_all((0..CLIENTS).map(|_| hsms.alice())).await;
-    let making = clients.iter_mut().enumerate().map(async |(client, cluster)| {
+    let clients_done = clients.iter_mut().enumerate().map(async |(client, cluster)| {
         for _ in (client..count).step_by(CLIENTS) {
             let spec = KeySpec::Aes { bytes: 32 };
-            ask(cluster, GenerateKey { spec, template: template.clone() }).await;
+            send(cluster, GenerateKey { spec, template: template.clone() }).await;
         }
     });
-    join_all(making).await;
+    join_all(clients_done).await;
 }
 
-/// A folder on a disk: the system's temporary folder may be in memory.
-pub(crate) fn folder() -> TempDir {
+/// Creates a temporary directory on a real disk. The system's default may be in memory.
+pub(crate) fn directory() -> TempDir {
     tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
 }
 
-/// The console's output for these commands.
+/// Runs commands in the console, and returns its output.
 pub(crate) fn session(console: &mut Command, commands: &[&str]) -> String {
     output(console.args(commands.iter().flat_map(|command| ["-c", command])))
 }

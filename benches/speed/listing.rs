@@ -1,13 +1,13 @@
-//! Listing many keys, from the program's start to its end.
+//! Times the listing of many keys, as a whole process.
 
 use std::time::Duration;
 
 use protocol::key::{GenerateKey, KeySpec, Template};
 
-use super::hsms::{Hsms, PASSWORD, ask, session};
+use super::hsms::{Hsms, PASSWORD, send, session};
 use super::process::output;
 use super::rounds::{Comparison, Row, time_each};
-use super::soft_hsm::{MISSING, SoftHsm};
+use super::soft_hsm::{REQUIRED, SoftHsm};
 
 const WHAT: &str = "10,000 keys listed, start to exit, with the login";
 
@@ -15,22 +15,22 @@ const KEYS: usize = 10_000;
 
 pub(crate) fn compare() -> Vec<Row> {
     let Some(soft_hsm) = SoftHsm::with_keys(KEYS) else {
-        return vec![Row::Skipped { what: WHAT, missing: MISSING }];
+        return vec![Row::Skipped { what: WHAT, missing: REQUIRED }];
     };
     let hsms = Hsms::start(1, 93);
-    tokio::runtime::Runtime::new().unwrap().block_on(make_keys(&hsms));
+    tokio::runtime::Runtime::new().unwrap().block_on(generate_keys(&hsms));
     let peer = "`pkcs11-tool --list-objects` on SoftHSM";
     let comparison = Comparison { what: WHAT, peer, budget: Some(0.02), rounds: 3 };
     vec![comparison.run(|| ours(&hsms), || theirs(&soft_hsm))]
 }
 
-async fn make_keys(hsms: &Hsms) {
+async fn generate_keys(hsms: &Hsms) {
     let mut cluster = hsms.alice().await;
     for number in 0..KEYS {
         let spec = KeySpec::Aes { bytes: 32 };
         let template = Template { label: format!("key {number}"), ..Template::default() };
         let new = GenerateKey { spec, template };
-        ask(&mut cluster, new).await;
+        send(&mut cluster, new).await;
     }
 }
 

@@ -1,8 +1,8 @@
-//! The speed of the programs compared with what one would use instead: the same work, in turns, in one run.
+//! Benchmarks that compare the programs with alternatives doing the same work.
 //!
-//! `cargo bench --bench speed` prints a table; `-- piped` or another word of [`COMPARISONS`] runs only that one. Nothing
-//! fails for being slow: a busy machine is slow, too, which is why both sides take turns and only their ratio counts. The
-//! table says which peers are not installed.
+//! `cargo bench --bench speed` prints a table; a name from [`COMPARISONS`] after `--` selects one comparison. A slow
+//! result is not a failure. Absolute times depend on the machine's load, so the two sides alternate and only their
+//! ratio counts. Comparisons whose peer is not installed are reported as skipped.
 
 #![allow(
     clippy::unwrap_used,
@@ -34,7 +34,7 @@ mod test_suite;
 
 use rounds::Row;
 
-/// A comparison, and the word that selects it.
+/// A comparison, and the name that selects it.
 type Named = (&'static str, fn() -> Vec<Row>);
 
 const COMPARISONS: [Named; 11] = [
@@ -52,18 +52,18 @@ const COMPARISONS: [Named; 11] = [
 ];
 
 fn main() {
-    let words: Vec<String> = std::env::args().skip(1).filter(|word| word != "--bench").collect();
-    if let [first, rest @ ..] = words.as_slice()
+    let arguments: Vec<String> = std::env::args().skip(1).filter(|word| word != "--bench").collect();
+    if let [first, rest @ ..] = arguments.as_slice()
         && first == echo::SERVE
     {
         return echo::serve(rest);
     }
-    if let [first, rest @ ..] = words.as_slice()
+    if let [first, rest @ ..] = arguments.as_slice()
         && first == program::PROGRAM
     {
         return program::serve(rest);
     }
-    let is_chosen = |name: &str| words.is_empty() || words.iter().any(|word| word == name);
+    let is_chosen = |name: &str| arguments.is_empty() || arguments.iter().any(|word| word == name);
     let chosen = COMPARISONS.iter().filter(|(name, _)| is_chosen(name));
     let rows: Vec<Row> = chosen.flat_map(|(_, compare)| compare()).collect();
     print!("{}", rounds::table(&rows));

@@ -1,5 +1,6 @@
-//! The most memory that each program takes while syncHSM copies keys: all that an HSM holds, compared with few. An HSM
-//! keeps its keys in memory, so that also of an HSM is said what it takes that has just started with them.
+//! Measures each program's peak memory while `syncHSM` copies a full HSM's keys, against copying a few.
+//!
+//! An HSM holds its keys in memory, so the destination is also measured after a restart.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -17,15 +18,15 @@ use super::rounds::{Comparison, Row};
 
 const FEW: usize = 500;
 
-/// The second number of the HSMs' addresses.
+/// The second octet of the HSMs' addresses.
 const NET: u8 = 97;
 
-/// Of resident memory, in kilobytes.
+/// Peak resident memory, in kilobytes.
 struct Peaks {
     console: u64,
     source: u64,
     destination: u64,
-    /// The destination after another start.
+    /// The destination, after a restart.
     started: u64,
 }
 
@@ -43,11 +44,11 @@ pub(crate) fn compare() -> Vec<Row> {
     ]
 }
 
-/// Two HSMs in processes of their own.
+/// Copies keys between two HSMs in separate processes.
 fn measure(keys: usize) -> Peaks {
     let mut hsms = Hsms::start(2, NET);
     Runtime::new().unwrap().block_on(add_keys(&hsms, keys, &Template::default()));
-    // Without what it took to make the keys.
+    // Restart, so that the peaks exclude key generation.
     hsms.daemon.stop();
     let source = start(&hsms, 0);
     let destination = start(&hsms, 1);
@@ -75,7 +76,7 @@ fn start(hsms: &Hsms, node: u8) -> Background {
     hsm
 }
 
-/// `None` of a process that has ended.
+/// Returns a process's peak resident memory, or `None` if it has exited.
 fn peak(process: u32) -> Option<u64> {
     let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;

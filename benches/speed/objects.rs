@@ -1,4 +1,4 @@
-//! What programs ask on a full HSM before they sign: OpenSSL's engine finds all keys, and reads every one, before it takes
+//! Times searches and attribute reads on a full HSM. OpenSSL's PKCS #11 engine lists and reads every key before it uses
 //! one.
 
 use cryptoki::object::AttributeType;
@@ -9,20 +9,21 @@ use tokio::runtime::Runtime;
 use super::hsms::{Hsms, add_keys};
 use super::program::{Library, Program, Work};
 use super::rounds::{Comparison, Row, time_each};
-use super::soft_hsm::{MISSING, PEER, SoftHsm};
+use super::soft_hsm::{PEER, REQUIRED, SoftHsm};
 
-/// The work, its word, and how often it is done in a turn.
+/// Each case's description, its name, and its repetitions in a round.
 const CASES: [(&str, &str, u32); 2] =
     [("`C_FindObjects` over 16,666 keys", "find", 5), ("40 calls of `C_GetAttributeValue`", "read", 50)];
 
 pub(crate) fn compare() -> Vec<Row> {
     let Some(soft_hsm) = SoftHsm::with_keys(MAX_KEYS) else {
-        return vec![Row::Skipped { what: "a program on a full HSM", missing: MISSING }];
+        return vec![Row::Skipped { what: "a program on a full HSM", missing: REQUIRED }];
     };
     let hsms = Hsms::start(1, 99);
     Runtime::new().unwrap().block_on(add_keys(&hsms, MAX_KEYS, &Template::default()));
     let measure = |(what, word, count)| {
-        let (mut ours, mut theirs) = (Program::ours(&hsms, &[word]), Program::theirs(&soft_hsm, &[word]));
+        let mut ours = Program::ours(&hsms, &[word]);
+        let mut theirs = Program::theirs(&soft_hsm, &[word]);
         let comparison = Comparison { what, peer: PEER, budget: None, rounds: 5 };
         comparison.run(|| ours.work(count), || theirs.work(count))
     };
@@ -37,13 +38,13 @@ pub(crate) fn work<'a>(library: &'a Library, what: &str) -> Work<'a> {
         }),
         "read" => {
             let keys = session.find_objects(&[]).unwrap();
-            let asked =
+            let attributes =
                 [AttributeType::Class, AttributeType::KeyType, AttributeType::Label, AttributeType::Id];
             let mut next = keys.into_iter().cycle();
             Box::new(move |count| {
                 time_each(count, || {
                     for key in next.by_ref().take(40) {
-                        assert_eq!(session.get_attributes(key, &asked).unwrap().len(), asked.len());
+                        assert_eq!(session.get_attributes(key, &attributes).unwrap().len(), attributes.len());
                     }
                 })
             })

@@ -1,4 +1,4 @@
-//! Many read-only lines on standard input, each answered before the next is sent.
+//! Times many read-only commands on standard input, each completed before the next is sent.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::hsms::Hsms;
 use super::process::run;
-use super::redis::{MISSING, Redis};
+use super::redis::{REQUIRED, Redis};
 use super::rounds::{Comparison, Row};
 
 const WHAT: &str = "a piped read-only line (three users listed)";
@@ -15,10 +15,11 @@ const WHAT: &str = "a piped read-only line (three users listed)";
 const LINES: u32 = 5000;
 
 pub(crate) fn compare() -> Vec<Row> {
-    let Some(redis) = Redis::start() else { return vec![Row::Skipped { what: WHAT, missing: MISSING }] };
+    let Some(redis) = Redis::start() else { return vec![Row::Skipped { what: WHAT, missing: REQUIRED }] };
     let hsms = Hsms::start(1, 92);
-    redis.hold_users(&mut hsms.console());
-    let (ours, theirs) = (hsms.path().join("ours.txt"), hsms.path().join("theirs.txt"));
+    redis.store_users(&mut hsms.console());
+    let ours = hsms.path().join("ours.txt");
+    let theirs = hsms.path().join("theirs.txt");
     fs::write(&ours, "listUsers\n".repeat(LINES as usize)).unwrap();
     fs::write(&theirs, "LRANGE users 0 -1\n".repeat(LINES as usize)).unwrap();
     let peer = "`redis-cli --tls`, `LRANGE` of the same rows";

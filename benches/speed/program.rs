@@ -1,4 +1,6 @@
-//! A program that uses a PKCS #11 library, and does its work again for each line of standard input.
+//! A PKCS #11 application, which repeats its workload for each line of standard input.
+//!
+//! A library is initialized once in a process, so each side of a comparison runs in a child process of this executable.
 
 use std::env;
 use std::io::{BufRead, BufReader, Write, stdin};
@@ -18,42 +20,42 @@ use super::soft_hsm::{PIN, SoftHsm};
 use super::test_suite;
 use super::{objects, signing};
 
-/// The word by which this program is such a one, as a process has a library once.
+/// The argument that makes this executable run as the application.
 pub(crate) const PROGRAM: &str = "program";
 
 const P256: &[u8] = b"\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07";
 
-/// It runs until it is dropped.
+/// The application's process, which runs until this is dropped.
 pub(crate) struct Program(Child);
 
-/// What it has from its library.
+/// The application's loaded library.
 pub(crate) struct Library {
     pkcs11: Pkcs11,
     slot: Slot,
-    /// With the login.
+    /// A logged-in session.
     pub(crate) session: Session,
     pin: AuthPin,
 }
 
-/// Does something so many times, and returns the time of one.
+/// A workload: runs the given number of times, and returns the mean time.
 pub(crate) type Work<'a> = Box<dyn FnMut(u32) -> Duration + 'a>;
 
 impl Program {
-    /// One that uses these HSMs.
+    /// Starts the application with this project's library and the given HSMs.
     pub(crate) fn ours(hsms: &Hsms, work: &[&str]) -> Self {
         let mut program = Command::new(env::current_exe().unwrap());
         program.env("CLOUDHSM_CONFIG_FILENAME", hsms.path().join("cluster/cloudhsm-pkcs11.cfg"));
         Self::start(&mut program, library().to_str().unwrap(), "alice:alicepw1", work)
     }
 
-    /// With our library and a cluster of its own.
+    /// Starts the application under `hsmd exec`, with a throw-away cluster.
     pub(crate) fn under_exec(work: &[&str]) -> Self {
         let mut program = Command::new(env!("CARGO_BIN_EXE_hsmd"));
         program.arg("exec").arg(env::current_exe().unwrap());
         Self::start(&mut program, library().to_str().unwrap(), "app:password1", work)
     }
 
-    /// One that uses SoftHSM, which computes in the program itself.
+    /// Starts the application with SoftHSM, which computes in-process.
     pub(crate) fn theirs(soft_hsm: &SoftHsm, work: &[&str]) -> Self {
         let mut program = soft_hsm.with_config(env::current_exe().unwrap().to_str().unwrap());
         Self::start(&mut program, soft_hsm.module, PIN, work)
@@ -64,18 +66,18 @@ impl Program {
         Self(program.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap())
     }
 
-    /// Does its work so many times, and returns the time of one.
+    /// Runs the workload `count` times, and returns the mean time.
     pub(crate) fn work(&mut self, count: u32) -> Duration {
         writeln!(self.0.stdin.as_mut().unwrap(), "{count}").unwrap();
-        let mut answer = String::new();
-        BufReader::new(self.0.stdout.as_mut().unwrap()).read_line(&mut answer).unwrap();
-        Duration::from_nanos(answer.trim().parse().unwrap())
+        let mut response = String::new();
+        BufReader::new(self.0.stdout.as_mut().unwrap()).read_line(&mut response).unwrap();
+        Duration::from_nanos(response.trim().parse().unwrap())
     }
 }
 
 impl Drop for Program {
     fn drop(&mut self) {
-        // Without input it ends.
+        // The application exits at the end of its input.
         drop(self.0.stdin.take());
         let _ = self.0.wait();
     }
@@ -94,8 +96,8 @@ impl Library {
         self.pkcs11.open_rw_session(self.slot).unwrap()
     }
 
-    /// The private half of a new pair: `rsa` or `ec`.
-    pub(crate) fn make_pair(&self, kind: &str) -> ObjectHandle {
+    /// Generates an `rsa` or `ec` key pair, and returns the private key.
+    pub(crate) fn generate_key_pair(&self, kind: &str) -> ObjectHandle {
         let (mechanism, kind) = match kind {
             "rsa" => {
                 let exponent = Attribute::PublicExponent(vec![1, 0, 1]);
@@ -109,9 +111,9 @@ impl Library {
     }
 }
 
-/// Is such a program.
-pub(crate) fn serve(words: &[String]) {
-    let [module, pin, work @ ..] = words else { panic!("module, PIN and work") };
+/// The application's main function.
+pub(crate) fn serve(arguments: &[String]) {
+    let [module, pin, work @ ..] = arguments else { panic!("module, PIN and work") };
     let pkcs11 = Pkcs11::new(module).unwrap();
     pkcs11.initialize(CInitializeArgs::new(CInitializeFlags::OS_LOCKING_OK)).unwrap();
     let slot = pkcs11.get_slots_with_initialized_token().unwrap()[0];

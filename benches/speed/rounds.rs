@@ -1,17 +1,17 @@
-//! Measuring in turns, and the table of results.
+//! Interleaved measurement, and the table of results.
 
 use std::fmt::Write;
 use std::time::{Duration, Instant};
 
-/// The same work, done by us and by a peer.
+/// A workload that is measured for both this project and a peer.
 pub(crate) struct Comparison {
-    /// The work.
+    /// The description of the workload.
     pub(crate) what: &'static str,
-    /// Who else does it.
+    /// The description of the peer.
     pub(crate) peer: &'static str,
     /// The greatest acceptable ratio of our time to the peer's.
     pub(crate) budget: Option<f64>,
-    /// How many turns each side has: an odd number, for the median.
+    /// The number of rounds, which is odd so that there is a median.
     pub(crate) rounds: usize,
 }
 
@@ -22,13 +22,13 @@ pub(crate) enum Row {
 }
 
 impl Comparison {
-    /// Measures. Both sides return the time of one operation. Their first turn does not count.
+    /// Measures both sides, after one warm-up round. Each closure returns the time of one operation.
     pub(crate) fn run(self, mut ours: impl FnMut() -> Duration, mut theirs: impl FnMut() -> Duration) -> Row {
         eprintln!("{} ...", self.what);
         ours();
         theirs();
-        // The sides take turns at going first, as one may slow down the other.
-        let turns: Vec<(Duration, Duration)> = (0..self.rounds)
+        // Alternate which side goes first, because one may slow the other down.
+        let rounds: Vec<(Duration, Duration)> = (0..self.rounds)
             .map(|round| {
                 if round % 2 == 0 {
                     let ours = ours();
@@ -39,24 +39,27 @@ impl Comparison {
                 }
             })
             .collect();
-        let ratios = sorted(turns.iter().map(|(ours, theirs)| ours.as_secs_f64() / theirs.as_secs_f64()));
-        let ours = sorted(turns.iter().map(|(ours, _)| ours.as_secs_f64()));
-        let theirs = sorted(turns.iter().map(|(_, theirs)| theirs.as_secs_f64()));
+        let ratios = sorted(rounds.iter().map(|(ours, theirs)| ours.as_secs_f64() / theirs.as_secs_f64()));
+        let ours = sorted(rounds.iter().map(|(ours, _)| ours.as_secs_f64()));
+        let theirs = sorted(rounds.iter().map(|(_, theirs)| theirs.as_secs_f64()));
         let shown = |seconds: &[f64]| format!("{:.3?}", Duration::from_secs_f64(median(seconds)));
         let spread = (ratios.first().copied().unwrap(), ratios.last().copied().unwrap());
-        let (ours, theirs, ratio) = (shown(&ours), shown(&theirs), median(&ratios));
+        let ours = shown(&ours);
+        let theirs = shown(&theirs);
+        let ratio = median(&ratios);
         Row::Measured { comparison: self, ours, theirs, ratio, spread }
     }
 
-    /// A row for a count per operation, of which the peer needs one. Rounded to hundredths, so that something that happens
-    /// once in thousands of operations does not count.
+    /// Returns a row for a count per operation, where the peer's count is 1. Rounding to hundredths hides events that
+    /// occur once in thousands of operations.
     pub(crate) fn counted(self, count: f64) -> Row {
         let ratio = (count * 100.0).round() / 100.0;
-        let (ours, theirs) = (format!("{ratio:.2}"), "1".to_owned());
+        let ours = format!("{ratio:.2}");
+        let theirs = "1".to_owned();
         Row::Measured { comparison: self, ours, theirs, ratio, spread: (ratio, ratio) }
     }
 
-    /// A row for sizes in kilobytes.
+    /// Returns a row for two sizes in kilobytes.
     pub(crate) fn sized(self, ours: u64, theirs: u64) -> Row {
         let [large, small] = [ours, theirs].map(|size| size as f64 / 1024.0);
         let ratio = large / small;
@@ -65,14 +68,14 @@ impl Comparison {
     }
 }
 
-/// The time of one of `times` runs.
+/// Runs `work` repeatedly, and returns the mean time.
 pub(crate) fn time_each(times: u32, mut work: impl FnMut()) -> Duration {
     let start = Instant::now();
     (0..times).for_each(|_| work());
     start.elapsed() / times
 }
 
-/// The rows as Markdown.
+/// Formats the rows as a Markdown table.
 pub(crate) fn table(rows: &[Row]) -> String {
     let mut table = "| what | ours | theirs | ratio (spread) | budget | kept |\n".to_owned();
     table.push_str("| --- | --- | --- | --- | --- | --- |\n");

@@ -1,4 +1,4 @@
-//! Signatures by PKCS #11: our library and HSMs, and SoftHSM.
+//! Times PKCS #11 signatures against SoftHSM.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -10,9 +10,9 @@ use cryptoki::session::Session;
 use super::hsms::Hsms;
 use super::program::{Library, Program, Work};
 use super::rounds::{Comparison, Row, time_each};
-use super::soft_hsm::{MISSING, PEER, SoftHsm};
+use super::soft_hsm::{PEER, REQUIRED, SoftHsm};
 
-/// The work, the key, the threads, the signatures of each in a turn, and the budget.
+/// A case's description, key type, threads, signatures per thread and round, and budget.
 type Case = (&'static str, &'static str, &'static str, u32, f64);
 
 const CASES: [Case; 4] = [
@@ -22,33 +22,35 @@ const CASES: [Case; 4] = [
     ("an ECDSA P-256 signature, eight threads", "ec", "8", 400, 0.83),
 ];
 
-/// The word for [`first`].
+/// The argument that selects [`first`].
 pub(crate) const FIRST: &str = "first";
 
 const THREADS: u32 = 8;
 
 pub(crate) fn compare() -> Vec<Row> {
     let Some(soft_hsm) = SoftHsm::with_keys(1) else {
-        return vec![Row::Skipped { what: "signatures by PKCS #11", missing: MISSING }];
+        return vec![Row::Skipped { what: "signatures by PKCS #11", missing: REQUIRED }];
     };
     let hsms = Hsms::start(2, 98);
     let measure = |(what, key, threads, count, budget): Case| {
         let work = [key, threads];
-        let (mut ours, mut theirs) = (Program::ours(&hsms, &work), Program::theirs(&soft_hsm, &work));
+        let mut ours = Program::ours(&hsms, &work);
+        let mut theirs = Program::theirs(&soft_hsm, &work);
         let comparison = Comparison { what, peer: PEER, budget: Some(budget), rounds: 9 };
         comparison.run(|| ours.work(count), || theirs.work(count))
     };
     let mut rows = Vec::from(CASES.map(measure));
-    let (mut ours, mut theirs) = (Program::ours(&hsms, &[FIRST]), Program::theirs(&soft_hsm, &[FIRST]));
+    let mut ours = Program::ours(&hsms, &[FIRST]);
+    let mut theirs = Program::theirs(&soft_hsm, &[FIRST]);
     let what = "the longest first signature of eight new threads";
     let comparison = Comparison { what, peer: PEER, budget: None, rounds: 9 };
     rows.push(comparison.run(|| ours.work(5), || theirs.work(5)));
     rows
 }
 
-/// Signs in so many threads at once.
+/// Returns a workload that signs in several threads at once.
 pub(crate) fn work<'a>(library: &'a Library, kind: &'a str, threads: usize) -> Work<'a> {
-    let private = library.make_pair(kind);
+    let private = library.generate_key_pair(kind);
     let mut sessions: Vec<Session> = (0..threads).map(|_| library.open_session()).collect();
     Box::new(move |count| {
         let start = Instant::now();
@@ -64,13 +66,14 @@ pub(crate) fn work<'a>(library: &'a Library, kind: &'a str, threads: usize) -> W
     })
 }
 
-/// Has new threads sign for the first time.
+/// Returns a workload in which new threads each make their first signature.
 pub(crate) fn first(library: &Library) -> Work<'_> {
-    library.make_pair("ec");
+    library.generate_key_pair("ec");
     Box::new(move |count| (0..count).map(|_| first_signature(library)).sum::<Duration>() / count)
 }
 
-/// How long the last of new threads waits for it. All begin at once after a login, and there is one connection.
+/// Returns the longest time that a new thread needs for its first signature. All start together after a login, when
+/// only one connection is open.
 fn first_signature(library: &Library) -> Duration {
     library.session.logout().unwrap();
     library.log_in();

@@ -1,4 +1,4 @@
-//! SoftHSM, and `pkcs11-tool` to list its keys.
+//! A fixture: a SoftHSM token, and `pkcs11-tool` to access it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -6,14 +6,14 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use super::hsms::folder;
+use super::hsms::directory;
 use super::process::{is_installed, run};
 
-/// What the table calls it.
+/// The peer's name in the table.
 pub(crate) const PEER: &str = "SoftHSM";
 
-/// What has to be installed for it.
-pub(crate) const MISSING: &str = "softhsm2-util, its module and pkcs11-tool";
+/// The programs that the comparison needs.
+pub(crate) const REQUIRED: &str = "softhsm2-util, its module and pkcs11-tool";
 
 const MODULES: [&str; 3] = [
     "/usr/lib/softhsm/libsofthsm2.so",
@@ -21,25 +21,25 @@ const MODULES: [&str; 3] = [
     "/usr/local/lib/softhsm/libsofthsm2.so",
 ];
 
-/// A token in a folder.
+/// A token in a temporary directory.
 pub(crate) struct SoftHsm {
-    folder: TempDir,
+    directory: TempDir,
     pub(crate) module: &'static str,
 }
 
-/// Of its user.
+/// The user PIN.
 pub(crate) const PIN: &str = "12345678";
 
 impl SoftHsm {
-    /// A token with `count` AES keys: one generated, the others copies of its file, as to generate all of them takes hours.
-    /// `None` if SoftHSM is not installed.
+    /// Creates a token with `count` AES keys, or returns `None` if SoftHSM is not installed. Generating them all would
+    /// take hours, so one key's file is copied.
     pub(crate) fn with_keys(count: usize) -> Option<Self> {
         let module = MODULES.into_iter().find(|module| Path::new(module).exists())?;
         if !is_installed("softhsm2-util") || !is_installed("pkcs11-tool") {
             return None;
         }
-        let soft_hsm = Self { folder: folder(), module };
-        let tokens = soft_hsm.folder.path().join("tokens");
+        let soft_hsm = Self { directory: directory(), module };
+        let tokens = soft_hsm.directory.path().join("tokens");
         fs::create_dir(&tokens).unwrap();
         let config = format!("directories.tokendir = {}\nobjectstore.backend = file\n", tokens.display());
         fs::write(soft_hsm.config(), config).unwrap();
@@ -50,14 +50,14 @@ impl SoftHsm {
         Some(soft_hsm)
     }
 
-    /// `pkcs11-tool`, logged in.
+    /// Returns a `pkcs11-tool` command that logs in to this token.
     pub(crate) fn tool(&self) -> Command {
         let mut tool = self.with_config("pkcs11-tool");
         tool.args(["--module", self.module, "--token-label", "speed", "--login", "--pin", PIN]);
         tool
     }
 
-    /// A program that uses this token.
+    /// Returns a command whose environment selects this token.
     pub(crate) fn with_config(&self, program: &str) -> Command {
         let mut command = Command::new(program);
         command.env("SOFTHSM2_CONF", self.config());
@@ -65,7 +65,7 @@ impl SoftHsm {
     }
 
     fn config(&self) -> PathBuf {
-        self.folder.path().join("softhsm2.conf")
+        self.directory.path().join("softhsm2.conf")
     }
 
     fn copy_key(&self, tokens: &Path, count: usize) {
@@ -77,7 +77,7 @@ impl SoftHsm {
     }
 }
 
-fn only(folder: &Path, is_it: impl Fn(&str) -> bool) -> PathBuf {
-    let mut entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    entries.find(|path| is_it(&path.file_name().unwrap().to_string_lossy())).unwrap()
+fn only(directory: &Path, is_match: impl Fn(&str) -> bool) -> PathBuf {
+    let mut entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
+    entries.find(|path| is_match(&path.file_name().unwrap().to_string_lossy())).unwrap()
 }

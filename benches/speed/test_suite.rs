@@ -6,12 +6,12 @@ use cryptoki::object::{Attribute, KeyType, ObjectClass};
 
 use super::program::{Library, Program, Work};
 use super::rounds::{Comparison, Row, time_each};
-use super::soft_hsm::{MISSING, PEER, SoftHsm};
+use super::soft_hsm::{PEER, REQUIRED, SoftHsm};
 
-/// The word that selects [`work`].
+/// The argument that selects [`work`].
 pub(crate) const SUITE: &str = "suite";
 
-/// The description, the operation, and its repetitions in a turn.
+/// Each case's description, its operation, and its repetitions in a round.
 const CASES: [(&str, &str, u32); 6] = [
     ("a logout and a login", "login", 50),
     ("an AES session key imported", "import", 100),
@@ -23,11 +23,12 @@ const CASES: [(&str, &str, u32); 6] = [
 
 pub(crate) fn compare() -> Vec<Row> {
     let Some(soft_hsm) = SoftHsm::with_keys(1) else {
-        return vec![Row::Skipped { what: "a test suite's operations", missing: MISSING }];
+        return vec![Row::Skipped { what: "a test suite's operations", missing: REQUIRED }];
     };
     let measure = |(what, operation, count)| {
         let work = [SUITE, operation];
-        let (mut ours, mut theirs) = (Program::under_exec(&work), Program::theirs(&soft_hsm, &work));
+        let mut ours = Program::under_exec(&work);
+        let mut theirs = Program::theirs(&soft_hsm, &work);
         Comparison { what, peer: PEER, budget: None, rounds: 7 }
             .run(|| ours.work(count), || theirs.work(count))
     };
