@@ -41,13 +41,18 @@ const KCV: Argument =
 struct FindKey {
     criteria: FindKeys,
     modulus: Option<PathBuf>,
+    /// AWS documents this key type, so searching for it is valid, although no HSM can hold such a key.
+    is_rc4: bool,
 }
+
+const RC4: u32 = 18;
 
 impl FindKey {
     fn parse(given: &Given<'_>) -> Result<Self, Usage> {
+        let is_rc4 = given.maybe(&TYPE, Given::number) == Ok(Some(RC4));
         let criteria = FindKeys {
             class: one_of(given, &CLASS, KeyClass::number, &CLASSES)?,
-            key_type: one_of(given, &TYPE, KeyType::number, &KeyType::ALL)?,
+            key_type: if is_rc4 { None } else { one_of(given, &TYPE, KeyType::number, &KeyType::ALL)? },
             label: given.maybe(&LABEL, Given::text)?,
             id: given.maybe(&ID, Given::text)?,
             lifetime: one_of(given, &SESSION, session_number, &[Lifetime::Token, Lifetime::Session])?,
@@ -55,7 +60,7 @@ impl FindKey {
             modulus: None,
             kcv: given.maybe(&KCV, kcv)?,
         };
-        Ok(Self { criteria, modulus: given.maybe(&MODULUS, Given::text)?.map(PathBuf::from) })
+        Ok(Self { criteria, modulus: given.maybe(&MODULUS, Given::text)?.map(PathBuf::from), is_rc4 })
     }
 }
 
@@ -94,7 +99,7 @@ impl Action for FindKey {
         let answers = session.perform(&session.everywhere(), self.criteria);
         let code = answered(&answers);
         let found = if code == Code::SUCCESS {
-            session.build.found(&found_anywhere(&answers))
+            session.build.found(&if self.is_rc4 { Vec::new() } else { found_anywhere(&answers) })
         } else {
             String::new()
         };
