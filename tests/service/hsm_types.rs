@@ -91,6 +91,23 @@ async fn a_day_after_the_change_there_is_no_way_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_full_cluster_cannot_change_its_type() {
+    let desk = Desk::open().await;
+    let id = desk.active_cluster().await;
+    let zone = desk.cluster(&id).await["Hsms"][0]["AvailabilityZone"].as_str().unwrap().to_owned();
+    for _ in 1..28 {
+        desk.new_hsm(&id, &zone).await;
+    }
+    let change = json!({"ClusterId": id, "HsmType": "hsm2m.medium"});
+    let refusal = desk.refusal(Operation::ModifyCluster, change.clone()).await.1;
+    assert!(refusal.ends_with("only with at most 27 HSMs."), "{refusal}");
+    let last = desk.cluster(&id).await["Hsms"][27]["HsmId"].clone();
+    desk.call(Operation::DeleteHsm, json!({"ClusterId": id, "HsmId": last})).await;
+    desk.call(Operation::ModifyCluster, change).await;
+    desk.account.unwrap().close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_hsms_of_a_new_hsm2m_cluster_enforce_its_mode() {
     use protocol::ClusterType::{Hsm2mFips, Hsm2mNonFips, Unrestricted};
     let mut desk = Desk::open().await;

@@ -20,6 +20,9 @@ use protocol::ClusterType;
 const HSM1: &str = "hsm1.medium";
 const HSM2M: &str = "hsm2m.medium";
 
+/// AWS replaces the HSMs one by one during a type change, so it requires one of the 28 places to be free.
+const MAX_HSMS_TO_MODIFY: usize = 27;
+
 /// A new HSM that takes over the address of an existing one.
 struct Replacement {
     id: HsmId,
@@ -185,6 +188,11 @@ fn step_to(id: &ClusterId, cluster: &Cluster, wanted: &HsmType, now: u64) -> Res
     if cluster.phase != Phase::Active {
         let reason =
             format!("Cluster {id} is not ACTIVE yet: only an active cluster can change its HsmType.");
+        return Err(ApiError::InvalidRequest(reason));
+    }
+    if step == Step::Modify && cluster.hsms.len() > MAX_HSMS_TO_MODIFY {
+        let reason =
+            format!("Cluster {id} can change its HsmType only with at most {MAX_HSMS_TO_MODIFY} HSMs.");
         return Err(ApiError::InvalidRequest(reason));
     }
     Ok(step)
