@@ -120,7 +120,7 @@ fn a_backup_is_made_on_request_while_the_service_runs() {
         |cluster: &str| hsmd(&["service", "backup", "--dir"]).arg(&account).arg(cluster).output().unwrap();
     let dir = account.display();
     let nobody = format!(
-        "hsmd: {dir}: no service is running on this folder; start it with `hsmd service --dir {dir}`\n"
+        "hsmd: {dir}: no service is running in this directory; start it with `hsmd service --dir {dir}`\n"
     );
     assert_eq!(printed(&back_up("cluster-22222222222")), nobody);
     let program = Program::start(&folder, &[]);
@@ -134,7 +134,7 @@ fn a_backup_is_made_on_request_while_the_service_runs() {
     assert_eq!(printed(&refused), format!("hsmd: Cluster {id} is not initialized.\n"));
     assert_eq!(back_up("cluster-1").status.code(), Some(2));
     let log = program.stop();
-    assert!(log.contains("no backup on request") && log.contains(&id), "{log}");
+    assert!(log.contains("on-demand backup failed") && log.contains(&id), "{log}");
     assert_eq!(printed(&back_up(&id)), nobody);
 }
 

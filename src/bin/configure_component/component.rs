@@ -10,7 +10,7 @@ use cloudhsm::console;
 use cloudhsm::generate::{Artifact, ManualSection, generate};
 use protocol::message::PORT;
 use serde_json::Value;
-use service::describe::Asked;
+use service::describe::ClusterLookup;
 use service::model::names::{ClusterId, Region};
 
 /// A component whose configuration is edited.
@@ -315,7 +315,9 @@ impl ClusterArguments {
     fn settings(self, ip: Vec<String>) -> Result<Pkcs11Settings, String> {
         let Self { cluster_id, region, endpoint, port, hsm_ca_cert, .. } = self;
         let addresses = match &cluster_id {
-            Some(id) => Asked { endpoint, region }.addresses(id).map_err(|error| error.to_string())?,
+            Some(id) => {
+                ClusterLookup { endpoint, region }.addresses(id).map_err(|error| error.to_string())?
+            }
             None => ip,
         };
         Ok(Pkcs11Settings {
