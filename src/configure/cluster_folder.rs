@@ -6,7 +6,7 @@ use super::client_file::ClientFile;
 use super::console_file::ConsoleFile;
 use super::replace::{Change, CurrentFile, ReplaceError};
 use super::{
-    CLIENT_FILE, CONSOLE_FILE, ConfigTemplate, ConfigureError, Files, Pkcs11Settings, Plan, WhichCluster,
+    CLIENT_FILE, CONSOLE_FILE, Component, ConfigureError, Files, Pkcs11Settings, Plan, WhichCluster,
     path_text, warnings,
 };
 use files::{limit, read_text, unreadable};
@@ -17,7 +17,7 @@ const OWNER: &str = "customerCA.crt";
 
 impl Files {
     /// Copies the console's file and the CA certificate, names the first HSM in the client's file, and all in those of the
-    /// PKCS #11 library and `cloudhsm-cli`. Files that are missing are created.
+    /// components of Client SDK 5. Files that are missing are created.
     pub(super) fn copy_cluster(&self, cluster: &Path) -> Result<Plan, ConfigureError> {
         let source = cluster.join(CONSOLE);
         if !source.exists() {
@@ -42,16 +42,15 @@ impl Files {
         let client = client.map(|file| file.name_cluster(source.first(), &owner_path)).transpose()?;
         let console = console.map(|path| source.copy_to(path.to_owned(), &owner_path)).transpose()?;
         let mut replacements: Vec<_> = [Some(owner), client, console].into_iter().flatten().collect();
-        for (name, template) in
-            [("cloudhsm-pkcs11.cfg", ConfigTemplate::Pkcs11), ("cloudhsm-cli.cfg", ConfigTemplate::Cli)]
-        {
+        for component in Component::ALL {
             let settings = Pkcs11Settings {
                 servers: servers.clone(),
                 ca_file: Some(folder.join(OWNER)),
                 needs_two_copies: (servers.len() < 2).then_some(false),
                 ..Pkcs11Settings::default()
             };
-            let file = CurrentFile::open_or_make(folder.join(name), template.text())?;
+            let file =
+                CurrentFile::open_or_make(folder.join(component.config_name()), component.template().text())?;
             replacements.extend(settings.apply_to(file, WhichCluster::First)?.replacements);
         }
         Ok(Plan { warnings, replacements })

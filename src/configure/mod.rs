@@ -6,6 +6,7 @@
 mod advice;
 mod client_file;
 mod cluster_folder;
+mod component;
 mod console_file;
 mod document;
 mod pkcs11_file;
@@ -26,6 +27,7 @@ use wire::pem_file::PemError;
 use wire::verifier::{self, Unusable};
 
 pub use advice::{advice, no_config, update_command};
+pub use component::Component;
 pub use pkcs11_file::{CLI_FILE, PKCS11_FILE, Pkcs11Settings, WhichCluster, remove_cluster};
 pub use replace::{ReplaceError, Replacement};
 pub use template::ConfigTemplate;

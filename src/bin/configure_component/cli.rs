@@ -4,14 +4,13 @@ mod component;
 
 use std::process::ExitCode;
 
-use cloudhsm::configure::{CLI_FILE, ConfigTemplate};
+use cloudhsm::configure::Component;
 use component::Tool;
 
 fn main() -> ExitCode {
     component::configure(&Tool {
         name: "configure-cli",
         about: "Writes the addresses of HSMs, and other settings, into the configuration of cloudhsm-cli",
-        template: ConfigTemplate::Cli,
-        file: CLI_FILE,
+        component: Component::Cli,
     })
 }

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::builder::PossibleValuesParser;
 use clap::{ArgGroup, Args, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
-use cloudhsm::configure::{ConfigTemplate, HostPort, Pkcs11Settings, WhichCluster, hostname, remove_cluster};
+use cloudhsm::configure::{Component, HostPort, Pkcs11Settings, WhichCluster, hostname, remove_cluster};
 use cloudhsm::console;
 use cloudhsm::generate::{Artifact, ManualSection, generate};
 use protocol::message::PORT;
@@ -18,9 +18,7 @@ pub(crate) struct Tool {
     /// The program that edits it.
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
-    pub(crate) template: ConfigTemplate,
-    /// Where the original's package puts the configuration.
-    pub(crate) file: &'static str,
+    pub(crate) component: Component,
 }
 
 /// Writes settings into a configuration
@@ -33,7 +31,8 @@ pub(crate) struct Tool {
     "disable_ecdh_without_kdf", "enable_ecdh_without_kdf", "disable_validate_key_at_init",
     "enable_validate_key_at_init", "default_retry_mode", "log_level", "log_type", "log_file", "log_rotation", "generate",
     "disable_ecdsa_with_weak_hash_function", "enable_ecdsa_with_weak_hash_function", "disable_sdk3_token",
-    "enable_sdk3_token", "aes_key_wrap_mapping",
+    "enable_sdk3_token", "aes_key_wrap_mapping", "disable_clear_key_extraction_in_software",
+    "enable_clear_key_extraction_in_software",
 ]))]
 struct Arguments {
     #[command(subcommand)]
@@ -89,6 +88,14 @@ struct Arguments {
     /// Padding of CKM_AES_KEY_WRAP; none rejects it and CKM_AES_KEY_WRAP_PAD
     #[arg(long, value_name = "PADDING", value_parser = PossibleValuesParser::new(["none", "no-pad", "pkcs5-pad"]))]
     aes_key_wrap_mapping: Option<String>,
+
+    /// Never reveal key material to the application (default)
+    #[arg(long, conflicts_with = "enable_clear_key_extraction_in_software")]
+    disable_clear_key_extraction_in_software: bool,
+
+    /// Let getEncoded and similar methods return the material of extractable keys
+    #[arg(long)]
+    enable_clear_key_extraction_in_software: bool,
 
     /// Accepted for compatibility; the library reads a key's attributes once
     #[arg(long, conflicts_with = "enable_validate_key_at_init")]
@@ -184,7 +191,8 @@ enum Change {
 
 /// Examples for a component, and the exit codes.
 fn more(tool: &Tool) -> String {
-    let Tool { name, file, template, .. } = tool;
+    let Tool { name, component, .. } = tool;
+    let file = component.config_path();
     format!(
         "Examples:
   configure --template {} > {file}
@@ -195,7 +203,7 @@ Exit codes:
   0  done, or there was nothing to do
   1  failed; the file is unchanged
   2  usage error",
-        template.word()
+        component.template().word()
     )
 }
 
@@ -205,28 +213,32 @@ fn command(tool: &Tool) -> Command {
     let command =
         Arguments::command().name(tool.name).about(tool.about).long_about(about).after_help(more(tool));
     let command = command.override_usage(format!("{0} <OPTIONS>\n       {0} <COMMAND>", tool.name));
-    let command = command.mut_arg("config", |file| file.default_value(tool.file));
-    if tool.template == ConfigTemplate::Pkcs11 {
+    let command = command.mut_arg("config", |file| file.default_value(tool.component.config_path()));
+    let foreign = SPECIFIC_OPTIONS.into_iter().filter(|(_, component)| *component != tool.component);
+    let command =
+        foreign.fold(command, |command, (option, _)| command.mut_arg(option, |option| option.hide(true)));
+    if tool.component != Component::Cli {
         return command;
     }
-    // These mean nothing to it.
-    let others = [
-        "disable_certificate_storage",
-        "enable_certificate_storage",
-        "disable_ecdh_without_kdf",
-        "enable_ecdh_without_kdf",
-        "disable_sdk3_token",
-        "enable_sdk3_token",
-        "aes_key_wrap_mapping",
-    ];
-    let command =
-        others.into_iter().fold(command, |command, other| command.mut_arg(other, |other| other.hide(true)));
     ["log_level", "log_type", "log_file", "log_rotation"].into_iter().fold(command, |command, log| {
         command.mut_arg(log, |log| {
             log.help("Accepted for compatibility; cloudhsm-cli logs to standard error, as RUST_LOG selects")
         })
     })
 }
+
+/// The options that affect only one component. The other tools accept them, but leave them out of their help.
+const SPECIFIC_OPTIONS: [(&str, Component); 9] = [
+    ("disable_certificate_storage", Component::Pkcs11),
+    ("enable_certificate_storage", Component::Pkcs11),
+    ("disable_ecdh_without_kdf", Component::Pkcs11),
+    ("enable_ecdh_without_kdf", Component::Pkcs11),
+    ("disable_sdk3_token", Component::Pkcs11),
+    ("enable_sdk3_token", Component::Pkcs11),
+    ("aes_key_wrap_mapping", Component::Pkcs11),
+    ("disable_clear_key_extraction_in_software", Component::Jce),
+    ("enable_clear_key_extraction_in_software", Component::Jce),
+];
 
 const STAYS: &str = "Other settings are preserved. The file is replaced atomically, and a backup is kept beside it \
     (.bak, .bak2, …).";
@@ -248,20 +260,21 @@ pub(crate) fn configure(tool: &Tool) -> ExitCode {
 }
 
 fn carry_out(tool: &Tool, arguments: Arguments) -> Result<(), String> {
-    let file = arguments.config.clone().unwrap_or_else(|| tool.file.into());
+    let file = arguments.config.clone().unwrap_or_else(|| tool.component.config_path().into());
+    let template = tool.component.template();
     let plan = match arguments.command {
         Some(Change::AddCluster(cluster)) => {
             let settings = cluster.settings(Vec::new())?;
-            settings.prepare(file, tool.template, WhichCluster::New)
+            settings.prepare(file, template, WhichCluster::New)
         }
-        Some(Change::RemoveCluster { cluster_id }) => remove_cluster(file, tool.template, &cluster_id),
-        None => first_cluster(arguments)?.prepare(file, tool.template, WhichCluster::First),
+        Some(Change::RemoveCluster { cluster_id }) => remove_cluster(file, template, &cluster_id),
+        None => first_cluster(arguments)?.prepare(file, template, WhichCluster::First),
     };
     let plan = plan.map_err(|error| error.to_string())?;
     console::warn(tool.name, &plan.warnings);
     for replacement in plan.replacements {
         // Scripts parse the standard output that configure-cli shares with cloudhsm-cli.
-        if tool.template != ConfigTemplate::Cli {
+        if tool.component != Component::Cli {
             console::put(replacement.announcement().as_bytes()).map_err(|error| error.to_string())?;
         }
         replacement.make().map_err(|error| error.to_string())?;
@@ -277,7 +290,12 @@ fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, String> {
         arguments.disable_ecdsa_with_weak_hash_function,
     );
     let sdk3 = switched(arguments.enable_sdk3_token, arguments.disable_sdk3_token);
+    let extraction = switched(
+        arguments.enable_clear_key_extraction_in_software,
+        arguments.disable_clear_key_extraction_in_software,
+    );
     let options = [
+        ("enable_clear_key_extraction_in_software", extraction.map(Value::from)),
         ("enable_ecdsa_with_weak_hash_function", weak.map(Value::from)),
         ("enable_sdk3_token", sdk3.map(Value::from)),
         ("aes_key_wrap_mapping", arguments.aes_key_wrap_mapping.map(Value::from)),

@@ -4,14 +4,13 @@ mod component;
 
 use std::process::ExitCode;
 
-use cloudhsm::configure::{ConfigTemplate, PKCS11_FILE};
+use cloudhsm::configure::Component;
 use component::Tool;
 
 fn main() -> ExitCode {
     component::configure(&Tool {
         name: "configure-pkcs11",
         about: "Writes the addresses of HSMs, and other settings, into the configuration of the PKCS #11 library",
-        template: ConfigTemplate::Pkcs11,
-        file: PKCS11_FILE,
+        component: Component::Pkcs11,
     })
 }

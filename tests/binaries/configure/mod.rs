@@ -194,7 +194,8 @@ fn a_clusters_configuration_goes_where_scripts_look_for_it() {
     let (owner, client_name, cmu_name) = (owner.display(), client.display(), cmu.display());
     let announced = format!(
         "Updating {owner}\nUpdating server config in {client_name}\nUpdating server config in {cmu_name}\n\
-         Updating {0}/cloudhsm-pkcs11.cfg\nUpdating {0}/cloudhsm-cli.cfg\n",
+         Updating {0}/cloudhsm-pkcs11.cfg\nUpdating {0}/cloudhsm-cli.cfg\nUpdating {0}/cloudhsm-jce.cfg\n\
+         Updating {0}/cloudhsm-dyn.cfg\nUpdating {0}/cloudhsm-openssl-provider.cfg\n",
         etc.display()
     );
     assert_eq!(copy().stdout, announced);

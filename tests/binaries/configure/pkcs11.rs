@@ -152,3 +152,25 @@ fn with_several_clusters_an_edit_needs_a_target() {
     configure(&file, &["remove-cluster", "--cluster-id", "cluster-a"]).with_code(0);
     assert!(!fs::read_to_string(&file).unwrap().contains("cluster-a"));
 }
+
+#[test]
+fn each_component_has_a_tool_with_its_own_file_and_options() {
+    for (program, name) in [
+        (env!("CARGO_BIN_EXE_configure-pkcs11"), "pkcs11"),
+        (env!("CARGO_BIN_EXE_configure-cli"), "cli"),
+        (env!("CARGO_BIN_EXE_configure-jce"), "jce"),
+        (env!("CARGO_BIN_EXE_configure-dyn"), "dyn"),
+        (env!("CARGO_BIN_EXE_configure-openssl-provider"), "openssl-provider"),
+    ] {
+        let help = String::from_utf8(Command::new(program).arg("--help").output().unwrap().stdout).unwrap();
+        assert!(help.contains(&format!("[default: /opt/cloudhsm/etc/cloudhsm-{name}.cfg]")), "{help}");
+        assert_eq!(help.contains("--enable-clear-key-extraction-in-software"), name == "jce", "{help}");
+        assert_eq!(help.contains("--enable-certificate-storage"), name == "pkcs11", "{help}");
+
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("component.cfg");
+        fs::write(&file, TEMPLATE).unwrap();
+        run(Command::new(program).args(["-a", "10.0.2.9", "--config", text(&file)]), "").with_code(0);
+        assert!(fs::read_to_string(&file).unwrap().contains("10.0.2.9"), "{name}");
+    }
+}

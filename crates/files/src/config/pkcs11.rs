@@ -79,6 +79,8 @@ struct Options {
     enable_ecdh_without_kdf: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     enable_ecdsa_with_weak_hash_function: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    enable_clear_key_extraction_in_software: bool,
     /// The value `off` disables retries.
     #[serde(skip_serializing_if = "Option::is_none")]
     default_retry_mode: Option<String>,
@@ -225,6 +227,12 @@ impl Pkcs11Cluster {
     #[must_use]
     pub fn allows_weak_ecdsa(&self) -> bool {
         self.options.enable_ecdsa_with_weak_hash_function
+    }
+
+    /// Returns whether the JCE provider may reveal the material of extractable keys.
+    #[must_use]
+    pub fn allows_clear_key_extraction(&self) -> bool {
+        self.options.enable_clear_key_extraction_in_software
     }
 
     /// Returns whether the token has the label and slot ID of Client SDK 3.
