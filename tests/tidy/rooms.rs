@@ -76,7 +76,7 @@ fn complaints(room: &Room) -> Vec<String> {
     for (file, text) in room.files() {
         for path in paths(&file, &text) {
             let other = path.strip_prefix("crate::").filter(|path| !begins_with(path, room.name));
-            let Some(path) = other else { continue };
+            let Some(path) = other.filter(|path| !begins_with(path, "deprecated")) else { continue };
             match entry_of(room.inside, path) {
                 Some(entry) => drop(unused.remove(entry)),
                 None => wrong.push(format!("{} uses {path}", file.display())),
@@ -107,6 +107,7 @@ fn every_room_has_its_row_after_those_that_it_uses() {
     let mut found: BTreeSet<String> =
         found.map(|path| path.file_name().unwrap().to_string_lossy().into()).collect();
     assert!(found.remove("lib"), "it only names the rooms");
+    assert!(found.remove("deprecated"), "it only holds aliases");
     let rows: BTreeSet<String> = ROOMS.iter().map(|room| room.name.to_owned()).collect();
     let odd: Vec<_> = found.symmetric_difference(&rows).collect();
     assert!(odd.is_empty(), "rooms without a row, or rows without a room: {odd:?}");
