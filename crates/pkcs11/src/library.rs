@@ -1,28 +1,23 @@
 //! The state between `C_Initialize` and `C_Finalize`.
 //!
-//! A process that forks leaves its child a copy of all this, with connections that are the parent's. The child must not even
-//! drop them: that would take the parent's sockets out of the epoll instances that both share. So the state knows its
-//! process, and a child forgets it and begins anew.
+//! A forked child does not inherit it, and calls `C_Initialize` again.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::{mem, process};
 
-use arc_swap::ArcSwapOption;
 use cryptoki_sys::{CK_C_INITIALIZE_ARGS, CK_SESSION_HANDLE, CK_SLOT_ID};
+use embedding::ProcessLocal;
 
 use crate::error::Error;
 use crate::session::Session;
 use crate::setup::Setup;
 use crate::slot::Slot;
 
-/// Without a lock: a child that is forked while another thread holds one would wait for it for ever.
-static LIBRARY: ArcSwapOption<Library> = ArcSwapOption::const_empty();
+static LIBRARY: ProcessLocal<Library> = ProcessLocal::empty();
 
 /// The clusters, and the sessions with them.
 pub(crate) struct Library {
-    process: u32,
     pub(crate) slots: Vec<Arc<Slot>>,
     sessions: Mutex<Sessions>,
 }
@@ -54,28 +49,16 @@ pub(crate) fn initialize(arguments: Option<CK_C_INITIALIZE_ARGS>) -> Result<(), 
             return Err(Error::CantLock);
         }
     }
-    let before = LIBRARY.load_full();
-    if before.as_ref().is_some_and(|library| library.is_own()) {
+    if LIBRARY.get().is_some() {
         return Err(Error::AlreadyInitialized);
     }
-    let new = Arc::new(Library::start()?);
-    let found = LIBRARY.compare_and_swap(&before, Some(new));
-    // Threads may call this at the same time, and one of them wins.
-    let has_won = match (&*found, &before) {
-        (None, None) => true,
-        (Some(found), Some(before)) => Arc::ptr_eq(found, before),
-        _ => false,
-    };
-    drop(found);
-    // The parent's, if there is any.
-    mem::forget(before);
-    if has_won { Ok(()) } else { Err(Error::AlreadyInitialized) }
+    LIBRARY.set(Library::start()?).map(drop).map_err(|_| Error::AlreadyInitialized)
 }
 
 /// Closes all connections.
 pub(crate) fn finalize() -> Result<(), Error> {
     let library = library()?;
-    LIBRARY.store(None);
+    LIBRARY.clear();
     // A user who is not logged in cannot be logged out.
     library.slots.iter().for_each(|slot| drop(slot.log_out()));
     Ok(())
@@ -83,7 +66,7 @@ pub(crate) fn finalize() -> Result<(), Error> {
 
 /// The state, if this process has initialized it.
 pub(crate) fn library() -> Result<Arc<Library>, Error> {
-    LIBRARY.load_full().filter(|library| library.is_own()).ok_or(Error::NotInitialized)
+    LIBRARY.get().ok_or(Error::NotInitialized)
 }
 
 /// An open session.
@@ -98,11 +81,7 @@ impl Library {
         // The original's answer if no HSM is there.
         let slots =
             slots.collect::<Result<_, _>>().map_err(|error| Error::NotConfigured(error.to_string()))?;
-        Ok(Self { process: process::id(), slots, sessions: Mutex::default() })
-    }
-
-    fn is_own(&self) -> bool {
-        self.process == process::id()
+        Ok(Self { slots, sessions: Mutex::default() })
     }
 
     /// The ids of the slots, in order.

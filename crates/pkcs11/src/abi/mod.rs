@@ -9,7 +9,6 @@
 
 mod attribute;
 mod mechanism;
-mod thread;
 
 use std::ffi::{CStr, c_char};
 use std::marker::PhantomData;
@@ -22,9 +21,9 @@ use crate::error::Error;
 
 pub use attribute::Attribute;
 pub(crate) use attribute::{AttributeOut, is_template};
+pub(crate) use embedding::on_capable_thread;
 pub use mechanism::RawMechanism;
 pub(crate) use mechanism::{EcdhParameters, IV, IvBuffer, KdfPart};
-pub(crate) use thread::on_capable_thread;
 
 /// Makes each entry a function for C, a field of the list, and its value. `name[length]` is an array and the argument
 /// after it: the body gets the result of [`Array::join`] under that name.

@@ -3,6 +3,7 @@
 //! A C program may call from places where the client cannot run: `atexit` handlers and the destructors of thread-specific
 //! data come after Rust's thread-local values are destroyed, and a thread's stack may be too small for a TLS handshake.
 //! Such a call moves to a new thread, while the caller waits.
+#![expect(unsafe_code, reason = "a call with C pointers is lent to another thread, and libc knows the stack")]
 
 use std::ops::Range;
 use std::sync::mpsc;
@@ -38,12 +39,17 @@ impl Lent {
 }
 
 /// Runs a call on this thread if it can, and otherwise on a new one. Returns `None` if it panicked there.
-pub(crate) fn on_capable_thread<T>(call: impl FnOnce() -> T) -> Option<T> {
+pub fn on_capable_thread<T>(call: impl FnOnce() -> T) -> Option<T> {
+    if has_thread_locals() && has_stack() { Some(call()) } else { on_new_thread(call) }
+}
+
+/// Runs a call on a new thread, for a caller that knows its own stack to be too small. Returns `None` if it panicked there.
+pub fn on_new_thread<T>(call: impl FnOnce() -> T) -> Option<T> {
     let mut call = Some(call);
     let mut result = None;
     let mut run = || result = call.take().map(|call| call());
     // Without a new thread, this one is the only chance.
-    if (has_thread_locals() && has_stack()) || on_new_thread(&mut run).is_none() {
+    if lend_to_new_thread(&mut run).is_none() {
         run();
     }
     result
@@ -62,7 +68,7 @@ fn has_stack() -> bool {
 }
 
 /// Returns `None`, and leaves the call alone, if no thread starts.
-fn on_new_thread(call: &mut dyn FnMut()) -> Option<()> {
+fn lend_to_new_thread(call: &mut dyn FnMut()) -> Option<()> {
     let (start, started) = mpsc::channel();
     let (lend, lent) = mpsc::channel();
     let thread = Builder::new().stack_size(NEW_STACK).spawn(move || {

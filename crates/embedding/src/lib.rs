@@ -1,0 +1,9 @@
+//! What a client library needs to run inside another program's process, whatever interface it offers.
+//!
+//! The host program may fork at any time, and call from any thread with any stack.
+
+mod process_local;
+mod thread;
+
+pub use process_local::ProcessLocal;
+pub use thread::{on_capable_thread, on_new_thread};
