@@ -1,4 +1,4 @@
-# All checks are in .ci/run, so that they are the same here and on a developer's machine.
+# The checks are scripts in .ci/, so that they are the same here and on a developer's machine.
 name: ci
 on: [push, pull_request]
 permissions:
@@ -15,6 +15,17 @@ jobs:
       - name: Allow the user namespaces that some tests need
         run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
+  semver:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-semver-checks@0.51.0
+      - run: .ci/semver
   # The test suite needs Linux. This is the first session, a transcript, a cluster on ports of 127.0.0.1, and a signature.
   macos:
     runs-on: macos-latest
