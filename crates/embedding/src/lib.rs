@@ -1,7 +1,9 @@
 //! What a client library needs to run inside another program's process, whatever interface it offers.
 //!
-//! The host program may fork at any time, and call from any thread with any stack.
+//! The host program may fork, drop its privileges, clear its environment, and call from any thread with any stack.
 
+pub mod config;
+pub mod log;
 mod process_local;
 mod thread;
 

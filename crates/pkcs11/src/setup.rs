@@ -3,24 +3,20 @@
 //! A server reads it as root, and begins anew in workers that may not read it, without an environment. So the library
 //! keeps what it has read.
 
-use std::env;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 
 use client::Settings;
-use client::cluster::Owner;
-use files::config::{KeyWrapMapping, Log, Pkcs11Cluster, Pkcs11Config};
+use embedding::config::{self, SetupError};
+use embedding::log;
+use files::config::{KeyWrapMapping, Log, Pkcs11Cluster};
 
 use crate::error::Error;
-use crate::log;
 
 /// The configuration that was read last.
 static LAST: ArcSwapOption<Setup> = ArcSwapOption::const_empty();
-
-/// The variable that names another configuration.
-const VARIABLE: &str = "CLOUDHSM_CONFIG_FILENAME";
 
 const DEFAULT: &str = "/opt/cloudhsm/etc/cloudhsm-pkcs11.cfg";
 
@@ -47,42 +43,33 @@ impl Setup {
     /// Reads the configuration that the environment names, or the one that was read before.
     pub(crate) fn read() -> Result<Arc<Self>, Error> {
         let last = LAST.load_full();
-        let path = env::var_os(VARIABLE).map(PathBuf::from);
-        let path =
-            path.or_else(|| last.as_ref().map(|last| last.path.clone())).unwrap_or_else(|| DEFAULT.into());
+        let path = config::path_from_environment()
+            .or_else(|| last.as_ref().map(|last| last.path.clone()))
+            .unwrap_or_else(|| DEFAULT.into());
         let read = match (Self::load(&path), last) {
             (Ok(setup), _) => Arc::new(setup),
             (Err(_), Some(last)) if last.path == path => last,
             (Err(reason), _) => {
                 log::start(&Log::default());
-                return Err(Error::NotConfigured(reason));
+                return Err(Error::NotConfigured(reason.to_string()));
             }
         };
         LAST.store(Some(Arc::clone(&read)));
         Ok(read)
     }
 
-    fn load(path: &Path) -> Result<Self, String> {
-        let config = Pkcs11Config::load(path);
-        let config = config.map_err(|error| {
-            format!("{error}; the variable {VARIABLE} can name a different configuration")
-        })?;
-        log::start(&config.logging);
-        config.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
+    fn load(path: &Path) -> Result<Self, SetupError> {
+        let config = config::load(path)?;
         let clusters = config.clusters().map(ClusterSetup::load).collect::<Result<_, _>>()?;
         Ok(Self { path: path.to_owned(), clusters })
     }
 }
 
 impl ClusterSetup {
-    fn load(cluster: &Pkcs11Cluster) -> Result<Self, String> {
-        let mut settings = Settings::of(cluster).map_err(|error| error.to_string())?;
-        for seed in &mut settings.seeds {
-            seed.owner = Owner::Known(seed.anchor().map_err(|error| error.to_string())?);
-        }
+    fn load(cluster: &Pkcs11Cluster) -> Result<Self, SetupError> {
         Ok(Self {
             id: cluster.id().unwrap_or_default().to_owned(),
-            settings,
+            settings: config::settings(cluster)?,
             stores_certificates: cluster.stores_certificates(),
             derives_bare: cluster.derives_bare(),
             has_sdk3_token: cluster.has_sdk3_token(),

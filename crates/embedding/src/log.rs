@@ -1,0 +1,87 @@
+//! The library's log, in the line format of AWS's libraries.
+//!
+//! It has a subscriber of its own, because that of `tracing-subscriber` panics on a thread that is exiting.
+
+use std::io::{self, Write};
+use std::process;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use tracing::level_filters::LevelFilter;
+use tracing::span::{Attributes, Id, Record};
+use tracing::subscriber::{set_global_default, with_default};
+use tracing::{Event, Level, Metadata, Subscriber};
+use tracing_subscriber::fmt::format::{DefaultFields, Writer};
+use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
+use tracing_subscriber::fmt::{FormatFields, MakeWriter};
+
+use files::config::Log;
+
+static IS_STARTED: AtomicBool = AtomicBool::new(false);
+
+static NEXT_THREAD: AtomicU64 = AtomicU64::new(1);
+
+thread_local! {
+    /// Unlike `std::thread::current`, it lasts as long as its thread.
+    static THREAD: u64 = NEXT_THREAD.fetch_add(1, Ordering::Relaxed);
+}
+
+/// Starts logging to the configured file, or to standard error. The first call in a process decides.
+pub fn start(log: &Log) {
+    let level = log.log_level.as_deref().and_then(|level| level.parse().ok()).unwrap_or(Level::WARN);
+    // A subscriber that is already installed stays.
+    let _ = match log.open() {
+        Some(output) => set_global_default(AwsLog { level, output }),
+        None => set_global_default(AwsLog { level, output: io::stderr }),
+    };
+    IS_STARTED.store(true, Ordering::Relaxed);
+}
+
+/// Runs `log`, whose warnings go to standard error if the log has not been started.
+pub fn or_standard_error(log: impl FnOnce()) {
+    if IS_STARTED.load(Ordering::Relaxed) {
+        return log();
+    }
+    with_default(AwsLog { level: Level::WARN, output: io::stderr }, log);
+}
+
+/// Writes events in the line format of AWS's library, which shows no spans.
+struct AwsLog<W> {
+    level: Level,
+    output: W,
+}
+
+impl<W: for<'a> MakeWriter<'a> + 'static> Subscriber for AwsLog<W> {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        metadata.is_event() && *metadata.level() <= self.level
+    }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        Some(self.level.into())
+    }
+
+    fn event(&self, event: &Event<'_>) {
+        let mut time = String::new();
+        let mut message = String::new();
+        // Writing to a string cannot fail.
+        let _ = SystemTime.format_time(&mut Writer::new(&mut time));
+        let _ = DefaultFields::new().format_fields(Writer::new(&mut message), event);
+        let level = event.metadata().level();
+        let module = event.metadata().target();
+        let thread = THREAD.with(|thread| *thread);
+        let line = format!("{time} {level} [{}] ThreadId({thread}) [{module}] {message}\n", process::id());
+        // A log that cannot be written must not fail the call.
+        let _ = self.output.make_writer().write_all(line.as_bytes());
+    }
+
+    fn new_span(&self, _: &Attributes<'_>) -> Id {
+        Id::from_u64(1)
+    }
+
+    fn record(&self, _: &Id, _: &Record<'_>) {}
+
+    fn record_follows_from(&self, _: &Id, _: &Id) {}
+
+    fn enter(&self, _: &Id) {}
+
+    fn exit(&self, _: &Id) {}
+}
