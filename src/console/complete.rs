@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::rc::Rc;
 
-use super::fold::cut;
+use super::fold::truncate;
 use crate::foreign::shown;
 
 /// The completions of the word at the cursor.
@@ -37,7 +37,7 @@ impl<C: Into<Candidate>> FromIterator<C> for Completion {
 }
 
 impl Completion {
-    /// The words without their descriptions; `None` for a path.
+    /// Returns the words without their descriptions; `None` for a path.
     #[cfg(test)]
     pub(crate) fn words(self) -> Option<Vec<String>> {
         let Self::Words(candidates) = self else { return None };
@@ -45,7 +45,7 @@ impl Completion {
     }
 }
 
-/// The completion of a line up to the cursor. It must offer nothing for a secret.
+/// Completes a line up to the cursor. It must offer nothing for a secret.
 pub type Complete = Rc<dyn Fn(&str) -> Completion>;
 
 /// A completion, ready for the line editor.
@@ -55,11 +55,11 @@ pub(super) struct Suggestion {
     pub(super) replacement: String,
 }
 
-/// The widest description, in columns.
+/// The maximum width of a description, in columns.
 const DESCRIPTION_WIDTH: usize = 48;
 
-/// The start of the last word of a line, and what may replace the word. Letter case is ignored. A complete word gets a
-/// blank after it, so that the next one can be typed at once.
+/// Returns the offset of the line's last word, and the possible replacements for that word. Letter case is ignored. A
+/// complete word is followed by a space, so that the next one can be typed at once.
 pub(super) fn candidates(line: &str, completion: Completion) -> (usize, Vec<Suggestion>) {
     let start = line.rfind(|at: char| at.is_ascii_whitespace()).map_or(0, |at| at.saturating_add(1));
     let typed = line.get(start..).unwrap_or_default();
@@ -69,22 +69,25 @@ pub(super) fn candidates(line: &str, completion: Completion) -> (usize, Vec<Sugg
         }
         Completion::Path => {
             let mut paths = paths(typed);
-            // Two files may differ in case alone.
+            // Prefer matches in the typed case, because two file names may differ in case alone.
             if paths.iter().any(|path| path.starts_with(typed)) {
                 paths.retain(|path| path.starts_with(typed));
             }
             paths.into_iter().map(|path| Suggestion { display: path.clone(), replacement: path }).collect()
         }
     };
-    found.sort_by_cached_key(|one| (one.replacement.trim_end().parse::<u64>().ok(), one.replacement.clone()));
-    found.dedup_by(|one, other| one.replacement == other.replacement);
+    // Key handles and user IDs sort as numbers.
+    found.sort_by_cached_key(|entry| {
+        (entry.replacement.trim_end().parse::<u64>().ok(), entry.replacement.clone())
+    });
+    found.dedup_by(|entry, other| entry.replacement == other.replacement);
     (start, found)
 }
 
 fn suggestion(Candidate { word, description }: &Candidate) -> Suggestion {
     let display = match description.as_str() {
         "" => format!("{word} "),
-        description => format!("{word} ({})", cut(&shown(description), DESCRIPTION_WIDTH)),
+        description => format!("{word} ({})", truncate(&shown(description), DESCRIPTION_WIDTH)),
     };
     Suggestion { display, replacement: format!("{word} ") }
 }
@@ -93,24 +96,27 @@ fn has_prefix(word: &str, prefix: &str) -> bool {
     word.to_lowercase().starts_with(&prefix.to_lowercase())
 }
 
-/// The paths that begin like this one. A folder gets a slash after it, so that its entries can follow. Names with blanks
-/// are left out: a word of a line has none.
+/// Returns the paths that start with `typed`. A directory ends in a slash, so that its entries can be completed next.
+/// Names that contain whitespace are omitted, because a command line has no quoting.
 fn paths(typed: &str) -> Vec<String> {
-    let (folder, name) = typed.split_at(typed.rfind('/').map_or(0, |at| at.saturating_add(1)));
-    let place = if folder.is_empty() { Path::new(".") } else { Path::new(folder) };
-    let entries = fs::read_dir(place).into_iter().flatten().flatten();
+    let (directory, name) = typed.split_at(typed.rfind('/').map_or(0, |at| at.saturating_add(1)));
+    let parent = if directory.is_empty() { Path::new(".") } else { Path::new(directory) };
+    let entries = fs::read_dir(parent).into_iter().flatten().flatten();
     let entries = entries.filter_map(|entry| {
         let found = entry.file_name().into_string().ok()?;
-        let is_folder = entry.path().is_dir();
-        Some((found, is_folder))
+        let is_directory = entry.path().is_dir();
+        Some((found, is_directory))
     });
-    let is_meant = |(found, _): &(String, bool)| {
+    let matches = |(found, _): &(String, bool)| {
         has_prefix(found, name)
             && (name.starts_with('.') || !found.starts_with('.'))
             && !found.contains(|character: char| character.is_whitespace() || character.is_control())
     };
-    let end = |is_folder| if is_folder { '/' } else { ' ' };
-    entries.filter(is_meant).map(|(found, is_folder)| format!("{folder}{found}{}", end(is_folder))).collect()
+    let end = |is_directory| if is_directory { '/' } else { ' ' };
+    entries
+        .filter(matches)
+        .map(|(found, is_directory)| format!("{directory}{found}{}", end(is_directory)))
+        .collect()
 }
 
 #[cfg(test)]
@@ -119,11 +125,11 @@ mod tests {
 
     fn candidates(line: &str, completion: Completion) -> (usize, Vec<String>) {
         let (start, found) = super::candidates(line, completion);
-        (start, found.into_iter().map(|one| one.replacement).collect())
+        (start, found.into_iter().map(|entry| entry.replacement).collect())
     }
 
     #[test]
-    fn matching_words_are_offered_whole_in_any_case() {
+    fn completion_ignores_letter_case() {
         let words = || ["listUsers", "listTokens", "quit"].map(str::to_owned).into_iter().collect();
         let expected = vec!["listTokens ".to_owned(), "listUsers ".to_owned()];
         assert_eq!(candidates("list", words()), (0, expected));
@@ -133,16 +139,16 @@ mod tests {
     }
 
     #[test]
-    fn a_description_is_shown_harmlessly_and_not_inserted() {
+    fn a_description_is_sanitized_and_not_inserted() {
         let key = Candidate { word: "6".to_owned(), description: "a\x1b[2J\nb".to_owned() };
         let (_, found) = super::candidates("x ", Completion::Words(vec![key]));
         assert_eq!((found[0].display.as_str(), found[0].replacement.as_str()), ("6 (a?[2J?b)", "6 "));
     }
 
     #[test]
-    fn folders_end_with_a_slash_and_hidden_files_need_a_dot() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| format!("{}/{name}", folder.path().display());
+    fn directories_end_with_a_slash_and_hidden_files_need_a_dot() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| format!("{}/{name}", directory.path().display());
         std::fs::create_dir(path("certs")).unwrap();
         for name in ["ca.crt", ".hidden", "with blank"] {
             std::fs::write(path(name), "").unwrap();

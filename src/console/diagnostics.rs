@@ -1,4 +1,4 @@
-//! Standard error: what is not part of the session.
+//! Logging and messages on standard error, which are not part of a session's output.
 
 use std::env;
 use std::fmt::Display;
@@ -13,12 +13,12 @@ use tracing_subscriber::util::SubscriberInitExt;
 use crate::foreign::printed;
 use files::config::Log;
 
-/// Starts the log; `RUST_LOG` says what goes to it.
+/// Starts logging to standard error, filtered by `RUST_LOG`.
 pub fn start_log() {
     start(BoxMakeWriter::new(stderr), LevelFilter::ERROR);
 }
 
-/// Starts the log in the file of a configuration, at its level; without a file, as [`start_log`] does.
+/// Starts logging to the configured file at the configured level. Without a file, this is [`start_log`].
 pub fn start_log_as(log: &Log) {
     let Some(file) = log.open() else { return start_log() };
     let level = log.log_level.as_deref().and_then(|level| level.parse().ok());
@@ -29,41 +29,41 @@ fn start(writer: BoxMakeWriter, default: LevelFilter) {
     tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
         .with_writer(writer)
-        // It would be reported where the log cannot be written.
+        // Otherwise a failure to write the log would be reported on standard error, in the middle of the session.
         .log_internal_errors(false)
         .finish()
         .with(logged(default))
         .init();
 }
 
-/// Reads `RUST_LOG`: a level for all modules, or `module=level` for some, separated by commas. Without it, `default`
-/// holds for all.
+/// Parses `RUST_LOG`, a comma-separated list of levels and `module=level` directives. If it is unset, `default` applies
+/// to all modules.
 #[must_use]
 pub fn logged(default: LevelFilter) -> Targets {
-    let given = env::var("RUST_LOG").unwrap_or_default();
-    let directives = || given.split(',').map(str::trim).filter(|directive| !directive.is_empty());
-    // What is no directive is left out, as a typing error should not end the program.
+    let value = env::var("RUST_LOG").unwrap_or_default();
+    let directives = || value.split(',').map(str::trim).filter(|directive| !directive.is_empty());
+    // Invalid directives are ignored, because a typo should not stop the program.
     let targets: Targets =
         directives().filter_map(|directive| directive.parse::<Targets>().ok()).flatten().collect();
-    let for_all = directives().rev().find_map(|directive| directive.parse().ok());
+    let global_level = directives().rev().find_map(|directive| directive.parse().ok());
     let default = if directives().next().is_none() { default } else { LevelFilter::OFF };
-    targets.with_default(for_all.unwrap_or(default))
+    targets.with_default(global_level.unwrap_or(default))
 }
 
-/// Prints a line.
+/// Prints a line to standard error.
 pub fn report(line: &str) {
-    // Standard error is closed: there is no other place to report that.
+    // If standard error is closed, there is nowhere to report that.
     let _ = writeln!(stderr(), "{}", printed(line));
 }
 
-/// Prints a line for each warning.
+/// Prints each warning to standard error, after the program's name.
 pub fn warn(program: &str, warnings: &[impl Display]) {
     for warning in warnings {
         report(&format!("{program}: {warning}"));
     }
 }
 
-/// Ends `main`, which returns the exit code, or with it the error to report.
+/// Converts the result of `main` to an exit code, and prints its error if it has one.
 #[must_use]
 pub fn exit(program: &str, result: Result<u8, (u8, String)>) -> ExitCode {
     let code = result.unwrap_or_else(|(code, error)| {

@@ -1,13 +1,12 @@
-//! Text on a screen that is narrower than the text.
+//! Wraps text and tables to the width of the screen.
 //!
-//! The tables that [`fit`] narrows are printed by commands, byte for byte as the original prints them: a library that lays
-//! out tables would need their cells, which only the finished text has.
+//! Commands print their tables byte for byte as AWS's tools do, and [`fit`] narrows the finished text. A table library
+//! would not help here, because it needs the cells as input.
 
 use textwrap::{Options, WordSplitter, fill};
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-/// Breaks lines that are wider than this at blanks; continuation lines are indented by `indent` blanks. Blanks at the end of
-/// a line go.
+/// Wraps lines at spaces to fit `columns`, and indents continuation lines by `indent`. Trailing spaces are removed.
 #[must_use]
 pub fn fold(text: &str, columns: usize, indent: usize) -> String {
     let indent = " ".repeat(indent);
@@ -16,8 +15,8 @@ pub fn fold(text: &str, columns: usize, indent: usize) -> String {
     text.split('\n').map(|line| fill(line, &options)).collect::<Vec<_>>().join("\n")
 }
 
-/// Narrows tables that are too wide: their cells are separated by tabs, or by two blanks or more. Other lines are left for
-/// the terminal to wrap, so that they can be copied whole.
+/// Narrows the tables in `text` that are wider than `columns`. Cells are separated by tabs, or by two or more spaces.
+/// Other lines are left for the terminal to wrap, so that they can be copied in one piece.
 pub(super) fn fit(text: &str, columns: usize) -> String {
     let mut fitted = String::with_capacity(text.len());
     let mut table = Vec::new();
@@ -34,21 +33,21 @@ pub(super) fn fit(text: &str, columns: usize) -> String {
     fitted
 }
 
-/// How many rows of the screen the text takes.
+/// Returns the number of screen rows that the text occupies.
 #[must_use]
 pub fn rows(text: &str, columns: usize) -> usize {
     text.lines().map(|line| width(line).max(1).div_ceil(columns.max(1))).sum()
 }
 
-/// The text, cut with an ellipsis if it is wider than `room`.
-pub(super) fn cut(text: &str, room: usize) -> String {
-    if text.width() <= room {
+/// Truncates the text with an ellipsis if it is wider than `max_width`.
+pub(super) fn truncate(text: &str, max_width: usize) -> String {
+    if text.width() <= max_width {
         return text.to_owned();
     }
     let mut column = 0_usize;
     let fits = |character: &char| {
         column = column.saturating_add(character.width().unwrap_or(0));
-        column < room
+        column < max_width
     };
     text.chars().take_while(fits).chain(['\u{2026}']).collect()
 }
@@ -58,27 +57,28 @@ fn fit_table(rows: &[&str], columns: usize) -> String {
         return rows.concat();
     }
     let widths = widths(rows, columns);
-    rows.iter().map(|row| set(row, &widths, columns)).collect()
+    rows.iter().map(|row| format_row(row, &widths, columns)).collect()
 }
 
-/// A row of a table with columns of these widths. Cells for which there is no room continue below.
-fn set(row: &str, widths: &[usize], columns: usize) -> String {
-    let (mut set, mut column) = (String::new(), 0_usize);
+/// Formats a table row with the given column widths. Cells that do not fit continue on the next line.
+fn format_row(row: &str, widths: &[usize], columns: usize) -> String {
+    let mut formatted = String::new();
+    let mut column = 0_usize;
     for (cell, width) in cells(row).zip(widths) {
         if column > 0 && column.saturating_add(cell.width()) > columns {
-            set.truncate(set.trim_end().len());
-            set.push_str("\n    ");
+            formatted.truncate(formatted.trim_end().len());
+            formatted.push_str("\n    ");
             column = 4;
         }
         let width = cell.width().max(*width).saturating_add(2);
-        set.push_str(cell);
-        set.push_str(&" ".repeat(width.saturating_sub(cell.width())));
+        formatted.push_str(cell);
+        formatted.push_str(&" ".repeat(width.saturating_sub(cell.width())));
         column = column.saturating_add(width);
     }
-    format!("{}\n", set.trim_end())
+    format!("{}\n", formatted.trim_end())
 }
 
-/// The width of each column, at most that of the screen: one huge cell must not widen all rows.
+/// Returns the width of each column, capped at the screen's width so that one huge cell does not widen every row.
 fn widths(rows: &[&str], columns: usize) -> Vec<usize> {
     let mut widths = Vec::new();
     for (at, cell) in rows.iter().flat_map(|row| cells(row).enumerate()) {
@@ -96,7 +96,7 @@ fn cells(line: &str) -> impl Iterator<Item = &str> {
     cells.map(str::trim).filter(|cell| !cell.is_empty())
 }
 
-/// In columns, with a tab stop at every eighth.
+/// Returns the display width of a line, with a tab stop every eight columns.
 fn width(line: &str) -> usize {
     line.trim_end().split_inclusive('\t').fold(0_usize, |column, part| {
         let end = column.saturating_add(part.trim_end_matches('\t').width());
@@ -132,14 +132,14 @@ mod tests {
     }
 
     #[test]
-    fn cells_continue_below_where_there_is_no_room() {
+    fn cells_that_do_not_fit_continue_below() {
         let table = "Id\tName\tLoginState\n0\tserver\tLogged in as 'bob(CO)'\n";
-        let set = "Id  Name    LoginState\n0   server\n    Logged in as 'bob(CO)'\n";
-        assert_eq!(fit(table, 24), set);
+        let formatted = "Id  Name    LoginState\n0   server\n    Logged in as 'bob(CO)'\n";
+        assert_eq!(fit(table, 24), formatted);
     }
 
     #[test]
-    fn a_huge_cell_or_row_costs_no_more_than_itself() {
+    fn a_huge_cell_or_row_does_not_inflate_the_others() {
         let huge = format!("a\t{}\tb\n", "x".repeat(1_000_000));
         let table = format!("{huge}{}", "1\t2\t3\n".repeat(1_000));
         assert!(fit(&table, 80).len() < 2 * table.len() + 1_000 * 100);
@@ -153,7 +153,10 @@ mod tests {
     }
 
     #[test]
-    fn a_text_is_cut_by_columns() {
-        assert_eq!([cut("12345", 5), cut("123456", 5), cut("宽宽宽", 5)], ["12345", "1234…", "宽宽…"]);
+    fn text_is_truncated_by_display_width() {
+        assert_eq!(
+            [truncate("12345", 5), truncate("123456", 5), truncate("宽宽宽", 5)],
+            ["12345", "1234…", "宽宽…"]
+        );
     }
 }

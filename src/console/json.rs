@@ -1,4 +1,4 @@
-//! The console for programs that read JSON: one line per command, made from what the command prints.
+//! The console for `--output json`, which prints one JSON line for each command.
 
 use std::io::{self, Read, Write};
 
@@ -7,7 +7,7 @@ use super::{Console, Input, IsAnswer, OnComment, Redact};
 use crate::foreign::escaped;
 use protocol::Secret;
 
-/// Plays a [`Script`] that prints nothing.
+/// Reads commands from a silent [`Script`], and collects each command's text for its JSON line.
 pub struct JsonConsole<R, W> {
     script: Script<R, io::Sink>,
     output: W,
@@ -16,15 +16,15 @@ pub struct JsonConsole<R, W> {
 }
 
 impl<R: Read, W: Write> JsonConsole<R, W> {
-    /// Writes the lines of JSON to `output`.
+    /// Creates a console that writes its JSON lines to `output`.
     pub fn new(script: Script<R, io::Sink>, output: W) -> Self {
         Self { script, output, printed: String::new(), lost: false }
     }
 
-    /// The script prints this message to nowhere: it belongs to what the command prints.
-    fn noted<T>(&mut self, input: Input<T>) -> Input<T> {
+    /// Adds the message about an ignored line to the collected text, because the script's own output is discarded.
+    fn collect_rejection<T>(&mut self, input: Input<T>) -> Input<T> {
         if matches!(input, Input::Interrupted) {
-            self.printed.push_str(self.script.refusal());
+            self.printed.push_str(self.script.rejection());
         }
         input
     }
@@ -33,22 +33,22 @@ impl<R: Read, W: Write> JsonConsole<R, W> {
 impl<R: Read, W: Write> Console for JsonConsole<R, W> {
     fn line(&mut self, prompt: &str) -> Input<String> {
         let input = self.script.line(prompt);
-        self.noted(input)
+        self.collect_rejection(input)
     }
 
-    fn answer(&mut self, question: &str) -> Input<String> {
-        let input = self.script.answer(question);
-        self.noted(input)
+    fn answer(&mut self, prompt: &str) -> Input<String> {
+        let input = self.script.answer(prompt);
+        self.collect_rejection(input)
     }
 
-    fn choose(&mut self, question: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
-        let input = self.script.choose(question, is_answer)?;
-        Some(self.noted(input))
+    fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
+        let input = self.script.choose(prompt, is_answer)?;
+        Some(self.collect_rejection(input))
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
         let input = self.script.secret(prompt);
-        self.noted(input)
+        self.collect_rejection(input)
     }
 
     fn print(&mut self, text: &str) {
@@ -77,12 +77,12 @@ impl<R: Read, W: Write> Console for JsonConsole<R, W> {
         self.script.ended_by()
     }
 
-    fn blame(&mut self, what: &str) {
-        self.script.blame(what);
+    fn blame(&mut self, message: &str) {
+        self.script.blame(message);
     }
 
-    fn advise(&mut self, what: &str) {
-        self.script.advise(what);
+    fn advise(&mut self, message: &str) {
+        self.script.advise(message);
     }
 
     fn has_diagnostics(&self) -> bool {

@@ -1,47 +1,50 @@
-//! One line of a script.
+//! Decodes and classifies one line of a script.
 
 use zeroize::Zeroizing;
 
 use super::{PROMPTED, Redact};
 use files::{Text, Unreadable};
 
-/// A piece that was read of a script.
-pub(super) enum Read {
+/// The result of reading one line of a script.
+pub(super) enum RawLine {
     Line(String),
-    /// It is not decoded by guessing: that would make the same password of different ones. What there is of it tells
-    /// only whether it matters.
-    Refused(Zeroizing<String>, Unreadable),
+    /// A line that is too long or not valid text. The lossy copy serves only to recognize comments: used as input, it
+    /// would map different passwords to the same string.
+    Rejected(Zeroizing<String>, Unreadable),
     End,
 }
 
-/// Whether the line is a comment.
-pub(super) fn is_remark(line: &str) -> bool {
+/// Returns whether the line is a comment or a `#!` directive.
+pub(super) fn starts_with_hash(line: &str) -> bool {
     line.trim_start().starts_with('#')
 }
 
-/// Whether the author of a line has written a password below it: the line has [`PROMPTED`], perhaps misspelt, and the command
-/// takes a password, so that a word which follows would be hidden.
-pub(super) fn asks_for_password(line: &str, redact: Redact) -> bool {
+/// Returns whether the script's author has put a password on the next line.
+///
+/// That is so if the line contains [`PROMPTED`], possibly misspelled, and its command takes a password. The latter is
+/// detected by appending a word and checking whether it is redacted.
+pub(super) fn expects_password_line(line: &str, redact: Redact) -> bool {
     let is_prompted =
-        |word: &str| word.starts_with('-') && strsim::damerau_levenshtein(word, PROMPTED) <= MISSPELT;
+        |word: &str| word.starts_with('-') && strsim::damerau_levenshtein(word, PROMPTED) <= MAX_TYPOS;
     line.split_ascii_whitespace().any(is_prompted) && redact(&format!("{line} x")).ends_with('*')
 }
 
-/// In so many letters.
-const MISSPELT: usize = 2;
+/// The largest edit distance at which a word still counts as [`PROMPTED`].
+const MAX_TYPOS: usize = 2;
 
-/// The longest line, in bytes: more than any command needs. A file without line ends must not fill the memory.
+/// The maximum length of a line, in bytes. It exceeds what any command needs, and keeps a file without line breaks from
+/// exhausting memory.
 pub(super) const MAX_LINE: usize = 64 * 1024;
 
-/// Decodes a line, which has at most one byte more than [`MAX_LINE`].
-pub(super) fn text(line: &[u8]) -> Read {
+/// Decodes a line. The caller passes at most [`MAX_LINE`] + 1 bytes, which is enough to detect an overlong one.
+pub(super) fn decode(line: &[u8]) -> RawLine {
     let text = if line.len() > MAX_LINE {
         Err(Unreadable::TooLarge(MAX_LINE as u64))
     } else {
         Text::from_utf8(line)
     };
     match text {
-        Ok(text) => Read::Line(text.into()),
-        Err(reason) => Read::Refused(Zeroizing::new(String::from_utf8_lossy(line).into_owned()), reason),
+        Ok(text) => RawLine::Line(text.into()),
+        Err(reason) => RawLine::Rejected(Zeroizing::new(String::from_utf8_lossy(line).into_owned()), reason),
     }
 }

@@ -1,9 +1,8 @@
-//! Where lines come from and text goes: a terminal, a script, a test.
+//! Console input and output, for terminals, scripts and tests.
 //!
-//! Only this folder and the programs print. Printing never fails for the caller: once output cannot be written, the
-//! console returns no more lines, and the session ends as at the end of input.
+//! Only this module and the programs write to the standard streams. Printing never fails for the caller: once output
+//! cannot be written, the console returns no more lines, and the session ends as it does at the end of input.
 
-mod aside;
 mod complete;
 mod diagnostics;
 mod fold;
@@ -14,6 +13,7 @@ mod pager;
 mod pump;
 mod script;
 mod signals;
+mod split;
 mod terminal;
 mod tty;
 mod utf8;
@@ -22,7 +22,6 @@ use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use aside::Aside;
 use clap::ValueEnum;
 pub use complete::{Candidate, Complete, Completion};
 pub use diagnostics::{exit, logged, report, start_log, start_log_as, warn};
@@ -31,118 +30,127 @@ pub use json::JsonConsole;
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 use signals::SignalWatch;
 pub use signals::{end_by, not_ignored};
+use split::SplitConsole;
 pub use terminal::{Terminal, TerminalMode, history_file};
 
 use client::interrupt::Interrupt;
 use protocol::Secret;
 
-/// A console, which commands read from and print to.
+/// The input and output of a session's commands.
 pub trait Console {
-    /// Prints `prompt`, once and with nothing after it, and reads one command line without its line end.
+    /// Prints `prompt` exactly once, and reads one command line without its line ending.
     fn line(&mut self, prompt: &str) -> Input<String>;
 
-    /// Prints `question` and reads the answer, which is echoed.
-    fn answer(&mut self, question: &str) -> Input<String>;
+    /// Prints `prompt` and reads the answer, with echo.
+    fn answer(&mut self, prompt: &str) -> Input<String>;
 
-    /// As [`answer`](Self::answer), for a question with few answers. `None` if a script has a command there, as its author
-    /// expected no question: the next [`line`](Self::line) is that command.
-    fn choose(&mut self, question: &str, _is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
-        Some(self.answer(question))
+    /// Like [`answer`](Self::answer), for a prompt with a fixed set of answers.
+    ///
+    /// Returns `None` if a script continues with a command instead, because its author expected no prompt. The next
+    /// call of [`line`](Self::line) then returns that command.
+    fn choose(&mut self, prompt: &str, _is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
+        Some(self.answer(prompt))
     }
 
-    /// Prints `prompt` and reads an answer that is not echoed. Echo is off before the prompt appears: a program may answer
-    /// as soon as it sees the prompt.
+    /// Prints `prompt` and reads an answer without echo. Echo is turned off first, because a program may answer as soon
+    /// as it sees the prompt.
     fn secret(&mut self, prompt: &str) -> Input<Secret>;
 
-    /// Writes some of the session's text. It need not be whole lines.
+    /// Writes text to the session's output. The text need not end with a newline.
     fn print(&mut self, text: &str);
 
-    /// Prints a list, which may be longer than the screen. People then read it in a pager.
+    /// Prints a list. If a person is reading and the list is longer than the screen, it is shown in a pager.
     fn list(&mut self, text: &str) {
         self.print(text);
     }
 
-    /// The screen of a person who reads what is printed; `None` for programs and files.
+    /// Returns the screen size if a person reads the output, and `None` for programs and files.
     fn screen(&self) -> Option<Screen> {
         None
     }
 
-    /// Chooses when a terminal has the features for people. Other consoles never have them.
+    /// Selects when a terminal enables its interactive features. Other consoles have none.
     fn set_mode(&mut self, _mode: TerminalMode) {}
 
-    /// Ends a command in JSON mode: `make` turns the text printed so far into one JSON line. Text consoles do nothing.
+    /// Finishes a command in JSON mode, where `make` turns the text printed so far into one JSON line. Text consoles
+    /// ignore the call.
     fn record(&mut self, _make: &mut dyn FnMut(&str) -> String) {}
 
-    /// Called while a command waits. `waited` is the time so far; `pending` names the servers that have not answered.
+    /// Reports progress while a command waits. `waited` is the elapsed time, and `pending` lists the servers that have
+    /// not responded.
     fn still_waiting(&mut self, _waited: Duration, _pending: &mut dyn FnMut() -> Vec<String>) {}
 
-    /// Reports on standard error, in one line, what became of a command, with its file and line number, if the lines come
-    /// from a file.
-    fn blame(&mut self, _what: &str) {}
+    /// Reports a command's failure in one line on standard error, with the script's name and line number. Only scripts
+    /// do this.
+    #[doc(alias = "report_failure")]
+    fn blame(&mut self, _message: &str) {}
 
-    /// Tells a person what to do next. The original prints no such lines, so programs that read its output never get them:
-    /// a script has them on standard error.
-    fn advise(&mut self, _what: &str) {}
+    /// Tells the user what to do next. AWS's tools print no such lines, so they stay out of output that programs read:
+    /// a script prints them to standard error.
+    fn advise(&mut self, _message: &str) {}
 
-    /// Advice after a failure. A terminal shows it even before it knows that a person is typing.
-    fn hint(&mut self, what: &str) {
-        self.advise(what);
+    /// Gives advice after a failure. A terminal shows it even before it has detected a person.
+    fn hint(&mut self, message: &str) {
+        self.advise(message);
     }
 
-    /// Reports on standard error that a successful command has left something undone. Unlike a hint, it cannot be
-    /// switched off.
-    fn warn(&mut self, what: &str) {
-        self.advise(what);
+    /// Reports on standard error that a successful command has left something undone. Unlike a hint, a warning cannot
+    /// be turned off.
+    fn warn(&mut self, message: &str) {
+        self.advise(message);
     }
 
-    /// Whether anybody sees warnings. If not, as in a transcript, no request is sent only to find one.
+    /// Returns whether warnings are shown. If not, as in a transcript, commands skip requests that only serve to find
+    /// one.
     fn has_diagnostics(&self) -> bool {
         false
     }
 
-    /// Whether the other end may be a program that was written for the original, and waits for each of its questions. People
-    /// and scripts are asked less.
+    /// Returns whether the input may come from a program that was written for AWS's tool and waits for each of its
+    /// prompts. People and scripts get fewer prompts.
+    #[doc(alias = "is_aws_compatible")]
     fn expects_the_original(&self) -> bool {
         !self.has_person()
     }
 
-    /// Whether a person types, who can be asked for what a line lacks. A program that drives a terminal expects the original's
-    /// answer to such a line.
+    /// Returns whether a person is typing, and so can be prompted for missing arguments. A program that drives a
+    /// terminal expects AWS's usage error instead.
     fn has_person(&self) -> bool {
         false
     }
 
-    /// Whether another program parses the output, so that prompts and usage errors stay out of it.
+    /// Returns whether another program parses the output, which must then contain no prompts or usage errors.
     fn prints_only_answers(&self) -> bool {
         false
     }
 
-    /// Hands each `#!` comment to `listener` from now on, just before the line after it takes effect.
+    /// Passes each later `#!` directive to `listener`, just before the line that follows it takes effect.
     fn on_comment(&mut self, _listener: OnComment) {}
 
-    /// Reads on after the listener has ended a session. A script's lines may be another tool's from now on.
+    /// Continues reading after the listener has ended a session. The remaining lines may be meant for another tool.
     fn resume(&mut self, _redact: Redact, _is_answer: IsAnswer) {}
 
-    /// Called before a command runs. Until the next line is read, a signal lets the command end and print what it has
-    /// done, and ends the program then. The command's questions get no more answers.
+    /// Marks the start of a command. Until the next line is read, a signal lets the command finish and print its
+    /// results before the program exits. The command's remaining prompts get no answers.
+    #[doc(alias = "begin_command")]
     fn commence(&mut self) {}
 
-    /// The signal that ended the session. The program then ends by it, too.
+    /// Returns the signal that ended the session, which the program should then exit with.
     fn ended_by(&self) -> Option<i32> {
         None
     }
 
-    /// Whether the lines come from standard input, which then nothing else may read.
+    /// Returns whether the lines come from standard input, which nothing else may then read.
     fn reads_standard_input(&self) -> bool {
         false
     }
 
-    /// True once output cannot be written or input cannot be read. `line` then returns `Ended`, even if input remains.
+    /// Returns whether input or output has failed. If so, `line` returns `Ended` even if input remains.
     fn is_lost(&self) -> bool;
 }
 
-/// Asks for a password until the answer is not empty. No user has an empty one, and sent to the HSMs, an Enter by mistake
-/// would count as a wrong password on each of them.
+/// Prompts for a password until the answer is not empty. No user has an empty password, and a stray Enter would
+/// otherwise count as a failed login on every HSM.
 pub fn ask_password(console: &mut dyn Console, prompt: &str) -> Input<Secret> {
     loop {
         match console.secret(prompt) {
@@ -160,28 +168,28 @@ pub struct Screen {
     pub columns: usize,
 }
 
-/// Where command lines come from.
+/// The source of command lines.
 pub enum Lines {
-    /// Standard input: a terminal, or a script.
+    /// Standard input, which may be a terminal or a script.
     Stdin,
-    /// Something with a name, for reports of lines that failed.
+    /// A named source, such as a file. The name appears in reports of failed lines.
     #[expect(missing_docs, reason = "the names say it")]
     Named { name: String, lines: Box<dyn Read> },
 }
 
 impl Lines {
-    /// Reads the lines of a file, by its path.
+    /// Opens a script file.
     ///
     /// # Errors
     ///
-    /// If it cannot be opened, or is too large.
+    /// Fails if the file cannot be opened, or is too large.
     pub fn of_file(path: &Path) -> io::Result<Self> {
         let file = files::open_within(path, files::limit::SCRIPT).map_err(io::Error::other)?;
         Ok(Self::Named { name: path.display().to_string(), lines: Box::new(file) })
     }
 }
 
-/// The content of standard output: the session's text, or one line of JSON per command.
+/// The format of standard output: the session's text, or one JSON line for each command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[expect(missing_docs, reason = "clap would show it in --help")]
 pub enum Output {
@@ -189,17 +197,17 @@ pub enum Output {
     Json,
 }
 
-/// Whether both standard input and standard output are terminals.
+/// Returns whether both standard input and standard output are terminals.
 #[must_use]
 pub fn is_at_terminal() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
 }
 
-/// Writes a program's whole output to standard output. A reader that closes the pipe has seen enough: that is no error.
+/// Writes a program's entire output to standard output. A closed pipe is not an error.
 ///
 /// # Errors
 ///
-/// If it cannot be written.
+/// Fails if the output cannot be written for any other reason.
 pub fn put(bytes: &[u8]) -> io::Result<()> {
     match io::stdout().write_all(bytes).and_then(|()| io::stdout().flush()) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
@@ -207,11 +215,12 @@ pub fn put(bytes: &[u8]) -> io::Result<()> {
     }
 }
 
-/// The console for these lines and this output: [`open`]'s for a text session on standard input, otherwise a script's.
+/// Opens the console for this source and output format. Text sessions on standard input use [`open`]; all others are
+/// scripts.
 ///
 /// # Errors
 ///
-/// If the terminal's modes cannot be set, or signals not be caught.
+/// Fails if the terminal's modes cannot be set, or signal handlers cannot be installed.
 pub fn open_for(
     lines: Lines,
     output: Output,
@@ -219,50 +228,51 @@ pub fn open_for(
     interrupt: &Interrupt,
     history: Option<&Path>,
 ) -> io::Result<Box<dyn Console>> {
-    let (redact, is_answer) = (language.redact, language.is_answer);
+    let redact = language.redact;
+    let is_answer = language.is_answer;
     let watch = || SignalWatch::start(interrupt.clone());
     match (lines, output) {
         (Lines::Stdin, Output::Text) => open(language, interrupt, history),
         (Lines::Stdin, Output::Json) => {
             let script = Script::new(io::stdin(), io::sink(), redact, EchoedBy::Console);
-            let script = script.named(Origin::StandardInput).skipping(is_answer).watched(watch()?);
+            let script = script.named(Origin::StandardInput).skipping(is_answer).with_signals(watch()?);
             Ok(Box::new(JsonConsole::new(script, io::stdout())))
         }
         (Lines::Named { name, lines }, Output::Text) => {
             let script = Script::new(lines, io::stdout(), redact, EchoedBy::Console);
-            Ok(Box::new(script.named(Origin::Named(name)).skipping(is_answer).watched(watch()?)))
+            Ok(Box::new(script.named(Origin::Named(name)).skipping(is_answer).with_signals(watch()?)))
         }
         (Lines::Named { name, lines }, Output::Json) => {
             let script = Script::new(lines, io::sink(), redact, EchoedBy::Console);
-            let script = script.named(Origin::Named(name)).skipping(is_answer).watched(watch()?);
+            let script = script.named(Origin::Named(name)).skipping(is_answer).with_signals(watch()?);
             Ok(Box::new(JsonConsole::new(script, io::stdout())))
         }
     }
 }
 
-/// The console of a program whose text another program reads. It asks at `questions`: standard error if somebody may
-/// answer, and nowhere if standard input has the answers.
+/// Opens a console whose output another program parses. Its prompts go to `prompts`, which should be standard error if
+/// a person may answer, and a sink if the answers are piped in.
 ///
 /// # Errors
 ///
-/// If signals cannot be caught.
+/// Fails if signal handlers cannot be installed.
 pub fn open_aside(
     redact: Redact,
     interrupt: &Interrupt,
-    questions: impl Write + 'static,
+    prompts: impl Write + 'static,
 ) -> io::Result<Box<dyn Console>> {
     let echo = if io::stdin().is_terminal() { EchoedBy::Terminal } else { EchoedBy::Console };
-    let script = Script::new(io::stdin(), questions, redact, echo).named(Origin::StandardInput);
-    let script = script.watched(SignalWatch::start(interrupt.clone())?);
-    Ok(Box::new(Aside::new(script, io::stdout())))
+    let script = Script::new(io::stdin(), prompts, redact, echo).named(Origin::StandardInput);
+    let script = script.with_signals(SignalWatch::start(interrupt.clone())?);
+    Ok(Box::new(SplitConsole::new(script, io::stdout())))
 }
 
-/// The console for standard input and output: a [`Terminal`] if both are terminals, which saves a person's lines in
-/// `history`; otherwise a [`Script`].
+/// Opens the console on standard input and output. If both are terminals, it is a [`Terminal`] that saves a person's
+/// lines in `history`; otherwise it is a [`Script`].
 ///
 /// # Errors
 ///
-/// If the terminal's modes cannot be set, or signals not be caught.
+/// Fails if the terminal's modes cannot be set, or signal handlers cannot be installed.
 pub fn open(
     language: Language,
     interrupt: &Interrupt,
@@ -275,33 +285,33 @@ pub fn open(
     };
     let script = Script::new(io::stdin().lock(), io::stdout(), language.redact, echo);
     let script = script.named(Origin::StandardInput).skipping(language.is_answer);
-    Ok(Box::new(script.watched(SignalWatch::start(interrupt.clone())?)))
+    Ok(Box::new(script.with_signals(SignalWatch::start(interrupt.clone())?)))
 }
 
-/// The result of reading. In each case the cursor is at the start of a line again.
+/// The result of reading input. In every case, the cursor is at the start of a line afterwards.
 #[derive(Clone, Copy)]
 pub enum Input<T> {
-    /// A whole line.
+    /// A complete line.
     Given(T),
-    /// Ctrl-C, or a line that is not text. It is dropped, and the session goes on.
+    /// Ctrl-C, or a line that is not valid text. The line is discarded and the session continues.
     Interrupted,
     /// End of input. No line will follow.
     Ended,
 }
 
-/// Printed for a line that is not UTF-8.
+/// The message for a line that is not valid UTF-8.
 const NOT_TEXT: &str = "Line ignored: not valid UTF-8\n";
 
 /// Replaces each character of a secret in a line by `*`.
 ///
-/// The result has as many characters as the line, and what is shown of its beginning does not change as it is typed, so
-/// that a terminal can echo character by character.
+/// The result has as many characters as the line, and its beginning does not change when more is typed. This lets a
+/// terminal echo one character at a time.
 pub type Redact = fn(&str) -> String;
 
-/// The word in a line by which its command asks for a password: in a script it is the next line.
+/// The option that makes a command prompt for its password. In a script, the password is the next line.
 pub const PROMPTED: &str = "-hpswd";
 
-/// A console's knowledge of the lines of its tool.
+/// The callbacks that describe a tool's command syntax to a console.
 #[derive(Clone)]
 #[expect(missing_docs, reason = "the types say it")]
 pub struct Language {
@@ -313,17 +323,17 @@ pub struct Language {
     pub hint: Hint,
 }
 
-/// Takes a comment of a script, and returns whether the script goes on.
+/// Handles a `#!` directive, and returns whether the script continues.
 pub type OnComment = Box<dyn FnMut(&str) -> bool>;
 
-/// Whether a line can only be the answer to a question, and no command.
+/// Returns whether a line can only be the answer to a prompt, and not a command.
 pub type IsAnswer = fn(&str) -> bool;
 
-/// Makes the line that arrow-up brings back: one that can be entered again, without the secrets.
+/// Converts a line to its history entry, which has no secrets and can be entered again.
 pub type Recall = fn(&str) -> String;
 
-/// Whether a line may go to the history file: it must be a valid command without a secret.
+/// Returns whether a line may be saved in the history file, which takes only valid commands without secrets.
 pub type IsKept = fn(&str) -> bool;
 
-/// The arguments that may follow what was typed; `None` if there are none.
+/// Returns the arguments that may follow the typed text, if any.
 pub type Hint = fn(&str) -> Option<String>;

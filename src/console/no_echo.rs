@@ -1,14 +1,14 @@
-//! Turns off a terminal's echo, while standard output is not a terminal.
+//! Turns off the echo of a terminal on standard input, for sessions whose output is redirected.
 
 use std::io;
 use std::sync::Mutex;
 
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 
-/// Standard input is not echoed as long as this lives, or until [`restore`].
+/// A guard that keeps echo off until it is dropped or [`restore`] is called.
 pub(super) struct NoEcho;
 
-/// The modes to return to. Static, as the thread that ends the program by a signal has no other way to reach them.
+/// The terminal modes to restore. They are static because the signal thread restores them before it ends the program.
 static SAVED: Mutex<Option<Termios>> = Mutex::new(None);
 
 impl NoEcho {
@@ -32,10 +32,10 @@ impl Drop for NoEcho {
     }
 }
 
-/// Turns the echo on again if [`NoEcho`] has turned it off.
+/// Turns echo back on if [`NoEcho`] has turned it off.
 pub(super) fn restore() {
     if let Some(modes) = SAVED.lock().ok().and_then(|mut saved| saved.take()) {
-        // It fails if the terminal is gone, which then has no modes.
+        // This fails only if the terminal is gone, and then there is nothing to restore.
         let _ = tcsetattr(io::stdin(), OptionalActions::Now, &modes);
     }
 }

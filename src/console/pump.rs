@@ -1,7 +1,8 @@
-//! Feeds the line editor from the terminal, one byte per packet.
+//! Forwards terminal input to the line editor, one byte per packet.
 //!
-//! rustyline reads as much as there is, and at the end of a line keeps or drops the rest. From a packet socket it gets one
-//! byte at a time, and what it has not read can be taken back in order: what is typed ahead is never lost.
+//! rustyline reads all available input into its own buffer, where anything after the end of the line is out of our
+//! reach. From a packet socket it gets one byte per read, so the unread bytes can be recovered in order and no
+//! type-ahead is lost.
 
 use std::collections::VecDeque;
 use std::io::{self, PipeReader, PipeWriter};
@@ -14,45 +15,45 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 use rustix::net::{RecvFlags, SendFlags, recv, send};
 
-use super::tty::{Tty, take_first};
+use super::tty::{Tty, pop_and_zeroize};
 
-/// A running feed. It ends when it is stopped or the terminal hangs up.
+/// A handle to the forwarding thread, which runs until it is stopped or the terminal hangs up.
 pub(super) struct Pump {
-    near: OwnedFd,
+    receiver: OwnedFd,
     stop: PipeWriter,
     interrupted: Arc<AtomicBool>,
-    feed: JoinHandle<VecDeque<u8>>,
+    forwarder: JoinHandle<VecDeque<u8>>,
 }
 
 impl Pump {
-    /// Feeds `first`, then what the terminal sends.
+    /// Starts forwarding `first`, followed by the terminal's input.
     pub(super) fn start(tty: &Arc<Tty>, first: VecDeque<u8>) -> io::Result<Self> {
-        let (near, far) = packet_sockets()?;
+        let (receiver, sender) = packet_sockets()?;
         let (stopped, stop) = io::pipe()?;
         let interrupted = Arc::new(AtomicBool::new(false));
-        let feed = Feed {
+        let forwarder = Forwarder {
             tty: Arc::clone(tty),
-            far,
+            sender,
             stopped,
-            waiting: first,
+            queue: first,
             interrupted: Arc::clone(&interrupted),
         };
-        let feed = thread::Builder::new().name("pump".to_owned()).spawn(move || feed.run())?;
-        Ok(Self { near, stop, interrupted, feed })
+        let forwarder = thread::Builder::new().name("pump".to_owned()).spawn(move || forwarder.run())?;
+        Ok(Self { receiver, stop, interrupted, forwarder })
     }
 
-    /// The end that the editor reads.
-    pub(super) fn near(&self) -> BorrowedFd<'_> {
-        self.near.as_fd()
+    /// Returns the socket that the editor reads from.
+    pub(super) fn receiver(&self) -> BorrowedFd<'_> {
+        self.receiver.as_fd()
     }
 
-    /// Ends the feed. Returns whether it has fed a Ctrl-C, and what was not read.
+    /// Stops forwarding. Returns whether a Ctrl-C was forwarded, and the bytes that the editor has not read.
     pub(super) fn stop(self) -> (bool, VecDeque<u8>) {
-        // The feed polls the other end of this pipe.
+        // The thread polls the other end of this pipe.
         drop(self.stop);
-        let waiting = self.feed.join().unwrap_or_default();
-        let mut unread = packets(&self.near);
-        unread.extend(waiting);
+        let queue = self.forwarder.join().unwrap_or_default();
+        let mut unread = drain(&self.receiver);
+        unread.extend(queue);
         (self.interrupted.load(Ordering::SeqCst), unread)
     }
 }
@@ -63,76 +64,78 @@ fn packet_sockets() -> io::Result<(OwnedFd, OwnedFd)> {
     Ok(socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, SocketFlags::CLOEXEC, None)?)
 }
 
-/// macOS has no `SEQPACKET`. Unlike on Linux, the reader of a datagram socket is woken there when its peer closes.
+/// Creates a pair of datagram sockets, because macOS has no `SEQPACKET`. Unlike Linux, macOS wakes the reader of a
+/// datagram socket when its peer closes.
 #[cfg(not(target_os = "linux"))]
 fn packet_sockets() -> io::Result<(OwnedFd, OwnedFd)> {
-    std::os::unix::net::UnixDatagram::pair().map(|(near, far)| (near.into(), far.into()))
+    std::os::unix::net::UnixDatagram::pair().map(|(receiver, sender)| (receiver.into(), sender.into()))
 }
 
-/// The packets that were not read. The socket is empty then: `DONTWAIT` instead of waiting for more.
-fn packets(near: &OwnedFd) -> VecDeque<u8> {
+/// Drains the packets that the editor has not read, without blocking.
+fn drain(receiver: &OwnedFd) -> VecDeque<u8> {
     let mut unread = VecDeque::new();
     let mut byte = [0];
-    while let Ok((1.., _)) = recv(near, &mut byte, RecvFlags::DONTWAIT) {
+    while let Ok((1.., _)) = recv(receiver, &mut byte, RecvFlags::DONTWAIT) {
         unread.extend(byte);
     }
     unread
 }
 
-struct Feed {
+struct Forwarder {
     tty: Arc<Tty>,
-    far: OwnedFd,
+    sender: OwnedFd,
     stopped: PipeReader,
-    waiting: VecDeque<u8>,
+    queue: VecDeque<u8>,
     interrupted: Arc<AtomicBool>,
 }
 
-/// The next step of a [`Feed`].
+/// The next step of a [`Forwarder`].
 enum NextStep {
     Stop,
-    Feed,
+    Forward,
     Read,
 }
 
-impl Feed {
-    /// Returns what it could not feed. Its socket is closed then, which the editor takes for the end of input.
+impl Forwarder {
+    /// Forwards input until stopped, and returns the bytes not yet sent. Returning closes the socket, which the editor
+    /// sees as the end of input.
     fn run(mut self) -> VecDeque<u8> {
         loop {
-            let goes_on = match self.wait() {
+            let is_open = match self.wait() {
                 NextStep::Stop => false,
-                NextStep::Feed => self.feed(),
+                NextStep::Forward => self.forward(),
                 NextStep::Read => self.read(),
             };
-            if !goes_on {
-                return self.waiting;
+            if !is_open {
+                return self.queue;
             }
         }
     }
 
-    /// Reads more only after everything is fed: meanwhile the kernel keeps the rest.
+    /// Waits for the next step. More input is read only once the queue is empty; until then the kernel buffers it.
     fn wait(&self) -> NextStep {
-        let (next, end, flags) = if self.waiting.is_empty() {
+        let (next, end, flags) = if self.queue.is_empty() {
             (NextStep::Read, self.tty.input(), PollFlags::IN)
         } else {
-            (NextStep::Feed, self.far.as_fd(), PollFlags::OUT)
+            (NextStep::Forward, self.sender.as_fd(), PollFlags::OUT)
         };
-        let mut ends = [PollFd::new(&self.stopped, PollFlags::IN), PollFd::from_borrowed_fd(end, flags)];
-        while let Err(Errno::INTR) = poll(&mut ends, None) {}
-        match ends {
+        let mut fds = [PollFd::new(&self.stopped, PollFlags::IN), PollFd::from_borrowed_fd(end, flags)];
+        while let Err(Errno::INTR) = poll(&mut fds, None) {}
+        match fds {
             [stopped, _] if !stopped.revents().is_empty() => NextStep::Stop,
             _ => next,
         }
     }
 
-    fn feed(&mut self) -> bool {
-        let Some(&byte) = self.waiting.front() else { return true };
-        // Before it is sent, as the editor may act on it at once.
+    fn forward(&mut self) -> bool {
+        let Some(&byte) = self.queue.front() else { return true };
+        // Set the flag before sending, because the editor may react at once.
         if matches!(byte, CTRL_C | CTRL_BACKSLASH) {
             self.interrupted.store(true, Ordering::SeqCst);
         }
-        match send(&self.far, &[byte], SendFlags::DONTWAIT) {
+        match send(&self.sender, &[byte], SendFlags::DONTWAIT) {
             Ok(_) => {
-                take_first(&mut self.waiting);
+                pop_and_zeroize(&mut self.queue);
                 true
             }
             Err(Errno::INTR | Errno::AGAIN | Errno::NOBUFS) => true,
@@ -141,12 +144,12 @@ impl Feed {
     }
 
     fn read(&mut self) -> bool {
-        let goes_on = self.tty.read(&mut self.waiting);
-        if self.waiting.contains(&CTRL_Z) {
-            // The byte is fed, too: it makes the editor repaint.
+        let is_open = self.tty.read(&mut self.queue);
+        if self.queue.contains(&CTRL_Z) {
+            // The byte is still forwarded, because it makes the editor repaint.
             self.tty.suspend();
         }
-        goes_on
+        is_open
     }
 }
 

@@ -1,5 +1,5 @@
-//! Signals while a script plays: the running command ends and prints what it has done, and then the program ends as the
-//! signal would have ended it.
+//! Signal handling for scripts. The running command finishes and prints its results, and then the program terminates
+//! with the signal's default action.
 
 use std::io::PipeReader;
 use std::sync::Arc;
@@ -16,47 +16,49 @@ use signal_hook::low_level::emulate_default_handler;
 use super::no_echo;
 use client::interrupt::Interrupt;
 
-/// The signals that the script and the thread that takes them both know. Clones share them.
+/// A handle to the state that a script shares with the signal thread.
 #[derive(Clone, Default)]
 pub(super) struct SignalWatch(Arc<Shared>);
 
 #[derive(Default)]
 struct Shared {
-    /// Whether a command runs, which may have changed something.
+    /// Set while a command runs, and so may have changed something.
     running: AtomicBool,
     /// The signal that ends the session, or 0.
     caught: AtomicI32,
-    /// A pipe that becomes readable once a signal ends a command, so that a read of standard input can wait for both.
+    /// A pipe that becomes readable when a signal interrupts a command. Polling it lets a read of standard input wake
+    /// up.
     stopped: Option<PipeReader>,
 }
 
-/// A signal so soon after another one is the same: some senders send it to the program and to its process group.
-const TWICE: Duration = Duration::from_millis(500);
+/// Signals within this interval count as one, because some senders signal both the process and its process group.
+const DEBOUNCE: Duration = Duration::from_millis(500);
 
-/// The longest that the running command may take to end. It may be blocked, as when nobody reads its output.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// The time that the running command has to finish. It may be blocked, for example if nobody reads its output.
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 impl SignalWatch {
-    /// Watches until the program ends. Signals that are ignored stay so: a shell starts background jobs without SIGINT, so
-    /// that Ctrl-C ends only the job in the foreground.
+    /// Starts the signal thread. Ignored signals stay ignored: a shell starts background jobs with SIGINT ignored, so
+    /// that Ctrl-C affects only the foreground job.
     pub(super) fn start(interrupt: Interrupt) -> io::Result<Self> {
         let mut signals = Signals::new(not_ignored(&[SIGHUP, SIGINT, SIGQUIT, SIGTERM]))?;
         let (stopped, stop) = io::pipe()?;
         let watch = Self(Arc::new(Shared { stopped: Some(stopped), ..Shared::default() }));
         let this = watch.clone();
         thread::Builder::new().name("signals".to_owned()).spawn(move || {
-            let (mut stop, mut first) = (Some(stop), None);
+            let mut stop = Some(stop);
+            let mut first = None;
             for signal in signals.forever() {
                 let since = first.get_or_insert_with(Instant::now).elapsed();
-                if this.stops(signal) {
+                if this.defer(signal) {
                     interrupt.raise();
-                    // The other end of a closed pipe is readable: it has reached its end.
+                    // Closing the write end makes the read end readable.
                     drop(stop.take());
                     thread::spawn(move || {
-                        thread::sleep(PATIENCE);
+                        thread::sleep(GRACE_PERIOD);
                         end_by(signal);
                     });
-                } else if stop.is_some() || since > TWICE {
+                } else if stop.is_some() || since > DEBOUNCE {
                     end_by(signal);
                 }
             }
@@ -64,8 +66,9 @@ impl SignalWatch {
         Ok(watch)
     }
 
-    /// Whether the running command ends before the program does: at the first signal, unless it is SIGQUIT.
-    fn stops(&self, signal: i32) -> bool {
+    /// Records the signal, and returns whether the running command may finish first. It may after the first signal,
+    /// unless that is SIGQUIT.
+    fn defer(&self, signal: i32) -> bool {
         let is_first = self.0.caught.swap(signal, Ordering::SeqCst) == 0;
         is_first && signal != SIGQUIT && self.0.running.load(Ordering::SeqCst)
     }
@@ -74,40 +77,41 @@ impl SignalWatch {
         self.0.running.store(running, Ordering::SeqCst);
     }
 
-    /// The signal that ends the session.
+    /// Returns the signal that ends the session, if one has been caught.
     pub(super) fn caught(&self) -> Option<i32> {
         Some(self.0.caught.load(Ordering::SeqCst)).filter(|signal| *signal != 0)
     }
 
-    /// Waits for input, its end or a signal. `false` for a signal.
+    /// Waits until standard input is readable or closed. Returns `false` if a signal arrives first.
     pub(super) fn await_input(&self) -> bool {
         let Some(stopped) = &self.0.stopped else { return true };
         let input = io::stdin();
-        let mut ends = [PollFd::new(&input, PollFlags::IN), PollFd::new(stopped, PollFlags::IN)];
-        while let Err(Errno::INTR) = poll(&mut ends, None) {}
-        let [_, stopped] = &ends;
+        let mut fds = [PollFd::new(&input, PollFlags::IN), PollFd::new(stopped, PollFlags::IN)];
+        while let Err(Errno::INTR) = poll(&mut fds, None) {}
+        let [_, stopped] = &fds;
         stopped.revents().is_empty()
     }
 }
 
-/// Ends the program as the signal would have.
+/// Terminates the program with the signal's default action.
 pub fn end_by(signal: i32) {
     no_echo::restore();
-    // It fails only for a number that is not a signal.
+    // This fails only for an invalid signal number.
     let _ = emulate_default_handler(signal);
 }
 
-/// Returns those of these signals that this process does not ignore.
+/// Returns the subset of `signals` that this process does not ignore.
 #[must_use]
 pub fn not_ignored(signals: &[i32]) -> Vec<i32> {
     let ignored = ignored();
     signals.iter().copied().filter(|signal| ignored >> signal & 1 == 0).collect()
 }
 
-/// The ignored signals, signal 1 at bit 1. From `/proc`, as there is no safe call to read a handler; elsewhere 0.
+/// Returns the mask of ignored signals, with signal N at bit N. It is read from `/proc`, because there is no safe call
+/// to query a handler. Without `/proc` it is 0.
 fn ignored() -> u64 {
     let status = files::read("/proc/self/status", files::limit::CONFIG).unwrap_or_default();
     let status = String::from_utf8_lossy(&status);
-    let redact = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    redact.and_then(|redact| u64::from_str_radix(redact.trim(), 16).ok()).map_or(0, |redact| redact << 1)
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).map_or(0, |mask| mask << 1)
 }

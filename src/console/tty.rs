@@ -1,6 +1,7 @@
-//! The terminal device: its modes and its bytes, until it is given back to the shell with the modes it had.
+//! The terminal device: raw input and output, and terminal modes, which are restored on exit.
 //!
-//! No library: those that take over a terminal also edit and repaint lines (see `terminal`).
+//! This uses termios directly, because the libraries that manage a terminal also edit and repaint lines (see
+//! `terminal`).
 
 use std::collections::VecDeque;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -20,21 +21,21 @@ use signal_hook::consts::SIGCONT;
 use zeroize::Zeroizing;
 
 use super::Screen;
-use super::utf8::Utf8;
+use super::utf8::Utf8Decoder;
 
-/// One terminal, held from the start of the program to its end.
+/// The terminal, held from the start of the program to its end.
 ///
-/// Except in the last [`Phase`] the kernel neither echoes nor edits, so that what is typed ahead waits unseen for its
-/// prompt. The output modes are never changed: `\n` still goes to the start of the next line.
+/// While the console uses it, the kernel neither echoes nor edits, so that type-ahead stays invisible until its prompt
+/// appears. Output modes are never changed: a newline still returns the cursor to the first column.
 pub(super) struct Tty {
     input: OwnedFd,
     output: OwnedFd,
     saved: Termios,
-    utf8: Mutex<Utf8>,
+    utf8: Mutex<Utf8Decoder>,
     phase: Mutex<Phase>,
     continued: Arc<AtomicBool>,
-    /// Whether a Ctrl-C has arrived that nobody has taken yet.
-    pressed: Arc<AtomicBool>,
+    /// Set from the arrival of a SIGINT until the signal thread has handled it.
+    sigint_pending: Arc<AtomicBool>,
     interrupted: AtomicBool,
     lost: AtomicBool,
 }
@@ -42,22 +43,22 @@ pub(super) struct Tty {
 /// The program's current phase, which decides what Ctrl-C does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
-    /// There was no prompt yet: Ctrl-C ends the program.
+    /// No prompt has been shown yet. Ctrl-C ends the program.
     Starting,
-    /// A prompt or a question waits: Ctrl-C is read as a byte, and drops the line.
-    Asking,
-    /// A command runs: Ctrl-C interrupts it.
+    /// A prompt is waiting for input. Ctrl-C is read as a byte, and discards the line.
+    Prompting,
+    /// A command is running. Ctrl-C interrupts it.
     Running,
-    /// Another program uses the terminal, such as a pager: Ctrl-C is for it.
-    Lent,
-    /// The terminal is the shell's again, for good.
+    /// A child process, such as a pager, is using the terminal. Ctrl-C is meant for the child.
+    Delegated,
+    /// The terminal has been returned to the shell permanently.
     Closed,
 }
 
 impl Tty {
     /// Takes over standard input and output. From now on the kernel echoes nothing.
     pub(super) fn open() -> io::Result<Self> {
-        // Duplicates: the line editor makes descriptor 0 something else for a while.
+        // Duplicate the descriptors, because the line editor temporarily replaces descriptor 0.
         let input = io::stdin().as_fd().try_clone_to_owned()?;
         let output = io::stdout().as_fd().try_clone_to_owned()?;
         let saved = tcgetattr(&input)?;
@@ -70,7 +71,7 @@ impl Tty {
             utf8: Mutex::default(),
             phase: Mutex::new(Phase::Starting),
             continued,
-            pressed: Arc::default(),
+            sigint_pending: Arc::default(),
             interrupted: AtomicBool::new(false),
             lost: AtomicBool::new(false),
         };
@@ -78,7 +79,7 @@ impl Tty {
         Ok(tty)
     }
 
-    /// Changes what Ctrl-C does. No effect once closed.
+    /// Switches to the terminal modes of `phase`. This has no effect once the terminal is closed.
     pub(super) fn enter(&self, phase: Phase) {
         let mut current = self.lock();
         if *current == Phase::Closed {
@@ -94,75 +95,77 @@ impl Tty {
         *self.lock()
     }
 
-    /// Gives the terminal back for good.
+    /// Restores the shell's modes permanently.
     pub(super) fn close(&self) {
         let mut current = self.lock();
         *current = Phase::Closed;
         self.restore();
     }
 
-    /// Sets the shell's modes until the next [`enter`](Self::enter).
+    /// Restores the shell's modes until the next call of [`enter`](Self::enter).
     pub(super) fn restore(&self) {
-        if !self.is_lent_out() {
-            // It fails if the terminal is gone, which then has no modes.
+        if !self.is_in_background() {
+            // This fails only if the terminal is gone, and then there is nothing to restore.
             let _ = self.set(&self.saved);
         }
     }
 
-    /// Whether another process group is in the foreground. The shell has set its own modes then, and to set them from the
-    /// background would stop this process (SIGTTOU) when it is about to end.
-    fn is_lent_out(&self) -> bool {
+    /// Returns whether another process group is in the foreground. The shell has then set its own modes, and changing
+    /// them from the background would stop this process with SIGTTOU just as it is about to exit.
+    fn is_in_background(&self) -> bool {
         tcgetpgrp(&self.input).is_ok_and(|foreground| foreground != getpgrp())
     }
 
-    /// Runs another program on the terminal, with the shell's modes, while a command runs.
-    pub(super) fn lend<T>(&self, run: impl FnOnce() -> T) -> T {
-        self.enter(Phase::Lent);
+    /// Runs a child process on the terminal with the shell's modes, in the middle of a command.
+    pub(super) fn delegate<T>(&self, run: impl FnOnce() -> T) -> T {
+        self.enter(Phase::Delegated);
         let result = run();
-        // On a busy machine, a Ctrl-C that was the other program's would otherwise end the next command.
-        wait_for(|| !self.pressed.load(Ordering::SeqCst));
+        // Let the signal thread catch up. Under load, a Ctrl-C meant for the child could otherwise interrupt the next
+        // command.
+        wait_until(|| !self.sigint_pending.load(Ordering::SeqCst));
         self.enter(Phase::Running);
         result
     }
 
-    /// Is set when a Ctrl-C arrives as a signal. Who takes the signal clears it.
-    pub(super) fn pressed(&self) -> &Arc<AtomicBool> {
-        &self.pressed
+    /// Returns the flag that the SIGINT handler sets, and that the signal thread clears.
+    pub(super) fn sigint_pending(&self) -> &Arc<AtomicBool> {
+        &self.sigint_pending
     }
 
-    /// Ctrl-Z: stops the whole job, as the kernel would, and returns when the shell continues it.
+    /// Handles Ctrl-Z: stops the whole job, as the kernel would, and returns when the shell continues it.
     pub(super) fn suspend(&self) {
-        // Before the stop: the shell's prompt needs the shell's modes.
+        // The shell's prompt needs the shell's modes, so restore them first.
         self.restore();
         self.continued.store(false, Ordering::SeqCst);
         if kill_current_process_group(Signal::TSTP).is_ok() {
-            // Another thread may take the signal, and this one runs on for a moment. A mode that it sets in that moment would
-            // be the shell's. A job without job control (an orphaned process group) is not stopped at all.
-            wait_for(|| self.continued.load(Ordering::SeqCst));
+            // The signal may go to another thread, while this one briefly keeps running. Modes set in that interval
+            // would end up applying to the shell, so wait for SIGCONT. The wait is bounded because an orphaned process
+            // group is never stopped.
+            wait_until(|| self.continued.load(Ordering::SeqCst));
             self.await_foreground();
         }
-        self.enter(Phase::Asking);
+        self.enter(Phase::Prompting);
     }
 
-    /// `kill %1` also continues a job, but in the background. There, setting a mode would stop it again before the signal
-    /// could end it.
+    /// Waits until this job is in the foreground. `kill %1` also continues a job, but in the background, where setting
+    /// a mode would stop it again before the signal could terminate it.
     fn await_foreground(&self) {
-        while self.is_lent_out() {
+        while self.is_in_background() {
             thread::sleep(Duration::from_millis(20));
         }
     }
 
-    /// Notes a Ctrl-C that arrived as a signal.
+    /// Records a Ctrl-C that arrived as a signal.
     pub(super) fn interrupt(&self) {
         self.interrupted.store(true, Ordering::SeqCst);
     }
 
-    /// Whether [`interrupt`](Self::interrupt) was called since the last time.
+    /// Returns whether [`interrupt`](Self::interrupt) has been called, and resets the flag.
     pub(super) fn take_interrupt(&self) -> bool {
         self.interrupted.swap(false, Ordering::SeqCst)
     }
 
-    /// Waits for input and appends the bytes of whole characters. `false` at the end of input: hang-up.
+    /// Waits for input and appends the bytes of complete characters. Returns `false` if the terminal has hung up.
     pub(super) fn read(&self, into: &mut VecDeque<u8>) -> bool {
         let mut bytes = Zeroizing::new([0; CHUNK]);
         loop {
@@ -180,54 +183,57 @@ impl Tty {
         }
     }
 
-    /// Whether input arrives within the limit.
-    pub(super) fn has_input(&self, limit: Duration) -> bool {
-        let limit = Timespec::try_from(limit).ok();
+    /// Returns whether input arrives within `timeout`.
+    pub(super) fn has_input(&self, timeout: Duration) -> bool {
+        let timeout = Timespec::try_from(timeout).ok();
         let mut input = [PollFd::new(&self.input, PollFlags::IN)];
-        // Interrupted by a signal (EINTR): as if nothing had arrived.
-        poll(&mut input, limit.as_ref()).is_ok_and(|ready| ready > 0)
+        // EINTR counts as no input.
+        poll(&mut input, timeout.as_ref()).is_ok_and(|ready| ready > 0)
     }
 
-    /// Writes the whole text. If that fails, the terminal is lost from then on.
+    /// Writes the whole text. After a failed write, the terminal counts as lost.
     pub(super) fn write(&self, text: &str) {
         let mut rest = text.as_bytes();
         while !rest.is_empty() && !self.is_lost() {
             match rustix::io::write(&self.output, rest) {
                 Ok(count) => rest = rest.get(count..).unwrap_or_default(),
                 Err(Errno::INTR) => {}
-                // O_NONBLOCK belongs to the open terminal: any process that shares it may have set it.
+                // O_NONBLOCK belongs to the open file description, so any process that shares the terminal may have set
+                // it.
                 Err(Errno::AGAIN) => self.wait_for(&self.output, PollFlags::OUT),
                 Err(_) => self.lost.store(true, Ordering::SeqCst),
             }
         }
     }
 
-    /// Whether writing or setting a mode has failed: the terminal was closed.
+    /// Returns whether a write or a mode change has failed, which means that the terminal was closed.
     pub(super) fn is_lost(&self) -> bool {
         self.lost.load(Ordering::SeqCst)
     }
 
-    /// Its size now. A terminal that does not know its own is taken for the usual one.
+    /// Returns the terminal's current size, or 80 by 24 if it reports none.
     pub(super) fn screen(&self) -> Screen {
         let size = tcgetwinsize(&self.output).ok();
-        let or_usual = |told: Option<u16>, usual| told.filter(|told| *told > 0).map_or(usual, usize::from);
+        let or_default = |reported: Option<u16>, default| {
+            reported.filter(|reported| *reported > 0).map_or(default, usize::from)
+        };
         Screen {
-            rows: or_usual(size.map(|size| size.ws_row), 24),
-            columns: or_usual(size.map(|size| size.ws_col), 80),
+            rows: or_default(size.map(|size| size.ws_row), 24),
+            columns: or_default(size.map(|size| size.ws_col), 80),
         }
     }
 
-    /// The terminal, also while file descriptor 0 is something else.
+    /// Returns the terminal's input descriptor, which stays valid while descriptor 0 is redirected.
     pub(super) fn input(&self) -> BorrowedFd<'_> {
         self.input.as_fd()
     }
 
     fn wait_for(&self, end: &OwnedFd, flags: PollFlags) {
-        // An error shows again at the next read or write.
+        // Any error recurs in the next read or write.
         let _ = poll(&mut [PollFd::new(end, flags)], None);
     }
 
-    /// `Now` rather than `Flush`, which would drop what was typed ahead.
+    /// Sets the modes with `Now` rather than `Flush`, which would discard type-ahead.
     fn set(&self, mode: &Termios) -> rustix::io::Result<()> {
         loop {
             match tcsetattr(&self.input, OptionalActions::Now, mode) {
@@ -239,17 +245,17 @@ impl Tty {
 
     fn mode(&self, phase: Phase) -> Termios {
         match phase {
-            Phase::Starting | Phase::Running => interruptible(self.quiet()),
-            Phase::Asking => uninterruptible(self.quiet()),
-            Phase::Lent => unstoppable(self.saved.clone()),
+            Phase::Starting | Phase::Running => interruptible(self.raw()),
+            Phase::Prompting => uninterruptible(self.raw()),
+            Phase::Delegated => without_suspend(self.saved.clone()),
             Phase::Closed => self.saved.clone(),
         }
     }
 
-    /// Not echoed, byte by byte, with CR and LF as they were sent.
-    fn quiet(&self) -> Termios {
+    /// Returns the modes for raw input: no echo, no line buffering, and no translation of CR and LF.
+    fn raw(&self) -> Termios {
         let mut mode = self.saved.clone();
-        // IEXTEN and IXON, too: Ctrl-V, Ctrl-S and Ctrl-Q are keys of the line editor.
+        // IEXTEN and IXON are cleared too, because the line editor binds Ctrl-V, Ctrl-S and Ctrl-Q.
         mode.local_modes -= LocalModes::ICANON | LocalModes::ECHO | LocalModes::ECHONL | LocalModes::IEXTEN;
         mode.input_modes -= InputModes::ICRNL | InputModes::INLCR | InputModes::IGNCR | InputModes::IXON;
         mode.input_modes -= InputModes::BRKINT | InputModes::INPCK | InputModes::ISTRIP;
@@ -263,7 +269,8 @@ impl Tty {
     }
 }
 
-/// Ctrl-C makes a signal, no other key does. Ctrl-Z waits for the next prompt, where [`Tty::suspend`] handles it.
+/// Makes Ctrl-C the only key that raises a signal. Ctrl-Z stays queued until the next prompt, where [`Tty::suspend`]
+/// handles it.
 fn interruptible(mut mode: Termios) -> Termios {
     mode.local_modes |= LocalModes::ISIG;
     mode.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
@@ -271,13 +278,14 @@ fn interruptible(mut mode: Termios) -> Termios {
     mode
 }
 
-/// Ctrl-Z stops nothing: of this process and its pager it would stop only the one that does not ignore it.
-fn unstoppable(mut mode: Termios) -> Termios {
+/// Disables Ctrl-Z, which might stop only one of this process and its pager.
+fn without_suspend(mut mode: Termios) -> Termios {
     mode.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
     mode
 }
 
-/// No key makes a signal. rustyline still binds these codes as keys, even a disabled one (NUL), so they are the usual ones.
+/// Disables all signal keys. rustyline binds these codes as keys even when they are disabled (NUL), so they are set to
+/// their usual values.
 fn uninterruptible(mut mode: Termios) -> Termios {
     mode.local_modes -= LocalModes::ISIG;
     mode.special_codes[SpecialCodeIndex::VINTR] = 3;
@@ -287,21 +295,21 @@ fn uninterruptible(mut mode: Termios) -> Termios {
     mode
 }
 
-/// Takes the first byte and wipes its place in the queue: it may be a password's.
-pub(super) fn take_first(bytes: &mut VecDeque<u8>) -> Option<u8> {
+/// Pops the first byte and zeroes its slot in the queue, because it may be part of a password.
+pub(super) fn pop_and_zeroize(bytes: &mut VecDeque<u8>) -> Option<u8> {
     let first = mem::take(bytes.front_mut()?);
     bytes.pop_front();
     Some(first)
 }
 
-/// The most bytes that are read at once.
+/// The size of one read, in bytes.
 pub(super) const CHUNK: usize = 4096;
 
 /// `_POSIX_VDISABLE` on Linux.
 const DISABLED: u8 = 0;
 
-/// Waits until a signal has done what it does, for two seconds at most.
-fn wait_for(is_done: impl Fn() -> bool) {
+/// Waits up to two seconds for a signal to take effect.
+fn wait_until(is_done: impl Fn() -> bool) {
     for _ in 0..2_000 {
         if is_done() {
             return;

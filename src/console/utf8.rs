@@ -1,28 +1,28 @@
-//! Decodes UTF-8 from bytes that arrive in pieces. std's `utf8_chunks` does the work, but keeps nothing between pieces.
+//! Incremental UTF-8 decoding. The standard library's `utf8_chunks` does the work, but keeps no state between reads.
 
 use std::{mem, str};
 
 use zeroize::Zeroizing;
 
-/// The decoder. Invalid bytes become U+FFFD, which nobody types.
+/// An incremental decoder. Invalid bytes become U+FFFD, which lets the terminal reject the line later.
 #[derive(Default)]
-pub(super) struct Utf8 {
+pub(super) struct Utf8Decoder {
     /// The first bytes of an incomplete character.
-    begun: Zeroizing<Vec<u8>>,
+    partial: Zeroizing<Vec<u8>>,
 }
 
-impl Utf8 {
-    /// The characters that these bytes complete. They may be a password's, and are wiped.
+impl Utf8Decoder {
+    /// Returns the characters that these bytes complete. They may be part of a password, so they are zeroized on drop.
     pub(super) fn decode(&mut self, bytes: &[u8]) -> Zeroizing<String> {
-        let mut all = mem::take(&mut self.begun);
+        let mut all = mem::take(&mut self.partial);
         all.extend_from_slice(bytes);
-        // Room for a U+FFFD for each byte: a string that grows leaves a copy in memory.
+        // Reserve enough for one U+FFFD per byte, because a growing string would leave a copy in memory.
         let mut text = Zeroizing::new(String::with_capacity(all.len().saturating_mul(3)));
         let mut chunks = all.utf8_chunks().peekable();
         while let Some(chunk) = chunks.next() {
             text.push_str(chunk.valid());
-            if chunks.peek().is_none() && is_begun(chunk.invalid()) {
-                self.begun = Zeroizing::new(chunk.invalid().to_vec());
+            if chunks.peek().is_none() && is_incomplete(chunk.invalid()) {
+                self.partial = Zeroizing::new(chunk.invalid().to_vec());
             } else if !chunk.invalid().is_empty() {
                 text.push(char::REPLACEMENT_CHARACTER);
             }
@@ -31,22 +31,22 @@ impl Utf8 {
     }
 }
 
-/// Whether these last bytes are the beginning of a character.
-fn is_begun(bytes: &[u8]) -> bool {
+/// Returns whether these trailing bytes are the start of a valid character.
+fn is_incomplete(bytes: &[u8]) -> bool {
     str::from_utf8(bytes).is_err_and(|error| error.error_len().is_none())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Utf8;
+    use super::Utf8Decoder;
 
     fn decoded(pieces: &[&[u8]]) -> String {
-        let mut utf8 = Utf8::default();
+        let mut utf8 = Utf8Decoder::default();
         pieces.iter().map(|piece| utf8.decode(piece).to_string()).collect()
     }
 
     #[test]
-    fn characters_are_whole_however_their_bytes_arrive() {
+    fn characters_may_be_split_across_reads() {
         assert_eq!(decoded(&["gehäim宽".as_bytes()]), "gehäim宽");
         assert_eq!(decoded(&[b"geh\xc3", b"\xa4im\xe5", b"\xae", b"\xbd"]), "gehäim宽");
     }

@@ -1,4 +1,4 @@
-//! The approval file: who has approved which tokens, and where the signatures are.
+//! The approval file, which lists the approvers of a set of tokens and the paths of their signatures.
 //!
 //! ```text
 //! Multi Token File Path = officer1.token;
@@ -9,9 +9,9 @@
 //! Approval File = officer1.token.sig1;
 //! ```
 //!
-//! A line that begins with one of these names, after blanks or none, is an entry; every other line is a comment. The value
-//! starts after blanks, colons and equals signs, and ends at a semicolon or at the end of the line. Of the two paths the
-//! first that is not empty is the token file's; paths are relative to the working folder.
+//! A line that starts with one of these names, after optional whitespace, is an entry. Every other line is a comment.
+//! The value follows any spaces, colons and equals signs, and ends at a semicolon or at the end of the line. The first
+//! non-empty one of the two token paths is used. Paths are relative to the working directory.
 
 use super::signature_file::{self, NoSignature};
 use super::token_file::{self, NoTokens};
@@ -19,43 +19,43 @@ use files::{Unreadable, read_text};
 use protocol::quorum::ApproveToken;
 use protocol::user::UserType;
 
-/// The most approvers in a file, as in the original.
+/// The maximum number of approvers in a file, as in AWS's CMU.
 pub const MAX_APPROVALS: usize = 20;
 
-/// More than a file with all approvers and their comments needs, in bytes.
+/// The maximum size of an approval file, in bytes.
 pub const MAX_FILE: u64 = 64 * 1024;
 
-/// An approval file's content.
+/// The contents of an approval file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ApprovalFile {
-    /// The path of the tokens.
+    /// The path of the token file.
     pub token_file: String,
-    /// In the order of the file.
+    /// The approvers, in file order.
     pub approvers: Vec<Approver>,
 }
 
 /// One approver's entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Approver {
-    /// CO or CU.
+    /// The user's type, which is CO or CU.
     pub user_type: UserType,
-    /// The user's name; case does not matter.
+    /// The user's name, which is case-insensitive.
     pub name: String,
-    /// The path of the signature.
+    /// The path of the signature file.
     pub file: String,
 }
 
-/// An approval file, with the content of the files that it names.
+/// An approval file, together with the contents of the files that it names.
 pub struct Approvals {
-    /// The path of the tokens.
+    /// The path of the token file.
     pub token_file: String,
     /// The signed bytes.
     pub tokens: Vec<u8>,
-    /// Each approver with the signature.
+    /// The approvers and their signatures.
     pub signed: Vec<(Approver, Vec<u8>)>,
 }
 
-/// Why there are no approvals. Whoever shows it names the approval file. Some of the words are the original's.
+/// An error in loading approvals. The caller adds the approval file's path. Some messages match those of AWS's CMU.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum NoApprovals {
@@ -91,7 +91,7 @@ const NAME: &str = "Approver Name";
 const FILE: &str = "Approval File";
 
 impl Approvals {
-    /// The requests that submit them, in order.
+    /// Returns the requests that submit the approvals, in order.
     #[must_use]
     pub fn requests(&self) -> Vec<ApproveToken> {
         let request = |(approver, signature): &(Approver, Vec<u8>)| ApproveToken {
@@ -107,7 +107,7 @@ impl Approvals {
     ///
     /// # Errors
     ///
-    /// The first problem; it names the file or the approver.
+    /// Returns the first error, which names the file or the approver concerned.
     pub fn load(path: &str) -> Result<Self, NoApprovals> {
         let ApprovalFile { token_file, approvers } = ApprovalFile::load(path)?;
         let tokens =
@@ -121,11 +121,11 @@ impl Approvals {
 }
 
 impl ApprovalFile {
-    /// Reads an approval file, and none of the files that it names.
+    /// Reads an approval file, but not the files that it names.
     ///
     /// # Errors
     ///
-    /// If it cannot be read or is incomplete.
+    /// Fails if the file is unreadable or incomplete.
     pub fn load(path: &str) -> Result<Self, NoApprovals> {
         Self::parse(&read_text(path, MAX_FILE).map_err(NoApprovals::Unreadable)?)
     }
@@ -134,7 +134,7 @@ impl ApprovalFile {
     ///
     /// # Errors
     ///
-    /// If it is incomplete.
+    /// Fails if the file is incomplete.
     pub fn parse(text: &str) -> Result<Self, NoApprovals> {
         let line = |key| text.lines().find_map(|line| value(line, key));
         let multi = line(MULTI).ok_or(NoApprovals::LineMissing(MULTI))?;
@@ -157,11 +157,11 @@ impl ApprovalFile {
         Ok(Self { token_file: token_file.to_owned(), approvers })
     }
 
-    /// Adds an approver to a file's text, and leaves the rest of it as it is.
+    /// Appends an approver to a file's text, and preserves the rest.
     ///
     /// # Errors
     ///
-    /// If the file is incomplete.
+    /// Fails if the file is incomplete.
     pub fn with_approver(text: &str, approver: &Approver) -> Result<String, NoApprovals> {
         let file = Self::parse(text)?;
         let count = file.approvers.len().saturating_add(1);
@@ -170,10 +170,10 @@ impl ApprovalFile {
             None => format!("{line}\n"),
         };
         let kept: String = text.lines().map(line).collect();
-        Ok(kept + &block(count, approver))
+        Ok(kept + &format_entry(count, approver))
     }
 
-    /// The file's text, in the layout of the CloudHSM guide.
+    /// Formats the file as the CloudHSM guide does.
     #[must_use]
     pub fn to_text(&self) -> String {
         let mut text = format!(
@@ -182,43 +182,43 @@ impl ApprovalFile {
             self.approvers.len()
         );
         for (number, approver) in (1_usize..).zip(&self.approvers) {
-            text.push_str(&block(number, approver));
+            text.push_str(&format_entry(number, approver));
         }
         text
     }
 }
 
 impl Approver {
-    /// Whether both are the same user.
+    /// Returns whether both entries name the same user.
     #[must_use]
     pub fn is_same_user(&self, other: &Self) -> bool {
         self.user_type == other.user_type && self.name.eq_ignore_ascii_case(&other.name)
     }
 }
 
-/// The entry of one approver.
-fn block(at: usize, Approver { user_type, name, file }: &Approver) -> String {
-    let number = number(*user_type);
+/// Formats the entry of one approver.
+fn format_entry(at: usize, Approver { user_type, name, file }: &Approver) -> String {
+    let number = type_code(*user_type);
     format!(
         "\n# Approver {at}\n{TYPE} = {number}; # 2 for CO, 1 for CU\n{NAME} = {name};\n{FILE} = {file};\n"
     )
 }
 
-/// A user type as the file has it. Only COs and CUs approve.
-fn number(user_type: UserType) -> u8 {
+/// Returns the file's code for a user type. Only COs and CUs can approve.
+fn type_code(user_type: UserType) -> u8 {
     match user_type {
         UserType::Cu => 1,
         UserType::Co | UserType::Au | UserType::PreCo | UserType::Unknown => 2,
     }
 }
 
-/// The value of a line, if the line begins with this key.
+/// Returns the value of a line, if the line begins with this key.
 fn value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
     let value = line.trim_start().strip_prefix(key)?.trim_start_matches([' ', '\t', ':', '=']);
     Some(value.split(';').next().unwrap_or(value).trim_end())
 }
 
-/// The lines of an approver that were read so far.
+/// The fields of an approver that have been read so far.
 #[derive(Default)]
 struct PartialApprover<'a> {
     user_type: Option<&'a str>,
@@ -226,16 +226,16 @@ struct PartialApprover<'a> {
     file: Option<&'a str>,
 }
 
-/// Reads the approvers, each of three lines in any order.
+/// Parses the approvers. Each has three lines, in any order.
 fn parse_approvers(text: &str, wanted: usize) -> Result<Vec<Approver>, NoApprovals> {
     let mut approvers = Vec::new();
     let mut entry = PartialApprover::default();
-    let fewer = |approvers: &[Approver]| NoApprovals::TooFewApprovers { found: approvers.len(), wanted };
+    let too_few = |approvers: &[Approver]| NoApprovals::TooFewApprovers { found: approvers.len(), wanted };
     for line in text.lines() {
         for (key, field) in [(TYPE, &mut entry.user_type), (NAME, &mut entry.name), (FILE, &mut entry.file)] {
             let Some(value) = value(line, key) else { continue };
             if value.is_empty() || field.replace(value).is_some() {
-                return Err(fewer(&approvers));
+                return Err(too_few(&approvers));
             }
         }
         if let PartialApprover { user_type: Some(user_type), name: Some(name), file: Some(file) } = entry {
@@ -248,7 +248,7 @@ fn parse_approvers(text: &str, wanted: usize) -> Result<Vec<Approver>, NoApprova
     }
     let is_partial = entry.user_type.or(entry.name).or(entry.file).is_some();
     if is_partial || approvers.len() < wanted || approvers.is_empty() {
-        return Err(fewer(&approvers));
+        return Err(too_few(&approvers));
     }
     Ok(approvers)
 }
@@ -268,7 +268,7 @@ fn approver(user_type: &str, name: &str, file: &str) -> Result<Approver, NoAppro
 mod tests {
     use super::ApprovalFile;
 
-    /// As the CloudHSM guide prints it.
+    /// The example from the CloudHSM guide.
     const GUIDE: &str = "\
 # For \"Multi Token File Path\", type the path to the file that contains
 # the token. You can type the same value for \"Token File Path\", but
@@ -296,7 +296,7 @@ Approval File = officer1.token.sig2;
 ";
 
     #[test]
-    fn the_guides_file_is_read_and_survives_a_rewrite() {
+    fn the_example_from_the_guide_round_trips() {
         let read = ApprovalFile::parse(GUIDE).unwrap();
         assert_eq!(read.token_file, "officer1.token");
         let named: Vec<_> =
@@ -306,7 +306,7 @@ Approval File = officer1.token.sig2;
     }
 
     #[test]
-    fn other_spellings_mean_the_same() {
+    fn separators_and_line_order_may_vary() {
         let expected = ApprovalFile::parse(GUIDE).unwrap();
         for (from, to) in [
             ("Multi Token File Path = officer1.token;", "Multi Token File Path ;"),

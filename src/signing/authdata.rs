@@ -1,4 +1,4 @@
-//! Authentication data: the file in which the digests of a second factor are signed.
+//! The authentication data file, which holds the digests and signatures of two-factor authentication.
 
 use std::io;
 
@@ -10,31 +10,31 @@ use files::{self, NotWritten, Readers, Unreadable, read_text};
 use protocol::quorum::SIGNATURE;
 use protocol::second_factor::{Digest, NewSecondFactor, SignedDigests};
 
-/// The file's content, in the original's format.
+/// The contents of an authentication data file, in AWS's format.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct AuthData {
-    /// `1.0`
+    /// The format version, which is `1.0`.
     pub version: String,
-    /// PEM; empty until it is filled in. A login does not need it.
+    /// The public key in PEM. It is empty until the user fills it in, and is not needed for a login.
     pub public_key: String,
     /// One digest for each HSM.
     pub data: Vec<HsmDigest>,
 }
 
-/// The digest that one HSM wants signed.
+/// The digest that one HSM has issued for signing.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct HsmDigest {
-    /// Such as `hsm-udw0tkfg1ab`.
+    /// The HSM's ID, such as `hsm-udw0tkfg1ab`.
     pub hsm_id: String,
-    /// SHA-256, in Base64.
+    /// The SHA-256 digest, in Base64.
     pub digest: String,
-    /// In Base64; empty until the digest is signed.
+    /// The signature in Base64, or empty until the digest is signed.
     pub signature: String,
 }
 
-/// Why authentication data cannot be used. Whoever shows it names the file.
+/// An error in an authentication data file. The caller adds the file's path.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum BadAuthData {
@@ -56,22 +56,22 @@ pub enum BadAuthData {
 
 const VERSION: &str = "1.0";
 
-/// More than 32 HSMs need, in bytes.
+/// The maximum file size in bytes, which is ample for 32 HSMs.
 const MAX_FILE: u64 = 256 * 1024;
 
-/// Whether authentication data may be written to a file: nothing but other authentication data may be replaced.
+/// Checks that authentication data may be written to `path`. Only other authentication data may be overwritten.
 ///
 /// # Errors
 ///
-/// If something is there that should not be lost.
+/// Fails if a file of another kind is there.
 pub fn must_be_free(path: &str) -> Result<(), NotWritten> {
-    // Not parsed: a file that was broken while it was edited may be replaced, too.
+    // The file is not parsed, so that one that was broken by editing can be replaced too.
     let is_authdata = |_| read_text(path, MAX_FILE).is_ok_and(|text| text.contains("\"HsmId\""));
     files::must_be_free(path, "an authentication data file", is_authdata)
 }
 
 impl AuthData {
-    /// The file for these digests, with the signatures empty.
+    /// Creates the file's contents for these digests, with empty signatures.
     #[must_use]
     pub fn new(digests: impl IntoIterator<Item = (String, Digest)>) -> Self {
         let entry = |(hsm_id, digest): (String, Digest)| HsmDigest {
@@ -87,7 +87,7 @@ impl AuthData {
     ///
     /// # Errors
     ///
-    /// If it is not authentication data.
+    /// Fails if the file is unreadable or is not authentication data.
     pub fn load(path: &str) -> Result<Self, BadAuthData> {
         let text = with_escaped_line_ends(&read_text(path, MAX_FILE)?);
         let read = &mut serde_json::Deserializer::from_str(&text);
@@ -95,11 +95,11 @@ impl AuthData {
         if data.version == VERSION { Ok(data) } else { Err(BadAuthData::Version(data.version)) }
     }
 
-    /// Writes the file over what is there.
+    /// Writes the file, replacing any existing one.
     ///
     /// # Errors
     ///
-    /// If it cannot be written.
+    /// Fails if the file cannot be written.
     pub fn write(&self, path: &str) -> Result<(), NotWritten> {
         let indent = serde_json::ser::PrettyFormatter::with_indent(b"    ");
         let mut text = Vec::new();
@@ -113,21 +113,21 @@ impl AuthData {
         self.data.iter().map(HsmDigest::signed).collect::<Result<_, _>>().map(SignedDigests)
     }
 
-    /// The digests that have a signature. A user without a second factor signs none of them.
+    /// Returns the digests that have a signature. A user without a second factor signs none.
     ///
     /// # Errors
     ///
-    /// If a signature is not one.
+    /// Fails if a digest or signature is malformed.
     pub fn signed_so_far(&self) -> Result<SignedDigests, BadAuthData> {
         let signed = self.data.iter().filter(|entry| !entry.signature.trim().is_empty());
         signed.map(HsmDigest::signed).collect::<Result<_, _>>().map(SignedDigests)
     }
 
-    /// The public key and the signatures that register a second factor.
+    /// Returns the public key and the signatures that register a second factor.
     ///
     /// # Errors
     ///
-    /// If the key or a signature is missing.
+    /// Fails if the key or a signature is missing.
     pub fn new_second_factor(&self) -> Result<NewSecondFactor, BadAuthData> {
         if self.public_key.trim().is_empty() {
             return Err(BadAuthData::NoPublicKey);
@@ -137,14 +137,14 @@ impl AuthData {
 }
 
 impl HsmDigest {
-    /// The digest, decoded.
+    /// Decodes the digest.
     ///
     /// # Errors
     ///
-    /// If it is not one.
+    /// Fails if it is not 32 bytes in Base64.
     pub fn digest(&self) -> Result<Digest, BadAuthData> {
         let digest = decode(&self.digest).and_then(|bytes| <[u8; 32]>::try_from(bytes).ok());
-        digest.map(Digest).ok_or_else(|| self.is_bad("Digest"))
+        digest.map(Digest).ok_or_else(|| self.encoding_error("Digest"))
     }
 
     /// Fills in the signature.
@@ -157,17 +157,18 @@ impl HsmDigest {
             return Err(BadAuthData::Unsigned(self.hsm_id.clone()));
         }
         let signature = decode(&self.signature).filter(|bytes| bytes.len() == SIGNATURE);
-        Ok((self.digest()?, signature.ok_or_else(|| self.is_bad("Signature"))?))
+        Ok((self.digest()?, signature.ok_or_else(|| self.encoding_error("Signature"))?))
     }
 
-    fn is_bad(&self, field: &'static str) -> BadAuthData {
+    fn encoding_error(&self, field: &'static str) -> BadAuthData {
         BadAuthData::Encoding { hsm_id: self.hsm_id.clone(), field }
     }
 }
 
-/// Escapes line ends in strings: what is pasted into the file, such as a PEM block, has them, and JSON does not allow them.
+/// Escapes line breaks inside strings. A pasted PEM block contains them, and JSON does not allow them.
 fn with_escaped_line_ends(text: &str) -> String {
-    let (mut in_string, mut is_escaped) = (false, false);
+    let mut in_string = false;
+    let mut is_escaped = false;
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
         match character {
@@ -181,7 +182,7 @@ fn with_escaped_line_ends(text: &str) -> String {
     escaped
 }
 
-/// Decodes what may have been pasted as the program `base64` prints it, in lines of 76 columns.
+/// Decodes Base64 and ignores whitespace, because the `base64` program wraps its output at 76 columns.
 fn decode(text: &str) -> Option<Vec<u8>> {
     let text: String = text.chars().filter(|character| !character.is_ascii_whitespace()).collect();
     BASE64.decode(text.as_bytes()).ok()

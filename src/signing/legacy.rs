@@ -1,7 +1,7 @@
-//! Private keys as `openssl genrsa -aes256` of OpenSSL 1 encrypts them: the PEM headers name the cipher, and MD5 makes its
-//! key from the pass phrase.
+//! Decrypts private keys in the traditional PEM encryption, as written by `openssl genrsa -aes256` in OpenSSL 1. The
+//! PEM headers name the cipher, and its key is derived from the passphrase with MD5.
 //!
-//! Officers of old clusters have such keys, which is the only reason for the weak algorithms here.
+//! Officers of old clusters still have such keys, which is the only reason for the weak algorithms here.
 
 use aws_lc_rs::cipher::{
     AES_128, AES_192, AES_256, Algorithm, DecryptionContext, PaddedBlockDecryptingKey, UnboundCipherKey,
@@ -12,19 +12,19 @@ use md5::{Digest, Md5};
 use pem::Pem;
 use zeroize::Zeroizing;
 
-/// The header with the cipher and its initialization vector, if the block is encrypted this way.
+/// Returns the `DEK-Info` header, which names the cipher and the IV, if the block is encrypted in this way.
 pub(super) fn cipher_of(block: &Pem) -> Option<String> {
     let headers = block.headers();
     let is_encrypted = headers.get("Proc-Type").is_some_and(|kind| kind.contains("ENCRYPTED"));
     is_encrypted.then(|| headers.get("DEK-Info").unwrap_or_default().to_owned())
 }
 
-/// The decrypted content; `None` if the pass phrase is wrong or the cipher is not supported.
-pub(super) fn decrypt(dek_info: &str, content: &[u8], pass_phrase: &str) -> Option<Zeroizing<Vec<u8>>> {
+/// Decrypts a block's contents. Returns `None` if the passphrase is wrong or the cipher is not supported.
+pub(super) fn decrypt(dek_info: &str, content: &[u8], passphrase: &str) -> Option<Zeroizing<Vec<u8>>> {
     let (name, iv) = dek_info.split_once(',')?;
     let (algorithm, length) = cipher(name.trim())?;
     let iv = HEXLOWER_PERMISSIVE.decode(iv.trim().as_bytes()).ok()?;
-    let key = key(pass_phrase, iv.first_chunk()?, length);
+    let key = key(passphrase, iv.first_chunk()?, length);
     let key = PaddedBlockDecryptingKey::cbc_pkcs7(UnboundCipherKey::new(algorithm, &key).ok()?).ok()?;
     let context = match (<[u8; 16]>::try_from(iv.as_slice()), <[u8; 8]>::try_from(iv.as_slice())) {
         (Ok(iv), _) => DecryptionContext::Iv128(FixedLength::from(iv)),
@@ -37,7 +37,7 @@ pub(super) fn decrypt(dek_info: &str, content: &[u8], pass_phrase: &str) -> Opti
     Some(content)
 }
 
-/// A cipher by its name in the header, and the length of its key in bytes.
+/// Looks up a cipher and its key length in bytes by the name in the header.
 fn cipher(name: &str) -> Option<(&'static Algorithm, usize)> {
     match name {
         "AES-128-CBC" => Some((&AES_128, 16)),
@@ -49,12 +49,12 @@ fn cipher(name: &str) -> Option<(&'static Algorithm, usize)> {
     }
 }
 
-/// `EVP_BytesToKey` with MD5 and one round.
-fn key(pass_phrase: &str, salt: &[u8; 8], length: usize) -> Zeroizing<Vec<u8>> {
+/// Derives the key as `EVP_BytesToKey` does with MD5 and one iteration.
+fn key(passphrase: &str, salt: &[u8; 8], length: usize) -> Zeroizing<Vec<u8>> {
     let mut key = Zeroizing::new(Vec::with_capacity(length.saturating_add(16)));
     let mut last: Zeroizing<Vec<u8>> = Zeroizing::default();
     while key.len() < length {
-        let hash = Md5::new().chain_update(&*last).chain_update(pass_phrase).chain_update(salt);
+        let hash = Md5::new().chain_update(&*last).chain_update(passphrase).chain_update(salt);
         last = Zeroizing::new(hash.finalize().to_vec());
         key.extend_from_slice(&last);
     }

@@ -1,9 +1,9 @@
-//! Signing by officers outside the console, and the files for it: tokens, approval files and authentication data.
+//! Offline signing by officers, and its files: tokens, approval files and authentication data.
 //!
-//! The console and `key_mgmt_util` read what was signed here or by openssl; both make the same bytes.
+//! The console and `key_mgmt_util` accept signatures made here or by openssl, which are identical.
 //!
-//! The crate `pem` reads PEM here, and rustls-pki-types elsewhere: the latter knows neither encrypted private keys nor
-//! the headers of the old ones, and no block that was pasted into one line.
+//! This module parses PEM with the `pem` crate, and not with rustls-pki-types like the rest of the project. The latter
+//! supports neither encrypted private keys, nor their legacy headers, nor a block that was pasted as one line.
 
 pub mod approval;
 pub mod authdata;

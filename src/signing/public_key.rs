@@ -1,8 +1,8 @@
-//! Public keys in PEM.
+//! Reads and writes public keys in PEM.
 
 use files::{self, NotWritten, Readers, Unreadable, pem_lines, read};
 
-/// Why a text is not a public key.
+/// An error in loading a public key.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum NotAPublicKey {
@@ -14,14 +14,14 @@ pub enum NotAPublicKey {
     Private,
 }
 
-/// Larger than any key's file, in bytes.
+/// The maximum size of a key file, in bytes.
 const MAX_FILE: u64 = 64 * 1024;
 
-/// Whether a public key may be written to a file: nothing but another public key may be replaced.
+/// Checks that a public key may be written to `path`. Only another public key may be overwritten.
 ///
 /// # Errors
 ///
-/// If something is there that should not be lost, such as the private key.
+/// Fails if a file of another kind is there, such as the private key.
 pub fn must_be_free(path: &str) -> Result<(), NotWritten> {
     files::must_be_free(path, "a public key", |_| load(path).is_ok())
 }
@@ -30,25 +30,25 @@ pub fn must_be_free(path: &str) -> Result<(), NotWritten> {
 ///
 /// # Errors
 ///
-/// If it cannot be written.
+/// Fails if the file cannot be written.
 pub fn write(path: &str, pem: &str) -> Result<(), NotWritten> {
     Ok(files::write(path, pem.as_bytes(), Readers::Everybody)?)
 }
 
-/// Reads the key of a file, as SubjectPublicKeyInfo in DER.
+/// Reads a public key file, and returns the DER-encoded SubjectPublicKeyInfo.
 ///
 /// # Errors
 ///
-/// If the file is not a public key.
+/// Fails if the file is not a public key.
 pub fn load(path: &str) -> Result<Vec<u8>, NotAPublicKey> {
     parse(read(path, MAX_FILE)?)
 }
 
-/// The key in a file's content, as SubjectPublicKeyInfo in DER.
+/// Parses a public key in PEM, and returns the DER-encoded SubjectPublicKeyInfo.
 ///
 /// # Errors
 ///
-/// If it is not a public key.
+/// Fails if the text is not a public key.
 pub fn parse(content: impl AsRef<[u8]>) -> Result<Vec<u8>, NotAPublicKey> {
     let lines = pem_lines(content.as_ref());
     if lines.contains("PRIVATE KEY-----") {

@@ -1,4 +1,5 @@
-//! Signing offline: a registration token, tokens for a quorum, or authentication data, whichever the file is.
+//! Signs a registration token, quorum tokens or authentication data offline. The kind is detected from the file's
+//! contents.
 
 use std::path::Path;
 use std::{fmt, fs};
@@ -11,17 +12,18 @@ use files::{
 };
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, NotTokens, SIGNATURE, Token};
 
-/// A file to sign, and where its signature goes.
+/// A file to sign, and the destination of its signature.
 pub struct SigningJob {
-    /// The file.
+    /// The path of the file to sign.
     pub file: String,
-    /// The file for the signature of a token; by default one beside it. Authentication data has its signatures inside.
+    /// The path for a token's signature, which by default is written next to the token. Authentication data holds its
+    /// own signatures.
     pub out: Option<String>,
-    /// The approval file to add the signature to, and the approver. [`Approver::file`] is filled in here.
+    /// The approval file to add the signature to, and the approver. Signing fills in [`Approver::file`].
     pub approval: Option<(String, Approver)>,
 }
 
-/// Why nothing was signed.
+/// An error that prevented signing.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum NotSigned {
@@ -56,24 +58,24 @@ pub enum NotSigned {
     Key(#[from] NoKey),
 }
 
-/// The kind of the file, with its content.
+/// The kind and contents of the file to sign.
 pub enum ToSign {
-    /// Tokens of getToken: the bytes to sign, and what they mean.
+    /// Tokens from `getToken`, as the bytes to sign and in parsed form.
     Tokens(Vec<u8>, Vec<Token>),
-    /// A registration token: bytes of an officer's choice.
+    /// A registration token, which is any bytes that an officer chooses.
     Registration(Vec<u8>),
     /// The digests of a second factor.
     AuthData(AuthData),
 }
 
 impl SigningJob {
-    /// Reads the file, and makes sure that its signature can be written.
+    /// Reads the file, and checks that its signature can be written.
     ///
     /// # Errors
     ///
-    /// If the file is nothing that can be signed, or another file would be lost.
+    /// Fails if the file is of no known kind, or if signing would overwrite an unrelated file.
     pub fn read(&self) -> Result<ToSign, NotSigned> {
-        let to_sign = self.recognise()?;
+        let to_sign = self.detect()?;
         match (&to_sign, &self.approval) {
             (ToSign::Registration(_) | ToSign::AuthData(_), Some(_)) => {
                 Err(NotSigned::NotForApproval(self.file.clone()))
@@ -81,17 +83,17 @@ impl SigningJob {
             (ToSign::AuthData(_), None) if self.out.is_some() => Err(NotSigned::NoOut(self.file.clone())),
             (ToSign::AuthData(_), None) => Ok(to_sign),
             (ToSign::Registration(_), None) | (ToSign::Tokens(..), _) => {
-                self.must_be_writable()?;
+                self.check_writable()?;
                 Ok(to_sign)
             }
         }
     }
 
-    /// Signs what [`read`](Self::read) has returned. Returns the files that were written, a line each.
+    /// Signs the result of [`read`](Self::read). Returns a report with one line for each file written.
     ///
     /// # Errors
     ///
-    /// If a file cannot be written.
+    /// Fails if a file cannot be written.
     pub fn sign(&self, to_sign: &ToSign, key: &PrivateKey) -> Result<String, NotSigned> {
         match to_sign {
             ToSign::Tokens(bytes, _) | ToSign::Registration(bytes) => self.sign_message(key, bytes),
@@ -99,16 +101,16 @@ impl SigningJob {
         }
     }
 
-    fn recognise(&self) -> Result<ToSign, NotSigned> {
+    fn detect(&self) -> Result<ToSign, NotSigned> {
         let path = &self.file;
         let content = read(path, 256 * 1024).map_err(unreadable(path.as_ref()))?;
         if is_authdata(&content) {
-            let bad = |error| NotSigned::AuthData(path.clone(), error);
-            return AuthData::load(path).map(ToSign::AuthData).map_err(bad);
+            let invalid = |error| NotSigned::AuthData(path.clone(), error);
+            return AuthData::load(path).map(ToSign::AuthData).map_err(invalid);
         }
         match Token::parse_file(&content) {
             Ok(tokens) => Ok(ToSign::Tokens(content, tokens)),
-            // Short enough for a registration token, but nobody means to register half a token.
+            // A truncated token would pass as a registration token, which is surely not intended.
             Err(error) if Token::begins(&content) => Err(NotSigned::Tokens(path.clone(), error)),
             Err(_) if (1..=MAX_REGISTRATION_TOKEN).contains(&content.len()) => {
                 Ok(ToSign::Registration(content))
@@ -119,9 +121,9 @@ impl SigningJob {
 
     fn sign_digests(&self, key: &PrivateKey, mut authdata: AuthData) -> Result<String, NotSigned> {
         let path = &self.file;
-        let bad = |error| NotSigned::AuthData(path.clone(), error);
+        let invalid = |error| NotSigned::AuthData(path.clone(), error);
         for entry in &mut authdata.data {
-            let signature = key.sign_digest(entry.digest().map_err(bad)?)?;
+            let signature = key.sign_digest(entry.digest().map_err(invalid)?)?;
             entry.sign(&signature);
         }
         authdata.public_key = key.public_pem()?;
@@ -141,32 +143,32 @@ impl SigningJob {
         Ok(written)
     }
 
-    fn must_be_writable(&self) -> Result<(), NotSigned> {
+    fn check_writable(&self) -> Result<(), NotSigned> {
         let out = self.signature_file();
-        let place = |path: &str| metadata_to_replace(path).map_err(unreadable(path.as_ref()));
-        // An earlier signature may be replaced, nothing else.
-        if place(&out)?.is_some_and(|there| u64::try_from(SIGNATURE) != Ok(there.len())) {
+        let existing = |path: &str| metadata_to_replace(path).map_err(unreadable(path.as_ref()));
+        // Only an earlier signature may be overwritten.
+        if existing(&out)?.is_some_and(|metadata| u64::try_from(SIGNATURE) != Ok(metadata.len())) {
             return Err(NotSigned::InTheWay(out));
         }
         if let Some((path, approver)) = &self.approval {
-            place(path)?;
+            existing(path)?;
             if is_same_file(path, &out) || is_same_file(path, &self.file) {
                 return Err(NotSigned::InTheWay(path.clone()));
             }
-            // In an approval file a value ends there.
+            // These characters would end a value in the approval file.
             let words = [&approver.name, &out, &self.file];
             if let Some(word) =
                 words.into_iter().find(|word| word.is_empty() || word.contains([';', '\n', '\r']))
             {
                 return Err(NotSigned::NoValue(word.clone()));
             }
-            // Now rather than after the pass phrase was typed.
+            // Report a bad approval file now, before the passphrase is typed.
             self.approval_with(&out)?;
         }
         Ok(())
     }
 
-    /// The file for the signature. Approvers of the same token need one each.
+    /// Returns the path of the signature file. Each approver of a token needs a separate one.
     fn signature_file(&self) -> String {
         match (&self.out, &self.approval) {
             (Some(out), _) => out.clone(),
@@ -175,7 +177,7 @@ impl SigningJob {
         }
     }
 
-    /// The approval file's path and new text. An approver who is in it already gets the new signature.
+    /// Returns the approval file's path and new text. An approver who is already listed gets the new signature.
     fn approval_with(&self, out: &str) -> Result<Option<(&str, String)>, NotSigned> {
         let Some((path, approver)) = &self.approval else { return Ok(None) };
         let approver = Approver { file: out.to_owned(), ..approver.clone() };
@@ -183,11 +185,12 @@ impl SigningJob {
             let file = ApprovalFile { token_file: self.file.clone(), approvers: vec![approver] };
             return Ok(Some((path, file.to_text())));
         }
-        let bad = |error| NotSigned::Approvals(path.clone(), error);
-        let text = read_text(path, MAX_FILE).map_err(|error| bad(error.into()))?;
-        let mut file = ApprovalFile::parse(&text).map_err(bad)?;
+        let invalid = |error| NotSigned::Approvals(path.clone(), error);
+        let text = read_text(path, MAX_FILE).map_err(|error| invalid(error.into()))?;
+        let mut file = ApprovalFile::parse(&text).map_err(invalid)?;
         if !is_same_file(&file.token_file, &self.file) {
-            let (path, token_file) = (path.clone(), file.token_file);
+            let path = path.clone();
+            let token_file = file.token_file;
             return Err(NotSigned::OtherTokens { path, token_file, file: self.file.clone() });
         }
         if let Some(earlier) = file.approvers.iter_mut().find(|earlier| earlier.is_same_user(&approver)) {
@@ -197,11 +200,12 @@ impl SigningJob {
         if file.approvers.len() >= MAX_APPROVALS {
             return Err(NotSigned::Full(path.clone()));
         }
-        Ok(Some((path, ApprovalFile::with_approver(&text, &approver).map_err(bad)?)))
+        Ok(Some((path, ApprovalFile::with_approver(&text, &approver).map_err(invalid)?)))
     }
 }
 
-/// Also one that was broken while it was edited: it must not be taken for a registration token, which may be any bytes.
+/// Returns whether the content is authentication data, even if editing has broken it. Otherwise it could be mistaken
+/// for a registration token, which may be any bytes.
 fn is_authdata(content: &[u8]) -> bool {
     let Ok(text) = Text::decode(content) else { return false };
     text.contains("\"HsmId\"")
@@ -217,10 +221,10 @@ fn is_same_file(one: &str, other: &str) -> bool {
 }
 
 impl fmt::Display for ToSign {
-    /// Says in a line each what the officer is about to sign.
+    /// Describes what the officer is about to sign, one item per line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Tokens(_, tokens) => tokens.iter().try_for_each(|token| f.write_str(&show(token))),
+            Self::Tokens(_, tokens) => tokens.iter().try_for_each(|token| f.write_str(&describe(token))),
             Self::Registration(bytes) if bytes.len() == 1 => writeln!(f, "Registration token of 1 byte"),
             Self::Registration(bytes) => writeln!(f, "Registration token of {} bytes", bytes.len()),
             Self::AuthData(authdata) => {
@@ -230,9 +234,10 @@ impl fmt::Display for ToSign {
     }
 }
 
-fn show(token: &Token) -> String {
+fn describe(token: &Token) -> String {
     let about = &token.about;
-    let (number, name) = (about.service.number(), about.service.name());
+    let number = about.service.number();
+    let name = about.service.name();
     let key = if about.key.0 == 0 { String::new() } else { format!(", key {}", about.key) };
     format!("Token {} of {} for {}: service {number}[{name}]{key}\n", about.id, token.hsm_id, about.user)
 }

@@ -1,27 +1,27 @@
-//! Signature files.
+//! Reads signature files.
 
 use files::{Unreadable, read};
 use protocol::quorum::SIGNATURE;
 
-/// Why a file is not a signature.
+/// An error in loading a signature file.
 #[derive(Debug, thiserror::Error)]
 pub enum NoSignature {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
-    /// Truncated, Base64, or something else.
+    /// The file has the wrong length, for example because it is truncated or in Base64.
     #[error("{0} bytes; a signature has {SIGNATURE}")]
     Length(usize),
 }
 
-/// Up to here the error message says how large the file is, in bytes.
+/// The largest file, in bytes, whose exact size the error message reports.
 const MAX_FILE: u64 = 64 * 1024;
 
 /// Reads the signature in a file.
 ///
 /// # Errors
 ///
-/// If it cannot be read or has the wrong length.
+/// Fails if the file is unreadable or has the wrong length.
 pub fn load(path: &str) -> Result<Vec<u8>, NoSignature> {
     let signature = read(path, MAX_FILE)?;
     match signature.len() {

@@ -1,24 +1,24 @@
-//! Token files.
+//! Reads and writes quorum token files.
 
 use files::{self, NotWritten, Readers, Unreadable, pem_lines, read};
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, MAX_TOKENS, NotTokens, Token};
 
-/// Why a file is not a token file.
+/// An error in loading a token file.
 #[derive(Debug, thiserror::Error)]
 pub enum NoTokens {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
-    /// It holds something else.
+    /// The file does not contain tokens.
     #[error(transparent)]
     Content(#[from] NotTokens),
 }
 
-/// Reads the tokens in a file: the very bytes that officers sign, which are known to be tokens.
+/// Reads and validates a token file. Returns the exact bytes that officers sign.
 ///
 /// # Errors
 ///
-/// If it cannot be read or is something else.
+/// Fails if the file is unreadable or does not contain tokens.
 pub fn load(path: &str) -> Result<Vec<u8>, NoTokens> {
     let limit = u64::try_from(MAX_TOKENS.saturating_mul(Token::SIZE)).unwrap_or(u64::MAX);
     let tokens = read(path, limit)?;
@@ -26,41 +26,41 @@ pub fn load(path: &str) -> Result<Vec<u8>, NoTokens> {
     Ok(tokens)
 }
 
-/// Why tokens are not written. Whoever shows it names the file.
+/// An error in writing a token file. The caller adds the file's path.
 #[derive(Debug, thiserror::Error)]
 pub enum NoTokenFile {
-    /// Nothing reads a larger file.
+    /// There are more tokens than any reader accepts in one file.
     #[error(
         "a token file holds the tokens of {MAX_TOKENS} servers at most, not of {0}; get them server by server, \
          in server mode"
     )]
     TooMany(usize),
-    /// The place is taken, or cannot be written to.
+    /// The path holds an unrelated file, or cannot be written.
     #[error(transparent)]
     NotWritten(#[from] NotWritten),
 }
 
-/// Whether the tokens of so many servers may be written to a file: nothing but tokens or a registration token may be
-/// replaced. In the CloudHSM guide both have the same file name.
+/// Checks that the tokens of `servers` servers may be written to `path`. Only tokens or a registration token may be
+/// overwritten; the CloudHSM guide uses one file name for both.
 ///
 /// # Errors
 ///
-/// If they are too many for one file, or something is there that should not be lost.
+/// Fails if there are too many tokens for one file, or if a file of another kind is there.
 pub fn must_be_free(path: &str, servers: usize) -> Result<(), NoTokenFile> {
     if servers > MAX_TOKENS {
         return Err(NoTokenFile::TooMany(servers));
     }
     // A registration token is any short file, but never a private key.
     let is_registration = |length| is_short(length) && !is_pem(path);
-    let is_of_kind = |length| is_registration(length) || load(path).is_ok();
-    Ok(files::must_be_free(path, "a token file", is_of_kind)?)
+    let is_token_file = |length| is_registration(length) || load(path).is_ok();
+    Ok(files::must_be_free(path, "a token file", is_token_file)?)
 }
 
-/// Writes tokens, one after another.
+/// Writes the tokens, concatenated.
 ///
 /// # Errors
 ///
-/// If they cannot be written.
+/// Fails if the file cannot be written.
 pub fn write(path: &str, tokens: &[Token]) -> Result<(), NoTokenFile> {
     let bytes: Vec<u8> = tokens.iter().flat_map(Token::to_bytes).collect();
     Ok(files::write(path, &bytes, Readers::Everybody).map_err(NotWritten::System)?)
@@ -80,8 +80,8 @@ mod tests {
 
     #[test]
     fn only_tokens_are_overwritten() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
         std::fs::write(path("registration"), [7; 245]).unwrap();
         std::fs::write(path("key"), [7; 246]).unwrap();
         std::fs::write(path("small"), "-----BEGIN EC PRIVATE KEY-----").unwrap();
@@ -92,12 +92,12 @@ mod tests {
         assert!(
             must_be_free(&path("new"), 33).unwrap_err().to_string().contains("32 servers at most, not of 33")
         );
-        for (path, why) in [
+        for (path, reason) in [
             (path(""), "not a file"),
             ("/dev/null".to_owned(), "not a file"),
             (path("none/new"), "No such file or directory"),
         ] {
-            assert_eq!(must_be_free(&path, 32).unwrap_err().to_string(), why);
+            assert_eq!(must_be_free(&path, 32).unwrap_err().to_string(), reason);
         }
     }
 }

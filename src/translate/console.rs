@@ -1,23 +1,23 @@
-//! The rules for commands of the console.
+//! Translation rules for the commands of `cloudhsm_mgmt_util`.
 
 use super::line::Line;
 use super::source::Command;
-use super::state::{Origin, State, User, identity, is_same};
+use super::state::{Origin, State, User, identity, is_same_user};
 use super::words::{Words, attribute, role};
-use super::{New, gone};
+use super::{New, no_translation_reason};
 use crate::command_log::is_masked;
 use hsm::FIRST_PASSWORD;
 use protocol::user::UserType;
 
-/// More keys than any HSM holds: old commands list all.
+/// A `--max-items` value above any HSM's capacity, because the old commands list all keys.
 pub(super) const ALL_KEYS: &str = "20000";
 
-/// The commands that ask whether to continue.
+/// The commands that prompt for confirmation.
 pub(super) const CONFIRMED: [&str; 7] =
     ["changePswd", "createUser", "registerQuorumPubKey", "setAttribute", "setMValue", "shareKey", "syncHSM"];
 
-/// The attributes, besides the label, that both tools change alike.
-const FLAGS: [&str; 10] = [
+/// The attributes, other than the label, that both tools set in the same way.
+const BOOLEAN_ATTRIBUTES: [&str; 10] = [
     "decrypt",
     "derive",
     "destroyable",
@@ -30,26 +30,29 @@ const FLAGS: [&str; 10] = [
     "wrap-with-trusted",
 ];
 
+/// Translates one command of the console.
 pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> New {
-    let is_across = !state.servers.is_empty();
-    let needless = match name {
+    let is_cross_cluster = !state.servers.is_empty();
+    let reason = match name {
         "server" | "exit" => {
-            state.pinned = words.value("server-number").and_then(|number| number.parse().ok());
+            state.selected_server = words.value("server-number").and_then(|number| number.parse().ok());
             "cloudhsm-cli has no server mode"
         }
         "enable_e2e" => "connections are always encrypted",
         "help" | "listAttributes" => "it only explained the old tool",
-        "loginHSM" if UserType::parse(words.must("user-type")) == UserType::PreCo => {
-            let password = command.inputs.first().map_or(words.must("password"), String::as_str);
-            if !words.must("user-name").eq_ignore_ascii_case("admin")
+        "loginHSM" if UserType::parse(words.required("user-type")) == UserType::PreCo => {
+            let password = command.inputs.first().map_or(words.required("password"), String::as_str);
+            if !words.required("user-name").eq_ignore_ascii_case("admin")
                 || !(password == FIRST_PASSWORD || is_masked(password))
             {
-                state.lack("cluster activate logs in as admin, with the default password");
+                state.record_gap("cluster activate logs in as admin, with the default password");
             }
             state.login = Some((UserType::PreCo, "admin".to_owned()));
             "cluster activate logs in by itself"
         }
-        "logoutHSM" if is_across || state.login.as_ref().is_some_and(|login| login.0 == UserType::PreCo) => {
+        "logoutHSM"
+            if is_cross_cluster || state.login.as_ref().is_some_and(|login| login.0 == UserType::PreCo) =>
+        {
             state.login = None;
             "no login outlasts the session"
         }
@@ -58,30 +61,32 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
         _ => return New::Same(on_clusters(name, words, command, state)),
     };
     words.ignore_rest();
-    New::Needless(needless)
+    New::Needless(reason)
 }
 
-/// What is read on one server can be read on all. What is changed there must not be changed on all.
+/// Translates a command for each cluster that the session addresses. A read on one server can be widened to its
+/// cluster, but a change must not be.
 fn on_clusters(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
     let (lines, is_change) = match read(name, words, state) {
         Some(lines) => (lines, false),
         None => (change(name, words, command, state), name != "loginHSM" || state.servers.is_empty()),
     };
-    if is_change && !lines.is_empty() && (state.pinned.is_some() || !state.servers.is_empty()) {
+    if is_change && !lines.is_empty() && (state.selected_server.is_some() || !state.servers.is_empty()) {
         return state
-            .lack("it is for one server, or for two clusters; a new command is for one whole cluster");
+            .record_gap("it is for one server, or for two clusters; a new command is for one whole cluster");
     }
     if state.servers.is_empty() {
         return lines;
     }
     if state.login.is_none() && name != "listUsers" {
-        state.lack("nobody is logged in");
+        state.record_gap("nobody is logged in");
     }
-    let servers = state.pinned.map_or_else(|| state.servers.clone(), |server| vec![server]);
+    let servers = state.selected_server.map_or_else(|| state.servers.clone(), |server| vec![server]);
     let ids: Vec<String> = servers.into_iter().map(|server| state.setting(Origin::Cluster(server))).collect();
     ids.iter().flat_map(|id| lines.iter().map(|line| line.clone().with("--cluster-id", id))).collect()
 }
 
+/// Translates a read-only command. Returns `None` for any other command.
 fn read(name: &str, words: &Words<'_>, state: &mut State) -> Option<Vec<Line>> {
     let line = match name {
         "listUsers" => Line::new("user list"),
@@ -89,8 +94,8 @@ fn read(name: &str, words: &Words<'_>, state: &mut State) -> Option<Vec<Line>> {
         "getMValue" => Line::new("quorum token-sign list-quorum-values"),
         "listTokens" => Line::new("quorum token-sign list"),
         "findAllKeys" => {
-            if words.must("user-id") != "0" {
-                state.lack("an admin cannot list the keys of one user");
+            if words.required("user-id") != "0" {
+                state.record_gap("an admin cannot list the keys of one user");
             }
             Line::new("key list").with("--max-items", ALL_KEYS)
         }
@@ -105,35 +110,36 @@ fn read(name: &str, words: &Words<'_>, state: &mut State) -> Option<Vec<Line>> {
 
 fn change(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
     match name {
-        "loginHSM" | "createUser" | "changePswd" | "deleteUser" => account(name, words, command, state),
+        "loginHSM" | "createUser" | "changePswd" | "deleteUser" => user_command(name, words, command, state),
         "logoutHSM" => {
             state.login = None;
             vec![Line::new("logout")]
         }
         "setAttribute" => set_attribute(words, state),
         "shareKey" => share(words, state),
-        "setMValue" => match service(words.must("service")) {
+        "setMValue" => match service(words.required("service")) {
             Some(service @ ("user" | "quorum")) => {
                 let line = Line::new("quorum token-sign set-quorum-value").with("--service", service);
-                vec![line.with("--value", words.must("m"))]
+                vec![line.with("--value", words.required("m"))]
             }
-            _ => state.lack(gone(name)),
+            _ => state.record_gap(no_translation_reason(name)),
         },
         "getToken" => get_token(words, ["service", "token-file", "key-handle"], state),
-        _ => state.lack(gone(name)),
+        _ => state.record_gap(no_translation_reason(name)),
     }
 }
 
-fn account(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
-    let user: User = (UserType::parse(words.must("user-type")), words.text("user-name").to_owned());
+/// Translates a command that logs in or manages a user.
+fn user_command(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
+    let user: User = (UserType::parse(words.required("user-type")), words.text("user-name").to_owned());
     if name == "changePswd"
         && user.0 == UserType::PreCo
-        && state.login.as_ref().is_some_and(|it| is_same(it, &user))
+        && state.login.as_ref().is_some_and(|item| is_same_user(item, &user))
     {
         let admin = (UserType::Co, user.1);
         let password = state.password(&admin, true, words, command);
         state.known_users.insert(identity(&admin));
-        // The old tool stays logged in.
+        // The old tool stays logged in after activation, so log in again.
         return [
             vec![Line::new("cluster activate").with("--password", &password)],
             log_in(admin, &password, state),
@@ -141,12 +147,12 @@ fn account(name: &str, words: &Words<'_>, command: &Command, state: &mut State) 
         .concat();
     }
     let Some(role) = role(user.0) else {
-        return state.lack("cloudhsm-cli has no role for this type of user");
+        return state.record_gap("cloudhsm-cli has no role for this type of user");
     };
     let line = |command| Line::new(command).with("--username", &user.1).with("--role", role);
     if name == "deleteUser" {
         state.assume(&user, None);
-        state.users.retain(|_, known| !is_same(known, &user));
+        state.users.retain(|_, known| !is_same_user(known, &user));
         return vec![line("user delete")];
     }
     let password = state.password(&user, name != "loginHSM", words, command);
@@ -163,7 +169,7 @@ fn account(name: &str, words: &Words<'_>, command: &Command, state: &mut State) 
     }
 }
 
-/// `loginHSM` of either tool.
+/// Translates `loginHSM` of either tool.
 pub(super) fn log_in(user: User, password: &str, state: &mut State) -> Vec<Line> {
     let line =
         Line::new("login").with("--username", &user.1).with("--role", role(user.0).unwrap_or_default());
@@ -173,7 +179,9 @@ pub(super) fn log_in(user: User, password: &str, state: &mut State) -> Vec<Line>
 }
 
 fn set_attribute(words: &Words<'_>, state: &mut State) -> Vec<Line> {
-    let Some(name) = attribute(words.must("attribute-id")) else { return state.lack(gone("setAttribute")) };
+    let Some(name) = attribute(words.required("attribute-id")) else {
+        return state.record_gap(no_translation_reason("setAttribute"));
+    };
     let handle = words.text("key-handle");
     let line = state.with_key(Line::new("key set-attribute"), "--filter", handle).with("--name", &name);
     if name == "label" {
@@ -184,37 +192,42 @@ fn set_attribute(words: &Words<'_>, state: &mut State) -> Vec<Line> {
         }
         return vec![line.with("--value", words.text("value"))];
     }
-    match (name.as_str(), words.must("value")) {
-        (name, _) if !FLAGS.contains(&name) => state.lack("the two tools treat this attribute differently"),
+    match (name.as_str(), words.required("value")) {
+        (name, _) if !BOOLEAN_ATTRIBUTES.contains(&name) => {
+            state.record_gap("the two tools treat this attribute differently")
+        }
         (_, "1") => vec![line.with("--value", "true")],
         (_, "0") => vec![line.with("--value", "false")],
-        _ => state.lack("the value must be 0 or 1"),
+        _ => state.record_gap("the value must be 0 or 1"),
     }
 }
 
 fn share(words: &Words<'_>, state: &mut State) -> Vec<Line> {
-    let command = if words.must("(share/unshare key?) 1/0") == "1" { "key share" } else { "key unshare" };
+    let command = if words.required("(share/unshare key?) 1/0") == "1" { "key share" } else { "key unshare" };
     let line = state.with_key(Line::new(command), "--filter", words.text("key-handle"));
-    let names = state.sharers(words.must("user-ids"));
+    let names = state.shared_user_names(words.required("user-ids"));
     names.iter().map(|name| line.clone().with("--username", name).with("--role", "crypto-user")).collect()
 }
 
+/// Translates `syncUser` or `syncKey`.
 fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
-    let (Some(source), Ok(destination)) = (state.pinned, words.must("server-number").parse()) else {
-        return state.lack("it needs server mode");
+    let (Some(source), Ok(destination)) = (state.selected_server, words.required("server-number").parse())
+    else {
+        return state.record_gap("it needs server mode");
     };
     if state.login.is_none()
         || source == destination
-        || command.answers.iter().any(|it| it.starts_with(['n', 'N']))
+        || command.answers.iter().any(|item| item.starts_with(['n', 'N']))
     {
-        return state.lack("it needs a login and a second server, and replicate replaces without asking");
+        return state
+            .record_gap("it needs a login and a second server, and replicate replaces without asking");
     }
     let line = if name == "syncKey" {
         state.with_key(Line::new("key replicate"), "--filter", words.text("key-handle"))
     } else {
-        let Some(user) = state.user(words.must("user-id")) else { return Vec::new() };
+        let Some(user) = state.user(words.required("user-id")) else { return Vec::new() };
         let Some(role) = role(user.0) else {
-            return state.lack("cloudhsm-cli has no role for this type of user");
+            return state.record_gap("cloudhsm-cli has no role for this type of user");
         };
         Line::new("user replicate").with("--username", &user.1).with("--role", role)
     };
@@ -222,7 +235,7 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
     vec![line.with("--destination-cluster-id", &state.setting(Origin::Cluster(destination)))]
 }
 
-/// The name of a quorum service.
+/// Returns the name of the quorum service with this number.
 fn service(number: &str) -> Option<&'static str> {
     match number {
         "3" => Some("user"),
@@ -233,14 +246,14 @@ fn service(number: &str) -> Option<&'static str> {
     }
 }
 
-/// `getToken` of either tool; the names are those of its arguments.
+/// Translates `getToken` of either tool, given that tool's names for the three arguments.
 pub(super) fn get_token(
     words: &Words<'_>,
     [service_name, file, key]: [&'static str; 3],
     state: &mut State,
 ) -> Vec<Line> {
-    state.lack("the token file has a different format, and holds the approvals");
-    let Some(service) = service(words.must(service_name)) else { return Vec::new() };
+    state.record_gap("the token file has a different format, and holds the approvals");
+    let Some(service) = service(words.required(service_name)) else { return Vec::new() };
     let line =
         Line::new("quorum token-sign generate").with("--service", service).with("--token", words.text(file));
     words.ignore_rest();

@@ -1,11 +1,11 @@
-//! The rules for commands of `key_mgmt_util`.
+//! Translation rules for the commands of `key_mgmt_util`.
 
 use super::console::{ALL_KEYS, get_token, log_in};
 use super::line::Line;
 use super::source::Command;
 use super::state::State;
 use super::words::Words;
-use super::{New, gone};
+use super::{New, no_translation_reason};
 use crate::key_file::{public_key, type_of_public};
 use protocol::key::KeyType;
 use protocol::key_id;
@@ -15,41 +15,42 @@ const SECRET: &str = "secret-key";
 const PUBLIC: &str = "public-key";
 const PRIVATE: &str = "private-key";
 
+/// Translates one command of `key_mgmt_util`.
 pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> New {
-    let listed = |line: &str| {
+    let without_arguments = |line: &str| {
         words.ignore_rest();
         vec![Line::new(line)]
     };
-    let mut of_key = |line: Line, key| vec![state.with_key(line, "--filter", words.text(key))];
+    let mut for_key = |line: Line, key| vec![state.with_key(line, "--filter", words.text(key))];
     New::Same(match name {
         "help" | "listAttributes" | "listECCCurveIds" | "loginStatus" => {
             words.ignore_rest();
             return New::Needless("it only described the old tool");
         }
-        "exit" => listed("quit"),
-        "logoutHSM" => listed("logout"),
-        "listUsers" | "getLoginFailureCount" => listed("user list"),
-        "getHSMInfo" => listed("cluster hsm-info"),
-        "listTokens" => listed("quorum token-sign list"),
-        "findSingleKey" | "getKeyInfo" => of_key(Line::new("key list --verbose"), "-k"),
+        "exit" => without_arguments("quit"),
+        "logoutHSM" => without_arguments("logout"),
+        "listUsers" | "getLoginFailureCount" => without_arguments("user list"),
+        "getHSMInfo" => without_arguments("cluster hsm-info"),
+        "listTokens" => without_arguments("quorum token-sign list"),
+        "findSingleKey" | "getKeyInfo" => for_key(Line::new("key list --verbose"), "-k"),
         "getAttribute" => {
             words.ignore_rest();
-            of_key(Line::new("key list --verbose"), "-o")
+            for_key(Line::new("key list --verbose"), "-o")
         }
         "exportPubKey" | "getCaviumPrivKey" => {
             let encoding = if name == "exportPubKey" { "pem" } else { "reference-pem" };
-            of_key(
+            for_key(
                 Line::new("key generate-file")
                     .with("--encoding", encoding)
                     .with("--path", words.text("-out")),
                 "-k",
             )
         }
-        "setAttribute" if words.must("-a") == "1" && command.inputs == ["1"] => {
-            of_key(Line::new("key set-attribute --name token --value true"), "-o")
+        "setAttribute" if words.required("-a") == "1" && command.inputs == ["1"] => {
+            for_key(Line::new("key set-attribute --name token --value true"), "-o")
         }
         "deleteKey" => {
-            let lines = of_key(Line::new("key delete"), "-k");
+            let lines = for_key(Line::new("key delete"), "-k");
             if let Some(key) = state.own_key(words.text("-k")).and_then(|at| state.keys.get_mut(at)) {
                 key.is_deleted = true;
             }
@@ -59,9 +60,10 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
     })
 }
 
+/// Translates the commands that need the whole state, and records the keys that they create.
 fn with_state(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
     let (classes, lines): (&[_], _) = match name {
-        "loginHSM" if UserType::parse(words.must("-u")) == UserType::Cu => {
+        "loginHSM" if UserType::parse(words.required("-u")) == UserType::Cu => {
             let user = (UserType::Cu, words.text("-s").to_owned());
             let password = state.password(&user, false, words, command);
             return log_in(user, &password, state);
@@ -72,38 +74,38 @@ fn with_state(name: &str, words: &Words<'_>, command: &Command, state: &mut Stat
         "sign" | "verify" => return signature(name, words, state),
         "genSymKey" => (&[SECRET], symmetric(words, state)),
         "genRSAKeyPair" => {
-            let line =
-                Line::new("key generate-asymmetric-pair rsa").with("--modulus-size-bits", words.must("-m"));
-            let line = line.with("--public-exponent", words.must("-e"));
+            let line = Line::new("key generate-asymmetric-pair rsa")
+                .with("--modulus-size-bits", words.required("-m"));
+            let line = line.with("--public-exponent", words.required("-e"));
             (
                 &[PUBLIC, PRIVATE],
                 pair(line, [&["encrypt", "verify", "wrap"], &["decrypt", "sign", "unwrap"]], words, state),
             )
         }
-        "genECCKeyPair" => match curve(words.must("-i")) {
+        "genECCKeyPair" => match curve(words.required("-i")) {
             Some(curve) => {
                 let line = Line::new("key generate-asymmetric-pair ec").with("--curve", curve);
                 (&[PUBLIC, PRIVATE], pair(line, [&["verify"], &["sign"]], words, state))
             }
-            None => (&[PUBLIC, PRIVATE], state.lack("cloudhsm-cli has no keys on this curve")),
+            None => (&[PUBLIC, PRIVATE], state.record_gap("cloudhsm-cli has no keys on this curve")),
         },
         "importPubKey" => (&[PUBLIC], import(words, state)),
         "unWrapKey" => {
             (if words.value("-kc") == Some("3") { &[PRIVATE] } else { &[SECRET] }, unwrap(words, state))
         }
-        _ => return state.lack(gone(name)),
+        _ => return state.record_gap(no_translation_reason(name)),
     };
     state.create(classes, words.text("-l"), command);
     lines
 }
 
-/// The rest of a line that creates a key.
-fn completed(mut line: Line, words: &Words<'_>, state: &mut State, quorum: [&str; 2]) -> Vec<Line> {
+/// Appends the options for session keys, sharing and quorum to a line that creates a key.
+fn with_key_options(mut line: Line, words: &Words<'_>, state: &mut State, quorum: [&str; 2]) -> Vec<Line> {
     if words.has("-sess") {
         line = line.and(["--session"]);
     }
     if let Some(ids) = words.value("-u") {
-        line = line.and(["--share-crypto-users"]).and(state.sharers(ids));
+        line = line.and(["--share-crypto-users"]).and(state.shared_user_names(ids));
     }
     if let Some(m) = words.value("-m_value").filter(|m| !matches!(*m, "0" | "1")) {
         line = quorum.into_iter().fold(line, |line, option| line.with(option, m));
@@ -115,17 +117,18 @@ const QUORUM: [&str; 2] = ["--manage-key-quorum-value", "--use-key-quorum-value"
 
 const PRIVATE_QUORUM: [&str; 2] = ["--manage-private-key-quorum-value", "--use-private-key-quorum-value"];
 
-/// The attributes of a new key: the old tool allows more by default than the new one.
-fn settings(uses: &[&str], class: &str, words: &Words<'_>) -> Vec<String> {
-    let mut settings: Vec<String> = uses.iter().map(|name| format!("{name}=true")).collect();
-    settings.extend(words.value("-id").map(id));
+/// Returns the attributes of a new key. They are spelled out because the old tool's defaults allow more than the new
+/// one's.
+fn attributes(uses: &[&str], class: &str, words: &Words<'_>) -> Vec<String> {
+    let mut attributes: Vec<String> = uses.iter().map(|name| format!("{name}=true")).collect();
+    attributes.extend(words.value("-id").map(id));
     if class != PUBLIC && words.has("-nex") {
-        settings.push("extractable=false".to_owned());
+        attributes.push("extractable=false".to_owned());
     }
     if class == SECRET {
-        settings.extend(["sign=false", "verify=false"].map(str::to_owned));
+        attributes.extend(["sign=false", "verify=false"].map(str::to_owned));
     }
-    settings
+    attributes
 }
 
 fn id(word: &str) -> String {
@@ -133,21 +136,21 @@ fn id(word: &str) -> String {
 }
 
 fn symmetric(words: &Words<'_>, state: &mut State) -> Vec<Line> {
-    let (kind, uses): (_, &[_]) = match words.must("-t") {
+    let (kind, uses): (_, &[_]) = match words.required("-t") {
         "31" => ("aes", &["encrypt", "decrypt", "wrap", "unwrap"]),
         "16" => ("generic-secret", &[]),
-        _ => return state.lack("cloudhsm-cli generates only AES keys and generic secrets"),
+        _ => return state.record_gap("cloudhsm-cli generates only AES keys and generic secrets"),
     };
     let line = Line::new("key generate-symmetric").and([kind]).with("--label", words.text("-l"));
-    let line = line.with("--key-length-bytes", words.must("-s")).and(["--attributes"]);
-    completed(line.and(settings(uses, SECRET, words)), words, state, QUORUM)
+    let line = line.with("--key-length-bytes", words.required("-s")).and(["--attributes"]);
+    with_key_options(line.and(attributes(uses, SECRET, words)), words, state, QUORUM)
 }
 
 fn pair(line: Line, [public, private]: [&[&str]; 2], words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let line = line.with("--public-label", words.text("-l")).with("--private-label", words.text("-l"));
-    let line = line.and(["--public-attributes"]).and(settings(public, PUBLIC, words));
-    completed(
-        line.and(["--private-attributes"]).and(settings(private, PRIVATE, words)),
+    let line = line.and(["--public-attributes"]).and(attributes(public, PUBLIC, words));
+    with_key_options(
+        line.and(["--private-attributes"]).and(attributes(private, PRIVATE, words)),
         words,
         state,
         PRIVATE_QUORUM,
@@ -155,10 +158,10 @@ fn pair(line: Line, [public, private]: [&[&str]; 2], words: &Words<'_>, state: &
 }
 
 fn curve(number: &str) -> Option<&'static str> {
-    named(number, &[("2", "prime256v1"), ("14", "secp384r1"), ("15", "secp521r1"), ("16", "secp256k1")])
+    lookup(number, &[("2", "prime256v1"), ("14", "secp384r1"), ("15", "secp521r1"), ("16", "secp256k1")])
 }
 
-fn named(number: &str, names: &[(&str, &'static str)]) -> Option<&'static str> {
+fn lookup(number: &str, names: &[(&str, &'static str)]) -> Option<&'static str> {
     names.iter().find(|(known, _)| *known == number).map(|(_, name)| *name)
 }
 
@@ -172,8 +175,8 @@ fn find(words: &Words<'_>, state: &mut State) -> Vec<Line> {
         ("-t", "key-type", &types),
         ("-sess", "token", &[("0", "true"), ("1", "false")]),
     ] {
-        match words.value(flag).map(|number| named(number, names)) {
-            Some(None) => return state.lack(format!("no filter has this value of {flag}")),
+        match words.value(flag).map(|number| lookup(number, names)) {
+            Some(None) => return state.record_gap(format!("no filter has this value of {flag}")),
             name => conditions.extend(name.flatten().map(|name| format!("attr.{attribute}={name}"))),
         }
     }
@@ -187,25 +190,25 @@ fn find(words: &Words<'_>, state: &mut State) -> Vec<Line> {
 }
 
 fn import(words: &Words<'_>, state: &mut State) -> Vec<Line> {
-    let file = words.must("-f");
+    let file = words.required("-f");
     let (class, uses): (_, &[_]) = match public_key(file).ok().and_then(|spki| type_of_public(&spki)) {
         Some(KeyType::Rsa) => ("rsa-public", &["encrypt", "verify", "wrap"]),
         Some(KeyType::Ec) => ("ec-public", &["verify"]),
         _ => {
-            state.needs_trial = true;
-            return state.lack(
+            state.needs_trial_run = true;
+            return state.record_gap(
                 "the file is not an RSA or EC public key here, and --key-type-class must say which it is",
             );
         }
     };
     let line = Line::new("key import pem").with("--path", file).with("--label", words.text("-l"));
-    vec![line.with("--key-type-class", class).and(["--attributes"]).and(settings(uses, PUBLIC, words))]
+    vec![line.with("--key-type-class", class).and(["--attributes"]).and(attributes(uses, PUBLIC, words))]
 }
 
-/// A line with the mechanism of a wrapped key, and its options.
+/// Starts a wrap or unwrap line with the mechanism and its options.
 fn with_mechanism(command: &str, words: &Words<'_>, state: &mut State) -> Option<Line> {
     if !words.has("-noheader") {
-        state.lack(
+        state.record_gap(
             "cloudhsm-cli neither writes nor reads a header with the key's attributes, as with -noheader",
         );
     }
@@ -218,14 +221,14 @@ fn with_mechanism(command: &str, words: &Words<'_>, state: &mut State) -> Option
         ("11", "cloudhsm-aes-gcm"),
         ("12", "rsa-pkcs"),
     ];
-    let Some(name) = named(words.value("-m").unwrap_or("4"), &names) else {
-        return state.lack("this mechanism has no equivalent with the same files").pop();
+    let Some(name) = lookup(words.value("-m").unwrap_or("4"), &names) else {
+        return state.record_gap("this mechanism has no equivalent with the same files").pop();
     };
     let line = Line::new(command).and([name]);
     Some(match name {
         "rsa-aes" | "rsa-oaep" => {
             let hashes = [("3", "sha256"), ("4", "sha384"), ("5", "sha512"), ("6", "sha224")];
-            let hash = words.value("-t").and_then(|number| named(number, &hashes)).unwrap_or("sha1");
+            let hash = words.value("-t").and_then(|number| lookup(number, &hashes)).unwrap_or("sha1");
             line.with("--hash-function", hash).with("--mgf", &format!("mgf1-{hash}"))
         }
         "cloudhsm-aes-gcm" => {
@@ -250,32 +253,32 @@ fn unwrap(words: &Words<'_>, state: &mut State) -> Vec<Line> {
         (Some("16"), Some("4")) => ("generic-secret", SECRET, &[]),
         (Some("21"), Some("4")) => ("des3", SECRET, &["encrypt", "decrypt"]),
         (Some("31"), Some("4")) => ("aes", SECRET, &["encrypt", "decrypt", "wrap", "unwrap"]),
-        _ => return state.lack("--key-type-class must name the type of the key"),
+        _ => return state.record_gap("--key-type-class must name the type of the key"),
     };
     let line = state.with_key(line, "--filter", words.text("-w")).with("--data-path", words.text("-f"));
     let line = line.with("--label", words.text("-l")).with("--key-type-class", kind).and(["--attributes"]);
-    completed(line.and(settings(uses, class, words)), words, state, QUORUM)
+    with_key_options(line.and(attributes(uses, class, words)), words, state, QUORUM)
 }
 
 fn signature(name: &str, words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let hashes = [("sha1", "20"), ("sha256", "32"), ("sha384", "48"), ("sha512", "64"), ("sha224", "28")];
-    let number: usize = words.must("-m").parse().unwrap_or(usize::MAX);
+    let number: usize = words.required("-m").parse().unwrap_or(usize::MAX);
     let (kind, hash) = match number {
         0..5 => ("rsa-pkcs", hashes.get(number)),
         5..10 => ("rsa-pkcs-pss", hashes.get(number.saturating_sub(5))),
         _ => ("ecdsa", [0, 4, 1, 2, 3].get(number.saturating_sub(15)).and_then(|at| hashes.get(*at))),
     };
-    let Some((hash, salt)) = hash else { return state.lack(gone(name)) };
+    let Some((hash, salt)) = hash else { return state.record_gap(no_translation_reason(name)) };
     let line = state.with_key(Line::new("crypto").and([name, kind]), "--key-filter", words.text("-k"));
     let mut line = line.with("--hash-function", hash).with("--data-path", words.text("-f"));
     if kind == "rsa-pkcs-pss" {
         line = line.with("--mgf", &format!("mgf1-{hash}")).with("--salt-length", salt);
     }
     match (name, kind) {
-        // It prints the signature, so `-out` stays unread and marks the line.
+        // `crypto sign` prints the signature, so `-out` stays unread and flags the line.
         ("sign", _) => vec![line],
         (_, "ecdsa") => {
-            state.lack("the old tool's ECDSA signatures are in DER, which cloudhsm-cli does not read")
+            state.record_gap("the old tool's ECDSA signatures are in DER, which cloudhsm-cli does not read")
         }
         _ => vec![line.with("--signature-path", words.text("-s"))],
     }

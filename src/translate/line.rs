@@ -1,4 +1,5 @@
-//! A line for a session of `cloudhsm-cli`. It is quoted twice: for that program, and for the shell that hands it over.
+//! A command line for `cloudhsm-cli interactive`. It is quoted twice: for that program, and for the shell that feeds
+//! it.
 
 use super::variable::{MARKS, Piece, pieces};
 
@@ -6,8 +7,8 @@ use super::variable::{MARKS, Piece, pieces};
 pub(super) const QUOTE: &str =
     r#"cli_quote() { printf "'%s'" "$(printf '%s\n' "$1" | sed "s/'/'\\\\''/g")"; }"#;
 
-/// The shell function that makes a line invalid unless each argument is one word. The old tools refuse such a line, whereas
-/// an empty password in quotes would reach the HSMs, and count as a failed login.
+/// The shell function that makes a line invalid unless each argument is exactly one word. The old tools reject such a
+/// line, whereas a quoted empty password would reach the HSMs and count as a failed login.
 pub(super) const GUARD: &str = concat!(
     "cli_guard() { for word; do case $word in '' | *[[:space:]]*) ",
     "echo --a-variable-is-empty-or-has-a-space; break;; esac; done; }"
@@ -16,10 +17,10 @@ pub(super) const GUARD: &str = concat!(
 /// The characters that the shell interprets in a here-document.
 pub(super) const IN_HERE_DOCUMENT: &str = "\\$`";
 
-/// The same between double quotes.
+/// The characters that the shell interprets between double quotes.
 pub(super) const IN_DOUBLE_QUOTES: &str = "\\$`\"";
 
-/// A command, whose words may have variables.
+/// A command for `cloudhsm-cli`, whose words may contain variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
     words: Vec<String>,
@@ -28,12 +29,12 @@ pub struct Line {
 }
 
 impl Line {
-    /// A line that begins with these words.
+    /// Creates a line from space-separated words.
     pub(super) fn new(words: &str) -> Self {
         Self { words: words.split(' ').map(str::to_owned).collect(), guards: Vec::new() }
     }
 
-    /// The same with an option. A value that could begin with `-` is joined to it.
+    /// Appends an option and its value. A value that may start with `-` is attached with `=`.
     #[must_use]
     pub(super) fn with(self, option: &str, value: &str) -> Self {
         if value.starts_with(['-', MARKS[0]]) {
@@ -43,7 +44,7 @@ impl Line {
         }
     }
 
-    /// The same with more words.
+    /// Appends words.
     #[must_use]
     pub(super) fn and(mut self, words: impl IntoIterator<Item = impl Into<String>>) -> Self {
         self.words.extend(words.into_iter().map(Into::into));
@@ -59,13 +60,13 @@ impl Line {
         self.words.first().is_some_and(|first| first == command)
     }
 
-    /// The line in a here-document, where the shell puts in the variables.
+    /// Renders the line for a here-document, in which the shell expands the variables.
     #[must_use]
     pub fn in_shell(&self) -> String {
         self.escaping(IN_HERE_DOCUMENT)
     }
 
-    /// The line in a place where the shell interprets these characters.
+    /// Renders the line for a context in which the shell interprets the `special` characters.
     pub(super) fn escaping(&self, special: &str) -> String {
         let piece = |piece: Piece<'_>| match piece {
             Piece::Literal(text) => escaped(&quoted(text), special),
@@ -78,7 +79,7 @@ impl Line {
     }
 }
 
-/// One word, for a shell or for `cloudhsm-cli`.
+/// Quotes text as one word, for a shell or for `cloudhsm-cli`.
 pub(super) fn quoted(text: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./:=,@%+".contains(&byte);
     if text.bytes().all(is_plain) { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
@@ -86,6 +87,6 @@ pub(super) fn quoted(text: &str) -> String {
 
 pub(super) fn escaped(text: &str, special: &str) -> String {
     text.chars()
-        .flat_map(|letter| special.contains(letter).then_some('\\').into_iter().chain([letter]))
+        .flat_map(|character| special.contains(character).then_some('\\').into_iter().chain([character]))
         .collect()
 }

@@ -1,8 +1,8 @@
-//! Old scripts in the commands of `cloudhsm-cli`: exactly, or not at all.
+//! Translates scripts for the old tools to `cloudhsm-cli`, either exactly or not at all.
 //!
-//! `source` reads a script into sessions. Each command has a rule, in `console` or `keys`, which gives new lines or says
-//! what they lack. `output` writes the new script, which stops before its first command if anything is lacking. [`proof`]
-//! runs both scripts on development clusters.
+//! `source` parses a script into sessions. For each command, a rule in `console` or `keys` produces the new lines or
+//! reports what cannot be translated. `output` writes the new script, which exits before its first command if anything
+//! is unresolved. [`proof`] runs both scripts on development clusters and compares the results.
 
 mod console;
 mod keys;
@@ -30,62 +30,62 @@ pub use crate::shell::Tool;
 pub use line::Line;
 pub use state::Variable;
 
-/// What is known about the scripts besides their text.
+/// Information about the scripts that their text does not contain.
 #[derive(Default)]
 pub struct Options {
-    /// The users of their cluster.
+    /// The users of the cluster that the scripts run on.
     pub users: BTreeMap<UserId, (UserType, String)>,
-    /// The set-up that describes their cluster.
+    /// The setup script that describes that cluster.
     pub setup: Option<String>,
-    /// Whether they are run with `--yes`.
+    /// Whether the scripts run with `--yes`.
     pub is_confirmed: bool,
-    /// How many HSMs a development cluster for them has.
+    /// The number of HSMs in a development cluster for the scripts.
     pub nodes: u32,
 }
 
-/// Scripts that run one after another, and what has become of them.
+/// The translation of scripts that run one after another.
 pub struct Translation {
     sources: Vec<Source>,
-    /// For each session of each source.
+    /// The translated sessions of each source.
     sessions: Vec<Vec<Translated>>,
     state: State,
 }
 
 /// The translation of a session.
 struct Translated {
-    /// The marker of the variable with its configuration.
+    /// The marker of the variable that names the session's configuration file.
     config: Option<String>,
-    /// Whether it copies between servers.
-    is_across: bool,
-    /// For each command.
+    /// Whether the session copies between servers.
+    is_cross_cluster: bool,
+    /// One step for each command.
     steps: Vec<Step>,
 }
 
-/// The translation of a line at the prompt.
+/// The translation of one command line.
 pub struct Step {
-    /// Its line in the old script.
+    /// The line number in the old script.
     pub number: usize,
     /// The command's name; `None` for a comment, or a line that was not understood.
     pub name: Option<&'static str>,
-    /// In its place.
+    /// The replacement for the line.
     pub new: New,
-    /// The marker of its password.
+    /// The marker of the variable that holds the command's password.
     password: Option<String>,
 }
 
-/// The translation of an old command.
+/// The replacement for an old command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum New {
-    /// Lines that do the same.
+    /// Lines that have the same effect.
     Same(Vec<Line>),
-    /// Nothing: it is no longer needed, for this reason.
+    /// No lines, because the command is no longer needed. The text says why.
     Needless(&'static str),
-    /// Lines that do a part of it, or none, and what is missing.
+    /// A partial or empty translation, and a description of what is missing.
     Lost(Vec<Line>, String),
 }
 
 impl New {
-    /// The new lines.
+    /// Returns the new lines.
     #[must_use]
     pub fn lines(&self) -> &[Line] {
         match self {
@@ -103,12 +103,12 @@ impl New {
 }
 
 impl Translation {
-    /// Translates scripts. If they name users or their own keys by number, and their cluster is known from its start, they
-    /// are run on a development cluster to learn those numbers.
+    /// Translates scripts. If they refer to users or to their own keys by number, and the cluster's initial state is
+    /// known, they are first run on a development cluster to resolve those numbers.
     ///
     /// # Errors
     ///
-    /// If that cluster does not start, or its set-up fails.
+    /// Fails if that cluster does not start, or if its setup fails.
     pub fn new(scripts: &[&str], options: &Options) -> Result<Self, proof::ProofError> {
         let position = |number| if number < scripts.len() { Position::Followed } else { Position::Last };
         let mut sources: Vec<Source> =
@@ -116,31 +116,34 @@ impl Translation {
         sources
             .iter_mut()
             .flat_map(|source| &mut source.sessions)
-            .for_each(|it| it.is_confirmed |= options.is_confirmed);
+            .for_each(|item| item.is_confirmed |= options.is_confirmed);
         let first = Self::of_sources(sources, options);
-        if first.state.needs_trial { proof::retranslate(first, options) } else { Ok(first) }
+        if first.state.needs_trial_run { proof::retranslate(first, options) } else { Ok(first) }
     }
 
     fn of_sources(sources: Vec<Source>, options: &Options) -> Self {
         let setups = options.setup.iter().chain(sources.iter().map(|source| &source.setup));
-        let setup = setups.flat_map(|it| [it, "\n"]).collect();
-        let words = sources.iter().flat_map(|source| source.text.split(|letter| !is_name_character(letter)));
+        let setup = setups.flat_map(|item| [item, "\n"]).collect();
+        let words =
+            sources.iter().flat_map(|source| source.text.split(|character| !is_name_character(character)));
         let names = words.map(str::to_owned).collect();
         let mut state = State { names, setup, users: options.users.clone(), ..State::default() };
         let mut translated =
-            |source: &Source| source.sessions.iter().map(|it| translate(it, &mut state)).collect();
+            |source: &Source| source.sessions.iter().map(|item| translate(item, &mut state)).collect();
         Self { sessions: sources.iter().map(&mut translated).collect(), sources, state }
     }
 
-    /// The lines that a person has to resolve: the index of the script, the number of the line, and the reason.
+    /// Returns the lines that need manual work, each as the script's index, the line number and the reason.
     #[must_use]
     pub fn unresolved(&self) -> Vec<(usize, usize, &str)> {
         let mut found = Vec::new();
         for (script, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
-            found.extend(source.marked.iter().filter_map(|(number, why)| Some((script, *number, (*why)?))));
+            found.extend(
+                source.marked.iter().filter_map(|(number, reason)| Some((script, *number, (*reason)?))),
+            );
             for step in sessions.iter().flat_map(|session| &session.steps) {
-                if let New::Lost(_, why) = &step.new {
-                    found.push((script, step.number, why));
+                if let New::Lost(_, reason) = &step.new {
+                    found.push((script, step.number, reason));
                 }
             }
         }
@@ -148,7 +151,7 @@ impl Translation {
         found
     }
 
-    /// Each session with its translation, and the index of its script.
+    /// Iterates over all sessions, each with its script's index and its translation.
     fn all_sessions(&self) -> impl Iterator<Item = (usize, &Session, &Translated)> {
         let scripts = self.sources.iter().zip(&self.sessions).enumerate();
         scripts.flat_map(|(script, (source, new))| {
@@ -158,16 +161,19 @@ impl Translation {
 }
 
 fn translate(session: &Session, state: &mut State) -> Translated {
-    (state.login, state.pinned, state.servers) = (None, None, servers(session));
+    state.login = None;
+    state.selected_server = None;
+    state.servers = servers(session);
     let config = session.config.clone().map(|path| state.setting(Origin::Config(path)));
     let mut has_quit = false;
     let step = |command: &Command| {
-        let (name, passwords) = (session.tool.command(&command.line), state.passwords.len());
-        state.users.extend(command.seen.users.clone());
+        let name = session.tool.command(&command.line);
+        let passwords = state.passwords.len();
+        state.users.extend(command.observed.users.clone());
         let new = match session.tool {
-            _ if command.is_remark() => New::Same(Vec::new()),
+            _ if command.is_comment() => New::Same(Vec::new()),
             _ if has_quit => New::Needless("the session has ended before it"),
-            _ if command.seen.has_failed => New::Needless("it failed in the saved session"),
+            _ if command.observed.has_failed => New::Needless("it failed in the saved session"),
             Tool::Keys => rule(kmu::COMMANDS, keys::rule, session, command, state),
             Tool::Console | Tool::Cli => rule(cmu::COMMANDS, console::rule, session, command, state),
         };
@@ -176,23 +182,26 @@ fn translate(session: &Session, state: &mut State) -> Translated {
             number: command.number,
             name,
             new,
-            password: state.passwords.get(passwords).map(|(_, it)| it.clone()),
+            password: state.passwords.get(passwords).map(|(_, item)| item.clone()),
         }
     };
     let steps = session.commands.iter().map(step).collect();
-    Translated { config, is_across: !state.servers.is_empty(), steps }
+    Translated { config, is_cross_cluster: !state.servers.is_empty(), steps }
 }
 
-/// The servers that a session copies from or to.
+/// Returns the servers that a session copies from or to.
 fn servers(session: &Session) -> Vec<usize> {
-    let (mut pinned, mut servers) = (None, Vec::new());
-    for command in
-        session.commands.iter().filter(|command| session.tool == Tool::Console && !command.seen.has_failed)
+    let mut selected_server = None;
+    let mut servers = Vec::new();
+    for command in session
+        .commands
+        .iter()
+        .filter(|command| session.tool == Tool::Console && !command.observed.has_failed)
     {
         let server = command.line.split_ascii_whitespace().last().and_then(|word| word.parse::<usize>().ok());
         match session.tool.command(&command.line) {
-            Some("server") => pinned = server,
-            Some("syncUser" | "syncKey") => servers.extend(pinned.into_iter().chain(server)),
+            Some("server") => selected_server = server,
+            Some("syncUser" | "syncKey") => servers.extend(selected_server.into_iter().chain(server)),
             _ => {}
         }
     }
@@ -203,7 +212,7 @@ fn servers(session: &Session) -> Vec<usize> {
 
 type Rule = fn(&str, &Words<'_>, &Command, &mut State) -> New;
 
-/// The new lines of a command, by the rules of its tool.
+/// Translates a command with `rule`, after the checks that apply to all commands.
 fn rule<A: ?Sized>(
     table: &Table<A>,
     rule: Rule,
@@ -211,17 +220,17 @@ fn rule<A: ?Sized>(
     command: &Command,
     state: &mut State,
 ) -> New {
-    let lost = |why: &str| New::Lost(Vec::new(), why.to_owned());
+    let lost = |reason: &str| New::Lost(Vec::new(), reason.to_owned());
     let found = split(&command.line).and_then(|(word, arguments)| Some((table.find(word).ok()?, arguments)));
     let Some((old, arguments)) = found else { return lost("not a command of the old tool") };
     let Ok(given) = Given::read(table.layout, old.arguments, arguments) else {
         return lost("the arguments are not valid");
     };
-    // Any word will do for a text, and 1 for a handle. A variable elsewhere marks the line.
-    let is_open =
+    // Validation can substitute any word for a text and 1 for a handle. A variable of another kind flags the line.
+    let accepts_variable =
         |kind| matches!(kind, Kind::Handle | Kind::Text | Kind::File | Kind::Password | Kind::UserName);
     if let Some((argument, _)) =
-        given.values().find(|(argument, value)| has_variable(value) && !is_open(argument.kind))
+        given.values().find(|(argument, value)| has_variable(value) && !accepts_variable(argument.kind))
     {
         return lost(&format!("{} is a variable, and the new command depends on its value", argument.what));
     }
@@ -234,42 +243,42 @@ fn rule<A: ?Sized>(
         match command.answers.first().map(|answer| answer.to_ascii_lowercase()).as_deref() {
             Some("y" | "yes") => {}
             Some("n" | "no") => return New::Needless("it was answered with n"),
-            _ => drop(state.lack(
+            _ => drop(state.record_gap(
                 "no y answers its prompt, so it does not run; pass --yes if the old tool gets that option",
             )),
         }
     }
     let words = Words::new(given.all());
-    // With its own record of the arguments that were read: it carries none of them over.
-    let hidden = status::hidden_failure(old.name, &Words::new(given.all()), (session, command), state);
+    // Use a separate `Words`, because reading an argument here does not mean that it was translated.
+    let hidden_case = status::hidden_failure(old.name, &Words::new(given.all()), (session, command), state);
     let new = rule(old.name, &words, command, state).guarded(&guards(command));
-    let mut lacks = std::mem::take(&mut state.lacks);
-    if let Some(case) = hidden.filter(|_| session.returns_status && lacks.is_empty()) {
-        lacks.push(format!(
+    let mut gaps = std::mem::take(&mut state.gaps);
+    if let Some(case) = hidden_case.filter(|_| session.returns_status && gaps.is_empty()) {
+        gaps.push(format!(
             "it fails if {case}, and its translation does not, so the exit status would differ"
         ));
     }
-    if lacks.is_empty() || !new.lines().is_empty() {
-        lacks.extend(words.remainder());
+    if gaps.is_empty() || !new.lines().is_empty() {
+        gaps.extend(words.untranslated());
     }
-    if lacks.is_empty() { new } else { New::Lost(new.lines().to_vec(), lacks.join("; ")) }
+    if gaps.is_empty() { new } else { New::Lost(new.lines().to_vec(), gaps.join("; ")) }
 }
 
 /// Returns the shell words that must each expand to one word for the old tool to run a command.
 fn guards(command: &Command) -> Vec<String> {
     let words: Vec<&str> = command.line.split_ascii_whitespace().collect();
     let in_line = words.iter().filter(|word| has_variable(word)).map(|word| variable::outline(word));
-    // A password that is not in the line may contain spaces.
+    // A password from a prompt or the environment may contain spaces, so it only has to be non-empty.
     let from_environment = words.iter().skip_while(|word| **word != "-env").nth(1).copied();
-    let prompted = command.inputs.iter().take(1).flat_map(|input| expansions(input)).map(|it| it.name);
+    let prompted = command.inputs.iter().take(1).flat_map(|input| expansions(input)).map(|item| item.name);
     let passwords = from_environment.filter(|name| is_identifier(name)).into_iter().chain(prompted);
     in_line.chain(passwords.map(|name| format!("\"${{{name}:+set}}\""))).collect()
 }
 
-/// The reason why a command has no translation.
-fn gone(name: &str) -> String {
+/// Returns the reason why a command has no translation.
+fn no_translation_reason(name: &str) -> String {
     match successor(name) {
-        Some(Successor::Gone(why)) => why.to_owned(),
+        Some(Successor::Gone(reason)) => reason.to_owned(),
         Some(Successor::Is(new)) => format!("translate it by hand: {new}"),
         None => "it has no successor".to_owned(),
     }

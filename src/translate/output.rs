@@ -1,4 +1,4 @@
-//! The text of the new script.
+//! Renders the translated script.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -9,14 +9,14 @@ use super::state::{Origin, Variable};
 use super::variable::{Expansion, is_name_character, substitute};
 use super::{New, Step, Translated, Translation};
 
-/// The first command of a script that is incomplete.
+/// The first command of an incomplete translation.
 const STOP: &str =
     "echo 'This translation is incomplete: resolve each TODO, then delete this line.' >&2; exit 4\n";
 
-const WITHHELD: &str = "# (a comment that may hold a password)";
+const REDACTED_COMMENT: &str = "# (a comment that may hold a password)";
 
 impl Translation {
-    /// The new script, for the shell.
+    /// Returns the translation as a shell script.
     #[must_use]
     pub fn shell_script(&self) -> String {
         let bodies = self.sources.iter().zip(&self.sessions).map(|(source, sessions)| match &source.shell {
@@ -32,7 +32,7 @@ impl Translation {
         format!("{first}\n{stop}{}{body}", self.prelude(body))
     }
 
-    /// Ends the new script if a variable is missing, and defines what `body` needs.
+    /// Returns the lines that check the required variables and define the functions that `body` uses.
     pub(super) fn prelude(&self, body: &str) -> String {
         let used: BTreeSet<&str> = body.split('$').filter_map(|rest| Some(rest.split_once('"')?.0)).collect();
         let required = self.state.variables.iter().filter(|variable| used.contains(variable.name.as_str()));
@@ -51,17 +51,17 @@ impl Variable {
             Origin::Config(path) => format!("the cloudhsm-cli configuration for the HSMs in {path}"),
             Origin::Cluster(server) => format!("the ID of the cluster with server {server}"),
         };
-        let is_special = |letter: char| !is_name_character(letter) && !" ./-".contains(letter);
-        let meaning = substitute(&meaning, |it| it.name.to_owned()).replace(is_special, "_");
+        let is_special = |character: char| !is_name_character(character) && !" ./-".contains(character);
+        let meaning = substitute(&meaning, |item| item.name.to_owned()).replace(is_special, "_");
         format!(": \"${{{}:?must be {meaning}}}\"\n", self.name)
     }
 }
 
-/// A script of nothing but the sessions.
+/// Renders a script that consists only of the sessions.
 fn plain(source: &Source, sessions: &[Translated]) -> String {
-    let marks = source.marked.iter().filter_map(|(number, why)| Some(todo(*number, (*why)?) + "\n"));
+    let marks = source.marked.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
     let calls = source.sessions.iter().zip(sessions).map(|(old, new)| {
-        match new.steps.iter().all(|it| it.new == New::Same(Vec::new())) {
+        match new.steps.iter().all(|item| item.new == New::Same(Vec::new())) {
             true => body(old, new, ""),
             false => call(old, new, ""),
         }
@@ -69,7 +69,7 @@ fn plain(source: &Source, sessions: &[Translated]) -> String {
     marks.chain(calls).collect()
 }
 
-/// The whole statement for a session, without the shell code around it.
+/// Renders the statement that runs a session, without the surrounding shell code.
 pub(super) fn call(old: &Session, new: &Translated, sudo: &str) -> String {
     match old.call.as_ref().map(|call| call.document.as_ref()) {
         Some(None) => format!("{}\n", pipeline(new, sudo)),
@@ -80,16 +80,16 @@ pub(super) fn call(old: &Session, new: &Translated, sudo: &str) -> String {
     }
 }
 
-/// The old shell script with each call replaced in place.
+/// Renders the old shell script with each call replaced in place.
 fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
     let mut edits: Vec<(Range<usize>, String)> =
-        shell.withheld.iter().map(|it| (it.clone(), WITHHELD.to_owned())).collect();
+        shell.redacted_comments.iter().map(|item| (item.clone(), REDACTED_COMMENT.to_owned())).collect();
     let mut starts = vec![0];
     for (number, line) in (1..).zip(source.text.split_inclusive('\n')) {
         let start = starts.last().copied().unwrap_or(0_usize);
         starts.push(start.saturating_add(line.len()));
-        if let Some(why) = source.marked.get(&number) {
-            let mark = why.map(|why| todo(number, why) + "\n").unwrap_or_default();
+        if let Some(reason) = source.marked.get(&number) {
+            let mark = reason.map(|reason| todo(number, reason) + "\n").unwrap_or_default();
             edits.push((start..start.saturating_add(line.len()), mark));
         }
     }
@@ -100,7 +100,7 @@ fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
             edits.push((call.words.clone(), pipeline(new, sudo)));
             continue;
         };
-        // Without its quotes, as the shell has to put in the passwords.
+        // Unquote the delimiter, because the shell has to expand the password variables.
         edits.push((document.start.clone(), document.delimiter.clone()));
         edits.extend([
             (call.words.clone(), program(new, sudo)),
@@ -108,50 +108,54 @@ fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
         ]);
     }
     edits.sort_by_key(|(range, _)| range.start);
-    let (mut text, mut done) = (String::new(), 0);
+    let mut text = String::new();
+    let mut copied = 0;
     for (range, replacement) in edits {
-        text.extend([source.text.get(done..range.start).unwrap_or_default(), &replacement]);
-        done = range.end.max(done);
+        text.extend([source.text.get(copied..range.start).unwrap_or_default(), &replacement]);
+        copied = range.end.max(copied);
     }
-    text + source.text.get(done..).unwrap_or_default()
+    text + source.text.get(copied..).unwrap_or_default()
 }
 
 fn program(new: &Translated, sudo: &str) -> String {
-    let config = new.config.as_ref().map(|it| format!("--config {} ", substitute(it, Expansion::in_shell)));
+    let config =
+        new.config.as_ref().map(|item| format!("--config {} ", substitute(item, Expansion::in_shell)));
     format!("{sudo}cloudhsm-cli {}interactive", config.unwrap_or_default())
 }
 
-/// The lines of a here-document.
+/// Renders the lines of a here-document.
 fn body(old: &Session, new: &Translated, special: &str) -> String {
     let lines = old.commands.iter().zip(&new.steps).flat_map(|(command, step)| {
-        let remark = Some(command.line.as_str()).filter(|_| command.is_remark());
-        let remark = remark.map(|it| if may_hold_password(it) { WITHHELD } else { it }).map(str::to_owned);
-        let comment = remark.or_else(|| comment(step)).map(|it| escaped(&it, special));
+        let old_comment = Some(command.line.as_str()).filter(|_| command.is_comment());
+        let old_comment = old_comment
+            .map(|item| if may_hold_password(item) { REDACTED_COMMENT } else { item })
+            .map(str::to_owned);
+        let comment = old_comment.or_else(|| comment(step)).map(|item| escaped(&item, special));
         comment.into_iter().chain(step.new.lines().iter().map(|line| line.escaping(special)))
     });
     lines.map(|line| line + "\n").collect()
 }
 
-/// A session where no here-document fits, since the line may go on.
+/// Renders a session as a `printf` pipeline, for places where the line may continue and a here-document would not fit.
 fn pipeline(new: &Translated, sudo: &str) -> String {
     let lines = new.steps.iter().flat_map(|step| {
-        let comment = comment(step).map(|it| escaped(&it, IN_DOUBLE_QUOTES));
+        let comment = comment(step).map(|item| escaped(&item, IN_DOUBLE_QUOTES));
         comment.into_iter().chain(step.new.lines().iter().map(|line| line.escaping(IN_DOUBLE_QUOTES)))
     });
     let lines: String = lines.map(|line| format!("    \"{line}\" \\\n")).collect();
     format!("printf '%s\\n' \\\n{lines}    | {}", program(new, sudo))
 }
 
-/// Lines are named by number and never copied: they may hold a password.
+/// Returns the comment that explains a step. It cites the old line by number, because the line may contain a password.
 fn comment(Step { number, name, new, .. }: &Step) -> Option<String> {
     let name = name.map(|name| format!("{name}: ")).unwrap_or_default();
     match new {
         New::Same(_) => None,
-        New::Needless(why) => Some(format!("# line {number}: {name}{why}")),
-        New::Lost(_, why) => Some(todo(*number, &format!("{name}{why}"))),
+        New::Needless(reason) => Some(format!("# line {number}: {name}{reason}")),
+        New::Lost(_, reason) => Some(todo(*number, &format!("{name}{reason}"))),
     }
 }
 
-fn todo(number: usize, why: &str) -> String {
-    format!("# TODO line {number}: {why}")
+fn todo(number: usize, reason: &str) -> String {
+    format!("# TODO line {number}: {reason}")
 }

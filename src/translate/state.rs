@@ -1,4 +1,5 @@
-//! What the rules know from the lines before: who is logged in, the users and keys so far, and the new script's variables.
+//! The state that the rules carry from line to line: the login, the known users and keys, and the new script's
+//! variables.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,24 +15,25 @@ use protocol::user::{UserId, UserType};
 
 /// A value that the new script takes from its environment.
 pub struct Variable {
-    /// Such as `CU_ALICE_PASSWORD`.
+    /// The variable's name, such as `CU_ALICE_PASSWORD`.
     pub name: String,
     pub(super) origin: Origin,
 }
 
+/// The source of a variable's value.
 #[derive(Clone)]
 pub(super) enum Origin {
-    /// With the value, if the old script has it.
+    /// A user's password, with its value if the old script contains it.
     Password(User, Option<Secret>),
     /// The password in this file.
     File(String),
-    /// The successor of this configuration file.
+    /// The `cloudhsm-cli` configuration that replaces this configuration file.
     Config(String),
-    /// The id of this server's cluster.
+    /// The ID of this server's cluster.
     Cluster(usize),
 }
 
-/// A type and a name, which may have variables.
+/// A user's type and name. The name may contain variables.
 pub(super) type User = (UserType, String);
 
 /// A key that the script creates.
@@ -43,51 +45,53 @@ pub(super) struct Key {
     pub(super) is_deleted: bool,
 }
 
+/// Everything that earlier lines have established.
 #[derive(Default)]
 pub(super) struct State {
-    /// The names that a new variable must not have: the words of the old scripts, and the variables so far.
+    /// The names that a new variable must avoid: all words of the old scripts, and the variables created so far.
     pub(super) names: BTreeSet<String>,
-    /// How many names were tried for the variables that begin with each name.
-    pub(super) tried: BTreeMap<String, u32>,
-    /// The labels that may exist already.
+    /// The last numeric suffix that was tried for each base name.
+    pub(super) suffix: BTreeMap<String, u32>,
+    /// The setup text, which contains any labels that may already exist.
     pub(super) setup: String,
     pub(super) users: BTreeMap<UserId, User>,
     pub(super) variables: Vec<Variable>,
-    /// The names of the variables that are used again, by the [identity](Origin::identity) of their origins.
+    /// The names of reusable variables, by the [identity](Origin::identity) of their origins.
     pub(super) by_origin: BTreeMap<String, String>,
-    /// The last of `passwords` for each [`identity`].
+    /// The latest entry of `passwords` for each [`identity`].
     pub(super) latest_passwords: BTreeMap<String, String>,
     /// Each password that a user is given or logs in with, in order.
     pub(super) passwords: Vec<(User, String)>,
     pub(super) keys: Vec<Key>,
     /// The users that must exist beforehand, with the password if the script logs in with it.
     pub(super) assumed_users: Vec<(User, Option<String>)>,
-    /// The handles that must exist beforehand, and who uses them.
+    /// The key handles that must exist beforehand, each with the user who uses it.
     pub(super) assumed_keys: Vec<(String, Option<User>)>,
-    /// The users whose existence the script has settled itself, each by its [`identity`].
+    /// The [`identity`] of each user who has already been created or assumed.
     pub(super) known_users: BTreeSet<String>,
     pub(super) login: Option<User>,
-    /// The server of server mode.
-    pub(super) pinned: Option<usize>,
+    /// The selected server, in server mode.
+    pub(super) selected_server: Option<usize>,
     /// The servers that the session copies from or to. If there are any, each line names its cluster.
     pub(super) servers: Vec<usize>,
-    /// What the current command's translation lacks.
-    pub(super) lacks: Vec<String>,
-    /// Whether a run of the old script could fill a gap.
-    pub(super) needs_trial: bool,
+    /// The reasons why the current command's translation is incomplete.
+    pub(super) gaps: Vec<String>,
+    /// Whether running the old script could resolve a gap.
+    pub(super) needs_trial_run: bool,
 }
 
-const EVIDENCE: &str =
+const HOW_TO_RESOLVE: &str =
     "translate a saved session or a command log, or give a --setup on which the script succeeds";
 
 impl State {
-    /// Marks the current command. It returns no lines, for a rule that gives up.
-    pub(super) fn lack(&mut self, why: impl Into<String>) -> Vec<Line> {
-        self.lacks.push(why.into());
+    /// Records a gap in the current command's translation. Returns no lines, so that a rule can return the result
+    /// directly.
+    pub(super) fn record_gap(&mut self, reason: impl Into<String>) -> Vec<Line> {
+        self.gaps.push(reason.into());
         Vec::new()
     }
 
-    /// The password of a line, as a variable.
+    /// Returns the marker of a variable that holds the line's password.
     pub(super) fn password(
         &mut self,
         user: &User,
@@ -95,9 +99,9 @@ impl State {
         words: &Words<'_>,
         command: &Command,
     ) -> String {
-        let prompted = command.inputs.first().filter(|_| words.has("-hpswd")).map(String::as_str);
-        if command.inputs.windows(2).any(|pair| pair.first() != pair.last()) {
-            self.lack("the two passwords differ");
+        let prompted = command.inputs.base().filter(|_| words.has("-hpswd")).map(String::as_str);
+        if command.inputs.windows(2).any(|pair| pair.base() != pair.last()) {
+            self.record_gap("the two passwords differ");
         }
         let typed = prompted
             .unwrap_or_else(|| if words.has("-p") { words.text("-p") } else { words.text("password") });
@@ -108,7 +112,7 @@ impl State {
                 self.variable(Origin::File(path.to_owned()), user)
             }
             _ if typed.is_empty() || (has_variable(typed) && pieces(typed).count() > 1) => {
-                self.lack("the password must be a literal, one variable, -env NAME or -file PATH");
+                self.record_gap("the password must be a literal, one variable, -env NAME or -file PATH");
                 String::new()
             }
             _ if has_variable(typed) => typed.to_owned(),
@@ -116,7 +120,7 @@ impl State {
             _ if is_masked(typed) => self.variable(Origin::Password(user.clone(), None), user),
             _ => {
                 if is_new && (!(8..=32).contains(&typed.chars().count()) || typed.contains(':')) {
-                    self.lack("cloudhsm-cli requires 8 to 32 characters in a password, and no colon");
+                    self.record_gap("cloudhsm-cli requires 8 to 32 characters in a password, and no colon");
                 }
                 self.variable(Origin::Password(user.clone(), Some(Secret::new(typed.to_owned()))), user)
             }
@@ -126,16 +130,19 @@ impl State {
         password
     }
 
-    /// The marker of the variable with this origin. Only passwords belong to `user`.
+    /// Returns the marker of the variable with this origin, and creates the variable if needed. `user` matters only for
+    /// passwords.
     pub(super) fn variable(&mut self, origin: Origin, user: &User) -> String {
         let identity = origin.identity();
         if let Some(known) = identity.as_ref().and_then(|identity| self.by_origin.get(identity)) {
             return marker(known);
         }
         let plain = |text: &str| {
-            substitute(text, |it| it.name.to_owned()).replace(|it| !is_name_character(it), "_").to_uppercase()
+            substitute(text, |item| item.name.to_owned())
+                .replace(|item| !is_name_character(item), "_")
+                .to_uppercase()
         };
-        let first = match &origin {
+        let base = match &origin {
             Origin::Password(..) | Origin::File(_) => format!("{}_{}_PASSWORD", user.0, plain(&user.1)),
             Origin::Config(path) => format!(
                 "CLI_CONFIG_{}",
@@ -143,10 +150,10 @@ impl State {
             ),
             Origin::Cluster(server) => format!("SERVER_{server}_CLUSTER_ID"),
         };
-        let tried = self.tried.entry(first.clone()).or_default();
+        let suffix = self.suffix.entry(base.clone()).or_default();
         let name = loop {
-            *tried = tried.saturating_add(1);
-            let name = if *tried == 1 { first.clone() } else { format!("{first}_{tried}") };
+            *suffix = suffix.saturating_add(1);
+            let name = if *suffix == 1 { base.clone() } else { format!("{base}_{suffix}") };
             if self.names.insert(name.clone()) {
                 break name;
             }
@@ -156,49 +163,51 @@ impl State {
         marker(&name)
     }
 
-    /// The marker of a variable that is no password.
+    /// Returns the marker of a variable that is not a password.
     pub(super) fn setting(&mut self, origin: Origin) -> String {
         self.variable(origin, &(UserType::Unknown, String::new()))
     }
 
-    /// Notes that a command needs this user.
+    /// Records that this user must exist, unless the script has created it.
     pub(super) fn assume(&mut self, user: &User, password: Option<&str>) {
         if self.known_users.insert(identity(user)) {
             self.assumed_users.push((user.clone(), password.map(str::to_owned)));
         }
     }
 
-    /// The user whom the old script has by an id.
+    /// Looks up a user by ID, and records a gap if it is unknown.
     pub(super) fn user(&mut self, id: &str) -> Option<User> {
         let Ok(id) = id.trim().parse().map(UserId) else {
-            self.lack("a user must be given by id");
+            self.record_gap("a user must be given by id");
             return None;
         };
         let known = self.users.get(&id).cloned();
         if known.is_none() {
-            self.needs_trial = true;
-            self.lack(format!("the name of user {id} is not known: pass --config FILE, {EVIDENCE}"));
+            self.needs_trial_run = true;
+            self.record_gap(format!(
+                "the name of user {id} is not known: pass --config FILE, {HOW_TO_RESOLVE}"
+            ));
         }
         known
     }
 
-    /// The names of the CUs that a key is shared with.
-    pub(super) fn sharers(&mut self, ids: &str) -> Vec<String> {
+    /// Resolves the comma-separated IDs of the CUs that a key is shared with to their names.
+    pub(super) fn shared_user_names(&mut self, ids: &str) -> Vec<String> {
         let users: Vec<User> = ids.split(',').filter_map(|id| self.user(id)).collect();
-        let is_owner = |user: &User| self.login.as_ref().is_some_and(|login| is_same(login, user));
+        let is_owner = |user: &User| self.login.as_ref().is_some_and(|login| is_same_user(login, user));
         let is_repeated = |(at, user): (usize, &User)| users.iter().take(at).any(|other| other == user);
         if users.iter().any(|user| user.0 != UserType::Cu || is_owner(user))
             || users.iter().enumerate().any(is_repeated)
         {
-            self.lack("a key can be shared only with other CUs, each named once");
+            self.record_gap("a key can be shared only with other CUs, each named once");
         }
         users.iter().for_each(|user| self.assume(user, None));
         users.into_iter().map(|(_, name)| name).collect()
     }
 
-    /// Notes the keys that a command creates.
+    /// Records the keys that a command creates.
     pub(super) fn create(&mut self, classes: &[&'static str], label: &str, command: &Command) {
-        let handles = command.seen.handles.iter().copied().map(Some).chain(std::iter::repeat(None));
+        let handles = command.observed.handles.iter().copied().map(Some).chain(std::iter::repeat(None));
         self.keys.extend(classes.iter().zip(handles).map(|(class, handle)| Key {
             handle,
             label: label.to_owned(),
@@ -208,36 +217,40 @@ impl State {
         }));
     }
 
-    /// The key that the script has created with this handle.
+    /// Returns the index of the key that the script has created with this handle.
     pub(super) fn own_key(&self, handle: &str) -> Option<usize> {
         let handle = handle.parse().ok()?;
         self.keys.iter().rposition(|key| key.handle == Some(handle))
     }
 
-    /// A line with the filter for a handle. `cloudhsm-cli` gives new keys other references, so the script's own keys are
-    /// found by their labels.
+    /// Appends the filter that selects a key. `cloudhsm-cli` assigns different references to new keys, so the script's
+    /// own keys are selected by label.
     pub(super) fn with_key(&mut self, line: Line, option: &str, handle: &str) -> Line {
         if let Some(Key { label, class, is_deleted, .. }) =
             self.own_key(handle).and_then(|at| self.keys.get(at))
         {
             let line =
                 line.and([option.to_owned(), format!("attr.label={label}"), format!("attr.class={class}")]);
-            let twins = self
+            let same_label = self
                 .keys
                 .iter()
                 .filter(|key| !key.is_deleted && key.label == *label && key.class == *class)
                 .count();
             if *is_deleted {
-                self.lack(format!("key {handle} was deleted before"));
-            } else if twins > 1 || self.setup.split([' ', '=', '\n']).any(|word| word == label) {
-                self.lack(format!("key {handle} is one of several with its label, so no filter selects it"));
+                self.record_gap(format!("key {handle} was deleted before"));
+            } else if same_label > 1 || self.setup.split([' ', '=', '\n']).any(|word| word == label) {
+                self.record_gap(format!(
+                    "key {handle} is one of several with its label, so no filter selects it"
+                ));
             }
             return line;
         }
         if self.assumed_keys.iter().all(|(assumed, _)| assumed != handle) {
             if expansions(handle).next().is_none() && self.keys.iter().any(|key| key.handle.is_none()) {
-                self.needs_trial = true;
-                self.lack(format!("key {handle} may be one that this script creates: {EVIDENCE}"));
+                self.needs_trial_run = true;
+                self.record_gap(format!(
+                    "key {handle} may be one that this script creates: {HOW_TO_RESOLVE}"
+                ));
             } else {
                 self.assumed_keys.push((handle.to_owned(), self.login.clone()));
             }
@@ -248,17 +261,17 @@ impl State {
     }
 }
 
-pub(super) fn is_same(one: &User, other: &User) -> bool {
+pub(super) fn is_same_user(one: &User, other: &User) -> bool {
     identity(one) == identity(other)
 }
 
-/// Returns a text that is equal for the same user. Case matters only in the names of variables.
+/// Returns a comparison key for a user. Letter case matters only if the name contains a variable.
 pub(super) fn identity((user_type, name): &User) -> String {
     format!("{user_type} {}", if has_variable(name) { name.clone() } else { name.to_ascii_lowercase() })
 }
 
 impl Origin {
-    /// Returns a text that is equal for origins with the same value; `None` for a password that the script hides.
+    /// Returns a comparison key for the origin's value, or `None` for a password that the script masks.
     fn identity(&self) -> Option<String> {
         Some(match self {
             Self::Password(user, password) => {

@@ -1,16 +1,18 @@
-//! Whether a new command fails when the old one does. A script may go on, or stop, by the exit status of a call.
+//! Checks that a new command fails whenever the old one does, because a script may branch on the exit status of a call.
 
 use super::source::{Command, Session};
-use super::state::{State, is_same};
+use super::state::{State, is_same_user};
 use super::words::Words;
 use protocol::user::UserType;
 
-/// The commands that fail for the same reasons as their translations, or never. Any other one needs a rule below.
-const ALIKE: &str = "changePswd createUser deleteKey deleteUser enable_e2e exportPubKey findKey genECCKeyPair \
+/// The commands that never fail, or fail for the same reasons as their translations. Any other command needs a rule
+/// below.
+const SAME_FAILURES: &str = "changePswd createUser deleteKey deleteUser enable_e2e exportPubKey findKey genECCKeyPair \
     genRSAKeyPair genSymKey getCaviumPrivKey getHSMInfo importPubKey listAttributes listECCCurveIds listTokens listUsers \
     loginStatus logoutHSM quit setAttribute setMValue shareKey syncKey syncUser unWrapKey verify wrapKey";
 
-/// Returns the case in which an old command fails and its translation succeeds; `None` if the lines before it rule that out.
+/// Returns the case in which an old command fails but its translation succeeds, or `None` if the earlier lines rule
+/// that out.
 pub(super) fn hidden_failure(
     name: &str,
     words: &Words<'_>,
@@ -20,11 +22,11 @@ pub(super) fn hidden_failure(
     let given = |names: &[&'static str]| names.iter().map(|name| words.text(name)).collect::<String>();
     let login = state.login.as_ref();
     let (is_ruled_out, case) = match name {
-        _ if ALIKE.split_ascii_whitespace().any(|alike| alike == name) => return None,
+        _ if SAME_FAILURES.split_ascii_whitespace().any(|listed| listed == name) => return None,
         "findSingleKey" | "getKeyInfo" | "getAttribute" => {
             let key = state.own_key(&given(&["key-handle", "-k", "-o"])).and_then(|at| state.keys.get(at));
             let owner = key.and_then(|key| key.owner.as_ref());
-            if !owner.zip(login).is_some_and(|(owner, login)| is_same(owner, login)) {
+            if !owner.zip(login).is_some_and(|(owner, login)| is_same_user(owner, login)) {
                 return Some("the key is missing");
             }
             // Every key has a label, and 512 stands for all attributes.
@@ -35,7 +37,7 @@ pub(super) fn hidden_failure(
         }
         "getLoginFailureCount" => {
             let user = (UserType::parse(words.text("-u")), words.text("-s").to_owned());
-            (login.is_some_and(|login| is_same(login, &user)), "the user is missing")
+            (login.is_some_and(|login| is_same_user(login, &user)), "the user is missing")
         }
         "getMValue" => (login.is_some(), "nobody is logged in"),
         "findAllKeys" => (login.is_some_and(|login| login.0 == UserType::Co), "no CO is logged in"),
@@ -52,7 +54,9 @@ pub(super) fn hidden_failure(
                 "the server is missing",
             )
         }
-        "exit" => (session.tool == super::Tool::Keys || state.pinned.is_some(), "it is not in server mode"),
+        "exit" => {
+            (session.tool == super::Tool::Keys || state.selected_server.is_some(), "it is not in server mode")
+        }
         "help" => (command.line.split_ascii_whitespace().count() == 1, "the topic is unknown"),
         _ => (false, "the old tool refuses it"),
     };

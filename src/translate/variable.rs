@@ -1,10 +1,13 @@
-//! Variables inside the text of a command. A reader puts a marker in the place of each, so that the old tools' own parsers
-//! can split the line, and no character of the user's text is ever taken for shell syntax.
+//! Variables inside the text of a command.
+//!
+//! The script parsers replace each variable with a marker. The old tools' own parsers can then split the line, and no
+//! character of the user's text is ever mistaken for shell syntax.
 
-/// From Unicode's private use area. A script that has them is not translated.
+/// The characters that open and close a marker, from Unicode's private use area. A script that contains them is not
+/// translated.
 pub(super) const MARKS: [char; 2] = ['\u{e000}', '\u{e001}'];
 
-/// A part of a text with markers.
+/// A part of a text that contains markers.
 #[derive(Clone, Copy)]
 pub(super) enum Piece<'a> {
     Literal(&'a str),
@@ -14,18 +17,18 @@ pub(super) enum Piece<'a> {
 /// A variable, as it reaches the tool.
 #[derive(Clone, Copy)]
 pub(super) struct Expansion<'a> {
-    /// Such as `PIN` or `1`.
+    /// The variable's name, such as `PIN` or `1`.
     pub(super) name: &'a str,
-    /// The first argument of a `printf` that the value has passed through.
+    /// The format of the `printf` call that the value has passed through, if any.
     pub(super) format: Option<&'a str>,
 }
 
-/// The marker for a variable.
+/// Returns the marker for a variable.
 pub(super) fn marker(name: &str) -> String {
     format!("{}{name}{}", MARKS[0], MARKS[1])
 }
 
-/// The same text after `printf FORMAT` has interpreted the values of its variables.
+/// Records in each marker that its value passes through `printf FORMAT`.
 pub(super) fn through_printf(text: &str, format: &str) -> String {
     text.replace(MARKS[0], &format!("{}{format}:", MARKS[0]))
 }
@@ -50,7 +53,7 @@ pub(super) fn has_variable(text: &str) -> bool {
     text.contains(MARKS)
 }
 
-/// The text with something in the place of each variable.
+/// Replaces each variable in the text with the result of `value`.
 pub(super) fn substitute<'a>(text: &'a str, mut value: impl FnMut(Expansion<'a>) -> String) -> String {
     let piece = |piece| match piece {
         Piece::Literal(literal) => literal.to_owned(),
@@ -59,7 +62,7 @@ pub(super) fn substitute<'a>(text: &'a str, mut value: impl FnMut(Expansion<'a>)
     pieces(text).map(piece).collect()
 }
 
-/// Returns a shell word with the variables of a text, and an `x` for each literal part, which may be a secret.
+/// Returns a shell word with the text's variables, and an `x` in place of each literal part, which may be a secret.
 pub(super) fn outline(text: &str) -> String {
     let piece = |piece| match piece {
         Piece::Literal(_) => "x".to_owned(),
@@ -68,17 +71,17 @@ pub(super) fn outline(text: &str) -> String {
     pieces(text).map(piece).collect()
 }
 
-/// Whether a shell can have a variable of this name.
+/// Returns whether this is a valid name for a shell variable.
 pub(super) fn is_identifier(name: &str) -> bool {
     name.starts_with(|first: char| !first.is_ascii_digit()) && name.chars().all(is_name_character)
 }
 
-pub(super) fn is_name_character(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || letter == '_'
+pub(super) fn is_name_character(character: char) -> bool {
+    character.is_ascii_alphanumeric() || character == '_'
 }
 
 impl Expansion<'_> {
-    /// One word of the shell with the value.
+    /// Renders the expansion as one quoted shell word.
     pub(super) fn in_shell(self) -> String {
         let braces = if self.name.len() > 1 && !is_identifier(self.name) { ["{", "}"] } else { [""; 2] };
         let word = format!("\"${}{}{}\"", braces[0], self.name, braces[1]);

@@ -1,4 +1,5 @@
-//! The arguments of an old line. A rule has to read each one, and to allow a variable in it; otherwise the line is marked.
+//! The arguments of an old command. The line is flagged unless its rule reads every argument, and accepts any variable
+//! in it.
 
 use std::cell::RefCell;
 
@@ -7,12 +8,12 @@ use crate::command::{Argument, Kind};
 use protocol::attribute::Attribute;
 use protocol::user::UserType;
 
-/// The arguments, by the names that their declarations have.
+/// A command's arguments by their declared names, with a record of which ones the rule has read.
 pub(super) struct Words<'a> {
     given: &'a [(&'static Argument, Option<&'a str>)],
-    /// The names that were asked for.
+    /// The names that have been read.
     read: RefCell<Vec<&'static str>>,
-    /// Those of them whose value was to be a literal.
+    /// The names that have been read as literals.
     literal: RefCell<Vec<&'static str>>,
 }
 
@@ -21,35 +22,36 @@ impl<'a> Words<'a> {
         Self { given, read: RefCell::default(), literal: RefCell::default() }
     }
 
-    /// Whether a flag is given.
+    /// Returns whether a flag is given.
     pub(super) fn has(&self, flag: &'static str) -> bool {
         self.find(flag).is_some()
     }
 
-    /// A value that decides about the translation, so that it cannot be a variable.
+    /// Returns a value that determines the translation, and so must not be a variable.
     pub(super) fn value(&self, name: &'static str) -> Option<&'a str> {
         self.literal.borrow_mut().push(name);
         self.find(name).flatten()
     }
 
-    /// The same, if the old tool does not run without it.
-    pub(super) fn must(&self, name: &'static str) -> &'a str {
+    /// Like [`value`](Self::value), for an argument that the old tool requires.
+    pub(super) fn required(&self, name: &'static str) -> &'a str {
         self.value(name).unwrap_or_default()
     }
 
-    /// A value that is passed on, with its variables.
+    /// Returns a value that is passed on unchanged, and so may contain variables.
     pub(super) fn text(&self, name: &'static str) -> &'a str {
         self.find(name).flatten().unwrap_or_default()
     }
 
-    /// For a command that changes nothing: its remaining arguments only choose what is shown, unless they name a file.
+    /// Marks all arguments except files as read. The remaining arguments of a read-only command only select what is
+    /// shown.
     pub(super) fn ignore_rest(&self) {
         let shown = self.given.iter().filter(|(argument, _)| argument.kind != Kind::File);
         self.read.borrow_mut().extend(shown.map(|(argument, _)| name(argument)));
     }
 
-    /// What the rule has not carried over.
-    pub(super) fn remainder(&self) -> Vec<String> {
+    /// Returns a reason for each argument that the rule has not translated.
+    pub(super) fn untranslated(&self) -> Vec<String> {
         let reason = |(argument, value): &(&Argument, Option<&str>)| match name(argument) {
             name if !self.read.borrow().contains(&name) => Some(format!("{name} has no equivalent")),
             name if value.is_some_and(has_variable) && self.literal.borrow().contains(&name) => {
@@ -70,7 +72,7 @@ fn name(argument: &Argument) -> &'static str {
     argument.flag.unwrap_or(argument.name)
 }
 
-/// The role in the place of a user's type.
+/// Returns the `cloudhsm-cli` role for a user type.
 pub(super) fn role(user_type: UserType) -> Option<&'static str> {
     match user_type {
         UserType::Co => Some("admin"),
@@ -79,7 +81,7 @@ pub(super) fn role(user_type: UserType) -> Option<&'static str> {
     }
 }
 
-/// The name of an attribute that the old tools have by number or name.
+/// Returns the `cloudhsm-cli` name of an attribute, given its old number or name.
 pub(super) fn attribute(word: &str) -> Option<String> {
     let by_number = word.parse().ok().and_then(Attribute::numbered);
     let attribute = by_number.or_else(|| Attribute::named(word))?;

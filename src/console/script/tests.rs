@@ -2,7 +2,7 @@ use std::io::Cursor;
 
 use super::{Console, EchoedBy, Input, Script};
 
-/// Stars for digits.
+/// Redacts digits.
 fn redact(line: &str) -> String {
     line.chars().map(|letter| if letter.is_ascii_digit() { '*' } else { letter }).collect()
 }
@@ -36,9 +36,9 @@ fn comments_are_ignored_but_not_as_answers() {
 }
 
 #[test]
-fn a_password_is_left_out_if_its_command_ends_before_it_asks() {
-    // A command with a digit takes one.
-    for (line, is_left_out) in
+fn a_password_is_skipped_if_its_command_ends_before_prompting() {
+    // In this test, a command that starts with a digit takes a password.
+    for (line, is_skipped) in
         [("1 -hpswd", true), ("1 -hpsw", true), ("1 -pswd x", true), ("1 -p", false), ("a -hpswd", false)]
     {
         let mask = |line: &str| -> String {
@@ -50,7 +50,7 @@ fn a_password_is_left_out_if_its_command_ends_before_it_asks() {
         let mut script = Script::new(Cursor::new(input), &mut output, mask, EchoedBy::Console);
         script.line(">");
         let next = given(script.line(">"));
-        assert_eq!(next.as_deref(), Some(if is_left_out { "b" } else { "secret" }), "{line}");
+        assert_eq!(next.as_deref(), Some(if is_skipped { "b" } else { "secret" }), "{line}");
     }
 }
 
@@ -83,7 +83,7 @@ fn a_line_that_is_not_text_is_ignored_with_a_message() {
 }
 
 #[test]
-fn comments_may_be_in_any_encoding_but_answers_not() {
+fn comments_may_be_in_any_encoding_but_answers_may_not() {
     let (given, output) = play(b"# f\xfcr alle\nyes\n#\xe4\n", |console| {
         (given(console.line(">")), given(console.secret("password:")).is_some())
     });

@@ -1,18 +1,18 @@
-//! The `#!` lines that a person types, at the prompt or at a question.
+//! Handles `#!` directives that are typed at any prompt.
 
 use crate::console::{Input, OnComment};
 
-/// Hands typed directives to their listener.
+/// Passes typed directives to their listener.
 #[derive(Default)]
 pub(super) struct Directives {
     pub(super) listener: Option<OnComment>,
-    /// The listener has ended the session, and no line is read until the next one begins.
+    /// Set once the listener has ended the session. No line is read until the next session begins.
     pub(super) is_halted: bool,
 }
 
 impl Directives {
-    /// Returns whether the input was for the listener.
-    pub(super) fn hear(&mut self, input: &Input<String>) -> bool {
+    /// Passes the input to the listener if it is a directive, and returns whether it was one.
+    pub(super) fn dispatch(&mut self, input: &Input<String>) -> bool {
         let (Input::Given(line), Some(listener)) = (input, &mut self.listener) else { return false };
         let is_directive = line.trim_start().starts_with("#!");
         self.is_halted = is_directive && !listener(line);

@@ -1,4 +1,4 @@
-//! The line editor, which takes over a line at a person's first editing key.
+//! The line editor, which takes over a line when a person first presses an editing key.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -13,8 +13,8 @@ use rustyline::{Cmd, ColorMode, CompletionType, Config, Editor, KeyEvent};
 use signal_hook::consts::SIGINT;
 use unicode_width::UnicodeWidthChar;
 
-use super::face::{Face, NoSecretBack};
-use super::history::{HistoryFile, LENGTH};
+use super::helper::{EditorHelper, YankGuard};
+use super::history::{HistoryFile, MAX_ENTRIES};
 use super::secrets::Secrets;
 use super::signals::end_by;
 use super::typed_line::TypedLine;
@@ -22,28 +22,28 @@ use crate::console::pump::Pump;
 use crate::console::tty::{Phase, Tty};
 use crate::console::{Input, Language};
 
-/// rustyline, with this session's history and, once a person is there, that of earlier sessions.
+/// A rustyline editor with this session's history. The history file is added once a person has been detected.
 pub(super) struct LineEditor {
-    rustyline: Editor<Face, MemHistory>,
+    rustyline: Editor<EditorHelper, MemHistory>,
     language: Language,
-    /// The path of the history file, until a person is there.
+    /// The path of the history file, until it is opened.
     history: Option<PathBuf>,
-    /// The lines to save once a person is there.
+    /// The lines to save when the history file is opened.
     unwritten: Vec<String>,
     file: Option<HistoryFile>,
-    /// The secrets of the last edited line, until it is remembered or the next one begins.
+    /// The secrets of the last edited line, until that line is added to the history or the next one begins.
     secrets: Secrets,
 }
 
 impl LineEditor {
-    /// `None` if the terminal cannot repaint a line, or its type is unknown.
+    /// Creates the editor. Returns `None` if the terminal cannot repaint a line, or if its type is unknown.
     pub(super) fn new(language: Language, history: Option<&Path>) -> Option<Self> {
         let term = env::var("TERM").unwrap_or_default();
-        if UNABLE.iter().any(|unable| unable.eq_ignore_ascii_case(&term)) {
+        if UNSUPPORTED_TERMS.iter().any(|name| name.eq_ignore_ascii_case(&term)) {
             return None;
         }
         Some(Self {
-            rustyline: rustyline(&language, lines(&[]))?,
+            rustyline: rustyline(&language, history_of(&[]))?,
             language,
             history: history.map(Path::to_owned),
             unwritten: Vec::new(),
@@ -52,42 +52,46 @@ impl LineEditor {
         })
     }
 
-    /// Keeps the line for arrow-up, without its secrets, and saves it for later sessions if it never had one.
-    pub(super) fn remember(&mut self, line: &str) {
-        let (recalled, secrets) = ((self.language.recall)(line), mem::take(&mut self.secrets));
-        let has_a_secret = |word| secrets.have(word) || (recalled == line && secrets.have_part(word));
+    /// Adds the line to the session's history without its secrets. The line is also saved in the history file if it
+    /// contained no secret at any time while it was edited.
+    pub(super) fn add_to_history(&mut self, line: &str) {
+        let recalled = (self.language.recall)(line);
+        let secrets = mem::take(&mut self.secrets);
+        let has_a_secret = |word| secrets.contains(word) || (recalled == line && secrets.contains_part(word));
         if recalled.split_ascii_whitespace().any(has_a_secret) {
             return;
         }
-        // A history in memory never fails. It refuses a repeated line, for example, which is no error.
+        // An in-memory history cannot fail. It may skip a line, such as a duplicate, which is fine.
         let _ = self.rustyline.history_mut().add(&recalled);
         if !secrets.is_empty() || !(self.language.is_kept)(line) {
             return;
         }
         match &mut self.file {
-            Some(file) => file.keep(line),
+            Some(file) => file.append(line),
             None if self.history.is_some() => self.unwritten.push(line.to_owned()),
             None => {}
         }
     }
 
-    /// Loads the history file, and saves the lines of this session so far. Not earlier: a program does not use the history,
-    /// and a person does not want a program's lines in it.
+    /// Loads the history file, and appends this session's lines so far. This is deferred until a person is detected, so
+    /// that lines sent by a program stay out of the file.
     pub(super) fn open_history(&mut self) {
         let Some(path) = self.history.take() else { return };
         let unwritten = mem::take(&mut self.unwritten);
         let Some(mut file) = HistoryFile::open(&path) else { return };
         let session = &mem::take(self.rustyline.history_mut());
         let all: Vec<&str> = file.lines().chain(session.into_iter().map(String::as_str)).collect();
-        *self.rustyline.history_mut() = lines(&all);
+        *self.rustyline.history_mut() = history_of(&all);
         for line in unwritten {
-            file.keep(&line);
+            file.append(&line);
         }
         self.file = Some(file);
     }
 
-    /// Continues a line that is on the screen. `keys` come before what the terminal still has; what was not read of both is
-    /// returned. It fails only for lack of resources.
+    /// Continues editing a line that is already on the screen.
+    ///
+    /// The editor reads `keys` first, and then the terminal. Returns the line and all input that the editor has not
+    /// consumed. Fails only if the process is out of threads or descriptors.
     pub(super) fn edit(
         &mut self,
         prompt: &str,
@@ -97,37 +101,38 @@ impl LineEditor {
     ) -> io::Result<(Input<String>, VecDeque<u8>)> {
         self.open_history();
         let pump = Pump::start(tty, keys)?;
-        self.face_mut(|face| face.begin(pump.near(), prompt, tty))?;
+        self.with_helper(|helper| helper.begin(pump.receiver(), prompt, tty))?;
         tty.write(&back_to_prompt(prompt, &typed.visible(), tty.screen().columns));
         let line = self.rustyline.readline_with_initial(prompt, (typed.text(), ""));
-        self.face_mut(Face::forget_switch)?;
-        // Before the modes: rustyline could not restore them on the pump's socket, so that `enter` has to.
+        self.with_helper(EditorHelper::cancel_redirect)?;
+        // Put the terminal back on descriptor 0 and set its modes: rustyline has tried to restore them on the pump's
+        // socket.
         dup2_stdin(tty.input())?;
-        tty.enter(Phase::Asking);
-        // Last, as the keys that were typed until now are what is left over.
+        tty.enter(Phase::Prompting);
+        // Stop the pump last, so that it returns every key typed up to now.
         let (interrupted, unread) = pump.stop();
-        let input = outcome(line, interrupted, tty);
+        let input = to_input(line, interrupted, tty);
         if matches!(input, Input::Interrupted) {
-            tty.write(&self.without_hint());
+            tty.write(&self.erase_hint());
         }
-        self.secrets = self.forget_secrets();
+        self.secrets = self.reset_after_secrets();
         Ok((input, unread))
     }
 
-    fn face_mut(&mut self, change: impl FnOnce(&mut Face) -> io::Result<()>) -> io::Result<()> {
+    fn with_helper(&mut self, change: impl FnOnce(&mut EditorHelper) -> io::Result<()>) -> io::Result<()> {
         self.rustyline.helper_mut().map_or(Ok(()), change)
     }
 
-    /// Erases the hint of an abandoned line, which is now in the row above.
-    fn without_hint(&self) -> String {
-        let hinted = self.rustyline.helper().and_then(Face::hinted);
-        hinted.map(|column| format!("\x1b[A\x1b[{column}C\x1b[K\n")).unwrap_or_default()
+    /// Returns the escape sequence that erases the hint of an abandoned line, which is now in the row above.
+    fn erase_hint(&self) -> String {
+        let hint_column = self.rustyline.helper().and_then(EditorHelper::hint_column);
+        hint_column.map(|column| format!("\x1b[A\x1b[{column}C\x1b[K\n")).unwrap_or_default()
     }
 
-    /// Makes a new editor after a line with a secret: Ctrl-Y must not paste it into the next line, and rustyline has no way
-    /// to clear what was cut. Returns the secrets.
-    fn forget_secrets(&mut self) -> Secrets {
-        let secrets = self.rustyline.helper_mut().map(Face::take_secrets).unwrap_or_default();
+    /// Takes the secrets of the last line. If there were any, the editor is replaced, because Ctrl-Y must not paste
+    /// them into the next line and rustyline cannot clear its kill ring.
+    fn reset_after_secrets(&mut self) -> Secrets {
+        let secrets = self.rustyline.helper_mut().map(EditorHelper::take_secrets).unwrap_or_default();
         if !secrets.is_empty() {
             let history = mem::take(self.rustyline.history_mut());
             if let Some(fresh) = rustyline(&self.language, history) {
@@ -138,39 +143,40 @@ impl LineEditor {
     }
 }
 
-/// A history that begins with these lines.
-fn lines(earlier: &[&str]) -> MemHistory {
+/// Creates a history that contains these lines.
+fn history_of(earlier: &[&str]) -> MemHistory {
     let mut history = MemHistory::default();
-    // Neither can fail in memory.
-    let _ = history.set_max_len(LENGTH);
+    // Neither call can fail for an in-memory history.
+    let _ = history.set_max_len(MAX_ENTRIES);
     for line in earlier {
         let _ = history.add(line);
     }
     history
 }
 
-/// The terminals on which rustyline does not edit either, and no terminal type at all, which it takes for a capable one.
-const UNABLE: [&str; 4] = ["", "dumb", "cons25", "emacs"];
+/// The terminal types on which rustyline does not edit, plus an unset type, which rustyline would assume to be capable.
+const UNSUPPORTED_TERMS: [&str; 4] = ["", "dumb", "cons25", "emacs"];
 
-fn rustyline(language: &Language, history: MemHistory) -> Option<Editor<Face, MemHistory>> {
+fn rustyline(language: &Language, history: MemHistory) -> Option<Editor<EditorHelper, MemHistory>> {
     let config = Config::builder()
-        // rustyline redacts only where it colours; without colours it would show a password.
+        // Redaction happens in the highlighter, which rustyline calls only if colours are on.
         .color_mode(ColorMode::Forced)
-        // A session that is pasted as a whole must not become one line.
+        // With bracketed paste, a pasted session of many commands would become one line.
         .bracketed_paste(false)
         .completion_type(CompletionType::List)
         .build();
     let mut editor = Editor::with_history(config, history).ok()?;
     editor.enable_synchronized_output(false);
-    let face = Face::new(language.clone());
-    editor.bind_sequence(KeyEvent::ctrl('Y'), NoSecretBack::handler(&face));
-    // The pump has suspended the job before it feeds this key: on return the line has to be painted again.
+    let helper = EditorHelper::new(language.clone());
+    editor.bind_sequence(KeyEvent::ctrl('Y'), YankGuard::handler(&helper));
+    // The pump suspends the job before it forwards this key, so all that remains is to repaint the line.
     editor.bind_sequence(KeyEvent::ctrl('Z'), Cmd::Repaint);
-    editor.set_helper(Some(face));
+    editor.set_helper(Some(helper));
     Some(editor)
 }
 
-/// Moves up to the prompt's row if the line wraps: the editor paints from the row of the cursor on.
+/// Returns the escape sequence that moves up to the prompt's row if the line has wrapped. The editor paints from the
+/// cursor's row.
 fn back_to_prompt(prompt: &str, visible: &str, columns: usize) -> String {
     match rows_below(prompt.chars().chain(visible.chars()), columns) {
         0 => String::new(),
@@ -178,7 +184,8 @@ fn back_to_prompt(prompt: &str, visible: &str, columns: usize) -> String {
     }
 }
 
-/// How often a terminal wraps the text. It wraps when a character does not fit any more, not when the row is full.
+/// Returns how many times a terminal wraps the text. It wraps when a character no longer fits, not when the row is
+/// full.
 fn rows_below(text: impl Iterator<Item = char>, columns: usize) -> usize {
     let (rows, _) = text.fold((0, 0), |(row, column), character| {
         let width = character.width().unwrap_or(0);
@@ -187,12 +194,12 @@ fn rows_below(text: impl Iterator<Item = char>, columns: usize) -> usize {
     rows
 }
 
-fn outcome(line: Result<String, ReadlineError>, interrupted: bool, tty: &Tty) -> Input<String> {
+fn to_input(line: Result<String, ReadlineError>, interrupted: bool, tty: &Tty) -> Input<String> {
     match line {
         Ok(line) => Input::Given(line),
         Err(ReadlineError::Interrupted) if interrupted => Input::Interrupted,
         Err(ReadlineError::Interrupted) => {
-            // No key was pressed: another process sent SIGINT.
+            // No key was pressed, so another process has sent SIGINT.
             end_by(SIGINT, tty);
             Input::Ended
         }

@@ -1,25 +1,28 @@
-//! Advice for a reader who may be a person pasting from a guide, or an expect script that must not react to it.
+//! Formats advice for an unknown reader: a person who pastes from a guide, or an expect script that must not react to
+//! it.
 
 use std::env;
 
 use super::Reader;
 
-/// Words that expect scripts wait for. They can reach a hint only in a user's name or a path.
-const AWAITED: [&str; 6] = ["success", "failed", "error", "y/n", "password:", "command:"];
+/// Words that expect scripts commonly wait for. A hint can contain them only through a user name or a path.
+const TRIGGER_WORDS: [&str; 6] = ["success", "failed", "error", "y/n", "password:", "command:"];
 
-pub(super) fn are_wanted(reader: Reader) -> bool {
+/// Returns whether hints are enabled: for a person or a capable terminal, unless `CLOUDHSM_HINTS` is `off`.
+pub(super) fn are_enabled(reader: Reader) -> bool {
     let has_terminal =
         env::var("TERM").is_ok_and(|term| !term.is_empty() && !term.eq_ignore_ascii_case("dumb"));
     (has_terminal || reader == Reader::Person)
         && !env::var("CLOUDHSM_HINTS").is_ok_and(|hints| hints.eq_ignore_ascii_case("off"))
 }
 
+/// Returns the advice as `hint:` lines, without those that could trigger an expect script.
 pub(super) fn lines(advice: &str) -> impl Iterator<Item = String> {
-    let is_harmless = |line: &String| !AWAITED.iter().any(|word| line.to_lowercase().contains(word));
+    let is_harmless = |line: &String| !TRIGGER_WORDS.iter().any(|word| line.to_lowercase().contains(word));
     advice.lines().map(|line| format!("hint: {}", plain(line))).filter(is_harmless)
 }
 
-/// Writes `<user-name>` as `USER-NAME`: many scripts take any `>` for the prompt.
+/// Rewrites `<user-name>` as `USER-NAME`, because many scripts take any `>` for the prompt.
 pub(super) fn plain(line: &str) -> String {
     let mut is_placeholder = false;
     let convert = |character: char| {

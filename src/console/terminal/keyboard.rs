@@ -1,4 +1,4 @@
-//! Keystrokes from the terminal's bytes, those included that were typed ahead of the prompt.
+//! Decodes the terminal's bytes into keystrokes, including those typed ahead of the prompt.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -7,9 +7,9 @@ use std::{mem, str};
 
 use zeroize::{Zeroize, Zeroizing};
 
-use crate::console::tty::{CHUNK, Tty, take_first};
+use crate::console::tty::{CHUNK, Tty, pop_and_zeroize};
 
-/// The meaning of the next bytes.
+/// A decoded key press.
 #[derive(Clone, Copy)]
 pub(super) enum Keystroke {
     /// One printable character.
@@ -18,11 +18,11 @@ pub(super) enum Keystroke {
     Enter,
     /// Any other control byte; DEL is one.
     Control(u8),
-    /// No more will come.
+    /// The terminal has hung up.
     HangUp,
 }
 
-/// The keystrokes in order. Bytes that were taken are wiped: they may be a password's.
+/// A queue of keystrokes. Consumed bytes are zeroed, because they may be part of a password.
 pub(super) struct Keyboard {
     tty: Arc<Tty>,
     ahead: VecDeque<u8>,
@@ -46,38 +46,39 @@ impl Keyboard {
         }
     }
 
-    /// Whether no byte has been read ahead.
+    /// Returns whether the read-ahead buffer is empty.
     pub(super) fn is_empty(&self) -> bool {
         self.ahead.is_empty()
     }
 
-    /// Whether nothing arrives within the limit.
-    pub(super) fn pauses(&mut self, limit: Duration) -> bool {
-        self.ahead.is_empty() && !self.tty.has_input(limit)
+    /// Returns whether no input arrives within `timeout`.
+    pub(super) fn is_idle_for(&mut self, timeout: Duration) -> bool {
+        self.ahead.is_empty() && !self.tty.has_input(timeout)
     }
 
-    /// Whether anything has been typed ahead.
+    /// Returns whether anything has been typed ahead.
     pub(super) fn has_keys(&self) -> bool {
         !self.ahead.is_empty() || self.tty.has_input(Duration::ZERO)
     }
 
-    /// Waits for what the terminal itself sends, and takes it out of what is typed.
-    pub(super) fn hears(&mut self, answer: &[u8], limit: Duration) -> bool {
-        let asked = Instant::now();
+    /// Waits for the terminal's reply to a query, and removes it from the typed input. Returns whether it arrived in
+    /// time.
+    pub(super) fn await_reply(&mut self, reply: &[u8], timeout: Duration) -> bool {
+        let start = Instant::now();
         loop {
             let typed = self.ahead.make_contiguous();
-            if let Some(at) = typed.windows(answer.len()).position(|window| window == answer) {
-                self.ahead.drain(at..at.saturating_add(answer.len()));
+            if let Some(at) = typed.windows(reply.len()).position(|window| window == reply) {
+                self.ahead.drain(at..at.saturating_add(reply.len()));
                 return true;
             }
-            let left = limit.saturating_sub(asked.elapsed());
-            if left.is_zero() || !self.tty.has_input(left) || !self.tty.read(&mut self.ahead) {
+            let remaining = timeout.saturating_sub(start.elapsed());
+            if remaining.is_zero() || !self.tty.has_input(remaining) || !self.tty.read(&mut self.ahead) {
                 return false;
             }
         }
     }
 
-    /// Takes what was typed while a command runs, if it is Enter and nothing else.
+    /// Consumes the input typed during a command if it consists only of Enter, and returns whether it did.
     pub(super) fn take_enter(&mut self) -> bool {
         if !self.ahead.is_empty() || !self.tty.has_input(Duration::ZERO) {
             return false;
@@ -90,12 +91,14 @@ impl Keyboard {
         is_enter
     }
 
-    /// Whether the rest of the line has been read ahead: a program or a paste sends it at once, a person does not.
-    pub(super) fn holds_a_line(&self) -> bool {
+    /// Returns whether the rest of the line is already buffered. A program or a paste sends a line at once; a person
+    /// does not.
+    pub(super) fn has_complete_line(&self) -> bool {
         self.ahead.iter().any(|byte| matches!(byte, b'\r' | b'\n'))
     }
 
-    /// Skips what an arrow or function key sends after its ESC. The terminal sends all of it at once.
+    /// Skips the bytes that an arrow or function key sends after ESC. The terminal sends them together, so they are
+    /// already buffered.
     pub(super) fn skip_sequence(&mut self) {
         if !matches!(self.ahead.front(), Some(b'[' | b'O')) {
             return;
@@ -108,21 +111,22 @@ impl Keyboard {
         }
     }
 
-    /// Drops what was typed before Ctrl-C interrupted a command. The kernel has dropped what it had (NOFLSH is off).
+    /// Discards the input typed before Ctrl-C interrupted a command. The kernel has already flushed its own queue,
+    /// because NOFLSH is off.
     pub(super) fn clear(&mut self) {
         self.ahead.iter_mut().for_each(Zeroize::zeroize);
         self.ahead.clear();
     }
 
-    /// Takes the bytes that were read ahead, for the line editor.
+    /// Takes the buffered bytes, to pass them to the line editor.
     pub(super) fn take(&mut self) -> VecDeque<u8> {
         mem::replace(&mut self.ahead, VecDeque::with_capacity(CHUNK))
     }
 
-    /// Puts back what the line editor has not read.
+    /// Puts back the bytes that the line editor has not read.
     pub(super) fn put_back(&mut self, unread: VecDeque<u8>) {
         self.ahead = unread;
-        // The editor takes `\r` for the line end. A `\n` after it belongs to the same line end.
+        // The editor ends a line at CR, so a following LF belongs to the same line ending.
         self.after_return = true;
     }
 
@@ -130,7 +134,7 @@ impl Keyboard {
         if self.ahead.is_empty() {
             self.fill();
         }
-        take_first(&mut self.ahead)
+        pop_and_zeroize(&mut self.ahead)
     }
 
     fn fill(&mut self) {
@@ -140,7 +144,7 @@ impl Keyboard {
         self.tty.read(&mut self.ahead);
     }
 
-    /// The keystroke that this byte completes.
+    /// Returns the keystroke that this byte completes, if any.
     fn key(&mut self, byte: u8) -> Option<Keystroke> {
         let after_return = mem::replace(&mut self.after_return, byte == b'\r');
         match byte {
@@ -151,8 +155,8 @@ impl Keyboard {
         }
     }
 
-    /// The character that this byte completes. Control characters of Unicode are dropped: echoed, they would steer the
-    /// terminal.
+    /// Returns the character that this byte completes, if any. Unicode control characters are dropped, because the
+    /// terminal would interpret their echo.
     fn text(&mut self, byte: u8) -> Option<Keystroke> {
         self.character.push(byte);
         let character = str::from_utf8(&self.character).ok()?.chars().next();

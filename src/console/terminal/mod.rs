@@ -1,20 +1,22 @@
-//! A person at a terminal, or a program that drives one.
+//! The console for a terminal, used either by a person or by a program such as expect.
 //!
-//! A program such as expect waits for a prompt and splits the text between two prompts. So every prompt is written once,
-//! and printable input is echoed as it arrives, without an escape sequence. A line editor cannot do that: rustyline and
-//! reedline repaint the prompt at every `readline`, and such programs break (measured with expect and pexpect). Hence the
-//! plain typing here and in `tty` is our own.
+//! Such a program waits for a prompt, and parses the text between two prompts. Every prompt must therefore be written
+//! once, and printable input must be echoed as it arrives, without escape sequences. Line editors cannot do that:
+//! rustyline and reedline repaint the prompt on every `readline`, which breaks these programs (tested with expect and
+//! pexpect). That is why this module and `tty` implement plain typing themselves.
 //!
-//! Only a person presses an arrow, Tab or Backspace. The first such key in a line hands that line over to rustyline, which
-//! repaints it in place. Questions and hidden answers are never handed over.
+//! Only a person presses an arrow key, Tab or Backspace. The first such key in a line hands the line over to rustyline,
+//! which repaints it in place. Answers to prompts, including passwords, are never handed over.
 //!
-//! Whoever has pressed such a key, or types as a person does (see `typist`), is a person for the rest of the session: lines
-//! are saved for later sessions, a pause in typing shows a hint, wide tables are narrowed, long lists go through a pager, and
-//! a slow command shows which servers it waits for. A [`TerminalMode`] replaces this guess by a choice.
+//! After such a key, or after human-like typing (see `detector`), the user counts as a person for the rest of the
+//! session. Lines are then saved in the history, a pause in typing shows a hint, wide tables are narrowed, long lists
+//! go through a pager, and a slow command shows which servers it is waiting for. A [`TerminalMode`] overrides the
+//! detection.
 
+mod detector;
 mod directives;
 mod editor;
-mod face;
+mod helper;
 mod hints;
 mod history;
 mod keyboard;
@@ -23,7 +25,6 @@ mod secrets;
 mod signals;
 mod typed_line;
 mod typing;
-mod typist;
 
 pub use history::history_file;
 pub use mode::TerminalMode;
@@ -33,20 +34,20 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::detector::HumanDetector;
 use self::directives::Directives;
 use self::editor::LineEditor;
 use self::keyboard::Keyboard;
 use self::typed_line::{Echo, TypedLine};
 use self::typing::{ESCAPE, TAB, TypingEnd};
-use self::typist::Typist;
-use super::fold::{cut, fit, rows};
+use super::fold::{fit, rows, truncate};
 use super::tty::{Phase, Tty};
 use super::{Console, Input, IsAnswer, Language, NOT_TEXT, OnComment, Redact, Screen, pager};
 use crate::foreign::printed;
 use client::interrupt::Interrupt;
 use protocol::Secret;
 
-/// Standard input and output, when both are a terminal. Dropping it gives the terminal back with the modes it had.
+/// The console for standard input and output when both are a terminal. Dropping it restores the terminal's modes.
 pub struct Terminal {
     tty: Arc<Tty>,
     keyboard: Keyboard,
@@ -54,11 +55,11 @@ pub struct Terminal {
     editor: Option<LineEditor>,
     mode: TerminalMode,
     reader: Reader,
-    typist: Typist,
-    /// The text in the cursor's row about a command that waits.
+    detector: HumanDetector,
+    /// The status line of a waiting command, as currently shown in the cursor's row.
     status: String,
     directives: Directives,
-    /// Whether a plain line has named the servers that the current command waits for.
+    /// Set once a hint has named the servers that the current command is waiting for.
     has_reported_wait: bool,
     ended: bool,
 }
@@ -66,21 +67,21 @@ pub struct Terminal {
 /// The reader of the output.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Reader {
-    /// Possibly a program, which takes every byte seriously.
-    Anybody,
-    /// Somebody who has used the line editor, or who types by hand.
+    /// Possibly a program, which any unexpected byte could break.
+    Unknown,
+    /// A person, who has used the line editor or has typed by hand.
     Person,
 }
 
 impl Terminal {
-    /// Takes over the terminal. The kernel has echoed what was typed before, even a password, so a program does this
-    /// first.
+    /// Takes over the terminal. A program should do this first, because until then the kernel echoes everything that is
+    /// typed, including passwords.
     ///
-    /// Until the first prompt Ctrl-C ends the program; afterwards it raises `interrupt` while a command runs.
+    /// Until the first prompt, Ctrl-C ends the program. Afterwards it raises `interrupt` while a command runs.
     ///
     /// # Errors
     ///
-    /// If standard input or output is not a terminal, the process has no descriptor or thread left, or
+    /// Fails if standard input or output is not a terminal, if the process is out of descriptors or threads, or if
     /// `CLOUDHSM_TERMINAL` is invalid.
     pub fn open(language: Language, interrupt: Interrupt, history: Option<&Path>) -> io::Result<Self> {
         let mode = TerminalMode::from_env()?;
@@ -91,37 +92,39 @@ impl Terminal {
             redact: language.redact,
             editor: LineEditor::new(language, history),
             mode,
-            reader: Reader::Anybody,
-            typist: Typist::new(),
+            reader: Reader::Unknown,
+            detector: HumanDetector::new(),
             status: String::new(),
             has_reported_wait: false,
             directives: Directives::default(),
             ended: false,
         };
         terminal.set_mode(mode);
-        // After `terminal` is made: if this fails, dropping it gives the terminal back.
+        // `terminal` already exists, so if this fails, dropping it restores the modes.
         signals::watch(&terminal.tty, interrupt)?;
         Ok(terminal)
     }
 
-    fn asking(&mut self, ask: impl FnOnce(&mut Self) -> Input<String>) -> Input<String> {
+    /// Runs `read` with the terminal in its prompting modes, and discards input typed before a Ctrl-C.
+    fn prompting(&mut self, read: impl FnOnce(&mut Self) -> Input<String>) -> Input<String> {
         if self.ended || self.directives.is_halted {
             return Input::Ended;
         }
         self.show_status(String::new());
         self.has_reported_wait = false;
-        self.tty.enter(Phase::Asking);
+        self.tty.enter(Phase::Prompting);
         if self.tty.take_interrupt() {
             self.keyboard.clear();
         }
-        let input = ask(self);
+        let input = read(self);
         self.ended = matches!(input, Input::Ended);
         self.tty.enter(Phase::Running);
-        self.only_text(input)
+        self.reject_invalid_text(input)
     }
 
-    /// Refuses a line with bytes that are not UTF-8: decoded by guessing, different passwords would become the same one.
-    fn only_text(&mut self, input: Input<String>) -> Input<String> {
+    /// Rejects a line that was not valid UTF-8, because lossy decoding would map different passwords to the same
+    /// string.
+    fn reject_invalid_text(&mut self, input: Input<String>) -> Input<String> {
         match input {
             Input::Given(line) if line.contains(char::REPLACEMENT_CHARACTER) => {
                 self.print(NOT_TEXT);
@@ -131,30 +134,30 @@ impl Terminal {
         }
     }
 
-    fn ask_line(&mut self, prompt: &str) -> Input<String> {
+    fn read_command(&mut self, prompt: &str) -> Input<String> {
         let mut line = TypedLine::new(Echo::Redacted(self.redact));
         self.tty.write(prompt);
-        self.typist.ask();
+        self.detector.prompt_shown();
         loop {
-            let pause = self.has_screen().then_some(PAUSE);
-            match self.type_on(prompt, &mut line, pause) {
+            let pause = self.has_screen().then_some(HINT_PAUSE);
+            match self.read_keys(prompt, &mut line, pause) {
                 TypingEnd::Enter => {
-                    self.greet();
+                    self.query_terminal();
                     return Input::Given(line.into_text());
                 }
                 TypingEnd::Interrupt => return Input::Interrupted,
                 TypingEnd::EndOfInput => return Input::Ended,
-                // With the whole line here already it was pasted, not pressed.
-                TypingEnd::Control(TAB) if self.keyboard.holds_a_line() => line.push(' '),
-                // The answer to `greet`, over a slow line.
+                // If the whole line is already buffered, the Tab was pasted rather than pressed.
+                TypingEnd::Control(TAB) if self.keyboard.has_complete_line() => line.push(' '),
+                // A late reply to `query_terminal`, over a slow connection.
                 TypingEnd::Control(ESCAPE)
-                    if self.can_edit() && self.keyboard.hears(b"[0n", Duration::ZERO) =>
+                    if self.can_edit() && self.keyboard.await_reply(b"[0n", Duration::ZERO) =>
                 {
                     self.reader = Reader::Person;
                 }
                 TypingEnd::Control(key) => {
                     if !self.can_edit() {
-                        self.rub_out(&mut line, key);
+                        self.apply_editing_key(&mut line, key);
                     } else if let Some(input) = self.edit(prompt, &line, Some(key)) {
                         return input;
                     }
@@ -168,12 +171,12 @@ impl Terminal {
         }
     }
 
-    /// Asks the terminal for its status, once, if a line was typed by hand. People sit at one that answers. Programs do not
-    /// answer, so that even one that is mistaken gets no more than this question.
-    fn greet(&mut self) {
-        if self.reader == Reader::Anybody && self.can_edit() && self.typist.turns_out_a_person() {
+    /// Sends the terminal one status query (DSR) after a line has been typed by hand. A real terminal replies, which
+    /// confirms a person. A program does not, so a wrong guess costs it only this one escape sequence.
+    fn query_terminal(&mut self) {
+        if self.reader == Reader::Unknown && self.can_edit() && self.detector.detects_person() {
             self.tty.write("\x1b[5n");
-            if self.keyboard.hears(b"\x1b[0n", PATIENCE) {
+            if self.keyboard.await_reply(b"\x1b[0n", QUERY_TIMEOUT) {
                 self.reader = Reader::Person;
             }
         }
@@ -183,7 +186,7 @@ impl Terminal {
         self.editor.is_some() && self.mode != TerminalMode::Plain
     }
 
-    /// Whether a person reads a terminal that understands escape sequences.
+    /// Returns whether a person is using a terminal that understands escape sequences.
     fn has_screen(&self) -> bool {
         self.has_person() && self.can_edit()
     }
@@ -201,7 +204,7 @@ impl Terminal {
         Some(if self.tty.is_lost() { Input::Ended } else { input })
     }
 
-    /// Replaces what the cursor's row shows while a command waits.
+    /// Replaces the status line in the cursor's row.
     fn show_status(&mut self, status: String) {
         if status != self.status {
             self.tty.write(&format!("\r\x1b[K{status}"));
@@ -212,22 +215,23 @@ impl Terminal {
 
 impl Console for Terminal {
     fn line(&mut self, prompt: &str) -> Input<String> {
-        let input = self.asking(|terminal| terminal.ask_line(prompt));
+        let input = self.prompting(|terminal| terminal.read_command(prompt));
         if let (Input::Given(line), Some(editor)) = (&input, &mut self.editor) {
             if self.mode == TerminalMode::Full {
                 editor.open_history();
             }
-            editor.remember(line);
+            editor.add_to_history(line);
         }
-        self.directives.hear(&input);
+        self.directives.dispatch(&input);
         input
     }
 
-    fn answer(&mut self, question: &str) -> Input<String> {
+    fn answer(&mut self, prompt: &str) -> Input<String> {
         loop {
-            // Redacted: it may have been meant as a command, with a password in it.
-            let input = self.asking(|terminal| terminal.ask(question, Echo::Redacted(terminal.redact)));
-            if !self.directives.hear(&input) {
+            // Redact the answer, because the line may have been meant as a command with a password.
+            let input =
+                self.prompting(|terminal| terminal.read_answer(prompt, Echo::Redacted(terminal.redact)));
+            if !self.directives.dispatch(&input) {
                 return input;
             }
         }
@@ -242,7 +246,7 @@ impl Console for Terminal {
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
-        match self.asking(|terminal| terminal.ask(prompt, Echo::Nothing)) {
+        match self.prompting(|terminal| terminal.read_answer(prompt, Echo::Nothing)) {
             Input::Given(secret) => Input::Given(Secret::new(secret)),
             Input::Interrupted => Input::Interrupted,
             Input::Ended => Input::Ended,
@@ -253,17 +257,18 @@ impl Console for Terminal {
         self.show_status(String::new());
         let text = printed(text);
         match self.reader {
-            Reader::Anybody => self.tty.write(&text),
+            Reader::Unknown => self.tty.write(&text),
             Reader::Person => self.tty.write(&fit(&text, self.tty.screen().columns)),
         }
     }
 
-    /// A person reads it in a pager if it is longer than the screen, unless the next command is typed already.
+    /// Shows a person the list in a pager if it is longer than the screen, unless the next command has already been
+    /// typed.
     fn list(&mut self, text: &str) {
         let Some(screen) = self.screen() else { return self.print(text) };
         let fitted = fit(&printed(text), screen.columns);
         let is_long = rows(&fitted, screen.columns) >= screen.rows;
-        if !is_long || self.keyboard.has_keys() || !self.tty.lend(|| pager::show(&fitted)) {
+        if !is_long || self.keyboard.has_keys() || !self.tty.delegate(|| pager::show(&fitted)) {
             self.print(text);
         }
     }
@@ -274,27 +279,27 @@ impl Console for Terminal {
 
     fn set_mode(&mut self, mode: TerminalMode) {
         self.mode = mode;
-        self.reader = if mode == TerminalMode::Full { Reader::Person } else { Reader::Anybody };
+        self.reader = if mode == TerminalMode::Full { Reader::Person } else { Reader::Unknown };
     }
 
-    fn advise(&mut self, what: &str) {
+    fn advise(&mut self, message: &str) {
         match self.reader {
-            Reader::Anybody => {}
-            Reader::Person => self.print(&format!("{what}\n")),
+            Reader::Unknown => {}
+            Reader::Person => self.print(&format!("{message}\n")),
         }
     }
 
-    fn hint(&mut self, what: &str) {
+    fn hint(&mut self, message: &str) {
         match self.reader {
-            _ if !hints::are_wanted(self.reader) => {}
-            Reader::Anybody => hints::lines(what).for_each(|line| super::report(&line)),
-            Reader::Person => self.advise(what),
+            _ if !hints::are_enabled(self.reader) => {}
+            Reader::Unknown => hints::lines(message).for_each(|line| super::report(&line)),
+            Reader::Person => self.advise(message),
         }
     }
 
-    fn warn(&mut self, what: &str) {
+    fn warn(&mut self, message: &str) {
         self.show_status(String::new());
-        what.lines().for_each(|line| super::report(&hints::plain(line)));
+        message.lines().for_each(|line| super::report(&hints::plain(line)));
     }
 
     fn has_diagnostics(&self) -> bool {
@@ -305,9 +310,9 @@ impl Console for Terminal {
         self.reader == Reader::Person
     }
 
-    /// Only a person gets a status line: a program may have typed ahead, and Enter would be taken from it.
+    /// Shows a status line, but only to a person: it consumes Enter, which a program may have typed ahead.
     fn still_waiting(&mut self, waited: Duration, pending: &mut dyn FnMut() -> Vec<String>) {
-        let is_due = if self.has_screen() { waited >= PATIENCE } else { waited >= WAIT_HINT_DELAY };
+        let is_due = if self.has_screen() { waited >= STATUS_DELAY } else { waited >= WAIT_HINT_DELAY };
         if !is_due || self.has_reported_wait {
             return;
         }
@@ -323,7 +328,7 @@ impl Console for Terminal {
         if self.keyboard.take_enter() {
             self.print(&format!("{text}; press Ctrl-C to interrupt\n"));
         } else {
-            self.show_status(cut(&text, self.tty.screen().columns.saturating_sub(1)));
+            self.show_status(truncate(&text, self.tty.screen().columns.saturating_sub(1)));
         }
     }
 
@@ -342,11 +347,14 @@ impl Drop for Terminal {
     }
 }
 
-/// The pause in typing after which the hint is shown. Longer than between the bytes of one key.
-const PAUSE: Duration = Duration::from_millis(60);
+/// The pause in typing after which the hint is shown. It is longer than the gap between the bytes of one key.
+const HINT_PAUSE: Duration = Duration::from_millis(60);
 
-/// How long a command may take before a person sees which servers it waits for.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// The time after which a person sees which servers a command is waiting for.
+const STATUS_DELAY: Duration = Duration::from_secs(1);
 
-/// How long a command may take before a hint names the servers, where there is no status line.
+/// The time that the terminal has to reply to a status query.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The time after which a hint names those servers, if there is no status line.
 const WAIT_HINT_DELAY: Duration = Duration::from_secs(2);

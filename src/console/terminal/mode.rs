@@ -1,10 +1,10 @@
-//! The choice of when a terminal gets the features for people.
+//! The setting that selects when a terminal enables its interactive features.
 
 use std::{env, io};
 
 use clap::ValueEnum;
 
-/// When line editing, completion, paging and early validation are on.
+/// Selects when line editing, completion, paging and early validation are enabled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum TerminalMode {
     /// From the first editing key, such as Tab or Backspace; safe for expect scripts
@@ -23,7 +23,7 @@ impl TerminalMode {
     ///
     /// # Errors
     ///
-    /// If the value is not the name of a mode.
+    /// Fails if the value is not the name of a mode.
     pub fn from_env() -> io::Result<Self> {
         let Some(value) = env::var_os(Self::VARIABLE).filter(|value| !value.is_empty()) else {
             return Ok(Self::default());

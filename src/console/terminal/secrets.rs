@@ -1,18 +1,18 @@
-//! The secrets that a line has had while it was edited, wherever in the line they are now.
+//! Tracks the secrets that a line has contained while it was edited, wherever they have moved since.
 
 use zeroize::Zeroizing;
 
-/// Each secret at its longest. They are wiped when dropped.
+/// The longest form of each secret. The strings are zeroized on drop.
 #[derive(Default)]
 pub(super) struct Secrets(Vec<Zeroizing<String>>);
 
 impl Secrets {
-    /// Notes a word that is a secret now.
-    pub(super) fn note(&mut self, word: &str) {
+    /// Records a word that is currently a secret.
+    pub(super) fn insert(&mut self, word: &str) {
         if self.0.iter().any(|secret| secret.starts_with(word)) {
             return;
         }
-        // A shorter one was the beginning of this one, which is still being typed.
+        // Drop earlier prefixes of this word, which is still being typed.
         self.0.retain(|secret| !word.starts_with(secret.as_str()));
         self.0.push(Zeroizing::new(word.to_owned()));
     }
@@ -21,13 +21,13 @@ impl Secrets {
         self.0.is_empty()
     }
 
-    /// Whether the word is one of them.
-    pub(super) fn have(&self, word: &str) -> bool {
+    /// Returns whether the word is one of the secrets.
+    pub(super) fn contains(&self, word: &str) -> bool {
         self.0.iter().any(|secret| secret.as_str() == word)
     }
 
-    /// Whether the word may be a part of one, in either case: the editor can change it.
-    pub(super) fn have_part(&self, word: &str) -> bool {
+    /// Returns whether the word occurs within a secret. Letter case is ignored, because the editor can change it.
+    pub(super) fn contains_part(&self, word: &str) -> bool {
         let word = Zeroizing::new(word.to_lowercase());
         let holds =
             |secret: &Zeroizing<String>| Zeroizing::new(secret.to_lowercase()).contains(word.as_str());
@@ -43,10 +43,10 @@ mod tests {
     fn a_secret_is_known_at_its_longest_and_by_its_parts() {
         let mut secrets = Secrets::default();
         for typed in ["a", "ad", "admin", "admin1", "admin"] {
-            secrets.note(typed);
+            secrets.insert(typed);
         }
-        assert_eq!(["admin1", "admin", "a"].map(|word| secrets.have(word)), [true, false, false]);
+        assert_eq!(["admin1", "admin", "a"].map(|word| secrets.contains(word)), [true, false, false]);
         let parts = ["MIN1", "admin", "n", "", "admin12"];
-        assert_eq!(parts.map(|word| secrets.have_part(word)), [true, true, true, false, false]);
+        assert_eq!(parts.map(|word| secrets.contains_part(word)), [true, true, true, false, false]);
     }
 }

@@ -1,4 +1,4 @@
-//! Signals and panics: whatever ends the program, the terminal gets back the modes it had.
+//! Signal and panic handling, which restores the terminal's modes however the program ends.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,30 +13,30 @@ use signal_hook::low_level::emulate_default_handler;
 use crate::console::tty::{Phase, Tty};
 use client::interrupt::Interrupt;
 
-/// Watches until the program ends. Once the terminal is closed, signals end the program as usual.
+/// Starts the signal thread. Once the terminal is closed, signals terminate the program as usual.
 pub(super) fn watch(tty: &Arc<Tty>, interrupt: Interrupt) -> io::Result<()> {
     restore_on_panic(Arc::clone(tty));
-    // First, so that it is set before the thread below learns of the signal.
-    flag::register(SIGINT, Arc::clone(tty.pressed()))?;
+    // Register the flag first, so that it is set before the thread below sees the signal.
+    flag::register(SIGINT, Arc::clone(tty.sigint_pending()))?;
     let mut signals = SignalsInfo::<WithRawSiginfo>::new([SIGINT, SIGTERM, SIGHUP, SIGQUIT])?;
     let tty = Arc::clone(tty);
     thread::Builder::new().name("signals".to_owned()).spawn(move || {
         for signal in signals.forever() {
-            // The kernel's own signals have a positive code, those of `kill` have 0 or less.
+            // Signals from the kernel have a positive `si_code`; those from `kill` do not.
             let sender = if signal.si_code > 0 { Sender::Keyboard } else { Sender::Process };
-            take(signal.si_signo, sender, &tty, &interrupt);
+            handle(signal.si_signo, sender, &tty, &interrupt);
             if signal.si_signo == SIGINT {
-                tty.pressed().store(false, Ordering::SeqCst);
+                tty.sigint_pending().store(false, Ordering::SeqCst);
             }
         }
     })?;
     Ok(())
 }
 
-/// Gives the terminal back and ends the program as the signal would have.
+/// Restores the terminal's modes, and terminates the program with the signal's default action.
 pub(super) fn end_by(signal: i32, tty: &Tty) {
     tty.close();
-    // It fails only for a number that is not a signal.
+    // This fails only for an invalid signal number.
     let _ = emulate_default_handler(signal);
 }
 
@@ -46,11 +46,11 @@ enum Sender {
     Process,
 }
 
-fn take(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {
+fn handle(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {
     match (signal, tty.phase(), sender) {
-        (SIGINT | SIGQUIT, Phase::Lent, Sender::Keyboard) => {}
-        // Ctrl-C pressed just as the command ended is late, and must not end the program.
-        (SIGINT, Phase::Running, _) | (SIGINT, Phase::Asking, Sender::Keyboard) => {
+        (SIGINT | SIGQUIT, Phase::Delegated, Sender::Keyboard) => {}
+        // A Ctrl-C pressed just as a command ends arrives at the next prompt, and must not end the program.
+        (SIGINT, Phase::Running, _) | (SIGINT, Phase::Prompting, Sender::Keyboard) => {
             tty.interrupt();
             interrupt.raise();
         }
@@ -58,8 +58,8 @@ fn take(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {
     }
 }
 
-/// Restores the modes, so that the panic's message is readable. Not for good: a panic in a thread need not end the
-/// program, and the next prompt sets its mode again.
+/// Restores the modes on a panic, so that its message is readable. The terminal stays open, because a panic in another
+/// thread need not end the program, and the next prompt sets its modes again.
 fn restore_on_panic(tty: Arc<Tty>) {
     let report = panic::take_hook();
     panic::set_hook(Box::new(move |info| {

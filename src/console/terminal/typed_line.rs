@@ -1,4 +1,4 @@
-//! A line that is typed without an editor, and how much of it is on the screen.
+//! A line that is typed without the line editor.
 
 use std::mem;
 
@@ -7,26 +7,27 @@ use zeroize::Zeroizing;
 
 use crate::console::Redact;
 
-/// The line. It changes at its end only, and is wiped when dropped, as it may hold a password.
+/// The text of a line, and how much of it has been echoed. It changes only at its end, and is zeroized on drop because
+/// it may hold a password.
 pub(super) struct TypedLine {
     text: Zeroizing<String>,
     echo: Echo,
-    shown: usize,
+    echoed: usize,
 }
 
-/// The part of a [`TypedLine`] that the screen shows.
+/// The way in which a [`TypedLine`] is echoed.
 #[derive(Clone, Copy)]
 pub(super) enum Echo {
     /// The line, with a `*` for each character of a secret.
     Redacted(Redact),
-    /// Nothing, not even its length.
+    /// No echo at all, which also hides the length.
     Nothing,
 }
 
 impl TypedLine {
     pub(super) fn new(echo: Echo) -> Self {
-        // Room for any password that an HSM accepts: a string that grows leaves a copy in memory.
-        Self { text: Zeroizing::new(String::with_capacity(512)), echo, shown: 0 }
+        // Reserve enough for any password that an HSM accepts, because a growing string would leave a copy in memory.
+        Self { text: Zeroizing::new(String::with_capacity(512)), echo, echoed: 0 }
     }
 
     pub(super) fn push(&mut self, character: char) {
@@ -45,29 +46,29 @@ impl TypedLine {
         mem::take(&mut *self.text)
     }
 
-    /// The part that is not on the screen yet. It counts as shown from now on.
-    pub(super) fn unshown(&mut self) -> String {
+    /// Returns the part that has not been echoed yet, and marks it as echoed.
+    pub(super) fn take_unechoed(&mut self) -> String {
         let visible = self.visible();
-        let unshown = visible.chars().skip(self.shown).collect();
-        self.shown = visible.chars().count();
-        unshown
+        let take_unechoed = visible.chars().skip(self.echoed).collect();
+        self.echoed = visible.chars().count();
+        take_unechoed
     }
 
-    /// Makes [`unshown`](Self::unshown) return everything again.
-    pub(super) fn forget_shown(&mut self) {
-        self.shown = 0;
+    /// Marks the whole line as not yet echoed.
+    pub(super) fn reset_echo(&mut self) {
+        self.echoed = 0;
     }
 
-    /// Removes the last character, which is on the screen. Returns the text that erases it there.
+    /// Removes the last character, and returns the sequence that erases it from the screen.
     pub(super) fn erase(&mut self) -> String {
         let visible = self.visible();
         self.text.pop();
-        self.shown = self.shown.saturating_sub(1);
+        self.echoed = self.echoed.saturating_sub(1);
         let width = visible.chars().next_back().and_then(char::width).unwrap_or(0);
         ["\u{8}", " ", "\u{8}"].map(|step| step.repeat(width)).concat()
     }
 
-    /// The whole line as the screen shows it.
+    /// Returns the whole line as it appears on the screen.
     pub(super) fn visible(&self) -> String {
         match self.echo {
             Echo::Redacted(redact) => redact(&self.text),

@@ -1,4 +1,4 @@
-//! Plain typing: characters are echoed as they arrive, without the line editor and without an escape sequence.
+//! Plain typing, in which characters are echoed as they arrive, without the line editor or escape sequences.
 
 use std::time::Duration;
 
@@ -19,44 +19,44 @@ pub(super) enum TypingEnd {
 }
 
 impl Terminal {
-    /// Asks a question, without the editor.
-    pub(super) fn ask(&mut self, question: &str, echo: Echo) -> Input<String> {
+    /// Prints a prompt and reads its answer, without the line editor.
+    pub(super) fn read_answer(&mut self, prompt: &str, echo: Echo) -> Input<String> {
         let mut line = TypedLine::new(echo);
-        self.tty.write(question);
+        self.tty.write(prompt);
         loop {
-            match self.type_on(question, &mut line, None) {
+            match self.read_keys(prompt, &mut line, None) {
                 TypingEnd::Enter => return Input::Given(line.into_text()),
                 TypingEnd::Interrupt => return Input::Interrupted,
                 TypingEnd::EndOfInput => return Input::Ended,
-                TypingEnd::Control(key) => self.rub_out(&mut line, key),
+                TypingEnd::Control(key) => self.apply_editing_key(&mut line, key),
                 TypingEnd::Pause => {}
             }
         }
     }
 
-    /// Adds typed characters to the line, up to another key or a pause in typing.
-    pub(super) fn type_on(
+    /// Appends typed characters to the line, until a control key or a pause in typing.
+    pub(super) fn read_keys(
         &mut self,
         prompt: &str,
         line: &mut TypedLine,
         pause: Option<Duration>,
     ) -> TypingEnd {
         loop {
-            // What arrived at once is echoed at once.
+            // Input that arrived together is echoed in one write.
             if self.keyboard.is_empty() {
-                self.tty.write(&line.unshown());
+                self.tty.write(&line.take_unechoed());
             }
-            if !line.is_empty() && pause.is_some_and(|pause| self.keyboard.pauses(pause)) {
+            if !line.is_empty() && pause.is_some_and(|pause| self.keyboard.is_idle_for(pause)) {
                 return TypingEnd::Pause;
             }
             match self.keyboard.next() {
                 Keystroke::Text(character) => {
-                    self.typist.press();
+                    self.detector.key_pressed();
                     line.push(character);
                 }
                 Keystroke::Control(CTRL_Z) => self.suspend(prompt, line),
                 key @ (Keystroke::Control(_) | Keystroke::Enter | Keystroke::HangUp) => {
-                    self.tty.write(&line.unshown());
+                    self.tty.write(&line.take_unechoed());
                     return self.typing_end(key, line);
                 }
             }
@@ -75,8 +75,8 @@ impl Terminal {
         if self.tty.is_lost() { TypingEnd::EndOfInput } else { end }
     }
 
-    /// The editing keys that work without an editor.
-    pub(super) fn rub_out(&mut self, line: &mut TypedLine, key: u8) {
+    /// Handles the editing keys that work without the line editor.
+    pub(super) fn apply_editing_key(&mut self, line: &mut TypedLine, key: u8) {
         match key {
             BACKSPACE | DELETE => self.tty.write(&line.erase()),
             ESCAPE => self.keyboard.skip_sequence(),
@@ -90,10 +90,10 @@ impl Terminal {
     }
 
     fn suspend(&mut self, prompt: &str, line: &mut TypedLine) {
-        self.tty.write(&line.unshown());
+        self.tty.write(&line.take_unechoed());
         self.tty.suspend();
-        // The shell has written in between: prompt and line are shown again.
-        line.forget_shown();
+        // The shell has written to the screen in the meantime, so show the prompt and the line again.
+        line.reset_echo();
         self.tty.write(prompt);
     }
 }

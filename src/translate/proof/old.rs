@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use super::ProofError;
-use super::preparation::Prepared;
+use super::preparation::PreparedCluster;
 use crate::cmu::Caution;
 use crate::command::PROMPTED;
 use crate::command_log::{handles, is_masked};
@@ -31,7 +31,7 @@ pub(super) struct Run {
 /// For each command of each session; `None` if it did not run.
 pub(super) fn run(
     translation: &Translation,
-    prepared: &Prepared,
+    prepared: &PreparedCluster,
 ) -> Result<Vec<Vec<Option<Run>>>, ProofError> {
     translation
         .all_sessions()
@@ -42,9 +42,9 @@ pub(super) fn run(
 fn run_session(
     session: &Session,
     translated: &Translated,
-    prepared: &Prepared,
+    prepared: &PreparedCluster,
 ) -> Result<Vec<Option<Run>>, ProofError> {
-    let is_run = |command: &Command| !command.is_remark() && !command.seen.has_failed;
+    let is_run = |command: &Command| !command.is_comment() && !command.observed.has_failed;
     let steps = session.commands.iter().zip(&translated.steps).filter(|(command, _)| is_run(command));
     let input: String = steps.map(|(command, step)| typed(session.tool, command, step, prepared)).collect();
     let printed = RefCell::default();
@@ -69,7 +69,7 @@ fn run_session(
         shell.into_iter().for_each(Shell::say_goodbye);
         runs
     };
-    let site = (!translated.is_across).then_some(Site::Original);
+    let site = (!translated.is_cross_cluster).then_some(Site::Original);
     Ok(prepared.testbed.session(
         (session.tool, site),
         &mut console,
@@ -78,10 +78,11 @@ fn run_session(
     )?)
 }
 
-/// The lines of a command as the script has them. A password that it lacks, or takes from elsewhere, is typed at the prompt.
-fn typed(tool: Tool, command: &Command, step: &Step, prepared: &Prepared) -> String {
-    let (mut line, mut inputs) =
-        (prepared.text(&command.line), command.inputs.iter().map(|it| prepared.text(it)).collect::<Vec<_>>());
+/// Returns the lines of a command as the script has them. A password that it lacks, or takes from elsewhere, is typed
+/// at the prompt.
+fn typed(tool: Tool, command: &Command, step: &Step, prepared: &PreparedCluster) -> String {
+    let mut line = prepared.text(&command.line);
+    let mut inputs = command.inputs.iter().map(|item| prepared.text(item)).collect::<Vec<_>>();
     let password =
         step.password.as_ref().map_or(FIRST_PASSWORD.to_owned(), |password| prepared.text(password));
     let words: Vec<&str> = command.line.split_ascii_whitespace().collect();
@@ -89,8 +90,8 @@ fn typed(tool: Tool, command: &Command, step: &Step, prepared: &Prepared) -> Str
     match source.filter(|_| matches!(step.name, Some("loginHSM" | "createUser" | "changePswd"))) {
         Some(at) => {
             let is_flag = words.get(at).is_some_and(|word| !is_masked(word));
-            let (start, end) =
-                (at.saturating_sub(usize::from(tool == Tool::Keys)), at.saturating_add(usize::from(is_flag)));
+            let start = at.saturating_sub(usize::from(tool == Tool::Keys));
+            let end = at.saturating_add(usize::from(is_flag));
             let kept =
                 words.iter().enumerate().filter(|(at, _)| !(start..=end).contains(at)).map(|(_, word)| *word);
             line = prepared.text(&kept.chain([PROMPTED]).collect::<Vec<_>>().join(" "));

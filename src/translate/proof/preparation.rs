@@ -1,4 +1,4 @@
-//! A cluster as the scripts assume it, and a value for each of their variables.
+//! Prepares a cluster in the state that the scripts assume, and chooses a value for each of their variables.
 
 use std::collections::BTreeMap;
 use std::env;
@@ -15,18 +15,20 @@ use crate::translate::{Options, Translation};
 use hsm::FIRST_INDEX;
 use protocol::user::UserType;
 
-/// The highest handle that is prepared without a set-up: the keys before it are created, too.
+/// The highest handle that is prepared without a setup script. It is small because all lower handles must be created
+/// too.
 const LAST_HANDLE: u32 = 50;
 
-pub(super) struct Prepared {
+/// A development cluster that is ready for the scripts.
+pub(super) struct PreparedCluster {
     pub(super) testbed: Testbed,
-    /// By the names of the old and the new variables.
+    /// The values of the old and the new variables, by name.
     pub(super) values: BTreeMap<String, String>,
     /// Each password that the scripts name, with its user.
     pub(super) passwords: Vec<(User, String)>,
 }
 
-/// Whether every user and key of the cluster is known.
+/// Returns whether every user and key of the cluster is known.
 pub(super) fn is_cluster_known(translation: &Translation, options: &Options) -> bool {
     setup(translation, options).is_some() || is_activated_by(translation)
 }
@@ -45,25 +47,25 @@ fn is_activated_by(translation: &Translation) -> bool {
         .any(|line| line.is("cluster"))
 }
 
-impl Prepared {
+impl PreparedCluster {
     pub(super) fn new(translation: &Translation, options: &Options) -> Result<Self, ProofError> {
         let testbed = Testbed::for_programs(TypeArguments::default(), options.nodes, Arc::default())?;
         let setup = setup(translation, options);
         setup.iter().try_for_each(|setup| testbed.set_up(setup))?;
-        let mut this = Self { testbed, values: BTreeMap::new(), passwords: Vec::new() };
-        this.choose_values(translation);
+        let mut prepared = Self { testbed, values: BTreeMap::new(), passwords: Vec::new() };
+        prepared.choose_values(translation);
         if setup.is_none() && !is_activated_by(translation) {
-            this.create_users(translation, options.nodes)?;
-            this.create_keys(translation)?;
+            prepared.create_users(translation, options.nodes)?;
+            prepared.create_keys(translation)?;
         }
         let named = |((user_type, name), password): &(User, String)| {
-            ((*user_type, this.text(name)), this.text(password))
+            ((*user_type, prepared.text(name)), prepared.text(password))
         };
-        this.passwords = translation.state.passwords.iter().map(named).collect();
-        Ok(this)
+        prepared.passwords = translation.state.passwords.iter().map(named).collect();
+        Ok(prepared)
     }
 
-    /// A text with the values of its variables.
+    /// Replaces the variables in a text with their values.
     pub(super) fn text(&self, text: &str) -> String {
         substitute(text, |Expansion { name, format }| {
             let value = self.values.get(name).cloned().unwrap_or_default();
@@ -73,7 +75,8 @@ impl Prepared {
         })
     }
 
-    /// The script's own value, or the environment's, or the set-up's password, or an invented word.
+    /// Gives each variable the first available value: the script's own, the environment's, the setup's password, or an
+    /// invented word.
     fn choose_values(&mut self, translation: &Translation) {
         let state = &translation.state;
         for variable in &state.variables {
@@ -88,21 +91,25 @@ impl Prepared {
         let commands = translation.all_sessions().flat_map(|(_, session, _)| &session.commands);
         let texts = commands.flat_map(|command| command.inputs.iter().chain([&command.line]));
         let texts = texts.chain(state.passwords.iter().map(|(_, password)| password));
-        let names: Vec<&str> = texts.flat_map(|text| expansions(text)).map(|it| it.name).collect();
-        let constants: BTreeMap<_, _> =
-            translation.sources.iter().flat_map(|it| &it.shell).flat_map(|it| &it.constants).collect();
+        let names: Vec<&str> = texts.flat_map(|text| expansions(text)).map(|item| item.name).collect();
+        let constants: BTreeMap<_, _> = translation
+            .sources
+            .iter()
+            .flat_map(|item| &item.shell)
+            .flat_map(|item| &item.constants)
+            .collect();
         let from_environment = |name: &str| env::var(name).ok().filter(|_| is_identifier(name));
         for name in &names {
             let constant = constants
                 .get(&(*name).to_owned())
-                .map(|it| substitute(it, |it| from_environment(it.name).unwrap_or_default()));
+                .map(|item| substitute(item, |item| from_environment(item.name).unwrap_or_default()));
             if let Some(value) = constant.or_else(|| from_environment(name)) {
                 self.values.entry((*name).to_owned()).or_insert(value);
             }
         }
         for ((user_type, name), password) in &state.assumed_users {
             let known = self.testbed.password_of(*user_type, &self.text(name));
-            for (variable, known) in password.iter().flat_map(|it| expansions(it)).zip(known) {
+            for (variable, known) in password.iter().flat_map(|item| expansions(item)).zip(known) {
                 self.values.entry(variable.name.to_owned()).or_insert_with(|| known.expose().to_owned());
             }
         }
@@ -115,17 +122,17 @@ impl Prepared {
         }
     }
 
-    /// Activates the cluster, creates the users that the scripts do not, and clones it if they name more servers.
+    /// Activates the cluster, creates the users that the scripts assume, and clones it if they address more servers.
     fn create_users(&self, translation: &Translation, nodes: u32) -> Result<(), ProofError> {
         let mut lines = Vec::new();
         for ((user_type, name), password) in &translation.state.assumed_users {
-            let (name, password) =
-                (self.text(name), password.as_ref().map_or("password1".to_owned(), |it| self.text(it)));
+            let name = self.text(name);
+            let password = password.as_ref().map_or("password1".to_owned(), |item| self.text(item));
             let is_admin = *user_type == UserType::Co && name.eq_ignore_ascii_case("admin");
             let (old, new) =
                 if is_admin { ("changePswd", "change-password") } else { ("createUser", "create") };
             let role = if *user_type == UserType::Cu { "crypto-user" } else { "admin" };
-            // Only the old tool takes seven characters, and only the new one a space.
+            // Only the old tool accepts a password of seven characters, and only the new one accepts a space.
             lines.push(if password.contains(char::is_whitespace) {
                 format!(
                     "user {new} --username {} --role {role} --password={}",
@@ -144,12 +151,12 @@ impl Prepared {
             Origin::Password(..) | Origin::File(_) | Origin::Config(_) => None,
         });
         lines.extend(servers.max().map(|last| format!("#! clone {}", last.saturating_add(1))));
-        // A user whom no cluster can have is missing on both, and the commands say so.
+        // An invalid user is simply missing on both clusters, and the commands that need it report that.
         lines.iter().for_each(|line| drop(self.testbed.set_up(line)));
         Ok(self.testbed.set_up("")?)
     }
 
-    /// Creates AES keys under the low handles that the scripts use, each owned by the CU who does.
+    /// Creates AES keys with the low handles that the scripts use, each owned by the CU who uses it.
     fn create_keys(&self, translation: &Translation) -> Result<(), ProofError> {
         let wanted = |(handle, user): &(String, Option<User>)| {
             let handle = self.text(handle).parse().ok().filter(|handle| *handle <= LAST_HANDLE)?;
@@ -172,5 +179,5 @@ impl Prepared {
     }
 }
 
-/// Owns the prepared keys that no CU of the scripts uses.
+/// The owner of the prepared keys that no CU of the scripts uses.
 const OWNER: &str = "key_owner";

@@ -1,10 +1,11 @@
-//! Straight-line expect scripts: `spawn`, `expect` with one pattern, `send`, and `set` for constants and arguments.
+//! Parses straight-line expect scripts: `spawn`, `expect` with one pattern, `send`, and `set` for constants and
+//! arguments.
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::str::Chars;
 
-use super::{LOGIC, MAX_VALUE, Session, Source, numbered};
+use super::{MAX_VALUE, Session, Source, USE_COMMAND_LOG, numbered};
 use crate::shell::Tool;
 use crate::transcript::line::QUESTIONS;
 use crate::translate::variable::{MARKS, expansions, is_identifier, is_name_character, marker};
@@ -12,17 +13,17 @@ use crate::translate::variable::{MARKS, expansions, is_identifier, is_name_chara
 #[derive(Default)]
 struct Interpreter {
     variables: BTreeMap<String, String>,
-    /// Sent, and not yet ended by Enter.
+    /// Text that has been sent but not yet ended by Enter.
     typed: String,
     sessions: Vec<Session>,
     has_exited: bool,
-    /// The number of a line that waits for the result of a command, and not for a prompt.
+    /// The number of the first line that waits for a command's result instead of a prompt.
     condition: Option<usize>,
-    /// The first such line that a later command depends on.
-    unmet: Option<usize>,
+    /// That line's number, once a later command depends on it.
+    blocking_condition: Option<usize>,
 }
 
-/// The prompts for a command, in the forms that a pattern may name.
+/// The command prompts, in the forms that a pattern may use.
 const PROMPTS: [&str; 3] = ["aws-cloudhsm>", "server>", "Command:"];
 
 const CONDITION: &str =
@@ -32,11 +33,11 @@ pub(super) fn read(text: &str, source: &mut Source) {
     let mut interpreter = Interpreter::default();
     for (number, line) in numbered(text) {
         if interpreter.line(number, line).is_none() {
-            // It may open a block, so the lines after it prove nothing.
-            return source.mark(number, LOGIC);
+            // The line may open a block, so the lines after it cannot be trusted.
+            return source.mark(number, USE_COMMAND_LOG);
         }
     }
-    match interpreter.unmet {
+    match interpreter.blocking_condition {
         Some(number) => source.mark(number, CONDITION),
         None => source.sessions = interpreter.sessions,
     }
@@ -44,17 +45,18 @@ pub(super) fn read(text: &str, source: &mut Source) {
 
 impl Interpreter {
     fn line(&mut self, number: usize, line: &str) -> Option<()> {
-        let (mut letters, mut words) = (line.chars().peekable(), Vec::new());
+        let mut chars = line.chars().peekable();
+        let mut words = Vec::new();
         loop {
-            while letters.next_if(char::is_ascii_whitespace).is_some() {}
-            match letters.peek() {
+            while chars.next_if(char::is_ascii_whitespace).is_some() {}
+            match chars.peek() {
                 None => return self.run(number, &words),
                 Some('#') if words.is_empty() => return (!line.ends_with('\\')).then_some(()),
                 Some(';') => {
-                    letters.next();
+                    chars.next();
                     self.run(number, &std::mem::take(&mut words))?;
                 }
-                Some(_) => words.push(self.word(&mut letters)?),
+                Some(_) => words.push(self.word(&mut chars)?),
             }
         }
     }
@@ -63,13 +65,13 @@ impl Interpreter {
         match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
             [] => {}
             _ if self.has_exited => return None,
-            // Not an element of `env`, which the next `spawn` would inherit.
+            // This excludes elements of `env`, which the next `spawn` would inherit.
             ["set", name, value] if is_identifier(name) => {
                 self.variables.insert((*name).to_owned(), (*value).to_owned());
             }
             ["spawn", "sudo" | "-noecho", program, config @ ..] | ["spawn", program, config @ ..] => {
                 let tool = Tool::named(program).filter(|tool| *tool != Tool::Cli && config.len() < 2)?;
-                // The arguments of the script choose another cluster on each run.
+                // A positional argument could select a different cluster on each run.
                 let mut variables = words.iter().flat_map(|word| expansions(word));
                 variables.all(|variable| is_identifier(variable.name)).then_some(())?;
                 let session = Session::new(tool, config.first().copied());
@@ -81,7 +83,7 @@ impl Interpreter {
                 let has_sent = self.sessions.last().is_some_and(|session| !session.commands.is_empty());
                 self.condition = self.condition.or((has_sent && !is_prompt(pattern)).then_some(number));
             }
-            // After the tool has ended, nobody can type more.
+            // `interact` is harmless once the tool has exited, because nothing more can be typed.
             ["interact"] if self.sessions.last()?.has_ended() => {}
             ["sleep" | "log_user" | "exp_internal" | "match_max" | "puts" | "send_user", _]
             | ["wait" | "close"] => {}
@@ -97,32 +99,33 @@ impl Interpreter {
         while let Some((line, rest)) = self.typed.split_once('\n') {
             session.type_line(number, line);
             if !session.has_ended() {
-                self.unmet = self.unmet.or(self.condition);
+                self.blocking_condition = self.blocking_condition.or(self.condition);
             }
             self.typed = rest.to_owned();
         }
         Some(())
     }
 
-    /// The value of one word of Tcl. Braces that close on their line hold a pattern, never a list of actions.
-    fn word(&self, letters: &mut Peekable<Chars<'_>>) -> Option<String> {
-        if letters.next_if_eq(&'{').is_some() {
-            return until(letters, '}').filter(|text| !text.contains('{') && !text.ends_with('\\'));
+    /// Parses one Tcl word. Braces that close on the same line hold a pattern, never a list of actions.
+    fn word(&self, chars: &mut Peekable<Chars<'_>>) -> Option<String> {
+        if chars.next_if_eq(&'{').is_some() {
+            return take_until(chars, '}').filter(|text| !text.contains('{') && !text.ends_with('\\'));
         }
-        let (is_quoted, mut word) = (letters.next_if_eq(&'"').is_some(), String::new());
-        while let Some(letter) =
-            letters.next_if(|next| is_quoted || !(next.is_ascii_whitespace() || *next == ';'))
+        let is_quoted = chars.next_if_eq(&'"').is_some();
+        let mut word = String::new();
+        while let Some(character) =
+            chars.next_if(|next| is_quoted || !(next.is_ascii_whitespace() || *next == ';'))
         {
-            match letter {
+            match character {
                 '"' if is_quoted => return Some(word),
-                '\\' => word.push(match letters.next()? {
+                '\\' => word.push(match chars.next()? {
                     'r' => '\r',
                     'n' => '\n',
                     other => Some(other).filter(|other| other.is_ascii_punctuation() || *other == ' ')?,
                 }),
-                '$' => word.push_str(&self.variable(letters)?),
+                '$' => word.push_str(&self.variable(chars)?),
                 '[' => {
-                    let index: u8 = until(letters, ']')?.strip_prefix("lindex $argv ")?.parse().ok()?;
+                    let index: u8 = take_until(chars, ']')?.strip_prefix("lindex $argv ")?.parse().ok()?;
                     word.push_str(&marker(&index.checked_add(1)?.to_string()));
                 }
                 other => word.push(other),
@@ -132,16 +135,16 @@ impl Interpreter {
         (!is_quoted).then_some(word)
     }
 
-    /// The value of the variable after a `$`.
-    fn variable(&self, letters: &mut Peekable<Chars<'_>>) -> Option<String> {
-        if letters.next_if_eq(&'{').is_some() {
-            return self.variables.get(&until(letters, '}')?).cloned();
+    /// Parses the variable after a `$`, and returns its value.
+    fn variable(&self, chars: &mut Peekable<Chars<'_>>) -> Option<String> {
+        if chars.next_if_eq(&'{').is_some() {
+            return self.variables.get(&take_until(chars, '}')?).cloned();
         }
-        let name: String = std::iter::from_fn(|| letters.next_if(|next| is_name_character(*next))).collect();
-        match (name.as_str(), letters.next_if(|next| *next == '(' || (*next == ':' && name.is_empty()))) {
+        let name: String = std::iter::from_fn(|| chars.next_if(|next| is_name_character(*next))).collect();
+        match (name.as_str(), chars.next_if(|next| *next == '(' || (*next == ':' && name.is_empty()))) {
             ("", None) => Some("$".to_owned()),
             ("env", Some('(')) => {
-                until(letters, ')').filter(|name| is_identifier(name)).map(|name| marker(&name))
+                take_until(chars, ')').filter(|name| is_identifier(name)).map(|name| marker(&name))
             }
             (name, None) => self.variables.get(name).cloned(),
             (_, Some(_)) => None,
@@ -149,24 +152,25 @@ impl Interpreter {
     }
 }
 
-/// Whether a pattern matches a prompt or the end of output, which come whatever became of the last command.
+/// Returns whether a pattern matches a prompt or the end of output, which appear whether or not the last command
+/// succeeded.
 fn is_prompt(pattern: &str) -> bool {
-    // Spaces, digits, and the operators of glob patterns and regular expressions tell no prompt from a result.
+    // Spaces, digits, and glob or regex operators do not help to tell a prompt from a result.
     let plain = |text: &str| -> String {
-        let kept = text.chars().filter(|letter| letter.is_alphabetic() || ">:/".contains(*letter));
+        let kept = text.chars().filter(|character| character.is_alphabetic() || ">:/".contains(*character));
         kept.flat_map(char::to_lowercase).collect()
     };
     let wanted = plain(&pattern.replace("\\s", "").replace("\\d", ""));
     let is_literal = !pattern.contains(MARKS) && (!wanted.is_empty() || !pattern.contains(char::is_numeric));
-    // A short word from the middle of a prompt, such as `key`, is in results too.
+    // A short word from the middle of a prompt, such as `key`, also occurs in results.
     let is_part =
         |prompt: String| prompt.ends_with(&wanted) || (wanted.len() > 6 && prompt.contains(&wanted));
-    // The prompts to retry appear only after a failure.
+    // Retry prompts appear only after a failure.
     let prompts = PROMPTS.into_iter().chain(QUESTIONS).filter(|prompt| !prompt.starts_with("Retry"));
     pattern == "eof" || (is_literal && prompts.map(plain).any(is_part))
 }
 
-/// Whether these words of `expect` are all options, and so no pattern with an action.
+/// Returns whether these arguments of `expect` are all options, and not a pattern with an action.
 fn are_options(words: &[&str]) -> bool {
     match words {
         [] => true,
@@ -177,8 +181,8 @@ fn are_options(words: &[&str]) -> bool {
     }
 }
 
-/// The text before the next `end`, which is consumed.
-fn until(letters: &mut Peekable<Chars<'_>>, end: char) -> Option<String> {
-    let text = std::iter::from_fn(|| letters.next_if(|next| *next != end)).collect();
-    letters.next().map(|_| text)
+/// Consumes and returns the text up to the next `end`, which is consumed too.
+fn take_until(chars: &mut Peekable<Chars<'_>>, end: char) -> Option<String> {
+    let text = std::iter::from_fn(|| chars.next_if(|next| *next != end)).collect();
+    chars.next().map(|_| text)
 }

@@ -1,4 +1,5 @@
-//! Reads an old script into sessions of commands. Each reader accepts only what it fully understands, and marks the rest.
+//! Parses an old script into sessions of commands. Each parser accepts only what it fully understands, and flags the
+//! rest.
 
 mod expect;
 mod saved;
@@ -15,49 +16,50 @@ use crate::testbed::Directive;
 use crate::transcript::line::command;
 use protocol::user::{UserId, UserType};
 
-/// An old script.
+/// A parsed script for the old tools.
 #[derive(Default)]
 pub(super) struct Source {
-    /// With `\n` after each line.
+    /// The text, with every line ending normalized to LF.
     pub(super) text: String,
     pub(super) sessions: Vec<Session>,
-    /// The lines that were not understood, by number. Those that continue a marked statement have no reason.
+    /// The lines that were not understood, by number, with the reason. Continuation lines of a flagged statement have
+    /// none.
     pub(super) marked: BTreeMap<usize, Option<&'static str>>,
-    /// Present if the text around the sessions is a shell script that stays.
+    /// Present if the sessions are embedded in a shell script, which the translation keeps.
     pub(super) shell: Option<Shell>,
-    /// The directives that prepare its cluster.
+    /// The directives that prepare the script's cluster.
     pub(super) setup: String,
 }
 
-/// The facts about a shell script.
+/// Facts about the shell script around the sessions.
 #[derive(Default)]
 pub(super) struct Shell {
     /// The variables that are assigned once, unconditionally.
     pub(super) constants: BTreeMap<String, String>,
     /// Whether some session may run several times, or not at all.
     pub(super) has_branches: bool,
-    /// Comments that may hold a password.
-    pub(super) withheld: Vec<Range<usize>>,
+    /// The byte ranges of comments that may contain a password.
+    pub(super) redacted_comments: Vec<Range<usize>>,
 }
 
 /// One run of a tool.
 pub(super) struct Session {
     pub(super) tool: Tool,
-    /// `None` for the default one.
+    /// The configuration file, or `None` for the default.
     pub(super) config: Option<String>,
     /// Whether the tool was started with `--yes`.
     pub(super) is_confirmed: bool,
-    /// Whether the tool's exit status reaches a script or its caller. That of a saved or spawned session does not.
+    /// Whether the tool's exit status reaches a script or its caller. It does not for a saved or spawned session.
     pub(super) returns_status: bool,
-    /// Comments and blank lines are among them.
+    /// The commands, including comments and blank lines.
     pub(super) commands: Vec<Command>,
-    /// Its place in a shell script.
+    /// The session's location in a shell script.
     pub(super) call: Option<Call>,
 }
 
-/// The bytes of a shell script that a translation replaces.
+/// The parts of a shell script that a translation replaces.
 pub(super) struct Call {
-    /// The program and its arguments, from the `echo` on if that feeds it.
+    /// The byte range of the program and its arguments, starting at the `echo` if one feeds it.
     pub(super) words: Range<usize>,
     pub(super) has_sudo: bool,
     pub(super) document: Option<HereDocument>,
@@ -70,23 +72,23 @@ pub(super) struct HereDocument {
     pub(super) body: Range<usize>,
 }
 
-/// A line at the prompt, and the lines that answer it.
+/// A command line, and the lines that answer its prompts.
 #[derive(Default)]
 pub(super) struct Command {
     pub(super) number: usize,
     pub(super) line: String,
     /// The answers to prompts for a password or a value.
     pub(super) inputs: Vec<String>,
-    /// The answers such as `y`.
+    /// The answers to confirmation prompts, such as `y`.
     pub(super) answers: Vec<String>,
-    pub(super) seen: Seen,
+    pub(super) observed: Observed,
 }
 
-/// What a command was seen to do, in a saved session or on a development cluster.
+/// The observed effects of a command, from a saved session or a run on a development cluster.
 #[derive(Default)]
-pub(super) struct Seen {
+pub(super) struct Observed {
     pub(super) has_failed: bool,
-    /// The handles of the keys that it created.
+    /// The handles of the keys that the command created.
     pub(super) handles: Vec<u32>,
     pub(super) users: BTreeMap<UserId, (UserType, String)>,
 }
@@ -98,28 +100,29 @@ pub(super) enum Position {
     Last,
 }
 
-/// The most lines that a script may send to the old tools, and the most commands that a shell script may have. Each is
-/// compared with those before it.
+/// The limit on the lines that a script sends to the old tools, and on the commands of a shell script. It exists
+/// because each is compared with all earlier ones.
 const MAX_COMMANDS: usize = 10_000;
 
 const TOO_LONG: &str = "the script has more than 10,000 commands: split it";
 
-/// The longest value of a variable, in bytes. Assignments can double it again and again.
+/// The maximum length of a variable's value, in bytes. Repeated assignments could otherwise grow it exponentially.
 const MAX_VALUE: usize = 64 * 1024;
 
 const RECONFIGURED: &str = "this line may change which cluster or program a call reaches";
 
-/// The places where the old tools look without an argument, and that stand for the default cluster.
+/// The old tools' default configuration paths, which stand for the default cluster.
 const DEFAULT_CONFIGS: [&str; 3] = [
     "/opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg",
     "/opt/cloudhsm/etc/cloudhsm_client.cfg",
     "\u{e000}CLOUDHSM_CONSOLE_CONFIG\u{e001}",
 ];
 
-pub(super) const LOGIC: &str =
+pub(super) const USE_COMMAND_LOG: &str =
     "run this program with CLOUDHSM_COMMAND_LOG=FILE on a development cluster, and translate FILE";
 
 impl Source {
+    /// Detects the kind of script, and parses it.
     pub(super) fn read(text: &str, position: Position) -> Self {
         let text: String =
             text.replace("\r\n", "\n").replace('\r', "\n").lines().flat_map(|line| [line, "\n"]).collect();
@@ -143,10 +146,10 @@ impl Source {
         } else if runs(&["expect"]) || has(|line| line.starts_with("spawn ")) {
             expect::read(&text, &mut source);
         } else if interpreter.is_some() {
-            source.mark(1, LOGIC);
+            source.mark(1, USE_COMMAND_LOG);
         } else if has(|line| command(line).is_some()) {
             saved::read(&text, &mut source);
-        } else if has(|line| shell::is_sign(line) && Tool::of(line).command(line).is_none()) {
+        } else if has(|line| shell::suggests_shell(line) && Tool::of(line).command(line).is_none()) {
             shell::read(&text, position, &mut source);
         } else {
             source.read_command_file(&text);
@@ -156,12 +159,12 @@ impl Source {
             source.mark(1, TOO_LONG);
         }
         let has_commands =
-            source.sessions.iter().flat_map(|session| &session.commands).any(|it| !it.is_remark());
+            source.sessions.iter().flat_map(|session| &session.commands).any(|item| !item.is_comment());
         if !has_commands && source.marked.is_empty() {
             source.mark(1, "no command for cloudhsm_mgmt_util or key_mgmt_util was found");
         }
         if source.sessions.is_empty() {
-            // It may be a program in any language, with passwords anywhere.
+            // The text may be a program in any language, with passwords anywhere, so none of it is copied.
             source.shell = None;
         }
         Self { text, ..source }
@@ -177,10 +180,10 @@ impl Source {
         }
     }
 
-    /// Whether the line is a directive; those that begin a session or prepare the cluster are noted.
+    /// Returns whether the line is a directive, and records it if it starts a session or prepares the cluster.
     fn takes_directive(&mut self, number: usize, line: &str) -> bool {
         let has_begun =
-            || self.sessions.iter().flat_map(|session| &session.commands).any(|it| !it.is_remark());
+            || self.sessions.iter().flat_map(|session| &session.commands).any(|item| !item.is_comment());
         match Directive::in_line(line) {
             None => return false,
             Some(Directive::Tool(tool @ (Tool::Console | Tool::Keys), None)) => {
@@ -210,14 +213,14 @@ impl Session {
         last == Some(if self.tool == Tool::Keys { "exit" } else { "quit" })
     }
 
-    /// Takes the next line of input, as the tool would.
+    /// Consumes the next line of input as the tool would.
     fn type_line(&mut self, number: usize, line: &str) {
         if self.commands.len() > MAX_COMMANDS {
             return;
         }
         let tool = self.tool;
-        match self.commands.iter_mut().rfind(|command| !command.is_remark()) {
-            // The prompt for a password comes again after an empty line.
+        match self.commands.iter_mut().rfind(|command| !command.is_comment()) {
+            // A password prompt is repeated after an empty line.
             Some(last) if last.inputs.len() < last.prompts(tool) => {
                 last.inputs.extend((!line.is_empty()).then(|| line.to_owned()));
             }
@@ -234,11 +237,11 @@ impl Session {
 }
 
 impl Command {
-    pub(super) fn is_remark(&self) -> bool {
+    pub(super) fn is_comment(&self) -> bool {
         self.line.is_empty() || self.line.starts_with('#')
     }
 
-    /// How many lines it reads after a prompt for a password or a value.
+    /// Returns the number of passwords or values that the command prompts for.
     pub(super) fn prompts(&self, tool: Tool) -> usize {
         let is_prompted = self.line.split_ascii_whitespace().any(|word| word == PROMPTED);
         match tool.command(&self.line) {
@@ -251,7 +254,7 @@ impl Command {
     }
 }
 
-/// Whether a comment may be a command with a password.
+/// Returns whether a comment may be a commented-out command with a password.
 pub(super) fn may_hold_password(comment: &str) -> bool {
     let comment = comment.to_ascii_lowercase();
     ["loginhsm", "createuser", "changepswd", "genpbekey"].iter().any(|name| comment.contains(name))

@@ -1,4 +1,4 @@
-//! Saved sessions and command logs: the text after the prompts was typed, and the output tells what it did.
+//! Parses saved sessions and command logs. The text after each prompt is a command, and the output shows what it did.
 
 use super::{Command, RECONFIGURED, Session, Source, numbered};
 use crate::command_log::{OVERLAP, PARTIAL, handles};
@@ -6,21 +6,22 @@ use crate::shell::Tool;
 use crate::transcript::line::{answer, asks_for_password, command, tool_of};
 use protocol::user::{UserId, UserType, is_name};
 
-/// The output of the last command so far.
+/// Evidence of success and failure in the last command's output.
 #[derive(Default)]
-struct Signs {
+struct Evidence {
     success: bool,
     failure: bool,
 }
 
 pub(super) fn read(text: &str, source: &mut Source) {
-    let (mut started, mut signs) = (None, Signs::default());
+    let mut started = None;
+    let mut evidence = Evidence::default();
     for (number, line) in numbered(text) {
         if source.takes_directive(number, line) {
             continue;
         }
         if let Some((prompt, typed)) = command(line.trim_start()) {
-            signs = Signs::default();
+            evidence = Evidence::default();
             type_command(source, started.take(), tool_of(prompt), (number, typed.trim_ascii()));
         } else if line.contains('\x1b') || (!line.starts_with('#') && line.contains("aws-cloudhsm>")) {
             source.mark(
@@ -38,8 +39,8 @@ pub(super) fn read(text: &str, source: &mut Source) {
         } else if let Some(session) = source.sessions.last_mut().filter(|_| started.is_none()) {
             let (tool, Some(last)) = (session.tool, session.commands.last_mut()) else { continue };
             let number = last.number;
-            signs.read(tool, last, line);
-            if line == PARTIAL || (signs.success && signs.failure) {
+            evidence.read(tool, last, line);
+            if line == PARTIAL || (evidence.success && evidence.failure) {
                 source.mark(number, "this command succeeded only in part");
             }
         }
@@ -62,14 +63,14 @@ fn type_command(source: &mut Source, started: Option<Session>, tool: Tool, (numb
     }
     let line = if typed == "^D" || typed.ends_with("^C") { "" } else { typed };
     let mut command = Command { number, line: line.to_owned(), ..Command::default() };
-    // A terminal shows no password, unless a transcript has it written out.
+    // A terminal does not echo passwords, so they are unknown unless a transcript spells them out.
     command.inputs = vec!["*".to_owned(); command.prompts(tool)];
     if let Some(session) = source.sessions.last_mut() {
         session.commands.push(command);
     }
 }
 
-/// Whether a line of the shell runs one of the configure programs.
+/// Returns whether a shell line runs one of the configure programs.
 fn is_reconfiguration(line: &str) -> bool {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
     let is_call = |pair: &[&str]| {
@@ -80,7 +81,7 @@ fn is_reconfiguration(line: &str) -> bool {
     words.windows(2).any(is_call)
 }
 
-/// The session that a line of the shell begins.
+/// Returns the session that a shell line starts, if any.
 fn start(line: &str) -> Option<Session> {
     let mut words = line
         .split_ascii_whitespace()
@@ -93,18 +94,18 @@ fn start(line: &str) -> Option<Session> {
     }
 }
 
-impl Signs {
+impl Evidence {
     fn read(&mut self, tool: Tool, command: &mut Command, line: &str) {
-        if let Some((question, typed)) = answer(line).or_else(|| answer(line.trim_start())) {
+        if let Some((prompt, typed)) = answer(line).or_else(|| answer(line.trim_start())) {
             let typed = typed.strip_prefix(' ').unwrap_or(typed);
-            if !asks_for_password(question) && tool == Tool::Console {
+            if !asks_for_password(prompt) && tool == Tool::Console {
                 command.answers.push(typed.trim().to_owned());
             } else if !typed.is_empty() {
                 command.inputs.fill(typed.to_owned());
             }
             return;
         }
-        command.seen.users.extend(user(line));
+        command.observed.users.extend(user(line));
         if line.starts_with('#') {
             return;
         }
@@ -114,12 +115,12 @@ impl Signs {
         self.failure |= line.contains("HSM Error:")
             || line.trim_start().starts_with("Error")
             || line.trim_start().starts_with(&format!("{name} failed"));
-        command.seen.handles.extend(new);
-        command.seen.has_failed = self.failure;
+        command.observed.handles.extend(new);
+        command.observed.has_failed = self.failure;
     }
 }
 
-/// A row of `listUsers`, or `# user 4 is CU bob` in a log.
+/// Parses a row of `listUsers`, or a log line such as `# user 4 is CU bob`.
 fn user(line: &str) -> Option<(UserId, (UserType, String))> {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
     let (["#", "user", id, "is", user_type, name]

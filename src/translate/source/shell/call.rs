@@ -1,4 +1,4 @@
-//! One call of an old tool: its configuration, and the lines that it gets.
+//! Parses one call of an old tool: its configuration file and its input lines.
 
 use tree_sitter::Node;
 
@@ -10,24 +10,28 @@ use crate::shell::Tool;
 use crate::translate::source::{Call, HereDocument, Session};
 use crate::translate::variable::{has_variable, is_name_character, through_printf};
 
-const EXPANSION: &str = "an expansion other than $NAME, ${NAME} or $1";
-const INPUT: &str =
+const UNSUPPORTED_EXPANSION: &str = "an expansion other than $NAME, ${NAME} or $1";
+const UNSUPPORTED_INPUT: &str =
     "the commands do not come from a here-document, singlecmd, echo or printf: translate them separately";
-const ARGUMENTS: &str = "an option, assignment or redirection that has no translation";
+const UNSUPPORTED_ARGUMENTS: &str = "an option, assignment or redirection that has no translation";
 
 impl<'t> Script<'t> {
-    /// Reads a command that runs `tool`.
+    /// Parses a command that runs `tool`.
     pub(super) fn call(&self, command: Node<'t>, tool: Tool) -> Result<Session, &'static str> {
-        let (nodes, redirections) = (words(command), own_redirections(command));
+        let nodes = words(command);
+        let redirections = own_redirections(command);
         let is_plain = |node: &Node<'_>| {
             node.child_by_field_name("argument").is_none()
                 && node.children_by_field_name("destination", &mut node.walk()).count() < 2
         };
         if command.named_child_count() != nodes.len() || !redirections.iter().all(is_plain) {
-            return Err(ARGUMENTS);
+            return Err(UNSUPPORTED_ARGUMENTS);
         }
-        let values: Vec<String> =
-            nodes.iter().map(|node| word(self.text(*node))).collect::<Option<_>>().ok_or(EXPANSION)?;
+        let values: Vec<String> = nodes
+            .iter()
+            .map(|node| word(self.text(*node)))
+            .collect::<Option<_>>()
+            .ok_or(UNSUPPORTED_EXPANSION)?;
         let has_sudo = values.first().is_some_and(|first| first == "sudo");
         let program = values.get(usize::from(has_sudo)).and_then(|program| self.resolved(program));
         program.ok_or("the path of the program varies")?;
@@ -42,18 +46,18 @@ impl<'t> Script<'t> {
             .collect();
         match (single.split_first(), inputs.as_slice(), pipe_before(command)) {
             (Some((_, words)), [], None) => {
-                for line in Single::parse(words).map_err(|_| ARGUMENTS)?.lines() {
+                for line in Single::parse(words).map_err(|_| UNSUPPORTED_ARGUMENTS)?.lines() {
                     session.type_line(*lines(command).start(), &line);
-                    // Its answers come from the terminal.
+                    // `singlecmd` reads the answers to its prompts from the terminal.
                     session
                         .commands
                         .iter_mut()
-                        .for_each(|it| it.inputs = vec!["*".to_owned(); it.prompts(tool)]);
+                        .for_each(|item| item.inputs = vec!["*".to_owned(); item.prompts(tool)]);
                 }
             }
             (None, [input], None) => call.document = Some(self.here_document(*input, &mut session)?),
             (None, [], Some(pipe)) => self.piped(pipe, &mut session, &mut call)?,
-            _ => return Err(INPUT),
+            _ => return Err(UNSUPPORTED_INPUT),
         }
         Ok(Session { call: Some(call), ..session })
     }
@@ -66,28 +70,28 @@ impl<'t> Script<'t> {
             [config] if !config.starts_with('-') => Some(
                 self.resolved(config).ok_or("the configuration file varies, so the cluster is not known")?,
             ),
-            _ => return Err(ARGUMENTS),
+            _ => return Err(UNSUPPORTED_ARGUMENTS),
         };
         Ok(Session { is_confirmed: options.iter().any(is_yes), ..Session::new(tool, config.as_deref()) })
     }
 
-    /// `cat <<END | tool`, `echo … | tool` or `printf … | tool`.
+    /// Parses the input of `cat <<END | tool`, `echo … | tool` or `printf … | tool`.
     fn piped(&self, pipe: Node<'t>, session: &mut Session, call: &mut Call) -> Result<(), &'static str> {
         let document = ancestors(pipe)
             .nth(2)
             .filter(|node| node.kind() == "heredoc_redirect" && pipe.prev_sibling().is_none());
-        let end = document.unwrap_or(pipe).prev_sibling().ok_or(INPUT)?.end_byte();
-        let feeder = self.by_end.get(&end).ok_or(INPUT)?;
-        let values: Vec<String> = words(*feeder)
+        let end = document.unwrap_or(pipe).prev_sibling().ok_or(UNSUPPORTED_INPUT)?.end_byte();
+        let producer = self.by_end.get(&end).ok_or(UNSUPPORTED_INPUT)?;
+        let values: Vec<String> = words(*producer)
             .iter()
             .map(|node| word(self.text(*node)))
             .collect::<Option<_>>()
-            .ok_or(EXPANSION)?;
+            .ok_or(UNSUPPORTED_EXPANSION)?;
         let values: Vec<&str> = values.iter().map(String::as_str).collect();
-        let is_plain = pipe_before(*feeder).is_none()
-            && own_redirections(*feeder).len() == usize::from(document.is_some());
+        let is_plain = pipe_before(*producer).is_none()
+            && own_redirections(*producer).len() == usize::from(document.is_some());
         let typed = match (values.as_slice(), document) {
-            _ if !is_plain => return Err(INPUT),
+            _ if !is_plain => return Err(UNSUPPORTED_INPUT),
             (["cat"], Some(document)) => {
                 call.document = Some(self.here_document(document, session)?);
                 return Ok(());
@@ -97,33 +101,33 @@ impl<'t> Script<'t> {
                 words.join(" ")
             }
             (["printf", "%s\\n", lines @ ..], None) => {
-                return Self::typed(&lines.join("\n"), *feeder, session, call);
+                return Self::typed(&lines.join("\n"), *producer, session, call);
             }
             (["printf", format], None) if !format.contains('%') => {
                 through_printf(format, "--").replace("\\n", "\n")
             }
-            _ => return Err(INPUT),
+            _ => return Err(UNSUPPORTED_INPUT),
         };
         if typed.contains('\\') {
             return Err("a backslash that echo or printf may interpret");
         }
-        Self::typed(&typed, *feeder, session, call)
+        Self::typed(&typed, *producer, session, call)
     }
 
     fn typed(
         text: &str,
-        feeder: Node<'_>,
+        producer: Node<'_>,
         session: &mut Session,
         call: &mut Call,
     ) -> Result<(), &'static str> {
-        text.lines().for_each(|line| session.type_line(*lines(feeder).start(), line));
-        call.words.start = feeder.start_byte();
+        text.lines().for_each(|line| session.type_line(*lines(producer).start(), line));
+        call.words.start = producer.start_byte();
         Ok(())
     }
 
     fn here_document(&self, node: Node<'t>, session: &mut Session) -> Result<HereDocument, &'static str> {
-        let (document, first) = self.extent(node).ok_or(INPUT)?;
-        if !document.delimiter.chars().all(|letter| is_name_character(letter) || letter == '!') {
+        let (document, first) = self.extent(node).ok_or(UNSUPPORTED_INPUT)?;
+        if !document.delimiter.chars().all(|character| is_name_character(character) || character == '!') {
             return Err("the delimiter of this here-document needs quotes");
         }
         let is_expanded = self.text.get(document.start.clone()) == Some(&document.delimiter);
@@ -131,18 +135,24 @@ impl<'t> Script<'t> {
         for (number, line) in (first..).zip(self.text.get(document.body.clone()).unwrap_or_default().lines())
         {
             let line = if strips_tabs { line.trim_start_matches('\t') } else { line };
-            let value = if is_expanded { in_here_document(line).ok_or(EXPANSION)? } else { line.to_owned() };
+            let value = if is_expanded {
+                in_here_document(line).ok_or(UNSUPPORTED_EXPANSION)?
+            } else {
+                line.to_owned()
+            };
             let is_comment = line.trim_start().starts_with('#') && has_variable(&value);
             session.type_line(number, if is_comment { line } else { &value });
         }
         Ok(document)
     }
 
-    /// A here-document as a shell reads it, and the number of its first line. `None` if the parser has read it differently:
-    /// it ends one at any line that begins with the delimiter.
+    /// Returns a here-document as a shell would delimit it, and the number of its first line. Returns `None` if
+    /// tree-sitter disagrees, which happens because it ends a here-document at any line that starts with the delimiter.
     pub(super) fn extent(&self, node: Node<'t>) -> Option<(HereDocument, usize)> {
         let part = |kind: &str| children(node).into_iter().find(|child| child.kind() == kind);
-        let (start, body, end) = (part("heredoc_start")?, part("heredoc_body")?, part("heredoc_end")?);
+        let start = part("heredoc_start")?;
+        let body = part("heredoc_body")?;
+        let end = part("heredoc_end")?;
         let delimiter = self.text(start).replace(['\'', '"', '\\'], "");
         let before = body.prev_sibling()?;
         let [first, last] = [*lines(before).end(), end.start_position().row];

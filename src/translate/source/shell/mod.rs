@@ -1,4 +1,5 @@
-//! Shell scripts. The calls of the old tools are found in the syntax tree, and everything around them stays as it is.
+//! Parses shell scripts. The calls of the old tools are located in the syntax tree, and everything else is kept
+//! unchanged.
 
 mod call;
 mod output;
@@ -14,43 +15,45 @@ use std::ops::RangeInclusive;
 use tree_sitter::{Node, Parser};
 
 use super::{
-    Call, LOGIC, MAX_COMMANDS, Position, RECONFIGURED, Session, Shell, Source, TOO_LONG, may_hold_password,
+    Call, MAX_COMMANDS, Position, RECONFIGURED, Session, Shell, Source, TOO_LONG, USE_COMMAND_LOG,
+    may_hold_password,
 };
 use crate::shell::Tool;
 use output::{Outputs, mentions};
 use tree::{ancestors, descendants, is_block, lines, own_redirections, pipe_before, words};
 
-/// The words that no session of an old tool can do without.
-const SIGNS: [&str; 3] = ["cloudhsm_mgmt_util", "key_mgmt_util", "singlecmd"];
+/// Every session of an old tool contains one of these words.
+const TOOL_WORDS: [&str; 3] = ["cloudhsm_mgmt_util", "key_mgmt_util", "singlecmd"];
 
+/// A shell script's syntax tree, with indexes into it.
 #[derive(Default)]
 struct Script<'t> {
     text: &'t str,
-    /// The offset of each line.
+    /// The byte offset of each line.
     starts: Vec<usize>,
     nodes: Vec<Node<'t>>,
-    /// In the order of their first bytes.
+    /// All commands, ordered by their start offsets.
     commands: Vec<Node<'t>>,
     by_name: BTreeMap<&'t str, Vec<Node<'t>>>,
     /// The outermost command that ends at each offset.
     by_end: BTreeMap<usize, Node<'t>>,
     functions: BTreeSet<&'t str>,
-    /// Whether `exec` sends all output to a process.
+    /// Whether `exec` redirects all output to a process.
     is_all_piped: bool,
-    /// The variables that the script sets; with the value, if it does so once and unconditionally.
+    /// The variables that the script sets, each with its value if it is set once and unconditionally.
     assigned: BTreeMap<&'t str, Option<String>>,
 }
 
-/// Whether a line that is not an old command suggests a shell script.
-pub(super) fn is_sign(line: &str) -> bool {
-    line.contains("<<") || SIGNS.iter().any(|sign| mentions(line, sign))
+/// Returns whether a line that is not an old command suggests a shell script.
+pub(super) fn suggests_shell(line: &str) -> bool {
+    line.contains("<<") || TOOL_WORDS.iter().any(|word| mentions(line, word))
 }
 
 pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     let mut parser = Parser::new();
     let tree =
         parser.set_language(&tree_sitter_bash::LANGUAGE.into()).ok().and_then(|()| parser.parse(text, None));
-    let Some(tree) = tree else { return source.mark(1, LOGIC) };
+    let Some(tree) = tree else { return source.mark(1, USE_COMMAND_LOG) };
     let nodes = match descendants(tree.root_node()) {
         Ok(nodes) => nodes,
         Err(node) => return source.mark(*lines(node).start(), "this is nested more than 100 levels deep"),
@@ -77,7 +80,8 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     };
     let is_straight = |command: Node<'_>| {
         ancestors(command).all(|node| {
-            is_unconditional(node) && node.prev_sibling().is_none_or(|it| !matches!(it.kind(), "&&" | "||"))
+            is_unconditional(node)
+                && node.prev_sibling().is_none_or(|item| !matches!(item.kind(), "&&" | "||"))
         })
     };
     shell.has_branches = !calls.iter().all(|(command, _)| is_straight(*command));
@@ -86,16 +90,17 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
         .iter()
         .filter_map(|(name, value)| Some(((*name).to_owned(), value.clone()?)))
         .collect();
-    let withheld =
+    let redacted_comments =
         script.nodes.iter().filter(|node| node.kind() == "comment" && may_hold_password(script.text(**node)));
-    shell.withheld = withheld
+    shell.redacted_comments = redacted_comments
         .filter(|node| !source.marked.contains_key(lines(**node).start()))
         .map(Node::byte_range)
         .collect();
-    (source.sessions, source.shell) = (calls.into_iter().map(|(_, session)| session).collect(), Some(shell));
+    source.sessions = calls.into_iter().map(|(_, session)| session).collect();
+    source.shell = Some(shell);
 }
 
-/// Returns the calls that can be replaced, and marks every line that stands in the way of a translation.
+/// Returns the calls that can be replaced, and flags every line that prevents a translation.
 fn understood_calls<'t>(
     script: &Script<'t>,
     position: Position,
@@ -109,7 +114,7 @@ fn understood_calls<'t>(
     ] {
         nodes.into_iter().for_each(|node| mark(source, statement(node), reason));
     }
-    // A line is copied whole or not at all.
+    // A line is copied whole or not at all, and dropping one call can flag the lines of another.
     loop {
         let is_marked = |(call, _): &mut (Node<'_>, Session)| {
             statement(*call).any(|line| source.marked.contains_key(&line))
@@ -133,7 +138,7 @@ fn mark(source: &mut Source, lines: RangeInclusive<usize>, reason: &'static str)
     }
 }
 
-/// The lines of the simple statement around a node, with its here-document and the pipeline that feeds it.
+/// Returns the lines of the simple statement around a node, with its here-document and the pipeline that feeds it.
 fn statement(node: Node<'_>) -> RangeInclusive<usize> {
     lines(ancestors(node).take_while(|node| !is_block(*node)).last().unwrap_or(node))
 }
@@ -157,7 +162,7 @@ impl<'t> Script<'t> {
         script.nodes = nodes;
         script.is_all_piped =
             script.common_outputs().iter().any(|file| file.kind() == "process_substitution");
-        script.note_assignments();
+        script.record_assignments();
         script
     }
 
@@ -174,18 +179,18 @@ impl<'t> Script<'t> {
         self.by_name.get(name).into_iter().flatten().copied()
     }
 
-    /// Returns the program that a command runs, with the script's constants put in.
+    /// Returns the program that a command runs, with the script's constants substituted.
     fn program(&self, command: Node<'t>) -> Option<String> {
         let name = words(command).into_iter().map(|node| self.text(node)).find(|name| *name != "sudo")?;
         Some(self.with_constants(&word::word(name)?))
     }
 
-    /// The old tool that a command runs.
+    /// Returns the old tool that a command runs.
     fn tool(&self, command: Node<'t>) -> Option<Tool> {
         Tool::named(&self.program(command)?).filter(|tool| *tool != Tool::Cli)
     }
 
-    /// The calls that are understood. The others are marked, and so are the lines that read the output.
+    /// Returns the calls that are understood. Flags the others, and any line that reads a call's output.
     fn calls(&self, source: &mut Source) -> Vec<(Node<'t>, Session)> {
         let mut calls = Vec::new();
         let mut outputs = Outputs::default();
@@ -210,16 +215,16 @@ impl<'t> Script<'t> {
     /// Returns the nodes that a translation of these calls keeps.
     fn outside(&self, calls: &[(Node<'t>, Session)]) -> impl Iterator<Item = Node<'t>> {
         let replaced =
-            |call: &Call| [Some(call.words.clone()), call.document.as_ref().map(|it| it.body.clone())];
+            |call: &Call| [Some(call.words.clone()), call.document.as_ref().map(|item| item.body.clone())];
         let calls = calls.iter().filter_map(|(_, session)| session.call.as_ref());
         let ends: BTreeMap<usize, usize> =
-            calls.flat_map(replaced).flatten().map(|it| (it.start, it.end)).collect();
+            calls.flat_map(replaced).flatten().map(|item| (item.start, item.end)).collect();
         self.nodes.iter().copied().filter(move |node| {
             ends.range(..=node.start_byte()).next_back().is_none_or(|(_, end)| *end <= node.start_byte())
         })
     }
 
-    /// The words outside these calls that name an old tool or hold one of its commands.
+    /// Returns the words outside these calls that name an old tool or contain one of its commands.
     fn leftovers(&self, calls: &[(Node<'t>, Session)]) -> Vec<Node<'t>> {
         let is_alias =
             |name: &str| self.value_of(name).and_then(Tool::named).is_some_and(|tool| tool != Tool::Cli);
@@ -239,21 +244,21 @@ impl<'t> Script<'t> {
             let names_tool = match node.kind() {
                 "variable_name" => is_alias(text),
                 "word" | "string_content" | "raw_string" | "ansi_c_string" | "heredoc_body" => {
-                    SIGNS.iter().any(|sign| mentions(text, sign))
+                    TOOL_WORDS.iter().any(|word| mentions(text, word))
                 }
                 _ => return false,
             };
-            holds_command(text)
+            contains_command(text)
                 || (names_tool
                     && !ancestors(*node).any(is_alias_definition)
-                    && !ancestors(*node).find(|it| it.kind() == "command").is_some_and(&mut is_message))
+                    && !ancestors(*node).find(|item| item.kind() == "command").is_some_and(&mut is_message))
         };
         self.outside(calls).filter(is_leftover).collect()
     }
 }
 
-/// Whether a text has a login, or a line that is one of the old tools' commands and no English word.
-fn holds_command(text: &str) -> bool {
+/// Returns whether a text contains a login, or a line that is an old command and not just an English word.
+fn contains_command(text: &str) -> bool {
     let is_command = |line: &str| {
         let tool = [Tool::Console, Tool::Keys].into_iter().find(|tool| tool.accepts(line));
         tool.and_then(|tool| tool.command(line))

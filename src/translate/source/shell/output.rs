@@ -1,4 +1,4 @@
-//! Whether a script reads the output of an old tool. `cloudhsm-cli` prints JSON, so such a line would break silently.
+//! Finds the lines that read an old tool's output. `cloudhsm-cli` prints JSON, so they would break silently.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,36 +8,37 @@ use super::Script;
 use super::tree::{ancestors, pipe_after, redirections, words};
 use crate::translate::variable::{Piece, is_name_character, pieces};
 
-/// How many functions and `tee`s are followed in a row.
-const DEPTH: usize = 32;
+/// The longest chain of functions and `tee` commands that is followed.
+const MAX_DEPTH: usize = 32;
 
-/// Where the output of some commands goes.
+/// The destinations of some commands' output.
 #[derive(Default)]
 pub(super) struct Outputs<'t> {
     /// The words that name files.
     pub(super) files: Vec<Node<'t>>,
-    /// Whether the script leaves the output of each function alone. Each is followed once, however often it is called.
+    /// For each function, whether its output is left unread. Caching this means that each function is followed only
+    /// once.
     functions: BTreeMap<&'t str, bool>,
 }
 
 impl<'t> Script<'t> {
-    /// Returns the files that get the output of all commands, through `exec`.
+    /// Returns the files to which `exec` redirects the output of all commands.
     pub(super) fn common_outputs(&self) -> Vec<Node<'t>> {
         self.named("exec").flat_map(|exec| self.written(exec.parent().unwrap_or(exec))).collect()
     }
 
-    /// Notes the files that get a command's output; `None` if the output is captured or piped.
+    /// Records the files that receive a command's output. Returns `None` if the output is captured or piped.
     pub(super) fn follow_output(
         &self,
         command: Node<'t>,
         outputs: &mut Outputs<'t>,
         depth: usize,
     ) -> Option<()> {
-        let depth = Some(depth.saturating_add(1)).filter(|depth| *depth < DEPTH && !self.is_all_piped)?;
+        let depth = Some(depth.saturating_add(1)).filter(|depth| *depth < MAX_DEPTH && !self.is_all_piped)?;
         for node in ancestors(command) {
-            // The rest of a here-document's line is inside the statement that it follows.
+            // The grammar nests the rest of a here-document's line inside the preceding statement.
             let is_later =
-                redirections(node).iter().any(|it| it.byte_range().contains(&command.start_byte()));
+                redirections(node).iter().any(|item| item.byte_range().contains(&command.start_byte()));
             if is_later || node.kind() == "heredoc_redirect" {
                 continue;
             }
@@ -60,10 +61,10 @@ impl<'t> Script<'t> {
     }
 
     fn follow_callers(&self, function: &'t str, outputs: &mut Outputs<'t>, depth: usize) -> Option<()> {
-        if let Some(is_left_alone) = outputs.functions.get(function) {
-            return is_left_alone.then_some(());
+        if let Some(is_unread) = outputs.functions.get(function) {
+            return is_unread.then_some(());
         }
-        // Until all callers are known, so that recursion ends.
+        // Assume the worst until all callers are known, so that recursion terminates.
         outputs.functions.insert(function, false);
         self.named(function).try_for_each(|caller| self.follow_output(caller, outputs, depth))?;
         outputs.functions.insert(function, true);
@@ -73,11 +74,14 @@ impl<'t> Script<'t> {
     fn written(&self, node: Node<'t>) -> impl Iterator<Item = Node<'t>> {
         let outputs = redirections(node)
             .into_iter()
-            .filter(|it| it.kind() == "file_redirect" && self.text(*it).contains('>'));
-        outputs.filter_map(|it| it.child_by_field_name("destination")).filter(|it| it.kind() != "number")
+            .filter(|item| item.kind() == "file_redirect" && self.text(*item).contains('>'));
+        outputs
+            .filter_map(|item| item.child_by_field_name("destination"))
+            .filter(|item| item.kind() != "number")
     }
 
-    /// The commands that may read one of these files, or that search for the old tools' words; but none of `calls`.
+    /// Returns the commands, other than `calls`, that may read one of these files or that search for the old tools'
+    /// messages.
     pub(super) fn readers(&self, files: &[Node<'t>], calls: &BTreeSet<usize>) -> Vec<Node<'t>> {
         let key = |file: &Node<'_>| {
             let value = super::word::word(self.text(*file)).unwrap_or_else(|| self.text(*file).to_owned());
@@ -117,7 +121,7 @@ impl<'t> Script<'t> {
 }
 
 impl<'t> Outputs<'t> {
-    /// Notes files; `None` if one of them is a process.
+    /// Records output files. Returns `None` if one of them is a process substitution.
     fn add(&mut self, files: impl IntoIterator<Item = Node<'t>>) -> Option<()> {
         files
             .into_iter()
@@ -125,13 +129,11 @@ impl<'t> Outputs<'t> {
     }
 }
 
-/// Whether the text has this word, and not only as a part of a longer one.
+/// Returns whether the text contains `word` as a whole word.
 pub(super) fn mentions(text: &str, word: &str) -> bool {
     text.match_indices(word).any(|(at, _)| {
-        let (before, after) = (
-            text.get(..at).unwrap_or_default(),
-            text.get(at.saturating_add(word.len())..).unwrap_or_default(),
-        );
+        let before = text.get(..at).unwrap_or_default();
+        let after = text.get(at.saturating_add(word.len())..).unwrap_or_default();
         let is_joined = is_name_character_at_edge(word.chars().next(), before.chars().next_back());
         !is_joined
             && !is_name_character_at_edge(word.chars().next_back(), after.chars().next())

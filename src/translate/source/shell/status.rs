@@ -1,4 +1,5 @@
-//! Whether a script depends on the value of an exit status. The tools agree that 0 is success, but on no other number.
+//! Finds the lines that depend on the value of an exit status. The tools agree that 0 means success, but on no other
+//! code.
 
 use std::collections::BTreeSet;
 
@@ -17,27 +18,28 @@ impl<'t> Script<'t> {
         for node in expansions.copied() {
             let is_target = node
                 .parent()
-                .is_some_and(|it| matches!(it.kind(), "variable_assignment" | "declaration_command"));
+                .is_some_and(|item| matches!(item.kind(), "variable_assignment" | "declaration_command"));
             if is_target || !names.contains(self.text(node)) {
                 continue;
             }
-            let is_value = |it: &Node<'_>| {
-                it.id() == node.id()
-                    || matches!(it.kind(), "simple_expansion" | "expansion" | "subscript" | "string")
+            let is_value = |item: &Node<'_>| {
+                item.id() == node.id()
+                    || matches!(item.kind(), "simple_expansion" | "expansion" | "subscript" | "string")
             };
-            let Some(user) = ancestors(node).find(|it| !is_value(it)) else { continue };
-            match user.kind() {
-                "variable_assignment" => names.extend(self.field(user, "name")),
-                _ if self.ignores_value(user) => {}
+            let Some(consumer) = ancestors(node).find(|item| !is_value(item)) else { continue };
+            match consumer.kind() {
+                "variable_assignment" => names.extend(self.field(consumer, "name")),
+                _ if self.ignores_value(consumer) => {}
                 _ => found.push(node),
             }
         }
         found
     }
 
-    fn ignores_value(&self, user: Node<'t>) -> bool {
-        let parts = if user.kind() == "command" { words(user) } else { children(user) };
-        let parts: Vec<&str> = parts.into_iter().map(|it| self.text(it).trim_matches(['"', '\''])).collect();
+    fn ignores_value(&self, consumer: Node<'t>) -> bool {
+        let parts = if consumer.kind() == "command" { words(consumer) } else { children(consumer) };
+        let parts: Vec<&str> =
+            parts.into_iter().map(|item| self.text(item).trim_matches(['"', '\''])).collect();
         match parts.strip_prefix(&["test"]).unwrap_or(&parts) {
             ["exit" | "return" | "echo" | "printf", ..] | [_, "-gt" | ">", "0"] => true,
             [left, "-eq" | "-ne" | "=" | "==" | "!=", right] => *left == "0" || *right == "0",

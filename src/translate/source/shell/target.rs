@@ -1,5 +1,5 @@
-//! Whether the rest of a script can change which cluster or program a call reaches. The old and the new tools have different
-//! configuration files, so such a change would apply to only one of them.
+//! Finds the lines that may change which cluster or program a call reaches. The old and the new tools have different
+//! configuration files, so such a change would affect only one of them.
 
 use std::collections::BTreeSet;
 
@@ -12,17 +12,17 @@ use crate::shell::Tool;
 use crate::translate::source::{Position, Session};
 use crate::translate::variable::{MARKS, is_name_character, marker};
 
-/// The commands that run no other program and change no file, so they may be given a configuration.
+/// The commands that run no other program and change no file, and so may safely be given a configuration file.
 const READERS: &str = ": [ basename break cat cloudhsm-cli cmp continue cut date diff dirname echo egrep exit expr false \
     fgrep getopts grep head hostname id jq logger ls md5sum nc pgrep ping printf ps pwd read readlink realpath return seq \
     set sha256sum shift shopt sleep stat stty tail test tput tr true type umask uname wait wc which whoami";
 
-/// The commands that change only the files which they are given. Any program in neither list could do anything.
+/// The commands that change only the files in their arguments. A program in neither list could do anything.
 const WRITERS: &str = "awk aws base64 chgrp chmod chown cp curl dd gzip install ln mkdir mktemp mv od openssl rm rmdir sed \
     service shred sort systemctl tar tee touch trap uniq unzip wget xxd zip";
 
 /// The names of the default configurations, and of their directory.
-const DEFAULTS: [&str; 5] = [
+const DEFAULT_NAMES: [&str; 5] = [
     "/opt/cloudhsm",
     "cloudhsm_mgmt_util.cfg",
     "cloudhsm_client.cfg",
@@ -30,14 +30,14 @@ const DEFAULTS: [&str; 5] = [
     "CLOUDHSM_CONSOLE_CONFIG",
 ];
 
-/// The directories in which programs are what their names say.
-const SYSTEM: [&str; 7] =
+/// The directories whose programs are trusted to be what their names say.
+const SYSTEM_DIRECTORIES: [&str; 7] =
     ["/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin", "/opt/cloudhsm/bin"];
 
-/// What a call or its translation runs, besides the tools.
-const NEEDED: [&str; 7] = ["cat", "cli_guard", "cli_quote", "echo", "printf", "sed", "sudo"];
+/// The commands, other than the tools, that a call or its translation runs.
+const HELPER_COMMANDS: [&str; 7] = ["cat", "cli_guard", "cli_quote", "echo", "printf", "sed", "sudo"];
 
-/// What the calls of a script depend on.
+/// The things that determine what a script's calls reach.
 struct Dependencies<'c> {
     /// The names of the configuration files, and of the variables in their paths.
     names: BTreeSet<&'c str>,
@@ -50,7 +50,7 @@ impl<'t> Script<'t> {
         let Some((last, _)) = calls.last() else { return Vec::new() };
         let repeats =
             |node: Node<'_>| matches!(node.kind(), "do_group" | "while_statement" | "function_definition");
-        let is_open =
+        let may_run_again =
             position == Position::Followed || calls.iter().any(|(call, _)| ancestors(*call).any(repeats));
         let configs = || calls.iter().filter_map(|(_, session)| session.config.as_deref());
         let is_relative = |program: String| program.contains('/') && !program.starts_with('/');
@@ -59,7 +59,7 @@ impl<'t> Script<'t> {
             has_relative_path: configs().any(|config| !config.starts_with('/'))
                 || calls.iter().filter_map(|(call, _)| self.program(*call)).any(is_relative),
         };
-        let earlier = self.outside(calls).filter(|node| is_open || node.start_byte() < last.end_byte());
+        let earlier = self.outside(calls).filter(|node| may_run_again || node.start_byte() < last.end_byte());
         earlier.filter(|node| self.may_retarget(*node, &dependencies)).collect()
     }
 
@@ -74,7 +74,7 @@ impl<'t> Script<'t> {
                 "command" => !self.is_known(node, dependencies),
                 "function_definition" => self
                     .field(node, "name")
-                    .is_none_or(|name| NEEDED.contains(&name) || Tool::named(name).is_some()),
+                    .is_none_or(|name| HELPER_COMMANDS.contains(&name) || Tool::named(name).is_some()),
                 // `export $(cat .env)` and `declare -n` set variables that they do not name.
                 "declaration_command" => children(node).into_iter().skip(1).any(|child| {
                     !child.kind().starts_with("variable_")
@@ -82,17 +82,17 @@ impl<'t> Script<'t> {
                 }),
                 "variable_name" | "word" | "string_content" | "raw_string" | "ansi_c_string" => {
                     let value = self.value_of(text).filter(|_| node.kind() == "variable_name");
-                    [text].into_iter().chain(value).any(|text| dependencies.are_in(text))
+                    [text].into_iter().chain(value).any(|text| dependencies.occur_in(text))
                         && !self.is_only_read(node)
                 }
                 _ => false,
             }
     }
 
-    /// Whether a command can change nothing but the files that it names.
+    /// Returns whether a command can change nothing but the files that it names.
     fn is_known(&self, command: Node<'t>, dependencies: &Dependencies<'_>) -> bool {
         let Some(program) = self.program(command) else { return false };
-        let first = words(command).get(1).map(|it| self.text(*it));
+        let first = words(command).get(1).map(|item| self.text(*item));
         match system_name(&program) {
             "cd" | "pushd" | "popd" => !dependencies.has_relative_path,
             "exec" => first.is_none(),
@@ -101,7 +101,7 @@ impl<'t> Script<'t> {
         }
     }
 
-    /// Whether the file that a word names stays as it is.
+    /// Returns whether the file that a word names is only read.
     fn is_only_read(&self, word: Node<'t>) -> bool {
         let verdict = |node: Node<'t>| match node.kind() {
             "command" => Some(self.program(node).is_some_and(|program| {
@@ -109,9 +109,9 @@ impl<'t> Script<'t> {
                 is_among(READERS, name) || ["cd", "pushd", "command"].contains(&name)
             })),
             "file_redirect" => Some(!self.text(node).contains('>')),
-            // The uses of a constant are examined in its place.
+            // For a constant, its uses are checked instead.
             "variable_assignment" => {
-                Some(self.field(node, "name").and_then(|it| self.value_of(it)).is_some())
+                Some(self.field(node, "name").and_then(|item| self.value_of(item)).is_some())
             }
             "test_command" | "declaration_command" => Some(true),
             _ => None,
@@ -121,28 +121,28 @@ impl<'t> Script<'t> {
 }
 
 impl Dependencies<'_> {
-    fn are_in(&self, text: &str) -> bool {
-        let mut names = text.split(|letter| !is_name_character(letter) && !".-".contains(letter));
-        DEFAULTS.iter().any(|name| text.contains(name)) || names.any(|name| self.names.contains(name))
+    fn occur_in(&self, text: &str) -> bool {
+        let mut names = text.split(|character| !is_name_character(character) && !".-".contains(character));
+        DEFAULT_NAMES.iter().any(|name| text.contains(name)) || names.any(|name| self.names.contains(name))
     }
 }
 
-/// Returns the last part of a path, and the names of its variables.
+/// Returns the file name of a path, and the names of its variables.
 fn names_in(path: &str) -> impl Iterator<Item = &str> {
-    let file = path.rsplit(|letter| !is_name_character(letter) && !".-".contains(letter)).next();
+    let file = path.rsplit(|character| !is_name_character(character) && !".-".contains(character)).next();
     path.split(MARKS).skip(1).step_by(2).chain(file).filter(|name| !name.is_empty())
 }
 
-/// Returns a program's path without its directory, if that is one of the system's.
+/// Strips the directory from a program's path if it is a system directory.
 fn system_name(program: &str) -> &str {
     program
         .rsplit_once('/')
-        .filter(|(directory, _)| SYSTEM.contains(directory))
+        .filter(|(directory, _)| SYSTEM_DIRECTORIES.contains(directory))
         .map_or(program, |(_, name)| name)
 }
 
 fn is_usual_path(path: &str) -> bool {
-    path.split(':').all(|directory| directory == marker("PATH") || SYSTEM.contains(&directory))
+    path.split(':').all(|directory| directory == marker("PATH") || SYSTEM_DIRECTORIES.contains(&directory))
 }
 
 fn is_among(list: &str, name: &str) -> bool {

@@ -1,28 +1,30 @@
-//! Questions about the syntax tree of a shell script. The grammar attaches a redirection to the whole list or pipeline before
-//! it, and puts the rest of the line inside a here-document's node; these functions hide that.
+//! Queries on the syntax tree of a shell script.
+//!
+//! The grammar attaches a redirection to the whole list or pipeline before it, and nests the rest of the line inside a
+//! here-document's node. These functions hide both quirks.
 
 use std::iter::successors;
 
 use tree_sitter::Node;
 
-/// The deepest syntax tree that is read: the time to find the nodes above a node grows with the square of its depth.
+/// The maximum depth of a syntax tree. Finding a node's ancestors takes time quadratic in its depth.
 const MAX_DEPTH: usize = 100;
 
-/// Returns a node and all below it, or the first one that is nested too deeply.
+/// Returns a node and all its descendants, or the first node that is nested too deeply.
 pub(super) fn descendants(top: Node<'_>) -> Result<Vec<Node<'_>>, Node<'_>> {
     let mut found = Vec::new();
-    let mut open = vec![(top, 0_usize)];
-    while let Some((node, depth)) = open.pop() {
+    let mut stack = vec![(top, 0_usize)];
+    while let Some((node, depth)) = stack.pop() {
         if depth > MAX_DEPTH {
             return Err(node);
         }
         found.push(node);
-        open.extend(children(node).into_iter().rev().map(|child| (child, depth.saturating_add(1))));
+        stack.extend(children(node).into_iter().rev().map(|child| (child, depth.saturating_add(1))));
     }
     Ok(found)
 }
 
-/// Whether the children of a node are statements.
+/// Returns whether the children of a node are statements.
 pub(super) fn is_block(node: Node<'_>) -> bool {
     let kind = node.kind();
     kind.ends_with("_clause")
@@ -34,18 +36,18 @@ pub(super) fn children(node: Node<'_>) -> Vec<Node<'_>> {
     node.children(&mut node.walk()).collect()
 }
 
-/// A node, and all above it.
+/// Iterates over a node and its ancestors.
 pub(super) fn ancestors(node: Node<'_>) -> impl Iterator<Item = Node<'_>> {
     successors(Some(node), Node::parent)
 }
 
-/// The name and the arguments of a command.
+/// Returns the name and the arguments of a command.
 pub(super) fn words(command: Node<'_>) -> Vec<Node<'_>> {
     let arguments: Vec<_> = command.children_by_field_name("argument", &mut command.walk()).collect();
     command.child_by_field_name("name").into_iter().chain(arguments).collect()
 }
 
-/// The redirections that are written directly at a node.
+/// Returns the redirections that are attached directly to a node.
 pub(super) fn redirections(node: Node<'_>) -> Vec<Node<'_>> {
     // A block has none, and may have thousands of children.
     if is_block(node) {
@@ -55,7 +57,7 @@ pub(super) fn redirections(node: Node<'_>) -> Vec<Node<'_>> {
     own.flat_map(|redirection| [vec![redirection], redirections(redirection)].concat()).collect()
 }
 
-/// The redirections of one command.
+/// Returns the redirections of one command.
 pub(super) fn own_redirections(command: Node<'_>) -> Vec<Node<'_>> {
     let chains = |node: &Node<'_>| matches!(node.kind(), "command" | "list" | "pipeline" | "negated_command");
     let last =
@@ -65,13 +67,13 @@ pub(super) fn own_redirections(command: Node<'_>) -> Vec<Node<'_>> {
     statement.into_iter().chain([command]).flat_map(redirections).collect()
 }
 
-/// The `|` before a command.
+/// Returns the `|` before a command.
 pub(super) fn pipe_before(command: Node<'_>) -> Option<Node<'_>> {
     let first = ancestors(command).take_while(|node| node.start_byte() == command.start_byte()).last()?;
     first.prev_sibling().filter(is_pipe)
 }
 
-/// The `|` after a node, or after its here-document's delimiter.
+/// Returns the `|` after a node, or after its here-document's delimiter.
 pub(super) fn pipe_after(node: Node<'_>) -> Option<Node<'_>> {
     let inner = redirections(node).into_iter().flat_map(children).filter(|child| child.kind() == "pipeline");
     node.next_sibling().into_iter().chain(inner.filter_map(|pipeline| pipeline.child(0))).find(is_pipe)
@@ -81,9 +83,10 @@ fn is_pipe(node: &Node<'_>) -> bool {
     matches!(node.kind(), "|" | "|&")
 }
 
-/// The numbers of a node's lines.
+/// Returns the 1-based range of a node's lines.
 pub(super) fn lines(node: Node<'_>) -> std::ops::RangeInclusive<usize> {
-    let (start, end) = (node.start_position(), node.end_position());
+    let start = node.start_position();
+    let end = node.end_position();
     let last = if end.column == 0 { end.row } else { end.row.saturating_add(1) };
     start.row.saturating_add(1)..=last.max(start.row.saturating_add(1))
 }

@@ -1,4 +1,4 @@
-//! The variables of a shell script: which of them have one value for the whole run.
+//! Finds the variables of a shell script that are constant for the whole run.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +11,8 @@ use crate::translate::source::MAX_VALUE;
 use crate::translate::variable::{expansions, is_identifier, marker, substitute};
 
 impl<'t> Script<'t> {
-    /// Notes each variable that the script sets, with its value if that is a constant.
-    pub(super) fn note_assignments(&mut self) {
+    /// Records each variable that the script sets, with its value if it is constant.
+    pub(super) fn record_assignments(&mut self) {
         let first_uses = self.first_uses();
         for node in self.nodes.clone() {
             for name in self.targets(node) {
@@ -26,30 +26,33 @@ impl<'t> Script<'t> {
     /// Returns the variables that a node sets or unsets.
     pub(super) fn targets(&self, node: Node<'t>) -> Vec<&'t str> {
         let texts =
-            |nodes: Vec<Node<'t>>| nodes.into_iter().map(|it| self.text(it).trim_matches(['"', '\'']));
+            |nodes: Vec<Node<'t>>| nodes.into_iter().map(|item| self.text(item).trim_matches(['"', '\'']));
         let has = |kinds: &[&str]| children(node).iter().any(|child| kinds.contains(&child.kind()));
-        let names = || texts(children(node).into_iter().filter(|it| it.kind() == "variable_name").collect());
+        let names =
+            || texts(children(node).into_iter().filter(|item| item.kind() == "variable_name").collect());
         match (node.kind(), self.field(node, "name")) {
             ("variable_assignment", name) => name.into_iter().collect(),
             ("for_statement" | "unset_command", _) => names().collect(),
             ("declaration_command", _) if has(&["local", "declare", "typeset"]) => names().collect(),
             ("expansion", _) if has(&["=", ":="]) => names().collect(),
             ("command", Some("read" | "getopts")) => texts(words(node)).collect(),
-            ("command", Some("printf")) => texts(words(node)).skip_while(|it| *it != "-v").take(2).collect(),
+            ("command", Some("printf")) => {
+                texts(words(node)).skip_while(|item| *item != "-v").take(2).collect()
+            }
             _ => Vec::new(),
         }
     }
 
-    /// Returns a value with the script's constants put in; `None` if it can change during a run. Variables from the
-    /// environment stay.
+    /// Substitutes the script's constants in a value, and leaves environment variables in place. Returns `None` if the
+    /// value can change during a run.
     pub(super) fn resolved(&self, value: &str) -> Option<String> {
         let varies =
             |name: &str| !is_identifier(name) || self.assigned.get(name).is_some_and(Option::is_none);
-        (!expansions(value).any(|it| varies(it.name))).then(|| self.with_constants(value))
+        (!expansions(value).any(|item| varies(item.name))).then(|| self.with_constants(value))
     }
 
     pub(super) fn with_constants(&self, value: &str) -> String {
-        substitute(value, |it| self.value_of(it.name).map_or_else(|| marker(it.name), str::to_owned))
+        substitute(value, |item| self.value_of(item.name).map_or_else(|| marker(item.name), str::to_owned))
     }
 
     /// Returns the value of a constant.
@@ -57,11 +60,11 @@ impl<'t> Script<'t> {
         self.assigned.get(name)?.as_deref()
     }
 
-    /// Returns the value of an assignment that always runs, and runs once.
+    /// Returns the value of an assignment that runs exactly once.
     fn constant(&self, node: Node<'t>) -> Option<String> {
-        let is_top = ancestors(node).all(|it| {
+        let is_top = ancestors(node).all(|item| {
             matches!(
-                it.kind(),
+                item.kind(),
                 "variable_assignment" | "variable_assignments" | "declaration_command" | "program"
             )
         });
@@ -69,10 +72,13 @@ impl<'t> Script<'t> {
         self.resolved(&word(value?)?).filter(|value| value.len() <= MAX_VALUE)
     }
 
-    /// Returns the offset at which each variable may be read first. In a function, that is the first call of any function.
+    /// Returns the earliest offset at which each variable may be read. For a use in a function, that is the first call
+    /// of any function.
     fn first_uses(&self) -> BTreeMap<&'t str, usize> {
-        let is_in_function = |node: Node<'_>| ancestors(node).any(|it| it.kind() == "function_definition");
-        let calls = self.functions.iter().flat_map(|name| self.named(name)).filter(|it| !is_in_function(*it));
+        let is_in_function =
+            |node: Node<'_>| ancestors(node).any(|item| item.kind() == "function_definition");
+        let calls =
+            self.functions.iter().flat_map(|name| self.named(name)).filter(|item| !is_in_function(*item));
         let first_call = calls.map(|call| call.start_byte()).min().unwrap_or(usize::MAX);
         let mut uses = BTreeMap::new();
         for node in self.nodes.iter().filter(|node| matches!(node.kind(), "simple_expansion" | "expansion")) {

@@ -1,4 +1,4 @@
-//! The value of a word of the shell, with a marker for each plain variable. `None` for any other expansion.
+//! Evaluates shell words, with a marker for each plain variable. Any other expansion gives `None`.
 
 use std::iter::{Peekable, from_fn};
 use std::str::Chars;
@@ -7,14 +7,15 @@ use crate::translate::line::{IN_DOUBLE_QUOTES, IN_HERE_DOCUMENT};
 use crate::translate::variable::{is_identifier, is_name_character, marker};
 
 pub(super) fn word(text: &str) -> Option<String> {
-    let (mut letters, mut value) = (text.chars().peekable(), String::new());
-    while let Some(letter) = letters.next() {
-        match letter {
-            '\'' => value.extend(letters.by_ref().take_while(|letter| *letter != '\'')),
-            '"' => value.push_str(&expanded(&mut letters, IN_DOUBLE_QUOTES)?),
-            '\\' => value.extend(letters.next().filter(|next| *next != '\n')),
-            '$' if matches!(letters.peek(), Some('\'' | '"')) => return None,
-            '$' => value.push_str(&variable(&mut letters)?),
+    let mut chars = text.chars().peekable();
+    let mut value = String::new();
+    while let Some(character) = chars.next() {
+        match character {
+            '\'' => value.extend(chars.by_ref().take_while(|character| *character != '\'')),
+            '"' => value.push_str(&expanded(&mut chars, IN_DOUBLE_QUOTES)?),
+            '\\' => value.extend(chars.next().filter(|next| *next != '\n')),
+            '$' if matches!(chars.peek(), Some('\'' | '"')) => return None,
+            '$' => value.push_str(&variable(&mut chars)?),
             '`' | '*' | '?' | '[' | '{' | '(' | '<' | '>' | '~' => return None,
             other => value.push(other),
         }
@@ -22,23 +23,23 @@ pub(super) fn word(text: &str) -> Option<String> {
     Some(value)
 }
 
-/// The value of a line in a here-document whose delimiter has no quotes.
+/// Evaluates a line of a here-document whose delimiter is unquoted.
 pub(super) fn in_here_document(line: &str) -> Option<String> {
     expanded(&mut line.chars().peekable(), IN_HERE_DOCUMENT)
 }
 
-/// Up to the closing double quote, if that is among the `special` characters.
-fn expanded(letters: &mut Peekable<Chars<'_>>, special: &str) -> Option<String> {
+/// Expands text up to the closing double quote, if that is one of the `special` characters, or else to its end.
+fn expanded(chars: &mut Peekable<Chars<'_>>, special: &str) -> Option<String> {
     let mut value = String::new();
-    while let Some(letter) = letters.next() {
-        match letter {
+    while let Some(character) = chars.next() {
+        match character {
             '"' if special.contains('"') => break,
-            '\\' => match letters.next()? {
+            '\\' => match chars.next()? {
                 '\n' => {}
                 next if special.contains(next) => value.push(next),
                 next => value.extend(['\\', next]),
             },
-            '$' => value.push_str(&variable(letters)?),
+            '$' => value.push_str(&variable(chars)?),
             '`' => return None,
             other => value.push(other),
         }
@@ -46,13 +47,13 @@ fn expanded(letters: &mut Peekable<Chars<'_>>, special: &str) -> Option<String> 
     Some(value)
 }
 
-/// What follows a `$`.
-fn variable(letters: &mut Peekable<Chars<'_>>) -> Option<String> {
-    let name: String = match letters.peek() {
-        Some('{') => letters.by_ref().skip(1).take_while(|letter| *letter != '}').collect(),
-        Some('0'..='9') => letters.next()?.into(),
+/// Parses the expansion after a `$`.
+fn variable(chars: &mut Peekable<Chars<'_>>) -> Option<String> {
+    let name: String = match chars.peek() {
+        Some('{') => chars.by_ref().skip(1).take_while(|character| *character != '}').collect(),
+        Some('0'..='9') => chars.next()?.into(),
         Some(next) if is_name_character(*next) => {
-            from_fn(|| letters.next_if(|next| is_name_character(*next))).collect()
+            from_fn(|| chars.next_if(|next| is_name_character(*next))).collect()
         }
         Some('(' | '[' | '@' | '*' | '#' | '?' | '$' | '!' | '-') => return None,
         _ => return Some("$".to_owned()),

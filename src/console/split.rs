@@ -1,4 +1,4 @@
-//! A console whose questions stay apart from its text, which another program reads.
+//! A console that keeps its prompts out of its output, which another program parses.
 
 use std::io::{self, Read, Write};
 
@@ -7,27 +7,27 @@ use super::{Console, Input, IsAnswer, OnComment, Redact};
 use crate::foreign::printed;
 use protocol::Secret;
 
-/// Plays a [`Script`] that asks at one place; what commands print goes to another.
-pub(super) struct Aside<R, Q, W> {
+/// A [`Script`] whose prompts go to one stream, while the output of commands goes to another.
+pub(super) struct SplitConsole<R, Q, W> {
     script: Script<R, Q>,
     output: W,
     is_lost: bool,
 }
 
-impl<R: Read, Q: Write, W: Write> Aside<R, Q, W> {
-    /// Writes the text to `output`.
+impl<R: Read, Q: Write, W: Write> SplitConsole<R, Q, W> {
+    /// Creates a console that prompts through `script` and prints to `output`.
     pub(super) fn new(script: Script<R, Q>, output: W) -> Self {
         Self { script, output, is_lost: false }
     }
 }
 
-impl<R: Read, Q: Write, W: Write> Console for Aside<R, Q, W> {
+impl<R: Read, Q: Write, W: Write> Console for SplitConsole<R, Q, W> {
     fn line(&mut self, prompt: &str) -> Input<String> {
         if self.is_lost { Input::Ended } else { self.script.line(prompt) }
     }
 
-    fn answer(&mut self, question: &str) -> Input<String> {
-        self.script.answer(question)
+    fn answer(&mut self, prompt: &str) -> Input<String> {
+        self.script.answer(prompt)
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
@@ -36,16 +36,16 @@ impl<R: Read, Q: Write, W: Write> Console for Aside<R, Q, W> {
 
     fn print(&mut self, text: &str) {
         let written = self.output.write_all(printed(text).as_bytes()).and_then(|()| self.output.flush());
-        // Whoever closes a pipe has read enough.
+        // A reader that closes the pipe, such as `head`, has read all it wants. That is not a failure.
         self.is_lost |= written.is_err_and(|error| error.kind() != io::ErrorKind::BrokenPipe);
     }
 
-    fn blame(&mut self, what: &str) {
-        self.script.blame(what);
+    fn blame(&mut self, message: &str) {
+        self.script.blame(message);
     }
 
-    fn advise(&mut self, what: &str) {
-        self.script.advise(what);
+    fn advise(&mut self, message: &str) {
+        self.script.advise(message);
     }
 
     fn expects_the_original(&self) -> bool {

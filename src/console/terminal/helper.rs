@@ -1,0 +1,278 @@
+//! The line editor's display: it redacts secrets however the line is edited, and shows hints and completions.
+
+use std::borrow::Cow;
+use std::cell::{Cell, RefCell};
+use std::env;
+use std::io;
+use std::os::fd::{BorrowedFd, OwnedFd};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use rustix::stdio::dup2_stdin;
+use rustyline::completion::{Completer, Pair};
+use rustyline::highlight::{CmdKind, Highlighter};
+use rustyline::hint::{Hint, Hinter};
+use rustyline::validate::Validator;
+use rustyline::{
+    Cmd, ConditionalEventHandler, Context, Event, EventContext, EventHandler, Helper, RepeatCount,
+};
+use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
+
+use super::secrets::Secrets;
+use crate::console::Language;
+use crate::console::complete::{Suggestion, candidates};
+use crate::console::fold::truncate;
+use crate::console::tty::Tty;
+
+/// The rustyline helper, which highlights, hints and completes.
+pub(super) struct EditorHelper {
+    language: Language,
+    secrets: RefCell<Secrets>,
+    /// Set once any line has contained a secret.
+    has_seen_secret: Arc<AtomicBool>,
+    /// The descriptor that is about to replace the terminal as descriptor 0.
+    redirect: RefCell<Option<OwnedFd>>,
+    position: Option<LinePosition>,
+    /// The column of the hint on the screen, if there is one.
+    hint_column: Cell<Option<usize>>,
+}
+
+/// The position of the line on the screen.
+struct LinePosition {
+    tty: Arc<Tty>,
+    /// The column after the prompt.
+    start: usize,
+}
+
+impl EditorHelper {
+    pub(super) fn new(language: Language) -> Self {
+        let secrets = RefCell::default();
+        let redirect = RefCell::default();
+        Self {
+            language,
+            secrets,
+            has_seen_secret: Arc::default(),
+            redirect,
+            position: None,
+            hint_column: Cell::default(),
+        }
+    }
+
+    /// Prepares for a new line. The editor will read from `input` once it has set the terminal's modes.
+    pub(super) fn begin(&mut self, input: BorrowedFd<'_>, prompt: &str, tty: &Arc<Tty>) -> io::Result<()> {
+        self.redirect = RefCell::new(Some(input.try_clone_to_owned()?));
+        self.position = Some(LinePosition { tty: Arc::clone(tty), start: prompt.width() });
+        self.hint_column.take();
+        Ok(())
+    }
+
+    /// Cancels the pending redirection, in case the editor has returned before reading anything.
+    pub(super) fn cancel_redirect(&mut self) -> io::Result<()> {
+        self.redirect.take();
+        Ok(())
+    }
+
+    /// Takes the secrets of the line that was edited.
+    pub(super) fn take_secrets(&mut self) -> Secrets {
+        self.secrets.take()
+    }
+
+    /// Returns the column of the hint on the screen, if there is one.
+    pub(super) fn hint_column(&self) -> Option<usize> {
+        self.hint_column.get()
+    }
+
+    /// Returns the redacted line, which is as wide as the original.
+    ///
+    /// A word that has been a secret stays hidden while the line is edited. If the line currently has no secret, parts
+    /// of such words are hidden too, because the command before them may have been erased.
+    fn shown(&self, line: &str) -> String {
+        let redacted = (self.language.redact)(line);
+        let has_a_secret = redacted != line;
+        let mut redacted = redacted.chars();
+        line.split_inclusive(' ')
+            .map(|word| {
+                let shown: String = redacted.by_ref().take(word.chars().count()).collect();
+                self.redact_word(word, &shown, has_a_secret)
+            })
+            .collect()
+    }
+
+    fn redact_word(&self, word: &str, shown: &str, line_has_a_secret: bool) -> String {
+        let name = word.trim_end_matches(' ');
+        if word != shown {
+            self.has_seen_secret.store(true, Ordering::SeqCst);
+            self.secrets.borrow_mut().insert(name);
+            return widen(word, shown.chars());
+        }
+        let secrets = self.secrets.borrow();
+        if secrets.contains(name) || (!line_has_a_secret && secrets.contains_part(name)) {
+            widen(word, name.chars().map(|_| '*').chain(" ".chars()))
+        } else {
+            word.to_owned()
+        }
+    }
+}
+
+/// Repeats each `*` to the width of the character that it hides, because rustyline positions the cursor by the width of
+/// the original line.
+fn widen(word: &str, shown: impl Iterator<Item = char>) -> String {
+    word.chars()
+        .zip(shown)
+        .map(|(typed, shown)| {
+            let times = if typed == shown { 1 } else { typed.width().unwrap_or(1) };
+            shown.to_string().repeat(times)
+        })
+        .collect()
+}
+
+impl Helper for EditorHelper {}
+
+impl Completer for EditorHelper {
+    type Candidate = Pair;
+
+    fn complete(&self, line: &str, pos: usize, _ctx: &Context<'_>) -> rustyline::Result<(usize, Vec<Pair>)> {
+        let line = line.get(..pos).unwrap_or_default();
+        let (start, found) = candidates(line, (self.language.complete)(line));
+        let pair = |Suggestion { display, replacement }| Pair { display, replacement };
+        Ok((start, found.into_iter().map(pair).collect()))
+    }
+}
+
+impl Validator for EditorHelper {}
+
+/// rustyline first sets the modes of descriptor 0, which must then be the terminal. Next it requests a hint, and only
+/// then does it read. The first hint is therefore our one chance to put the pump's socket on descriptor 0.
+impl Hinter for EditorHelper {
+    type Hint = ArgumentHint;
+
+    fn hint(&self, line: &str, pos: usize, _ctx: &Context<'_>) -> Option<ArgumentHint> {
+        if let Some(input) = self.redirect.take() {
+            // Both descriptors are open, so this cannot fail.
+            let _ = dup2_stdin(input);
+        }
+        let hint = self.fitted_hint(line).filter(|_| pos == line.len());
+        self.hint_column.set(hint.as_ref().and(self.end_of(line)));
+        hint.map(ArgumentHint)
+    }
+}
+
+impl EditorHelper {
+    /// Returns as much of the hint as fits after the line, leaving one column for the cursor.
+    fn fitted_hint(&self, line: &str) -> Option<String> {
+        let hint = (self.language.hint)(line).filter(|_| has_colours())?;
+        let columns = self.position.as_ref()?.tty.screen().columns;
+        let available = columns.checked_sub(self.end_of(line)?.saturating_add(1))?;
+        (available >= MIN_HINT_WIDTH.min(hint.width())).then(|| truncate(&hint, available))
+    }
+
+    fn end_of(&self, line: &str) -> Option<usize> {
+        Some(self.position.as_ref()?.start.saturating_add(line.width()))
+    }
+}
+
+/// The width below which a truncated hint is not worth showing.
+const MIN_HINT_WIDTH: usize = 10;
+
+/// A hint that lists the remaining arguments. It is displayed, but never inserted.
+pub(super) struct ArgumentHint(String);
+
+impl Hint for ArgumentHint {
+    fn display(&self) -> &str {
+        &self.0
+    }
+
+    fn completion(&self) -> Option<&str> {
+        None
+    }
+}
+
+/// Returns whether the hint may be dimmed (<https://no-color.org>). Without that, it would look like typed text.
+fn has_colours() -> bool {
+    env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+}
+
+impl Highlighter for EditorHelper {
+    fn highlight<'l>(&self, line: &'l str, _pos: usize) -> Cow<'l, str> {
+        Cow::Owned(self.shown(line))
+    }
+
+    fn highlight_hint<'h>(&self, hint: &'h str) -> Cow<'h, str> {
+        Cow::Owned(format!("\x1b[2m{hint}\x1b[22m"))
+    }
+
+    /// Returns whether the line must be repainted. Otherwise rustyline echoes an appended character unredacted.
+    fn highlight_char(&self, line: &str, _pos: usize, _kind: CmdKind) -> bool {
+        self.shown(line) != line
+    }
+}
+
+/// Disables Ctrl-Y once a secret may be in the kill ring, because it would be readable when pasted elsewhere.
+pub(super) struct YankGuard {
+    has_seen_secret: Arc<AtomicBool>,
+}
+
+impl YankGuard {
+    pub(super) fn handler(helper: &EditorHelper) -> EventHandler {
+        EventHandler::Conditional(Box::new(Self { has_seen_secret: Arc::clone(&helper.has_seen_secret) }))
+    }
+}
+
+impl ConditionalEventHandler for YankGuard {
+    fn handle(
+        &self,
+        _event: &Event,
+        _times: RepeatCount,
+        _forward: bool,
+        _line: &EventContext<'_>,
+    ) -> Option<Cmd> {
+        self.has_seen_secret.load(Ordering::SeqCst).then_some(Cmd::Noop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::rc::Rc;
+
+    use super::*;
+    use crate::console::Completion;
+
+    fn language() -> Language {
+        Language {
+            redact,
+            is_answer: |_| false,
+            recall: str::to_owned,
+            is_kept: |_| false,
+            complete: Rc::new(|_| Completion::Path),
+            hint: |_| None,
+        }
+    }
+
+    /// Redacts everything after `pin `.
+    fn redact(line: &str) -> String {
+        let shown = |(at, typed)| if at >= 4 && line.starts_with("pin ") { '*' } else { typed };
+        line.chars().enumerate().map(shown).collect()
+    }
+
+    #[test]
+    fn a_secret_stays_hidden_without_its_command() {
+        let helper = EditorHelper::new(language());
+        assert_eq!(helper.shown("pin hush"), "pin ****");
+        assert_eq!(helper.shown("pi hush"), "pi ****");
+        assert_eq!(helper.shown("hush now"), "**** now");
+        assert_eq!(helper.shown("SH! ush"), "SH! ***");
+    }
+
+    #[test]
+    fn stars_are_as_wide_as_what_they_hide() {
+        let helper = EditorHelper::new(language());
+        assert_eq!(helper.shown("pin 宽a"), "pin ***");
+    }
+
+    #[test]
+    fn other_lines_are_shown_as_they_are() {
+        let helper = EditorHelper::new(language());
+        assert_eq!(helper.shown("pinless  hush "), "pinless  hush ");
+        assert!(helper.secrets.borrow().is_empty());
+    }
+}
