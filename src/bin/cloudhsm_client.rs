@@ -1,7 +1,7 @@
-//! A stand-in for the original's client daemon, which start scripts wait for.
+//! A stand-in for AWS's client daemon, which startup scripts wait for.
 //!
-//! The original's daemon held the connections of key_mgmt_util and the libraries. Here each program has its own, so all
-//! that is left to do is to say when HSMs are reached.
+//! AWS's daemon held the connections of key_mgmt_util and the libraries. Here each program has its own connections, so
+//! this one only reports when the HSMs are reachable.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -48,17 +48,17 @@ Exit codes:
   1  standard output cannot be written
   2  usage or configuration error";
 
-/// The name in error messages.
+/// The program's name in error messages.
 const PROGRAM: &str = "cloudhsm_client";
 
-/// The original's line, which start scripts look for in the log.
+/// The line that AWS's daemon prints, and that startup scripts look for in the log.
 const READY: &str = "libevmulti_init: Ready !";
 
-/// The pause before an HSM is asked again: the original's `reconnect_interval`.
-const INTERVAL: Duration = Duration::from_secs(3);
+/// The delay between two polls of an HSM, which is the `reconnect_interval` of AWS's daemon.
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
 
-/// How long one may take to answer until it counts as gone. Its answers need no work that takes longer.
-const ANSWER: Duration = Duration::from_secs(5);
+/// The time after which a silent HSM counts as down. It can be short, because the request takes no work.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An exit code and the error to report.
 type ExitError = (u8, String);
@@ -66,24 +66,24 @@ type ExitError = (u8, String);
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     console::start_log();
-    let ran = match arguments.generate {
-        Some(artifact) => make(artifact).map_err(failed),
+    let result = match arguments.generate {
+        Some(artifact) => print_artifact(artifact).map_err(runtime_error),
         None => run(&arguments),
     };
-    console::exit(PROGRAM, ran.map(|()| 0))
+    console::exit(PROGRAM, result.map(|()| 0))
 }
 
-fn make(artifact: Artifact) -> io::Result<()> {
+fn print_artifact(artifact: Artifact) -> io::Result<()> {
     console::put(&generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?)
 }
 
 fn run(arguments: &Arguments) -> Result<(), ExitError> {
-    let config = KeyConfig::load(&arguments.config).map_err(wrong)?;
+    let config = KeyConfig::load(&arguments.config).map_err(config_error)?;
     console::warn(PROGRAM, config.warnings());
-    let runtime = Builder::new_current_thread().enable_all().build().map_err(failed)?;
+    let runtime = Builder::new_current_thread().enable_all().build().map_err(runtime_error)?;
     runtime.block_on(async {
-        let mut terminated = signal(SignalKind::terminate()).map_err(failed)?;
-        let mut interrupted = signal(SignalKind::interrupt()).map_err(failed)?;
+        let mut terminated = signal(SignalKind::terminate()).map_err(runtime_error)?;
+        let mut interrupted = signal(SignalKind::interrupt()).map_err(runtime_error)?;
         tokio::select! {
             Err(error) = watch_all(&config) => Err(error),
             _ = terminated.recv() => Ok(()),
@@ -92,58 +92,59 @@ fn run(arguments: &Arguments) -> Result<(), ExitError> {
     })
 }
 
-/// Watches all HSMs, each by itself: one that does not answer must not delay the news of the others.
+/// Watches all HSMs concurrently, so that an unresponsive one does not delay reports about the others.
 async fn watch_all(config: &KeyConfig) -> Result<Vec<Infallible>, ExitError> {
     let log = RefCell::default();
-    let dials = find(config, &log).await?;
-    let watching = dials.into_iter().enumerate().map(|(number, dial)| watch(number, dial, &log));
-    try_join_all(watching).await
+    let dials = discover(config, &log).await?;
+    let watchers = dials.into_iter().enumerate().map(|(number, dial)| watch(number, dial, &log));
+    try_join_all(watchers).await
 }
 
-/// How to reach the HSMs. The client's file names only one of them: that one has to answer before the others are known.
-async fn find(config: &KeyConfig, log: &RefCell<Log>) -> Result<Vec<Dial>, ExitError> {
+/// Returns the connection details of all HSMs. cloudhsm_client.cfg names only one, which must respond before the others
+/// are known.
+async fn discover(config: &KeyConfig, log: &RefCell<StatusLog>) -> Result<Vec<Dial>, ExitError> {
     let client = match config {
         KeyConfig::Client(client) => client,
         KeyConfig::Console(config) => {
-            return config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(wrong);
+            return config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(config_error);
         }
     };
     loop {
         match members(client, limits()).await {
             Ok(dials) => return Ok(dials),
-            Err(NoMembers::Identity(error)) => return Err(wrong(error)),
-            Err(error) => log.borrow_mut().report(0, format!("{error}")).map_err(failed)?,
+            Err(NoMembers::Identity(error)) => return Err(config_error(error)),
+            Err(error) => log.borrow_mut().report(0, format!("{error}")).map_err(runtime_error)?,
         }
-        sleep(INTERVAL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Asks an HSM again and again, and reports what has changed.
-async fn watch(number: usize, dial: Dial, log: &RefCell<Log>) -> Result<Infallible, ExitError> {
+/// Polls an HSM forever, and reports changes in its state.
+async fn watch(number: usize, dial: Dial, log: &RefCell<StatusLog>) -> Result<Infallible, ExitError> {
     let name = format!("server {number}({})", dial.name);
     let mut cluster = Cluster::new(vec![dial], limits(), Interrupt::default());
     loop {
         if cluster.servers().iter().any(|server| server.limitation().is_some()) {
-            // The CA certificate may be there now.
+            // The CA certificate may have been installed since the last attempt.
             cluster.open(&[0], |_| (), |_, _| ()).await;
         } else {
             cluster.reconnect(&[0]).await;
         }
-        // A connection to an HSM that hangs looks whole: only an answer shows that it is there.
-        cluster.read(&[0], ListMembers).await.map_err(failed)?;
+        // The connection to a hung HSM still looks open, so send a request.
+        cluster.read(&[0], ListMembers).await.map_err(runtime_error)?;
         let server = cluster.servers().first();
         log.borrow_mut()
             .report(number, format!("{name} {}", server.map_or_else(String::new, state)))
-            .map_err(failed)?;
+            .map_err(runtime_error)?;
         if server.is_some_and(|server| server.is_connected() && server.is_trusted()) {
-            log.borrow_mut().be_ready().map_err(failed)?;
+            log.borrow_mut().announce_ready().map_err(runtime_error)?;
         }
-        sleep(INTERVAL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 fn limits() -> Limits {
-    Limits { call: ANSWER, ..Limits::default() }
+    Limits { call: RESPONSE_TIMEOUT, ..Limits::default() }
 }
 
 fn state(server: &Server) -> String {
@@ -154,14 +155,14 @@ fn state(server: &Server) -> String {
     }
 }
 
-/// The lines that were printed: one that is still true is not printed again.
+/// The last line printed for each HSM, so that an unchanged state is not printed again.
 #[derive(Default)]
-struct Log {
+struct StatusLog {
     is_ready: bool,
     reported: BTreeMap<usize, String>,
 }
 
-impl Log {
+impl StatusLog {
     fn report(&mut self, number: usize, line: String) -> io::Result<()> {
         if self.reported.get(&number) != Some(&line) {
             print(&format!("{PROGRAM}: {line}"))?;
@@ -170,8 +171,8 @@ impl Log {
         Ok(())
     }
 
-    /// Prints the line that scripts wait for, once.
-    fn be_ready(&mut self) -> io::Result<()> {
+    /// Prints the line that scripts wait for, the first time it is called.
+    fn announce_ready(&mut self) -> io::Result<()> {
         if self.is_ready {
             return Ok(());
         }
@@ -181,14 +182,14 @@ impl Log {
 }
 
 fn print(line: &str) -> io::Result<()> {
-    // At once: scripts watch the file that it goes to.
+    // Flush, because scripts watch the file that this is redirected to.
     writeln!(stdout(), "{line}").and_then(|()| stdout().flush())
 }
 
-fn wrong(error: impl Display) -> ExitError {
+fn config_error(error: impl Display) -> ExitError {
     (2, error.to_string())
 }
 
-fn failed(error: impl Display) -> ExitError {
+fn runtime_error(error: impl Display) -> ExitError {
     (1, error.to_string())
 }

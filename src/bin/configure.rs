@@ -1,4 +1,4 @@
-//! The tool that edits the configuration files.
+//! The `configure` tool, which edits the configuration files of Client SDK 3.
 
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -14,36 +14,36 @@ use wire::Limits;
 
 /// Writes the addresses of HSMs, or the client certificate, into the configuration files
 ///
-/// Everything else in the files stays, with its order and formatting. A file is replaced whole or not at all, with a
-/// backup beside it (.bak, .bak2, …); a file that would not change is left alone. If anything is wrong with one of the
-/// files, or with the HSM's answer, no file is changed.
+/// All other settings are preserved, with their order and formatting. Each file is replaced atomically, and a backup is
+/// kept beside it (.bak, .bak2, …); a file that would not change is not touched. If a file or the HSM's response is
+/// invalid, no file is changed.
 ///
-/// With only one of --client-config and --cmu-config, the other file is neither read nor changed, unless -m or --cmu
-/// needs it. An HSM is asked for the members of its cluster only after it has proved, by the CA certificate that the
-/// console's file names, that it belongs to the cluster. Servers in that file that are members stay as they are; new
-/// ones are copies of the first enabled one, with another hostname, name and port.
+/// If only one of --client-config and --cmu-config is given, the other file is neither read nor changed, unless -m or
+/// --cmu needs it. Before an HSM lists the members of its cluster, it is authenticated with the CA certificate named in
+/// cloudhsm_mgmt_util.cfg. Existing entries for members are preserved; new entries are copies of the first enabled one,
+/// with their own hostname, name and port.
 #[derive(Parser)]
 #[command(name = "configure", version, after_help = EXAMPLES)]
-#[command(group = ArgGroup::new("order").required(true).args(["ip", "members", "cmu", "cluster", "ssl", "template", "generate"]))]
+#[command(group = ArgGroup::new("action").required(true).args(["ip", "members", "cmu", "cluster", "ssl", "template", "generate"]))]
 struct Arguments {
-    /// Write the address of one HSM into both files, as the only server in the console's
+    /// Write the address of one HSM into both files, replacing all servers in cloudhsm_mgmt_util.cfg
     #[arg(short = 'a', value_name = "IP", value_parser = hostname)]
     ip: Option<String>,
 
-    /// Ask the HSM in the client's file for the members of its cluster, and write them into the console's file
+    /// Get the cluster's members from the HSM in cloudhsm_client.cfg, and write them into cloudhsm_mgmt_util.cfg
     #[arg(short = 'm')]
     members: bool,
 
-    /// Accepted for compatibility, without effect: the HSM itself is asked, there is no daemon
+    /// Accepted for compatibility, and ignored: the HSM is contacted directly
     #[arg(short = 'i', value_name = "DAEMON_ID", requires = "members")]
     daemon_id: Option<u32>,
 
-    /// Write the address of one HSM into the client's file, and the members of its cluster into the console's
+    /// Write one HSM's address into cloudhsm_client.cfg, and its cluster's members into cloudhsm_mgmt_util.cfg
     #[arg(long, value_name = "IP", value_parser = hostname)]
     cmu: Option<String>,
 
-    /// Copy the configuration of a cluster of hsmd to where scripts look for it: both files, and customerCA.crt beside
-    /// them; what is missing is made
+    /// Install the configuration files and customerCA.crt of an hsmd cluster where scripts expect them, creating any
+    /// missing files
     #[arg(long, value_name = "DIR")]
     cluster: Option<PathBuf>,
 
@@ -51,28 +51,28 @@ struct Arguments {
     #[arg(long, requires_all = ["pkey", "cert"])]
     ssl: bool,
 
-    /// The private key (PEM, without a pass phrase); it stays where it is
+    /// Private key of the client certificate (PEM, without a passphrase); the file is not copied
     #[arg(long, value_name = "FILE", requires = "ssl")]
     pkey: Option<PathBuf>,
 
-    /// The client certificate (PEM); it stays where it is
+    /// Client certificate (PEM); the file is not copied
     #[arg(long, value_name = "FILE", requires = "ssl")]
     cert: Option<PathBuf>,
 
-    /// Print a complete file to start with: the console's (cmu), the client's (client), the PKCS #11 library's (pkcs11) or
-    /// that of cloudhsm-cli (cli)
-    #[arg(long, value_name = "cmu|client|pkcs11|cli", num_args = 0..=1, default_missing_value = "cmu", value_parser = template)]
+    /// Print a complete sample configuration for cloudhsm_mgmt_util (cmu), the client daemon (client), the PKCS #11
+    /// library (pkcs11) or cloudhsm-cli (cli)
+    #[arg(long, value_name = "cmu|client|pkcs11|cli", num_args = 0..=1, default_missing_value = "cmu", value_parser = parse_template)]
     template: Option<ConfigTemplate>,
 
-    /// The HSM's port [default: 2225; with -m, the one in the client's file]
+    /// Port of the HSM [default: 2225; with -m, the port in cloudhsm_client.cfg]
     #[arg(long, conflicts_with_all = ["cluster", "ssl", "template"], value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
 
-    /// The client's file [default: /opt/cloudhsm/etc/cloudhsm_client.cfg]
+    /// Client configuration file [default: /opt/cloudhsm/etc/cloudhsm_client.cfg]
     #[arg(long, value_name = "FILE", conflicts_with = "template")]
     client_config: Option<PathBuf>,
 
-    /// The console's file [default: /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg]
+    /// Console configuration file [default: /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg]
     #[arg(long, value_name = "FILE", conflicts_with = "template")]
     cmu_config: Option<PathBuf>,
 
@@ -95,24 +95,24 @@ Examples:
 Exit codes:
   0  done, or there was nothing to do
   1  failed; only files reported as updated may have changed
-  2  wrong usage";
+  2  usage error";
 
-/// The name in error messages.
+/// The program's name in error messages.
 const PROGRAM: &str = "configure";
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     console::start_log();
-    let done = match (arguments.generate, arguments.template, arguments.update()) {
+    let result = match (arguments.generate, arguments.template, arguments.update()) {
         (Some(artifact), _, _) => {
-            let made = generate(Arguments::command(), artifact, ManualSection::Commands, &[]);
-            made.map_err(text).and_then(|made| print(&made))
+            let bytes = generate(Arguments::command(), artifact, ManualSection::Commands, &[]);
+            bytes.map_err(text).and_then(|bytes| print(&bytes))
         }
         (None, Some(template), _) => print(template.text().as_bytes()),
-        (None, None, Some(update)) => carry_out(&update, &arguments.files()),
+        (None, None, Some(update)) => apply(&update, &arguments.files()),
         (None, None, None) => Err("nothing to do".to_owned()),
     };
-    console::exit(PROGRAM, done.map(|()| 0).map_err(|error| (1, error)))
+    console::exit(PROGRAM, result.map(|()| 0).map_err(|error| (1, error)))
 }
 
 impl Arguments {
@@ -138,7 +138,7 @@ impl Arguments {
     }
 }
 
-fn carry_out(update: &Update, files: &Files) -> Result<(), String> {
+fn apply(update: &Update, files: &Files) -> Result<(), String> {
     let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
     let plan = runtime.block_on(files.prepare(update, Limits::default())).map_err(text)?;
     console::warn(PROGRAM, &plan.warnings);
@@ -151,8 +151,8 @@ fn carry_out(update: &Update, files: &Files) -> Result<(), String> {
     Ok(())
 }
 
-fn template(word: &str) -> Result<ConfigTemplate, String> {
-    ConfigTemplate::parse(word).ok_or_else(|| "cmu, client, pkcs11 or cli".to_owned())
+fn parse_template(word: &str) -> Result<ConfigTemplate, String> {
+    ConfigTemplate::parse(word).ok_or_else(|| "expected cmu, client, pkcs11 or cli".to_owned())
 }
 
 fn print(bytes: &[u8]) -> Result<(), String> {

@@ -1,4 +1,4 @@
-//! Advice about HSMs that a configuration lacks.
+//! Advice for a configuration that is missing or incomplete.
 
 use std::path::Path;
 
@@ -7,7 +7,8 @@ use client::cluster::{Clusters, Unlisted};
 use files::config::ConfigError;
 use protocol::message::PORT;
 
-/// One line with their names and how to add them. The command that does it would remove the HSMs of other clusters.
+/// Returns a line that names the unlisted HSMs and says how to add them. With several clusters it suggests no command,
+/// because `configure --cmu` would remove the other clusters' HSMs.
 #[must_use]
 pub fn advice(path: &Path, unlisted: &Unlisted) -> String {
     let names = unlisted.members.iter().map(|member| match member.port {
@@ -16,9 +17,9 @@ pub fn advice(path: &Path, unlisted: &Unlisted) -> String {
     });
     let names = names.collect::<Vec<_>>().join(", ");
     if unlisted.clusters == Clusters::Several {
-        let asked = &unlisted.asked.name;
+        let source = &unlisted.asked.name;
         return format!(
-            "the cluster of {asked} has HSMs that {} lacks: {names}; add them to its servers",
+            "the cluster of {source} has HSMs that {} lacks: {names}; add them to its servers",
             path.display()
         );
     }
@@ -26,7 +27,7 @@ pub fn advice(path: &Path, unlisted: &Unlisted) -> String {
     format!("the cluster has HSMs that {} lacks: {names}; `{command}` adds them", path.display())
 }
 
-/// The command that writes the HSMs into the configuration which the cluster of this HSM has.
+/// Returns the command that writes all members of this HSM's cluster into the configuration.
 #[must_use]
 pub fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String {
     let mut command = format!("configure --cmu {hostname}");
@@ -39,7 +40,7 @@ pub fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String 
     command
 }
 
-/// Why a configuration cannot be read; for a missing one, with the ways to get one.
+/// Describes a configuration error. For a missing file, it also explains how to create one.
 #[must_use]
 pub fn no_config(error: &ConfigError) -> String {
     match error {

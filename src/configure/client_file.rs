@@ -1,32 +1,32 @@
-//! Editing `cloudhsm_client.cfg`.
+//! Edits `cloudhsm_client.cfg`.
 
 use std::path::PathBuf;
 
 use super::document::Document;
-use super::replace::{Change, CurrentFile, Replacement};
+use super::replace::{ChangeKind, ConfigFile, Replacement};
 use super::{ConfigTemplate, ConfigureError, HostPort};
 use files::config::{ClientConfig, ServerConfig, Warning};
 
-/// A file that names one HSM.
+/// The client daemon's configuration, which names one HSM.
 pub(super) struct ClientFile {
-    file: CurrentFile,
+    file: ConfigFile,
     config: ClientConfig,
     document: Document,
 }
 
 impl ClientFile {
     pub(super) fn open(path: PathBuf) -> Result<Self, ConfigureError> {
-        Self::parse(CurrentFile::open(path, ConfigTemplate::Client)?)
+        Self::parse(ConfigFile::open(path, ConfigTemplate::Client)?)
     }
 
-    /// A file that is missing is made from the template.
-    pub(super) fn open_or_make(path: PathBuf) -> Result<Self, ConfigureError> {
-        Self::parse(CurrentFile::open_or_make(path, ConfigTemplate::Client.text())?)
+    /// Opens the file, or starts from the template if it does not exist.
+    pub(super) fn open_or_create(path: PathBuf) -> Result<Self, ConfigureError> {
+        Self::parse(ConfigFile::open_or_create(path, ConfigTemplate::Client.text())?)
     }
 
-    fn parse(file: CurrentFile) -> Result<Self, ConfigureError> {
+    fn parse(file: ConfigFile) -> Result<Self, ConfigureError> {
         let config = ClientConfig::from_text(file.path(), file.text())?;
-        let document = Document::of(file.path(), file.text())?;
+        let document = Document::checked(file.path(), file.text())?;
         Ok(Self { file, config, document })
     }
 
@@ -34,7 +34,7 @@ impl ClientFile {
         self.config.warnings()
     }
 
-    /// The HSM that the file names, by each port where it may listen.
+    /// Returns the address of the file's HSM, once for each port on which it may listen.
     pub(super) fn servers(&self) -> Result<Vec<HostPort>, ConfigureError> {
         self.config.require_address(self.file.path())?;
         let address = |server: ServerConfig| HostPort { hostname: server.hostname, port: server.port };
@@ -46,39 +46,39 @@ impl ClientFile {
         HostPort { hostname: server.hostname, port: server.port }
     }
 
-    pub(super) fn name_server(mut self, address: &HostPort) -> Result<Replacement, ConfigureError> {
+    pub(super) fn set_server(mut self, address: &HostPort) -> Result<Replacement, ConfigureError> {
         self.document.set(&["server", "hostname"], &address.hostname.as_str().into());
-        // The original's daemon port stays: it stands for the HSM's.
+        // Keep the port of AWS's daemon if the file has it, because it is read as the HSM's port.
         if self.server().port != address.port {
             self.document.set(&["server", "port"], &address.port.into());
         }
-        self.replace(Change::Server)
+        self.replace(ChangeKind::Server)
     }
 
-    /// Names an HSM and the CA certificate of its cluster.
-    pub(super) fn name_cluster(
+    /// Sets the HSM and its cluster's CA certificate.
+    pub(super) fn set_cluster(
         mut self,
         server: &ServerConfig,
-        owner: &str,
+        ca_path: &str,
     ) -> Result<Replacement, ConfigureError> {
-        self.document.set(&["client", "e2e_owner_crt_path"], &owner.into());
-        self.name_server(&HostPort { hostname: server.hostname.clone(), port: server.port })
+        self.document.set(&["client", "e2e_owner_crt_path"], &ca_path.into());
+        self.set_server(&HostPort { hostname: server.hostname.clone(), port: server.port })
     }
 
-    pub(super) fn name_identity(
+    pub(super) fn set_identity(
         mut self,
         certificate: &str,
         pkey: &str,
     ) -> Result<Replacement, ConfigureError> {
         self.document.set(&["ssl", "certificate"], &certificate.into());
         self.document.set(&["ssl", "pkey"], &pkey.into());
-        self.replace(Change::Ssl)
+        self.replace(ChangeKind::Ssl)
     }
 
-    fn replace(self, change: Change) -> Result<Replacement, ConfigureError> {
+    fn replace(self, change: ChangeKind) -> Result<Replacement, ConfigureError> {
         let text = self.document.to_string();
-        // Never leave a file that the next program refuses.
+        // Never write a file that the programs would reject.
         ClientConfig::from_text(self.file.path(), &text)?;
-        Ok(self.file.replace_by(&text, change)?)
+        Ok(self.file.replace_with(&text, change)?)
     }
 }

@@ -1,23 +1,23 @@
-//! Editing `cloudhsm_mgmt_util.cfg`.
+//! Edits `cloudhsm_mgmt_util.cfg`.
 
 use std::path::PathBuf;
 
 use super::document::Document;
-use super::replace::{Change, CurrentFile, Replacement};
+use super::replace::{ChangeKind, ConfigFile, Replacement};
 use super::{ConfigTemplate, ConfigureError, HostPort};
 use files::config::{Config, ConfigError, ServerConfig, Warning};
 use protocol::device::Member;
 
-/// A file that names all HSMs.
+/// The console's configuration, which lists all HSMs.
 pub(super) struct ConsoleFile {
-    file: CurrentFile,
+    file: ConfigFile,
     entries: Vec<ServerEntry>,
-    /// The first enabled entry, of which new ones are copies.
-    model: ServerEntry,
+    /// The first enabled entry, which serves as the template for new ones.
+    template: ServerEntry,
     warnings: Vec<Warning>,
 }
 
-/// One server, parsed and as text.
+/// One server's entry, both parsed and as written.
 #[derive(Clone)]
 struct ServerEntry {
     server: ServerConfig,
@@ -26,50 +26,51 @@ struct ServerEntry {
 
 impl ConsoleFile {
     pub(super) fn open(path: PathBuf) -> Result<Self, ConfigureError> {
-        let file = CurrentFile::open(path, ConfigTemplate::Console)?;
+        let file = ConfigFile::open(path, ConfigTemplate::Console)?;
         let config = Config::from_text(file.path(), file.text())?;
-        let texts = Document::of(file.path(), file.text())?.elements(SERVERS);
-        texts.iter().try_for_each(|text| Document::of(file.path(), text).map(drop))?;
+        let texts = Document::checked(file.path(), file.text())?.elements(SERVERS);
+        texts.iter().try_for_each(|text| Document::checked(file.path(), text).map(drop))?;
         let entries = config.entries().iter().cloned().zip(texts);
         let entries: Vec<ServerEntry> = entries.map(|(server, text)| ServerEntry { server, text }).collect();
-        let model = entries.iter().find(|entry| entry.server.is_enabled()).cloned();
-        let model = model.ok_or_else(|| ConfigError::NoServer(file.path().to_owned()))?;
-        Ok(Self { file, entries, model, warnings: config.warnings().to_vec() })
+        let template = entries.iter().find(|entry| entry.server.is_enabled()).cloned();
+        let template = template.ok_or_else(|| ConfigError::NoServer(file.path().to_owned()))?;
+        Ok(Self { file, entries, template, warnings: config.warnings().to_vec() })
     }
 
     pub(super) fn warnings(&self) -> &[Warning] {
         &self.warnings
     }
 
-    /// How the console would connect to a server at this address.
+    /// Returns the settings with which the console would connect to this address.
     pub(super) fn server_at(&self, address: &HostPort) -> ServerConfig {
-        let mut server = self.model.server.clone();
+        let mut server = self.template.server.clone();
         server.hostname.clone_from(&address.hostname);
         server.port = address.port;
         server
     }
 
-    pub(super) fn name_server(self, address: &HostPort) -> Result<Replacement, ConfigureError> {
-        let entry = self.entry_at(address).unwrap_or(&self.model);
-        let texts = [entry.moved_to(address)];
-        self.replace(&texts, Change::Server)
+    pub(super) fn set_server(self, address: &HostPort) -> Result<Replacement, ConfigureError> {
+        let entry = self.entry_at(address).unwrap_or(&self.template);
+        let texts = [entry.with_address(address)];
+        self.replace(&texts, ChangeKind::Server)
     }
 
-    /// An entry with a member's address stays as it is.
-    pub(super) fn name_servers(
+    /// Replaces the servers with the cluster's members. An entry that already has a member's address is preserved.
+    pub(super) fn set_servers(
         self,
         members: &[Member],
-        change: Change,
+        change: ChangeKind,
     ) -> Result<Replacement, ConfigureError> {
         let text = |member: &Member| {
             let address = HostPort { hostname: member.hostname.clone(), port: member.port };
-            self.entry_at(&address).map_or_else(|| self.model.moved_to(&address), |entry| entry.text.clone())
+            self.entry_at(&address)
+                .map_or_else(|| self.template.with_address(&address), |entry| entry.text.clone())
         };
         let texts: Vec<String> = members.iter().map(text).collect();
         self.replace(&texts, change)
     }
 
-    pub(super) fn name_identity(self, certificate: &str, pkey: &str) -> Result<Replacement, ConfigureError> {
+    pub(super) fn set_identity(self, certificate: &str, pkey: &str) -> Result<Replacement, ConfigureError> {
         let text = |entry: &ServerEntry| {
             let mut document = Document::new(&entry.text);
             document.set(&["certificate"], &certificate.into());
@@ -77,58 +78,60 @@ impl ConsoleFile {
             document.to_string()
         };
         let texts: Vec<String> = self.entries.iter().map(text).collect();
-        self.replace(&texts, Change::Ssl)
+        self.replace(&texts, ChangeKind::Ssl)
     }
 
-    /// The first server that is enabled.
+    /// Returns the first enabled server.
     pub(super) fn first(&self) -> &ServerConfig {
-        &self.model.server
+        &self.template.server
     }
 
-    /// The addresses of the enabled servers.
+    /// Returns the addresses of the enabled servers.
     pub(super) fn addresses(&self) -> Vec<HostPort> {
         let enabled = self.entries.iter().map(|entry| &entry.server).filter(|server| server.is_enabled());
         enabled.map(|server| HostPort { hostname: server.hostname.clone(), port: server.port }).collect()
     }
 
-    /// The same servers in another file, with another path of the CA certificate.
-    pub(super) fn copy_to(self, path: PathBuf, owner: &str) -> Result<Replacement, ConfigureError> {
+    /// Stages a copy of this file at `path`, with a different path for the CA certificate.
+    pub(super) fn copy_to(self, path: PathBuf, ca_path: &str) -> Result<Replacement, ConfigureError> {
         let text = |entry: &ServerEntry| {
             let mut document = Document::new(&entry.text);
-            document.set(&["e2e_encryption", "owner_cert_path"], &owner.into());
+            document.set(&["e2e_encryption", "owner_cert_path"], &ca_path.into());
             document.to_string()
         };
         let text = self.with_servers(&self.entries.iter().map(text).collect::<Vec<_>>())?;
-        stage(CurrentFile::open_or_make(path, "")?, &text, Change::Server)
+        stage(ConfigFile::open_or_create(path, "")?, &text, ChangeKind::Server)
     }
 
     fn entry_at(&self, address: &HostPort) -> Option<&ServerEntry> {
         self.entries.iter().find(|entry| entry.server.is_at(&address.hostname, address.port))
     }
 
-    fn replace(self, servers: &[String], change: Change) -> Result<Replacement, ConfigureError> {
+    fn replace(self, servers: &[String], change: ChangeKind) -> Result<Replacement, ConfigureError> {
         let text = self.with_servers(servers)?;
         stage(self.file, &text, change)
     }
 
-    /// The file's text with these servers in place of its own.
+    /// Returns the file's text with these servers in place of its own.
     fn with_servers(&self, servers: &[String]) -> Result<String, ConfigureError> {
         let mut document = Document::new(self.file.text());
         document.replace_elements(SERVERS, servers);
         let text = document.to_string();
-        // Never leave a file that the console refuses.
+        // Never write a file that the console would reject.
         Config::from_text(self.file.path(), &text)?;
         Ok(text)
     }
 }
 
-/// Notes which servers a list loses. A single entry is there to be replaced: the template has one.
-fn stage(file: CurrentFile, text: &str, change: Change) -> Result<Replacement, ConfigureError> {
+/// Stages the new text, and records which servers it removes. Replacing a single entry does not count, because the
+/// template has one as a placeholder.
+fn stage(file: ConfigFile, text: &str, change: ChangeKind) -> Result<Replacement, ConfigureError> {
     let entries = |text| {
         Config::from_text(file.path(), text).map(|config| config.entries().to_vec()).unwrap_or_default()
     };
-    let (before, after) = (entries(file.text()), entries(text));
-    let mut replacement = file.replace_by(text, change)?;
+    let before = entries(file.text());
+    let after = entries(text);
+    let mut replacement = file.replace_with(text, change)?;
     if before.len() > 1 {
         let removed = before.iter().filter(|old| !after.iter().any(|new| new.is_at(&old.hostname, old.port)));
         replacement.removed = removed.map(|old| format!("{}:{}", old.hostname, old.port)).collect();
@@ -139,8 +142,8 @@ fn stage(file: CurrentFile, text: &str, change: Change) -> Result<Replacement, C
 const SERVERS: &str = "servers";
 
 impl ServerEntry {
-    /// Its text for an HSM at another address.
-    fn moved_to(&self, address: &HostPort) -> String {
+    /// Returns the entry's text with a different address.
+    fn with_address(&self, address: &HostPort) -> String {
         let mut document = Document::new(&self.text);
         document.set(&["hostname"], &address.hostname.as_str().into());
         document.set(&["name"], &address.hostname.as_str().into());

@@ -1,7 +1,7 @@
-//! A JSON object as text: single values change, and every other byte stays, comments and trailing commas included.
+//! Edits a JSON object as text, so that every other byte is preserved, including comments and trailing commas.
 //!
-//! jsonc-parser's own editable tree (`cst`) was tried. It breaks a one-line object into lines, writes a new key's colon
-//! its own way, cannot copy an entry as it is written, and refuses a byte order mark.
+//! jsonc-parser's editable tree (`cst`) does not serve: it splits a one-line object into several lines, formats a new
+//! key's colon in its own style, cannot copy an entry verbatim, and rejects a byte order mark.
 
 use std::fmt;
 use std::ops::Range;
@@ -13,22 +13,22 @@ use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 
 use files::config::{ConfigError, blanked};
 
-/// The text. If it is not a JSON object, every edit leaves it as it is.
+/// The text of a JSON object. If the text is not an object, edits have no effect.
 pub(super) struct Document {
-    /// Empty, or what some editors put before the text.
+    /// The byte order mark that some editors add, or an empty string.
     byte_order_mark: &'static str,
     text: String,
 }
 
-/// A range of the text, and its new content.
+/// A range of the text, and its replacement.
 struct Edit(Range<usize>, String);
 
 const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 impl Document {
-    /// The text of a file that must be an object. serde also takes a list for a struct, and any value for a key that it
-    /// ignores: what it has read is not always something that can be edited.
-    pub(super) fn of(path: &Path, text: &str) -> Result<Self, ConfigError> {
+    /// Checks that the text is an editable object. Successful deserialization does not prove that, because serde also
+    /// accepts an array for a struct, and any value for an ignored key.
+    pub(super) fn checked(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let document = Self::new(text);
         match parse(&blanked(&document.text)) {
             Ok(_) => Ok(document),
@@ -43,16 +43,16 @@ impl Document {
         }
     }
 
-    /// Sets the key at the end of the path, and adds the keys of the path that are missing.
+    /// Sets the value at `path`, and creates any missing objects on the way.
     pub(super) fn set(&mut self, path: &[&str], value: &serde_json::Value) {
-        self.edit(|text, object| setting(text, object, path, value));
+        self.edit(|text, object| assignment(text, object, path, value));
     }
 
-    /// Removes the key at the end of the path, with its comma.
+    /// Removes the property at `path`, with its comma.
     pub(super) fn remove(&mut self, path: &[&str]) {
         self.edit(|_, root| {
-            let (key, above) = path.split_last()?;
-            let object = above.iter().try_fold(root, |object, key| object.get_object(key))?;
+            let (key, parents) = path.split_last()?;
+            let object = parents.iter().try_fold(root, |object, key| object.get_object(key))?;
             let properties = &object.properties;
             let index = properties.iter().position(|property| property.name.as_str() == *key)?;
             let removed = properties.get(index)?;
@@ -66,7 +66,7 @@ impl Document {
         });
     }
 
-    /// The texts of an array's elements.
+    /// Returns the text of each element of an array.
     pub(super) fn elements(&self, key: &str) -> Vec<String> {
         let blanked = blanked(&self.text);
         let root = parse(&blanked).ok();
@@ -75,11 +75,12 @@ impl Document {
         elements.map(|element| element.text(&self.text).to_owned()).collect()
     }
 
-    /// Replaces an array's elements. What stood between the old ones stands between the new ones.
+    /// Replaces the elements of an array, and preserves the text between them.
     pub(super) fn replace_elements(&mut self, key: &str, elements: &[String]) {
         self.edit(|text, object| {
             let array = object.get_array(key)?;
-            let (first, last) = (array.elements.first()?, array.elements.last()?);
+            let first = array.elements.first()?;
+            let last = array.elements.last()?;
             let mut new = String::new();
             for (index, element) in elements.iter().enumerate() {
                 new.push_str(element);
@@ -115,51 +116,53 @@ fn parse(text: &str) -> Result<Object<'_>, String> {
     }
 }
 
-fn setting(text: &str, object: &Object<'_>, path: &[&str], value: &serde_json::Value) -> Option<Edit> {
+fn assignment(text: &str, object: &Object<'_>, path: &[&str], value: &serde_json::Value) -> Option<Edit> {
     let (key, rest) = path.split_first()?;
     match (object.get(key).map(|property| &property.value), rest) {
         (None, _) => insertion(text, object, key, &nested(rest, value)),
-        (Some(Value::Object(inner)), [_, ..]) => setting(text, inner, rest, value),
+        (Some(Value::Object(inner)), [_, ..]) => assignment(text, inner, rest, value),
         (Some(old), _) if is_same(old.text(text), value) => None,
         (Some(old), _) => Some(Edit(old.start()..old.end(), nested(rest, value))),
     }
 }
 
-/// Whether the old text has this value. It can be written in several ways, a number in quotes, too; that of the file stays.
+/// Returns whether the old text already has this value. The file's spelling is then kept, even for a quoted number.
 fn is_same(old: &str, value: &serde_json::Value) -> bool {
     let old = serde_json::from_str::<serde_json::Value>(old);
     old.is_ok_and(|old| old == *value || old.as_str() == Some(&value.to_string()))
 }
 
-/// Adds a key after the object's last one, with the same indentation and colon.
+/// Appends a property to the object, with the indentation and colon style of the last one.
 fn insertion(text: &str, object: &Object<'_>, key: &str, value: &str) -> Option<Edit> {
     let key = serde_json::Value::from(key);
     let Some(last) = object.properties.last() else {
         return Some(Edit(object.start()..object.end(), format!("{{{key}: {value}}}")));
     };
-    let (indent, colon) = (blanks_before(text, last.start())?, colon(text, last)?);
+    let indent = whitespace_before(text, last.start())?;
+    let colon = colon(text, last)?;
     Some(Edit(last.end()..last.end(), format!(",{indent}{key}{colon}{value}")))
 }
 
-/// The value, inside the objects that lead to it.
+/// Serializes the value, wrapped in an object for each key of `path`.
 fn nested(path: &[&str], value: &serde_json::Value) -> String {
     path.iter().rev().fold(value.clone(), |inner, key| serde_json::json!({ *key: inner })).to_string()
 }
 
-/// The text after the element of this number. Comments are not repeated.
+/// Returns the separator to put after the element at `index`. Comments are not duplicated.
 fn separator(text: &str, array: &Array<'_>, index: usize) -> Option<String> {
     let between = |at: usize| {
-        let (before, after) = (array.elements.get(at)?, array.elements.get(at.saturating_add(1))?);
+        let before = array.elements.get(at)?;
+        let after = array.elements.get(at.saturating_add(1))?;
         text.get(before.end()..after.start())
     };
     match (between(index), between(0)) {
         (Some(own), _) => Some(own.to_owned()),
         (None, Some(other)) if is_plain(other) => Some(other.to_owned()),
-        (None, _) => Some(format!(",{}", blanks_before(text, array.elements.first()?.start())?)),
+        (None, _) => Some(format!(",{}", whitespace_before(text, array.elements.first()?.start())?)),
     }
 }
 
-fn blanks_before(text: &str, at: usize) -> Option<&str> {
+fn whitespace_before(text: &str, at: usize) -> Option<&str> {
     let before = text.get(..at)?;
     before.get(before.trim_end().len()..)
 }
@@ -169,7 +172,7 @@ fn colon<'a>(text: &'a str, property: &ObjectProp<'_>) -> Option<&'a str> {
     Some(if is_plain(colon) { colon } else { ": " })
 }
 
-/// Whether there is no comment in it.
+/// Returns whether the text between two tokens is free of comments.
 fn is_plain(text: &str) -> bool {
     text.trim_matches([' ', '\t', '\r', '\n', ',', ':']).is_empty()
 }
@@ -218,9 +221,9 @@ mod tests {
     #[test]
     fn only_an_object_can_be_edited() {
         for text in [r#"{"ignored": "\ude00"}"#, r#"[["a", 1]]"#, ""] {
-            assert!(Document::of(Path::new("x"), text).is_err(), "{text}");
+            assert!(Document::checked(Path::new("x"), text).is_err(), "{text}");
         }
-        assert!(Document::of(Path::new("x"), "\u{feff}{}").is_ok());
+        assert!(Document::checked(Path::new("x"), "\u{feff}{}").is_ok());
     }
 
     #[test]

@@ -1,11 +1,11 @@
-//! Editing the configuration files: which HSMs there are, and the client certificate.
+//! Edits the HSM addresses and the client certificate in the configuration files.
 //!
-//! [`Files::prepare`] reads and checks everything, asks the HSM if it has to, and changes nothing. Each [`Replacement`]
-//! of the [`Plan`] that it returns then replaces one file.
+//! [`Files::prepare`] reads and validates everything, and contacts the HSM if necessary, without changing any file. It
+//! returns a [`Plan`], in which each [`Replacement`] replaces one file.
 
 mod advice;
 mod client_file;
-mod cluster_folder;
+mod cluster_directory;
 mod component;
 mod console_file;
 mod document;
@@ -20,7 +20,7 @@ use client::cluster::{NoMembers, proven_members, proven_members_of};
 use client_file::ClientFile;
 use console_file::ConsoleFile;
 use files::config::{ConfigError, ServerConfig, Warning};
-use replace::Change;
+use replace::ChangeKind;
 use wire::Limits;
 use wire::identity::TlsIdentity;
 use wire::pem_file::PemError;
@@ -32,75 +32,77 @@ pub use pkcs11_file::{CLI_FILE, PKCS11_FILE, Pkcs11Settings, WhichCluster, remov
 pub use replace::{ReplaceError, Replacement};
 pub use template::ConfigTemplate;
 
-/// The client daemon's configuration, where the original's package puts it.
+/// The path of the client daemon's configuration in AWS's package.
 pub const CLIENT_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
 
-/// The console's configuration, where the original's package puts it.
+/// The path of the console's configuration in AWS's package.
 pub const CONSOLE_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg";
 
-/// An update of the files.
+/// A requested update of the files.
 pub enum Update {
-    /// One HSM.
+    /// Sets a single HSM.
     Server(HostPort),
-    /// All HSMs of the cluster. The HSM in the client's file lists them; this is its port, if not the one in that file.
+    /// Sets all members of the cluster, as listed by the HSM in cloudhsm_client.cfg. The value overrides that HSM's
+    /// port.
     Members(Option<u16>),
-    /// All HSMs of the cluster. This HSM lists them.
+    /// Sets all members of the cluster, as listed by this HSM.
     Cluster(HostPort),
-    /// The cluster that `hsmd cluster init` has made in this folder, with its CA certificate.
+    /// Installs the cluster that `hsmd cluster init` created in this directory, with its CA certificate.
+    #[doc(alias = "Directory")]
     Folder(PathBuf),
-    /// The clients' certificate and private key.
+    /// Sets the client certificate and its private key.
     Ssl {
-        /// PEM.
+        /// The path of the certificate, in PEM.
         certificate: PathBuf,
-        /// PEM, without a pass phrase.
+        /// The path of the private key, in PEM and without a passphrase.
         pkey: PathBuf,
     },
 }
 
-/// Where an HSM listens.
+/// The address of an HSM.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HostPort {
-    /// An IP address or a name.
+    /// An IP address or a host name.
     pub hostname: String,
-    /// 2225 by default.
+    /// The TCP port, which is 2225 by default.
     pub port: u16,
 }
 
-/// The files to edit: those that are given, or both at their usual places if none is.
+/// The files to edit. If neither is given, both are edited at their default paths.
 pub struct Files {
-    /// The client daemon's file, which names one HSM.
+    /// The path of cloudhsm_client.cfg, which names one HSM.
     pub client: Option<PathBuf>,
-    /// The console's file, which names all HSMs.
+    /// The path of cloudhsm_mgmt_util.cfg, which lists all HSMs.
     pub console: Option<PathBuf>,
 }
 
-/// An update that can be made.
+/// A validated update that is ready to be applied.
 pub struct Plan {
-    /// Things that the files should not have.
+    /// Warnings about the files' current contents.
     pub warnings: Vec<Warning>,
-    /// One for each file, in the order in which to make them.
+    /// One replacement for each file, in the order in which to apply them.
     pub replacements: Vec<Replacement>,
 }
 
-/// Why no file is changed.
+/// An error in preparing an update. No file has been changed.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigureError {
     /// A file cannot be read or replaced.
     #[error(transparent)]
     File(#[from] ReplaceError),
-    /// Both are missing.
+    /// Both files are missing.
     #[error("{0}\n{1}")]
     Files(ReplaceError, ReplaceError),
-    /// A file is not a valid configuration, or would not be one afterwards.
+    /// A file is not a valid configuration, or would not be after the update.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// The HSM does not list its cluster.
+    /// The HSM did not list its cluster's members.
     #[error(transparent)]
     Members(#[from] NoMembers),
-    /// The HSM does not prove that it belongs to the cluster whose CA certificate is there.
+    /// The HSM failed authentication against the CA certificate.
     #[error("{0}\n{path} must be the customerCA.crt of this HSM's cluster", path = .1.display())]
     NotProved(NoMembers, PathBuf),
-    /// There is no CA certificate by which the HSM could prove it.
+    /// The HSM cannot be authenticated, because the CA certificate is missing.
     #[error(
         "{0}\n{path} must be the customerCA.crt of this HSM's cluster; `configure --cluster DIR` installs it from a \
          cluster directory",
@@ -113,86 +115,87 @@ pub enum ConfigureError {
     /// No HSM would accept this certificate with this private key.
     #[error("{certificate} and {pkey}: {2}", certificate = .0.display(), pkey = .1.display())]
     Pair(PathBuf, PathBuf, Unusable),
-    /// There is no console's file in the folder.
-    #[error("{}: not the folder of a cluster (`hsmd cluster init --dir` makes one)", .0.display())]
+    /// The directory contains no cloudhsm_mgmt_util.cfg.
+    #[error("{}: not a cluster directory (`hsmd cluster init --dir` creates one)", .0.display())]
     NoCluster(PathBuf),
-    /// No cluster of the file has this id.
-    #[error("{path}: no cluster has the id {1}", path = .0.display())]
+    /// The file has no cluster with this ID.
+    #[error("{path}: no cluster has the ID {1}", path = .0.display())]
     NoSuchCluster(PathBuf, String),
-    /// An edit could be meant for any of the file's clusters.
+    /// The file has several clusters, and none was selected.
     #[error(
         "{}: the file has several clusters; select one with `--cluster-id`, or add one with `add-cluster` \
          (configure-cli, configure-pkcs11)",
         .0.display()
     )]
     SeveralClusters(PathBuf),
-    /// Without a cluster, the file would be of no use.
-    #[error("{path}: {1} is the only cluster, and stays", path = .0.display())]
+    /// The last cluster cannot be removed, because the file would be useless.
+    #[error("{path}: {1} is the only cluster, and cannot be removed", path = .0.display())]
     OnlyCluster(PathBuf, String),
-    /// JSON is text; a path need not be.
+    /// A path is not valid UTF-8, which JSON requires.
     #[error("{}: the path cannot be written in a configuration file", .0.display())]
     Path(PathBuf),
 }
 
 impl Files {
-    /// Stages an update of all files that it concerns.
+    /// Stages an update of all affected files.
     ///
     /// # Errors
     ///
-    /// If any part of it cannot be done.
+    /// Fails if any part of the update is impossible.
     pub async fn prepare(&self, update: &Update, limits: Limits) -> Result<Plan, ConfigureError> {
         match update {
-            Update::Server(address) => self.name_server(address),
-            Update::Members(port) => self.find_members(*port, limits).await,
-            Update::Cluster(address) => self.find_cluster(address, limits).await,
+            Update::Server(address) => self.set_server(address),
+            Update::Members(port) => self.update_members(*port, limits).await,
+            Update::Cluster(address) => self.update_cluster(address, limits).await,
             Update::Folder(cluster) => self.copy_cluster(cluster),
-            Update::Ssl { certificate, pkey } => self.name_identity(certificate.clone(), pkey.clone()),
+            Update::Ssl { certificate, pkey } => self.set_identity(certificate.clone(), pkey.clone()),
         }
     }
 
-    fn name_server(&self, address: &HostPort) -> Result<Plan, ConfigureError> {
+    fn set_server(&self, address: &HostPort) -> Result<Plan, ConfigureError> {
         let (client, console) = both(self.open_client(), self.open_console())?;
         let warnings = warnings(client.as_ref(), console.as_ref());
-        let client = client.map(|file| file.name_server(address)).transpose()?;
-        let console = console.map(|file| file.name_server(address)).transpose()?;
+        let client = client.map(|file| file.set_server(address)).transpose()?;
+        let console = console.map(|file| file.set_server(address)).transpose()?;
         Ok(Plan { warnings, replacements: client.into_iter().chain(console).collect() })
     }
 
-    async fn find_members(&self, port: Option<u16>, limits: Limits) -> Result<Plan, ConfigureError> {
+    async fn update_members(&self, port: Option<u16>, limits: Limits) -> Result<Plan, ConfigureError> {
         let client = ClientFile::open(self.client.clone().unwrap_or(CLIENT_FILE.into()));
-        let (client, console) = both(client, self.open_the_console())?;
+        let (client, console) = both(client, self.open_required_console())?;
         let warnings = warnings(Some(&client), Some(&console));
-        let named = client.servers()?.into_iter();
-        let seeds = named.map(|named| HostPort { port: port.unwrap_or(named.port), ..named });
+        let address = client.servers()?.into_iter();
+        let seeds = address.map(|address| HostPort { port: port.unwrap_or(address.port), ..address });
         let seeds: Vec<_> = seeds.map(|seed| console.server_at(&seed)).collect();
         let members = proven_members_of(&seeds, limits).await;
-        let members = members.map_err(|error| no_members(error, &seeds))?;
-        Ok(Plan { warnings, replacements: vec![console.name_servers(&members, Change::Members)?] })
+        let members = members.map_err(|error| discovery_error(error, &seeds))?;
+        Ok(Plan { warnings, replacements: vec![console.set_servers(&members, ChangeKind::Members)?] })
     }
 
-    async fn find_cluster(&self, address: &HostPort, limits: Limits) -> Result<Plan, ConfigureError> {
-        let (client, console) = both(self.open_client(), self.open_the_console())?;
+    async fn update_cluster(&self, address: &HostPort, limits: Limits) -> Result<Plan, ConfigureError> {
+        let (client, console) = both(self.open_client(), self.open_required_console())?;
         let warnings = warnings(client.as_ref(), Some(&console));
         let server = console.server_at(address);
         let members = proven_members(&server, limits)
             .await
-            .map_err(|error| no_members(error, slice::from_ref(&server)))?;
-        let client = client.map(|file| file.name_server(address)).transpose()?;
+            .map_err(|error| discovery_error(error, slice::from_ref(&server)))?;
+        let client = client.map(|file| file.set_server(address)).transpose()?;
         let replacements =
-            client.into_iter().chain([console.name_servers(&members, Change::Server)?]).collect();
+            client.into_iter().chain([console.set_servers(&members, ChangeKind::Server)?]).collect();
         Ok(Plan { warnings, replacements })
     }
 
-    fn name_identity(&self, certificate: PathBuf, pkey: PathBuf) -> Result<Plan, ConfigureError> {
+    fn set_identity(&self, certificate: PathBuf, pkey: PathBuf) -> Result<Plan, ConfigureError> {
         let (client, console) = both(self.open_client(), self.open_console())?;
         let warnings = warnings(client.as_ref(), console.as_ref());
         let identity = TlsIdentity::load(&certificate, &pkey)?;
         if let Err(reason) = verifier::check(&identity) {
             return Err(ConfigureError::Pair(certificate, pkey, reason));
         }
-        let (certificate, pkey) = (path_text(certificate)?, path_text(pkey)?);
-        let client = client.map(|file| file.name_identity(&certificate, &pkey)).transpose()?;
-        let console = console.map(|file| file.name_identity(&certificate, &pkey)).transpose()?;
+        let certificate = path_text(certificate)?;
+        let pkey = path_text(pkey)?;
+        let client = client.map(|file| file.set_identity(&certificate, &pkey)).transpose()?;
+        let console = console.map(|file| file.set_identity(&certificate, &pkey)).transpose()?;
         Ok(Plan { warnings, replacements: client.into_iter().chain(console).collect() })
     }
 
@@ -209,15 +212,16 @@ impl Files {
         if self.console.is_none() && self.client.is_some() {
             return Ok(None);
         }
-        self.open_the_console().map(Some)
+        self.open_required_console().map(Some)
     }
 
-    fn open_the_console(&self) -> Result<ConsoleFile, ConfigureError> {
+    fn open_required_console(&self) -> Result<ConsoleFile, ConfigureError> {
         ConsoleFile::open(self.console.clone().unwrap_or(CONSOLE_FILE.into()))
     }
 }
 
-/// Names both files if both are missing: otherwise the second one would show only after the first is made.
+/// Combines the results of opening both files. If both are missing, the error names both, so that the user can create
+/// them in one go.
 fn both<A, B>(
     client: Result<A, ConfigureError>,
     console: Result<B, ConfigureError>,
@@ -231,8 +235,8 @@ fn both<A, B>(
     }
 }
 
-fn no_members(error: NoMembers, asked: &[ServerConfig]) -> ConfigureError {
-    match (error, asked.first()) {
+fn discovery_error(error: NoMembers, seeds: &[ServerConfig]) -> ConfigureError {
+    match (error, seeds.first()) {
         (error @ NoMembers::NotProved { .. }, Some(server)) if !server.owner_cert_path().exists() => {
             ConfigureError::NoCa(error, server.owner_cert_path().to_owned())
         }
@@ -248,24 +252,24 @@ fn warnings(client: Option<&ClientFile>, console: Option<&ConsoleFile>) -> Vec<W
     client.chain(console.map(ConsoleFile::warnings).into_iter().flatten()).cloned().collect()
 }
 
-/// Makes it absolute, as the programs that read the files run in other folders.
+/// Returns the absolute path as a string, because the programs that read the files run in other directories.
 fn path_text(path: PathBuf) -> Result<String, ConfigureError> {
     let absolute = std::path::absolute(&path).ok();
     absolute.as_deref().and_then(std::path::Path::to_str).map(str::to_owned).ok_or(ConfigureError::Path(path))
 }
 
-/// Checks an IP address or a name, as far as one sees without a resolver: the next program would stumble over the rest.
+/// Checks the syntax of an IP address or host name, without resolving it.
 ///
 /// # Errors
 ///
-/// Says what it should be.
+/// Returns a description of the expected form.
 pub fn hostname(word: &str) -> Result<String, String> {
-    let is_part = |byte: u8| byte.is_ascii_alphanumeric() || b".-_:".contains(&byte);
-    if word.is_empty() || word.starts_with('-') || !word.bytes().all(is_part) {
-        return Err("an IP address or a host name".to_owned());
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-_:".contains(&byte);
+    if word.is_empty() || word.starts_with('-') || !word.bytes().all(is_allowed) {
+        return Err("expected an IP address or a host name".to_owned());
     }
     if word.contains(':') && word.parse::<std::net::Ipv6Addr>().is_err() {
-        return Err("an address without a port; pass the port with --port".to_owned());
+        return Err("expected an address without a port; pass the port with --port".to_owned());
     }
     Ok(word.to_owned())
 }

@@ -1,30 +1,30 @@
-//! Editing `cloudhsm-pkcs11.cfg` and `cloudhsm-cli.cfg`, which have one layout.
+//! Edits the configuration files of Client SDK 5, which all have the same format.
 
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
 use super::document::Document;
-use super::replace::{Change, CurrentFile};
+use super::replace::{ChangeKind, ConfigFile};
 use super::{ConfigTemplate, ConfigureError, HostPort, Plan, path_text};
 use files::config::{PLACEHOLDER, Pkcs11Cluster, Pkcs11Config};
 
-/// The PKCS #11 library's configuration, where the original's package puts it.
+/// The path of the PKCS #11 library's configuration in AWS's package.
 pub const PKCS11_FILE: &str = "/opt/cloudhsm/etc/cloudhsm-pkcs11.cfg";
 
-/// The configuration of `cloudhsm-cli`, where the original's package puts it.
+/// The path of the `cloudhsm-cli` configuration in AWS's package.
 pub const CLI_FILE: &str = "/opt/cloudhsm/etc/cloudhsm-cli.cfg";
 
-/// A cluster without HSMs. Its certificate is where the original's package expects it.
+/// The entry for a new cluster, with no HSMs and AWS's default path for the CA certificate.
 const NEW_CLUSTER: &str =
     r#"{"type": "hsm1", "cluster": {"hsm_ca_file": "/opt/cloudhsm/etc/customerCA.crt", "servers": []}}"#;
 
-/// Settings to change; all others stay.
+/// The settings to change. All others are preserved.
 #[derive(Default)]
 pub struct Pkcs11Settings {
-    /// The cluster's id. It selects the entry that has it; without it, new `servers` remove the entry's id.
+    /// The cluster's ID, which selects the entry to edit. Setting `servers` without it removes the entry's ID.
     pub cluster_id: Option<String>,
-    /// All HSMs of the cluster; none stands for those that are there.
+    /// All HSMs of the cluster. If empty, the existing ones are kept.
     pub servers: Vec<HostPort>,
     /// The cluster's CA certificate.
     pub ca_file: Option<PathBuf>,
@@ -32,46 +32,46 @@ pub struct Pkcs11Settings {
     pub identity: Option<(PathBuf, PathBuf)>,
     /// Whether a token key must be on two HSMs before it is used.
     pub needs_two_copies: Option<bool>,
-    /// Whether programs may keep certificates in the HSMs.
+    /// Whether applications may store certificates in the HSMs.
     pub stores_certificates: Option<bool>,
-    /// Whether what an ECDH has in common may become a key without a key derivation function.
+    /// Whether an ECDH shared secret may become a key without a key derivation function.
     pub derives_bare: Option<bool>,
-    /// Whether the HSMs are asked if a key may be used when an operation begins.
+    /// Whether the HSMs check that a key is usable when an operation is initialized.
     pub validates_keys: Option<bool>,
-    /// Whether an HSM that does not answer is asked again: `off` or `standard`.
+    /// Whether unanswered requests are retried: `off` or `standard`.
     pub retry_mode: Option<String>,
-    /// Further keys of `options`, and their values.
+    /// Additional keys and values for `options`.
     pub options: Vec<(&'static str, Value)>,
-    /// Keys of `logging`, and their values.
+    /// Keys and values for `logging`.
     pub logging: Vec<(&'static str, String)>,
 }
 
-/// Which cluster of the file is edited, unless one has the id in the settings.
+/// The cluster to edit if none has the ID in the settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WhichCluster {
-    /// The first one, which must be the only one.
+    /// The first cluster, which must be the only one.
     First,
-    /// A new one, after all others: one more slot. It takes the place of one that has only the placeholder.
+    /// A new cluster, appended as another slot. It replaces an entry that has only the placeholder address.
     New,
 }
 
 impl Pkcs11Settings {
-    /// Stages the change of a file, which must exist; `template` is what it can be made from.
+    /// Stages the change to an existing file. If the file is missing, the error suggests creating it from `template`.
     ///
     /// # Errors
     ///
-    /// If it cannot be done.
+    /// Fails if the file is missing or invalid, or if it is unclear which cluster to edit.
     pub fn prepare(
         self,
         file: PathBuf,
         template: ConfigTemplate,
         which: WhichCluster,
     ) -> Result<Plan, ConfigureError> {
-        self.apply_to(CurrentFile::open(file, template)?, which)
+        self.apply_to(ConfigFile::open(file, template)?, which)
     }
 
-    pub(super) fn apply_to(self, file: CurrentFile, which: WhichCluster) -> Result<Plan, ConfigureError> {
-        let values = self.of_cluster()?;
+    pub(super) fn apply_to(self, file: ConfigFile, which: WhichCluster) -> Result<Plan, ConfigureError> {
+        let values = self.cluster_values()?;
         edit(file, &self.logging, |path, clusters| {
             if values.is_empty() && self.options.is_empty() {
                 return Ok(());
@@ -85,7 +85,7 @@ impl Pkcs11Settings {
             let Some(entry) = clusters.get_mut(index) else { return Ok(()) };
             let mut cluster = Document::new(&entry.text);
             if self.cluster_id.is_none() && !self.servers.is_empty() {
-                // These HSMs may be another cluster's, which the id would then select.
+                // The new HSMs may belong to another cluster, which the old ID would then select.
                 cluster.remove(&["cluster", "cluster_id"]);
             }
             for (key, value) in &values {
@@ -95,7 +95,7 @@ impl Pkcs11Settings {
                 cluster.set(&["cluster", "options", key], value);
             }
             entry.text = cluster.to_string();
-            // Earlier releases added a cluster as often as they were asked to.
+            // Remove duplicates, which earlier releases created when a cluster was added twice.
             let later = index.saturating_add(1)..;
             clusters
                 .extract_if(later, |other| other.id.is_some() && other.id == self.cluster_id)
@@ -104,7 +104,7 @@ impl Pkcs11Settings {
         })
     }
 
-    /// Returns the index of the entry to edit, which is the number of entries for a new one; `None` if that is not clear.
+    /// Returns the index of the entry to edit, or `None` if that is ambiguous. An index past the end means a new entry.
     fn target(&self, clusters: &[Entry], which: WhichCluster) -> Option<usize> {
         let named = clusters.iter().position(|entry| entry.id.is_some() && entry.id == self.cluster_id);
         named.or_else(|| match which {
@@ -115,7 +115,7 @@ impl Pkcs11Settings {
         })
     }
 
-    fn of_cluster(&self) -> Result<Vec<(&'static [&'static str], Value)>, ConfigureError> {
+    fn cluster_values(&self) -> Result<Vec<(&'static [&'static str], Value)>, ConfigureError> {
         let mut values: Vec<(&'static [&'static str], Value)> = Vec::new();
         if let Some(id) = &self.cluster_id {
             values.push((&["cluster_id"], id.as_str().into()));
@@ -150,17 +150,17 @@ impl Pkcs11Settings {
     }
 }
 
-/// Stages the removal of a cluster, and with it its slot.
+/// Stages the removal of a cluster, and so of its slot.
 ///
 /// # Errors
 ///
-/// If it cannot be done.
+/// Fails if the file is missing or invalid, if it has no such cluster, or if that is its only one.
 pub fn remove_cluster(
     file: PathBuf,
     template: ConfigTemplate,
     cluster_id: &str,
 ) -> Result<Plan, ConfigureError> {
-    edit(CurrentFile::open(file, template)?, &[], |path, clusters| {
+    edit(ConfigFile::open(file, template)?, &[], |path, clusters| {
         let count = clusters.len();
         clusters.retain(|entry| entry.id.as_deref() != Some(cluster_id));
         if clusters.len() == count {
@@ -173,9 +173,9 @@ pub fn remove_cluster(
     })
 }
 
-/// An element of `clusters`.
+/// An element of the `clusters` array.
 struct Entry {
-    /// As it is written.
+    /// The entry as written in the file.
     text: String,
     id: Option<String>,
     is_placeholder: bool,
@@ -188,14 +188,14 @@ impl Entry {
     }
 }
 
-/// Edits the clusters of a file, each as it is written, and the log's settings.
+/// Stages a file after `change` has edited its cluster entries, and sets the logging keys.
 fn edit(
-    file: CurrentFile,
+    file: ConfigFile,
     logging: &[(&'static str, String)],
     change: impl FnOnce(&Path, &mut Vec<Entry>) -> Result<(), ConfigureError>,
 ) -> Result<Plan, ConfigureError> {
     let config = Pkcs11Config::from_text(file.path(), file.text())?;
-    let mut document = Document::of(file.path(), file.text())?;
+    let mut document = Document::checked(file.path(), file.text())?;
     let mut clusters =
         document.elements("clusters").into_iter().zip(config.clusters()).map(Entry::new).collect();
     change(file.path(), &mut clusters)?;
@@ -204,8 +204,8 @@ fn edit(
         document.set(&["logging", key], &value.as_str().into());
     }
     let text = document.to_string();
-    // Never leave a file that the library refuses.
+    // Never write a file that the library would reject.
     Pkcs11Config::from_text(file.path(), &text)?;
-    let replacements = vec![file.replace_by(&text, Change::Whole)?];
+    let replacements = vec![file.replace_with(&text, ChangeKind::Whole)?];
     Ok(Plan { warnings: config.warnings().to_vec(), replacements })
 }

@@ -1,4 +1,4 @@
-//! Replacing a file: whole or not at all, with a backup beside it.
+//! Replaces a file atomically, and keeps a backup beside it.
 
 use std::fs::{self, File, Metadata, Permissions};
 use std::io::{self, Write};
@@ -10,64 +10,65 @@ use tempfile::NamedTempFile;
 use super::ConfigTemplate;
 use files::{Text, Unreadable, UnreadableFile, limit, unreadable, without_number};
 
-/// Why a file is not replaced.
+/// An error in reading or replacing a file.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplaceError {
-    /// There is nothing to change.
-    #[error("{}: there is no such file\n`{}` makes one", .0.display(), making(.0, *.1))]
+    /// The file does not exist.
+    #[error("{}: there is no such file\n`{}` creates one", .0.display(), creation_command(.0, *.1))]
     Missing(PathBuf, ConfigTemplate),
-    /// It is a directory, not text, or closed to this user.
+    /// The path is a directory, is not text, or is not readable by this user.
     #[error(transparent)]
     Unreadable(#[from] UnreadableFile),
-    /// A new file cannot take its place.
+    /// The new file cannot be written.
     #[error("{path}: cannot be replaced: {error}", path = .0.display(), error = without_number(.1))]
     Unwritable(PathBuf, io::Error),
 }
 
-/// The command that makes a file to start with, and its folder.
-fn making(path: &Path, template: ConfigTemplate) -> String {
-    let folder = folder(path);
-    let folder = if folder.exists() { String::new() } else { format!("mkdir -p {} && ", folder.display()) };
-    format!("{folder}configure --template {} > {}", template.word(), path.display())
+/// Returns the shell command that creates the file from its template, and its directory if needed.
+fn creation_command(path: &Path, template: ConfigTemplate) -> String {
+    let directory = parent_directory(path);
+    let directory =
+        if directory.exists() { String::new() } else { format!("mkdir -p {} && ", directory.display()) };
+    format!("{directory}configure --template {} > {}", template.word(), path.display())
 }
 
-/// A file as it is now.
-pub(super) struct CurrentFile {
-    named: PathBuf,
-    /// Where symbolic links lead: the links stay, their target is replaced.
-    real: PathBuf,
+/// A file in its current state.
+pub(super) struct ConfigFile {
+    path: PathBuf,
+    /// The path with symbolic links resolved. The links are kept, and their target is replaced.
+    target: PathBuf,
     text: String,
-    /// Nothing if there is no file yet.
-    earlier: Option<Earlier>,
+    /// The existing file, or `None` if there is none yet.
+    existing: Option<Existing>,
 }
 
-/// The properties of a replaced file that the new one takes over.
-struct Earlier {
-    /// Its very bytes, for the backup.
+/// The contents and metadata of the file that is being replaced.
+struct Existing {
+    /// The exact bytes, for the backup.
     content: Vec<u8>,
     metadata: Metadata,
 }
 
-/// A change in a file.
+/// The kind of change, which selects the announcement.
 #[derive(Clone, Copy)]
-pub(super) enum Change {
-    /// The HSM that was named.
+pub(super) enum ChangeKind {
+    /// The HSM given on the command line.
     Server,
     /// The client certificate.
     Ssl,
-    /// The servers, which are those that an HSM lists.
+    /// The servers that an HSM has listed.
     Members,
-    /// All of it.
+    /// The file as a whole.
     Whole,
 }
 
-/// A file's new content, ready in the same folder.
+/// A file's new contents, staged in the same directory.
 pub struct Replacement {
     path: PathBuf,
-    real: PathBuf,
-    change: Change,
+    target: PathBuf,
+    change: ChangeKind,
     staged: Option<Staged>,
-    /// The servers that the file will no longer have.
+    /// The servers that the replacement removes from the file.
     pub(super) removed: Vec<String>,
 }
 
@@ -76,112 +77,114 @@ struct Staged {
     backup: Option<NamedTempFile>,
 }
 
-/// The mode of a file that is made here: it has no secrets, and every user of the machine needs it.
+/// The mode of a new file, which has no secrets and is needed by every user of the machine.
 const MODE: u32 = 0o644;
 
-impl CurrentFile {
-    pub(super) fn open(named: PathBuf, template: ConfigTemplate) -> Result<Self, ReplaceError> {
-        let file = Self::open_or_make(named, "")?;
-        if file.earlier.is_none() {
-            return Err(ReplaceError::Missing(file.named, template));
+impl ConfigFile {
+    pub(super) fn open(path: PathBuf, template: ConfigTemplate) -> Result<Self, ReplaceError> {
+        let file = Self::open_or_create(path, "")?;
+        if file.existing.is_none() {
+            return Err(ReplaceError::Missing(file.path, template));
         }
         Ok(file)
     }
 
-    /// If there is no such file, one is made, and `first` stands for its text until then.
-    pub(super) fn open_or_make(named: PathBuf, first: &str) -> Result<Self, ReplaceError> {
+    /// Opens a file. If it does not exist, its text is `initial`, and the replacement will create it.
+    pub(super) fn open_or_create(path: PathBuf, initial: &str) -> Result<Self, ReplaceError> {
         let read = || -> Result<_, Unreadable> {
-            let real = fs::canonicalize(&named)?;
-            Ok((files::read_or_pipe(&real, limit::CONFIG)?, fs::metadata(&real)?, real))
+            let target = fs::canonicalize(&path)?;
+            Ok((files::read_or_pipe(&target, limit::CONFIG)?, fs::metadata(&target)?, target))
         };
         match read() {
-            Ok((content, metadata, real)) => {
-                // A byte order mark of UTF-8 stays; other encodings become UTF-8.
+            Ok((content, metadata, target)) => {
+                // A UTF-8 byte order mark is preserved. Other encodings are converted to UTF-8.
                 let mark = if content.starts_with("\u{feff}".as_bytes()) { "\u{feff}" } else { "" };
-                let text = format!("{mark}{}", &*Text::decode(&content).map_err(unreadable(&named))?);
-                Ok(Self { named, real, text, earlier: Some(Earlier { content, metadata }) })
+                let text = format!("{mark}{}", &*Text::decode(&content).map_err(unreadable(&path))?);
+                Ok(Self { path, target, text, existing: Some(Existing { content, metadata }) })
             }
             Err(Unreadable::System(error)) if error.kind() == io::ErrorKind::NotFound => {
-                Ok(Self { real: named.clone(), named, text: first.to_owned(), earlier: None })
+                Ok(Self { target: path.clone(), path, text: initial.to_owned(), existing: None })
             }
-            Err(error) => Err(unreadable(&named)(error).into()),
+            Err(error) => Err(unreadable(&path)(error).into()),
         }
     }
 
     pub(super) fn path(&self) -> &Path {
-        &self.named
+        &self.path
     }
 
     pub(super) fn text(&self) -> &str {
         &self.text
     }
 
-    /// Stages a new text. The same text is not staged.
-    pub(super) fn replace_by(self, text: &str, change: Change) -> Result<Replacement, ReplaceError> {
-        let stays = self.earlier.is_some() && text == self.text;
-        let staged = if stays { None } else { Some(self.stage(text)?) };
-        Ok(Replacement { path: self.named, real: self.real, change, staged, removed: Vec::new() })
+    /// Stages the new text, unless the file already has it.
+    pub(super) fn replace_with(self, text: &str, change: ChangeKind) -> Result<Replacement, ReplaceError> {
+        let is_unchanged = self.existing.is_some() && text == self.text;
+        let staged = if is_unchanged { None } else { Some(self.stage(text)?) };
+        Ok(Replacement { path: self.path, target: self.target, change, staged, removed: Vec::new() })
     }
 
     fn stage(&self, text: &str) -> Result<Staged, ReplaceError> {
         let write = || -> io::Result<_> {
-            fs::create_dir_all(folder(&self.real))?;
+            fs::create_dir_all(parent_directory(&self.target))?;
             let new = self.write_beside(text.as_bytes())?;
-            let backup = self.earlier.as_ref().map(|earlier| self.write_beside(&earlier.content));
+            let backup = self.existing.as_ref().map(|existing| self.write_beside(&existing.content));
             Ok(Staged { new, backup: backup.transpose()? })
         };
-        write().map_err(|error| ReplaceError::Unwritable(self.named.clone(), error))
+        write().map_err(|error| ReplaceError::Unwritable(self.path.clone(), error))
     }
 
-    /// Writes a temporary file with the owner and the mode of this one.
+    /// Writes a temporary file with this file's owner and mode.
     fn write_beside(&self, bytes: &[u8]) -> io::Result<NamedTempFile> {
-        // In the same folder, as a rename is atomic only within one file system.
-        let mut file = NamedTempFile::new_in(folder(&self.real))?;
+        // Use the same directory, because a rename is atomic only within one file system.
+        let mut file = NamedTempFile::new_in(parent_directory(&self.target))?;
         file.write_all(bytes)?;
         let mut permissions = Permissions::from_mode(MODE);
-        if let Some(Earlier { metadata, .. }) = &self.earlier {
-            // Only root may give a file away. Anybody else who replaces another's file owns the new one.
+        if let Some(Existing { metadata, .. }) = &self.existing {
+            // Only root can change the owner. Anyone else ends up owning the new file.
             let _ = fchown(file.as_file(), Some(metadata.uid()), Some(metadata.gid()));
             permissions = metadata.permissions();
         }
-        // After the owner: a change of owner clears mode bits. Until here the file is 0600, whatever the umask.
+        // Set the mode last, because a change of owner clears mode bits. Until now the file is 0600, whatever the
+        // umask.
         file.as_file().set_permissions(permissions)?;
-        // Before it gets its name: after a power cut the name must not lead to an empty file.
+        // Sync before the rename, so that a power failure cannot leave an empty file under the final name.
         file.as_file().sync_all()?;
         Ok(file)
     }
 }
 
 impl Replacement {
-    /// Announces the change, in the original's words.
+    /// Returns the line that announces the change, in the wording of AWS's tool.
     #[must_use]
     pub fn announcement(&self) -> String {
         let path = self.path.display();
         match self.change {
-            Change::Server => format!("Updating server config in {path}\n"),
-            Change::Ssl => format!("Updating ssl config in {path}\n"),
-            Change::Members => format!("Updating '{path}' from cluster state\n"),
-            Change::Whole => format!("Updating {path}\n"),
+            ChangeKind::Server => format!("Updating server config in {path}\n"),
+            ChangeKind::Ssl => format!("Updating ssl config in {path}\n"),
+            ChangeKind::Members => format!("Updating '{path}' from cluster state\n"),
+            ChangeKind::Whole => format!("Updating {path}\n"),
         }
     }
 
-    /// Replaces the file, unless it has this text already. Returns a warning if that removed servers.
+    /// Replaces the file, unless it is unchanged. Returns a warning if servers were removed.
     ///
     /// # Errors
     ///
-    /// If the folder cannot be written.
+    /// Fails if the directory cannot be written.
     pub fn make(self) -> Result<Option<String>, ReplaceError> {
-        let Self { path, real, staged, removed, .. } = self;
+        let Self { path, target, staged, removed, .. } = self;
         let Some(Staged { new, backup }) = staged else { return Ok(None) };
         let replace = || -> io::Result<_> {
-            // First the backup: at every moment there is a file with the old text.
-            let copy = backup.map(|backup| keep(backup, &real)).transpose()?;
-            new.persist(&real)?;
-            // Both names are the folder's data, and last only once that is on disk.
-            File::open(folder(&real))?.sync_all().map(|()| copy)
+            // Save the backup first, so that the old contents exist at all times.
+            let copy = backup.map(|backup| save_backup(backup, &target)).transpose()?;
+            new.persist(&target)?;
+            // The renames are durable only once the directory has been synced.
+            File::open(parent_directory(&target))?.sync_all().map(|()| copy)
         };
         let copy = replace().map_err(|error| ReplaceError::Unwritable(path.clone(), error))?;
-        let (path, removed) = (path.display(), removed.join(", "));
+        let path = path.display();
+        let removed = removed.join(", ");
         let warning = |copy: PathBuf| {
             format!("removed from {path}: {removed}; the previous file is kept as {}", copy.display())
         };
@@ -189,8 +192,9 @@ impl Replacement {
     }
 }
 
-/// Names the backup `<file>.bak`, or `.bak2` and so on: `-a` before `-m` would overwrite the first one.
-fn keep(mut backup: NamedTempFile, path: &Path) -> io::Result<PathBuf> {
+/// Saves the backup under the first free name of `<file>.bak`, `<file>.bak2` and so on. With a single name, running
+/// `-a` and then `-m` would lose the original.
+fn save_backup(mut backup: NamedTempFile, path: &Path) -> io::Result<PathBuf> {
     for count in 1_u32.. {
         let mut name = path.as_os_str().to_owned();
         name.push(if count == 1 { ".bak".to_owned() } else { format!(".bak{count}") });
@@ -203,6 +207,6 @@ fn keep(mut backup: NamedTempFile, path: &Path) -> io::Result<PathBuf> {
     Err(io::ErrorKind::AlreadyExists.into())
 }
 
-fn folder(path: &Path) -> &Path {
+fn parent_directory(path: &Path) -> &Path {
     path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
 }

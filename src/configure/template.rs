@@ -1,6 +1,6 @@
-//! Complete configuration files, to begin with.
+//! Sample configuration files.
 
-/// A file with every setting.
+/// A sample file that contains every setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigTemplate {
     /// `cloudhsm_mgmt_util.cfg`.
@@ -14,7 +14,7 @@ pub enum ConfigTemplate {
 }
 
 impl ConfigTemplate {
-    /// The template that `--template` names.
+    /// Parses the value of `--template`.
     #[must_use]
     pub fn parse(word: &str) -> Option<Self> {
         [Self::Console, Self::Client, Self::Pkcs11, Self::Cli]
@@ -22,7 +22,7 @@ impl ConfigTemplate {
             .find(|template| template.word() == word)
     }
 
-    /// Its name on the command line.
+    /// Returns the template's name on the command line.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -33,7 +33,7 @@ impl ConfigTemplate {
         }
     }
 
-    /// The whole file.
+    /// Returns the file's contents.
     #[must_use]
     pub fn text(self) -> &'static str {
         match self {

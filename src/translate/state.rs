@@ -99,8 +99,8 @@ impl State {
         words: &Words<'_>,
         command: &Command,
     ) -> String {
-        let prompted = command.inputs.base().filter(|_| words.has("-hpswd")).map(String::as_str);
-        if command.inputs.windows(2).any(|pair| pair.base() != pair.last()) {
+        let prompted = command.inputs.first().filter(|_| words.has("-hpswd")).map(String::as_str);
+        if command.inputs.windows(2).any(|pair| pair.first() != pair.last()) {
             self.record_gap("the two passwords differ");
         }
         let typed = prompted

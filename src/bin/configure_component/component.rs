@@ -1,4 +1,4 @@
-//! Editing the configuration of one component of Client SDK 5: all have one layout.
+//! The configure tool that all components of Client SDK 5 share, because their files have the same format.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -13,9 +13,9 @@ use serde_json::Value;
 use service::describe::ClusterLookup;
 use service::model::names::{ClusterId, Region};
 
-/// A component whose configuration is edited.
+/// The configure tool of one component.
 pub(crate) struct Tool {
-    /// The program that edits it.
+    /// The program's name.
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
     pub(crate) component: Component,
@@ -38,7 +38,7 @@ struct Arguments {
     #[command(subcommand)]
     command: Option<Change>,
 
-    /// Addresses of the cluster's HSMs, without ports; they replace those in the file, and its cluster id
+    /// Addresses of the cluster's HSMs, without ports; they replace the addresses and the cluster ID in the file
     #[arg(short = 'a', value_name = "IP", num_args = 1.., value_parser = hostname, conflicts_with = "cluster_id")]
     ip: Vec<String>,
 
@@ -178,19 +178,19 @@ struct ClusterArguments {
 
 #[derive(Subcommand)]
 enum Change {
-    /// Add a cluster as a new slot, or update the one with this id
+    /// Add a cluster as a new slot, or update the one with this ID
     #[command(mut_arg("cluster_id", |id| id.required(true)))]
     AddCluster(ClusterArguments),
     /// Remove a cluster and its slot
     RemoveCluster {
-        /// The cluster's id
+        /// ID of the cluster
         #[arg(long, value_name = "ID")]
         cluster_id: String,
     },
 }
 
-/// Examples for a component, and the exit codes.
-fn more(tool: &Tool) -> String {
+/// Returns the examples and exit codes for the tool's help.
+fn epilog(tool: &Tool) -> String {
     let Tool { name, component, .. } = tool;
     let file = component.config_path();
     format!(
@@ -207,16 +207,16 @@ Exit codes:
     )
 }
 
-/// The command line for a component.
+/// Builds the tool's command-line definition.
 fn command(tool: &Tool) -> Command {
-    let about = format!("{}\n\n{}", tool.about, STAYS);
+    let about = format!("{}\n\n{}", tool.about, PRESERVATION_NOTE);
     let command =
-        Arguments::command().name(tool.name).about(tool.about).long_about(about).after_help(more(tool));
+        Arguments::command().name(tool.name).about(tool.about).long_about(about).after_help(epilog(tool));
     let command = command.override_usage(format!("{0} <OPTIONS>\n       {0} <COMMAND>", tool.name));
     let command = command.mut_arg("config", |file| file.default_value(tool.component.config_path()));
-    let foreign = SPECIFIC_OPTIONS.into_iter().filter(|(_, component)| *component != tool.component);
+    let irrelevant = SPECIFIC_OPTIONS.into_iter().filter(|(_, component)| *component != tool.component);
     let command =
-        foreign.fold(command, |command, (option, _)| command.mut_arg(option, |option| option.hide(true)));
+        irrelevant.fold(command, |command, (option, _)| command.mut_arg(option, |option| option.hide(true)));
     if tool.component != Component::Cli {
         return command;
     }
@@ -240,26 +240,27 @@ const SPECIFIC_OPTIONS: [(&str, Component); 9] = [
     ("enable_clear_key_extraction_in_software", Component::Jce),
 ];
 
-const STAYS: &str = "Other settings are preserved. The file is replaced atomically, and a backup is kept beside it \
+const PRESERVATION_NOTE: &str = "Other settings are preserved. The file is replaced atomically, and a backup is kept beside it \
     (.bak, .bak2, …).";
 
-/// The program.
+/// Runs the tool.
 pub(crate) fn configure(tool: &Tool) -> ExitCode {
     let matches = command(tool).get_matches();
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     console::start_log();
-    let done = match arguments.generate {
+    let result = match arguments.generate {
         Some(artifact) => {
-            let made = generate(command(tool), artifact, ManualSection::Commands, &[]);
-            made.map_err(|error| error.to_string())
-                .and_then(|made| console::put(&made).map_err(|error| error.to_string()))
+            let bytes = generate(command(tool), artifact, ManualSection::Commands, &[]);
+            bytes
+                .map_err(|error| error.to_string())
+                .and_then(|bytes| console::put(&bytes).map_err(|error| error.to_string()))
         }
-        None => carry_out(tool, arguments),
+        None => apply(tool, arguments),
     };
-    console::exit(tool.name, done.map(|()| 0).map_err(|error| (1, error)))
+    console::exit(tool.name, result.map(|()| 0).map_err(|error| (1, error)))
 }
 
-fn carry_out(tool: &Tool, arguments: Arguments) -> Result<(), String> {
+fn apply(tool: &Tool, arguments: Arguments) -> Result<(), String> {
     let file = arguments.config.clone().unwrap_or_else(|| tool.component.config_path().into());
     let template = tool.component.template();
     let plan = match arguments.command {
@@ -282,15 +283,15 @@ fn carry_out(tool: &Tool, arguments: Arguments) -> Result<(), String> {
     Ok(())
 }
 
-/// The settings of a command line without a subcommand.
+/// Collects the settings from a command line without a subcommand.
 fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, String> {
-    let switched = |on: bool, off: bool| (on || off).then_some(on);
-    let weak = switched(
+    let toggle = |on: bool, off: bool| (on || off).then_some(on);
+    let weak = toggle(
         arguments.enable_ecdsa_with_weak_hash_function,
         arguments.disable_ecdsa_with_weak_hash_function,
     );
-    let sdk3 = switched(arguments.enable_sdk3_token, arguments.disable_sdk3_token);
-    let extraction = switched(
+    let sdk3 = toggle(arguments.enable_sdk3_token, arguments.disable_sdk3_token);
+    let extraction = toggle(
         arguments.enable_clear_key_extraction_in_software,
         arguments.disable_clear_key_extraction_in_software,
     );
@@ -308,19 +309,16 @@ fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, String> {
         ("log_interval", arguments.log_rotation),
     ];
     Ok(Pkcs11Settings {
-        needs_two_copies: switched(
+        needs_two_copies: toggle(
             arguments.enable_key_availability_check,
             arguments.disable_key_availability_check,
         ),
-        stores_certificates: switched(
+        stores_certificates: toggle(
             arguments.enable_certificate_storage,
             arguments.disable_certificate_storage,
         ),
-        derives_bare: switched(arguments.enable_ecdh_without_kdf, arguments.disable_ecdh_without_kdf),
-        validates_keys: switched(
-            arguments.enable_validate_key_at_init,
-            arguments.disable_validate_key_at_init,
-        ),
+        derives_bare: toggle(arguments.enable_ecdh_without_kdf, arguments.disable_ecdh_without_kdf),
+        validates_keys: toggle(arguments.enable_validate_key_at_init, arguments.disable_validate_key_at_init),
         retry_mode: arguments.default_retry_mode,
         options: options.into_iter().filter_map(|(key, value)| Some((key, value?))).collect(),
         logging: logging.into_iter().filter_map(|(key, value)| Some((key, value?))).collect(),
@@ -329,7 +327,7 @@ fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, String> {
 }
 
 impl ClusterArguments {
-    /// The settings, with these HSMs or those that the service names.
+    /// Collects the settings. The HSMs are looked up in the service if there is a cluster ID, and are `ip` otherwise.
     fn settings(self, ip: Vec<String>) -> Result<Pkcs11Settings, String> {
         let Self { cluster_id, region, endpoint, port, hsm_ca_cert, .. } = self;
         let addresses = match &cluster_id {

@@ -18,7 +18,7 @@ fn a_missing_file_is_named_with_the_command_that_makes_it() {
         let path = text(&path);
         let refused = files.refuse(&["-a", "10.7.7.7"]);
         let command = format!("configure --template {template} > {path}");
-        assert_eq!(refused, format!("configure: {path}: there is no such file\n`{command}` makes one\n"));
+        assert_eq!(refused, format!("configure: {path}: there is no such file\n`{command}` creates one\n"));
     }
 }
 
@@ -34,7 +34,7 @@ fn two_missing_files_and_their_folder_are_named_at_once() {
             let (folder, path) = (folder.display(), path.display());
             format!(
                 "{path}: there is no such file\n\
-                 `mkdir -p {folder} && configure --template {template} > {path}` makes one\n"
+                 `mkdir -p {folder} && configure --template {template} > {path}` creates one\n"
             )
         };
         assert_eq!(refused, format!("configure: {}{}", line(&client, "client"), line(&console, "cmu")));

@@ -84,8 +84,8 @@ fn only_a_cluster_that_is_there_and_not_alone_is_removed() {
     fs::write(&file, TEMPLATE.replace("\"hsm_ca_file\"", "\"cluster_id\": \"cluster-a\", \"hsm_ca_file\""))
         .unwrap();
     let remove = |id| configure(&file, &["remove-cluster", "--cluster-id", id]).with_code(1).stderr;
-    assert!(remove("cluster-b").ends_with("no cluster has the id cluster-b\n"));
-    assert!(remove("cluster-a").ends_with("cluster-a is the only cluster, and stays\n"));
+    assert!(remove("cluster-b").ends_with("no cluster has the ID cluster-b\n"));
+    assert!(remove("cluster-a").ends_with("cluster-a is the only cluster, and cannot be removed\n"));
     // AWS's own service has no HSMs for this library.
     let ask =
         ["--cluster-id", "cluster-22222222222", "--endpoint", "https://cloudhsmv2.us-east-1.amazonaws.com"];

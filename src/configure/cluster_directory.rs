@@ -1,0 +1,69 @@
+//! Installs the configuration from a cluster directory where scripts expect it.
+
+use std::path::Path;
+
+use super::client_file::ClientFile;
+use super::console_file::ConsoleFile;
+use super::replace::{ChangeKind, ConfigFile, ReplaceError};
+use super::{
+    CLIENT_FILE, CONSOLE_FILE, Component, ConfigureError, Files, Pkcs11Settings, Plan, WhichCluster,
+    path_text, warnings,
+};
+use files::{limit, read_text, unreadable};
+
+/// The file names that both `hsmd cluster init` and AWS's package use.
+const CONSOLE_FILE_NAME: &str = "cloudhsm_mgmt_util.cfg";
+const CA_FILE_NAME: &str = "customerCA.crt";
+
+impl Files {
+    /// Copies cloudhsm_mgmt_util.cfg and the CA certificate. The first HSM is written to cloudhsm_client.cfg, and all
+    /// HSMs to the files of Client SDK 5. Missing files are created.
+    pub(super) fn copy_cluster(&self, cluster: &Path) -> Result<Plan, ConfigureError> {
+        let source = cluster.join(CONSOLE_FILE_NAME);
+        if !source.exists() {
+            return Err(ConfigureError::NoCluster(cluster.to_owned()));
+        }
+        let source = ConsoleFile::open(source)?;
+        let (client, console) = self.paths();
+        let Some(directory) = console.or(client).and_then(Path::parent) else {
+            return Ok(Plan { warnings: Vec::new(), replacements: Vec::new() });
+        };
+        let ca_file = directory.join(CA_FILE_NAME);
+        let certificate = source.first().owner_cert_path();
+        let certificate = read_text(certificate, limit::CONFIG)
+            .map_err(|error| ReplaceError::from(unreadable(certificate)(error)))?;
+        let ca_path = path_text(ca_file.clone())?;
+
+        let client = client.map(|path| ClientFile::open_or_create(path.to_owned())).transpose()?;
+        let warnings = warnings(client.as_ref(), Some(&source));
+        let servers = source.addresses();
+        // The certificate comes first, because the other files refer to it.
+        let ca_file =
+            ConfigFile::open_or_create(ca_file, "")?.replace_with(&certificate, ChangeKind::Whole)?;
+        let client = client.map(|file| file.set_cluster(source.first(), &ca_path)).transpose()?;
+        let console = console.map(|path| source.copy_to(path.to_owned(), &ca_path)).transpose()?;
+        let mut replacements: Vec<_> = [Some(ca_file), client, console].into_iter().flatten().collect();
+        for component in Component::ALL {
+            let settings = Pkcs11Settings {
+                servers: servers.clone(),
+                ca_file: Some(directory.join(CA_FILE_NAME)),
+                needs_two_copies: (servers.len() < 2).then_some(false),
+                ..Pkcs11Settings::default()
+            };
+            let file = ConfigFile::open_or_create(
+                directory.join(component.config_name()),
+                component.template().text(),
+            )?;
+            replacements.extend(settings.apply_to(file, WhichCluster::First)?.replacements);
+        }
+        Ok(Plan { warnings, replacements })
+    }
+
+    /// Returns the paths of cloudhsm_client.cfg and cloudhsm_mgmt_util.cfg.
+    fn paths(&self) -> (Option<&Path>, Option<&Path>) {
+        match (&self.client, &self.console) {
+            (None, None) => (Some(Path::new(CLIENT_FILE)), Some(Path::new(CONSOLE_FILE))),
+            (client, console) => (client.as_deref(), console.as_deref()),
+        }
+    }
+}
