@@ -2,8 +2,10 @@
 
 use std::fs;
 
+use testutils::needs;
+use testutils::process::utf8;
+
 use crate::PIN;
-use crate::process::text;
 use crate::programs::Desk;
 
 #[test]
@@ -17,7 +19,7 @@ fn keytool_and_jarsigner_use_a_key_whose_certificate_the_hsms_have() {
     desk.pkcs11_tool(&["--read-object", "--type", "cert", "--id", "01", "--output-file", "again.der"]);
     assert_eq!(fs::read(desk.path("again.der")).unwrap(), fs::read(desk.path("web.der")).unwrap());
 
-    let config = format!("name = CloudHSM\nlibrary = {}\nslotListIndex = 0\n", text(&desk.module));
+    let config = format!("name = CloudHSM\nlibrary = {}\nslotListIndex = 0\n", utf8(&desk.module));
     fs::write(desk.path("java.cfg"), config).unwrap();
     let hsms = [
         "-keystore",

@@ -2,6 +2,7 @@
 
 use protocol::ClusterType;
 use protocol::restriction::{RESTRICTIONS, Rule};
+use testutils::needs;
 
 use crate::shell::{exec, shell};
 

@@ -1,5 +1,7 @@
 //! The library and the tools against AWS's documented behaviour and PKCS #11 2.40.
 
+use testutils::needs;
+
 use crate::shell::{exec, shell};
 
 const SCRIPT: &str = r#"python3 -B "$PROJECT/tests/applications/conformance.py""#;

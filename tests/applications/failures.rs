@@ -5,9 +5,9 @@ use std::fs;
 use client::cluster::Dial;
 use cloudhsm::dev::{Dev, Faults};
 use serde_json::{Value, json};
+use testutils::process::{self, kmu, run, utf8};
 use wire::link::Address;
 
-use crate::process::{self, keys, run, text};
 use crate::{Cluster, cluster, story, story_with};
 
 #[test]
@@ -111,7 +111,7 @@ fn programs_may_use_what_the_owner_of_a_key_allows() {
     let (cluster, _daemon) = cluster(2);
     let make = "loginHSM -u CU -s bob -p crypto12\ngenECCKeyPair -i 2 -l bobs\n\
         genECCKeyPair -i 2 -l watched -u 3 -m_value 2\n";
-    let made = run(&mut keys(&[text(&cluster.config())]), make).with_code(0).stdout;
+    let made = run(&mut kmu(&[utf8(&cluster.config())]), make).with_code(0).stdout;
     assert!(made.contains("private key handle: 7") && made.contains("private key handle: 9"), "{made}");
     let share = |is_shared: u8| {
         let commands = format!("loginHSM CU bob crypto12\nshareKey 7 3 {is_shared}\ny\n");
@@ -151,7 +151,7 @@ fn a_key_is_made_once_whichever_answer_is_lost() {
     fs::write(&console, json!({ "servers": with_ca.collect::<Vec<_>>() }).to_string()).unwrap();
     let activate = "loginHSM PRECO admin password\nchangePswd PRECO admin officer123\ny\n\
         createUser CU alice crypto12\ny\n";
-    run(&mut process::console(&[text(&console)]), activate).with_code(0);
+    run(&mut testutils::process::console(&[utf8(&console)]), activate).with_code(0);
     let config = home.path().join("cloudhsm-pkcs11.cfg");
     let cluster = json!({ "hsm_ca_file": ca, "servers": servers().collect::<Vec<_>>() });
     fs::write(&config, json!({ "clusters": [{ "cluster": cluster }] }).to_string()).unwrap();

@@ -10,9 +10,9 @@ use cryptoki::mechanism::Mechanism;
 use cryptoki::object::{Attribute, CertificateType, KeyType, ObjectClass, ObjectHandle};
 use cryptoki::session::{Session, UserType};
 use cryptoki::types::AuthPin;
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{Exited, Process, wait_until};
 
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::{Ended, Process, wait_until};
 use crate::stories::{begin, log_in};
 use crate::{PIN, cluster, story_with};
 
@@ -98,12 +98,12 @@ impl Application {
 
 fn apart(nodes: u32, replication: Option<u32>) -> (Cluster, Vec<Process>) {
     let (cluster, _) = cluster(nodes);
-    cluster.follow_keys(replication);
+    cluster.set_replication_interval(replication);
     let hsms = (0..nodes).map(|node| cluster.run_hsm(node)).collect();
     (cluster, hsms)
 }
 
-fn officer(cluster: &Cluster, commands: &str) -> Ended {
+fn officer(cluster: &Cluster, commands: &str) -> Exited {
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\n{commands}\n"))
 }
 
@@ -198,7 +198,7 @@ fn certificates_and_their_removal_replicate() {
         "{compared}"
     );
     hsms.clear();
-    cluster.follow_keys(Some(1));
+    cluster.set_replication_interval(Some(1));
     let _daemon = cluster.run();
     wait_until(|| officer(&cluster, "compareHSM").code == Some(0));
     program.expect("find new, find changed, find removed: none");

@@ -1,22 +1,5 @@
 //! Applications that use the HSMs through the PKCS #11 library: programs as they are, and stories in Rust.
-#![allow(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    clippy::panic,
-    dead_code,
-    reason = "a test fails by panicking, and shares helpers of which it needs some"
-)]
-
-#[macro_use]
-#[path = "../common/tools.rs"]
-mod tools;
-#[path = "../common/slot.rs"]
-mod slot;
-
-#[path = "../common/cluster.rs"]
-mod cluster;
-#[path = "../common/process.rs"]
-mod process;
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod certificates;
 mod cluster_types;
@@ -35,8 +18,8 @@ use std::env;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use cluster::{CO_PASSWORD, Cluster};
-use process::Process;
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::Process;
 
 /// What a program gives as its PIN.
 const PIN: &str = "alice:crypto12";

@@ -2,21 +2,22 @@
 
 use std::time::{Duration, Instant};
 
+use testutils::cluster::Cluster;
+use testutils::process::{hsmd, kmu, run, utf8, wait_until};
+
 use crate::cluster;
-use crate::cluster::Cluster;
 use crate::long_running::Application;
-use crate::process::{hsmd, keys, run, text, wait_until};
 
 /// Far above the timeouts that the tests expect, for a busy machine, and below the limit of one request.
 const LIMIT: Duration = Duration::from_secs(25);
 
 fn fault(cluster: &Cluster, fault: &str) {
-    run(&mut hsmd(&["fault", "--dir", text(&cluster.path("")), fault]), "").with_code(0);
+    run(&mut hsmd(&["fault", "--dir", utf8(&cluster.path("")), fault]), "").with_code(0);
 }
 
 /// The number of session keys on the first HSM, which an application with one thread asks first.
 fn session_keys(cluster: &Cluster) -> String {
-    let info = run(&mut keys(&[text(&cluster.config())]), "getPartitionInfo\n").with_code(0).stdout;
+    let info = run(&mut kmu(&[utf8(&cluster.config())]), "getPartitionInfo\n").with_code(0).stdout;
     let line = info.lines().find(|line| line.contains("OccupiedSessionKeys"));
     line.and_then(|line| line.split(':').next_back()).unwrap_or_else(|| panic!("{info}")).trim().to_owned()
 }

@@ -5,9 +5,10 @@ use std::process::Command;
 use std::{env, fs};
 
 use tempfile::TempDir;
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::needs;
+use testutils::process::{Exited, Process, assert_installed, hsmd, kmu, run, utf8, wait_until};
 
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::{Ended, Process, hsmd, keys, must_be_installed, run, text, wait_until};
 use crate::{PIN, cluster, library, on};
 
 /// An RSA pair in the HSMs, as programs name it.
@@ -41,7 +42,7 @@ impl Desk {
     }
 
     fn command(&self, program: &str, arguments: &[&str]) -> Command {
-        must_be_installed(program);
+        assert_installed(program);
         let mut command = Command::new(program);
         on(&self.cluster, &mut command).args(arguments).current_dir(self.folder.path());
         command.env("PKCS11_MODULE_PATH", &self.module);
@@ -49,14 +50,14 @@ impl Desk {
     }
 
     /// Runs a program to its end.
-    pub(crate) fn call(&self, program: &str, arguments: &[&str]) -> Ended {
+    pub(crate) fn call(&self, program: &str, arguments: &[&str]) -> Exited {
         run(&mut self.command(program, arguments), "").with_code(0)
     }
 
-    pub(crate) fn pkcs11_tool(&self, arguments: &[&str]) -> Ended {
+    pub(crate) fn pkcs11_tool(&self, arguments: &[&str]) -> Exited {
         self.call(
             "pkcs11-tool",
-            &[&["--module", text(&self.module), "--login", "--pin", PIN], arguments].concat(),
+            &[&["--module", utf8(&self.module), "--login", "--pin", PIN], arguments].concat(),
         )
     }
 
@@ -98,7 +99,7 @@ fn pkcs11_tool_makes_pairs_and_openssl_verifies_what_they_sign() {
 fn the_log_says_what_a_first_try_gets_wrong() {
     needs!("pkcs11-tool");
     let desk = Desk::new();
-    let module = text(&desk.module);
+    let module = utf8(&desk.module);
     let make = ["--keypairgen", "--key-type", "EC:secp256r1", "--usage-sign"];
     for (pin, expected) in [("crypto12", "`user:password`"), (PIN, "pkcs11-tool needs --private")] {
         let login = ["--module", module, "--login", "--pin", pin];
@@ -111,7 +112,7 @@ fn the_log_says_what_a_first_try_gets_wrong() {
 fn gnutls_and_ssh_sign_with_a_key_of_the_hsms() {
     needs!("p11tool", "pkcs11-tool", "ssh");
     let desk = Desk::with_key();
-    let provider = format!("--provider={}", text(&desk.module));
+    let provider = format!("--provider={}", utf8(&desk.module));
     let mut p11tool = desk.command("p11tool", &[&provider, "--login", "--list-all-privkeys"]);
     let listed = run(p11tool.env("GNUTLS_PIN", PIN), "").with_code(0).stdout;
     assert!(listed.contains("Private key (RSA-2048)") && listed.contains("Label: web"), "{listed}");
@@ -132,7 +133,7 @@ fn two_workers_of_nginx_serve_a_key_of_the_hsms() {
     let desk = Desk::with_key();
     desk.certify();
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-    let folder = text(desk.folder.path());
+    let folder = utf8(desk.folder.path());
     let config = format!(
         "daemon off; worker_processes 2; pid {folder}/pid; error_log {folder}/log;
         ssl_engine pkcs11; env PKCS11_MODULE_PATH;
@@ -145,7 +146,7 @@ fn two_workers_of_nginx_serve_a_key_of_the_hsms() {
         }} }}"
     );
     fs::write(desk.path("nginx.conf"), config).unwrap();
-    let server = Process::start(&mut desk.command("nginx", &["-c", text(&desk.path("nginx.conf"))]));
+    let server = Process::start(&mut desk.command("nginx", &["-c", utf8(&desk.path("nginx.conf"))]));
     wait_until(|| Path::new(&desk.path("pid")).exists());
     let url = format!("https://localhost:{port}/");
     for _ in 0..10 {
@@ -162,7 +163,7 @@ fn a_program_in_c_forks_loses_an_hsm_and_unloads_the_library() {
     let (cluster, daemon) = cluster(2);
     let folder = tempfile::tempdir().unwrap();
     let program = compile("host", folder.path(), &[]);
-    let mut host = Process::start(on(&cluster, Command::new(&program).args([text(&library()), PIN])));
+    let mut host = Process::start(on(&cluster, Command::new(&program).args([utf8(&library()), PIN])));
     host.wait_for("begin 0\n");
     host.send("find\n");
     host.wait_for("find\n0\n");
@@ -187,9 +188,9 @@ fn a_test_suite_gets_a_cluster_of_its_own() {
         cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" -c 'loginHSM CO admin password1' -c listUsers
         echo "$CLOUDHSM_CONFIG_FILENAME"; exit 3"#;
     let library = library();
-    let mut program = hsmd(&["exec", "--nodes", "2", "--", "sh", "-c", script, "sh", text(&library)]);
+    let mut program = hsmd(&["exec", "--nodes", "2", "--", "sh", "-c", script, "sh", utf8(&library)]);
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
-    program.env("PATH", format!("{}:{}", text(programs), env::var("PATH").unwrap()));
+    program.env("PATH", format!("{}:{}", utf8(programs), env::var("PATH").unwrap()));
     let ended = run(&mut program, "").with_code(3);
     assert!(
         ended.stdout.contains("Key pair generated") && ended.stdout.contains("\tapp "),
@@ -212,7 +213,7 @@ fn a_program_with_boringssl_keeps_its_own_cryptography() {
     let (search, find) = (format!("-L{place}"), format!("-Wl,-rpath,{place}"));
     let boringssl = ["-DBORINGSSL", "-I/usr/include/android", &search, &find, "-lcrypto"];
     let program = compile("host", folder.path(), &boringssl);
-    let mut host = Process::start(on(&cluster, Command::new(&program).args([text(&library()), PIN])));
+    let mut host = Process::start(on(&cluster, Command::new(&program).args([utf8(&library()), PIN])));
     host.wait_for("begin 0\n");
     for step in ["sign", "find", "sign", "unload", "sign"] {
         host.send(&format!("{step}\n"));
@@ -229,7 +230,7 @@ fn go_has_the_keys_behind_its_own_interfaces() {
     // Debian's packages are where Go looked before it had modules.
     let mut build = desk.command("go", &["build", "-o", "crypto11", &source]);
     run(build.env("GO111MODULE", "off").env("GOPATH", "/usr/share/gocode"), "").with_code(0);
-    let printed = desk.call(text(&desk.path("crypto11")), &[text(&desk.module), PIN]).stdout;
+    let printed = desk.call(utf8(&desk.path("crypto11")), &[utf8(&desk.module), PIN]).stdout;
     assert_eq!(printed, "ECDSA true\nPSS true\nOAEP a secret\nCBC a secret\n");
 }
 
@@ -238,7 +239,7 @@ fn python_agrees_on_a_key_with_an_hsm() {
     needs!("python");
     let desk = Desk::new();
     let script = format!("{}/tests/applications/agreement.py", env!("CARGO_MANIFEST_DIR"));
-    assert_eq!(desk.call("python3", &[&script, text(&desk.module), PIN]).stdout, "True\n");
+    assert_eq!(desk.call("python3", &[&script, utf8(&desk.module), PIN]).stdout, "True\n");
 }
 
 /// As AWS's samples `wrap_with_template` and `unwrap_with_template` make them.
@@ -247,7 +248,7 @@ fn a_key_has_templates_for_those_that_it_wraps_and_unwraps() {
     let (cluster, daemon) = cluster(2);
     let folder = tempfile::tempdir().unwrap();
     let program = compile("key_templates", folder.path(), &[]);
-    let ended = run(on(&cluster, Command::new(&program).args([text(&library()), PIN])), "").with_code(0);
+    let ended = run(on(&cluster, Command::new(&program).args([utf8(&library()), PIN])), "").with_code(0);
     let expected = "make 0\nmake 0\nmake 0\nwrap another 0x60\nwrap 0\nunwrap with another value 0xd1\n\
         unwrap 0, read 0: unwrapped, decrypts 1\ntemplate of 2, read 0: 0x104 1, 0x161 32\n";
     assert_eq!(ended.stdout, expected, "{}", ended.stderr);
@@ -258,8 +259,8 @@ fn a_key_has_templates_for_those_that_it_wraps_and_unwraps() {
     let compared = cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncompareHSM\n")).with_code(0);
     assert!(compared.stdout.contains("3 keys are the same on servers 0,1"), "{}", compared.stdout);
     let out = folder.path().join("wrapped");
-    let wrap = format!("loginHSM -u CU -s alice -p crypto12\nwrapKey -k 8 -w 6 -m 6 -out {}\n", text(&out));
-    let refused = run(&mut keys(&[text(&cluster.config())]), &wrap).stdout;
+    let wrap = format!("loginHSM -u CU -s alice -p crypto12\nwrapKey -k 8 -w 6 -m 6 -out {}\n", utf8(&out));
+    let refused = run(&mut kmu(&[utf8(&cluster.config())]), &wrap).stdout;
     assert!(refused.contains("The wrapping key's template does not allow this key"), "{refused}");
 }
 
@@ -271,11 +272,11 @@ fn wrong_calls_harm_neither_the_program_nor_the_hsms() {
     let make = "loginHSM -u CU -s bob -p crypto12\ngenSymKey -t 31 -s 32 -l aes -u 3\n\
         genSymKey -t 16 -s 64 -l mac -u 3\ngenRSAKeyPair -m 2048 -e 65537 -l rsa -u 3\n\
         genECCKeyPair -i 2 -l ec -u 3\n";
-    run(&mut keys(&[text(&cluster.config())]), make).with_code(0);
+    run(&mut kmu(&[utf8(&cluster.config())]), make).with_code(0);
     let folder = tempfile::tempdir().unwrap();
     let program = compile("random_calls", folder.path(), &[]);
     let call = |seed: u32, count: &str, threads: &str| {
-        let arguments = [text(&library()), PIN, &seed.to_string(), count, threads].map(str::to_owned);
+        let arguments = [utf8(&library()), PIN, &seed.to_string(), count, threads].map(str::to_owned);
         let ended = run(on(&cluster, Command::new(&program).args(arguments)), "");
         assert_eq!(ended.code, Some(0), "seed {seed}, {threads} threads: {}{}", ended.stdout, ended.stderr);
         ended.stdout
@@ -299,7 +300,7 @@ fn a_host_frees_and_reuses_its_buffers_under_valgrind() {
     let desk = Desk::new();
     let program = compile("buffers", desk.folder.path(), &["-Wno-unused-value"]);
     let ended =
-        desk.call("valgrind", &["--quiet", "--error-exitcode=9", text(&program), text(&desk.module), PIN]);
+        desk.call("valgrind", &["--quiet", "--error-exitcode=9", utf8(&program), utf8(&desk.module), PIN]);
     assert!(ended.stderr.contains("Iv invalid. Reason: Expect IV to be all 0"), "{}", ended.stderr);
 }
 
@@ -308,7 +309,7 @@ fn openssl_certifies_the_right_one_of_two_ec_keys_without_ids() {
     needs!("engine");
     let desk = Desk::new();
     let make = "loginHSM -u CU -s alice -p crypto12\ngenECCKeyPair -i 2 -l a\ngenECCKeyPair -i 2 -l web\ngenECCKeyPair -i 2 -l z\n";
-    run(&mut keys(&[text(&desk.cluster.config())]), make).with_code(0);
+    run(&mut kmu(&[utf8(&desk.cluster.config())]), make).with_code(0);
     desk.certify();
     let verified = desk.call("openssl", &["verify", "-check_ss_sig", "-CAfile", "web.crt", "web.crt"]);
     assert_eq!(verified.stdout, "web.crt: OK\n");
@@ -317,7 +318,7 @@ fn openssl_certifies_the_right_one_of_two_ec_keys_without_ids() {
 fn compile(name: &str, folder: &Path, more: &[&str]) -> PathBuf {
     let source = format!("{}/tests/applications/{name}.c", env!("CARGO_MANIFEST_DIR"));
     let program = folder.join(name);
-    let arguments = ["-pthread", "-Wall", "-Werror", "-o", text(&program), &source];
+    let arguments = ["-pthread", "-Wall", "-Werror", "-o", utf8(&program), &source];
     run(Command::new("cc").args(arguments).args(more), "").with_code(0);
     program
 }

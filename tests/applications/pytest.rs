@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use testutils::needs;
+
 use crate::shell::shell;
 
 const PYTEST: &str = r#"PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$PROJECT/packaging/python" \

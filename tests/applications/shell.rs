@@ -4,23 +4,23 @@ use std::env;
 use std::path::Path;
 use std::process::Command;
 
-use crate::process::{Ended, run};
+use testutils::process::{Exited, run};
 
 /// Runs a script in an empty directory, with the programs in `PATH`. Any failed command fails the test; `fails COMMAND`
 /// expects a failure.
 #[track_caller]
-pub(crate) fn shell(script: &str) -> Ended {
+pub(crate) fn shell(script: &str) -> Exited {
     under("", script)
 }
 
 /// The same under `hsmd exec` with these options.
 #[track_caller]
-pub(crate) fn exec(options: &str, script: &str) -> Ended {
+pub(crate) fn exec(options: &str, script: &str) -> Exited {
     under(&format!("hsmd exec {options} -- env PKCS11_MODULE_PATH=\"$LIBRARY\""), script)
 }
 
 #[track_caller]
-fn under(wrapper: &str, script: &str) -> Ended {
+fn under(wrapper: &str, script: &str) -> Exited {
     let home = tempfile::tempdir().unwrap();
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
     let prelude = r#"fails() { if "$@"; then return 1; fi; }; trap 'echo "failed: $BASH_COMMAND" >&2' ERR

@@ -2,6 +2,8 @@
 
 use std::process::Command;
 
+use testutils::needs;
+
 use crate::shell::{exec, shell};
 
 const AES: &str = "cloudhsm-cli key generate-symmetric aes --key-length-bytes 32 --label";
@@ -80,7 +82,7 @@ fn many_processes_log_in_at_once() {
 
 #[test]
 fn a_checkout_uses_its_own_certificate_and_a_copied_file_the_original() {
-    let (net, port) = crate::cluster::unused_net();
+    let (net, port) = testutils::cluster::unused_net();
     shell(&format!(
         "hsmd cluster init --dir first --nodes 1 --host {net}.1 --port {port}
         cloudhsm-cli --dev-dir first cluster activate --password password1
@@ -103,7 +105,7 @@ fn a_client_in_another_network_namespace_needs_only_the_bundle() {
     needs!("ip", "pkcs11-tool");
     let probe = Command::new("unshare").args(["--map-root-user", "--net", "true"]).status();
     if !probe.is_ok_and(|status| status.success()) {
-        return crate::tools::skip("network namespaces are not allowed");
+        return testutils::tools::skip("network namespaces are not allowed");
     }
     let ended =
         shell(r#"unshare --map-root-user --net bash -eu "$PROJECT/tests/applications/two_containers.sh""#);

@@ -3,12 +3,6 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::print_stdout, reason = "cargo shows it with a failure")]
 
-#[macro_use]
-#[path = "../common/tools.rs"]
-mod tools;
-#[path = "../common/slot.rs"]
-mod slot;
-
 mod client;
 mod configure;
 mod kills;
@@ -18,8 +12,6 @@ mod officer;
 mod owner;
 mod random;
 mod service;
-#[path = "../common/test_keys.rs"]
-mod test_keys;
 
 use std::collections::BTreeSet;
 use std::env;
@@ -28,6 +20,7 @@ use std::process::Command;
 
 use owner::Owner;
 use service::{Service, unused_port};
+use testutils::needs;
 
 #[test]
 fn boto3_drives_every_operation() {

@@ -4,10 +4,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use testutils::test_keys::rsa_key;
+
 use crate::client::{ask, clusters, look};
 use crate::model::{Call, Id};
 use crate::officer::activate;
-use crate::test_keys::rsa_key;
 
 /// In a folder.
 pub(crate) struct Owner(PathBuf);

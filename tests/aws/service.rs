@@ -15,7 +15,7 @@ pub(crate) struct Service {
 /// Below those that the system gives away by itself, and no other service's.
 pub(crate) fn unused_port() -> u16 {
     static COUNT: AtomicU32 = AtomicU32::new(0);
-    let number = 100 * crate::slot::slot() + COUNT.fetch_add(1, Ordering::Relaxed);
+    let number = 100 * testutils::slot::slot() + COUNT.fetch_add(1, Ordering::Relaxed);
     u16::try_from(10_000 + number % 20_000).unwrap()
 }
 

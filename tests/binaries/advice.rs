@@ -1,7 +1,7 @@
 //! The way out of a dead end, on standard error, for whoever starts a program or writes a script.
 
-use crate::cluster::{Cluster, unused_net};
-use crate::process::{console, hsmd, keys, run, text};
+use testutils::cluster::{Cluster, unused_net};
+use testutils::process::{console, hsmd, kmu, run, utf8};
 
 #[test]
 fn a_cluster_without_an_owner_sends_to_its_initialization() {
@@ -10,12 +10,12 @@ fn a_cluster_without_an_owner_sends_to_its_initialization() {
     let (net, port) = unused_net();
     let (net, port) = (format!("{net}.0"), port.to_string());
     let init = ["cluster", "init", "--csr", "--nodes", "1", "--net", &net, "--port", &port];
-    run(hsmd(&init).args(["--dir", text(&dir)]), "").with_code(0);
-    let daemon = crate::process::Process::start(hsmd(&["run", text(&dir)]).env("RUST_LOG", "info"));
+    run(hsmd(&init).args(["--dir", utf8(&dir)]), "").with_code(0);
+    let daemon = testutils::process::Process::start(hsmd(&["run", utf8(&dir)]).env("RUST_LOG", "info"));
     daemon.wait_for_log("ready");
     let config = dir.join("cloudhsm_mgmt_util.cfg");
     for command in ["loginHSM PRECO admin password\n", "enable_e2e\n"] {
-        let played = run(&mut console(&[text(&config)]), command).with_code(1);
+        let played = run(&mut console(&[utf8(&config)]), command).with_code(1);
         let way_out = "The cluster has no owner yet: hsmd cluster initialize --help\n";
         assert!(played.stderr.contains(way_out), "{}", played.stderr);
         assert!(!played.stdout.contains("initialize"), "{}", played.stdout);
@@ -42,7 +42,7 @@ fn a_command_on_the_command_line_is_told_its_option() {
         (&[config, "-c", "listUsers"], "singlecmd listUsers\n"),
         (&[config, "-f", "commands"], "scriptfile <FILE>\n"),
     ] {
-        let refused = run(&mut keys(words), "").with_code(2);
+        let refused = run(&mut kmu(words), "").with_code(2);
         assert!(refused.stderr.ends_with(end), "{}", refused.stderr);
     }
 }
@@ -60,7 +60,7 @@ fn a_password_below_a_misspelt_line_is_not_shown_and_a_command_is_run() {
         ("loginHSM -u CU -s alice canary77\nlistUsers\n", 1),
         ("canary77\nlistUsers\n", 1),
     ] {
-        let played = run(&mut keys(&[text(&config)]), lines).with_code(1);
+        let played = run(&mut kmu(&[utf8(&config)]), lines).with_code(1);
         assert_eq!(played.stdout.matches("Number Of Users found").count(), users, "{}", played.stdout);
         assert!(!played.stderr.contains("canary77"), "{}", played.stderr);
         let is_alone = lines.starts_with("canary77");

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::PathBuf;
 
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::{Ended, hsmd, keys, run, text};
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{Exited, hsmd, kmu, run, utf8};
 
-fn audit(arguments: &[&str]) -> Ended {
+fn audit(arguments: &[&str]) -> Exited {
     run(&mut hsmd(&[&["audit"], arguments].concat()), "")
 }
 
@@ -32,49 +32,49 @@ fn pieces_join_with_each_other_and_with_what_is_left() {
         log_in(&cluster);
         // Every other time the HSM is stopped.
         let _running = Some(daemon).filter(|_| number % 2 == 0);
-        audit(&["export", text(&hsm), text(&piece(number))]).with_code(0);
-        let before = numbers(&audit(&[text(&hsm)]).with_code(0).stdout);
+        audit(&["export", utf8(&hsm), utf8(&piece(number))]).with_code(0);
+        let before = numbers(&audit(&[utf8(&hsm)]).with_code(0).stdout);
         assert_eq!(before[0], next);
-        let shown = audit(&["prune", text(&hsm), text(&piece(number))]).with_code(0).stdout;
+        let shown = audit(&["prune", utf8(&hsm), utf8(&piece(number))]).with_code(0).stdout;
         assert!(shown.starts_with(&format!("Dropped audit records {:#x} to ", before[0])), "{shown}");
-        assert_eq!(audit(&[text(&hsm)]).with_code(0).stdout, "");
+        assert_eq!(audit(&[utf8(&hsm)]).with_code(0).stdout, "");
         next = before.last().unwrap() + 1;
     }
     let daemon = cluster.run();
     log_in(&cluster);
     let pieces: Vec<PathBuf> = (0..4).map(piece).collect();
     let all: Vec<&str> =
-        ["verify"].into_iter().chain(pieces.iter().map(|path| text(path))).chain([text(&hsm)]).collect();
+        ["verify"].into_iter().chain(pieces.iter().map(|path| utf8(path))).chain([utf8(&hsm)]).collect();
     let joined = audit(&all).with_code(0).stdout;
     assert_eq!(joined.lines().count(), 5, "{joined}");
-    audit(&["verify", text(&piece(1)), text(&piece(2))]).with_code(0);
-    let gap = audit(&["verify", text(&piece(0)), text(&piece(2))]).with_code(1).stderr;
+    audit(&["verify", utf8(&piece(1)), utf8(&piece(2))]).with_code(0);
+    let gap = audit(&["verify", utf8(&piece(0)), utf8(&piece(2))]).with_code(1).stderr;
     assert!(
-        gap.contains(&format!("{}: does not go on where the one before it ends", text(&piece(2)))),
+        gap.contains(&format!("{}: does not go on where the one before it ends", utf8(&piece(2)))),
         "{gap}"
     );
-    let last = numbers(&audit(&[text(&hsm)]).with_code(0).stdout);
+    let last = numbers(&audit(&[utf8(&hsm)]).with_code(0).stdout);
     assert_eq!(last[0], next, "the chain goes on");
     // What is dropped already is dropped.
-    audit(&["prune", text(&hsm), text(&piece(3))]).with_code(0);
+    audit(&["prune", utf8(&hsm), utf8(&piece(3))]).with_code(0);
     drop(daemon);
-    audit(&["prune", text(&hsm), text(&piece(3))]).with_code(0);
-    assert_eq!(numbers(&audit(&[text(&hsm)]).with_code(0).stdout), last);
+    audit(&["prune", utf8(&hsm), utf8(&piece(3))]).with_code(0);
+    assert_eq!(numbers(&audit(&[utf8(&hsm)]).with_code(0).stdout), last);
 }
 
 #[test]
 fn pieces_may_overlap() {
     let cluster = Cluster::activated(2);
     let (hsm, early, late) = (cluster.path("hsm0"), cluster.path("early"), cluster.path("late"));
-    audit(&["export", text(&hsm), text(&early)]).with_code(0);
+    audit(&["export", utf8(&hsm), utf8(&early)]).with_code(0);
     // Nothing was pruned, and nothing is new.
-    audit(&["verify", text(&early), text(&hsm)]).with_code(0);
+    audit(&["verify", utf8(&early), utf8(&hsm)]).with_code(0);
     let _daemon = cluster.run();
     log_in(&cluster);
-    audit(&["export", text(&hsm), text(&late)]).with_code(0);
-    audit(&["verify", text(&early), text(&late), text(&hsm)]).with_code(0);
+    audit(&["export", utf8(&hsm), utf8(&late)]).with_code(0);
+    audit(&["verify", utf8(&early), utf8(&late), utf8(&hsm)]).with_code(0);
     for wrong in [[&late, &early], [&early, &cluster.path("hsm1")]] {
-        let refused = audit(&["verify", text(wrong[0]), text(wrong[1])]).with_code(1).stderr;
+        let refused = audit(&["verify", utf8(wrong[0]), utf8(wrong[1])]).with_code(1).stderr;
         assert!(refused.contains("does not go on where the one before it ends"), "{refused}");
     }
 }
@@ -83,8 +83,8 @@ fn pieces_may_overlap() {
 fn an_altered_piece_and_anothers_are_refused() {
     let cluster = Cluster::activated(2);
     let (hsm, piece, bad) = (cluster.path("hsm0"), cluster.path("piece"), cluster.path("bad"));
-    audit(&["export", text(&hsm), text(&piece)]).with_code(0);
-    let there = audit(&["export", text(&hsm), text(&piece)]).with_code(1).stderr;
+    audit(&["export", utf8(&hsm), utf8(&piece)]).with_code(0);
+    let there = audit(&["export", utf8(&hsm), utf8(&piece)]).with_code(1).stderr;
     assert!(there.ends_with("piece: already exists\n"), "{there}");
     let whole = fs::read_to_string(&piece).unwrap();
     let lines: Vec<&str> = whole.lines().collect();
@@ -99,22 +99,22 @@ fn an_altered_piece_and_anothers_are_refused() {
     for (number, text_of) in altered.iter().enumerate() {
         assert_ne!(*text_of, whole, "{number}");
         fs::write(&bad, text_of).unwrap();
-        for command in [&["verify", text(&bad)][..], &["prune", text(&hsm), text(&bad)]] {
+        for command in [&["verify", utf8(&bad)][..], &["prune", utf8(&hsm), utf8(&bad)]] {
             let refused = audit(command).with_code(1).stderr;
-            assert!(refused.contains(text(&bad)), "{number}: {refused}");
+            assert!(refused.contains(utf8(&bad)), "{number}: {refused}");
         }
     }
     // A piece by itself, and yet not all that would be dropped.
     let second: serde_json::Value = serde_json::from_str(lines[2]).unwrap();
     let begin = format!("{{\"audit_log_after\":{{\"sequence\":0,\"link\":{}}}}}\n", second["previous"]);
     fs::write(&bad, begin + &lines[2..].join("\n")).unwrap();
-    audit(&["verify", text(&bad)]).with_code(0);
-    let refused = audit(&["prune", text(&hsm), text(&bad)]).with_code(1).stderr;
+    audit(&["verify", utf8(&bad)]).with_code(0);
+    let refused = audit(&["prune", utf8(&hsm), utf8(&bad)]).with_code(1).stderr;
     assert!(refused.contains("records 0x0 to 0x0 were neither pruned nor exported to it"), "{refused}");
     let other = cluster.path("hsm1");
-    let refused = audit(&["prune", text(&other), text(&piece)]).with_code(1).stderr;
+    let refused = audit(&["prune", utf8(&other), utf8(&piece)]).with_code(1).stderr;
     assert!(refused.contains("not pruned: it is not a piece of this HSM's audit log"), "{refused}");
-    audit(&["verify", text(&piece)]).with_code(0);
+    audit(&["verify", utf8(&piece)]).with_code(0);
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn records_are_lines_of_json_as_well() {
     cluster.play("loginHSM CO mallory guess123\nloginHSM CO mallory guess456\n").with_code(1);
     drop(daemon);
     cluster.run().signal("-TERM");
-    let json = audit(&["--json", text(&cluster.path("hsm0"))]).with_code(0).stdout;
+    let json = audit(&["--json", utf8(&cluster.path("hsm0"))]).with_code(0).stdout;
     let records: Vec<serde_json::Value> =
         json.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!((&records[0]["command"], &records[0]["sequence"]), (&"CN_INIT_TOKEN".into(), &0.into()));
@@ -148,8 +148,8 @@ fn records_have_the_originals_lines() {
         "loginHSM -u CU -s alice -p alicepassword\ngenECCKeyPair -i 2 -l pair\ndeleteKey -k 6\nlogoutHSM\n",
     )
     .unwrap();
-    run(&mut keys(&[text(&cluster.config()), "scriptfile", text(&commands)]), "").with_code(0);
-    let log = audit(&[text(&cluster.path("hsm0"))]).with_code(0).stdout;
+    run(&mut kmu(&[utf8(&cluster.config()), "scriptfile", utf8(&commands)]), "").with_code(0);
+    let log = audit(&[utf8(&cluster.path("hsm0"))]).with_code(0).stdout;
     drop(daemon);
     // From the opcode on: what comes before it is different each time.
     let records = log.split("Opcode : ").skip(1).map(without_session);

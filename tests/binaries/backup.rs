@@ -5,8 +5,9 @@ use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::cluster::{CO_PASSWORD, Cluster, listed, unused_net};
-use crate::process::{Process, console, hsmd, run, text};
+use testutils::cluster::{CO_PASSWORD, Cluster, listed_users, unused_net};
+use testutils::needs;
+use testutils::process::{Process, console, hsmd, run, utf8};
 
 /// Everything that a story makes beside its cluster's folder.
 fn beside(cluster: &Cluster, name: &str) -> PathBuf {
@@ -18,7 +19,7 @@ fn create(name: &str) -> String {
 }
 
 fn back_up(cluster: &Cluster, file: &Path) {
-    let made = run(&mut hsmd(&["backup", text(&cluster.path("hsm0")), "--out", text(file)]), "").with_code(0);
+    let made = run(&mut hsmd(&["backup", utf8(&cluster.path("hsm0")), "--out", utf8(file)]), "").with_code(0);
     assert!(made.stdout.contains("keep the two apart"), "{}", made.stdout);
 }
 
@@ -26,9 +27,9 @@ fn back_up(cluster: &Cluster, file: &Path) {
 fn run_clone(cluster: &Cluster, file: &Path, nodes: &str) -> (PathBuf, Process) {
     let (folder, (net, port)) = (beside(cluster, "clone"), unused_net());
     let (net, port) = (format!("{net}.0"), port.to_string());
-    let mut init = hsmd(&["cluster", "init", "--from-backup", text(file), "--nodes", nodes]);
-    run(init.args(["--net", &net, "--port", &port, "--dir", text(&folder)]), "").with_code(0);
-    let daemon = Process::start(&mut hsmd(&["run", text(&folder)]));
+    let mut init = hsmd(&["cluster", "init", "--from-backup", utf8(file), "--nodes", nodes]);
+    run(init.args(["--net", &net, "--port", &port, "--dir", utf8(&folder)]), "").with_code(0);
+    let daemon = Process::start(&mut hsmd(&["run", utf8(&folder)]));
     daemon.wait_for_log("ready");
     (folder, daemon)
 }
@@ -42,16 +43,16 @@ fn a_backup_of_a_running_hsm_has_every_acknowledged_change_and_makes_a_clone() {
     back_up(&cluster, &file);
     cluster.play(&create("bob")).with_code(0);
 
-    let checked = run(&mut hsmd(&["check-backup", text(&file)]), "").with_code(0);
+    let checked = run(&mut hsmd(&["check-backup", utf8(&file)]), "").with_code(0);
     assert!(checked.stdout.contains("3 users, 0 keys"), "{}", checked.stdout);
     let (folder, _clone) = run_clone(&cluster, &file, "2");
     let config = folder.join("cloudhsm_mgmt_util.cfg");
     let login = format!("loginHSM CO admin {CO_PASSWORD}\nlistUsers\n");
-    let session = run(&mut console(&[text(&config)]), &login).with_code(0).stdout;
+    let session = run(&mut console(&[utf8(&config)]), &login).with_code(0).stdout;
     let users = ["1 CO admin", "2 AU app_user", "3 CU alice"].map(str::to_owned).to_vec();
-    assert_eq!(listed(&session), [users.clone(), users]);
+    assert_eq!(listed_users(&session), [users.clone(), users]);
     // Its nodes go on where the original's end.
-    let members = run(&mut console(&[text(&config)]), "getClusterInfo\n").stdout;
+    let members = run(&mut console(&[utf8(&config)]), "getClusterInfo\n").stdout;
     assert!(members.contains("\n1\t\t") && members.contains("\n2\t\t"), "{members}");
 }
 
@@ -60,21 +61,21 @@ fn a_stopped_hsm_is_backed_up_and_a_spoilt_backup_is_refused() {
     let cluster = Cluster::activated(1);
     let (file, key) = (beside(&cluster, "backup"), beside(&cluster, "backup.key"));
     back_up(&cluster, &file);
-    let again = run(&mut hsmd(&["backup", text(&cluster.path("hsm0")), "--out", text(&file)]), "");
-    assert!(again.with_code(1).stderr.contains(text(&file)), "it is not overwritten");
+    let again = run(&mut hsmd(&["backup", utf8(&cluster.path("hsm0")), "--out", utf8(&file)]), "");
+    assert!(again.with_code(1).stderr.contains(utf8(&file)), "it is not overwritten");
     // Nor is another key made for what is not written.
     let aside = beside(&cluster, "aside");
     fs::rename(&key, &aside).unwrap();
-    run(&mut hsmd(&["backup", text(&cluster.path("hsm0")), "--out", text(&file)]), "").with_code(1);
+    run(&mut hsmd(&["backup", utf8(&cluster.path("hsm0")), "--out", utf8(&file)]), "").with_code(1);
     assert!(!key.exists());
     fs::rename(&aside, &key).unwrap();
-    let whole_cluster = run(&mut hsmd(&["backup", text(&cluster.path("")), "--out", "x"]), "").with_code(1);
+    let whole_cluster = run(&mut hsmd(&["backup", utf8(&cluster.path("")), "--out", "x"]), "").with_code(1);
     assert!(whole_cluster.stderr.contains("name an HSM's folder in it"), "{}", whole_cluster.stderr);
     let refused = || {
-        let checked = run(&mut hsmd(&["check-backup", text(&file)]), "").with_code(1).stderr;
-        assert!(checked.contains(text(&file)), "{checked}");
+        let checked = run(&mut hsmd(&["check-backup", utf8(&file)]), "").with_code(1).stderr;
+        assert!(checked.contains(utf8(&file)), "{checked}");
         let folder = beside(&cluster, "clone");
-        let mut init = hsmd(&["cluster", "init", "--from-backup", text(&file), "--dir", text(&folder)]);
+        let mut init = hsmd(&["cluster", "init", "--from-backup", utf8(&file), "--dir", utf8(&folder)]);
         run(&mut init, "").with_code(1);
         assert!(!folder.exists());
     };
@@ -92,7 +93,7 @@ fn a_stopped_hsm_is_backed_up_and_a_spoilt_backup_is_refused() {
     fs::write(&key, right_key.iter().rev().copied().collect::<Vec<u8>>()).unwrap();
     refused();
     fs::write(&key, right_key).unwrap();
-    run(&mut hsmd(&["check-backup", text(&file)]), "").with_code(0);
+    run(&mut hsmd(&["check-backup", utf8(&file)]), "").with_code(0);
 }
 
 #[test]
@@ -101,13 +102,13 @@ fn two_backups_at_once_to_one_file_leave_one_that_opens() {
     let (_daemon, hsm) = (cluster.run(), cluster.path("hsm0"));
     for round in 0..10 {
         let file = beside(&cluster, &format!("backup{round}"));
-        let back_up = || Process::start(&mut hsmd(&["backup", text(&hsm), "--out", text(&file)]));
+        let back_up = || Process::start(&mut hsmd(&["backup", utf8(&hsm), "--out", utf8(&file)]));
         let both = [back_up(), back_up(), back_up()];
         for one in both {
             let ended = one.end();
             assert!(ended.code == Some(0) || ended.stderr.contains("already exists"), "{}", ended.stderr);
         }
-        run(&mut hsmd(&["check-backup", text(&file)]), "").with_code(0);
+        run(&mut hsmd(&["check-backup", utf8(&file)]), "").with_code(0);
     }
 }
 
@@ -135,13 +136,13 @@ fn a_clone_keeps_the_settings_and_its_nodes_begin_where_it_is_told() {
     fs::write(&settings, changed).unwrap();
     back_up(&cluster, &file);
     let folder = beside(&cluster, "second");
-    let init = ["cluster", "init", "--from-backup", text(&file), "--first-node", "0", "--dir", text(&folder)];
+    let init = ["cluster", "init", "--from-backup", utf8(&file), "--first-node", "0", "--dir", utf8(&folder)];
     let taken = run(&mut hsmd(&init), "").with_code(1).stderr;
     assert!(
         taken.contains("node 0 belongs to the original cluster; choose a first node of 1 or higher"),
         "{taken}"
     );
-    let init = ["cluster", "init", "--from-backup", text(&file), "--first-node", "7", "--dir", text(&folder)];
+    let init = ["cluster", "init", "--from-backup", utf8(&file), "--first-node", "7", "--dir", utf8(&folder)];
     run(&mut hsmd(&init), "").with_code(0);
     let made: serde_json::Value = serde_json::from_str(&text_of(&folder.join("hsm0/hsmd.json"))).unwrap();
     assert_eq!(made["client_ca"], "customerCA.crt");
@@ -171,11 +172,11 @@ fn two_regions_in_one_configuration_are_synchronised_as_the_guide_says() {
     fs::write(&config, both.stdout).unwrap();
     let session =
         format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\nsyncUser 3 1\nsyncUser 3 1\nexit\nlistUsers\n");
-    let session = run(&mut console(&[text(&config)]), &session).with_code(0).stdout;
+    let session = run(&mut console(&[utf8(&config)]), &session).with_code(0).stdout;
     let copied = "ExtractMaskedObject: 0x0 !\nInsertMaskedObject: 0x0 !\nsyncUser success\n";
     assert!(session.contains(copied), "{session}");
     assert!(session.contains("and identical"), "{session}");
-    let users = listed(&session);
+    let users = listed_users(&session);
     assert_eq!(users[0], users[1]);
     assert_eq!(users[0][2], "3 CU late");
 }

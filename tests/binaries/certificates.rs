@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::cluster::{Cluster, listed};
-use crate::process::{hsmd, must_be_installed, run, text};
-use crate::test_keys::{key_of, rsa_key};
+use testutils::cluster::{Cluster, listed_users};
+use testutils::process::{assert_installed, hsmd, run, utf8};
+use testutils::test_keys::{pem_key, rsa_key};
 
 const VALID: [&str; 2] = ["-days", "3652"];
 const HSM: &str = "/CN=HSM:hsm-test:PARTN:1, for FIPS mode";
@@ -21,7 +21,7 @@ pub(crate) fn openssl(folder: &Path, arguments: &[&str]) -> String {
 
 #[test]
 fn openssl_trusts_the_generated_cluster_by_its_ca_certificate() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let cluster = Cluster::new(2);
     for certificate in ["hsm0/cluster.crt", "hsm1/cluster.crt"] {
         let verified = openssl(&cluster.path(""), &["verify", "-CAfile", "customerCA.crt", certificate]);
@@ -38,7 +38,7 @@ fn openssl_trusts_the_generated_cluster_by_its_ca_certificate() {
 
 #[test]
 fn a_version_1_certificate_of_the_owners_rsa_ca_makes_a_cluster() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     for (ca_key, cluster_key) in [("rsa:2048", "rsa:2048"), ("rsa:4096", "rsa:2048")] {
         let cluster = Cluster::new(1);
         install(&cluster, ca_key, cluster_key, HSM);
@@ -56,10 +56,10 @@ fn a_version_1_certificate_of_the_owners_rsa_ca_makes_a_cluster() {
 
 #[test]
 fn a_certificate_that_the_same_ca_signed_for_somebody_else_is_no_clusters() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let cluster = Cluster::new(1);
     install(&cluster, "rsa:2048", "rsa:2048", "/CN=client");
-    let refused = run(&mut hsmd(&["run", text(&cluster.path(""))]), "").with_code(1).stderr;
+    let refused = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1).stderr;
     let reason = "customerCA.crt does not vouch for cluster.crt: subject is not an HSM's";
     assert!(refused.contains(reason), "{refused}");
 }
@@ -75,7 +75,7 @@ fn a_certificate_of_another_ca_or_about_another_key_is_no_clusters() {
         let (ours, theirs) = (cluster.path("hsm0").join(file), other.path("hsm0").join(file));
         let right = fs::read(&ours).unwrap();
         fs::write(&ours, fs::read(theirs).unwrap()).unwrap();
-        let refused = run(&mut hsmd(&["run", text(&cluster.path(""))]), "").with_code(1).stderr;
+        let refused = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1).stderr;
         assert!(refused.contains(reason), "{file}: {refused}");
         fs::write(&ours, right).unwrap();
     }
@@ -84,7 +84,7 @@ fn a_certificate_of_another_ca_or_about_another_key_is_no_clusters() {
 
 #[test]
 fn an_hsm_that_asks_for_client_certificates_takes_those_of_its_ca_only() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let cluster = Cluster::new(1);
     for name in ["clients", "strangers"] {
         make_ca(&cluster.path(""), name, "rsa:2048");
@@ -100,13 +100,13 @@ fn an_hsm_that_asks_for_client_certificates_takes_those_of_its_ca_only() {
     let reason = "failed:the server refused the client certificate (CertificateRequired)\n";
     assert!(without.contains(reason), "{without}");
     for (name, code) in [("strangers", 3), ("clients", 0)] {
-        cluster.configure("certificate", text(&cluster.path(&format!("{name}-client.crt"))));
-        cluster.configure("pkey", text(&cluster.path(&format!("{name}-client.key"))));
+        cluster.configure("certificate", utf8(&cluster.path(&format!("{name}-client.crt"))));
+        cluster.configure("pkey", utf8(&cluster.path(&format!("{name}-client.key"))));
         let played = cluster.play("listUsers\n").with_code(code);
         assert_eq!(played.stdout.contains("refused the client certificate"), code == 3, "{}", played.stdout);
-        assert_eq!(listed(&played.stdout).len(), usize::from(code == 0));
+        assert_eq!(listed_users(&played.stdout).len(), usize::from(code == 0));
     }
-    cluster.configure("pkey", text(&cluster.path("strangers-client.key")));
+    cluster.configure("pkey", utf8(&cluster.path("strangers-client.key")));
     let unfit = cluster.play("listUsers\n").with_code(3).stdout;
     let reason =
         "the configured client certificate cannot be used: the private key is not the certificate's\n";
@@ -153,7 +153,7 @@ fn request(dir: &Path, name: &str, key: &str, subject: &str) {
 fn make_key(file: &Path, name: &str, kind: &str) {
     let key = match kind.strip_prefix("rsa:").unwrap() {
         "2048" => rsa_key(name),
-        bits => key_of(&format!("rsa-{bits}")),
+        bits => pem_key(&format!("rsa-{bits}")),
     };
     fs::write(file, key).unwrap();
 }

@@ -7,8 +7,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use tempfile::TempDir;
-
-use crate::process::{Ended, console, run, text};
+use testutils::process::{Exited, console, run, utf8};
 
 const RUNBOOK: &str = include_str!("../../examples/runbook.transcript");
 
@@ -282,7 +281,7 @@ impl Kept {
     }
 
     fn path(&self) -> &str {
-        text(self.place().leak())
+        utf8(self.place().leak())
     }
 
     fn read(&self) -> String {
@@ -290,6 +289,6 @@ impl Kept {
     }
 }
 
-fn check(arguments: &[&str]) -> Ended {
+fn check(arguments: &[&str]) -> Exited {
     run(&mut console(&[&["check"], arguments].concat()), "")
 }

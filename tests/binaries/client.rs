@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use crate::cluster::{Cluster, alter};
-use crate::process::{Process, client, configure, keys, run, text, wait_until};
+use testutils::cluster::{Cluster, edit_servers};
+use testutils::process::{Process, client, configure, kmu, run, utf8, wait_until};
 
 const READY: &str = "libevmulti_init: Ready !\n";
 
@@ -26,7 +26,7 @@ fn a_start_script_waits_until_an_hsm_answers() {
         let log = cluster.path("log");
         let mut daemon = is_early.then(|| cluster.run());
         let mut script = Command::new("bash");
-        script.args(["-c", START_SCRIPT, env!("CARGO_BIN_EXE_cloudhsm_client"), text(&config), text(&log)]);
+        script.args(["-c", START_SCRIPT, env!("CARGO_BIN_EXE_cloudhsm_client"), utf8(&config), utf8(&log)]);
         let script = Process::start(&mut script);
         if !is_early {
             let refused = format!("cloudhsm_client: {}:{}: ", cluster.address(1), cluster.port);
@@ -48,7 +48,7 @@ fn hsms_that_go_and_come_are_reported_until_a_signal() {
     let cluster = Cluster::new(2);
     let daemons = [cluster.run_hsm(0), cluster.run_hsm(1)];
     for (config, signal) in [(cluster.config(), "-TERM"), (cluster.write_client_config(0, 1), "-INT")] {
-        let mut client = Process::start(&mut client(&[text(&config)]));
+        let mut client = Process::start(&mut client(&[utf8(&config)]));
         client.wait_for(READY);
         client.signal(signal);
         let ended = client.wait().with_code(0);
@@ -56,7 +56,7 @@ fn hsms_that_go_and_come_are_reported_until_a_signal() {
         assert_eq!(ended.stdout.matches(READY).count(), 1, "{}", ended.stdout);
     }
     let [first, second] = daemons;
-    let mut client = Process::start(&mut client(&[text(&cluster.config())]));
+    let mut client = Process::start(&mut client(&[utf8(&cluster.config())]));
     let name = format!("server 1({})", cluster.address(1));
     client.wait_for(&format!("cloudhsm_client: {name} is connected\n"));
     second.kill();
@@ -77,7 +77,7 @@ fn one_hsm_is_enough_and_a_silent_one_delays_nothing() {
     // It accepts connections and says nothing.
     let _silent = std::net::TcpListener::bind((cluster.address(0), cluster.port)).unwrap();
     let _second = cluster.run_hsm(1);
-    let mut client = Process::start(&mut client(&[text(&cluster.config())]));
+    let mut client = Process::start(&mut client(&[utf8(&cluster.config())]));
     let before = client.wait_for(READY);
     assert!(!before.contains("server 0"), "{before}");
     client.wait_for(&format!("server 0({}) is not connected: Connection timed out", cluster.address(0)));
@@ -88,7 +88,7 @@ fn an_hsm_that_proves_nothing_does_not_count_until_it_can() {
     let cluster = Cluster::new(1);
     let _daemon = cluster.run();
     fs::rename(cluster.path("customerCA.crt"), cluster.path("aside")).unwrap();
-    let mut client = Process::start(&mut client(&[text(&cluster.config())]));
+    let mut client = Process::start(&mut client(&[utf8(&cluster.config())]));
     let name = format!("server 0({})", cluster.address(0));
     let before = client.wait_for(&format!("{name} has not proved that it belongs to the cluster: "));
     assert!(!before.contains("Ready"), "{before}");
@@ -100,20 +100,20 @@ fn an_hsm_that_proves_nothing_does_not_count_until_it_can() {
 /// As the original leaves it: `configure -a` changes the host name alone, and 2223 was its daemon's port.
 #[test]
 fn the_hsm_is_found_where_the_file_has_the_daemons_port() {
-    let cluster = Cluster::on_the_usual_port(2);
+    let cluster = Cluster::on_default_port(2);
     let _daemon = cluster.run();
     let file = cluster.path("cloudhsm_client.cfg");
     let template = run(&mut configure(&["--template", "client"]), "").with_code(0).stdout;
     let ca = cluster.path("customerCA.crt");
-    fs::write(&file, template.replace("/opt/cloudhsm/etc/customerCA.crt", text(&ca))).unwrap();
-    run(&mut configure(&["-a", &cluster.address(1), "--client-config", text(&file)]), "").with_code(0);
+    fs::write(&file, template.replace("/opt/cloudhsm/etc/customerCA.crt", utf8(&ca))).unwrap();
+    run(&mut configure(&["-a", &cluster.address(1), "--client-config", utf8(&file)]), "").with_code(0);
     assert!(fs::read_to_string(&file).unwrap().contains("\"port\": 2223"));
-    let listed = run(&mut keys(&[text(&file), "singlecmd", "listUsers"]), "").with_code(0);
+    let listed = run(&mut kmu(&[utf8(&file), "singlecmd", "listUsers"]), "").with_code(0);
     assert!(listed.stdout.contains("app_user"), "{}", listed.stdout);
-    let mut client = Process::start(&mut client(&[text(&file)]));
+    let mut client = Process::start(&mut client(&[utf8(&file)]));
     client.wait_for(READY);
-    let (config, console) = (text(&file), cluster.config());
-    let members = ["-m", "--client-config", config, "--cmu-config", text(&console)];
+    let (config, console) = (utf8(&file), cluster.config());
+    let members = ["-m", "--client-config", config, "--cmu-config", utf8(&console)];
     run(&mut configure(&members), "").with_code(0);
 }
 
@@ -124,22 +124,22 @@ fn a_wrong_configuration_ends_it_at_once() {
         let ended = run(&mut client(wrong), "").with_code(2);
         assert!(!ended.stderr.is_empty() && ended.stdout.is_empty(), "{}", ended.stdout);
     }
-    alter(&cluster, Vec::clear);
-    let ended = run(&mut client(&[text(&cluster.config())]), "").with_code(2);
+    edit_servers(&cluster, Vec::clear);
+    let ended = run(&mut client(&[utf8(&cluster.config())]), "").with_code(2);
     let error = format!("cloudhsm_client: {}: no server is enabled\n", cluster.config().display());
     assert_eq!((ended.stdout.as_str(), ended.stderr), ("", error));
     fs::write(cluster.config(), "{ # mine\n}").unwrap();
-    let ended = run(&mut client(&[text(&cluster.config())]), "").with_code(2);
+    let ended = run(&mut client(&[utf8(&cluster.config())]), "").with_code(2);
     assert!(ended.stderr.contains("missing field"), "{}", ended.stderr);
 }
 
 #[test]
 fn an_hsm_on_the_default_port_serves_on_2223_too_unless_that_is_taken() {
-    let cluster = Cluster::on_the_usual_port(2);
+    let cluster = Cluster::on_default_port(2);
     let _taken = std::net::TcpListener::bind((cluster.address(1), 2223)).unwrap();
     let daemon = cluster.run();
     daemon.wait_for_log(&format!("cannot listen on {}:2223", cluster.address(1)));
-    alter(&cluster, |servers| servers[0]["port"] = 2223.into());
+    edit_servers(&cluster, |servers| servers[0]["port"] = 2223.into());
     assert_eq!(cluster.play("listUsers\n").with_code(0).stdout.matches("app_user").count(), 2);
     drop(daemon);
     let elsewhere = Cluster::new(1);

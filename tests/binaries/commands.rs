@@ -1,8 +1,7 @@
 //! `cloudhsm_mgmt_util commands`: the help of the prompt, without one.
 
 use cloudhsm::cmu::COMMANDS;
-
-use crate::process::{PROMPT, console, run};
+use testutils::process::{PROMPT, console, run};
 
 #[test]
 fn it_prints_what_help_prints_at_the_prompt() {

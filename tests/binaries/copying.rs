@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use hsm::FIRST_INDEX;
 use protocol::compare::PAGE;
-
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::filling::make_keys;
-use crate::process::{Ended, Process, hsmd, run, text, wait_until};
+use testutils::bulk_keys::generate_keys;
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{Exited, Process, hsmd, run, utf8, wait_until};
 
 /// In two batches.
 const KEYS: usize = 1000;
@@ -23,19 +22,19 @@ fn two(keys: usize) -> (Cluster, Process, Process) {
     let cluster = Cluster::activated(2);
     let (source, destination) = (run_hsm(&cluster, 0), run_hsm(&cluster, 1));
     officer(&cluster, "createUser CU alice crypto12\ny\n").with_code(0);
-    make_keys(&cluster.config(), 0, ALICE, keys);
+    generate_keys(&cluster.config(), 0, ALICE, keys);
     (cluster, source, destination)
 }
 
 /// Each call is in the log.
 fn run_hsm(cluster: &Cluster, node: u32) -> Process {
     let folder = cluster.path(&format!("hsm{node}"));
-    let daemon = Process::start(hsmd(&["run", text(&folder)]).env("RUST_LOG", "debug"));
+    let daemon = Process::start(hsmd(&["run", utf8(&folder)]).env("RUST_LOG", "debug"));
     daemon.wait_for_log("ready");
     daemon
 }
 
-fn officer(cluster: &Cluster, commands: &str) -> Ended {
+fn officer(cluster: &Cluster, commands: &str) -> Exited {
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\n{commands}"))
 }
 
@@ -53,7 +52,7 @@ fn calls(daemon: &Process, name: &str) -> usize {
 
 /// How many keys the destination holds, each of which was copied once.
 fn copied(cluster: &Cluster) -> usize {
-    let audit = run(&mut hsmd(&["audit", text(&cluster.path("hsm1"))]), "").with_code(0);
+    let audit = run(&mut hsmd(&["audit", utf8(&cluster.path("hsm1"))]), "").with_code(0);
     audit.stdout.matches("CN_INSERT_MASKED_OBJECT_USER").count()
 }
 
@@ -125,7 +124,7 @@ fn a_destination_that_is_killed_is_started_and_copied_to_again() {
         assert!(is_whole || told.contains("Not compared afterwards: server 1("), "{told}");
         assert_eq!(ended.code, Some(if is_whole { 0 } else { 4 }), "{told}");
         complete(&cluster, total);
-        make_keys(&cluster.config(), 0, ALICE, KEYS);
+        generate_keys(&cluster.config(), 0, ALICE, KEYS);
     }
 }
 
@@ -135,7 +134,7 @@ fn keys_of_several_pages_are_compared_and_copied() {
     let (cluster, source, _destination) = two(keys);
     complete(&cluster, keys);
     // The last ones, as handles count up.
-    make_keys(&cluster.config(), 0, ALICE, 10);
+    generate_keys(&cluster.config(), 0, ALICE, 10);
     let before = calls(&source, "PrintKeys");
     let compared = officer(&cluster, "compareHSM\n").with_code(4).stdout;
     assert_eq!(calls(&source, "PrintKeys"), before + 2);

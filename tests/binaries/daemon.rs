@@ -4,17 +4,17 @@ use std::io::Read;
 use std::net::TcpStream;
 use std::process::Command;
 
-use crate::cluster::{Cluster, listed};
-use crate::process::{Ended, Process, hsmd, run, text};
+use testutils::cluster::{Cluster, listed_users};
+use testutils::process::{Exited, Process, hsmd, run, utf8};
 
 #[test]
 fn two_daemons_on_one_folder_are_one_too_many() {
     let cluster = Cluster::new(1);
     let _first = cluster.run();
     let folder = cluster.path("hsm0");
-    let second = run(&mut hsmd(&["run", text(&folder)]), "").with_code(1);
+    let second = run(&mut hsmd(&["run", utf8(&folder)]), "").with_code(1);
     assert!(second.stderr.contains("hsm.redb: in use by another hsmd"), "{}", second.stderr);
-    assert_eq!(listed(&cluster.play("listUsers\n").with_code(0).stdout).len(), 1);
+    assert_eq!(listed_users(&cluster.play("listUsers\n").with_code(0).stdout).len(), 1);
 }
 
 #[test]
@@ -22,7 +22,7 @@ fn an_occupied_port_is_named_and_the_rest_of_the_cluster_does_not_run_either() {
     let cluster = Cluster::new(2);
     let last = format!("{}:{}", cluster.address(1), cluster.port);
     let occupant = std::net::TcpListener::bind(&last).unwrap();
-    let refused = run(&mut hsmd(&["run", text(&cluster.path(""))]), "").with_code(1);
+    let refused = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1);
     let reason = format!("cannot listen on {last}: Address already in use");
     assert!(refused.stderr.contains(&reason), "{}", refused.stderr);
     drop(occupant);
@@ -33,9 +33,9 @@ fn an_occupied_port_is_named_and_the_rest_of_the_cluster_does_not_run_either() {
 fn listen_moves_one_hsm_and_only_one() {
     let cluster = Cluster::new(2);
     let elsewhere = format!("{}:{}", cluster.address(9), cluster.port);
-    let all = run(&mut hsmd(&["run", text(&cluster.path("")), "--listen", &elsewhere]), "").with_code(1);
+    let all = run(&mut hsmd(&["run", utf8(&cluster.path("")), "--listen", &elsewhere]), "").with_code(1);
     assert!(all.stderr.contains("--listen is for one HSM, this is a cluster of 2"), "{}", all.stderr);
-    let one = Process::start(&mut hsmd(&["run", text(&cluster.path("hsm1")), "--listen", &elsewhere]));
+    let one = Process::start(&mut hsmd(&["run", utf8(&cluster.path("hsm1")), "--listen", &elsewhere]));
     one.wait_for_log("ready");
     assert!(one.log().contains(&elsewhere), "{}", one.log());
     assert!(TcpStream::connect(&elsewhere).is_ok());
@@ -62,13 +62,13 @@ fn a_daemon_that_was_stopped_can_be_started_at_once() {
     let cluster = Cluster::new(2);
     for _ in 0..3 {
         let daemon = cluster.run();
-        assert_eq!(listed(&cluster.play("listUsers\n").with_code(0).stdout).len(), 2);
+        assert_eq!(listed_users(&cluster.play("listUsers\n").with_code(0).stdout).len(), 2);
         daemon.signal("-TERM");
         daemon.end().with_code(0);
     }
 }
 
-fn wait(folder: &str, seconds: &str) -> Ended {
+fn wait(folder: &str, seconds: &str) -> Exited {
     run(&mut hsmd(&["wait", folder, "--timeout", seconds]), "")
 }
 
@@ -77,22 +77,22 @@ fn a_script_goes_on_when_all_hsms_listen() {
     let cluster = Cluster::new(2);
     let folder = cluster.path("");
     let too_early = |missing: &str| {
-        let error = wait(text(&folder), "0").with_code(1).stderr;
-        let expected = format!("{}: not running after 0 s", text(&cluster.path(missing)));
+        let error = wait(utf8(&folder), "0").with_code(1).stderr;
+        let expected = format!("{}: not running after 0 s", utf8(&cluster.path(missing)));
         assert!(error.contains(&expected), "{error}");
     };
     too_early("hsm0");
-    let first = Process::start(&mut hsmd(&["run", text(&cluster.path("hsm0"))]));
-    wait(text(&cluster.path("hsm0")), "60").with_code(0);
+    let first = Process::start(&mut hsmd(&["run", utf8(&cluster.path("hsm0"))]));
+    wait(utf8(&cluster.path("hsm0")), "60").with_code(0);
     too_early("hsm1");
-    let _second = Process::start(&mut hsmd(&["run", text(&cluster.path("hsm1"))]));
-    wait(text(&folder), "60").with_code(0);
+    let _second = Process::start(&mut hsmd(&["run", utf8(&cluster.path("hsm1"))]));
+    wait(utf8(&folder), "60").with_code(0);
     for node in 0..2 {
         assert!(TcpStream::connect((cluster.address(node), cluster.port)).is_ok());
     }
     first.kill();
     too_early("hsm0");
-    let missing = wait(text(&cluster.path("nowhere")), "0").with_code(1).stderr;
+    let missing = wait(utf8(&cluster.path("nowhere")), "0").with_code(1).stderr;
     assert!(missing.contains("nowhere: no such folder"), "{missing}");
 }
 
@@ -100,27 +100,27 @@ fn a_script_goes_on_when_all_hsms_listen() {
 fn a_script_goes_on_when_the_service_listens() {
     let home = tempfile::tempdir().unwrap();
     let account = home.path().join("account");
-    let service = ["service", "--dir", text(&account), "--listen", "127.0.0.1:0"];
+    let service = ["service", "--dir", utf8(&account), "--listen", "127.0.0.1:0"];
     let _service = Process::start(&mut hsmd(&service));
-    wait(text(&account), "60").with_code(0);
+    wait(utf8(&account), "60").with_code(0);
 }
 
 #[test]
 fn a_folder_may_have_a_long_path() {
     let home = tempfile::tempdir().unwrap();
     let hsm = home.path().join("long".repeat(30));
-    let address = format!("{}.1:2225", crate::cluster::unused_net().0);
-    run(&mut hsmd(&["init", text(&hsm), "--listen", &address]), "").with_code(0);
-    let _daemon = Process::start(&mut hsmd(&["run", text(&hsm)]));
-    wait(text(&hsm), "60").with_code(0);
-    run(&mut hsmd(&["backup", text(&hsm), "--out", text(&home.path().join("backup"))]), "").with_code(0);
+    let address = format!("{}.1:2225", testutils::cluster::unused_net().0);
+    run(&mut hsmd(&["init", utf8(&hsm), "--listen", &address]), "").with_code(0);
+    let _daemon = Process::start(&mut hsmd(&["run", utf8(&hsm)]));
+    wait(utf8(&hsm), "60").with_code(0);
+    run(&mut hsmd(&["backup", utf8(&hsm), "--out", utf8(&home.path().join("backup"))]), "").with_code(0);
 }
 
 /// `hsmd run` with a hard limit on open files.
 fn run_with_files(cluster: &Cluster, limit: u32) -> Process {
     let script = format!("ulimit -n {limit} && exec \"$0\" run \"$1\"");
     let folder = cluster.path("");
-    Process::start(Command::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_hsmd"), text(&folder)]))
+    Process::start(Command::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_hsmd"), utf8(&folder)]))
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn with_few_open_files_there_are_few_connections() {
     let strangers: Vec<_> =
         (0..60).map(|_| TcpStream::connect((cluster.address(0), cluster.port)).unwrap()).collect();
     // They cannot take the files that the other HSM needs.
-    assert_eq!(listed(&cluster.play("listUsers\n").with_code(0).stdout).len(), 2);
+    assert_eq!(listed_users(&cluster.play("listUsers\n").with_code(0).stdout).len(), 2);
     drop((strangers, daemon));
     let refused = run_with_files(&cluster, 98).wait().with_code(1).stderr;
     assert!(refused.contains("100 open files are needed for so many HSMs, but the limit is 98"), "{refused}");

@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tempfile::TempDir;
-
-use crate::cluster::listed;
-use crate::process::{Ended, PROMPT, Process, console, run, text};
+use testutils::cluster::listed_users;
+use testutils::process::{Exited, PROMPT, Process, console, run, utf8};
 
 const ACTIVATE: &str = "loginHSM PRECO admin password\nchangePswd PRECO admin officer123\ny\n";
 
@@ -32,7 +31,7 @@ quit
 #[test]
 fn two_runs_of_the_same_commands_print_the_same_bytes() {
     let [first, second] = [(); 2].map(|()| run(&mut console(&["--dev", "3"]), COMMANDS).with_code(1));
-    assert_eq!(listed(&first.stdout).len(), 4);
+    assert_eq!(listed_users(&first.stdout).len(), 4);
     assert_eq!(first.stdout, second.stdout);
     assert!(first.stderr.contains("loginHSM PRECO admin password"), "{}", first.stderr);
 }
@@ -40,28 +39,28 @@ fn two_runs_of_the_same_commands_print_the_same_bytes() {
 #[test]
 fn three_hsms_are_the_default_and_the_config_needs_no_file() {
     let played = run(&mut console(&["--dev"]), "listUsers\n").with_code(0);
-    assert_eq!(listed(&played.stdout), [["1 PRECO admin", "2 AU app_user"]; 3]);
+    assert_eq!(listed_users(&played.stdout), [["1 PRECO admin", "2 AU app_user"]; 3]);
 }
 
 #[test]
 fn a_dev_folder_keeps_users_across_runs() {
     let home = tempfile::tempdir().unwrap();
     let kept = home.path().join("kept");
-    let play = |nodes: &[&str], commands: &str| -> Ended {
-        run(&mut console(&[&["--dev-dir", text(&kept), "--dev"], nodes].concat()), commands)
+    let play = |nodes: &[&str], commands: &str| -> Exited {
+        run(&mut console(&[&["--dev-dir", utf8(&kept), "--dev"], nodes].concat()), commands)
     };
     play(&["2"], COMMANDS).with_code(1);
     for nodes in [&["2"][..], &[]] {
         let again = play(nodes, "loginHSM CO admin officer123\nlistUsers\n").with_code(0);
-        assert_eq!(listed(&again.stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]; 2]);
+        assert_eq!(listed_users(&again.stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]; 2]);
     }
     let other = play(&["3"], "").with_code(2);
-    assert!(other.stderr.contains(text(&kept)), "{}", other.stderr);
+    assert!(other.stderr.contains(utf8(&kept)), "{}", other.stderr);
     assert_eq!(other.stdout, "");
 }
 
 fn start_on(folder: &Path) -> Process {
-    Process::start(&mut console(&["--dev", "2", "--dev-dir", text(folder)]))
+    Process::start(&mut console(&["--dev", "2", "--dev-dir", utf8(folder)]))
 }
 
 #[test]
@@ -86,8 +85,8 @@ fn two_officers_share_a_cluster_and_the_one_who_runs_it_ends_last() {
     guest.end().with_code(0);
     host.wait().with_code(0);
     assert!(!kept.join("dev.json").exists());
-    let again = run(&mut console(&["--dev", "--dev-dir", text(&kept)]), "listUsers\n").with_code(0);
-    assert_eq!(listed(&again.stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]; 2]);
+    let again = run(&mut console(&["--dev", "--dev-dir", utf8(&kept)]), "listUsers\n").with_code(0);
+    assert_eq!(listed_users(&again.stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]; 2]);
 }
 
 #[test]
@@ -101,11 +100,11 @@ fn after_a_killed_console_the_next_one_runs_the_hsms_for_all() {
     });
     // In the order in which they came: the first one runs the HSMs.
     host.kill();
-    assert_eq!(listed(&guest.command("listUsers")).len(), 0);
+    assert_eq!(listed_users(&guest.command("listUsers")).len(), 0);
     let mut last = start_on(&kept);
     last.wait_for(PROMPT);
     for officer in [&mut guest, &mut next, &mut last] {
-        assert_eq!(listed(&officer.command("listUsers")).len(), 2);
+        assert_eq!(listed_users(&officer.command("listUsers")).len(), 2);
     }
 }
 
@@ -113,8 +112,8 @@ fn after_a_killed_console_the_next_one_runs_the_hsms_for_all() {
 fn a_dev_folder_that_is_something_else_is_left_alone() {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("notes.txt"), "mine").unwrap();
-    let refused = run(&mut console(&["--dev", "1", "--dev-dir", text(home.path())]), "").with_code(2);
-    assert!(refused.stderr.contains(text(home.path())), "{}", refused.stderr);
+    let refused = run(&mut console(&["--dev", "1", "--dev-dir", utf8(home.path())]), "").with_code(2);
+    assert!(refused.stderr.contains(utf8(home.path())), "{}", refused.stderr);
     assert_eq!(files(home.path()), [home.path().join("notes.txt")]);
 }
 

@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::process::{Process, hsmd, run, text, wait_until};
+use testutils::needs;
+use testutils::process::{Process, hsmd, run, utf8, wait_until};
 
 /// Starts a shell script, and returns the cluster's directory once it runs.
 fn start(script: &str) -> (Process, String) {
@@ -44,8 +45,8 @@ fn a_signal_during_the_set_up_keeps_the_program_from_starting() {
     let home = tempfile::tempdir().unwrap();
     let (setup, fifo) = (home.path().join("setup"), home.path().join("password"));
     run(Command::new("mkfifo").arg(&fifo), "").with_code(0);
-    fs::write(&setup, format!("createUser CU app -file {}\n", text(&fifo))).unwrap();
-    let mut exec = Process::start(&mut hsmd(&["exec", "--setup", text(&setup), "--", "echo", "started"]));
+    fs::write(&setup, format!("createUser CU app -file {}\n", utf8(&fifo))).unwrap();
+    let mut exec = Process::start(&mut hsmd(&["exec", "--setup", utf8(&setup), "--", "echo", "started"]));
     let catches_sigusr1 = || {
         let status = fs::read_to_string(format!("/proc/{}/status", exec.id())).unwrap();
         let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:")).unwrap();

@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::{console, run, text};
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{console, run, utf8};
 
 const CREATE: &str = "createUser CU alice crypto12";
 
@@ -71,7 +71,7 @@ fn one_if_the_output_cannot_be_written_for_then_nothing_more_is_run() {
 fn two_for_wrong_usage_or_configuration() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("console.cfg");
-    let config = text(&path);
+    let config = utf8(&path);
     for arguments in [&[][..], &["--dev", "1", config], &["--dev", "0"], &["--nonsense"]] {
         let ended = run(&mut console(arguments), "listUsers\n").with_code(2);
         assert_eq!(ended.stdout, "", "{arguments:?}");

@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use crate::cluster::{CO_PASSWORD, Cluster, listed};
-use crate::process::{Ended, Process, cli, console, hsmd, keys, run, text, wait_until};
+use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
+use testutils::process::{Exited, Process, cli, console, hsmd, kmu, run, utf8, wait_until};
 
 #[test]
 fn a_development_cluster_fails_as_it_is_told_and_says_so() {
@@ -28,7 +28,7 @@ fn a_development_cluster_fails_as_it_is_told_and_says_so() {
 fn a_server_lacks_a_user() {
     let arguments = ["--dev", "2", "--fault", "server 1 lacks AU app_user", "-c", "listUsers"];
     let ended = run(&mut console(&arguments), "").with_code(0);
-    assert_eq!(listed(&ended.stdout), [&["1 PRECO admin", "2 AU app_user"][..], &["1 PRECO admin"]]);
+    assert_eq!(listed_users(&ended.stdout), [&["1 PRECO admin", "2 AU app_user"][..], &["1 PRECO admin"]]);
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn what_cannot_happen_is_refused() {
             assert!(refused.stderr.contains(why), "{}", refused.stderr);
         }
     }
-    let refused = run(&mut keys(&["--fault", "server 1 refuses"]), "").with_code(2);
+    let refused = run(&mut kmu(&["--fault", "server 1 refuses"]), "").with_code(2);
     assert!(refused.stderr.contains("--fault is for a development cluster"), "{}", refused.stderr);
     let refused = run(&mut console(&["/none", "--fault", "server 1 refuses"]), "").with_code(2);
     assert!(refused.stderr.contains("cannot be used with"), "{}", refused.stderr);
@@ -56,16 +56,16 @@ fn a_cluster_of_processes_fails_as_it_is_told() {
     let cluster = Cluster::activated(2);
     let folder = cluster.path("");
     let faults = ["--fault", "server 1 dies after 0", "--fault", "server 0 clock +1 day"];
-    let daemon = Process::start(&mut hsmd(&[&["run", text(&folder)][..], &faults].concat()));
+    let daemon = Process::start(&mut hsmd(&[&["run", utf8(&folder)][..], &faults].concat()));
     daemon.wait_for_log("ready");
     assert!(daemon.log().contains("FAULT ON PURPOSE: server 1 dies after 0"), "{}", daemon.log());
     let ended = cluster.play("listUsers\n").with_code(4);
-    assert_eq!(listed(&ended.stdout), [["1 CO admin", "2 AU app_user"]]);
+    assert_eq!(listed_users(&ended.stdout), [["1 CO admin", "2 AU app_user"]]);
     cluster.play("listUsers\n").with_code(3);
     daemon.signal("-TERM");
     daemon.end().with_code(0);
     let daemon = cluster.run();
-    assert_eq!(listed(&cluster.play("listUsers\n").with_code(0).stdout).len(), 2);
+    assert_eq!(listed_users(&cluster.play("listUsers\n").with_code(0).stdout).len(), 2);
     daemon.signal("-TERM");
     daemon.end().with_code(0);
 }
@@ -112,7 +112,7 @@ const STARTS: [(&str, &str); 4] = [
     ),
 ];
 
-fn started(start: &str, tool: &Command, arguments: &str, input: &str) -> Ended {
+fn started(start: &str, tool: &Command, arguments: &str, input: &str) -> Exited {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("setup.txt"), SETUP).unwrap();
     let mut shell = Command::new("sh");
@@ -145,7 +145,7 @@ fn every_tool_obeys_every_directive_however_its_cluster_was_started() {
     let lead = "#! cluster 2\n#!setup loginHSM CO admin password1\n#! setup createUser CU carol crypto123\n#! clone 1\n";
     let tools = [
         (console(&[]), "", "listUsers", "listUsers failed on server 1"),
-        (keys(&[]), "", "loginHSM -u CU -s carol -p crypto123", "Node id 1 and err state 0x3"),
+        (kmu(&[]), "", "loginHSM -u CU -s carol -p crypto123", "Node id 1 and err state 0x3"),
         (cli(&[]), "interactive", "user list", "\"inconsistent\""),
     ];
     for (name, start) in STARTS {
@@ -153,7 +153,7 @@ fn every_tool_obeys_every_directive_however_its_cluster_was_started() {
             let script = format!(
                 "{lead}#!server 1 is down\n{command}\n#! tool cloudhsm_mgmt_util on clone\nloginHSM CU carol crypto123\n"
             );
-            let Ended { stdout, stderr, .. } = started(start, tool, arguments, &script);
+            let Exited { stdout, stderr, .. } = started(start, tool, arguments, &script);
             for part in [effect, "loginHSM success on server 0(127.0.2.1)"] {
                 assert!(stdout.contains(part), "{name}, {command}: no {part:?} in {stdout}{stderr}");
             }
@@ -168,7 +168,7 @@ fn the_hsms_of_a_configuration_ignore_directives() {
     let _daemon = cluster.run();
     let ended = cluster.play("#! server 1 lacks AU app_user\nlistUsers\n").with_code(0);
     assert!(ended.stderr.contains("warning: ignored #! server 1 lacks AU app_user"), "{}", ended.stderr);
-    assert_eq!(listed(&ended.stdout), [["1 CO admin", "2 AU app_user"]; 2]);
+    assert_eq!(listed_users(&ended.stdout), [["1 CO admin", "2 AU app_user"]; 2]);
 }
 
 #[test]
@@ -176,10 +176,10 @@ fn hsmd_fault_takes_the_words_of_the_option() {
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
     let inject =
-        |fault: &str| run(&mut hsmd(&["fault", "--dir", text(&cluster.path("")), fault]), "").with_code(0);
+        |fault: &str| run(&mut hsmd(&["fault", "--dir", utf8(&cluster.path("")), fault]), "").with_code(0);
     inject("server 1 dies after 2");
     let ended = cluster.play("listUsers\nlistUsers\nlistUsers\n").with_code(4);
-    assert_eq!(listed(&ended.stdout).len(), 5);
+    assert_eq!(listed_users(&ended.stdout).len(), 5);
     cluster.play("listUsers\n").with_code(3);
     inject("server 1 is back");
     cluster.play("listUsers\n").with_code(0);
@@ -188,10 +188,10 @@ fn hsmd_fault_takes_the_words_of_the_option() {
 #[test]
 fn keys_replicate_beside_a_fault_unless_replication_is_off() {
     let cluster = Cluster::activated(2);
-    cluster.follow_keys(Some(1));
+    cluster.set_replication_interval(Some(1));
     let directory = cluster.path("");
     let start = |options: &[&str]| {
-        let daemon = Process::start(&mut hsmd(&[&["run", text(&directory)], options].concat()));
+        let daemon = Process::start(&mut hsmd(&[&["run", utf8(&directory)], options].concat()));
         daemon.wait_for_log("ready");
         daemon
     };
@@ -205,7 +205,7 @@ fn keys_replicate_beside_a_fault_unless_replication_is_off() {
     let daemon = start(&[]);
     cluster.play(&format!("{login}createUser CU alice crypto123\ny\n")).with_code(0);
     let config = cluster.path("cloudhsm_mgmt_util.cfg");
-    run(&mut keys(&[text(&config)]), "loginHSM -u CU -s alice -p crypto123\ngenSymKey -t 31 -s 32 -l k\n")
+    run(&mut kmu(&[utf8(&config)]), "loginHSM -u CU -s alice -p crypto123\ngenSymKey -t 31 -s 32 -l k\n")
         .with_code(0);
     stop(daemon);
     let daemon = start(&["--no-replication", "--fault", "server 1 lacks key 6"]);

@@ -6,8 +6,8 @@ use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::cluster::Cluster;
-use crate::process::{Ended, Process, hsmd, run, text};
+use testutils::cluster::Cluster;
+use testutils::process::{Exited, Process, hsmd, run, utf8};
 
 #[test]
 fn a_damaged_store_is_refused_and_never_taken_for_an_empty_one() {
@@ -28,7 +28,7 @@ fn a_damaged_store_is_refused_and_never_taken_for_an_empty_one() {
             let store = cluster.path("hsm0/hsm.redb");
             damage(&store);
             let refused = refused(&cluster.path("hsm0"));
-            assert!(refused.contains(text(&store)), "{how}: {refused}");
+            assert!(refused.contains(utf8(&store)), "{how}: {refused}");
             assert!(refused.contains("not an HSM's store, or damaged"), "{how}: {refused}");
         }
     }
@@ -41,15 +41,15 @@ fn a_store_that_somebody_altered_is_refused() {
     cluster.play("loginHSM CO mallory guess123\nloginHSM CO mallory guess456\n").with_code(1);
     stop(daemon, "-TERM");
     let (folder, store) = (cluster.path("hsm0"), cluster.path("hsm0/hsm.redb"));
-    run(&mut hsmd(&["audit", text(&folder)]), "").with_code(0);
+    run(&mut hsmd(&["audit", utf8(&folder)]), "").with_code(0);
     let mut bytes = fs::read(&store).unwrap();
     for at in (0..bytes.len() - 7).filter(|at| bytes[*at..].starts_with(b"mallory")).collect::<Vec<_>>() {
         bytes[at..at + 7].copy_from_slice(b"nobody_");
     }
     fs::write(&store, bytes).unwrap();
-    let audit = run(&mut hsmd(&["audit", text(&folder)]), "").with_code(1).stderr;
+    let audit = run(&mut hsmd(&["audit", utf8(&folder)]), "").with_code(1).stderr;
     assert!(audit.contains("not an HSM's store, or damaged"), "{audit}");
-    assert!(audit.contains(text(&folder)), "{audit}");
+    assert!(audit.contains(utf8(&folder)), "{audit}");
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn a_missing_file_is_named_and_not_made_again() {
         let (path, aside) = (cluster.path("hsm1").join(file), cluster.path("aside"));
         fs::rename(&path, &aside).unwrap();
         let refused = refused(&cluster.path("hsm1"));
-        assert!(refused.contains(text(&cluster.path("hsm1"))), "{refused}");
+        assert!(refused.contains(utf8(&cluster.path("hsm1"))), "{refused}");
         assert!(refused.contains(&format!("{file} is missing")), "{refused}");
         fs::rename(&aside, &path).unwrap();
     }
@@ -77,7 +77,7 @@ fn a_cluster_that_lacks_an_hsm_is_refused() {
     for lost in ["hsm2", "hsm1", "hsm0"] {
         fs::remove_dir_all(cluster.path(lost)).unwrap();
         let refused = refused(&cluster.path(""));
-        assert!(refused.contains(text(&cluster.path(""))), "{refused}");
+        assert!(refused.contains(utf8(&cluster.path(""))), "{refused}");
     }
 }
 
@@ -88,7 +88,7 @@ fn what_others_may_read_is_refused_with_the_remedy() {
         let path = cluster.path(name);
         fs::set_permissions(&path, Permissions::from_mode(private | 0o044)).unwrap();
         let refused = refused(&cluster.path("hsm0"));
-        assert!(refused.contains(&format!("`chmod go= {}`", text(&path))), "{refused}");
+        assert!(refused.contains(&format!("`chmod go= {}`", utf8(&path))), "{refused}");
         fs::set_permissions(&path, Permissions::from_mode(private)).unwrap();
     }
     cluster.run();
@@ -109,9 +109,9 @@ fn wrong_settings_are_refused_with_the_path_of_the_key() {
         let wrong = right.replacen(from, to, 1);
         assert_ne!(wrong, right, "{from}");
         fs::write(&path, wrong).unwrap();
-        let refused = failure(&["run", text(&cluster.path("hsm0"))]).stderr;
+        let refused = failure(&["run", utf8(&cluster.path("hsm0"))]).stderr;
         assert!(refused.contains(expected), "{expected}: {refused}");
-        assert!(refused.contains(text(&cluster.path("hsm0"))), "{refused}");
+        assert!(refused.contains(utf8(&cluster.path("hsm0"))), "{refused}");
     }
 }
 
@@ -120,9 +120,9 @@ fn settings_that_are_a_pipe_are_refused_and_not_waited_for() {
     let cluster = Cluster::new(1);
     let path = cluster.path("hsm0/hsmd.json");
     fs::remove_file(&path).unwrap();
-    assert!(Command::new("mkfifo").args(["-m", "600", text(&path)]).status().unwrap().success());
-    let refused = failure(&["run", text(&cluster.path("hsm0"))]).stderr;
-    assert!(refused.contains(&format!("{}: ", text(&path))) && refused.contains("not a file"), "{refused}");
+    assert!(Command::new("mkfifo").args(["-m", "600", utf8(&path)]).status().unwrap().success());
+    let refused = failure(&["run", utf8(&cluster.path("hsm0"))]).stderr;
+    assert!(refused.contains(&format!("{}: ", utf8(&path))) && refused.contains("not a file"), "{refused}");
 }
 
 #[test]
@@ -140,10 +140,10 @@ fn other_folders_files_and_nothing_are_refused_by_name() {
         ("absent", "no such folder"),
     ] {
         let before = contents(home.path());
-        let refused = failure(&["run", text(&path(name))]);
-        assert!(refused.stderr.contains(text(&path(name))), "{}", refused.stderr);
+        let refused = failure(&["run", utf8(&path(name))]);
+        assert!(refused.stderr.contains(utf8(&path(name))), "{}", refused.stderr);
         assert!(refused.stderr.contains(reason), "{name}: {}", refused.stderr);
-        assert!(failure(&["audit", text(&path(name))]).stderr.contains(text(&path(name))), "{name}");
+        assert!(failure(&["audit", utf8(&path(name))]).stderr.contains(utf8(&path(name))), "{name}");
         assert_eq!(contents(home.path()), before, "{name}");
     }
 }
@@ -158,12 +158,12 @@ fn init_touches_nothing_that_is_there_and_leaves_nothing_if_it_fails() {
     let before = contents(home.path());
     for name in ["foreign", "file"] {
         for arguments in [&["init"][..], &["cluster", "init", "--dir"]] {
-            let refused = failure(&[arguments, &[text(&path(name))]].concat());
-            assert!(refused.stderr.contains(text(&path(name))), "{}", refused.stderr);
+            let refused = failure(&[arguments, &[utf8(&path(name))]].concat());
+            assert!(refused.stderr.contains(utf8(&path(name))), "{}", refused.stderr);
         }
     }
     for wrong in [["--nodes", "0"], ["--nodes", "33"], ["--net", "255.255.255.254"]] {
-        failure(&[&["cluster", "init", "--dir", text(&path("new"))][..], &wrong].concat());
+        failure(&[&["cluster", "init", "--dir", utf8(&path("new"))][..], &wrong].concat());
     }
     assert_eq!(contents(home.path()), before);
 }
@@ -171,15 +171,15 @@ fn init_touches_nothing_that_is_there_and_leaves_nothing_if_it_fails() {
 /// Asserts that neither running nor reading the folder is possible or makes a file, and returns why.
 fn refused(folder: &Path) -> String {
     let before = contents(folder);
-    let audit = failure(&["audit", text(folder)]);
-    assert!(audit.stderr.contains(text(folder)), "{}", audit.stderr);
-    let refused = failure(&["run", text(folder)]);
-    assert!(refused.stderr.contains(text(folder)), "{}", refused.stderr);
+    let audit = failure(&["audit", utf8(folder)]);
+    assert!(audit.stderr.contains(utf8(folder)), "{}", audit.stderr);
+    let refused = failure(&["run", utf8(folder)]);
+    assert!(refused.stderr.contains(utf8(folder)), "{}", refused.stderr);
     assert!(contents(folder).keys().eq(before.keys()), "{}", folder.display());
     refused.stderr
 }
 
-fn failure(arguments: &[&str]) -> Ended {
+fn failure(arguments: &[&str]) -> Exited {
     let failed = run(&mut hsmd(arguments), "").with_code(1);
     assert_eq!(failed.stdout, "");
     failed

@@ -5,8 +5,7 @@ use std::fs;
 use std::process::Command;
 
 use cloudhsm::{cmu, kmu};
-
-use crate::process::{cli, client, configure, console, hsmd, keys, run, text};
+use testutils::process::{cli, client, configure, console, hsmd, kmu, run, utf8};
 
 /// A program's name, how it is run, and its subcommands, in the order of its help.
 type Program = (&'static str, fn(&[&str]) -> Command, &'static [&'static [&'static str]]);
@@ -154,7 +153,7 @@ fn bash_reads_its_completions() {
     for (name, program, _) in PROGRAMS {
         let script = home.path().join(name);
         fs::write(&script, generated(program, "bash")).unwrap();
-        let read = run(Command::new("bash").args(["-n", text(&script)]), "").with_code(0);
+        let read = run(Command::new("bash").args(["-n", utf8(&script)]), "").with_code(0);
         assert_eq!(read.stderr, "", "{name}");
     }
 }

@@ -8,9 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use serde_json::Value;
-
-use crate::cluster::{CO_PASSWORD, Cluster, listed};
-use crate::process::{PROMPT, Process, console, hsmd, keys, text, wait_until};
+use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
+use testutils::process::{PROMPT, Process, console, hsmd, kmu, utf8, wait_until};
 
 /// Stands before a server, and loses what the console says behind an answer, once it is told to.
 #[derive(Clone, Default)]
@@ -99,7 +98,7 @@ const LATE: &str =
 
 /// Each call is in the log.
 fn daemon_of(cluster: &Cluster) -> Process {
-    let daemon = Process::start(hsmd(&["run", text(&cluster.path(""))]).env("RUST_LOG", "debug"));
+    let daemon = Process::start(hsmd(&["run", utf8(&cluster.path(""))]).env("RUST_LOG", "debug"));
     daemon.wait_for_log("ready");
     daemon
 }
@@ -144,7 +143,7 @@ fn a_change_under_way_is_accounted_for() {
     let ended = console.wait();
     assert_eq!((ended.code, ended.signal), (None, Some(15)));
     wire.mend();
-    let users = listed(&cluster.play("listUsers\n").stdout);
+    let users = listed_users(&cluster.play("listUsers\n").stdout);
     assert_eq!(users.iter().map(Vec::len).collect::<Vec<_>>(), [3, 2]);
 }
 
@@ -166,7 +165,7 @@ fn a_change_that_has_not_begun_is_told_to_be_none() {
     assert!(told.ends_with(" failed\nNothing was changed on any server.\n"), "{told}");
     assert_eq!(console.wait().signal, Some(15));
     wire.mend();
-    let users = listed(&cluster.play("listUsers\n").stdout);
+    let users = listed_users(&cluster.play("listUsers\n").stdout);
     assert_eq!(users.iter().map(Vec::len).collect::<Vec<_>>(), [2, 2]);
 }
 
@@ -196,7 +195,7 @@ fn a_change_under_way_is_accounted_for_in_data() {
     let daemon = daemon_of(&cluster);
     let wire = Wire::before(&cluster, 1);
     let config = cluster.config();
-    let mut session = Process::start(&mut console(&[text(&config), "--yes", "--output", "json"]));
+    let mut session = Process::start(&mut console(&[utf8(&config), "--yes", "--output", "json"]));
     session.send(&format!("loginHSM CO admin {CO_PASSWORD}\n"));
     session.wait_for("}\n");
     wire.lose_the_call_after_next();
@@ -221,7 +220,7 @@ fn the_key_tool_accounts_for_its_command_too() {
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\n")).with_code(0);
     let wire = Wire::before(&cluster, 1);
     let config = cluster.config();
-    let mut session = Process::start(&mut keys(&[text(&config)]));
+    let mut session = Process::start(&mut kmu(&[utf8(&config)]));
     session.wait_for("Command:  ");
     session.send("loginHSM -u CU -s alice -p crypto12\n");
     session.wait_for("Command:  ");
@@ -275,7 +274,7 @@ fn who_waits_for_a_line_is_ended_at_once() {
             &format!(": \nNo password: interrupted\n{stopped}"),
         ),
         (
-            &format!("createUser CO bob officer12 -2fa {}\ny\n", text(&authdata)),
+            &format!("createUser CO bob officer12 -2fa {}\ny\n", utf8(&authdata)),
             "Enter filename:",
             &format!(
                 ":\ncreateUser failed: nothing was signed\nNothing was changed on any server.\n{stopped}"

@@ -8,10 +8,10 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
+use testutils::cluster::{CO_PASSWORD, Cluster, use_fast_password_hash};
+use testutils::process::{Exited, PROMPT, Process, assert_installed, console, kmu, run, utf8};
 
 use crate::certificates::openssl;
-use crate::cluster::{CO_PASSWORD, Cluster, hash_quickly};
-use crate::process::{Ended, PROMPT, Process, console, keys, must_be_installed, run, text};
 
 const LOGIN: [&str; 7] = ["loginHSM", "-u", "CU", "-s", "alice", "-p", "crypto12"];
 
@@ -26,7 +26,7 @@ impl Kept {
         let play = |commands| run(&mut console(&["--dev", nodes, "--dev-dir", &kept.dir()]), commands);
         play("").with_code(0);
         for node in 0..nodes.parse().unwrap() {
-            hash_quickly(&Path::new(&kept.dir()).join(format!("hsm{node}")));
+            use_fast_password_hash(&Path::new(&kept.dir()).join(format!("hsm{node}")));
         }
         let commands = "loginHSM PRECO admin password\nchangePswd PRECO admin officer123\ny\n\
                         createUser CU alice crypto12\ny\n";
@@ -39,14 +39,14 @@ impl Kept {
     }
 
     pub(crate) fn path(&self, name: &str) -> String {
-        text(&self.home.path().join(name)).to_owned()
+        utf8(&self.home.path().join(name)).to_owned()
     }
 
     /// `singlecmd` with a login before it.
-    pub(crate) fn single(&self, command: &str) -> Ended {
+    pub(crate) fn single(&self, command: &str) -> Exited {
         let dir = self.dir();
         let words = ["--dev-dir", &dir, "singlecmd"].into_iter().chain(LOGIN).chain(command.split(' '));
-        run(&mut keys(&words.collect::<Vec<_>>()), "")
+        run(&mut kmu(&words.collect::<Vec<_>>()), "")
     }
 }
 
@@ -58,7 +58,7 @@ fn a_running_development_cluster_is_joined_and_another_is_run() {
     let mut running = Process::start(&mut console(&["--dev", "--dev-dir", &kept.dir()]));
     running.wait_for(PROMPT);
     assert_eq!(fs::metadata(&beacon).unwrap().permissions().mode() & 0o777, 0o600);
-    let started = run(&mut keys(&["--dev-dir", &kept.dir()]), "exit\n").with_code(0);
+    let started = run(&mut kmu(&["--dev-dir", &kept.dir()]), "exit\n").with_code(0);
     assert!(started.stdout.contains("\n\nHelp Commands Available:\n"), "{}", started.stdout);
     let made = kept.single("genSymKey -t 31 -s 32 -l aes").with_code(0);
     assert!(made.stdout.contains("Symmetric Key Created.  Key Handle: 6\n"), "{}", made.stdout);
@@ -93,18 +93,18 @@ fn exit_codes_tell_scripts_how_it_went() {
     kept.single("nonsense").with_code(1);
     let dir = kept.dir();
     let login = ["--dev-dir", &dir, "singlecmd", "loginHSM", "-u", "CU", "-s", "alice"];
-    let refused = run(&mut keys(&[&login[..], &["-p", "wrong12", "findKey"]].concat()), "").with_code(255);
+    let refused = run(&mut kmu(&[&login[..], &["-p", "wrong12", "findKey"]].concat()), "").with_code(255);
     assert!(refused.stdout.contains("Cfm3LoginHSM returned: 0x40000049"), "{}", refused.stdout);
     assert!(!refused.stdout.contains("FindKey"), "{}", refused.stdout);
-    run(&mut keys(&[&login[..], &["-hpswd", "findKey"]].concat()), "crypto12\n").with_code(0);
-    let script = |lines: &str| run(&mut keys(&["--dev-dir", &dir]), lines);
+    run(&mut kmu(&[&login[..], &["-hpswd", "findKey"]].concat()), "crypto12\n").with_code(0);
+    let script = |lines: &str| run(&mut kmu(&["--dev-dir", &dir]), lines);
     let played =
         script("# a story\nloginHSM -u CU -s alice -p crypto12\nfindKey\nexit\nnever\n").with_code(0);
     assert!(played.stdout.contains("\nCommand:  loginHSM -u CU -s alice -p ********\n"), "{}", played.stdout);
     assert!(!played.stdout.contains("crypto12") && !played.stdout.contains("never"), "{}", played.stdout);
     script("findKey\n").with_code(1);
     for wrong in [&["--dev-dir", &dir, "singlecmd"][..], &["/no/such/file"], &["--dev-dir", &dir, "a.cfg"]] {
-        run(&mut keys(wrong), "").with_code(2);
+        run(&mut kmu(wrong), "").with_code(2);
     }
 }
 
@@ -114,7 +114,7 @@ fn a_script_file_runs_line_by_line_and_its_failures_have_line_numbers() {
     let (dir, file) = (kept.dir(), kept.path("script"));
     let script = |lines: &str| {
         fs::write(&file, lines).unwrap();
-        run(&mut keys(&["--dev-dir", &dir, "scriptfile", &file]), "")
+        run(&mut kmu(&["--dev-dir", &dir, "scriptfile", &file]), "")
     };
     let played =
         script("# a story\n login -u CU -s alice -hpswd\ncrypto12\n  # more\nfindKey\n").with_code(0);
@@ -129,7 +129,7 @@ fn a_script_file_runs_line_by_line_and_its_failures_have_line_numbers() {
     assert!(failed.stdout.contains("Unknown command: genKey -t 31 -p ********\n"), "{}", failed.stdout);
     assert!(!failed.stdout.contains("never"), "{}", failed.stdout);
     for wrong in [&["scriptfile"][..], &["scriptfile", "/no/such/file"], &["scriptfile", &file, "more"]] {
-        run(&mut keys(&[&["--dev-dir", &dir], wrong].concat()), "").with_code(2);
+        run(&mut kmu(&[&["--dev-dir", &dir], wrong].concat()), "").with_code(2);
     }
 }
 
@@ -139,16 +139,16 @@ fn the_originals_name_may_stand_before_singlecmd() {
     let dir = kept.dir();
     for name in ["Cfm3Util", "Cfm2Util"] {
         let command = ["--dev-dir", &dir, name, "singlecmd"];
-        let found = run(&mut keys(&[&command[..], &LOGIN, &["findKey"]].concat()), "").with_code(0);
+        let found = run(&mut kmu(&[&command[..], &LOGIN, &["findKey"]].concat()), "").with_code(0);
         assert!(found.stdout.contains("Cfm3FindKey returned: 0x00"), "{}", found.stdout);
-        let unread = run(&mut keys(&[name, "singlecmd", "findKey"]), "").with_code(2);
+        let unread = run(&mut kmu(&[name, "singlecmd", "findKey"]), "").with_code(2);
         assert!(
             unread.stderr.contains("/opt/cloudhsm/etc/cloudhsm_client.cfg: No such file"),
             "{}",
             unread.stderr
         );
         // Anywhere else it is a file.
-        let unread = run(&mut keys(&[name]), "").with_code(2);
+        let unread = run(&mut kmu(&[name]), "").with_code(2);
         assert!(unread.stderr.contains(&format!("{name}: No such file")), "{}", unread.stderr);
     }
 }
@@ -159,7 +159,7 @@ fn a_variable_chooses_the_words_of_a_build() {
     let dir = kept.dir();
     let words: Vec<&str> =
         ["--dev-dir", &dir, "singlecmd"].into_iter().chain(LOGIN).chain(["findKey"]).collect();
-    let find = |build: &str| run(keys(&words).env("CLOUDHSM_KMU_BUILD", build), "");
+    let find = |build: &str| run(kmu(&words).env("CLOUDHSM_KMU_BUILD", build), "");
     for build in ["", "A"] {
         let found = find(build).with_code(0).stdout;
         assert!(found.contains("\nTotal number of keys present 0\n"), "{found}");
@@ -168,7 +168,7 @@ fn a_variable_chooses_the_words_of_a_build() {
     assert!(found.contains("\n\tTotal number of keys present: 0\n"), "{found}");
     let refused = find("C").with_code(2);
     assert_eq!(refused.stderr, "key_mgmt_util: CLOUDHSM_KMU_BUILD: C is not A or B\n");
-    let help = run(&mut keys(&["--help"]), "").with_code(0).stdout;
+    let help = run(&mut kmu(&["--help"]), "").with_code(0).stdout;
     assert!(help.contains("  CLOUDHSM_KMU_BUILD  "), "{help}");
 }
 
@@ -187,41 +187,41 @@ fn a_masked_key_moves_within_its_clone_family_only_and_an_officer_may_move_it() 
     let dir = kept.dir();
     let officer = ["--dev-dir", &dir, "singlecmd", "loginHSM", "-u", "CO", "-s", "admin", "-p", "officer123"];
     let insert = ["insertMaskedObject", "-f", &file];
-    let inserted = run(&mut keys(&[&officer[..], &insert].concat()), "").with_code(0);
+    let inserted = run(&mut kmu(&[&officer[..], &insert].concat()), "").with_code(0);
     assert!(inserted.stdout.contains("\tNew Key Handle: 7\n"), "{}", inserted.stdout);
     kept.single("findSingleKey -k 7").with_code(0);
-    run(&mut keys(&[&officer[..], &["findKey"]].concat()), "").with_code(255);
+    run(&mut kmu(&[&officer[..], &["findKey"]].concat()), "").with_code(255);
 }
 
 #[test]
 fn the_originals_file_names_one_hsm_and_all_are_found() {
     let cluster = Cluster::activated(3);
     let config = cluster.write_client_config(1, 3);
-    let words = [text(&config), "singlecmd"].into_iter().chain(LOGIN);
+    let words = [utf8(&config), "singlecmd"].into_iter().chain(LOGIN);
     let mut words: Vec<&str> = words.chain("genSymKey -t 31 -s 32 -l aes".split(' ')).collect();
-    let unreached = run(&mut keys(&words), "").with_code(255);
+    let unreached = run(&mut kmu(&words), "").with_code(255);
     assert!(unreached.stderr.contains(&cluster.address(1)), "{}", unreached.stderr);
     let mut daemons: Vec<Process> = (0..3).map(|node| cluster.run_hsm(node)).collect();
     cluster.play("loginHSM CO admin officer123\ncreateUser CU alice crypto12\ny\n").with_code(0);
-    let made = run(&mut keys(&words), "").with_code(0);
+    let made = run(&mut kmu(&words), "").with_code(0);
     assert_eq!(made.stdout.matches("err state 0x00000000").count(), 6, "{}", made.stdout);
     drop(daemons.remove(0));
-    let rolled_back = run(&mut keys(&words), "").with_code(1);
+    let rolled_back = run(&mut kmu(&words), "").with_code(1);
     assert!(
         rolled_back.stdout.contains("\tCouldn't verify key sync on 3 servers\n"),
         "{}",
         rolled_back.stdout
     );
     let consoles = cluster.config();
-    words[0] = text(&consoles);
-    let kept = run(&mut keys(&words), "").with_code(1);
+    words[0] = utf8(&consoles);
+    let kept = run(&mut kmu(&words), "").with_code(1);
     assert!(kept.stdout.contains("Symmetric Key Created.") && !kept.stdout.contains("Rolling back"));
     assert_eq!(kept.stdout.matches("err state 0x30000085").count(), 2, "{}", kept.stdout);
 }
 
 #[test]
 fn openssl_reads_the_public_keys_and_agrees_on_their_check_values() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let kept = Kept::new("1");
     for (make, kind) in [
         ("genRSAKeyPair -m 2048 -e 65537 -l rsa", Kind::Rsa),
@@ -271,7 +271,7 @@ fn a_timeout_bounds_the_wait_for_a_server_that_is_stopped() {
     let cluster = Cluster::activated(2);
     let (first, second) = (cluster.run_hsm(0), cluster.run_hsm(1));
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\n")).with_code(0);
-    let mut tool = Process::start(&mut keys(&[text(&cluster.config())]));
+    let mut tool = Process::start(&mut kmu(&[utf8(&cluster.config())]));
     tool.send("loginHSM -u CU -s alice -p crypto12\n");
     tool.wait_for("Node id 1 and err state 0x00000000");
     second.signal("-STOP");
@@ -298,7 +298,7 @@ fn a_password_that_no_command_asks_for_is_not_shown_and_not_run() {
         "genPBEKey -c 1000 -hpswd -s 1 -l x",
     ] {
         let script = format!("{line}\nhidden12\n# more\nloginStatus\n");
-        let ended = run(&mut keys(&["--dev-dir", &dir]), &script);
+        let ended = run(&mut kmu(&["--dev-dir", &dir]), &script);
         assert!(!ended.stdout.contains("hidden12") && !ended.stderr.contains("hidden12"), "{}", ended.stdout);
         assert!(ended.stdout.contains("Command:  loginStatus\n"), "{}", ended.stdout);
         assert!(!ended.stdout.contains("Unknown command"), "{}", ended.stdout);

@@ -3,10 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use testutils::process::{assert_installed, kmu, run, utf8};
+use testutils::test_keys::pem_key;
+
 use crate::certificates::openssl;
 use crate::keys::Kept;
-use crate::process::{keys, must_be_installed, run, text};
-use crate::test_keys::key_of;
 
 /// A session of the key tool, with its handles from 6; `{}` in a command is the folder of the kept cluster.
 fn play<T: AsRef<str>>(kept: &Kept, commands: &[T]) -> String {
@@ -16,7 +17,7 @@ fn play<T: AsRef<str>>(kept: &Kept, commands: &[T]) -> String {
         lines.push_str(&command.as_ref().replace("{}", &folder));
         lines.push('\n');
     }
-    run(&mut keys(&["--dev-dir", &kept.dir()]), &lines).with_code(0).stdout
+    run(&mut kmu(&["--dev-dir", &kept.dir()]), &lines).with_code(0).stdout
 }
 
 /// How openssl makes a private key, and with which mechanism and hash the key signs.
@@ -53,7 +54,7 @@ impl Sample {
         let (key, old) = (file(".pem"), file(".old.pem"));
         let (public, old_public) = (file(".pub.pem"), file(".old.pub.pem"));
         if let Some(bits) = self.option.strip_prefix("rsa_keygen_bits:") {
-            fs::write(folder.join(&key), key_of(&format!("rsa-{bits}"))).unwrap();
+            fs::write(folder.join(&key), pem_key(&format!("rsa-{bits}"))).unwrap();
         } else {
             openssl(folder, &["genpkey", "-algorithm", "EC", "-pkeyopt", self.option, "-out", &key]);
         }
@@ -115,7 +116,7 @@ impl Sample {
 
 #[test]
 fn private_keys_of_openssl_go_in_work_and_come_out_the_same() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let kept = Kept::new("1");
     let folder = kept.path("");
     let folder = Path::new(&folder);
@@ -134,7 +135,7 @@ fn private_keys_of_openssl_go_in_work_and_come_out_the_same() {
 
 #[test]
 fn symmetric_keys_of_openssl_go_in_encrypt_alike_and_come_out_the_same() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let kept = Kept::new("1");
     let folder = kept.path("");
     let folder = Path::new(&folder);
@@ -142,7 +143,7 @@ fn symmetric_keys_of_openssl_go_in_encrypt_alike_and_come_out_the_same() {
         [("aes128", 31, 16), ("aes192", 31, 24), ("aes256", 31, 32), ("des3", 21, 24), ("generic", 16, 5)];
     let mut commands = vec!["genSymKey -t 31 -s 24 -l wrapping".to_owned()];
     for ((name, number, bytes), handle) in made.iter().zip(7..) {
-        let path = |end: &str| text(&folder.join(format!("{name}{end}"))).to_owned();
+        let path = |end: &str| utf8(&folder.join(format!("{name}{end}"))).to_owned();
         openssl(folder, &["rand", "-out", &path(""), &bytes.to_string()]);
         commands.push(format!("imSymKey -f {} -w 6 -t {number} -l {name}", path("")));
         commands.push(format!("exSymKey -k {handle} -w 6 -out {}", path(".out")));
@@ -173,7 +174,7 @@ fn symmetric_keys_of_openssl_go_in_encrypt_alike_and_come_out_the_same() {
 
 #[test]
 fn what_the_hsm_makes_openssl_reads() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let kept = Kept::new("1");
     let folder = kept.path("");
     let printed = play(
@@ -201,7 +202,7 @@ fn what_the_hsm_makes_openssl_reads() {
 
 #[test]
 fn the_local_wrapping_is_rfc_3394_with_the_padding_of_pkcs_5() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let folder = tempfile::tempdir().unwrap();
     for bytes in [16, 24, 32] {
         let key: Vec<u8> = (0..bytes).collect();

@@ -3,8 +3,8 @@
 use std::thread;
 use std::time::Duration;
 
-use crate::cluster::{CO_PASSWORD, Cluster, listed};
-use crate::process::{PROMPT, Process, hsmd, run, text};
+use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
+use testutils::process::{PROMPT, Process, hsmd, run, utf8};
 
 const YES_NO: &str = "Do you want to continue(y/n)?";
 const RETRY_IGNORE_ABORT: &str = "Retry/Ignore/Abort?(R/I/A):";
@@ -27,7 +27,7 @@ fn a_daemon_killed_at_the_caution_costs_its_row_and_abort_changes_nothing_anywhe
     );
     console.send("A\n");
     console.wait_for(PROMPT);
-    assert_eq!(listed(&console.command("listUsers")), [NEW_USERS; 2]);
+    assert_eq!(listed_users(&console.command("listUsers")), [NEW_USERS; 2]);
     assert_eq!(console.end().code, Some(4));
 }
 
@@ -113,7 +113,7 @@ fn whenever_a_daemon_dies_the_others_are_equal_and_what_differs_there_is_told() 
         let told = console.wait_for("server0>exit\n");
         console.wait_for(PROMPT);
         daemons.insert(1, cluster.run_hsm(1));
-        let users = listed(&console.command("listUsers"));
+        let users = listed_users(&console.command("listUsers"));
         let there: Vec<_> =
             users.iter().map(|users| users.iter().any(|user| user.ends_with(&name))).collect();
         assert_eq!(there[0], there[2], "{told}");
@@ -135,14 +135,14 @@ fn what_was_acknowledged_survives_the_death_of_all_three() {
     drop(console);
     for node in 0..3 {
         let folder = cluster.path(&format!("hsm{node}"));
-        let audit = run(&mut hsmd(&["audit", text(&folder)]), "").with_code(0);
+        let audit = run(&mut hsmd(&["audit", utf8(&folder)]), "").with_code(0);
         let (_, created) = audit.stdout.split_once("CN_CREATE_USER").expect(&audit.stdout);
         assert!(created.contains("Response : 0:HSM Return: SUCCESS"), "{created}");
         assert!(created.contains("User Name : alice"), "{created}");
     }
     let _daemons: Vec<_> = (0..3).map(|node| cluster.run_hsm(node)).collect();
     let played = cluster.play(&format!("listUsers\nloginHSM CU alice {PASSWORD}\n")).with_code(0);
-    assert_eq!(listed(&played.stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]; 3]);
+    assert_eq!(listed_users(&played.stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]; 3]);
 }
 
 /// An activated cluster served by a daemon for each HSM, and a console with `admin` logged in.
@@ -172,5 +172,8 @@ fn repair(console: &mut Process, summary: &str) {
 }
 
 fn assert_equal_with_alice(console: &mut Process) {
-    assert_eq!(listed(&console.command("listUsers")), [["1 CO admin", "2 AU app_user", "3 CU alice"]; 3]);
+    assert_eq!(
+        listed_users(&console.command("listUsers")),
+        [["1 CO admin", "2 AU app_user", "3 CU alice"]; 3]
+    );
 }

@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use crate::cluster::{Cluster, listed};
-use crate::process::{cli, client, console, keys, run, text};
+use testutils::cluster::{Cluster, listed_users};
+use testutils::process::{cli, client, console, kmu, run, utf8};
 
 /// A configuration of these HSMs, by node, as somebody might write it.
 fn write_by_hand(cluster: &Cluster, nodes: &[u32]) {
@@ -31,7 +31,7 @@ fn what_is_not_json_is_reported_on_standard_error_and_the_session_is_the_same() 
     for (name, program) in
         [("cloudhsm_mgmt_util", console as fn(&[&str]) -> Command), ("key_mgmt_util", keys)]
     {
-        let played = run(&mut program(&[text(&cluster.config())]), "listUsers\n").with_code(0);
+        let played = run(&mut program(&[utf8(&cluster.config())]), "listUsers\n").with_code(0);
         assert!(played.stdout.contains("app_user"), "{}", played.stdout);
         let warning = |what: &str| warning(&cluster, name, what);
         assert!(!played.stdout.contains("JSON"), "{}", played.stdout);
@@ -57,12 +57,12 @@ fn an_hsm_that_is_listed_twice_is_reported_and_used_once() {
     let _daemon = cluster.run();
     write_by_hand(&cluster, &[0, 1, 0]);
     let played = cluster.play("listUsers\n").with_code(0);
-    assert_eq!(listed(&played.stdout).len(), 2, "{}", played.stdout);
+    assert_eq!(listed_users(&played.stdout).len(), 2, "{}", played.stdout);
     let (address, port) = (cluster.address(0), cluster.port);
     let twice = format!("line 5, column 3: {address}:{port} is listed twice; this entry is ignored");
     let twice = warning(&cluster, "cloudhsm_mgmt_util", &twice);
     assert!(played.stderr.contains(&twice), "{}", played.stderr);
-    let played = run(&mut keys(&[text(&cluster.config()), "singlecmd", "listUsers"]), "").with_code(0);
+    let played = run(&mut kmu(&[utf8(&cluster.config()), "singlecmd", "listUsers"]), "").with_code(0);
     assert!(played.stderr.contains(": line 5, column 3: "), "{}", played.stderr);
     assert!(!played.stdout.contains("exiting"), "{}", played.stdout);
 }
@@ -93,7 +93,7 @@ fn the_configuration_of_another_program_is_named_with_the_one_that_is_needed() {
     for (mut program, (file, readers), needed) in [
         (console(&[]), for_client, "cloudhsm_mgmt_util.cfg"),
         (console(&[]), for_library, "cloudhsm_mgmt_util.cfg"),
-        (keys(&[]), for_library, "cloudhsm_client.cfg or cloudhsm_mgmt_util.cfg"),
+        (kmu(&[]), for_library, "cloudhsm_client.cfg or cloudhsm_mgmt_util.cfg"),
         (client(&[]), for_library, "cloudhsm_client.cfg or cloudhsm_mgmt_util.cfg"),
         (new_tool(), for_console, "cloudhsm-cli.cfg"),
         (new_tool(), for_client, "cloudhsm-cli.cfg"),
@@ -108,7 +108,7 @@ fn a_mistake_in_the_right_configuration_is_not_blamed_on_its_format() {
     let file = tempfile::NamedTempFile::new().unwrap();
     for content in ["{}", "[", r#"{"clusters": 1, "servers": []}"#] {
         fs::write(&file, content).unwrap();
-        let said = run(&mut cli(&["user", "list", "--config", text(file.path())]), "").with_code(2).stderr;
-        assert!(said.contains(text(file.path())) && !said.contains("this file configures"), "{said}");
+        let said = run(&mut cli(&["user", "list", "--config", utf8(file.path())]), "").with_code(2).stderr;
+        assert!(said.contains(utf8(file.path())) && !said.contains("this file configures"), "{said}");
     }
 }

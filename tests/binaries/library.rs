@@ -6,9 +6,8 @@ mod make_key;
 
 use std::path::Path;
 
+use testutils::cluster::{CO_PASSWORD, Cluster};
 use tokio::runtime::Runtime;
-
-use crate::cluster::{CO_PASSWORD, Cluster};
 
 #[test]
 fn the_example_makes_a_key_on_every_hsm() {

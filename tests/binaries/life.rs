@@ -5,8 +5,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
-use crate::cluster::{Cluster, listed, unused_net};
-use crate::process::{Process, console, hsmd, run, text};
+use testutils::cluster::{Cluster, listed_users, unused_net};
+use testutils::needs;
+use testutils::process::{Process, console, hsmd, run, utf8};
 
 /// From the PRECO of a new HSM to a user that is gone again, with each password used once it is set.
 const LIFE: &str = "\
@@ -51,7 +52,7 @@ const FILES_OF_AN_HSM: [&str; 10] = [
 fn cluster_init_prints_the_way_to_a_session() {
     let home = tempfile::tempdir().unwrap();
     let (dir, net) = (home.path().join("cluster"), format!("{}.0", unused_net().0));
-    let init = ["cluster", "init", "--nodes", "1", "--net", &net, "--dir", text(&dir)];
+    let init = ["cluster", "init", "--nodes", "1", "--net", &net, "--dir", utf8(&dir)];
     let made = run(&mut hsmd(&init), "").with_code(0).stdout;
     let steps: Vec<&str> =
         made.lines().skip(1).map(|line| line.split_once(':').unwrap().1.trim_start()).collect();
@@ -101,7 +102,7 @@ fn a_users_whole_life_plays_from_a_file_and_survives_a_restart() {
     }
     let first = ["1 CO admin", "2 AU app_user", "3 CU alice", "4 CO bob"];
     let last = ["1 CO admin", "2 AU app_user", "4 CO bob"];
-    assert_eq!(listed(&played.stdout), [[first.as_slice(); 3], [last.as_slice(); 3]].concat());
+    assert_eq!(listed_users(&played.stdout), [[first.as_slice(); 3], [last.as_slice(); 3]].concat());
     assert!(played.stdout.ends_with("aws-cloudhsm>quit\ndisconnecting from servers, please wait...\n"));
     assert_eq!(played.stderr, "");
 
@@ -109,7 +110,7 @@ fn a_users_whole_life_plays_from_a_file_and_survives_a_restart() {
     daemon.end().with_code(0);
     let _daemon = cluster.run();
     let again = cluster.play("listUsers\nloginHSM CO bob officer456\nlistUsers\n").with_code(0);
-    assert_eq!(listed(&again.stdout), [last.as_slice(); 6]);
+    assert_eq!(listed_users(&again.stdout), [last.as_slice(); 6]);
 }
 
 #[test]
@@ -123,7 +124,7 @@ fn a_config_that_jq_rewrote_still_works() {
         assert!(rewritten.status.success());
         fs::write(cluster.config(), rewritten.stdout).unwrap();
         let played = cluster.play("listUsers\n").with_code(0);
-        assert_eq!(listed(&played.stdout).len(), 2);
+        assert_eq!(listed_users(&played.stdout).len(), 2);
     }
 }
 
@@ -132,12 +133,12 @@ fn init_makes_one_hsm_that_runs_and_is_managed_by_its_own_config() {
     let (home, (net, port)) = (tempfile::tempdir().unwrap(), unused_net());
     let folder = home.path().join("hsm");
     let listen = format!("{net}.1:{port}");
-    run(&mut hsmd(&["init", text(&folder), "--listen", &listen, "--node-id", "7"]), "").with_code(0);
-    let daemon = Process::start(&mut hsmd(&["run", text(&folder)]));
+    run(&mut hsmd(&["init", utf8(&folder), "--listen", &listen, "--node-id", "7"]), "").with_code(0);
+    let daemon = Process::start(&mut hsmd(&["run", utf8(&folder)]));
     daemon.wait_for_log("ready");
     let config = folder.join("cloudhsm_mgmt_util.cfg");
-    let played = run(&mut console(&[text(&config)]), "listUsers\n").with_code(0);
-    assert_eq!(listed(&played.stdout), [["1 PRECO admin", "2 AU app_user"]]);
+    let played = run(&mut console(&[utf8(&config)]), "listUsers\n").with_code(0);
+    assert_eq!(listed_users(&played.stdout), [["1 PRECO admin", "2 AU app_user"]]);
 }
 
 /// The permissions and path of everything in a folder, the folder first.
@@ -146,7 +147,7 @@ fn modes(path: &Path, name: &str) -> Vec<String> {
     let mut found = vec![format!("{:03o} {name}", metadata.permissions().mode() & 0o7777)];
     if metadata.is_dir() {
         for entry in fs::read_dir(path).unwrap().map(Result::unwrap) {
-            found.extend(modes(&entry.path(), &format!("{name}/{}", text(Path::new(&entry.file_name())))));
+            found.extend(modes(&entry.path(), &format!("{name}/{}", utf8(Path::new(&entry.file_name())))));
         }
     }
     found

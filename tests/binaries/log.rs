@@ -5,15 +5,14 @@ use std::io::Write;
 use std::net::TcpStream;
 
 use serde_json::Value;
-
-use crate::cluster::Cluster;
-use crate::process::{Process, hsmd, run, text};
+use testutils::cluster::Cluster;
+use testutils::process::{Process, hsmd, run, utf8};
 
 #[test]
 fn every_line_is_an_object_from_the_start_to_the_end() {
     let cluster = Cluster::new(1);
     let dir = cluster.path("");
-    let daemon = Process::start(hsmd(&["run", text(&dir), "--log-format", "json"]).env("RUST_LOG", "debug"));
+    let daemon = Process::start(hsmd(&["run", utf8(&dir), "--log-format", "json"]).env("RUST_LOG", "debug"));
     daemon.wait_for_log("ready");
     TcpStream::connect((cluster.address(0), cluster.port)).unwrap().write_all(b"no TLS\n\n\"").unwrap();
     daemon.wait_for_log("TLS handshake failed");
@@ -32,7 +31,7 @@ fn every_line_is_an_object_from_the_start_to_the_end() {
 fn why_a_command_failed_is_an_object_too() {
     let home = tempfile::tempdir().unwrap();
     let absent = home.path().join("absent");
-    let absent = text(&absent);
+    let absent = utf8(&absent);
     fs::write(home.path().join("taken"), "mine").unwrap();
     let taken = home.path().join("taken");
     for arguments in [
@@ -40,13 +39,13 @@ fn why_a_command_failed_is_an_object_too() {
         &["audit", absent],
         &["backup", absent, "--out", absent],
         &["check-backup", absent],
-        &["init", text(&taken)],
-        &["cluster", "init", "--dir", text(&taken)],
+        &["init", utf8(&taken)],
+        &["cluster", "init", "--dir", utf8(&taken)],
     ] {
         let failed = run(&mut hsmd(&[arguments, &["--log-format", "json"]].concat()), "").with_code(1);
         let [line] = objects(&failed.stderr).try_into().expect(&failed.stderr);
         let (level, message): (Value, _) = (line["level"].clone(), line["message"].as_str().unwrap());
-        assert!(level == "ERROR" && message.contains(text(home.path())), "{line}");
+        assert!(level == "ERROR" && message.contains(utf8(home.path())), "{line}");
     }
 }
 
@@ -61,9 +60,9 @@ fn a_panic_within_is_an_object_too() {
     bytes[4096..].fill(0xa5);
     fs::write(&store, bytes).unwrap();
     let folder = cluster.path("hsm0");
-    let plain = run(&mut hsmd(&["run", text(&folder)]), "").with_code(1).stderr;
+    let plain = run(&mut hsmd(&["run", utf8(&folder)]), "").with_code(1).stderr;
     assert!(plain.contains("panicked"), "nothing to see here any more: {plain}");
-    let failed = run(&mut hsmd(&["run", text(&folder), "--log-format", "json"]), "").with_code(1);
+    let failed = run(&mut hsmd(&["run", utf8(&folder), "--log-format", "json"]), "").with_code(1);
     let lines = objects(&failed.stderr);
     assert!(lines.iter().any(|line| line["message"].as_str().unwrap().contains("panicked")), "{lines:?}");
 }
@@ -73,7 +72,7 @@ fn people_get_text_unless_they_ask_for_more() {
     let cluster = Cluster::new(1);
     for arguments in [&[][..], &["--log-format", "text"]] {
         let dir = cluster.path("");
-        let daemon = Process::start(&mut hsmd(&[&["run", text(&dir)], arguments].concat()));
+        let daemon = Process::start(&mut hsmd(&[&["run", utf8(&dir)], arguments].concat()));
         daemon.wait_for_log("ready");
         daemon.signal("-TERM");
         let log = daemon.end().with_code(0).stderr;

@@ -8,21 +8,6 @@
     reason = "a test fails by panicking"
 )]
 
-#[macro_use]
-#[path = "../common/tools.rs"]
-mod tools;
-#[path = "../common/slot.rs"]
-mod slot;
-
-#[path = "../common/cluster.rs"]
-mod cluster;
-#[path = "../common/filling.rs"]
-mod filling;
-#[path = "../common/process.rs"]
-mod process;
-#[path = "../common/test_keys.rs"]
-mod test_keys;
-
 mod advice;
 mod audit;
 mod backup;

@@ -5,9 +5,8 @@ use std::path::Path;
 
 use files::config::{ClientConfig, Config, PLACEHOLDER, Pkcs11Config, Warning};
 use serde_json::{Value, json};
-
-use crate::cluster::Cluster;
-use crate::process::{cli, client, configure, console, keys, run, text};
+use testutils::cluster::Cluster;
+use testutils::process::{cli, client, configure, console, kmu, run, utf8};
 
 /// Returns the warnings about a file, or its error.
 type Read = fn(&str) -> Result<Vec<Warning>, files::config::ConfigError>;
@@ -81,10 +80,10 @@ fn a_value_in_another_case_is_obeyed_and_a_misspelt_key_is_shown() {
     let mut content: Value = serde_json::from_slice(&fs::read(&config).unwrap()).unwrap();
     content["logging"] = json!({"log_type": "File", "log_file": log, "log_level": "DEBUG"});
     fs::write(&config, content.to_string()).unwrap();
-    let stderr = run(&mut cli(&["--config", text(&config), "user", "list"]), "").with_code(0).stderr;
+    let stderr = run(&mut cli(&["--config", utf8(&config), "user", "list"]), "").with_code(0).stderr;
     let warning = "the key \"enable-sdk3-token\" is ignored: a similar key is \"enable_sdk3_token\"\n";
     assert!(stderr.ends_with(warning) && stderr.lines().count() == 1, "{stderr}");
-    run(&mut cli(&["--config", text(&config), "key", "list"]), "").with_code(1);
+    run(&mut cli(&["--config", utf8(&config), "key", "list"]), "").with_code(1);
     assert!(fs::read_to_string(log).unwrap().contains("command failed"));
 }
 
@@ -93,8 +92,8 @@ fn a_packaged_file_has_only_a_placeholder() {
     let [cmu, daemon] = ["config/cloudhsm_mgmt_util.cfg", "config/cloudhsm_client.cfg"];
     for mut program in [
         console(&[cmu]),
-        keys(&[cmu]),
-        keys(&[daemon]),
+        kmu(&[cmu]),
+        kmu(&[daemon]),
         client(&[daemon]),
         configure(&["-m", "--client-config", daemon, "--cmu-config", cmu]),
         cli(&["--config", "config/cloudhsm-cli.cfg", "user", "list"]),

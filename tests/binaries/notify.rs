@@ -6,9 +6,8 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 
 use tempfile::TempDir;
-
-use crate::cluster::Cluster;
-use crate::process::{Process, hsmd, run, text};
+use testutils::cluster::Cluster;
+use testutils::process::{Process, hsmd, run, utf8};
 
 /// What systemd is for a service of `Type=notify`.
 struct Manager {
@@ -55,7 +54,7 @@ fn the_service_feeds_its_watchdog_too() {
     let manager =
         Manager { socket: Manager::patient(UnixDatagram::bind_addr(&address).unwrap()), home: folder };
     let account = manager.home.path().join("account");
-    let mut service = hsmd(&["service", "--listen", "127.0.0.1:0", "--dir", text(&account)]);
+    let mut service = hsmd(&["service", "--listen", "127.0.0.1:0", "--dir", utf8(&account)]);
     let service =
         Process::start(service.env("NOTIFY_SOCKET", format!("@{name}")).env("WATCHDOG_USEC", "200000"));
     assert!(manager.next().starts_with("READY=1\nSTATUS=serving on 127.0.0.1:"));
@@ -99,7 +98,7 @@ impl Manager {
     }
 
     fn daemon(&self, cluster: &Cluster) -> std::process::Command {
-        let mut daemon = hsmd(&["run", text(&cluster.path(""))]);
+        let mut daemon = hsmd(&["run", utf8(&cluster.path(""))]);
         daemon.env("NOTIFY_SOCKET", self.home.path().join("notify"));
         daemon
     }

@@ -7,10 +7,10 @@ use std::path::PathBuf;
 use data_encoding::BASE64;
 use serde_json::Value;
 use tempfile::TempDir;
+use testutils::process::{Exited, PROMPT, Process, assert_installed, console, run, utf8};
+use testutils::test_keys::{pem_key, rsa_key};
 
 use crate::certificates::openssl;
-use crate::process::{Ended, PROMPT, Process, console, must_be_installed, run, text};
-use crate::test_keys::{key_of, rsa_key};
 
 /// A console with a cluster in it, working in a folder of its own.
 struct Desk {
@@ -20,7 +20,7 @@ struct Desk {
 
 impl Desk {
     fn new(nodes: &str) -> Self {
-        must_be_installed("openssl");
+        assert_installed("openssl");
         let home = tempfile::tempdir().unwrap();
         let mut console = Process::start(console(&["--dev", nodes]).current_dir(home.path()));
         console.wait_for(PROMPT);
@@ -88,7 +88,7 @@ impl Desk {
     }
 
     /// `cloudhsm_mgmt_util sign` in this folder, with the pass phrase as its input.
-    fn offline(&self, arguments: &[&str], pass_phrase: &str) -> Ended {
+    fn offline(&self, arguments: &[&str], pass_phrase: &str) -> Exited {
         let arguments = [&["sign"], arguments].concat();
         run(console(&arguments).current_dir(self.home.path()), pass_phrase)
     }
@@ -284,8 +284,8 @@ fn sign_signs_nothing_that_is_neither_token_nor_authentication_data() {
     fs::write(desk.path("json"), "{\"Version\": \"1.0\"}").unwrap();
     fs::write(desk.path("officer.sig"), "precious").unwrap();
     desk.openssl(&["ecparam", "-name", "prime256v1", "-genkey", "-out", "ec.key"]);
-    fs::write(desk.path("long.key"), key_of("rsa-3072")).unwrap();
-    let folder = text(desk.home.path()).to_owned();
+    fs::write(desk.path("long.key"), pem_key("rsa-3072")).unwrap();
+    let folder = utf8(desk.home.path()).to_owned();
     let key = ["--key", "officer.key"];
     for (arguments, expected) in [
         ([&key[..], &["long"]].concat(), "long: neither a registration token (1 to 245 bytes), nor a token"),

@@ -4,8 +4,9 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 
+use testutils::process::{console, run};
+
 use crate::keys::Kept;
-use crate::process::{console, run};
 
 /// A right-to-left override, an escape sequence and a line separator.
 const LABEL: &str = "a\u{202e}b\u{1b}[2Jc\u{2028}d";

@@ -4,8 +4,8 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::process::Command;
 
-use crate::cluster::Cluster;
-use crate::process::{Ended, console, run, text};
+use testutils::cluster::Cluster;
+use testutils::process::{Exited, console, run, utf8};
 
 /// A way in which a program reads a file.
 struct Reader {
@@ -91,12 +91,12 @@ pub(crate) fn saved(content: &str) -> Vec<(&'static str, Vec<u8>)> {
 }
 
 /// Calls `test` for each reader, with its content and a function that runs it on the file `input`.
-fn for_each_reader(test: impl Fn(&Reader, &str, &Path, &dyn Fn() -> Ended)) {
+fn for_each_reader(test: impl Fn(&Reader, &str, &Path, &dyn Fn() -> Exited)) {
     let cluster = Cluster::activated(1);
     run(Command::new("cp").args(["-a", "hsm0", "copy"]).current_dir(cluster.path("")), "").with_code(0);
     let _daemon = cluster.run();
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
-    let path = format!("{}:{}", text(programs), std::env::var("PATH").unwrap());
+    let path = format!("{}:{}", utf8(programs), std::env::var("PATH").unwrap());
     for reader in &READERS {
         let content = match reader.kind {
             Kind::Script => reader.content.to_owned(),
@@ -112,7 +112,7 @@ fn for_each_reader(test: impl Fn(&Reader, &str, &Path, &dyn Fn() -> Ended)) {
 }
 
 #[track_caller]
-fn assert_refused(reader: &Reader, ended: &Ended, reasons: &[&str]) {
+fn assert_refused(reader: &Reader, ended: &Exited, reasons: &[&str]) {
     let is_named =
         reasons.iter().any(|reason| ended.stderr.contains(reason) || ended.stdout.contains(reason));
     assert!(ended.code != Some(0) && is_named, "{}: {:?}\n{}", reader.command, ended.code, ended.stderr);
@@ -132,7 +132,7 @@ fn every_form_has_the_same_meaning() {
         }
         for (form, bytes) in forms {
             fs::write(file, bytes).unwrap();
-            let Ended { code, stdout, stderr, .. } = read();
+            let Exited { code, stdout, stderr, .. } = read();
             let is_understood = code == Some(0) && stdout.contains(reader.proof);
             assert!(is_understood, "{}, {form}: {code:?}\n{stdout}{stderr}", reader.command);
         }
@@ -205,7 +205,7 @@ fn an_update_keeps_the_encoding() {
     let updated = forms("für", "Server is in 'E2' mode...");
     for ((form, before), (_, after)) in forms("für", "outdated").into_iter().zip(updated) {
         fs::write(&file, before).unwrap();
-        run(&mut console(&["check", "--dev", "1", "--update", text(&file)]), "").with_code(0);
+        run(&mut console(&["check", "--dev", "1", "--update", utf8(&file)]), "").with_code(0);
         assert_eq!(fs::read(&file).unwrap(), after, "{form}");
     }
 }

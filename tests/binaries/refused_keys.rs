@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
+use testutils::process::{Exited, assert_installed, console, run};
+
 use crate::certificates::openssl;
 use crate::keys::Kept;
-use crate::process::{Ended, console, must_be_installed, run};
 
 /// A cluster with an AES key 6, and the folder for openssl's files.
 fn desk() -> (Kept, String) {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let kept = Kept::new("1");
     kept.single("genSymKey -t 31 -s 32 -l wrapping").with_code(0);
     let folder = kept.path("");
@@ -47,7 +48,7 @@ fn the_cause_is_named_for_private_and_public_keys() {
 }
 
 /// The HSM's words are the original's; the cause stands beside them.
-fn refused_as_before(ended: &Ended, cause: &str) {
+fn refused_as_before(ended: &Exited, cause: &str) {
     assert!(ended.stdout.contains("Cfm3CreatePublicKey returned: 0x10002"), "{}", ended.stdout);
     assert!(!ended.stdout.contains(cause) && ended.stderr.contains(cause), "{}", ended.stderr);
 }

@@ -4,14 +4,14 @@ use std::fs;
 use std::sync::Arc;
 
 use serde_json::Value;
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{Exited, Process, console, hsmd, kmu, run, utf8, wait_until};
 use wire::Limits;
 use wire::frame::encode;
 use wire::link::{Address, Link};
 use wire::verifier::{Trust, client_config};
 
-use crate::cluster::{CO_PASSWORD, Cluster};
 use crate::metrics::{endpoint, page};
-use crate::process::{Ended, Process, console, hsmd, keys, run, text, wait_until};
 
 const LOGIN: [&str; 7] = ["loginHSM", "-u", "CU", "-s", "alice", "-p", "crypto12"];
 pub(crate) const FOLLOWED: &str = "keys brought up to date";
@@ -19,20 +19,20 @@ pub(crate) const FOLLOWED: &str = "keys brought up to date";
 /// Two HSMs with a CU, that ask each other every second.
 pub(crate) fn two() -> (Cluster, Process, Process) {
     let cluster = Cluster::activated(2);
-    cluster.follow_keys(Some(1));
+    cluster.set_replication_interval(Some(1));
     let (first, second) = (cluster.run_hsm(0), cluster.run_hsm(1));
     officer(&cluster, "createUser CU alice crypto12\ny");
     (cluster, first, second)
 }
 
-pub(crate) fn officer(cluster: &Cluster, commands: &str) -> Ended {
+pub(crate) fn officer(cluster: &Cluster, commands: &str) -> Exited {
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\n{commands}\n"))
 }
 
-pub(crate) fn single(cluster: &Cluster, command: &str) -> Ended {
+pub(crate) fn single(cluster: &Cluster, command: &str) -> Exited {
     let config = cluster.config();
-    let words = [text(&config), "singlecmd"].into_iter().chain(LOGIN).chain(command.split(' '));
-    run(&mut keys(&words.collect::<Vec<_>>()), "")
+    let words = [utf8(&config), "singlecmd"].into_iter().chain(LOGIN).chain(command.split(' '));
+    run(&mut kmu(&words.collect::<Vec<_>>()), "")
 }
 
 /// Has alice label her key on the servers of the configuration.
@@ -66,7 +66,7 @@ fn a_key_made_while_an_hsm_was_down_is_there_after_its_restart_and_a_deleted_one
     assert_eq!(held_there[0], held_there[1]);
     // As the AU, on both sides, and as a chain without a gap.
     for (node, taken) in [(0, "CN_EXTRACT_MASKED_OBJECT_USER"), (1, "CN_INSERT_MASKED_OBJECT_USER")] {
-        let audit = run(&mut hsmd(&["audit", text(&cluster.path(&format!("hsm{node}")))]), "").with_code(0);
+        let audit = run(&mut hsmd(&["audit", utf8(&cluster.path(&format!("hsm{node}")))]), "").with_code(0);
         // Between its login and its logout.
         let by_the_au = audit.stdout.rsplit("User Name : app_user").nth(1).unwrap();
         assert_eq!(by_the_au.matches(taken).count(), 3, "{by_the_au}");
@@ -77,7 +77,7 @@ fn a_key_made_while_an_hsm_was_down_is_there_after_its_restart_and_a_deleted_one
 #[test]
 fn hsms_that_start_together_log_no_trouble_with_each_other() {
     let cluster = Cluster::activated(3);
-    cluster.follow_keys(Some(30));
+    cluster.set_replication_interval(Some(30));
     let all = cluster.servers();
     let alone = cluster.run_hsm(0);
     cluster.write_servers(&all[..1]);
@@ -116,11 +116,11 @@ fn a_key_waits_until_its_owner_is_there_and_monitoring_says_so() {
     cluster.write_servers(&both[..1]);
     officer(&cluster, "createUser CU bob crypto12\ny").with_code(0);
     let config = cluster.config();
-    let words = [text(&config), "singlecmd", "loginHSM", "-u", "CU", "-s", "bob", "-p", "crypto12"];
+    let words = [utf8(&config), "singlecmd", "loginHSM", "-u", "CU", "-s", "bob", "-p", "crypto12"];
     let make = ["genSymKey", "-t", "31", "-s", "32", "-l", "bobs"];
-    run(&mut keys(&[&words[..], &make].concat()), "").with_code(0);
+    run(&mut kmu(&[&words[..], &make].concat()), "").with_code(0);
     let folder = cluster.path("hsm1");
-    let second = Process::start(&mut hsmd(&["run", text(&folder), "--metrics", &endpoint(&cluster)]));
+    let second = Process::start(&mut hsmd(&["run", utf8(&folder), "--metrics", &endpoint(&cluster)]));
     second.wait_for_log("a newer key waits");
     wait_until(|| page(&cluster).each("hsmd_keys_behind") == [1]);
     cluster.write_servers(&both);
@@ -179,7 +179,7 @@ fn different_keys_with_one_handle_are_not_merged_and_not_deleted_together() {
     cluster.write_servers(&both);
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
     let (config, compare) = (cluster.config(), ["--output", "json", "-c", &login, "-c", "compareHSM"]);
-    let compared = run(&mut console(&[&[text(&config)], &compare[..]].concat()), "").with_code(4).stdout;
+    let compared = run(&mut console(&[&[utf8(&config)], &compare[..]].concat()), "").with_code(4).stdout;
     let compared: Value = serde_json::from_str(compared.lines().last().unwrap()).unwrap();
     assert_eq!(compared["differences"][0]["unordered"], true, "{compared}");
     officer(&cluster, "server 1\nsyncHSM all\ny\nexit\ncompareHSM").with_code(0);
@@ -244,10 +244,10 @@ fn an_hsm_of_another_cluster_gets_nothing_not_even_a_clone() {
     drop(second);
     single(&cluster, "genSymKey -t 31 -s 32 -l key").with_code(1);
     let backup = cluster.path("backup");
-    run(&mut hsmd(&["backup", text(&cluster.path("hsm1")), "--out", text(&backup)]), "").with_code(0);
+    run(&mut hsmd(&["backup", utf8(&cluster.path("hsm1")), "--out", utf8(&backup)]), "").with_code(0);
     let (stranger, clone) = (Cluster::activated(2), Cluster::clone_of(&backup, 2));
     for (other, reason) in [(stranger, "Certificate ERROR"), (clone, "does not take this HSM for a member")] {
-        other.follow_keys(Some(1));
+        other.set_replication_interval(Some(1));
         // Both of its members are said to be this cluster's first HSM.
         other.set(1, |settings| {
             for member in settings["members"].as_array_mut().unwrap() {
@@ -258,7 +258,7 @@ fn an_hsm_of_another_cluster_gets_nothing_not_even_a_clone() {
         let hsm = other.run_hsm(1);
         hsm.wait_for_log(reason);
         assert!(!hsm.log().contains(FOLLOWED), "{}", hsm.log());
-        let audit = run(&mut hsmd(&["audit", text(&cluster.path("hsm0"))]), "").with_code(0);
+        let audit = run(&mut hsmd(&["audit", utf8(&cluster.path("hsm0"))]), "").with_code(0);
         assert!(!audit.stdout.contains("app_user"), "{}", audit.stdout);
     }
 }

@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::{console, run, text};
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{console, run, utf8};
+
 use crate::readers::saved;
 
 #[test]
@@ -14,8 +15,8 @@ fn every_form_of_a_password_file_is_the_same_password() {
     for (form, content) in saved(&format!("{CO_PASSWORD}\n")) {
         fs::write(&file, content).unwrap();
         let config = cluster.config();
-        let login = format!("loginHSM CO admin -file {}", text(&file));
-        let played = run(&mut console(&[text(&config), "-c", &login]), "");
+        let login = format!("loginHSM CO admin -file {}", utf8(&file));
+        let played = run(&mut console(&[utf8(&config), "-c", &login]), "");
         assert_eq!(played.code, Some(0), "{form}: {}", played.stdout);
     }
     for (content, why) in [
@@ -23,9 +24,9 @@ fn every_form_of_a_password_file_is_the_same_password() {
         (b"o\0f\0f\0i\0c\0e\0r\0\n\0", "has NUL characters; if it is UTF-16, save it as UTF-8"),
     ] {
         fs::write(&file, content).unwrap();
-        let played = cluster.play(&format!("loginHSM CO admin -file {}\n", text(&file))).with_code(1);
+        let played = cluster.play(&format!("loginHSM CO admin -file {}\n", utf8(&file))).with_code(1);
         assert!(
-            played.stdout.contains(&format!("No password: {}: {why}\n", text(&file))),
+            played.stdout.contains(&format!("No password: {}: {why}\n", utf8(&file))),
             "{}",
             played.stdout
         );
@@ -40,7 +41,7 @@ fn blanks_at_the_end_of_a_password_count_and_are_mentioned() {
     let (blank, bare) = (cluster.path("blank"), cluster.path("bare"));
     fs::write(&blank, "crypto12 \n").unwrap();
     fs::write(&bare, "crypto12\n").unwrap();
-    let (blank, bare) = (text(&blank), text(&bare));
+    let (blank, bare) = (utf8(&blank), utf8(&bare));
     let words = "The password ends with white space, which is a part of it.\n";
     let create = |name: &str, file: &str| {
         cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU {name} -file {file}\ny\n"))

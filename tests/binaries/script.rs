@@ -4,9 +4,9 @@ use std::fs;
 use std::process::Command;
 
 use serde_json::{Value, json};
-
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::{Ended, Process, console, run, text};
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::needs;
+use testutils::process::{Exited, Process, console, run, utf8};
 
 /// A password that must not be seen anywhere.
 const CANARY: &str = "canary-password-77";
@@ -17,7 +17,7 @@ fn a_file_stops_at_its_first_failure_and_says_where_it_was() {
     let _daemon = cluster.run();
     let file = cluster.path("commands.txt");
     fs::write(&file, "# a remark\n\nlistUsers\ngetMValue 3\nlistUsers\n").unwrap();
-    let file = text(&file);
+    let file = utf8(&file);
     let stopped = play(&cluster, &["-f", file], "").with_code(1);
     assert_eq!(stopped.stdout.matches("Number of users found").count(), 1, "{}", stopped.stdout);
     assert!(stopped.stderr.contains(&format!("{file}:4: getMValue failed")), "{}", stopped.stderr);
@@ -60,7 +60,7 @@ fn passwords_come_from_where_no_line_shows_them() {
     let _daemon = cluster.run();
     let file = cluster.path("password");
     fs::write(&file, format!("{CANARY}\nnot this line\n")).unwrap();
-    let file = text(&file);
+    let file = utf8(&file);
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
     let create = format!("createUser CU alice -file {file}");
     play(&cluster, &["-y", "-c", &login, "-c", &create], "").with_code(0);
@@ -73,7 +73,7 @@ fn passwords_come_from_where_no_line_shows_them() {
         let mut shell = Command::new("bash");
         shell.args(["-c", "\"$0\" \"$1\" -c \"$2\" 7< <(echo \"$CANARY\")"]).env("CANARY", CANARY);
         shell
-            .args([env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), text(&cluster.config()), way])
+            .args([env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), utf8(&cluster.config()), way])
             .env("RUST_LOG", "trace");
         let done = run(&mut shell, "").with_code(0);
         assert!(done.stdout.contains(&format!("aws-cloudhsm>{way}\nloginHSM success")), "{}", done.stdout);
@@ -90,7 +90,7 @@ fn passwords_come_from_where_no_line_shows_them() {
         ("-file", "loginHSM failed: path of the password file is missing\n"),
     ] {
         let config = cluster.config();
-        let mut console = console(&[text(&config), "-c", &format!("loginHSM CU alice {way}")]);
+        let mut console = console(&[utf8(&config), "-c", &format!("loginHSM CU alice {way}")]);
         let refused = run(console.env("EMPTY", ""), "").with_code(1);
         assert!(refused.stdout.contains(why), "{}", refused.stdout);
         assert!(!refused.stdout.contains("LOGIN_FAILURE"), "no HSM is asked: {}", refused.stdout);
@@ -107,14 +107,14 @@ fn an_open_file_gives_one_password_after_the_other() {
     let lines = ["loginHSM CO admin -fd N", "createUser CU alice -fd N", "loginHSM CU alice -fd N"];
     for (number, open) in [("7", "7< \"$0\""), ("7", "7< <(cat \"$0\")"), ("0", "< \"$0\"")] {
         let mut shell = Command::new("bash");
-        shell.args(["-c", &format!("exec \"$@\" {open}"), text(&passwords)]);
-        shell.args([env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), text(&config), "--yes"]);
+        shell.args(["-c", &format!("exec \"$@\" {open}"), utf8(&passwords)]);
+        shell.args([env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), utf8(&config), "--yes"]);
         let lines = lines.map(|line| line.replace('N', number));
         let played = run(shell.args(lines.iter().flat_map(|line| ["-c", line])), "").with_code(0);
         assert_eq!(played.stdout.matches(" success on server 0").count(), 3, "{}", played.stdout);
         run(
             &mut console(&[
-                text(&config),
+                utf8(&config),
                 "--yes",
                 "-c",
                 &format!("loginHSM CO admin {CO_PASSWORD}"),
@@ -139,8 +139,8 @@ fn waiting_for_a_password_can_be_interrupted() {
     let _daemon = cluster.run();
     let (pipe, config) = (cluster.path("pipe"), cluster.config());
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
-    let login = format!("loginHSM PRECO admin -file {}", text(&pipe));
-    let mut console = Process::start(&mut console(&[text(&config), "-c", &login]));
+    let login = format!("loginHSM PRECO admin -file {}", utf8(&pipe));
+    let mut console = Process::start(&mut console(&[utf8(&config), "-c", &login]));
     console.wait_for(&format!("{login}\n"));
     console.wait_until_asleep();
     console.signal("-TERM");
@@ -199,10 +199,10 @@ fn a_line_that_is_no_text_is_told_in_every_way() {
     let _daemon = cluster.run();
     let file = cluster.path("latin");
     fs::write(&file, b"listUsers\nloginHSM CO m\xfcller pw\nlistUsers\n").unwrap();
-    for (arguments, name) in [(&["-f", text(&file)][..], text(&file)), (&["--on-error", "stop"], "stdin")] {
+    for (arguments, name) in [(&["-f", utf8(&file)][..], utf8(&file)), (&["--on-error", "stop"], "stdin")] {
         for output in ["text", "json"] {
             let config = cluster.config();
-            let mut console = console(&[&[text(&config), "--output", output], arguments].concat());
+            let mut console = console(&[&[utf8(&config), "--output", output], arguments].concat());
             let input = if name == "stdin" {
                 fs::File::open(&file).unwrap()
             } else {
@@ -245,7 +245,7 @@ fn each_command_is_one_line_of_the_published_schema() {
         "loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice {CANARY}\ny\nlistUsers\ninfo\ngetHSMInfo\ngetClusterInfo\n\
          getMValue 3\nfindAllKeys 0 1\nlistTokens\nserver 1\ninfo server 0\ngetCert {} 4\nexit\nhelp\nlistAttributes\n\
          createUser CU alice {CANARY}\ny\nA\nnonsense\n\nlistUsers now\nquit\n",
-        text(&cluster.path("certificate")),
+        utf8(&cluster.path("certificate")),
     );
     let played = play(&cluster, &["--output", "json"], &commands).with_code(1);
     let lines = objects(&played);
@@ -354,13 +354,13 @@ fn a_change_that_a_server_has_made_already_is_ok_in_data() {
     assert_eq!((&last["ok"], &last["servers"][0]["outcome"]), (&true.into(), &"ok".into()), "{last}");
 }
 
-fn play(cluster: &Cluster, arguments: &[&str], input: &str) -> Ended {
+fn play(cluster: &Cluster, arguments: &[&str], input: &str) -> Exited {
     let config = cluster.config();
-    run(&mut console(&[&[text(&config)], arguments].concat()), input)
+    run(&mut console(&[&[utf8(&config)], arguments].concat()), input)
 }
 
 /// The lines of the output, each of which the schema allows.
-fn objects(ended: &Ended) -> Vec<Value> {
+fn objects(ended: &Exited) -> Vec<Value> {
     let mut validator = Command::new("python3");
     let wrong = run(validator.args(["-c", VALIDATE, "schema/output.schema.json"]), &ended.stdout);
     assert_eq!((wrong.stdout.as_str(), wrong.stderr.as_str()), ("", ""), "{}", ended.stdout);

@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::PathBuf;
 
+use testutils::process::{assert_installed, kmu, run};
+
 use crate::certificates::openssl;
 use crate::keys::Kept;
-use crate::process::{keys, must_be_installed, run};
 
 /// A kept cluster with openssl's keys, and their folder.
 struct Desk {
@@ -48,7 +49,7 @@ fn handles(key: &str) -> (u32, u32) {
 
 impl Desk {
     fn new() -> Self {
-        must_be_installed("openssl");
+        assert_installed("openssl");
         let kept = Kept::new("1");
         let folder = PathBuf::from(kept.path(""));
         fs::write(folder.join("message"), "signed on either side").unwrap();
@@ -63,7 +64,7 @@ impl Desk {
             lines.push_str(&command.replace("{}", &self.folder.display().to_string()));
             lines.push('\n');
         }
-        run(&mut keys(&["--dev-dir", &self.kept.dir()]), &lines).with_code(code).stdout
+        run(&mut kmu(&["--dev-dir", &self.kept.dir()]), &lines).with_code(code).stdout
     }
 
     fn openssl(&self, arguments: &[&str]) -> String {

@@ -6,9 +6,10 @@ use std::net::TcpListener;
 use std::process::Command;
 use std::thread;
 
+use testutils::cluster::{Cluster, edit_servers, listed_users};
+use testutils::process::{PROMPT, Process, assert_installed, console, hsmd, kmu, run, utf8};
+
 use crate::certificates::openssl;
-use crate::cluster::{Cluster, alter, listed};
-use crate::process::{PROMPT, Process, console, hsmd, keys, must_be_installed, run, text};
 
 const BANNER: &str = "\
 Ignoring E2E enable flag in the configuration file
@@ -91,7 +92,7 @@ fn allow_unreachable_goes_on_and_says_at_each_command_who_is_missing() {
     let _second = cluster.run_hsm(1);
     let answer = cluster.as_documented(&console.command("listUsers"));
     assert!(answer.contains("Reconnected to server 1(10.0.0.2)\n"), "{answer}");
-    assert_eq!(listed(&answer).len(), 2);
+    assert_eq!(listed_users(&answer).len(), 2);
     assert_eq!(console.end().code, Some(4));
 }
 
@@ -106,9 +107,11 @@ fn allow_unreachable_needs_one_server_at_least() {
 fn no_session_begins_with_one_hsm_under_two_names() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
-    alter(&cluster, |servers| servers[1]["hostname"] = without_third_number(&cluster.address(0)).into());
+    edit_servers(&cluster, |servers| {
+        servers[1]["hostname"] = without_third_number(&cluster.address(0)).into()
+    });
     for (program, code) in [(console as fn(&[&str]) -> Command, 3), (keys, 255)] {
-        let ended = run(&mut program(&[text(&cluster.config())]), "listUsers\n").with_code(code).stdout;
+        let ended = run(&mut program(&[utf8(&cluster.config())]), "listUsers\n").with_code(code).stdout;
         let written = cluster.as_documented(&ended);
         let told = "server 0(10.0.0.1) and server 1(10.0.0.2) are the same HSM, exiting...\n";
         assert!(written.ends_with(told), "{written}");
@@ -124,7 +127,7 @@ fn without_third_number(address: &str) -> String {
 #[test]
 fn without_the_ca_certificate_commands_are_limited_until_it_is_there() {
     let cluster = Cluster::new(1);
-    let daemon = Process::start(hsmd(&["run", text(&cluster.path(""))]).env("RUST_LOG", "debug"));
+    let daemon = Process::start(hsmd(&["run", utf8(&cluster.path(""))]).env("RUST_LOG", "debug"));
     daemon.wait_for_log("ready");
     fs::rename(cluster.path("customerCA.crt"), cluster.path("aside")).unwrap();
     let failure = format!(
@@ -149,7 +152,7 @@ fn without_the_ca_certificate_commands_are_limited_until_it_is_there() {
 
 #[test]
 fn with_another_ca_certificate_commands_are_limited() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let p256 = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"];
     for key in [&["-newkey", "rsa:2048"][..], &p256] {
         let cluster = Cluster::new(1);
@@ -176,11 +179,11 @@ fn assert_distrusted(cluster: &Cluster, reason: &str) {
 
 /// Starts a console that cannot trust its one server, and tries what it still does.
 fn in_limited_mode(cluster: &Cluster, reason: &str, failure: &str) -> Process {
-    let mut console = Process::start(&mut console(&[text(&cluster.config())]));
+    let mut console = Process::start(&mut console(&[utf8(&cluster.config())]));
     let banner = cluster.as_documented(&console.wait_for(PROMPT));
     let connected = "Connected to server '10.0.0.1': hostname '10.0.0.1', port 2225.";
     assert_eq!(banner, format!("{BANNER}{connected}\n{reason}\n{LIMITED}{failure}"));
-    assert_eq!(listed(&console.command("listUsers")), [["1 PRECO admin", "2 AU app_user"]]);
+    assert_eq!(listed_users(&console.command("listUsers")), [["1 PRECO admin", "2 AU app_user"]]);
     let login = cluster.as_documented(&console.command("loginHSM PRECO admin password"));
     assert!(login.contains("loginHSM failed: not allowed in limited commands mode"), "{login}");
     assert!(login.ends_with("\nloginHSM failed on server 0(10.0.0.1)\n"), "{login}");
@@ -198,5 +201,5 @@ fn gives_up(cluster: &Cluster) -> String {
 }
 
 fn allowing(cluster: &Cluster) -> Command {
-    console(&["--allow-unreachable", text(&cluster.config())])
+    console(&["--allow-unreachable", utf8(&cluster.config())])
 }

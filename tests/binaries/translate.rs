@@ -13,8 +13,7 @@ use std::{env, fs};
 
 use cloudhsm::{cmu, kmu};
 use tempfile::TempDir;
-
-use crate::process::{Ended, console, hsmd, run};
+use testutils::process::{Exited, console, hsmd, run};
 
 /// Each old command stands in one of them.
 const ALL: [&str; 4] = ["users.txt", "keys.txt", "sharing.txt", "lost.txt"];
@@ -58,13 +57,13 @@ impl Case {
         self
     }
 
-    fn run(&self, command: &mut Command) -> Ended {
+    fn run(&self, command: &mut Command) -> Exited {
         let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
         command.env("PATH", format!("{}:{}", programs.display(), env::var("PATH").unwrap()));
         run(command.current_dir(self.home.path()).envs(self.variables.iter().cloned()), "")
     }
 
-    fn translate(&self, options: &[&str]) -> Ended {
+    fn translate(&self, options: &[&str]) -> Exited {
         self.run(console(&["translate", "old"]).args(options))
     }
 
@@ -122,5 +121,5 @@ fn the_example_is_a_script_that_runs() {
     let on_new_cluster = new.replace("cloudhsm-cli ", "cloudhsm-cli --dev-dir cluster ");
     case.run(Command::new("sh").args(["-c", &on_new_cluster])).with_code(0);
     let case = case.with(&[("CLOUDHSM_ROLE", "crypto-user"), ("CLOUDHSM_PIN", "alice:cry\"p'to\\123")]);
-    case.run(&mut crate::process::cli(&["--dev-dir", "cluster", "key", "list"])).with_code(0);
+    case.run(&mut testutils::process::cli(&["--dev-dir", "cluster", "key", "list"])).with_code(0);
 }

@@ -7,10 +7,10 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
+use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
+use testutils::process::{Process, hsmd, kmu, run, utf8, wait_until};
 
-use crate::cluster::{CO_PASSWORD, Cluster, listed};
 use crate::metrics::{endpoint, get, page};
-use crate::process::{Process, hsmd, keys, run, text, wait_until};
 
 /// Lets files be written up to this length, or without limit.
 pub(crate) fn limit_files(daemon: &Process, size: Option<u64>) {
@@ -30,7 +30,7 @@ pub(crate) fn limitable(arguments: &[&str]) -> Process {
 fn a_full_disk_ends_changes_until_there_is_space_and_nothing_else() {
     let cluster = Cluster::activated(1);
     let (dir, address, hsm) = (cluster.path(""), endpoint(&cluster), cluster.path("hsm0"));
-    let daemon = limitable(&["run", text(&dir), "--metrics", &address]);
+    let daemon = limitable(&["run", utf8(&dir), "--metrics", &address]);
     let mut console = cluster.logged_in();
     console.command("createUser CU alice crypto12\ny");
     assert_eq!(get(&cluster, "/health").body, "ok\n");
@@ -49,20 +49,20 @@ fn a_full_disk_ends_changes_until_there_is_space_and_nothing_else() {
     assert_eq!(seen.each("hsmd_store_failures_total"), [1]);
     assert!(console.command("createUser CU bob crypto12\ny\nA").contains("The change could not be stored"));
     let users = ["1 CO admin", "2 AU app_user", "3 CU alice"].map(str::to_owned);
-    assert_eq!(listed(&console.command("listUsers")), [users]);
-    assert!(run(&mut hsmd(&["audit", text(&hsm)]), "").with_code(0).stdout.contains("CN_CREATE_USER"));
+    assert_eq!(listed_users(&console.command("listUsers")), [users]);
+    assert!(run(&mut hsmd(&["audit", utf8(&hsm)]), "").with_code(0).stdout.contains("CN_CREATE_USER"));
     let backup = dir.join("full.backup");
-    run(&mut hsmd(&["backup", text(&hsm), "--out", text(&backup)]), "").with_code(0);
+    run(&mut hsmd(&["backup", utf8(&hsm), "--out", utf8(&backup)]), "").with_code(0);
 
     limit_files(&daemon, None);
     let made = console.command("createUser CU bob crypto12\ny");
     assert!(made.contains("createUser success"), "{made}");
     assert_eq!(get(&cluster, "/health").body, "ok\n");
-    assert_eq!(listed(&console.command("listUsers"))[0].len(), 4);
+    assert_eq!(listed_users(&console.command("listUsers"))[0].len(), 4);
     drop(console);
     daemon.signal("-TERM");
     daemon.end().with_code(0);
-    run(&mut hsmd(&["audit", text(&hsm)]), "").with_code(0);
+    run(&mut hsmd(&["audit", utf8(&hsm)]), "").with_code(0);
 }
 
 /// The power fails some time after a sync has failed, with or without a restart of `hsmd` in between.
@@ -73,11 +73,11 @@ fn nothing_is_acknowledged_on_the_word_of_the_page_cache() {
         let [shim, failing, store, disk] =
             ["disk.so", "failing", "hsm0/hsm.redb", "disk"].map(|name| cluster.path(name));
         let source = "tests/binaries/failing_disk.c";
-        run(Command::new("cc").args(["-shared", "-fPIC", "-Wall", "-Werror", source, "-o", text(&shim)]), "")
+        run(Command::new("cc").args(["-shared", "-fPIC", "-Wall", "-Werror", source, "-o", utf8(&shim)]), "")
             .with_code(0);
         fs::copy(&store, &disk).unwrap();
         let start = || {
-            let mut command = hsmd(&["run", text(&cluster.path(""))]);
+            let mut command = hsmd(&["run", utf8(&cluster.path(""))]);
             let daemon =
                 Process::start(command.envs([("LD_PRELOAD", &shim), ("FAILING", &failing), ("DISK", &disk)]));
             daemon.wait_for_log("ready");
@@ -101,11 +101,11 @@ fn nothing_is_acknowledged_on_the_word_of_the_page_cache() {
             wait_until(|| console.command(&format!("loginHSM CO admin {CO_PASSWORD}")).contains("success"));
             assert!(console.command(&format!("createUser CU kept{round} crypto12\ny")).contains("success"));
         }
-        let users = listed(&console.command("listUsers"));
+        let users = listed_users(&console.command("listUsers"));
         daemon.kill();
         fs::rename(&disk, &store).unwrap();
         let _daemon = cluster.run();
-        assert_eq!(listed(&cluster.play("listUsers\n").stdout), users);
+        assert_eq!(listed_users(&cluster.play("listUsers\n").stdout), users);
     }
 }
 
@@ -113,9 +113,9 @@ fn nothing_is_acknowledged_on_the_word_of_the_page_cache() {
 #[test]
 fn a_key_is_copied_once_the_other_disk_has_space() {
     let cluster = Cluster::activated(2);
-    let (_first, second) = (cluster.run_hsm(0), limitable(&["run", text(&cluster.path("hsm1"))]));
+    let (_first, second) = (cluster.run_hsm(0), limitable(&["run", utf8(&cluster.path("hsm1"))]));
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\n")).with_code(0);
-    let mut tool = Process::start(&mut keys(&[text(&cluster.config())]));
+    let mut tool = Process::start(&mut kmu(&[utf8(&cluster.config())]));
     tool.send("loginHSM -u CU -s alice -p crypto12\n");
     tool.wait_for("Node id 1 and err state 0x00000000");
     limit_files(&second, Some(0));
@@ -135,16 +135,16 @@ fn a_suspended_hsmd_is_not_waited_for() {
     let begun = Instant::now();
     let out = cluster.path("backup");
     let commands: [&[&str]; 3] = [
-        &["backup", text(&hsm), "--out", text(&out)],
-        &["audit", text(&hsm)],
-        &["unlock", text(&hsm), "CO", "admin"],
+        &["backup", utf8(&hsm), "--out", utf8(&out)],
+        &["audit", utf8(&hsm)],
+        &["unlock", utf8(&hsm), "CO", "admin"],
     ];
     let asking: Vec<_> = commands.iter().map(|command| Process::start(&mut hsmd(command))).collect();
     for one in asking {
         let failed = one.end().with_code(1).stderr;
         let line = format!(
             "hsmd: {}: the running HSM does not answer: no answer for 10 s; is it suspended?\n",
-            text(&hsm)
+            utf8(&hsm)
         );
         assert_eq!(failed, line);
     }
@@ -162,9 +162,9 @@ impl<'a> ReadOnly<'a> {
         fs::create_dir(at).unwrap();
         let mount =
             |arguments: &[&str]| Command::new("mount").args(arguments).output().unwrap().status.success();
-        let is_mounted = mount(&["--bind", text(folder), text(at)]);
+        let is_mounted = mount(&["--bind", utf8(folder), utf8(at)]);
         let mounted = is_mounted.then_some(Self(at))?;
-        mount(&["-o", "remount,bind,ro", text(at)]).then_some(mounted)
+        mount(&["-o", "remount,bind,ro", utf8(at)]).then_some(mounted)
     }
 }
 
@@ -197,12 +197,12 @@ fn what_cannot_be_written_is_read_and_named() {
 }
 
 fn is_read_and_named(cluster: &Cluster, folder: &Path, cause: &str) {
-    let audit = run(&mut powerless(&["audit", text(folder)]), "").with_code(0).stdout;
+    let audit = run(&mut powerless(&["audit", utf8(folder)]), "").with_code(0).stdout;
     assert!(audit.contains("CN_CHANGE_PSWD"), "{audit}");
     let out = cluster.path(cause);
-    run(&mut powerless(&["backup", text(folder), "--out", text(&out)]), "").with_code(0);
-    run(&mut hsmd(&["check-backup", text(&out)]), "").with_code(0);
-    for command in [&["run", text(folder)][..], &["unlock", text(folder), "CO", "admin"]] {
+    run(&mut powerless(&["backup", utf8(folder), "--out", utf8(&out)]), "").with_code(0);
+    run(&mut hsmd(&["check-backup", utf8(&out)]), "").with_code(0);
+    for command in [&["run", utf8(folder)][..], &["unlock", utf8(folder), "CO", "admin"]] {
         let refused = run(&mut powerless(command), "").with_code(1).stderr;
         assert!(refused.ends_with(&format!("hsm.redb: {cause}\n")), "{refused}");
         assert!(!refused.contains("damaged"), "{refused}");

@@ -3,14 +3,14 @@
 use std::fs;
 use std::process::Command;
 
-use crate::cluster::{Cluster, alter};
-use crate::process::{PROMPT, Process, configure, hsmd, keys, run, text};
+use testutils::cluster::{Cluster, edit_servers};
+use testutils::process::{PROMPT, Process, configure, hsmd, kmu, run, utf8};
 
 #[test]
 fn hsms_that_the_file_lacks_are_told_on_standard_error_with_the_way_out() {
     let cluster = Cluster::new(3);
     let _daemon = cluster.run();
-    alter(&cluster, |servers| servers.truncate(1));
+    edit_servers(&cluster, |servers| servers.truncate(1));
     let played = cluster.play("quit\n").with_code(0);
     let (address, port, config) = (cluster.address(0), cluster.port, cluster.config());
     let command = format!("configure --cmu {address} --port {port} --cmu-config {}", config.display());
@@ -45,11 +45,11 @@ disconnecting from servers, please wait...
 fn nobody_is_told_to_remove_another_clusters_hsms() {
     let cluster = Cluster::new(2);
     let backup = cluster.path("backup");
-    run(&mut hsmd(&["backup", text(&cluster.path("hsm0")), "--out", text(&backup)]), "").with_code(0);
+    run(&mut hsmd(&["backup", utf8(&cluster.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
     let clone = Cluster::clone_of(&backup, 2);
     let _daemons = [cluster.run(), clone.run()];
     let other = clone.servers().remove(0);
-    alter(&cluster, |servers| servers[1] = other);
+    edit_servers(&cluster, |servers| servers[1] = other);
     let warning = |of: &Cluster| {
         format!(
             "cloudhsm_mgmt_util: the cluster of {} has HSMs that {} lacks: {}:{}; add them to its servers, or pass \
@@ -67,7 +67,7 @@ fn nobody_is_told_to_remove_another_clusters_hsms() {
 fn a_server_that_the_file_leaves_out_on_purpose_is_not_missing() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
-    alter(&cluster, |servers| servers[1]["enable"] = "no".into());
+    edit_servers(&cluster, |servers| servers[1]["enable"] = "no".into());
     assert_eq!(cluster.play("quit\n").with_code(0).stderr, "");
 }
 
@@ -75,10 +75,10 @@ fn a_server_that_the_file_leaves_out_on_purpose_is_not_missing() {
 fn the_warning_stands_before_the_first_prompt() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
-    alter(&cluster, |servers| servers.truncate(1));
+    edit_servers(&cluster, |servers| servers.truncate(1));
     let mut console = Process::start(Command::new("sh").args([
         "-c",
-        &format!("{} {} 2>&1", env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), text(&cluster.config())),
+        &format!("{} {} 2>&1", env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), utf8(&cluster.config())),
     ]));
     let banner = console.wait_for(PROMPT);
     assert!(banner.ends_with("` adds them\n"), "{banner}");
@@ -87,8 +87,8 @@ fn the_warning_stands_before_the_first_prompt() {
 #[test]
 fn a_server_that_proves_nothing_is_not_asked() {
     let cluster = Cluster::new(2);
-    alter(&cluster, |servers| servers.truncate(1));
-    let daemon = Process::start(hsmd(&["run", text(&cluster.path(""))]).env("RUST_LOG", "debug"));
+    edit_servers(&cluster, |servers| servers.truncate(1));
+    let daemon = Process::start(hsmd(&["run", utf8(&cluster.path(""))]).env("RUST_LOG", "debug"));
     daemon.wait_for_log("ready");
     assert!(cluster.play("quit\n").with_code(0).stderr.contains("lacks"));
     daemon.wait_for_log("call=\"ListMembers\"");
@@ -108,13 +108,13 @@ fn the_key_tool_tells_it_too_if_the_file_is_the_consoles() {
     let _daemon = cluster.run();
     let told = |arguments: &[&str]| {
         let config = cluster.config();
-        let words: Vec<_> = [text(&config)].into_iter().chain(arguments.iter().copied()).collect();
-        let ended = run(&mut keys(&words), "exit\n").with_code(0);
+        let words: Vec<_> = [utf8(&config)].into_iter().chain(arguments.iter().copied()).collect();
+        let ended = run(&mut kmu(&words), "exit\n").with_code(0);
         assert!(!ended.stdout.contains("lacks"), "{}", ended.stdout);
         ended.stderr
     };
     assert_eq!((told(&[]), told(&["singlecmd", "listUsers"])), (String::new(), String::new()));
-    alter(&cluster, |servers| servers.truncate(1));
+    edit_servers(&cluster, |servers| servers.truncate(1));
     let (address, port, config) = (cluster.address(0), cluster.port, cluster.config());
     let warning = format!(
         "key_mgmt_util: the cluster has HSMs that {config} lacks: {}:{port}; \

@@ -1,7 +1,7 @@
 //! `hsmd unlock`: the way back in for an HSM whose only CO is locked out.
 
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::{hsmd, run, text};
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{hsmd, run, utf8};
 
 const WARNING: &str = "every CO is locked out";
 
@@ -12,7 +12,7 @@ fn lock_out(cluster: &Cluster) {
 }
 
 fn unlock(cluster: &Cluster, user_type: &str, name: &str, code: i32) -> String {
-    let ended = run(&mut hsmd(&["unlock", text(&cluster.path("hsm0")), user_type, name]), "").with_code(code);
+    let ended = run(&mut hsmd(&["unlock", utf8(&cluster.path("hsm0")), user_type, name]), "").with_code(code);
     ended.stdout + &ended.stderr
 }
 
@@ -43,7 +43,7 @@ fn the_only_officer_is_unlocked_on_a_running_hsm_and_on_a_stopped_one() {
     let daemon = cluster.run();
     assert!(!daemon.log().contains(WARNING));
     assert_unlocked(&cluster);
-    let audit = run(&mut hsmd(&["audit", text(&cluster.path("hsm0"))]), "").with_code(0).stdout;
+    let audit = run(&mut hsmd(&["audit", utf8(&cluster.path("hsm0"))]), "").with_code(0).stdout;
     let record = "Opcode : CN_UNLOCK_USER (0x1008)\nSession Handle : 0x0\nResponse : 0:HSM Return: SUCCESS\n\
         Log type : MGMT_USER_DETAILS_LOG (2)\nUser Name : admin\n";
     assert_eq!(audit.matches(record).count(), 2, "{audit}");

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::cluster::{listed, unused_net};
+use testutils::cluster::{listed_users, unused_net};
 
 /// The commands of each step.
 fn steps(workflow: &str) -> Vec<String> {
@@ -38,5 +38,5 @@ fn it_runs_a_runbook() {
     let ran = job.output().unwrap();
     let (stdout, stderr) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
     assert!(ran.status.success(), "{stdout}{stderr}");
-    assert_eq!(listed(&stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]], "{stdout}");
+    assert_eq!(listed_users(&stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]], "{stdout}");
 }

@@ -5,10 +5,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use testutils::needs;
+use testutils::process::{assert_installed, kmu, run};
+use testutils::test_keys::rsa_key;
+
 use crate::certificates::openssl;
 use crate::keys::Kept;
-use crate::process::{keys, must_be_installed, run};
-use crate::test_keys::rsa_key;
 
 /// The wrapping key and the value, in bytes.
 const KEY: [u8; 32] = *b"a wrapping key of 32 bytes known";
@@ -26,7 +28,7 @@ struct Escrow {
 
 impl Escrow {
     fn new() -> Self {
-        must_be_installed("openssl");
+        assert_installed("openssl");
         let kept = Kept::new("1");
         let folder = PathBuf::from(kept.path(""));
         fs::write(folder.join("key"), KEY).unwrap();
@@ -51,7 +53,7 @@ impl Escrow {
             lines.push_str(&command.replace("{}", &self.folder.display().to_string()));
             lines.push('\n');
         }
-        run(&mut keys(&["--dev-dir", &self.kept.dir()]), &lines).with_code(0).stdout
+        run(&mut kmu(&["--dev-dir", &self.kept.dir()]), &lines).with_code(0).stdout
     }
 
     fn openssl(&self, arguments: &[&str]) {

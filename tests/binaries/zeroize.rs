@@ -3,14 +3,15 @@
 use std::fs;
 use std::path::Path;
 
-use crate::certificates::openssl;
-use crate::cluster::Cluster;
-use crate::process::{Ended, Process, hsmd, run, text};
-use crate::replication::{held, keys_of, officer, single, two};
-use crate::test_keys::rsa_key;
+use testutils::cluster::Cluster;
+use testutils::process::{Exited, Process, hsmd, run, utf8};
+use testutils::test_keys::rsa_key;
 
-fn zeroize(cluster: &Cluster, typed: &str) -> Ended {
-    run(&mut hsmd(&["zeroize", text(&cluster.path("hsm1"))]), &format!("{typed}\n"))
+use crate::certificates::openssl;
+use crate::replication::{held, keys_of, officer, single, two};
+
+fn zeroize(cluster: &Cluster, typed: &str) -> Exited {
+    run(&mut hsmd(&["zeroize", utf8(&cluster.path("hsm1"))]), &format!("{typed}\n"))
 }
 
 fn stop(hsm: Process) {
@@ -56,7 +57,7 @@ fn only_a_stopped_hsm_is_zeroized_and_only_if_its_id_is_typed() {
         let refused = zeroize(&cluster, typed).with_code(1);
         assert!(refused.stderr.contains(&format!("not zeroized: that is not {id}")), "{}", refused.stderr);
     }
-    let whole = run(&mut hsmd(&["zeroize", text(&cluster.path(""))]), "").with_code(1);
+    let whole = run(&mut hsmd(&["zeroize", utf8(&cluster.path(""))]), "").with_code(1);
     assert!(whole.stderr.contains("a cluster's folder"), "{}", whole.stderr);
     // The store notes that it was opened, and nothing else.
     let but_store = |mut files: Vec<(String, Vec<u8>)>| {
@@ -86,7 +87,7 @@ fn a_zeroized_member_empties_no_other_and_rejoins_with_the_users_and_keys_of_the
     let store = file(&after, "hsm.redb").unwrap();
     let hashes = store.windows(9).filter(|part| part == b"$argon2id").count();
     assert_eq!(hashes, 1, "the first password's");
-    let audit = run(&mut hsmd(&["audit", text(&cluster.path("hsm1"))]), "").with_code(0).stdout;
+    let audit = run(&mut hsmd(&["audit", utf8(&cluster.path("hsm1"))]), "").with_code(0).stdout;
     let (earlier, last) = audit.rsplit_once("Opcode : ").unwrap();
     assert!(last.starts_with("CN_ZEROIZE_HSM (0x1009)") && earlier.contains("alice"), "{last}");
 
@@ -100,7 +101,7 @@ fn a_zeroized_member_empties_no_other_and_rejoins_with_the_users_and_keys_of_the
     stop(second);
 
     let (dir, member) = (cluster.path("hsm1"), cluster.path("hsm0"));
-    let join = ["cluster", "initialize", "--dir", text(&dir), "--member", text(&member)];
+    let join = ["cluster", "initialize", "--dir", utf8(&dir), "--member", utf8(&member)];
     let joined = run(&mut hsmd(&join), "").with_code(0).stdout;
     assert!(joined.contains("are those of the cluster") && !joined.contains("PRECO"), "{joined}");
     run(&mut hsmd(&join), "").with_code(1);
@@ -111,7 +112,7 @@ fn a_zeroized_member_empties_no_other_and_rejoins_with_the_users_and_keys_of_the
     assert_eq!(keys_of(&held(&cluster)), ["6(o)"; 2]);
     assert_eq!(held(&cluster), held_before);
     officer(&cluster, "compareHSM").with_code(0);
-    let audit = run(&mut hsmd(&["audit", text(&dir)]), "").with_code(0).stdout;
+    let audit = run(&mut hsmd(&["audit", utf8(&dir)]), "").with_code(0).stdout;
     assert!(audit.split_once("CN_ZEROIZE_HSM").unwrap().1.contains("CN_REJOIN_CLUSTER"), "{audit}");
 }
 
@@ -129,8 +130,8 @@ fn no_way_back_into_the_cluster_leaves_the_default_password() {
     let [hsm, away, certificate, anchor] =
         ["hsm1", "away/hsm1", "hsm0/cluster.crt", "hsm0/customerCA.crt"].map(|name| cluster.path(name));
     let initialize = |dir: &Path| {
-        let files = ["--signed-cert", text(&certificate), "--trust-anchor", text(&anchor)];
-        run(hsmd(&["cluster", "initialize", "--dir", text(dir)]).args(files), "")
+        let files = ["--signed-cert", utf8(&certificate), "--trust-anchor", utf8(&anchor)];
+        run(hsmd(&["cluster", "initialize", "--dir", utf8(dir)]).args(files), "")
     };
     zeroize(&cluster, &id).with_code(0);
     fs::create_dir(cluster.path("away")).unwrap();
@@ -139,10 +140,10 @@ fn no_way_back_into_the_cluster_leaves_the_default_password() {
     assert!(refused.contains("must get the users of its cluster"), "{refused}");
     fs::rename(&away, &hsm).unwrap();
     let backup = cluster.path("backup");
-    run(&mut hsmd(&["backup", text(&cluster.path("hsm0")), "--out", text(&backup)]), "").with_code(0);
+    run(&mut hsmd(&["backup", utf8(&cluster.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
     let clone = Cluster::clone_of(&backup, 1);
     let mut from_clone =
-        hsmd(&["cluster", "initialize", "--dir", text(&hsm), "--member", text(&clone.path("hsm0"))]);
+        hsmd(&["cluster", "initialize", "--dir", utf8(&hsm), "--member", utf8(&clone.path("hsm0"))]);
     assert!(run(&mut from_clone, "").with_code(1).stderr.contains("belongs to another cluster"));
     for dir in [hsm, cluster.path("")] {
         initialize(&dir).with_code(0);
@@ -160,7 +161,7 @@ pub(crate) fn reissue(hsm: &Path, ca_directory: &Path, ca_key: &str) {
     let request = openssl(hsm, &["x509", "-x509toreq", "-in", "cluster.crt", "-signkey", "cluster.key"]);
     fs::write(ca_directory.join("request"), request).unwrap();
     let signed =
-        openssl(ca_directory, &["x509", "-req", "-in", "request", "-CA", text(&ca), "-CAkey", ca_key]);
+        openssl(ca_directory, &["x509", "-req", "-in", "request", "-CA", utf8(&ca), "-CAkey", ca_key]);
     fs::write(hsm.join("cluster.crt"), signed).unwrap();
     fs::write(hsm.join("customerCA.crt"), fs::read(ca).unwrap()).unwrap();
 }

@@ -3,9 +3,9 @@
 use client::cluster::Failure;
 use protocol::key::KeySpec;
 use protocol::masked::{Existing, ExtractKeys, InsertKeys, Inserted, KeyCopy};
+use testutils::in_process::TestCluster;
 use wire::frame::MAX_CALL;
 
-use crate::in_process::TestCluster;
 use crate::region::Region;
 
 #[tokio::test(flavor = "multi_thread")]

@@ -15,13 +15,13 @@ use protocol::Refusal;
 use protocol::compare::{PrintKeys, PrintUsers};
 use protocol::key::KeyHandle;
 use protocol::masked::{Existing, ExtractKeys, InsertKeys, Inserted, KeyCopy, MAX_BATCH, MaskedObject};
+use testutils::in_process::TestCluster;
 use tokio::join;
 use tokio::runtime::Runtime;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::sleep;
 
 use crate::deeds::{Contents, Deed};
-use crate::in_process::TestCluster;
 use crate::region::{AES, Dice, Region};
 
 const SERVERS: usize = 3;

@@ -16,9 +16,9 @@ use protocol::key::{
 use protocol::wrap::{MAX_HOST_DATA, UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes};
 use protocol::wrapping::{Gcm, WrapMechanism};
 use protocol::{Refusal, SecretBytes};
+use testutils::in_process::TestCluster;
 use wire::anchor::Anchor;
 
-use crate::in_process::TestCluster;
 use crate::region::{AES, Region};
 
 const SPECS: [KeySpec; 9] = [

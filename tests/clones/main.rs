@@ -3,30 +3,23 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::print_stdout, reason = "some report figures")]
 
-#[path = "../common/slot.rs"]
-mod slot;
-
 mod batches;
 mod deeds;
 mod drift;
-#[path = "../common/filling.rs"]
-mod filling;
 mod in_and_out;
-#[path = "../common/in_process.rs"]
-mod in_process;
 mod members;
 mod operators;
 mod region;
 mod replication;
 
 use client::cluster::Failure;
-use in_process::TestCluster;
 use protocol::Refusal;
 use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::key::{DeleteKey, KeySpec, ShareKey, Sharing};
 use protocol::masked::{Difference, Existing, ExtractKey, InsertKey, Inserted, Place};
 use protocol::user::{ChangePassword, UserType};
 use region::{AES, Dice, Region, secret};
+use testutils::in_process::TestCluster;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_clone_holds_what_the_original_held_and_gets_what_came_later() {

@@ -210,5 +210,5 @@ fn unused_net() -> (Ipv4Addr, u16) {
     let (process, count) = (process::id(), COUNT.fetch_add(1, Ordering::SeqCst));
     let port = u16::try_from(30_000 + process / 200 % 1000 * 2).unwrap();
     let third = u8::try_from(100 + count).unwrap();
-    (Ipv4Addr::new(127, u8::try_from(16 + crate::slot::slot()).unwrap(), third, 0), port)
+    (Ipv4Addr::new(127, u8::try_from(16 + testutils::slot::slot()).unwrap(), third, 0), port)
 }

@@ -1,11 +1,11 @@
 //! Two operators who run syncHSM at the same time: the HSMs end equal, or somebody is told, and nothing is lost.
 
 use protocol::user::{ChangePassword, UserType};
+use testutils::in_process::TestCluster;
 use tokio::join;
 
 use crate::deeds::Contents;
 use crate::drift::{contents, play};
-use crate::in_process::TestCluster;
 use crate::region::{AES, Region, secret};
 
 /// Each server has a user and keys of its own, and alice has another password and other keys on each.

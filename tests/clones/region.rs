@@ -13,8 +13,7 @@ use protocol::masked::{
 use protocol::session::{Login, Logout};
 use protocol::user::{ChangePassword, CreateUser, ListUsers, UserId, UserRow, UserType};
 use protocol::{Operation, Secret};
-
-use crate::in_process::TestCluster;
+use testutils::in_process::TestCluster;
 
 pub(crate) const AES: KeySpec = KeySpec::Aes { bytes: 32 };
 const PASSWORD: &str = "password1";

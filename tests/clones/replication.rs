@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 use hsm::State;
 use protocol::key::{DeleteKey, KeyHandle};
 use protocol::user::{CreateUser, DeleteUser, ListUsers, UserType};
+use testutils::bulk_keys::generate_keys;
 use tokio::select;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
-use crate::filling::make_keys;
 use crate::members::Members;
 use crate::region::{AES, Region, secret};
 
@@ -171,7 +171,7 @@ async fn an_officers_commands_do_not_wait_while_an_hsm_catches_up() {
     let (_others, mut idle) = Members::start(2).await;
     members.stop(1).await;
     let config = members.config();
-    spawn_blocking(move || make_keys(&config, 0, ("alice", "password1"), KEYS)).await.unwrap();
+    spawn_blocking(move || generate_keys(&config, 0, ("alice", "password1"), KEYS)).await.unwrap();
     members.run(1).await;
     let mut busy = Region::open(members.console()).await;
     busy.as_officer().await;

@@ -9,7 +9,5 @@ mod keys;
 mod malformed;
 mod openssl;
 mod signatures;
-#[path = "../common/test_keys.rs"]
-mod test_keys;
 mod vault;
 mod wrapping;

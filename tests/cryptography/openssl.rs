@@ -8,8 +8,7 @@ use std::sync::Mutex;
 use data_encoding::HEXLOWER;
 use protocol::key::KeyType;
 use tempfile::TempDir;
-
-use crate::test_keys::nth_key_of;
+use testutils::test_keys::nth_pem_key;
 
 pub(crate) struct Openssl {
     folder: TempDir,
@@ -52,7 +51,7 @@ impl Openssl {
         let mut taken = self.taken.lock().unwrap();
         let taken = taken.entry(kind).or_default();
         *taken += 1;
-        nth_key_of(kind, *taken - 1)
+        nth_pem_key(kind, *taken - 1)
     }
 }
 

@@ -9,10 +9,10 @@ use hsmd::storage::store::Store;
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::{Config, TestRunner};
+use testutils::cluster::Cluster;
+use testutils::process::{hsmd, run, utf8};
 
 use crate::Heritage;
-use crate::cluster::Cluster;
-use crate::process::{hsmd, run, text};
 
 const STORE: &str = "hsm.redb";
 const JOURNAL: &str = "hsm.journal";
@@ -99,8 +99,8 @@ fn commands_that_read_change_no_file() {
         let state = || (files(&folder), fs::metadata(&folder).unwrap().modified().unwrap());
         let before = state();
         left.audited();
-        run(&mut hsmd(&["backup", text(&folder), "--out", text(&backup)]), "").with_code(0);
-        run(&mut hsmd(&["check-backup", text(&backup)]), "").with_code(0);
+        run(&mut hsmd(&["backup", utf8(&folder), "--out", utf8(&backup)]), "").with_code(0);
+        run(&mut hsmd(&["check-backup", utf8(&backup)]), "").with_code(0);
         assert!(state() == before, "{release}");
     }
 }

@@ -3,23 +3,9 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-#[macro_use]
-#[path = "../common/tools.rs"]
-mod tools;
-#[path = "../common/slot.rs"]
-mod slot;
-
-#[expect(dead_code, reason = "these stories use a part of it")]
-#[path = "../common/cluster.rs"]
-mod cluster;
 mod damage;
 mod library;
-#[expect(dead_code, reason = "these stories use a part of it")]
-#[path = "../common/process.rs"]
-mod process;
 mod releases;
-#[path = "../common/signer.rs"]
-mod signer;
 mod versions;
 
 use std::env;
@@ -30,9 +16,8 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
-
-use cluster::{listed, unused_net};
-use process::{Ended, Process, configure, console, hsmd, keys, run, text};
+use testutils::cluster::{listed_users, unused_net};
+use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, utf8};
 
 /// Each by its commit: stores and backups of the first two are told apart by their content, later ones by a number.
 const RELEASES: [&str; 10] = [
@@ -68,7 +53,7 @@ impl Heritage {
     fn of(release: &str) -> Self {
         let home = tempfile::tempdir().unwrap();
         let archive = format!("tests/earlier/{release}.tar.gz");
-        let unpacked = Command::new("tar").args(["-xzpf", &archive, "-C", text(home.path())]).status();
+        let unpacked = Command::new("tar").args(["-xzpf", &archive, "-C", utf8(home.path())]).status();
         assert!(unpacked.unwrap().success(), "{archive}");
         Self { home, address: format!("{}.1", unused_net().0) }
     }
@@ -87,7 +72,7 @@ impl Heritage {
         let mut servers: Value = serde_json::from_slice(&fs::read(&config).unwrap()).unwrap();
         let server = &mut servers["servers"][0];
         server["hostname"] = self.address.as_str().into();
-        server["e2e_encryption"]["owner_cert_path"] = text(&self.path(folder).join("customerCA.crt")).into();
+        server["e2e_encryption"]["owner_cert_path"] = utf8(&self.path(folder).join("customerCA.crt")).into();
         fs::write(&config, servers.to_string()).unwrap();
         config
     }
@@ -95,20 +80,20 @@ impl Heritage {
     fn run(&self, folder: &str) -> Process {
         self.configure(folder);
         let (hsm, listen) = (self.path(folder).join("hsm0"), self.address().to_string());
-        let daemon = Process::start(&mut hsmd(&["run", text(&hsm), "--listen", &listen]));
+        let daemon = Process::start(&mut hsmd(&["run", utf8(&hsm), "--listen", &listen]));
         daemon.wait_for_log("ready");
         daemon
     }
 
-    fn play(&self, folder: &str, commands: &str) -> Ended {
-        run(&mut console(&[text(&self.path(folder).join("cloudhsm_mgmt_util.cfg"))]), commands)
+    fn play(&self, folder: &str, commands: &str) -> Exited {
+        run(&mut console(&[utf8(&self.path(folder).join("cloudhsm_mgmt_util.cfg"))]), commands)
     }
 
     /// Commands of alice's. With one login for all of them, as these passwords were hashed at the full cost.
     fn keys(&self, folder: &str, commands: &[String]) -> String {
         let config = self.path(folder).join("cloudhsm_mgmt_util.cfg");
         let lines = [&[ALICE.join(" ")], commands].concat();
-        run(&mut keys(&[text(&config)]), &(lines.join("\n") + "\n")).with_code(0).stdout
+        run(&mut kmu(&[utf8(&config)]), &(lines.join("\n") + "\n")).with_code(0).stdout
     }
 
     /// Users with their passwords and keys, M values, and keys with their values and attributes.
@@ -116,18 +101,18 @@ impl Heritage {
         let logins = LOGINS.map(|login| format!("loginHSM {login}\nlogoutHSM\n")).concat();
         let commands = format!("listUsers\n{logins}loginHSM CO admin officer123\ngetMValue 4\n");
         let seen = self.play(folder, &commands).with_code(0).stdout;
-        assert_eq!(listed(&seen), [USERS]);
+        assert_eq!(listed_users(&seen), [USERS]);
         let with_keys = seen.lines().filter(|line| line.contains("\tYES ")).count();
         assert_eq!(with_keys, 2, "{seen}");
         assert!(seen.contains("MValue of service 4[MISC_CO] on server 0 : [2]"), "{seen}");
         let now = |key: u32| self.path(&format!("now{key}"));
-        let print = KEYS.map(|key| format!("getAttribute -o {key} -a 512 -out {}", text(&now(key))));
+        let print = KEYS.map(|key| format!("getAttribute -o {key} -a 512 -out {}", utf8(&now(key))));
         let (message, signature) = (self.path("data/message"), self.path("data/signature"));
-        let (message, signature, new) = (text(&message), text(&signature), self.path("new"));
+        let (message, signature, new) = (utf8(&message), utf8(&signature), self.path("new"));
         let use_pair = [
             format!("verify -f {message} -s {signature} -k 7 -m 17"),
-            format!("sign -f {message} -k 8 -m 17 -out {}", text(&new)),
-            format!("verify -f {message} -s {} -k 7 -m 17", text(&new)),
+            format!("sign -f {message} -k 8 -m 17 -out {}", utf8(&new)),
+            format!("verify -f {message} -s {} -k 7 -m 17", utf8(&new)),
         ];
         self.keys(folder, &[print.as_slice(), &use_pair].concat());
         for key in KEYS {
@@ -141,25 +126,25 @@ impl Heritage {
 
     /// A program has kept a certificate in the HSM, if the release could.
     fn has_certificate(&self, folder: &str) {
-        if !self.path("data/certificate").exists() || !tools::has("pkcs11-tool") {
+        if !self.path("data/certificate").exists() || !testutils::tools::is_installed("pkcs11-tool") {
             return;
         }
         let server = json!({ "hostname": self.address, "port": 2225, "enable": true });
-        let ca = text(&self.path(folder).join("customerCA.crt")).to_owned();
+        let ca = utf8(&self.path(folder).join("customerCA.crt")).to_owned();
         let options = json!({ "enable_certificate_storage": true });
         let cluster = json!({ "hsm_ca_file": ca, "servers": [server], "options": options });
         let config = json!({ "clusters": [{ "type": "hsm1", "cluster": cluster }] });
         fs::write(self.path("pkcs11.cfg"), config.to_string()).unwrap();
         let library = env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so");
         let mut tool = Command::new("pkcs11-tool");
-        tool.args(["--module", text(&library), "--read-object", "--type", "cert", "--label", "kept"]);
+        tool.args(["--module", utf8(&library), "--read-object", "--type", "cert", "--label", "kept"]);
         tool.env("CLOUDHSM_CONFIG_FILENAME", self.path("pkcs11.cfg")).arg("--output-file");
         run(tool.arg(self.path("read")), "").with_code(0);
         assert_eq!(fs::read(self.path("read")).unwrap(), fs::read(self.path("data/certificate")).unwrap());
     }
 
     fn audited(&self) -> usize {
-        let log = run(&mut hsmd(&["audit", text(&self.path("cluster/hsm0"))]), "").with_code(0).stdout;
+        let log = run(&mut hsmd(&["audit", utf8(&self.path("cluster/hsm0"))]), "").with_code(0).stdout;
         let then = fs::read_to_string(self.path("data/audit")).unwrap();
         // The original does not name a shared key.
         let then = then.replace("UNKNOWN_LOG_TYPE (5)\nKey Handle : 6\n", "UNKNOWN_LOG_TYPE (5)\n");
@@ -175,7 +160,7 @@ fn stores_of_earlier_releases_open_whole_and_go_on() {
         let before = left.audited();
         let daemon = left.run("cluster");
         left.is_whole("cluster");
-        let insert = format!("insertMaskedObject -f {}", text(&left.path("data/masked")));
+        let insert = format!("insertMaskedObject -f {}", utf8(&left.path("data/masked")));
         let copied = left.keys("cluster", &[insert]);
         assert!(copied.contains("New Key Handle: 11"), "{copied}");
         let create = "loginHSM CO olivia officer234\ncreateUser CU dave crypto456\ny\n";
@@ -187,7 +172,7 @@ fn stores_of_earlier_releases_open_whole_and_go_on() {
         left.is_whole("cluster");
         left.has_certificate("cluster");
         let now = left.path("now.backup");
-        run(&mut hsmd(&["backup", text(&left.path("cluster/hsm0")), "--out", text(&now)]), "").with_code(0);
+        run(&mut hsmd(&["backup", utf8(&left.path("cluster/hsm0")), "--out", utf8(&now)]), "").with_code(0);
         stop(daemon);
         restore(&left, &now, "now-restored");
         let daemon = left.run("now-restored");
@@ -206,7 +191,7 @@ fn backups_of_earlier_releases_are_restored_whole() {
         let left = Heritage::of(release);
         for backup in ["running", "stopped"] {
             let file = left.path(&format!("data/{backup}.backup"));
-            run(&mut hsmd(&["check-backup", text(&file)]), "").with_code(0);
+            run(&mut hsmd(&["check-backup", utf8(&file)]), "").with_code(0);
             restore(&left, &file, backup);
             let daemon = left.run(backup);
             left.is_whole(backup);
@@ -222,8 +207,8 @@ fn backups_of_earlier_releases_are_restored_whole() {
 /// A new cluster from a backup.
 fn restore(left: &Heritage, backup: &Path, name: &str) {
     let dir = left.path(name);
-    let mut init = hsmd(&["cluster", "init", "--nodes", "1", "--dir", text(&dir)]);
-    run(init.args(["--from-backup", text(backup)]), "").with_code(0);
+    let mut init = hsmd(&["cluster", "init", "--nodes", "1", "--dir", utf8(&dir)]);
+    run(init.args(["--from-backup", utf8(backup)]), "").with_code(0);
 }
 
 /// The original's port of HSMs was once the port in the client's file, too.
@@ -240,12 +225,12 @@ fn an_hsm_on_port_2223_is_reached_through_the_clients_file() {
         "server": { "hostname": left.address, "port": 2223 },
     });
     fs::write(left.path("client.cfg"), client.to_string()).unwrap();
-    let daemon = Process::start(&mut hsmd(&["run", text(&hsm)]));
+    let daemon = Process::start(&mut hsmd(&["run", utf8(&hsm)]));
     daemon.wait_for_log("ready");
-    let found = run(keys(&[text(&left.path("client.cfg")), "singlecmd"]).args(ALICE).arg("findKey"), "");
+    let found = run(kmu(&[utf8(&left.path("client.cfg")), "singlecmd"]).args(ALICE).arg("findKey"), "");
     assert!(found.with_code(0).stdout.contains("6, 7, 8, 10"));
     let (client, console) = (left.path("client.cfg"), left.configure("cluster"));
-    let options = ["-m", "--client-config", text(&client), "--cmu-config", text(&console)];
+    let options = ["-m", "--client-config", utf8(&client), "--cmu-config", utf8(&console)];
     run(&mut configure(&options), "").with_code(0);
     assert!(fs::read_to_string(console).unwrap().contains("2223"));
     stop(daemon);

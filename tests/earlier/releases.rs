@@ -21,6 +21,8 @@ use protocol::{Operation, Refusal, Request, Secret};
 use rustls::ServerConfig;
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use testutils::process::{cli, run};
+use testutils::signer::{create, sign};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use wire::Limits;
@@ -30,8 +32,6 @@ use wire::link::{Address, Link};
 use wire::pem_file::{load_chain, load_key};
 use wire::verifier::{Trust, client_config};
 
-use crate::process::{cli, run};
-use crate::signer::{create, sign};
 use crate::{Heritage, RELEASES, stop};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -111,7 +111,7 @@ async fn a_client_creates_finds_and_deletes_keys_on_an_hsm_without_identities() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_of_an_older_release_is_offered_only_keys_that_it_can_hold() {
-    let cluster = crate::cluster::Cluster::activated(2);
+    let cluster = testutils::cluster::Cluster::activated(2);
     let both = cluster.run();
     cluster.play("loginHSM CO admin officer123\ncreateUser CU alice crypto12\ny\n").with_code(0);
     drop(both);
@@ -134,7 +134,7 @@ async fn a_member_of_an_older_release_is_offered_only_keys_that_it_can_hold() {
         settings["members"][1] =
             serde_json::json!({ "node_id": 1, "hostname": "127.0.0.1", "port": older.port() });
     });
-    cluster.follow_keys(Some(1));
+    cluster.set_replication_interval(Some(1));
     let (_first, second) = (cluster.run_hsm(0), cluster.run_hsm(1));
     second.wait_for_log("keys brought up to date");
     for (handle, code) in [(7, 1), (8, 0)] {

@@ -9,9 +9,9 @@ use std::time::Instant;
 use client::cluster::proven_users;
 use client::interrupt::Interrupt;
 use hsmd::faults::{Door, Fault};
+use testutils::in_process::{SHORT_TIMEOUTS, TestCluster};
 use tokio::net::TcpStream;
 
-use crate::in_process::{SHORT, TestCluster};
 use crate::{EVERYWHERE, faulty_cluster, limit, tell};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -68,8 +68,8 @@ async fn users_are_known_of_every_server_that_proves_itself_and_answers_in_time(
     let dials = cluster.dials();
     let counts = async || {
         let began = Instant::now();
-        let lists = proven_users(&dials, SHORT.connect).await;
-        assert!(began.elapsed() < 2 * SHORT.connect, "{:?}", began.elapsed());
+        let lists = proven_users(&dials, SHORT_TIMEOUTS.connect).await;
+        assert!(began.elapsed() < 2 * SHORT_TIMEOUTS.connect, "{:?}", began.elapsed());
         lists.into_iter().map(|list| list.map(|users| users.len())).collect::<Vec<_>>()
     };
     assert_eq!(counts().await, [Some(2); 3]);

@@ -4,8 +4,6 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod doors;
-#[path = "../common/in_process.rs"]
-mod in_process;
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -15,10 +13,10 @@ use client::cluster::{Answer, Choice, Cluster, Failure, Opened, Question, Server
 use client::interrupt::Interrupt;
 use hsmd::faults::Fault;
 use hsmd::storage::settings::HashCost;
-use in_process::{SHORT, TestCluster};
 use protocol::session::Login;
 use protocol::user::{ChangePassword, CreateUser, ListUsers, UserId, UserType};
 use protocol::{Refusal, Secret};
+use testutils::in_process::{SHORT_TIMEOUTS, TestCluster};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::sleep;
 use wire::Limits;
@@ -178,13 +176,13 @@ async fn an_interrupt_ends_the_waiting_and_keeps_what_was_answered() {
     let began = Instant::now();
     let raise = async {
         while pending.names(|number, _| number.to_string()) != ["1"] {
-            assert!(began.elapsed() < SHORT.call, "server 1 alone is never waited for");
+            assert!(began.elapsed() < SHORT_TIMEOUTS.call, "server 1 alone is never waited for");
             sleep(Duration::from_millis(5)).await;
         }
         interrupt.raise();
     };
     let (answers, ()) = tokio::join!(console.perform(&EVERYWHERE, &question), raise);
-    assert!(began.elapsed() < SHORT.call);
+    assert!(began.elapsed() < SHORT_TIMEOUTS.call);
     assert!(answers[0].is_ok() && answers[2].is_ok());
     assert_eq!(answers[1], Err(Failure::Interrupted));
 }
@@ -297,7 +295,7 @@ async fn hashing_a_password_does_not_hold_up_other_sessions() {
 /// Whose faults are soon over.
 async fn faulty_cluster() -> TestCluster {
     let mut cluster = TestCluster::start(3).await;
-    cluster.limits = SHORT;
+    cluster.limits = SHORT_TIMEOUTS;
     cluster
 }
 
@@ -365,5 +363,5 @@ fn tell(opened: &Opened) -> String {
 
 /// What the program promises for a command of two rounds, and as much again for a loaded machine.
 fn limit() -> Duration {
-    2 * (SHORT.connect + SHORT.handshake + SHORT.hello + 2 * SHORT.call)
+    2 * (SHORT_TIMEOUTS.connect + SHORT_TIMEOUTS.handshake + SHORT_TIMEOUTS.hello + 2 * SHORT_TIMEOUTS.call)
 }

@@ -6,11 +6,11 @@ use std::net::TcpStream;
 use std::path::Path;
 
 use serde_json::Value;
+use testutils::cluster::Cluster;
+use testutils::process::{Process, hsmd, run, utf8};
+use testutils::terminal::without_status;
 
-use crate::cluster::Cluster;
 use crate::mode::Mode;
-use crate::process::{Process, hsmd, run, text};
-use crate::session::without_status;
 
 /// In every password of the story, which is otherwise different each time.
 const CANARY: &str = "Canary";
@@ -64,7 +64,7 @@ const DONE: [(&str, usize); 4] = [("loginHSM", 6), ("createUser", 4), ("changePs
 fn no_password_reaches_a_stream_a_log_a_page_or_a_file() {
     let cluster = Cluster::new(2);
     let metrics = format!("{}:9225", cluster.address(0));
-    let mut daemon = hsmd(&["run", text(&cluster.path("")), "--metrics", &metrics]);
+    let mut daemon = hsmd(&["run", utf8(&cluster.path("")), "--metrics", &metrics]);
     let daemon = Process::start(daemon.args(["--log-format", "json"]).env("RUST_LOG", "trace"));
     daemon.wait_for_log("ready");
     let activation = ["loginHSM PRECO admin password", "changePswd PRECO admin Canary0001", "y", "quit"];
@@ -75,7 +75,7 @@ fn no_password_reaches_a_stream_a_log_a_page_or_a_file() {
     let elsewhere = tempfile::tempdir().unwrap();
     let file = elsewhere.path().join("password");
     fs::write(&file, "Canary0012\n").unwrap();
-    let lines: Vec<_> = COMMANDS.replace("{file}", text(&file)).lines().map(str::to_owned).collect();
+    let lines: Vec<_> = COMMANDS.replace("{file}", utf8(&file)).lines().map(str::to_owned).collect();
     for mode in Mode::ALL {
         let played = mode.run(&cluster, &lines);
         if matches!(mode, Mode::Json) {
@@ -99,7 +99,7 @@ fn no_password_reaches_a_stream_a_log_a_page_or_a_file() {
     assert!(served.stderr.contains("CreateUser"), "{}", served.stderr);
     written.push(("daemon's output".to_owned(), served.stdout));
     written.push(("daemon's log".to_owned(), served.stderr));
-    let audit = run(&mut hsmd(&["audit", text(&cluster.path("hsm0"))]), "").with_code(0);
+    let audit = run(&mut hsmd(&["audit", utf8(&cluster.path("hsm0"))]), "").with_code(0);
     assert!(audit.stdout.contains("alice"), "{}", audit.stdout);
     written.push(("audit log".to_owned(), audit.stdout));
 

@@ -2,26 +2,14 @@
 //! as JSON.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "../common/slot.rs"]
-mod slot;
-
 mod canary;
-#[path = "../common/cluster.rs"]
-#[expect(dead_code, reason = "the stories of the single modes need more")]
-mod cluster;
 mod mode;
-#[path = "../common/process.rs"]
-#[expect(dead_code, reason = "the stories of the single modes need more")]
-mod process;
-#[path = "../terminal/session.rs"]
-#[expect(dead_code, reason = "the stories of the single modes need more")]
-mod session;
 
 use std::fs;
 
-use cluster::{CO_PASSWORD, Cluster};
 use mode::Mode;
 use serde_json::Value;
+use testutils::cluster::{CO_PASSWORD, Cluster};
 
 /// The commands that are run in every mode, and how each session ends.
 fn table() -> Vec<(Vec<String>, i32)> {

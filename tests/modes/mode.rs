@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-use crate::cluster::Cluster;
-use crate::process::{Ended, console, run, text};
-use crate::session::{PROMPT, Session};
+use testutils::cluster::Cluster;
+use testutils::process::PROMPT;
+use testutils::process::{Exited, console, run, utf8};
+use testutils::terminal::Session;
 
 /// How the lines get to the console.
 #[derive(Clone, Copy, Debug)]
@@ -65,14 +66,14 @@ impl Mode {
 }
 
 pub(crate) fn play_file(cluster: &Cluster, file: &Path) -> Played {
-    play(cluster, &["--on-error", "continue", "-f", text(file)], "")
+    play(cluster, &["--on-error", "continue", "-f", utf8(file)], "")
 }
 
 fn play(cluster: &Cluster, arguments: &[&str], input: &str) -> Played {
     let config = cluster.config();
-    let mut console = console(&[&[text(&config)], arguments].concat());
+    let mut console = console(&[&[utf8(&config)], arguments].concat());
     // At a terminal the log would stand between the session's lines.
-    let Ended { code, stdout, stderr, .. } = run(console.env("RUST_LOG", "trace"), input);
+    let Exited { code, stdout, stderr, .. } = run(console.env("RUST_LOG", "trace"), input);
     Played { text: stdout, log: stderr, kept: String::new(), code: code.unwrap() }
 }
 
@@ -107,7 +108,7 @@ fn person(cluster: &Cluster, lines: &[String]) -> Played {
 
 fn start(cluster: &Cluster) -> Session {
     let config = cluster.config();
-    let console = [env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), text(&config)];
+    let console = [env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), utf8(&config)];
     Session::start(&console.map(str::to_owned), "xterm")
 }
 

@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::Path;
 
+use testutils::test_keys::{pem_key, rsa_key};
 use time::OffsetDateTime;
 use wire::anchor::Anchor;
 use wire::certificate::Distrust;
 use wire::pem_file::load_only;
 
-use crate::test_keys::{key_of, rsa_key};
 use crate::workplace::Workplace;
 use crate::{ACTIVATE, CONFIG};
 
@@ -55,10 +55,11 @@ fn every_key_and_signature_of_the_guide_is_verified() {
     let desk = Workplace::with_csr(1);
     let pss = "-sigopt rsa_padding_mode:pss";
     let rsa = ["", pss, &format!("{pss} -sigopt rsa_pss_saltlen:digest")].map(str::to_owned);
-    let rsa_keys = ["rsa-2048", "rsa-3072", "rsa-4096"].map(|name| (key_of(name), &rsa[..]));
+    let rsa_keys = ["rsa-2048", "rsa-3072", "rsa-4096"].map(|name| (pem_key(name), &rsa[..]));
     let ec_keys = ["P-256", "P-384", "P-521"].map(|curve| (ec_key(&desk, curve), &rsa[..1]));
     copy_directory(&desk, "D", "new");
-    for (key, paddings) in rsa_keys.into_iter().chain(ec_keys).chain([(key_of("rsa-pss-2048"), &rsa[1..2])]) {
+    for (key, paddings) in rsa_keys.into_iter().chain(ec_keys).chain([(pem_key("rsa-pss-2048"), &rsa[1..2])])
+    {
         desk.write("root.key", &key);
         for (padding, hash) in paddings.iter().flat_map(|it| [224, 256, 384, 512].map(|bits| (it, bits))) {
             let options = format!("-sha{hash} {padding}");

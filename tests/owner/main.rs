@@ -2,12 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "../common/slot.rs"]
-mod slot;
-
 mod anchors;
-#[path = "../common/test_keys.rs"]
-mod test_keys;
 mod workplace;
 
 use std::fs;
@@ -19,7 +14,7 @@ use protocol::message::{Call, OperationId, Response, Round};
 use protocol::session::Login;
 use protocol::user::{ListUsers, UserType};
 use protocol::{Operation, Refusal, Request, Secret};
-use test_keys::{key_of, rsa_key};
+use testutils::test_keys::{pem_key, rsa_key};
 use wire::link::{Address, Link};
 use wire::verifier::{Trust, client_config};
 use wire::{Limits, frame};
@@ -284,8 +279,8 @@ fn make_unsuitable_files(desk: &Workplace) {
     make_renamed_certificate(desk);
     make_ca("other_ca", &rsa_key("other_ca"), "/CN=other", "-days 3652");
     make_ca("same_name", &rsa_key("same_name"), subject, "-days 3652");
-    make_ca("rsa1024", &key_of("rsa-1024"), subject, "-days 3652");
-    make_ca("rsa2050", &key_of("rsa-2050"), subject, "-days 3652");
+    make_ca("rsa1024", &pem_key("rsa-1024"), subject, "-days 3652");
+    make_ca("rsa2050", &pem_key("rsa-2050"), subject, "-days 3652");
     let k256 = desk.openssl("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:secp256k1");
     make_ca("ec", &k256, subject, "-days 3652");
     make_ca("no_ca", &rsa_key("no_ca"), subject, "-days 3652 -addext basicConstraints=CA:FALSE");
@@ -352,7 +347,7 @@ fn an_interrupted_initialize_leaves_no_owner_and_can_be_completed() {
 fn an_rsa_4096_anchor_will_do_and_only_its_certificate_is_installed() {
     let desk = Workplace::with_csr(1);
     let csr = desk.owners("ClusterCsr.csr");
-    desk.write("ca.key", &key_of("rsa-4096"));
+    desk.write("ca.key", &pem_key("rsa-4096"));
     desk.openssl("req -new -x509 -key ca.key -subj /CN=owner -days 3652 -out ca.crt");
     desk.openssl(&format!(
         "x509 -req -days 3652 -sha512 -in {csr} -CA ca.crt -CAkey ca.key -CAcreateserial -out good.crt"

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 /// Below those that the system gives away by itself, and no other desk's.
 fn unused_port() -> u16 {
     static COUNT: AtomicU32 = AtomicU32::new(0);
-    let desk = 100 * crate::slot::slot() + COUNT.fetch_add(1, Ordering::Relaxed);
+    let desk = 100 * testutils::slot::slot() + COUNT.fetch_add(1, Ordering::Relaxed);
     u16::try_from(10_000 + desk % 20_000).unwrap()
 }
 

@@ -12,8 +12,6 @@
 mod console;
 mod page;
 mod play;
-#[path = "../common/tools.rs"]
-mod tools;
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -143,7 +141,7 @@ fn story(number: usize, page: Page) -> Trial {
         let runs = |line: &str| NOT_RUN.iter().all(|(except, _)| *except != line);
         let lines = || page.blocks.iter().flat_map(|block| block.script.lines()).filter(|line| runs(line));
         let uses = |word| lines().any(|line| line.contains(word));
-        if TOOLS.iter().any(|(word, tool)| uses(word) && !tools::has(tool)) {
+        if TOOLS.iter().any(|(word, tool)| uses(word) && !testutils::tools::is_installed(tool)) {
             return Ok(());
         }
         let printed = play::play(number, &page, runs);

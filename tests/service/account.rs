@@ -21,9 +21,8 @@ use service::failure::Failure;
 use service::model::decode::Undecodable;
 use service::model::names::{AvailabilityZone, Region, SubnetId};
 use tempfile::TempDir;
+use testutils::test_keys::rsa_key;
 use wire::Limits;
-
-use crate::test_keys::rsa_key;
 
 pub(crate) const EAST: &str = "us-east-1";
 
@@ -50,7 +49,7 @@ pub(crate) struct Desk {
 /// Below those that the system gives away by itself, and no other desk's.
 pub(crate) fn unused_port() -> u16 {
     static COUNT: AtomicU32 = AtomicU32::new(0);
-    let desk = 100 * crate::slot::slot() + COUNT.fetch_add(1, Ordering::Relaxed);
+    let desk = 100 * testutils::slot::slot() + COUNT.fetch_add(1, Ordering::Relaxed);
     u16::try_from(10_000 + desk % 20_000).unwrap()
 }
 

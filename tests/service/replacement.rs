@@ -10,9 +10,9 @@ use protocol::Secret;
 use protocol::user::{CreateUser, UserType};
 use serde_json::json;
 use service::account::operation::Operation;
+use testutils::signer::{create, sign};
 
 use crate::account::{Desk, PASSWORD, login};
-use crate::signer::{create, sign};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_signs_on_while_all_its_hsms_are_replaced() {

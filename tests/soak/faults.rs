@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use crate::client::{PATIENT, officer};
 use crate::random::SeededRandom;
 use crate::world::{SERVERS, World};
 use hsmd::faults::{Door, Fault};
+use testutils::raw_client::{LONG_TIMEOUTS, connect_as_co};
 
 #[derive(Clone, Copy, Debug)]
 enum Disturbance {
@@ -97,7 +97,7 @@ fn without_space(world: &World, time: Duration) {
     node.disturbed(|| node.without_space(|| thread::sleep(time)));
     // A login is recorded: it is a change.
     let began = Instant::now();
-    let is_in = || world.runtime.block_on(officer(&world.direct[number], &PATIENT)).is_some();
+    let is_in = || world.runtime.block_on(connect_as_co(&world.direct[number], &LONG_TIMEOUTS)).is_some();
     while !is_in() {
         if began.elapsed() > LONGEST_RECOVERY {
             let log = node.log();

@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::client::{PATIENT, officer};
+use testutils::process::{hsmd, run, utf8};
+use testutils::raw_client::{LONG_TIMEOUTS, connect_as_co};
+
 use crate::nodes::Usage;
-use crate::process::{hsmd, run, text};
 use crate::random::SeededRandom;
 use crate::world::{SERVERS, World};
 
@@ -46,15 +47,15 @@ impl Keeper {
         let hsm = self.world.nodes[server].folder();
         // If the last attempt was cut short, that piece is still there.
         if let Some(last) = self.pieces[server].clone()
-            && !self.hsmd(server, &["audit", "prune", text(&hsm), text(&last)])
+            && !self.hsmd(server, &["audit", "prune", utf8(&hsm), utf8(&last)])
         {
             return;
         }
-        if !self.hsmd(server, &["audit", "export", text(&hsm), text(&piece)]) {
+        if !self.hsmd(server, &["audit", "export", utf8(&hsm), utf8(&piece)]) {
             return;
         }
         let last = self.pieces[server].replace(piece.clone());
-        let pieces: Vec<&str> = last.iter().chain([&piece]).map(|path| text(path)).collect();
+        let pieces: Vec<&str> = last.iter().chain([&piece]).map(|path| utf8(path)).collect();
         let verified = run(&mut hsmd(&[&["audit", "verify"], pieces.as_slice()].concat()), "");
         if verified.code != Some(0) {
             self.world.figures.wrong(format!("the audit log of server {server}: {}", verified.stderr));
@@ -69,12 +70,12 @@ impl Keeper {
         self.next += 1;
         let (file, key) = (self.folder.join("backup"), self.folder.join("key"));
         let hsm = self.world.nodes[server].folder();
-        let (file, key) = (text(&file), text(&key));
+        let (file, key) = (utf8(&file), utf8(&key));
         for path in [file, key] {
             // There is none the first time.
             let _ = std::fs::remove_file(path);
         }
-        if self.hsmd(server, &["backup", text(&hsm), "--out", file, "--key-file", key])
+        if self.hsmd(server, &["backup", utf8(&hsm), "--out", file, "--key-file", key])
             && run(&mut hsmd(&["check-backup", file, "--key-file", key]), "").code != Some(0)
         {
             self.world.figures.wrong(format!("a backup of server {server} is not one"));
@@ -106,9 +107,9 @@ impl Keeper {
             let folder = self.world.nodes[server].folder();
             if let Some(piece) = piece {
                 // A kill may have come between the export and its pruning.
-                run(&mut hsmd(&["audit", "prune", text(&folder), text(piece)]), "").with_code(0);
+                run(&mut hsmd(&["audit", "prune", utf8(&folder), utf8(piece)]), "").with_code(0);
             }
-            let pieces: Vec<&str> = piece.iter().chain([&folder]).map(|path| text(path)).collect();
+            let pieces: Vec<&str> = piece.iter().chain([&folder]).map(|path| utf8(path)).collect();
             let verified = run(&mut hsmd(&[&["audit", "verify"], pieces.as_slice()].concat()), "");
             match verified.code {
                 Some(0) => self.world.figures.count("audit logs that verify at the end"),
@@ -125,7 +126,7 @@ pub(crate) fn watch(world: &World) -> Vec<Usage> {
         let node = &world.nodes[0];
         usages.extend(node.usage());
         let (before, began) = (node.calm(), Instant::now());
-        let is_in = world.runtime.block_on(officer(&world.direct[0], &PATIENT)).is_some();
+        let is_in = world.runtime.block_on(connect_as_co(&world.direct[0], &LONG_TIMEOUTS)).is_some();
         if before.is_some() && node.calm() == before {
             world.figures.time("a CO connects and logs in among the others", began.elapsed());
             if !is_in {

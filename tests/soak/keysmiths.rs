@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use protocol::key::KeyHandle;
+use testutils::process::{kmu, run, utf8};
 
 use crate::model::{Book, Said, refused};
-use crate::process::{keys, run, text};
 use crate::random::SeededRandom;
 use crate::worker::label;
 use crate::world::{SERVERS, World};
@@ -107,10 +107,10 @@ impl Keysmith {
 
     /// What the program prints of a command after its login; `None` if the login has failed.
     fn run(&self, command: &str, arguments: &[&str]) -> Option<String> {
-        let config = text(&self.config);
+        let config = utf8(&self.config);
         let login = [config, "singlecmd", "loginHSM", "-u", "CU", "-s", &self.name, "-p", PASSWORD, command];
         let began = Instant::now();
-        let ended = run(&mut keys(&[&login, arguments].concat()), "");
+        let ended = run(&mut kmu(&[&login, arguments].concat()), "");
         self.world.figures.time("a session of key_mgmt_util", began.elapsed());
         let code = ended.code.unwrap_or(-1);
         self.world.figures.count(&format!("sessions of key_mgmt_util with exit code {code}"));

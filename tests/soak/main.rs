@@ -21,20 +21,6 @@
     reason = "a test fails by panicking, prints its figures, and uses a part of what other tests need"
 )]
 
-#[path = "../common/slot.rs"]
-mod slot;
-#[path = "../common/tools.rs"]
-mod tools;
-
-#[path = "../strangers/client.rs"]
-mod client;
-#[path = "../common/cluster.rs"]
-mod cluster;
-#[path = "../common/process.rs"]
-mod process;
-#[path = "../common/signer.rs"]
-mod signer;
-
 mod faults;
 mod figures;
 mod history;

@@ -7,8 +7,8 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 
-use crate::cluster::Cluster;
-use crate::process::{Process, text};
+use testutils::cluster::Cluster;
+use testutils::process::{Process, utf8};
 
 /// One HSM and what is done to its process.
 pub(crate) struct Node {
@@ -120,9 +120,9 @@ pub(crate) fn on_small_disk(folder: &Path, mebibytes: usize) -> Option<PathBuf> 
     fs::rename(folder, &kept).unwrap();
     fs::create_dir(folder).unwrap();
     let options = format!("size={mebibytes}m,mode=700");
-    let mounted = run(Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs", text(folder)]));
+    let mounted = run(Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs", utf8(folder)]));
     if mounted {
-        assert!(run(Command::new("cp").args(["-a", text(&kept.join(".")), text(folder)])));
+        assert!(run(Command::new("cp").args(["-a", utf8(&kept.join(".")), utf8(folder)])));
         return Some(folder.to_owned());
     }
     fs::remove_dir(folder).unwrap();

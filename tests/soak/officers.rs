@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use serde_json::Value;
+use testutils::cluster::CO_PASSWORD;
+use testutils::process::{console, run, utf8};
 
-use crate::cluster::CO_PASSWORD;
 use crate::model::{Cell, Cells, Said, refused};
-use crate::process::{console, run, text};
 use crate::random::SeededRandom;
 use crate::world::{SERVERS, World};
 
@@ -134,7 +134,7 @@ impl Officer {
     fn run(&self, lines: &[&str]) -> Vec<Value> {
         let options = ["--output", "json", "--yes", "--allow-unreachable", "--on-error", "continue"];
         let commands = lines.iter().flat_map(|line| ["-c", line]);
-        let arguments: Vec<&str> = [text(&self.config)].into_iter().chain(options).chain(commands).collect();
+        let arguments: Vec<&str> = [utf8(&self.config)].into_iter().chain(options).chain(commands).collect();
         let began = Instant::now();
         let ended = run(&mut console(&arguments), "");
         self.world.figures.time("a session of cloudhsm_mgmt_util", began.elapsed());

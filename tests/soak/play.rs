@@ -5,9 +5,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
+use testutils::raw_client::raise_file_limit;
 use tokio::runtime::Runtime;
 
-use crate::client::allows_files;
 use crate::keeper::{Keeper, watch};
 use crate::keysmiths::{self, Keysmith};
 use crate::nodes::Usage;
@@ -31,7 +31,7 @@ struct Left {
 
 pub(crate) fn soak(seed: u64, time: Duration, scale: Scale) -> Result<(), String> {
     println!("soak: {} s with seed {seed}, {scale:?}", time.as_secs());
-    if !allows_files(8192) {
+    if !raise_file_limit(8192) {
         return Ok(());
     }
     let runtime = Runtime::new().unwrap();

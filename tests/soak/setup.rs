@@ -11,11 +11,11 @@ use futures_util::future::join_all;
 use protocol::Secret;
 use protocol::user::{CreateUser, UserType};
 use serde_json::Value;
+use testutils::cluster::{CO_PASSWORD, Cluster};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 use wire::link::Address;
 
-use crate::cluster::{CO_PASSWORD, Cluster};
 use crate::figures::Figures;
 use crate::keysmiths;
 use crate::model::{Said, said};
@@ -52,7 +52,7 @@ pub(crate) async fn world(seed: u64, scale: Scale) -> World {
     let mut relays = Vec::new();
     for (number, node) in (0..).zip(&nodes) {
         let (hsm, any_port) =
-            (crate::client::socket_address(&cluster, number), "127.0.0.1:0".parse().unwrap());
+            (testutils::raw_client::socket_address(&cluster, number), "127.0.0.1:0".parse().unwrap());
         relays.push(Relay::start_for(&node.folder(), hsm, any_port).unwrap());
     }
     let to_relay =

@@ -9,13 +9,13 @@ use protocol::message::{Call, Round};
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::user::UserType;
 use protocol::{Reply, Request};
+use testutils::raw_client::{LONG_TIMEOUTS, connect, login, send, socket_address, tcp};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::sleep;
 use wire::frame::encode;
 use wire::link::Link;
 
-use crate::client::{PATIENT, ask, connect, login, socket_address, tcp};
 use crate::random::SeededRandom;
 use crate::world::World;
 
@@ -50,7 +50,7 @@ async fn stranger(world: Arc<World>, node: usize, number: usize, mut dice: Seede
 }
 
 async fn wait(world: &World, dial: &Dial) {
-    let Some(mut link) = connect(dial, &PATIENT).await else { return };
+    let Some(mut link) = connect(dial, &LONG_TIMEOUTS).await else { return };
     world.figures.count("strangers: connections");
     while link.is_idle() {
         sleep(Duration::from_millis(500)).await;
@@ -69,14 +69,14 @@ async fn half_a_handshake(world: &World, node: usize, number: usize) {
 
 /// Asks until the HSM hangs up.
 async fn loud(world: &World, dial: &Dial, number: usize, dice: &mut SeededRandom) {
-    let Some(mut link) = connect(dial, &PATIENT).await else { return };
+    let Some(mut link) = connect(dial, &LONG_TIMEOUTS).await else { return };
     world.figures.count("strangers: connections");
     loop {
         let guess = format!("guess{}", dice.below(1_000_000));
         let called = match number % 4 {
-            0 => ask(link, login(UserType::Cu, VICTIM, &guess)).await,
-            1 => ask(link, login(UserType::Co, "mallory", &guess)).await,
-            2 => ask(link, challenge()).await,
+            0 => send(link, login(UserType::Cu, VICTIM, &guess)).await,
+            1 => send(link, login(UserType::Co, "mallory", &guess)).await,
+            2 => send(link, challenge()).await,
             _ => rehearse(link, login(UserType::Co, "mallory", &guess)).await,
         };
         let Some((again, answer)) = called else { return };
@@ -99,5 +99,5 @@ fn challenge() -> Request {
 
 async fn rehearse(link: Link, request: Request) -> Option<(Link, protocol::message::Response)> {
     let call = encode(&Call { round: Round::Rehearse, request }).unwrap();
-    link.call(call, &PATIENT).await.ok()
+    link.call(call, &LONG_TIMEOUTS).await.ok()
 }

@@ -10,10 +10,10 @@ use client::interrupt::Interrupt;
 use protocol::session::Login;
 use protocol::user::UserType;
 use protocol::{Operation, Secret};
+use testutils::raw_client::LONG_TIMEOUTS;
 use tokio::time::sleep;
 use wire::Limits;
 
-use crate::client::PATIENT;
 use crate::model::{Said, said};
 use crate::world::World;
 
@@ -56,7 +56,7 @@ impl UserSession {
 
     /// Waits for answers for as long as a busy machine takes.
     pub(crate) fn patient(mut self) -> Self {
-        self.cluster.limit_calls(PATIENT.call);
+        self.cluster.limit_calls(LONG_TIMEOUTS.call);
         self
     }
 

@@ -9,12 +9,12 @@ use protocol::attribute::{Attributes, ReadAttributes};
 use protocol::key::{DeleteKey, FindKeys, KeyClass, KeyHandle};
 use protocol::user::UserType;
 use serde_json::Value;
+use testutils::cluster::CO_PASSWORD;
+use testutils::process::{console, run, utf8};
+use testutils::raw_client::{LONG_TIMEOUTS, connect, login, send};
 
-use crate::client::{PATIENT, ask, connect, login};
-use crate::cluster::CO_PASSWORD;
 use crate::model::{Book, Cell};
 use crate::officers::{Officer, password};
-use crate::process::{console, run, text};
 use crate::user_session::UserSession;
 use crate::worker::{label, number};
 use crate::world::{SERVERS, World};
@@ -159,8 +159,8 @@ pub(crate) async fn users(world: &Arc<World>, officer: &Officer, listed: &[Value
 
 async fn is_let_in(dial: &Dial, name: &str, passwords: &[u64]) -> bool {
     for number in passwords {
-        let Some(link) = connect(dial, &PATIENT).await else { return false };
-        if let Some((_, Ok(_))) = ask(link, login(UserType::Cu, name, &password(*number))).await {
+        let Some(link) = connect(dial, &LONG_TIMEOUTS).await else { return false };
+        if let Some((_, Ok(_))) = send(link, login(UserType::Cu, name, &password(*number))).await {
             return true;
         }
     }
@@ -171,7 +171,7 @@ async fn is_let_in(dial: &Dial, name: &str, passwords: &[u64]) -> bool {
 pub(crate) fn rows(world: &World, command: &str) -> Vec<Value> {
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
     let config = world.cluster.config();
-    let arguments = [text(&config), "--output", "json", "-c", &login, "-c", command];
+    let arguments = [utf8(&config), "--output", "json", "-c", &login, "-c", command];
     let shown = || run(&mut console(&arguments), "");
     let shown = (1..ATTEMPTS).map(|_| shown()).find(|ended| ended.code == Some(0)).unwrap_or_else(shown);
     let last: Value = serde_json::from_str(shown.with_code(0).stdout.lines().last().unwrap()).unwrap();

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use client::cluster::Dial;
 use hsm::{MAX_KEYS, MAX_USERS};
+use testutils::cluster::Cluster;
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
-use crate::cluster::Cluster;
 use crate::figures::Figures;
 use crate::nodes::Node;
 use hsmd::faults::Relay;

@@ -11,6 +11,8 @@ use protocol::user::UserType;
 use rustls::pki_types::ServerName;
 use serde::Serialize;
 use serde_json::{Value, json};
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::raw_client::{LONG_TIMEOUTS, connect, connect_as_co, dial, login, send, socket_address};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
@@ -21,9 +23,6 @@ use wire::frame::{Frames, MAX_ANSWER, encode, frames};
 use wire::link::Link;
 use wire::verifier::{Trust, client_config};
 
-use crate::client::{PATIENT, ask, connect, dial, login, officer, socket_address};
-use crate::cluster::{CO_PASSWORD, Cluster};
-
 type Raw = Frames<TlsStream<TcpStream>>;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -31,15 +30,15 @@ async fn the_oldest_stranger_goes_and_a_session_with_a_login_stays() {
     let (cluster, _daemon) =
         with_limits(json!({ "max_connections": 4, "max_connections_per_address": 3 }), 5);
     let dial = dial(&cluster, 0);
-    let session = officer(&dial, &PATIENT).await.unwrap();
+    let session = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
     let mut strangers = Vec::new();
     for _ in 0..6 {
-        strangers.push(connect(&dial, &PATIENT).await.unwrap());
+        strangers.push(connect(&dial, &LONG_TIMEOUTS).await.unwrap());
     }
     wait_until_closed(&mut strangers[..3]).await;
     let open: Vec<bool> = strangers.iter_mut().map(Link::is_idle).collect();
     assert_eq!(open, [false, false, false, true, true, true]);
-    assert!(ask(session, Request::DescribeHsm(DescribeHsm)).await.is_some());
+    assert!(send(session, Request::DescribeHsm(DescribeHsm)).await.is_some());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -49,13 +48,13 @@ async fn sessions_with_a_login_may_take_all_connections() {
     let dial = dial(&cluster, 0);
     let mut sessions = Vec::new();
     for _ in 0..3 {
-        sessions.push(officer(&dial, &PATIENT).await.unwrap());
+        sessions.push(connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap());
     }
-    let waiting = tokio::spawn(async move { officer(&dial, &PATIENT).await });
+    let waiting = tokio::spawn(async move { connect_as_co(&dial, &LONG_TIMEOUTS).await });
     sleep(Duration::from_millis(300)).await;
     assert!(!waiting.is_finished() && sessions.iter_mut().all(Link::is_idle));
     // One who has logged out makes room.
-    let (_stranger, _) = ask(sessions.pop().unwrap(), Request::Logout(Logout)).await.unwrap();
+    let (_stranger, _) = send(sessions.pop().unwrap(), Request::Logout(Logout)).await.unwrap();
     assert!(waiting.await.unwrap().is_some());
     assert!(sessions.iter_mut().all(Link::is_idle));
 }
@@ -64,18 +63,18 @@ async fn sessions_with_a_login_may_take_all_connections() {
 async fn the_time_without_a_login_is_limited_whatever_is_called() {
     let (cluster, _daemon) = with_limits(json!({ "seconds": 2 }), 900);
     let dial = dial(&cluster, 0);
-    let session = officer(&dial, &PATIENT).await.unwrap();
+    let session = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
     let began = Instant::now();
-    let mut stranger = connect(&dial, &PATIENT).await.unwrap();
-    while let Some((again, _)) = ask(stranger, Request::DescribeHsm(DescribeHsm)).await {
+    let mut stranger = connect(&dial, &LONG_TIMEOUTS).await.unwrap();
+    while let Some((again, _)) = send(stranger, Request::DescribeHsm(DescribeHsm)).await {
         stranger = again;
-        assert!(began.elapsed() < PATIENT.call, "it is still served");
+        assert!(began.elapsed() < LONG_TIMEOUTS.call, "it is still served");
         sleep(Duration::from_millis(100)).await;
     }
     assert!(began.elapsed() >= Duration::from_millis(1900), "{:?}", began.elapsed());
     // From the logout on, the time is limited again.
-    let (session, _) = ask(session, Request::DescribeHsm(DescribeHsm)).await.unwrap();
-    let (session, _) = ask(session, Request::Logout(Logout)).await.unwrap();
+    let (session, _) = send(session, Request::DescribeHsm(DescribeHsm)).await.unwrap();
+    let (session, _) = send(session, Request::Logout(Logout)).await.unwrap();
     wait_until_closed(&mut [session]).await;
 }
 
@@ -83,16 +82,16 @@ async fn the_time_without_a_login_is_limited_whatever_is_called() {
 async fn a_session_ends_that_is_idle_for_longer_than_the_settings_allow() {
     let (cluster, _daemon) = with_settings(|settings| settings["max_idle_seconds"] = 2.into());
     let dial = dial(&cluster, 0);
-    let mut idle = officer(&dial, &PATIENT).await.unwrap();
+    let mut idle = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
     let began = Instant::now();
-    let mut busy = officer(&dial, &PATIENT).await.unwrap();
+    let mut busy = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
     while idle.is_idle() {
-        assert!(began.elapsed() < PATIENT.call, "still open");
-        busy = ask(busy, Request::DescribeHsm(DescribeHsm)).await.unwrap().0;
+        assert!(began.elapsed() < LONG_TIMEOUTS.call, "still open");
+        busy = send(busy, Request::DescribeHsm(DescribeHsm)).await.unwrap().0;
         sleep(Duration::from_millis(100)).await;
     }
     assert!(began.elapsed() >= Duration::from_millis(1800), "{:?}", began.elapsed());
-    assert!(ask(busy, Request::DescribeHsm(DescribeHsm)).await.is_some());
+    assert!(send(busy, Request::DescribeHsm(DescribeHsm)).await.is_some());
 }
 
 /// Between two calls it may be idle for ever. In the middle of one it ends, in a minute at most.
@@ -100,7 +99,7 @@ async fn a_session_ends_that_is_idle_for_longer_than_the_settings_allow() {
 async fn a_session_ends_whose_call_is_never_complete() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
-    let mut idle = officer(&dial(&cluster, 0), &PATIENT).await.unwrap();
+    let mut idle = connect_as_co(&dial(&cluster, 0), &LONG_TIMEOUTS).await.unwrap();
     let mut session = raw(&cluster).await;
     exchange(&mut session, &co_login()).await;
     say(&mut session, &[0]).await;
@@ -122,7 +121,7 @@ async fn the_log_says_what_a_client_did_wrong() {
     assert_eq!(daemon.log().matches("connection ended").count(), 1, "{}", daemon.log());
 }
 
-fn with_limits(without_login: Value, max_connections: u32) -> (Cluster, crate::process::Process) {
+fn with_limits(without_login: Value, max_connections: u32) -> (Cluster, testutils::process::Process) {
     with_settings(|settings| {
         settings["max_connections"] = max_connections.into();
         settings["without_login"] = without_login;
@@ -154,7 +153,7 @@ fn co_login() -> Call {
 }
 
 /// A cluster of one HSM with these settings, running.
-fn with_settings(change: impl FnOnce(&mut Value)) -> (Cluster, crate::process::Process) {
+fn with_settings(change: impl FnOnce(&mut Value)) -> (Cluster, testutils::process::Process) {
     let cluster = Cluster::activated(1);
     cluster.set(0, change);
     let daemon = cluster.run();
@@ -164,7 +163,7 @@ fn with_settings(change: impl FnOnce(&mut Value)) -> (Cluster, crate::process::P
 async fn wait_until_closed(links: &mut [Link]) {
     let began = Instant::now();
     while links.iter_mut().any(Link::is_idle) {
-        assert!(began.elapsed() < PATIENT.call, "still open");
+        assert!(began.elapsed() < LONG_TIMEOUTS.call, "still open");
         sleep(Duration::from_millis(20)).await;
     }
 }

@@ -4,14 +4,15 @@ use std::process::Command;
 
 use protocol::Request;
 use protocol::device::DescribeHsm;
-
-use crate::client::{PATIENT, allows_files, ask, connect, dial, officer, socket_address, tcp};
-use crate::cluster::Cluster;
-use crate::process::{Process, run, text};
+use testutils::cluster::Cluster;
+use testutils::process::{Process, run, utf8};
+use testutils::raw_client::{
+    LONG_TIMEOUTS, connect, connect_as_co, dial, raise_file_limit, send, socket_address, tcp,
+};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn connections_to_one_node_leave_the_others_their_files() {
-    if !allows_files(8192) {
+    if !raise_file_limit(8192) {
         return;
     }
     let cluster = Cluster::activated(3);
@@ -25,12 +26,12 @@ async fn connections_to_one_node_leave_the_others_their_files() {
     }
     let mut sessions = Vec::new();
     for _ in 0..450 {
-        sessions.push(officer(&dial(&cluster, 0), &PATIENT).await.unwrap());
+        sessions.push(connect_as_co(&dial(&cluster, 0), &LONG_TIMEOUTS).await.unwrap());
     }
     for node in [1, 2] {
-        let link = connect(&dial(&cluster, node), &PATIENT).await.unwrap();
-        assert!(ask(link, Request::DescribeHsm(DescribeHsm)).await.is_some());
-        assert!(officer(&dial(&cluster, node), &PATIENT).await.is_some());
+        let link = connect(&dial(&cluster, node), &LONG_TIMEOUTS).await.unwrap();
+        assert!(send(link, Request::DescribeHsm(DescribeHsm)).await.is_some());
+        assert!(connect_as_co(&dial(&cluster, node), &LONG_TIMEOUTS).await.is_some());
     }
     assert!(!daemon.log().contains("could not accept"), "{}", daemon.log());
 }
@@ -59,6 +60,6 @@ fn a_hard_limit_that_is_low_leaves_fewer_connections() {
 fn limited(cluster: &Cluster, limit: &str) -> Command {
     let script = format!("ulimit {limit} && exec \"$0\" run \"$1\"");
     let mut command = Command::new("bash");
-    command.args(["-c", &script, env!("CARGO_BIN_EXE_hsmd"), text(&cluster.path(""))]);
+    command.args(["-c", &script, env!("CARGO_BIN_EXE_hsmd"), utf8(&cluster.path(""))]);
     command
 }

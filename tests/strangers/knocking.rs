@@ -7,12 +7,13 @@ use client::cluster::Dial;
 use hsmd::storage::settings::HashCost;
 use protocol::Request;
 use protocol::device::DescribeHsm;
+use testutils::cluster::Cluster;
+use testutils::raw_client::{
+    LONG_TIMEOUTS, connect, connect_as_co, dial, raise_file_limit, send, socket_address, tcp,
+};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::sleep;
-
-use crate::client::{PATIENT, allows_files, ask, connect, dial, officer, socket_address, tcp};
-use crate::cluster::Cluster;
 
 const STRANGERS: u32 = 2000;
 
@@ -21,7 +22,7 @@ const PROMISE: Duration = Duration::from_secs(2);
 
 #[test]
 fn a_co_gets_in_among_strangers_at_the_same_address() {
-    if !allows_files(8192) {
+    if !raise_file_limit(8192) {
         return;
     }
     must_be_kept(knock(|_| Ipv4Addr::LOCALHOST));
@@ -29,7 +30,7 @@ fn a_co_gets_in_among_strangers_at_the_same_address() {
 
 #[test]
 fn a_co_gets_in_among_strangers_at_hundreds_of_addresses() {
-    if !allows_files(8192) {
+    if !raise_file_limit(8192) {
         return;
     }
     must_be_kept(knock(|number| Ipv4Addr::from_bits(0x7f63_0000 | (number % 500))));
@@ -63,7 +64,7 @@ fn logins(dial: &Dial) -> Vec<Duration> {
     let one = || {
         let began = Instant::now();
         // Whoever has to make room for another one comes again.
-        while runtime.block_on(officer(dial, &PATIENT)).is_none() {
+        while runtime.block_on(connect_as_co(dial, &LONG_TIMEOUTS)).is_none() {
             assert!(began.elapsed() < 5 * PROMISE, "not logged in after {:?}", began.elapsed());
         }
         began.elapsed()
@@ -94,15 +95,15 @@ async fn say(from: Ipv4Addr, to: SocketAddr, bytes: &[u8]) {
 }
 
 async fn call(dial: &Dial) {
-    let Some(mut link) = connect(dial, &PATIENT).await else { return };
-    while let Some((again, _)) = ask(link, Request::DescribeHsm(DescribeHsm)).await {
+    let Some(mut link) = connect(dial, &LONG_TIMEOUTS).await else { return };
+    while let Some((again, _)) = send(link, Request::DescribeHsm(DescribeHsm)).await {
         link = again;
         sleep(Duration::from_millis(100)).await;
     }
 }
 
 async fn wait(dial: &Dial) {
-    let Some(mut link) = connect(dial, &PATIENT).await else { return };
+    let Some(mut link) = connect(dial, &LONG_TIMEOUTS).await else { return };
     while link.is_idle() {
         sleep(Duration::from_millis(50)).await;
     }

@@ -5,21 +5,9 @@
     clippy::indexing_slicing,
     clippy::panic,
     clippy::print_stdout,
-    dead_code,
-    reason = "a test fails by panicking, prints its figures, and uses a part of what other tests need"
+    reason = "a test fails by panicking, and prints its measurements"
 )]
 
-#[path = "../common/slot.rs"]
-mod slot;
-#[path = "../common/tools.rs"]
-mod tools;
-
-#[path = "../common/cluster.rs"]
-mod cluster;
-#[path = "../common/process.rs"]
-mod process;
-
-mod client;
 mod connections;
 mod files;
 mod knocking;

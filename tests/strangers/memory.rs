@@ -4,9 +4,8 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 
 use rustix::process::{Pid, Resource, Rlimit, geteuid, prlimit};
-
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::Process;
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::Process;
 
 const PASSWORDS: [&str; 4] = [CO_PASSWORD, "canaryalice1", "canarybob2", "canarywrong3"];
 

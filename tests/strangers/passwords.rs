@@ -8,12 +8,11 @@ use std::time::{Duration, Instant};
 use client::cluster::Dial;
 use hsmd::storage::settings::HashCost;
 use protocol::user::UserType;
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::Process;
+use testutils::raw_client::{LONG_TIMEOUTS, connect, connect_as_co, dial, login, raise_file_limit, send};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
-
-use crate::client::{PATIENT, allows_files, ask, connect, dial, login, officer};
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::Process;
 
 /// What is promised after 400 connections have logged in, with the memory that a hash takes by default.
 const MEMORY_KB: u64 = 64 * 1024;
@@ -25,7 +24,7 @@ fn quicker() -> HashCost {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn logins_leave_little_memory_behind() {
-    if !allows_files(4096) {
+    if !raise_file_limit(4096) {
         return;
     }
     let cluster = Cluster::activated_with(1, quicker());
@@ -35,7 +34,7 @@ async fn logins_leave_little_memory_behind() {
     let mut logins = JoinSet::new();
     for _ in 0..400 {
         let dial = dial.clone();
-        logins.spawn(async move { officer(&dial, &PATIENT).await });
+        logins.spawn(async move { connect_as_co(&dial, &LONG_TIMEOUTS).await });
     }
     let sessions: Vec<_> = logins.join_all().await;
     assert!(sessions.iter().all(Option::is_some));
@@ -46,7 +45,7 @@ async fn logins_leave_little_memory_behind() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_co_does_not_wait_for_a_flood_of_logins() {
-    if !allows_files(4096) {
+    if !raise_file_limit(4096) {
         return;
     }
     let cluster = Cluster::activated_with(1, quicker());
@@ -72,9 +71,9 @@ async fn a_co_does_not_wait_for_a_flood_of_logins() {
 async fn median(dial: &Dial) -> Duration {
     let mut times = Vec::new();
     for _ in 0..15 {
-        let link = connect(dial, &PATIENT).await.unwrap();
+        let link = connect(dial, &LONG_TIMEOUTS).await.unwrap();
         let began = Instant::now();
-        let (_, answer) = ask(link, login(UserType::Co, "admin", CO_PASSWORD)).await.unwrap();
+        let (_, answer) = send(link, login(UserType::Co, "admin", CO_PASSWORD)).await.unwrap();
         times.push(began.elapsed());
         answer.unwrap();
     }
@@ -83,9 +82,9 @@ async fn median(dial: &Dial) -> Duration {
 }
 
 async fn log_in_again_and_again(dial: Dial, answered: Arc<AtomicU64>) {
-    let mut link = connect(&dial, &PATIENT).await.unwrap();
+    let mut link = connect(&dial, &LONG_TIMEOUTS).await.unwrap();
     loop {
-        let (again, answer) = ask(link, login(UserType::Cu, "alice", "crypto12")).await.unwrap();
+        let (again, answer) = send(link, login(UserType::Cu, "alice", "crypto12")).await.unwrap();
         answer.unwrap();
         link = again;
         answered.fetch_add(1, Ordering::Relaxed);

@@ -2,8 +2,9 @@
 
 use std::process::Command;
 
+use testutils::bulk_keys::generate_keys;
+
 use crate::cluster::{Cluster, succeed};
-use crate::filling::make_keys;
 use crate::operator::{Operator, PASSWORD, advised, has_failed};
 
 /// A command that fails on a furnished cluster of two HSMs.
@@ -216,7 +217,7 @@ fn a_key_whose_owner_is_missing_is_copied_after_its_owner() {
             "server 0",
             &format!("createUser CU dave {PASSWORD}"),
         ]);
-        make_keys(cluster.console()[1].as_ref(), 0, ("dave", PASSWORD), 1);
+        generate_keys(cluster.console()[1].as_ref(), 0, ("dave", PASSWORD), 1);
         let mut operator = Operator::start(&cluster.console());
         operator.attempt(&format!("loginHSM {login} -hpswd"));
         operator.run("server 0");
@@ -228,7 +229,7 @@ fn a_key_whose_owner_is_missing_is_copied_after_its_owner() {
 #[test]
 fn a_key_that_one_server_lacks_is_copied() {
     let cluster = Cluster::furnished(2);
-    make_keys(cluster.console()[1].as_ref(), 0, ("alice", PASSWORD), 2);
+    generate_keys(cluster.console()[1].as_ref(), 0, ("alice", PASSWORD), 2);
     let mut operator = Operator::logged_in(&cluster.console(), "CU alice");
     follow(&mut operator, &Case { line: "getKeyInfo 7", hint: "Key 7 is missing on server 1", ..CASE });
     follow(&mut operator, &Case { line: "shareKey 8 bob 1", hint: "Key 8 is missing on server 1", ..CASE });

@@ -24,7 +24,7 @@ pub(crate) struct Cluster {
 fn net() -> String {
     static COUNT: AtomicUsize = AtomicUsize::new(0);
     let cluster = COUNT.fetch_add(1, Ordering::SeqCst);
-    format!("127.{}.{cluster}.0", 16 + crate::slot::slot())
+    format!("127.{}.{cluster}.0", 16 + testutils::slot::slot())
 }
 
 impl Cluster {

@@ -3,9 +3,10 @@
 use std::fmt::Write;
 use std::process::{Command, Output};
 
+use testutils::process::PROMPT;
+
 use crate::cluster::Cluster;
 use crate::person::person;
-use crate::session::PROMPT;
 
 const USERS: usize = 70;
 

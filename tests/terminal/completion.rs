@@ -2,10 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use testutils::process::PROMPT;
+use testutils::terminal::{Session, console};
 use wire::Limits;
 
 use crate::cluster::Cluster;
-use crate::session::{PROMPT, Session, console};
 
 /// As long as what the servers said is good, and a little longer.
 const FRESH: Duration = Duration::from_millis(3200);

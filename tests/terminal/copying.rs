@@ -3,9 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use testutils::bulk_keys::generate_keys;
+use testutils::process::{PROMPT, poll};
+use testutils::terminal::Session;
+
 use crate::cluster::Cluster;
-use crate::filling::make_keys;
-use crate::session::{PROMPT, Session, within_deadline};
 
 const KEYS: usize = 1000;
 
@@ -39,7 +41,7 @@ fn calls(log: &Path, name: &str) -> usize {
 fn ctrl_c_ends_a_copy_after_what_is_under_way_and_a_second_one_copies_the_rest() {
     let cluster = Cluster::run(2);
     let mut session = officer(&cluster);
-    make_keys(Path::new(&cluster.console()[1]), 0, ("alice", "crypto12"), KEYS);
+    generate_keys(Path::new(&cluster.console()[1]), 0, ("alice", "crypto12"), KEYS);
     let [_, name] = cluster.names();
     session.send("server 0\rsyncHSM 1\r");
     session.wait_for("continue(y/n)?");
@@ -48,7 +50,7 @@ fn ctrl_c_ends_a_copy_after_what_is_under_way_and_a_second_one_copies_the_rest()
     session.wait_for(&format!("0 of {KEYS} copies"));
     // It waits for the batch at the destination, and has the next one from the source.
     let has_next = || (calls(&cluster.log_file(0), "ExtractKeys") >= 2).then_some(());
-    assert!(within_deadline(has_next).is_some());
+    assert!(poll(has_next).is_some());
     session.send("\x03");
     cluster.signal(1, "-CONT");
     let told = session.wait_for("Run syncHSM again to copy the rest.\r\n");

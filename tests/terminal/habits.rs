@@ -1,10 +1,10 @@
 //! What people type because other consoles take it.
 
 use cloudhsm::cmu::COMMANDS;
+use testutils::terminal::{Session, console, without_wait_hint};
 
 use crate::cluster::Cluster;
 use crate::operator::Operator;
-use crate::session::{Session, console, without_wait_hint};
 
 /// The output of a line, without its echo.
 fn printed(operator: &mut Operator, line: &str) -> String {

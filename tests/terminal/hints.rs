@@ -2,7 +2,8 @@
 
 use std::process::Command;
 
-use crate::session::{PROMPT, Session, console, without_wait_hint};
+use testutils::process::PROMPT;
+use testutils::terminal::{Session, console, without_wait_hint};
 
 /// The output of each line.
 fn paste(variables: &[(&str, &str)]) -> [String; 4] {

@@ -3,7 +3,9 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use crate::session::{PROMPT, Session, console};
+use testutils::process::PROMPT;
+use testutils::terminal::{Session, console};
+
 use crate::{LEFT, UP};
 
 /// In every password below.

@@ -1,7 +1,8 @@
 //! `key_mgmt_util` at a terminal: its lines, its hints and its words for what it waits for.
 
+use testutils::terminal::Session;
+
 use crate::cluster::Cluster;
-use crate::session::Session;
 
 const PROMPT: &str = "Command:  ";
 const LOGIN: &str = "loginHSM -u CU -s alice -p sesame01";

@@ -4,11 +4,12 @@ use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use testutils::bulk_keys::generate_keys;
+use testutils::process::PROMPT;
+use testutils::terminal::Session;
 
 use crate::cluster::Cluster;
-use crate::filling::make_keys;
 use crate::operator::{Operator, PASSWORD};
-use crate::session::{PROMPT, Session};
 
 const HOSTILE: &str = "a\x1b[2J\u{202e}b";
 
@@ -19,7 +20,7 @@ fn each_user_sees_what_the_hsm_allows_in_one_table() {
     cluster.make_key("bob", "private");
     let bob = format!("loginHSM CU bob {PASSWORD}");
     cluster.play(&[&bob, "shareKey 7 alice 1", "server 0", "setAttribute 8 3 renamed"]);
-    make_keys(cluster.console()[1].as_ref(), 1, ("alice", PASSWORD), 1);
+    generate_keys(cluster.console()[1].as_ref(), 1, ("alice", PASSWORD), 1);
     let mut operator = Operator::logged_in(&cluster.console(), "CU alice");
     let listed = operator.run("listKeys");
     let start = "\
@@ -76,7 +77,7 @@ fn a_server_that_does_not_answer_is_not_said_to_lack_a_key() {
 #[test]
 fn thousands_of_keys_take_a_request_for_each_page() {
     let cluster = Cluster::furnished(1);
-    make_keys(cluster.console()[1].as_ref(), 0, ("alice", PASSWORD), 4100);
+    generate_keys(cluster.console()[1].as_ref(), 0, ("alice", PASSWORD), 4100);
     let mut operator = Operator::logged_in(&cluster.console(), "CU alice");
     let requests = || cluster.log(0).matches(" call=").count();
     let before = requests();

@@ -7,12 +7,6 @@
     reason = "a test fails by panicking"
 )]
 
-#[macro_use]
-#[path = "../common/tools.rs"]
-mod tools;
-#[path = "../common/slot.rs"]
-mod slot;
-
 mod advice;
 mod clones;
 mod cluster;
@@ -20,8 +14,6 @@ mod comparing;
 mod completion;
 mod copying;
 mod directives;
-#[path = "../common/filling.rs"]
-mod filling;
 mod habits;
 mod hints;
 mod history;
@@ -39,7 +31,6 @@ mod recovery;
 mod retry;
 mod second_factor;
 mod secrets;
-mod session;
 mod typist;
 
 use std::fs;
@@ -47,7 +38,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use cluster::Cluster;
-use session::{PROMPT, Session, console, must_be_installed, without_status};
+use testutils::needs;
+use testutils::process::{PROMPT, assert_installed};
+use testutils::terminal::{Session, console, without_status};
 
 const UP: &str = "\x1b[A";
 const LEFT: &str = "\x1b[D";
@@ -304,7 +297,7 @@ fn data_are_not_for_who_types() {
 
 #[test]
 fn ctrl_z_gives_the_terminal_to_the_shell_and_fg_takes_it_back() {
-    must_be_installed("bash");
+    assert_installed("bash");
     let mut session = Session::start(&["bash", "--norc", "-i"].map(str::to_owned), "xterm");
     session.wait_for("shell$ ");
     session.send(&format!("{}\r", console().join(" ")));

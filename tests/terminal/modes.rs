@@ -1,6 +1,7 @@
 //! `--terminal` and `CLOUDHSM_TERMINAL`.
 
-use crate::session::{PROMPT, Session, console, within_deadline};
+use testutils::process::{PROMPT, poll};
+use testutils::terminal::{Session, console};
 
 fn start(option: Option<&str>, variables: &[(&str, &str)]) -> Session {
     let option = option.into_iter().flat_map(|mode| ["--terminal".to_owned(), mode.to_owned()]);
@@ -42,9 +43,7 @@ fn full_has_suggestions_narrow_tables_and_history_without_an_editing_key() {
     session.wait_for(PROMPT);
     session.send("listUsers\r");
     session.wait_for("1        PRECO      admin      NO          0                NO\r\n");
-    assert!(
-        within_deadline(|| session.kept("cloudhsm_mgmt_util").contains("listUsers").then_some(())).is_some()
-    );
+    assert!(poll(|| session.kept("cloudhsm_mgmt_util").contains("listUsers").then_some(())).is_some());
     session.wait_for_row(PROMPT);
     session.send("deleteUser");
     session.wait_for_row("aws-cloudhsm>deleteUser <user-type> <user-name>");

@@ -1,6 +1,7 @@
 //! Two officers at two terminals, who work on the same development cluster.
 
-use crate::session::{PROMPT, Session, console};
+use testutils::process::PROMPT;
+use testutils::terminal::{Session, console};
 
 #[test]
 fn ctrl_c_ends_the_wait_for_the_other_officer() {

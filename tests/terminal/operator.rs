@@ -1,6 +1,6 @@
 //! An operator at a terminal, who answers the routine prompts and follows the console's advice to the letter.
 
-use crate::session::Session;
+use testutils::terminal::Session;
 
 /// The password of every user in these tests.
 pub(crate) const PASSWORD: &str = "password1";

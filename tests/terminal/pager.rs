@@ -1,7 +1,9 @@
 //! Lists that are longer than the screen.
 
+use testutils::process::PROMPT;
+use testutils::terminal::{Session, console};
+
 use crate::person::person;
-use crate::session::{PROMPT, Session, console};
 
 /// Two lines of `help`: one on the first screen, and the last.
 const EARLY: &str = "changePswd ";

@@ -1,7 +1,9 @@
 //! What only a person sees: somebody who has pressed an editing key.
 
+use testutils::process::PROMPT;
+use testutils::terminal::{Session, console, without_wait_hint};
+
 use crate::cluster::Cluster;
-use crate::session::{PROMPT, Session, console, without_wait_hint};
 use crate::{LEFT, LOGIN};
 
 /// A session of somebody who has shown to be a person.

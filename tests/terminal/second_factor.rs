@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::session::{PROMPT, Session, console, must_be_installed};
+use testutils::process::{PROMPT, assert_installed};
+use testutils::terminal::{Session, console};
 
 const QUESTION: &str = "Enter filename:";
 
@@ -28,7 +29,7 @@ fn the_password_is_starred_and_the_path_is_not_and_enter_takes_the_path() {
 
 #[test]
 fn a_pass_phrase_is_not_shown_and_ctrl_c_signs_nothing() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| text(&folder.path().join(name));
     let key = ["genrsa", "-aes256", "-passout", "pass:not to be seen", "-out", &path("officer.key"), "2048"];

@@ -1,6 +1,8 @@
 //! Passwords, typed in a line or asked for, edited or not.
 
-use crate::session::{PROMPT, Session, console, wait_for_text};
+use testutils::process::PROMPT;
+use testutils::terminal::{Session, console, wait_for_text};
+
 use crate::{LEFT, LOGGED_IN, LOGIN, UP, assert_answered};
 
 #[test]

@@ -2,7 +2,9 @@
 
 use std::process::Command;
 
-use crate::session::{PROMPT, Session, console};
+use testutils::needs;
+use testutils::process::PROMPT;
+use testutils::terminal::{Session, console};
 
 /// By which the console asks whether there is a terminal, and the terminal's answer.
 const ARE_YOU_THERE: &str = "\x1b[5n";

@@ -38,7 +38,9 @@ fn roots(folder: &str) -> Vec<String> {
 
 /// The files that each file imports from, but for the modules that it is in: these only name what they consist of.
 fn imports(root: &str) -> BTreeMap<Module, BTreeSet<Module>> {
-    let files = files(Path::new(root), "rs");
+    let mut files = files(Path::new(root), "rs");
+    // A module re-exports its old names from this file, which refers back to the new ones.
+    files.retain(|(path, _)| !path.ends_with("src/deprecated.rs"));
     let modules: BTreeSet<Module> = files.iter().map(|(path, _)| module_of(path)).collect();
     let home = |path: &str| {
         let mut names: Module = path.strip_prefix("crate::")?.split("::").map(str::to_owned).collect();

@@ -8,8 +8,6 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "../common/in_process.rs"]
-mod in_process;
 mod keys;
 mod officers;
 mod play;

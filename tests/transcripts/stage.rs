@@ -14,10 +14,10 @@ use cloudhsm::shell::{self, Unreachable};
 use hsmd::storage::folder::CA;
 use protocol::key::Lifetime;
 use protocol::user::UserType;
+use testutils::in_process::{SHORT_TIMEOUTS, TestCluster};
 use tokio::runtime::Runtime;
 use tokio::task::block_in_place;
 
-use crate::in_process::{SHORT, TestCluster};
 use crate::{keys, officers};
 
 pub(crate) struct Stage {
@@ -119,11 +119,11 @@ impl Stage {
             ["shows", "the", "start"] => self.shows_start = true,
             ["a", "person", "types"] => self.is_person = true,
             ["--allow-unreachable"] => self.unreachable = Unreachable::GoOn,
-            ["limits", "are", "short"] => self.cluster().limits = SHORT,
+            ["limits", "are", "short"] => self.cluster().limits = SHORT_TIMEOUTS,
             ["clone", "of", "server", number] => {
                 runtime.block_on(self.cluster().add_clone(number.parse().unwrap(), 1));
             }
-            ["stranger"] => runtime.block_on(self.cluster().add_stranger()),
+            ["stranger"] => runtime.block_on(self.cluster().add_foreign_hsm()),
             ["server", number, "restarts"] => {
                 runtime.block_on(self.cluster().restart(number.parse().unwrap()));
             }

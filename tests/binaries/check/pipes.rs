@@ -3,9 +3,9 @@
 use proptest::collection::vec;
 use proptest::sample::select;
 use proptest::test_runner::Config;
+use testutils::process::{console, kmu, run};
 
 use super::{ACTIVATION, Kept, check};
-use crate::process::{console, keys, run};
 
 const STEPS: [&str; 20] = [
     "createUser CU alice crypto12\ny",
@@ -68,7 +68,7 @@ fn a_pipe_obeys_a_set_up_and_ends_at_a_directive_that_fails() {
     assert_same("#! setup createUser CU alice crypto12\nloginHSM CU alice crypto12\nquit\n", &[]);
     let script =
         "#! tool key_mgmt_util\n#! setup createUser CU alice crypto12\nloginHSM -u CU -s alice -p crypto12\n";
-    run(&mut keys(&["--dev", "1"]), script).with_code(0);
+    run(&mut kmu(&["--dev", "1"]), script).with_code(0);
     for directive in [
         "server 5 restarts",
         "server 0 …",

@@ -3,8 +3,10 @@
 use std::fs;
 use std::process::Command;
 
+use testutils::needs;
+use testutils::process::{console, hsmd, kmu, run, utf8};
+
 use super::{Kept, check};
-use crate::process::{console, hsmd, keys, run, text};
 
 const SETUP: &str = "createUser CU alice crypto123\ncreateUser CU bob crypto456\n\
     loginHSM -u CU -s alice -p crypto123\ngenSymKey -t 31 -s 32 -l kek\n";
@@ -44,7 +46,7 @@ fn sessions_of_all_tools_are_recorded_and_checked() {
 fn a_session_of_the_key_tool_is_a_transcript_as_it_was_printed() {
     let setup = "#! setup createUser CU alice crypto123\n";
     let printed = run(
-        &mut keys(&["--dev", "2"]),
+        &mut kmu(&["--dev", "2"]),
         &format!("{setup}loginHSM -u CU -s alice -p crypto123\nfindKey\nexit\n"),
     );
     let masked = format!("{setup}{}", printed.with_code(0).stdout);
@@ -86,10 +88,10 @@ fn a_directory_is_searched_and_the_report_is_junit_xml() {
     needs!("python");
     let home = tempfile::tempdir().unwrap();
     let (report, inner) = (home.path().join("report.xml"), home.path().join("<&>"));
-    let arguments = ["--dev", "2", "--junit", text(&report), text(home.path())];
+    let arguments = ["--dev", "2", "--junit", utf8(&report), utf8(home.path())];
     let read = "import sys, xml.etree.ElementTree as x\ns = x.parse(sys.argv[1]).getroot()\n\
         print(s.get('tests'), s.get('failures'), s.get('errors'), *[p.tag + ':' + p.text for c in s for p in c])";
-    let parsed = || run(Command::new("python3").args(["-c", read, text(&report)]), "").with_code(0).stdout;
+    let parsed = || run(Command::new("python3").args(["-c", read, utf8(&report)]), "").with_code(0).stdout;
     assert!(check(&arguments).with_code(2).stderr.contains("no *.transcript file"));
     assert!(parsed().starts_with("1 0 1 error:"), "{}", parsed());
     fs::create_dir(&inner).unwrap();

@@ -3,10 +3,10 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use testutils::process::{console as program, run, utf8, wait_until};
 
 use super::mtls::make_ca;
 use super::{ADMIN, ALICE, BOB, Desk, Session};
-use crate::process::{console as program, run, text, wait_until};
 
 /// Registers the keys by which users approve.
 fn register(desk: &Desk, session: &mut Session, user: (&str, &str, &str)) {
@@ -96,7 +96,7 @@ fn the_same_keys_approve_trust_anchors_and_the_consoles_tokens() {
 
     // The same keys approve by the console's tokens.
     let mut console = desk.cluster.logged_in();
-    let path = |name: &str| text(&desk.home.path().join(name)).to_owned();
+    let path = |name: &str| utf8(&desk.home.path().join(name)).to_owned();
     let old = path("old.token");
     console.command(&format!("getToken 3 admin {old}"));
     for name in ["admin", "admin2"] {
@@ -252,7 +252,7 @@ fn a_second_factor_is_signed_in_a_file() {
     console.send(&format!("loginHSM CO admin officer456 -2fa {}\n", authdata.display()));
     console.wait_for("Enter filename:");
     let key = desk.home.path().join("admin.key");
-    run(&mut program(&["sign", "--key", text(&key), text(&authdata)]), "").with_code(0);
+    run(&mut program(&["sign", "--key", utf8(&key), utf8(&authdata)]), "").with_code(0);
     assert!(console.command("").contains("loginHSM success on server 1"));
     console.command("logoutHSM");
     let change = "user change-password --username admin --role admin --password officer789";

@@ -3,10 +3,10 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use testutils::process::{kmu as old_keys, run, utf8};
 
 use super::{ADMIN, ALICE, BOB, Desk};
 use crate::certificates::openssl;
-use crate::process::{keys as old_keys, run, text};
 
 #[test]
 fn keys_are_made_shared_changed_and_deleted() {
@@ -152,7 +152,7 @@ fn too_few_hsms_are_named_as_the_reason() {
     let path = desk.cluster.path("cloudhsm-pkcs11.cfg");
     let mut config: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
     config["clusters"][0]["cluster"]["options"]["disable_key_availability_check"] = false.into();
-    fs::write(text(&path), config.to_string()).unwrap();
+    fs::write(utf8(&path), config.to_string()).unwrap();
     let expected = "Cannot perform the requested key operation as the key must be available on at least 2 HSMs. \
         Either increase the number of HSMs in the cluster, or disable the key availability check.";
     let make = ["key", "generate-symmetric", "aes", "--key-length-bytes", "16", "--label", "a"];
@@ -213,20 +213,20 @@ fn what_one_tool_makes_the_others_list_and_use() {
     let config = desk.cluster.config();
     let keys = |command: &str| {
         let mut tool =
-            old_keys(&[text(&config), "singlecmd", "loginHSM", "-u", "CU", "-s", "alice", "-p", ALICE.2]);
+            old_keys(&[utf8(&config), "singlecmd", "loginHSM", "-u", "CU", "-s", "alice", "-p", ALICE.2]);
         run(tool.args(command.split(' ')).current_dir(desk.home.path()), "").with_code(0).stdout
     };
-    keys("genRSAKeyPair -m 2048 -e 65537 -l old");
+    kmu("genRSAKeyPair -m 2048 -e 65537 -l old");
     assert_eq!(desk.done(ALICE, &["key", "list", "--filter", "attr.label=old"])["total_key_count"], 2);
     fs::write(desk.home.path().join("data"), "an order").unwrap();
-    keys("sign -f data -k 7 -m 1 -out signature");
+    kmu("sign -f data -k 7 -m 1 -out signature");
     let verify = ["crypto", "verify", "rsa-pkcs", "--hash-function", "sha256", "--data-path", "data"];
     let by = ["--signature-path", "signature", "--key-filter", "key-reference=6"];
     desk.done(BOB, &[&verify[..], &by].concat());
 
     let make = ["key", "generate-symmetric", "aes", "--key-length-bytes", "16", "--label", "new"];
     desk.done(ALICE, &make);
-    assert!(keys("findKey -l new").contains("Total number of keys present 1"), "{}", keys("findKey -l new"));
+    assert!(kmu("findKey -l new").contains("Total number of keys present 1"), "{}", kmu("findKey -l new"));
     let mut console = desk.cluster.at_prompt();
     console.command("loginHSM CU alice crypto123");
     // Bob's id is 4.

@@ -3,10 +3,10 @@
 use std::{fs, thread};
 
 use serde_json::json;
+use testutils::cluster::{Cluster, listed_users};
+use testutils::process::{Process, hsmd, run, utf8};
 
 use super::{ADMIN, ALICE, BOB, Desk};
-use crate::cluster::{Cluster, listed};
-use crate::process::{Process, hsmd, run, text};
 use crate::replication::officer;
 
 const AES: &str = "key generate-symmetric aes --key-length-bytes 32 --label";
@@ -43,9 +43,9 @@ fn a_clone_at_the_address_of_a_member_is_not_taken_for_it() {
     name_only(&desk, &[desk.cluster.address(0)]);
     let (backup, address) =
         (desk.cluster.path("backup"), format!("{}:{}", desk.cluster.address(1), desk.cluster.port));
-    run(&mut hsmd(&["backup", text(&desk.cluster.path("hsm0")), "--out", text(&backup)]), "").with_code(0);
+    run(&mut hsmd(&["backup", utf8(&desk.cluster.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
     let clone = Cluster::clone_of(&backup, 1);
-    let daemon = Process::start(&mut hsmd(&["run", text(&clone.path("hsm0")), "--listen", &address]));
+    let daemon = Process::start(&mut hsmd(&["run", utf8(&clone.path("hsm0")), "--listen", &address]));
     daemon.wait_for_log("ready");
     let refused = desk.refused(ADMIN, &words("user delete --username bob --role crypto-user"));
     assert!(refused.contains("of another cluster is at this address"), "{refused}");
@@ -55,7 +55,7 @@ fn a_clone_at_the_address_of_a_member_is_not_taken_for_it() {
 fn no_change_that_would_miss_an_hsm_is_a_success() {
     let (desk, mut others) = Desk::apart(3);
     let ca = fs::canonicalize("tests/keys/version_1/ca.crt").unwrap();
-    desk.done(ADMIN, &["cluster", "mtls", "register-trust-anchor", "--path", text(&ca)]);
+    desk.done(ADMIN, &["cluster", "mtls", "register-trust-anchor", "--path", utf8(&ca)]);
     desk.done(ALICE, &words(&format!("{AES} a --share-crypto-users bob")));
     others.pop();
     let deregister = "cluster mtls deregister-trust-anchor --certificate-reference 1";
@@ -154,7 +154,7 @@ fn concurrent_changes_from_both_consoles_have_one_order() {
             });
         }
     });
-    let users = listed(&desk.cluster.play("listUsers\n").stdout);
+    let users = listed_users(&desk.cluster.play("listUsers\n").stdout);
     assert_eq!((users[0].len(), &users[1], &users[2]), (84, &users[0], &users[0]));
 }
 
@@ -186,7 +186,7 @@ fn the_audit_log_names_both_handles_of_a_new_pair() {
         ALICE,
         &words("key generate-asymmetric-pair ec --curve secp256r1 --public-label a --private-label b"),
     );
-    let log = run(&mut hsmd(&["audit", text(&desk.cluster.path("hsm0"))]), "").with_code(0).stdout;
+    let log = run(&mut hsmd(&["audit", utf8(&desk.cluster.path("hsm0"))]), "").with_code(0).stdout;
     let record = log.split("Opcode : ").find(|record| record.starts_with("CN_GENERATE_KEY_PAIR")).unwrap();
     assert!(record.contains("Priv/Secret Key Handle : 7\nPublic Key Handle : 6\n"), "{log}");
 }

@@ -19,11 +19,11 @@ use std::process::Command;
 use data_encoding::BASE64;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{Process, cli, run, utf8};
+use testutils::test_keys::rsa_key;
 
 use crate::certificates::openssl;
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::{Process, cli, run, text};
-use crate::test_keys::rsa_key;
 
 /// A cluster and a folder for files, in which the program runs.
 struct Desk {
@@ -197,7 +197,7 @@ fn wrong_words_and_files_are_told_from_refusals() {
     let desk = Desk::new(1);
     let wrong = run(&mut desk.program(&["user", "create", "--role", "king"]), "");
     assert_eq!((wrong.code, wrong.stdout.as_str()), (Some(2), ""));
-    let missing = run(cli(&["user", "list"]).env("CLOUDHSM_CONFIG_FILENAME", text(desk.home.path())), "");
+    let missing = run(cli(&["user", "list"]).env("CLOUDHSM_CONFIG_FILENAME", utf8(desk.home.path())), "");
     assert_eq!((missing.code, missing.stdout.as_str()), (Some(2), ""));
     assert!(missing.stderr.starts_with("cloudhsm-cli: "), "{}", missing.stderr);
     let mut nobody = desk.program(&["key", "list"]);

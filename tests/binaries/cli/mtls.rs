@@ -5,11 +5,12 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use testutils::needs;
+use testutils::process::{console, kmu, run, utf8};
+use testutils::test_keys::rsa_key;
 
 use super::{ADMIN, ALICE, Desk};
 use crate::certificates::openssl;
-use crate::process::{console, keys, run, text};
-use crate::test_keys::rsa_key;
 
 /// Makes a CA for clients, `ca.crt` and `ca.key`; for another name it has another key.
 pub(super) fn make_ca(home: &Path, name: &str) {
@@ -40,8 +41,8 @@ fn a_registered_ca_shuts_nobody_out_before_certificates_are_required() {
     let config = desk.cluster.path("cloudhsm-pkcs11.cfg");
     let mut with: Value = serde_json::from_slice(&fs::read(&config).unwrap()).unwrap();
     let cluster = &mut with["clusters"][0]["cluster"];
-    cluster["client_cert_path"] = text(&home.join("other.crt")).into();
-    cluster["client_key_path"] = text(&home.join("client.key")).into();
+    cluster["client_cert_path"] = utf8(&home.join("other.crt")).into();
+    cluster["client_key_path"] = utf8(&home.join("client.key")).into();
     fs::write(&config, with.to_string()).unwrap();
     desk.done(ALICE, &["key", "list"]);
     let enforce = ["cluster", "mtls", "set-enforcement", "--level", "cluster"];
@@ -74,8 +75,8 @@ fn only_clients_with_a_certificate_connect_once_that_is_required() {
     let without = fs::read(&config).unwrap();
     let mut with: Value = serde_json::from_slice(&without).unwrap();
     let cluster = &mut with["clusters"][0]["cluster"];
-    cluster["client_cert_path"] = text(&home.join("client.crt")).into();
-    cluster["client_key_path"] = text(&home.join("client.key")).into();
+    cluster["client_cert_path"] = utf8(&home.join("client.crt")).into();
+    cluster["client_key_path"] = utf8(&home.join("client.key")).into();
     fs::write(&config, with.to_string()).unwrap();
     assert_eq!(desk.refused(ALICE, &enforce("cluster")), "Only the user admin can do this");
     let message = json!({ "message": "Mtls enforcement level set to Cluster successfully" });
@@ -105,8 +106,8 @@ fn client_certificates_of_version_1_work_in_all_front_ends() {
     let key = fs::canonicalize("tests/keys/version_1/client.key").unwrap();
     let present = |name: &str| {
         let certificate = home.join(format!("{name}.crt"));
-        desk.cluster.configure("certificate", text(&certificate));
-        desk.cluster.configure("pkey", text(&key));
+        desk.cluster.configure("certificate", utf8(&certificate));
+        desk.cluster.configure("pkey", utf8(&key));
         desk.cluster.configure_applications(|cluster| {
             (cluster["client_cert_path"], cluster["client_key_path"]) = (json!(certificate), json!(key));
         });
@@ -118,11 +119,11 @@ fn client_certificates_of_version_1_work_in_all_front_ends() {
     for (name, is_accepted) in [("direct", true), ("chained", true), ("forged", false), ("rogue", false)] {
         present(name);
         let mut tool = Command::new("pkcs11-tool");
-        tool.args(["--module", text(&library), "--list-slots"])
+        tool.args(["--module", utf8(&library), "--list-slots"])
             .env("CLOUDHSM_CONFIG_FILENAME", desk.cluster.path("cloudhsm-pkcs11.cfg"));
         let config = desk.cluster.config();
         for mut program in
-            [desk.program(&["user", "list"]), console(&[text(&config)]), keys(&[text(&config)]), tool]
+            [desk.program(&["user", "list"]), console(&[utf8(&config)]), kmu(&[utf8(&config)]), tool]
         {
             assert_eq!(run(&mut program, "listUsers\n").code == Some(0), is_accepted, "{name}: {program:?}");
         }

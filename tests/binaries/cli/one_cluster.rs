@@ -3,17 +3,17 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use testutils::cluster::{Cluster, listed_users};
+use testutils::process::{Process, hsmd, kmu, run, utf8};
 
 use super::{ADMIN, ALICE, Desk};
-use crate::cluster::{Cluster, listed};
-use crate::process::{Process, hsmd, keys, run, text};
 use crate::zeroize::reissue;
 
 const CREATE: &str = "user create --username carol --role crypto-user --password crypto12";
 
 fn clone_of(cluster: &Cluster) -> Cluster {
     let backup = cluster.path("backup");
-    run(&mut hsmd(&["backup", text(&cluster.path("hsm0")), "--out", text(&backup)]), "").with_code(0);
+    run(&mut hsmd(&["backup", utf8(&cluster.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
     Cluster::clone_of(&backup, 1)
 }
 
@@ -26,7 +26,7 @@ fn sister_of(cluster: &Cluster) -> Cluster {
 
 fn run_at(cluster: &Cluster, host: &str, port: u16) -> Process {
     let address = format!("{host}:{port}");
-    let daemon = Process::start(&mut hsmd(&["run", text(&cluster.path("hsm0")), "--listen", &address]));
+    let daemon = Process::start(&mut hsmd(&["run", utf8(&cluster.path("hsm0")), "--listen", &address]));
     daemon.wait_for_log("ready");
     daemon
 }
@@ -44,9 +44,9 @@ fn a_list_with_two_clusters_is_refused_by_every_client_but_the_management_consol
                 let refused = desk.refused(ADMIN, &Vec::from_iter(command.split(' ')));
                 assert!(refused.contains("belong to different clusters"), "{command}: {refused}");
             }
-            let refused = run(&mut keys(&[text(&cluster.config())]), "listUsers\n").with_code(255).stdout;
+            let refused = run(&mut kmu(&[utf8(&cluster.config())]), "listUsers\n").with_code(255).stdout;
             assert!(refused.contains("belong to different clusters"), "{refused}");
-            let users = listed(&cluster.play("listUsers\n").with_code(0).stdout);
+            let users = listed_users(&cluster.play("listUsers\n").with_code(0).stdout);
             assert_eq!(users.len(), 2);
             assert!(!users.concat().concat().contains("carol"), "{users:?}");
             cluster.write_servers(&Vec::from_iter(cluster.servers().into_iter().rev()));
@@ -63,7 +63,7 @@ fn another_cluster_that_takes_the_address_of_a_member_later_gets_no_request() {
         let other = other(cluster);
         let mut session = desk.session();
         session.log_in(ADMIN);
-        let mut key_tool = Process::start(&mut keys(&[text(&cluster.config())]));
+        let mut key_tool = Process::start(&mut kmu(&[utf8(&cluster.config())]));
         key_tool.wait_for("Command:");
         members.pop();
         let impostor = run_at(&other, &cluster.address(1), cluster.port);
@@ -71,7 +71,7 @@ fn another_cluster_that_takes_the_address_of_a_member_later_gets_no_request() {
         assert!(refused.contains("of another cluster is at this address"), "{refused}");
         key_tool.send(&format!("loginHSM -u CU -s {} -p {}\n", ALICE.1, ALICE.2));
         key_tool.wait_for("Node id 1 and err state 0x30000085");
-        let audit = run(&mut hsmd(&["audit", text(&other.path("hsm0"))]), "").with_code(0).stdout;
+        let audit = run(&mut hsmd(&["audit", utf8(&other.path("hsm0"))]), "").with_code(0).stdout;
         let since_start = audit.rsplit("CN_CHANGE_PSWD").next().unwrap();
         assert!(!since_start.contains("CN_LOGIN"), "{since_start}");
         drop(impostor);
@@ -86,7 +86,7 @@ fn a_bundle_replaces_that_of_another_cluster_only_by_force() {
     let out = cluster.path("bundle");
     let bundle = |cluster: &Cluster, options: &[&str]| {
         run(
-            hsmd(&["cluster", "bundle", "--dir", text(&cluster.path("")), "--out", text(&out)]).args(options),
+            hsmd(&["cluster", "bundle", "--dir", utf8(&cluster.path("")), "--out", utf8(&out)]).args(options),
             "",
         )
     };

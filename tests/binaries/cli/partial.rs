@@ -1,8 +1,9 @@
 //! What a command reports while some HSMs are missing, and when it is repeated afterwards.
 
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{run, utf8};
+
 use super::{ADMIN, ALICE, Desk};
-use crate::cluster::{CO_PASSWORD, Cluster};
-use crate::process::{run, text};
 use crate::trouble::{limit_files, limitable};
 
 fn words(line: &str) -> Vec<&str> {
@@ -86,7 +87,7 @@ fn a_key_whose_holders_are_down_is_not_reported_as_missing() {
 fn an_hsm_that_refuses_writes_stops_a_change_of_users_but_not_a_deletion() {
     let (desk, mut others) = Desk::apart(2);
     others.pop();
-    let full = limitable(&["run", text(&desk.cluster.path("hsm1"))]);
+    let full = limitable(&["run", utf8(&desk.cluster.path("hsm1"))]);
     let mut admin = desk.session();
     admin.log_in(ADMIN);
     let mut alice = desk.session();

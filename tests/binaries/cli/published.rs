@@ -7,10 +7,10 @@ use std::{env, fs};
 
 use cloudhsm::transcript::with_wildcards;
 use tempfile::tempdir;
+use testutils::cluster::Cluster;
 
 use super::Desk;
 use super::mtls::make_ca;
-use crate::cluster::Cluster;
 
 const PROMPT: &str = "aws-cloudhsm > ";
 

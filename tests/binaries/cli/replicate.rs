@@ -3,17 +3,17 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use testutils::cluster::Cluster;
+use testutils::process::{hsmd, run, utf8};
 
 use super::{ADMIN, ALICE, Desk};
-use crate::cluster::Cluster;
-use crate::process::{hsmd, run, text};
 
 #[test]
 fn a_clone_gets_users_and_keys_of_the_original() {
     let desk = Desk::new(1);
     let backup = desk.home.path().join("backup");
     let online = desk.cluster.path("hsm0");
-    run(&mut hsmd(&["backup", text(&online), "--out", text(&backup)]), "").with_code(0);
+    run(&mut hsmd(&["backup", utf8(&online), "--out", utf8(&backup)]), "").with_code(0);
     let clone = Cluster::clone_of(&backup, 1);
     let _clone = clone.run();
     // One configuration for both.

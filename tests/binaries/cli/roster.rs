@@ -3,9 +3,10 @@
 use std::fs;
 use std::process::Command;
 
+use testutils::cluster::{Cluster, listed_users};
+use testutils::process::{Exited, Process, hsmd, run, utf8, wait_until};
+
 use super::{ADMIN, ALICE, Desk};
-use crate::cluster::{Cluster, listed};
-use crate::process::{Ended, Process, hsmd, run, text, wait_until};
 use crate::replication::{held, keys_of, officer};
 
 const AES: &str = "key generate-symmetric aes --key-length-bytes 32 --label";
@@ -14,8 +15,8 @@ fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
 }
 
-fn change(cluster: &Cluster, line: &str) -> Ended {
-    run(hsmd(&["cluster"]).args(words(line)).args(["--dir", text(&cluster.path(""))]), "")
+fn change(cluster: &Cluster, line: &str) -> Exited {
+    run(hsmd(&["cluster"]).args(words(line)).args(["--dir", utf8(&cluster.path(""))]), "")
 }
 
 fn hsms(desk: &Desk) -> usize {
@@ -25,7 +26,7 @@ fn hsms(desk: &Desk) -> usize {
 #[test]
 fn a_dead_member_is_replaced_while_the_cluster_and_its_clients_run() {
     let cluster = Cluster::activated(3);
-    cluster.follow_keys(Some(1));
+    cluster.set_replication_interval(Some(1));
     let desk = Desk { _daemon: cluster.run_hsm(0), cluster, home: tempfile::tempdir().unwrap() };
     let cluster = &desk.cluster;
     let dead = cluster.run_hsm(1);
@@ -76,7 +77,7 @@ fn a_removed_hsm_that_comes_back_is_no_member() {
     change(cluster, "remove-member hsm2").with_code(0);
     fs::write(cluster.path("cloudhsm-pkcs11.cfg"), old_config).unwrap();
     let start = |name| {
-        let daemon = Process::start(&mut hsmd(&["run", text(&cluster.path(name))]));
+        let daemon = Process::start(&mut hsmd(&["run", utf8(&cluster.path(name))]));
         daemon.wait_for_log("ready");
         daemon
     };
@@ -101,7 +102,7 @@ fn a_new_member_never_has_the_node_id_of_an_earlier_one_and_the_clients_keep_the
         ("remove-member hsm0", 0, "hsm0.removed"),
         ("add-member --node-id 40", 0, "hsm3 at"),
     ] {
-        let Ended { stdout, stderr, .. } = change(&cluster, line).with_code(code);
+        let Exited { stdout, stderr, .. } = change(&cluster, line).with_code(code);
         assert!(format!("{stdout}{stderr}").contains(shown), "{line}: {stdout}{stderr}");
     }
     let settings: serde_json::Value =
@@ -113,12 +114,12 @@ fn a_new_member_never_has_the_node_id_of_an_earlier_one_and_the_clients_keep_the
     });
     let daemon = cluster.run();
     assert_eq!(
-        listed(&officer(&cluster, "listUsers").with_code(0).stdout),
+        listed_users(&officer(&cluster, "listUsers").with_code(0).stdout),
         [["1 CO admin", "2 AU app_user"]; 2]
     );
     drop(daemon);
     fs::remove_dir_all(cluster.path("hsm3")).unwrap();
-    let lost = run(&mut hsmd(&["run", text(&cluster.path(""))]), "").with_code(1).stderr;
+    let lost = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1).stderr;
     assert!(lost.contains("hsm3 is missing"), "{lost}");
 }
 
@@ -130,12 +131,12 @@ fn members_that_disagree_about_users_need_a_choice() {
     let before = fs::read(cluster.path("hsm0/hsmd.json")).unwrap();
     assert!(change(&cluster, "add-member").with_code(1).stderr.contains("have different users"));
     let stranger = Cluster::activated(1);
-    let foreign = change(&cluster, &format!("add-member --member {}", text(&stranger.path("hsm0"))));
+    let foreign = change(&cluster, &format!("add-member --member {}", utf8(&stranger.path("hsm0"))));
     assert!(foreign.with_code(1).stderr.contains("belongs to another cluster"));
     assert_eq!(fs::read(cluster.path("hsm0/hsmd.json")).unwrap(), before);
-    change(&cluster, &format!("add-member --member {}", text(&cluster.path("hsm1")))).with_code(0);
+    change(&cluster, &format!("add-member --member {}", utf8(&cluster.path("hsm1")))).with_code(0);
     let _new = cluster.run_hsm(2);
-    let users = listed(&cluster.play("listUsers\n").with_code(0).stdout);
+    let users = listed_users(&cluster.play("listUsers\n").with_code(0).stdout);
     assert_eq!(users.iter().map(Vec::len).collect::<Vec<_>>(), [2, 3, 3]);
     drop(daemon);
 }

@@ -3,12 +3,14 @@
 use std::path::Path;
 use std::process::Command;
 
+use testutils::cluster::Cluster;
+use testutils::needs;
+use testutils::process::{Exited, cli, run};
+
 use super::{ALICE, Desk};
-use crate::cluster::Cluster;
-use crate::process::{Ended, cli, run};
 
 /// Runs a script on a cluster, with the programs under test in the path.
-fn script(cluster: &Cluster, name: &str, arguments: &[&str], variables: &[(&str, &str)]) -> Ended {
+fn script(cluster: &Cluster, name: &str, arguments: &[&str], variables: &[(&str, &str)]) -> Exited {
     let program = cli(&[]);
     let programs = Path::new(program.get_program()).parent().unwrap();
     let mut script = Command::new(format!("examples/cloudhsm_cli/{name}"));

@@ -3,10 +3,10 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use testutils::cluster::Cluster;
+use testutils::process::{Process, cli, run, wait_until};
 
 use super::{ADMIN, ALICE, Desk};
-use crate::cluster::Cluster;
-use crate::process::{Process, cli, run, wait_until};
 
 #[test]
 fn a_new_cluster_is_activated_once() {

@@ -5,9 +5,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
+use testutils::cluster::Cluster;
+use testutils::process::{assert_installed, configure, run, utf8};
+
 use super::Files;
-use crate::cluster::Cluster;
-use crate::process::{configure, must_be_installed, run, text};
 
 #[test]
 fn a_missing_file_is_named_with_the_command_that_makes_it() {
@@ -15,7 +16,7 @@ fn a_missing_file_is_named_with_the_command_that_makes_it() {
         let files = Files::new();
         fs::remove_file(files.path(name)).unwrap();
         let path = files.path(name);
-        let path = text(&path);
+        let path = utf8(&path);
         let refused = files.refuse(&["-a", "10.7.7.7"]);
         let command = format!("configure --template {template} > {path}");
         assert_eq!(refused, format!("configure: {path}: there is no such file\n`{command}` creates one\n"));
@@ -27,7 +28,7 @@ fn two_missing_files_and_their_folder_are_named_at_once() {
     let home = tempfile::tempdir().unwrap();
     let folder = home.path().join("etc");
     let (client, console) = (folder.join("client.cfg"), folder.join("cmu.cfg"));
-    let files = ["--client-config", text(&client), "--cmu-config", text(&console)];
+    let files = ["--client-config", utf8(&client), "--cmu-config", utf8(&console)];
     for order in [&["--cmu", "10.7.7.7"][..], &["-m"], &["-a", "10.7.7.7"]] {
         let refused = run(&mut configure(&[order, &files].concat()), "").with_code(1).stderr;
         let line = |path: &Path, template: &str| {
@@ -77,8 +78,8 @@ fn a_folder_that_may_not_be_written_is_told() {
     let copy = tempfile::tempdir().unwrap();
     let before = files.snapshot();
     let mut command = held_back(copy.path());
-    command.args(["-a", "10.7.7.7", "--client-config", text(&files.client)]);
-    command.args(["--cmu-config", text(&files.console)]);
+    command.args(["-a", "10.7.7.7", "--client-config", utf8(&files.client)]);
+    command.args(["--cmu-config", utf8(&files.console)]);
     let refused = run(&mut command, "").with_code(1);
     assert_eq!(refused.stdout, "");
     let reason = format!("configure: {}: cannot be replaced: Permission denied", files.client.display());
@@ -91,14 +92,14 @@ fn held_back(folder: &Path) -> Command {
     if !rustix::process::geteuid().is_root() {
         return configure(&[]);
     }
-    must_be_installed("setpriv");
+    assert_installed("setpriv");
     fs::set_permissions(folder, fs::Permissions::from_mode(0o755)).unwrap();
     let program = folder.join("configure");
     // Written by another process: one that this process has open for writing cannot be run.
-    let copied = Command::new("cp").args([env!("CARGO_BIN_EXE_configure"), text(&program)]).status();
+    let copied = Command::new("cp").args([env!("CARGO_BIN_EXE_configure"), utf8(&program)]).status();
     assert!(copied.unwrap().success());
     let mut command = Command::new("setpriv");
-    command.args(["--reuid=65534", "--clear-groups", text(&program)]);
+    command.args(["--reuid=65534", "--clear-groups", utf8(&program)]);
     command
 }
 

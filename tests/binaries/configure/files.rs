@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use tempfile::TempDir;
+use testutils::cluster::Cluster;
+use testutils::process::{Exited, configure, run, utf8};
+use testutils::test_keys::rsa_key;
 
 use crate::certificates::openssl;
-use crate::cluster::Cluster;
-use crate::process::{Ended, configure, run, text};
-use crate::test_keys::rsa_key;
 
 /// As no program would write it.
 const ODD: &str = "{ \"comment\":\"kept\", \"servers\" :[ {\n\t\"zone\":{\"x\":[1,2.50]},\t\"name\" : \"east\",\r\n\
@@ -83,14 +83,14 @@ impl Files {
         names
     }
 
-    pub(super) fn configure(&self, arguments: &[&str]) -> Ended {
-        let files = ["--client-config", text(&self.client), "--cmu-config", text(&self.console)];
+    pub(super) fn configure(&self, arguments: &[&str]) -> Exited {
+        let files = ["--client-config", utf8(&self.client), "--cmu-config", utf8(&self.console)];
         run(configure(arguments).args(files), "")
     }
 
     /// With the folder as the working directory.
-    pub(super) fn configure_here(&self, arguments: &[&str]) -> Ended {
-        let files = ["--client-config", text(&self.client), "--cmu-config", text(&self.console)];
+    pub(super) fn configure_here(&self, arguments: &[&str]) -> Exited {
+        let files = ["--client-config", utf8(&self.client), "--cmu-config", utf8(&self.console)];
         run(configure(arguments).args(files).current_dir(self.home.path()), "")
     }
 

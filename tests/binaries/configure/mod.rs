@@ -10,9 +10,10 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::certificates::openssl;
-use crate::cluster::{Cluster, listed};
-use crate::process::{configure, console, hsmd, keys, must_be_installed, run, text};
 use files::Files;
+use testutils::cluster::{Cluster, listed_users};
+use testutils::needs;
+use testutils::process::{assert_installed, configure, console, hsmd, kmu, run, utf8};
 
 #[test]
 fn one_address_goes_into_both_files_and_every_other_byte_stays() {
@@ -123,12 +124,12 @@ fn a_file_that_is_not_named_is_left_alone_while_the_other_is() {
     let files = Files::new();
     let client = files.client_text();
     let only =
-        run(&mut configure(&["-a", "10.7.7.7", "--cmu-config", text(&files.console)]), "").with_code(0);
+        run(&mut configure(&["-a", "10.7.7.7", "--cmu-config", utf8(&files.console)]), "").with_code(0);
     assert_eq!(only.stdout, format!("Updating server config in {}\n", files.console.display()));
     assert_eq!(files.client_text(), client);
     let console = files.console_text();
     let only =
-        run(&mut configure(&["-a", "10.8.8.8", "--client-config", text(&files.client)]), "").with_code(0);
+        run(&mut configure(&["-a", "10.8.8.8", "--client-config", utf8(&files.client)]), "").with_code(0);
     assert_eq!(only.stdout, format!("Updating server config in {}\n", files.client.display()));
     assert_eq!(files.console_text(), console);
 }
@@ -153,8 +154,8 @@ fn all_members_are_found_and_the_console_reaches_them() {
         expected["port"] = cluster.port.into();
         assert_eq!(servers[node as usize], expected);
     }
-    let played = run(&mut console(&[text(&files.console)]), "listUsers\n").with_code(0);
-    assert_eq!(listed(&played.stdout).len(), 3);
+    let played = run(&mut console(&[utf8(&files.console)]), "listUsers\n").with_code(0);
+    assert_eq!(listed_users(&played.stdout).len(), 3);
     assert_eq!(played.stderr, "");
     files.configure(&["--cmu", &cluster.address(0), "--port", &cluster.port.to_string()]).with_code(0);
     assert_eq!(files.servers(), servers);
@@ -188,8 +189,8 @@ fn a_clusters_configuration_goes_where_scripts_look_for_it() {
     let _daemon = cluster.run();
     let etc = cluster.path("opt/cloudhsm/etc");
     let (client, cmu) = (etc.join("cloudhsm_client.cfg"), etc.join("cloudhsm_mgmt_util.cfg"));
-    let files = ["--client-config", text(&client), "--cmu-config", text(&cmu)];
-    let copy = || run(configure(&["--cluster", text(&cluster.path("."))]).args(files), "").with_code(0);
+    let files = ["--client-config", utf8(&client), "--cmu-config", utf8(&cmu)];
+    let copy = || run(configure(&["--cluster", utf8(&cluster.path("."))]).args(files), "").with_code(0);
     let owner = etc.join("customerCA.crt");
     let (owner, client_name, cmu_name) = (owner.display(), client.display(), cmu.display());
     let announced = format!(
@@ -205,8 +206,8 @@ fn a_clusters_configuration_goes_where_scripts_look_for_it() {
         assert!(written.contains(&owner.to_string()), "{written}");
         assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o777, 0o644);
     }
-    assert_eq!(listed(&run(&mut console(&[text(&cmu)]), "listUsers\n").with_code(0).stdout).len(), 2);
-    let listed_by_keys = run(keys(&[text(&client)]).args(["singlecmd", "listUsers"]), "").with_code(0);
+    assert_eq!(listed_users(&run(&mut console(&[utf8(&cmu)]), "listUsers\n").with_code(0).stdout).len(), 2);
+    let listed_by_keys = run(kmu(&[utf8(&client)]).args(["singlecmd", "listUsers"]), "").with_code(0);
     assert!(listed_by_keys.stdout.contains("admin"), "{}", listed_by_keys.stdout);
 
     copy();
@@ -216,18 +217,18 @@ fn a_clusters_configuration_goes_where_scripts_look_for_it() {
     copy();
     assert_eq!(fs::read_to_string(etc.join("cloudhsm_mgmt_util.cfg.bak")).unwrap(), "not a configuration");
     assert_eq!(names(), 6);
-    let refused = run(configure(&["--cluster", text(&etc.join("absent"))]).args(files), "").with_code(1);
+    let refused = run(configure(&["--cluster", utf8(&etc.join("absent"))]).args(files), "").with_code(1);
     assert!(refused.stderr.contains("not the folder of a cluster"), "{}", refused.stderr);
 }
 
 #[test]
 fn a_client_certificate_goes_to_every_server() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let files = Files::new();
     files.make_pair("mine");
     let ended = files.configure_here(&["--ssl", "--pkey", "mine.key", "--cert", "mine.crt"]).with_code(0);
     assert_eq!(ended.stdout, files.announcement("ssl"));
-    let [certificate, pkey] = ["mine.crt", "mine.key"].map(|name| text(&files.path(name)).to_owned());
+    let [certificate, pkey] = ["mine.crt", "mine.key"].map(|name| utf8(&files.path(name)).to_owned());
     for server in files.servers() {
         assert_eq!(
             (&server["certificate"], &server["pkey"]),
@@ -240,7 +241,7 @@ fn a_client_certificate_goes_to_every_server() {
 
 #[test]
 fn a_certificate_that_no_connection_can_be_made_with_is_refused() {
-    must_be_installed("openssl");
+    assert_installed("openssl");
     let files = Files::new();
     files.make_pair("mine");
     files.make_pair("other");
@@ -278,7 +279,7 @@ fn sorted(path: &Path) -> String {
 }
 
 fn jq(filter: &str, path: &Path) -> String {
-    let output = Command::new("jq").args(["-S", filter, text(path)]).output().unwrap();
+    let output = Command::new("jq").args(["-S", filter, utf8(path)]).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
@@ -287,7 +288,7 @@ fn jq(filter: &str, path: &Path) -> String {
 fn a_clone_is_neither_dropped_from_a_file_nor_mistaken_for_its_source_in_silence() {
     let east = Cluster::activated(1);
     let (_daemon, backup, config) = (east.run(), east.path("east.backup"), east.config());
-    run(&mut hsmd(&["backup", text(&east.path("hsm0")), "--out", text(&backup)]), "").with_code(0);
+    run(&mut hsmd(&["backup", utf8(&east.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
     let (address, port) = (east.address(0), east.port.to_string());
     for (net, warns) in
         [(format!("{}0", address.strip_suffix('1').unwrap()), true), ("127.0.8.0".to_owned(), false)]
@@ -302,7 +303,7 @@ fn a_clone_is_neither_dropped_from_a_file_nor_mistaken_for_its_source_in_silence
             "--port",
             &port,
             "--from-backup",
-            text(&backup),
+            utf8(&backup),
         ]);
         let warning = run(init.arg("--dir").arg(east.path(&net)), "").with_code(0).stderr;
         assert_eq!(warning.contains("reaches the source") && warning.contains("--net"), warns, "{warning}");
@@ -310,7 +311,7 @@ fn a_clone_is_neither_dropped_from_a_file_nor_mistaken_for_its_source_in_silence
     let west = Cluster::clone_of(&backup, 1);
     east.write_servers(&[east.servers(), west.servers()].concat());
     let before = fs::read(&config).unwrap();
-    let config = text(&config);
+    let config = utf8(&config);
     let ended =
         run(&mut configure(&["--cmu", &address, "--port", &port, "--cmu-config", config]), "").with_code(0);
     let removed = format!("{}:{}", west.address(0), west.port);

@@ -5,14 +5,13 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
-
-use crate::process::{Ended, run, text};
+use testutils::process::{Exited, run, utf8};
 
 const TEMPLATE: &str = include_str!("../../../config/cloudhsm-pkcs11.cfg");
 
-fn configure(file: &Path, arguments: &[&str]) -> Ended {
+fn configure(file: &Path, arguments: &[&str]) -> Exited {
     let mut program = Command::new(env!("CARGO_BIN_EXE_configure-pkcs11"));
-    run(program.args(arguments).args(["--config", text(file)]), "")
+    run(program.args(arguments).args(["--config", utf8(file)]), "")
 }
 
 #[test]
@@ -101,7 +100,7 @@ fn a_file_that_is_missing_or_damaged_is_named() {
     assert!(missing.contains("configure --template pkcs11 > "), "{missing}");
     fs::write(&file, "{\"clusters\": 1}").unwrap();
     let damaged = configure(&file, &["-a", "10.0.2.9"]).with_code(1).stderr;
-    assert!(damaged.contains(text(&file)) && damaged.contains("clusters"), "{damaged}");
+    assert!(damaged.contains(utf8(&file)) && damaged.contains("clusters"), "{damaged}");
     configure(&file, &[]).with_code(2);
 }
 
@@ -170,7 +169,7 @@ fn each_component_has_a_tool_with_its_own_file_and_options() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("component.cfg");
         fs::write(&file, TEMPLATE).unwrap();
-        run(Command::new(program).args(["-a", "10.0.2.9", "--config", text(&file)]), "").with_code(0);
+        run(Command::new(program).args(["-a", "10.0.2.9", "--config", utf8(&file)]), "").with_code(0);
         assert!(fs::read_to_string(&file).unwrap().contains("10.0.2.9"), "{name}");
     }
 }

@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use exposition::Page;
 use serde_json::json;
-
-use crate::cluster::{CO_PASSWORD, Cluster, listed, unused_net};
-use crate::process::{Process, hsmd, keys, run, text, wait_until};
+use testutils::cluster::{CO_PASSWORD, Cluster, listed_users, unused_net};
+use testutils::process::{Process, hsmd, kmu, run, utf8, wait_until};
 
 mod exposition;
 
@@ -68,7 +67,7 @@ fn a_page_tells_of_lockouts_and_keys() {
     let config = cluster.config();
     let login = ["singlecmd", "loginHSM", "-u", "CU", "-s", "alice", "-p", "crypto12"];
     let make = ["genSymKey", "-t", "31", "-s", "32", "-l", "one"];
-    run(&mut keys(&[&[text(&config)], &login[..], &make[..]].concat()), "").with_code(0);
+    run(&mut kmu(&[&[utf8(&config)], &login[..], &make[..]].concat()), "").with_code(0);
     cluster.play(&"loginHSM CU alice wrong12\n".repeat(6)).with_code(1);
     let page = page(&cluster);
     assert_eq!(page.requests("GenerateKey", "ok"), [1]);
@@ -121,11 +120,11 @@ fn the_documentation_names_every_metric() {
 fn a_cluster_without_an_owner_is_not_healthy() {
     let (home, (net, port)) = (tempfile::tempdir().unwrap(), unused_net());
     let dir = home.path().join("cluster");
-    let init = ["cluster", "init", "--csr", "--nodes", "2", "--dir", text(&dir), "--net"];
+    let init = ["cluster", "init", "--csr", "--nodes", "2", "--dir", utf8(&dir), "--net"];
     run(&mut hsmd(&[&init[..], &[&format!("{net}.0"), "--port", &port.to_string()]].concat()), "")
         .with_code(0);
     let address = format!("{net}.101:{port}");
-    let daemon = Process::start(&mut hsmd(&["run", text(&dir), "--metrics", &address]));
+    let daemon = Process::start(&mut hsmd(&["run", utf8(&dir), "--metrics", &address]));
     daemon.wait_for_log("ready");
     let health = ask_at(&address, "GET /health HTTP/1.1\r\nHost: hsmd\r\n\r\n");
     assert!(health.head.starts_with("HTTP/1.1 503 "), "{}", health.head);
@@ -145,7 +144,7 @@ fn who_does_not_finish_a_request_or_never_ends_one_is_cut_off_and_hsms_serve_mea
     for stream in &mut half {
         stream.write_all(b"GET /metrics HTTP/1.1\r\nHo").unwrap();
     }
-    assert_eq!(listed(&cluster.play("listUsers\n").with_code(0).stdout).len(), 1);
+    assert_eq!(listed_users(&cluster.play("listUsers\n").with_code(0).stdout).len(), 1);
     for mut stream in half {
         assert!(!rest(&mut stream).starts_with("HTTP/1.1 200 "));
     }
@@ -161,11 +160,11 @@ fn who_does_not_finish_a_request_or_never_ends_one_is_cut_off_and_hsms_serve_mea
 fn an_address_that_cannot_be_used_is_named() {
     let cluster = Cluster::new(1);
     let dir = cluster.path("");
-    let nonsense = run(&mut hsmd(&["run", text(&dir), "--metrics", "here"]), "").with_code(2);
+    let nonsense = run(&mut hsmd(&["run", utf8(&dir), "--metrics", "here"]), "").with_code(2);
     assert!(nonsense.stderr.contains("invalid value 'here' for '--metrics [<ADDR>]'"), "{}", nonsense.stderr);
     // Whoever has it already: the default is this one.
     let _occupant = TcpListener::bind("127.0.0.1:9225");
-    let taken = run(&mut hsmd(&["run", text(&dir), "--metrics"]), "").with_code(1);
+    let taken = run(&mut hsmd(&["run", utf8(&dir), "--metrics"]), "").with_code(1);
     let expected = "hsmd: --metrics: cannot listen on 127.0.0.1:9225: Address already in use";
     assert!(taken.stderr.contains(expected), "{}", taken.stderr);
     assert!(!taken.stderr.contains("listening"), "{}", taken.stderr);
@@ -176,7 +175,7 @@ fn an_address_that_others_reach_is_warned_about() {
     let cluster = Cluster::new(1);
     let dir = cluster.path("");
     for (address, warnings) in [("0.0.0.0:0", 1), ("127.0.0.1:0", 0), ("[::ffff:127.0.0.1]:0", 0)] {
-        let daemon = Process::start(&mut hsmd(&["run", text(&dir), "--metrics", address]));
+        let daemon = Process::start(&mut hsmd(&["run", utf8(&dir), "--metrics", address]));
         daemon.wait_for_log("ready");
         daemon.signal("-TERM");
         let log = daemon.end().with_code(0).stderr;
@@ -189,7 +188,7 @@ fn an_address_that_others_reach_is_warned_about() {
 fn no_page_and_no_log_line_holds_a_password_a_user_or_a_label() {
     let cluster = Cluster::activated(1);
     let arguments =
-        ["run", text(&cluster.path("")), "--metrics", &endpoint(&cluster), "--log-format", "json"]
+        ["run", utf8(&cluster.path("")), "--metrics", &endpoint(&cluster), "--log-format", "json"]
             .map(str::to_owned);
     let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
     let daemon = Process::start(hsmd(&arguments).env("RUST_LOG", "trace"));
@@ -200,7 +199,7 @@ fn no_page_and_no_log_line_holds_a_password_a_user_or_a_label() {
     let config = cluster.config();
     let login = ["singlecmd", "loginHSM", "-u", "CU", "-s", "canaryname", "-p", "canary12pw"];
     let make = ["genSymKey", "-t", "31", "-s", "32", "-l", "canarylabel"];
-    run(&mut keys(&[&[text(&config)], &login[..], &make[..]].concat()), "").with_code(0);
+    run(&mut kmu(&[&[utf8(&config)], &login[..], &make[..]].concat()), "").with_code(0);
     cluster.play("loginHSM CU canaryname canarywrong\n").with_code(1);
     let pages = ["/metrics", "/health", "/canary"].map(|path| get(&cluster, path));
     daemon.signal("-TERM");
@@ -217,7 +216,7 @@ fn no_page_and_no_log_line_holds_a_password_a_user_or_a_label() {
 /// `hsmd run` of the whole cluster, ready, with an endpoint.
 fn with_metrics(cluster: &Cluster) -> Process {
     let (dir, address) = (cluster.path(""), endpoint(cluster));
-    let daemon = Process::start(&mut hsmd(&["run", text(&dir), "--metrics", &address]));
+    let daemon = Process::start(&mut hsmd(&["run", utf8(&dir), "--metrics", &address]));
     daemon.wait_for_log("ready");
     daemon
 }
@@ -268,7 +267,7 @@ fn listeners(process: &Process) -> usize {
     let own: Vec<_> = fs::read_dir(format!("/proc/{}/fd", process.id()))
         .unwrap()
         .filter_map(|entry| fs::read_link(entry.unwrap().path()).ok())
-        .map(|link| text(&link).to_owned())
+        .map(|link| utf8(&link).to_owned())
         .collect();
     let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|path| fs::read_to_string(path).unwrap_or_default());
     let rows = tables.iter().flat_map(|table| table.lines().skip(1));

@@ -1,7 +1,9 @@
 //! What is translated with exit code 0 does the same. The old and the new script run whole, with the real programs.
 
+use testutils::needs;
+use testutils::process::hsmd;
+
 use super::{CMU, Case, KMU};
-use crate::process::hsmd;
 
 const ADMIN: &str = "loginHSM CO admin password1";
 

@@ -94,7 +94,7 @@ fn the_new_script_stops_before_its_first_command() {
 
 fn public_key() -> String {
     let script = "openssl ecparam -genkey -name prime256v1 | openssl pkey -pubout";
-    crate::process::run(Command::new("sh").args(["-c", script]), "").with_code(0).stdout
+    testutils::process::run(Command::new("sh").args(["-c", script]), "").with_code(0).stdout
 }
 
 #[test]

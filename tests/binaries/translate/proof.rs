@@ -2,10 +2,11 @@
 
 use std::fs;
 
-use super::{ALL, Case, path};
-use crate::process::{Ended, console};
+use testutils::process::{Exited, console};
 
-fn check(scripts: &[&str]) -> Ended {
+use super::{ALL, Case, path};
+
+fn check(scripts: &[&str]) -> Exited {
     Case::new("").run(console(&["translate", "--check"]).args(scripts.iter().copied().map(path)))
 }
 

@@ -2,8 +2,10 @@
 
 use std::fs;
 
+use testutils::needs;
+use testutils::process::hsmd;
+
 use super::{CMU, Case, KMU};
-use crate::process::hsmd;
 
 /// Tries each command after each login, and prints those whose translation fails or succeeds when they do not.
 const COMPARE: &str = r#"

@@ -17,10 +17,10 @@ use protocol::Secret;
 use protocol::session::Login;
 use protocol::user::UserType;
 use serde_json::{Value, json};
+use testutils::cluster::{CO_PASSWORD, Cluster};
 use tokio::runtime::Runtime;
 use wire::link::Address;
 
-use crate::cluster::{CO_PASSWORD, Cluster};
 use crate::nodes::Node;
 use crate::random::SeededRandom;
 use owner::Owner;
@@ -89,7 +89,7 @@ fn run(seed: u64, time: Duration) {
 impl Stage {
     fn new(count: u32) -> Self {
         let cluster = Arc::new(Cluster::activated(count));
-        cluster.follow_keys(Some(1));
+        cluster.set_replication_interval(Some(1));
         let nodes: Vec<_> = (0..count).map(|number| Node::start(&cluster, number, None)).collect();
         let users =
             ["alice", "bob", "carol"].map(|name| format!("createUser CU {name} {CO_PASSWORD}\ny\n")).concat();
@@ -97,7 +97,7 @@ impl Stage {
         let relay = |(number, node): (u32, &Node)| {
             Relay::start_for(
                 &node.folder(),
-                crate::client::socket_address(&cluster, number),
+                testutils::raw_client::socket_address(&cluster, number),
                 "127.0.0.1:0".parse().unwrap(),
             )
             .unwrap()

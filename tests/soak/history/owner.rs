@@ -6,9 +6,9 @@ use protocol::attribute::{Attribute, ReadAttributes, Value};
 use protocol::creation::Property;
 use protocol::key::{DescribeKey, FindKeys, KeyClass, Sharing};
 use protocol::search::SearchKeys;
+use testutils::signer::{create, sign};
 
 use crate::random::SeededRandom;
-use crate::signer::{create, sign};
 
 pub(super) struct Owner {
     client: Client,

@@ -7,9 +7,9 @@ use protocol::Secret;
 use protocol::attribute::{Attribute, Value};
 use protocol::compare::PrintUsers;
 use protocol::user::{ChangePassword, UserType};
+use testutils::signer::create;
 
 use super::owner::find;
-use crate::signer::create;
 
 pub(super) struct Rivals {
     officers: [Client; 2],

@@ -1,4 +1,4 @@
-//! A cluster's folder on addresses that no other test has.
+//! A cluster's directory on addresses that no other test has.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,61 +9,65 @@ use hsmd::storage::settings::HashCost;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::process::{Ended, PROMPT, Process, console, hsmd, run, text};
+use crate::process::{Exited, PROMPT, Process, console, hsmd, run, utf8};
 
 /// The password of `admin` once a cluster is activated.
-pub(crate) const CO_PASSWORD: &str = "officer123";
+pub const CO_PASSWORD: &str = "officer123";
 
 /// Made by `hsmd cluster init`, gone at the end of the story.
-pub(crate) struct Cluster {
+pub struct Cluster {
     home: TempDir,
     /// The first three numbers of the addresses.
     net: String,
-    pub(crate) port: u16,
+    pub port: u16,
     nodes: u32,
 }
 
 impl Cluster {
-    pub(crate) fn new(nodes: u32) -> Self {
+    pub fn new(nodes: u32) -> Self {
         let (net, port) = unused_net();
         Self::at(net, port, nodes)
     }
 
     /// One on the port that the original's HSMs have.
-    pub(crate) fn on_the_usual_port(nodes: u32) -> Self {
+    pub fn on_default_port(nodes: u32) -> Self {
         Self::at(unused_net().0, 2225, nodes)
     }
 
     fn at(net: String, port: u16, nodes: u32) -> Self {
         let cluster = Self { home: tempfile::tempdir().unwrap(), net, port, nodes };
-        let (net, port) = (format!("{}.0", cluster.net), port.to_string());
-        let (nodes, dir) = (nodes.to_string(), cluster.path(""));
+        let net = format!("{}.0", cluster.net);
+        let port = port.to_string();
+        let nodes = nodes.to_string();
+        let dir = cluster.path("");
         let mut init = hsmd(&["cluster", "init", "--nodes", &nodes, "--net", &net, "--port", &port]);
-        run(init.args(["--dir", text(&dir)]), "").with_code(0);
+        run(init.args(["--dir", utf8(&dir)]), "").with_code(0);
         // What these stories see of an HSM must not change by itself.
-        cluster.follow_keys(None);
+        cluster.set_replication_interval(None);
         cluster.hash_passwords(HashCost::LEAST);
         cluster
     }
 
     /// A clone of the HSM in a backup, with addresses of its own.
-    pub(crate) fn clone_of(backup: &Path, nodes: u32) -> Self {
+    pub fn clone_of(backup: &Path, nodes: u32) -> Self {
         let (net, port) = unused_net();
         let cluster = Self { home: tempfile::tempdir().unwrap(), net, port, nodes };
-        let (net, port) = (format!("{}.0", cluster.net), port.to_string());
-        let (nodes, dir) = (nodes.to_string(), cluster.path(""));
+        let net = format!("{}.0", cluster.net);
+        let port = port.to_string();
+        let nodes = nodes.to_string();
+        let dir = cluster.path("");
         let mut init = hsmd(&["cluster", "init", "--nodes", &nodes, "--net", &net, "--port", &port]);
-        run(init.args(["--dir", text(&dir), "--from-backup", text(backup)]), "").with_code(0);
+        run(init.args(["--dir", utf8(&dir), "--from-backup", utf8(backup)]), "").with_code(0);
         cluster
     }
 
     /// One whose `admin` is a CO.
-    pub(crate) fn activated(nodes: u32) -> Self {
+    pub fn activated(nodes: u32) -> Self {
         Self::activated_with(nodes, HashCost::LEAST)
     }
 
     /// One whose passwords are hashed at this cost.
-    pub(crate) fn activated_with(nodes: u32, password_hash: HashCost) -> Self {
+    pub fn activated_with(nodes: u32, password_hash: HashCost) -> Self {
         let cluster = Self::new(nodes);
         cluster.hash_passwords(password_hash);
         let daemon = cluster.run();
@@ -74,18 +78,18 @@ impl Cluster {
         cluster
     }
 
-    /// Of a file in the cluster's folder; of the folder itself if the name is empty.
-    pub(crate) fn path(&self, name: &str) -> PathBuf {
-        let folder = self.home.path().join("cluster");
-        if name.is_empty() { folder } else { folder.join(name) }
+    /// Of a file in the cluster's directory; of the directory itself if the name is empty.
+    pub fn path(&self, name: &str) -> PathBuf {
+        let directory = self.home.path().join("cluster");
+        if name.is_empty() { directory } else { directory.join(name) }
     }
 
-    pub(crate) fn config(&self) -> PathBuf {
+    pub fn config(&self) -> PathBuf {
         self.path("cloudhsm_mgmt_util.cfg")
     }
 
     /// Writes the original's client file, which names this HSM.
-    pub(crate) fn write_client_config(&self, node: u32, minimum_nodes: u32) -> PathBuf {
+    pub fn write_client_config(&self, node: u32, minimum_nodes: u32) -> PathBuf {
         let ca = self.path("customerCA.crt");
         let client = json!({
             "client": { "create_object_minimum_nodes": minimum_nodes, "e2e_owner_crt_path": ca },
@@ -97,42 +101,42 @@ impl Cluster {
         config
     }
 
-    pub(crate) fn address(&self, node: u32) -> String {
+    pub fn address(&self, node: u32) -> String {
         format!("{}.{}", self.net, node + 1)
     }
 
     /// `hsmd run` of the whole cluster, ready.
-    pub(crate) fn run(&self) -> Process {
+    pub fn run(&self) -> Process {
         self.run_in("")
     }
 
     /// `hsmd run` of one HSM, ready.
-    pub(crate) fn run_hsm(&self, node: u32) -> Process {
+    pub fn run_hsm(&self, node: u32) -> Process {
         self.run_in(&format!("hsm{node}"))
     }
 
     /// Plays commands from standard input to their end.
-    pub(crate) fn play(&self, commands: &str) -> Ended {
-        run(&mut console(&[text(&self.config())]), commands)
+    pub fn play(&self, commands: &str) -> Exited {
+        run(&mut console(&[utf8(&self.config())]), commands)
     }
 
     /// The console at its first prompt.
-    pub(crate) fn at_prompt(&self) -> Process {
-        let mut console = Process::start(&mut console(&[text(&self.config())]));
+    pub fn at_prompt(&self) -> Process {
+        let mut console = Process::start(&mut console(&[utf8(&self.config())]));
         console.wait_for(PROMPT);
         console
     }
 
     /// The console with `admin` logged in everywhere.
-    pub(crate) fn logged_in(&self) -> Process {
+    pub fn logged_in(&self) -> Process {
         let mut console = self.at_prompt();
-        let answer = console.command(&format!("loginHSM CO admin {CO_PASSWORD}"));
-        assert_eq!(answer.matches("loginHSM success").count(), self.nodes as usize, "{answer}");
+        let response = console.command(&format!("loginHSM CO admin {CO_PASSWORD}"));
+        assert_eq!(response.matches("loginHSM success").count(), self.nodes as usize, "{response}");
         console
     }
 
     /// Alters the configuration of every server.
-    pub(crate) fn configure(&self, key: &str, value: &str) {
+    pub fn configure(&self, key: &str, value: &str) {
         let mut config: Value = serde_json::from_slice(&fs::read(self.config()).unwrap()).unwrap();
         for server in config["servers"].as_array_mut().unwrap() {
             server[key] = value.into();
@@ -141,7 +145,7 @@ impl Cluster {
     }
 
     /// Alters the cluster's entry in the configuration of the library and `cloudhsm-cli`.
-    pub(crate) fn configure_applications(&self, change: impl FnOnce(&mut Value)) {
+    pub fn configure_applications(&self, change: impl FnOnce(&mut Value)) {
         let path = self.path("cloudhsm-pkcs11.cfg");
         let mut config: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
         change(&mut config["clusters"][0]["cluster"]);
@@ -149,23 +153,23 @@ impl Cluster {
     }
 
     /// The servers of the configuration.
-    pub(crate) fn servers(&self) -> Vec<Value> {
+    pub fn servers(&self) -> Vec<Value> {
         let config: Value = serde_json::from_slice(&fs::read(self.config()).unwrap()).unwrap();
         config["servers"].as_array().unwrap().clone()
     }
 
     /// Has the configuration name only these.
-    pub(crate) fn write_servers(&self, servers: &[Value]) {
-        alter(self, |all| *all = servers.to_vec());
+    pub fn write_servers(&self, servers: &[Value]) {
+        edit_servers(self, |all| *all = servers.to_vec());
     }
 
     /// Alters an HSM's settings.
-    pub(crate) fn set(&self, node: u32, change: impl FnOnce(&mut Value)) {
+    pub fn set(&self, node: u32, change: impl FnOnce(&mut Value)) {
         set(&self.path(&format!("hsm{node}")), change);
     }
 
     /// Sets how often the HSMs ask each other for keys.
-    pub(crate) fn follow_keys(&self, seconds: Option<u32>) {
+    pub fn set_replication_interval(&self, seconds: Option<u32>) {
         self.set_everywhere("follow_keys_seconds", &json!(seconds));
     }
 
@@ -178,34 +182,34 @@ impl Cluster {
     }
 
     /// What a program wrote, with the addresses and paths of the documentation.
-    pub(crate) fn as_documented(&self, written: &str) -> String {
-        let written = written.replace(text(&self.path("")), "/opt/cloudhsm/etc");
+    pub fn as_documented(&self, written: &str) -> String {
+        let written = written.replace(utf8(&self.path("")), "/opt/cloudhsm/etc");
         let written = written.replace(&format!("port {}", self.port), "port 2225");
         written.replace(&format!("{}.", self.net), "10.0.0.")
     }
 
-    fn run_in(&self, folder: &str) -> Process {
-        let daemon = Process::start(&mut hsmd(&["run", text(&self.path(folder))]));
+    fn run_in(&self, directory: &str) -> Process {
+        let daemon = Process::start(&mut hsmd(&["run", utf8(&self.path(directory))]));
         daemon.wait_for_log("ready");
         daemon
     }
 }
 
-/// Alters the settings in an HSM's folder.
-fn set(folder: &Path, change: impl FnOnce(&mut Value)) {
-    let path = folder.join("hsmd.json");
+/// Alters the settings in an HSM's directory.
+fn set(directory: &Path, change: impl FnOnce(&mut Value)) {
+    let path = directory.join("hsmd.json");
     let mut settings: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
     change(&mut settings);
     fs::write(path, format!("{settings:#}")).unwrap();
 }
 
 /// Has an HSM that is not running hash new passwords as quickly as possible.
-pub(crate) fn hash_quickly(folder: &Path) {
-    set(folder, |settings| settings["password_hash"] = json!(HashCost::LEAST));
+pub fn use_fast_password_hash(directory: &Path) {
+    set(directory, |settings| settings["password_hash"] = json!(HashCost::LEAST));
 }
 
 /// The users that each server listed, in the order of the listings, as `3 CU alice`.
-pub(crate) fn listed(transcript: &str) -> Vec<Vec<String>> {
+pub fn listed_users(transcript: &str) -> Vec<Vec<String>> {
     transcript
         .split("Users on server ")
         .skip(1)
@@ -214,16 +218,17 @@ pub(crate) fn listed(transcript: &str) -> Vec<Vec<String>> {
 }
 
 /// Alters the servers of the configuration.
-pub(crate) fn alter(cluster: &Cluster, change: impl FnOnce(&mut Vec<Value>)) {
+pub fn edit_servers(cluster: &Cluster, change: impl FnOnce(&mut Vec<Value>)) {
     let mut config: Value = serde_json::from_slice(&fs::read(cluster.config()).unwrap()).unwrap();
     change(config["servers"].as_array_mut().unwrap());
     fs::write(cluster.config(), config.to_string()).unwrap();
 }
 
 /// Loopback addresses and a port: other tests run in this process and in others.
-pub(crate) fn unused_net() -> (String, u16) {
+pub fn unused_net() -> (String, u16) {
     static COUNT: AtomicU32 = AtomicU32::new(0);
-    let (process, count) = (process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
+    let process = process::id();
+    let count = COUNT.fetch_add(1, Ordering::Relaxed);
     // After 256 nets, the same ones come again with another port.
     let port = u16::try_from(10_000 + (process / 200 + count / 256 * 1000) % 20_000).unwrap();
     (format!("127.{}.{}", 16 + crate::slot::slot(), count % 256), port)

@@ -1,7 +1,5 @@
 //! A real cluster in this process, each HSM behind a relay that can fail in a chosen way.
 
-#![allow(dead_code, unreachable_pub, reason = "each test program uses a part of it")]
-
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -25,7 +23,7 @@ use wire::Limits;
 use wire::link::Address;
 
 /// Longer than a loaded machine takes, to make a pair of RSA keys, too.
-const PATIENT: Limits = Limits {
+const LONG_TIMEOUTS: Limits = Limits {
     connect: Duration::from_secs(10),
     handshake: Duration::from_secs(10),
     hello: Duration::from_secs(10),
@@ -33,7 +31,7 @@ const PATIENT: Limits = Limits {
 };
 
 /// For a test that waits for them.
-pub const SHORT: Limits = Limits {
+pub const SHORT_TIMEOUTS: Limits = Limits {
     connect: Duration::from_secs(2),
     handshake: Duration::from_secs(2),
     hello: Duration::from_secs(2),
@@ -42,8 +40,8 @@ pub const SHORT: Limits = Limits {
 
 /// HSMs called 127.0.1.1, 127.0.1.2, …, on ephemeral ports behind relays.
 pub struct TestCluster {
-    folder: TempDir,
-    folders: Vec<PathBuf>,
+    directory: TempDir,
+    hsm_directories: Vec<PathBuf>,
     servers: Vec<Dial>,
     hsms: Vec<Option<Running>>,
     /// Of all consoles.
@@ -59,16 +57,16 @@ impl TestCluster {
     }
 
     pub async fn start_with(nodes: u32, password_hash: HashCost) -> Self {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let new = NewCluster { password_hash, ..new_cluster(nodes) };
-        init::cluster(&folder.path().join("cluster"), &new).unwrap();
+        init::cluster(&directory.path().join("cluster"), &new).unwrap();
         let mut cluster = Self {
-            folder,
-            folders: Vec::new(),
+            directory,
+            hsm_directories: Vec::new(),
             servers: Vec::new(),
             hsms: Vec::new(),
             relays: Vec::new(),
-            limits: PATIENT,
+            limits: LONG_TIMEOUTS,
             clock: Clock::default(),
         };
         cluster.add(&cluster.path()).await;
@@ -76,31 +74,31 @@ impl TestCluster {
     }
 
     /// An HSM of another clone family and another owner; it follows these in the console.
-    pub async fn add_stranger(&mut self) {
-        let folder = self.folder.path().join("stranger");
+    pub async fn add_foreign_hsm(&mut self) {
+        let directory = self.directory.path().join("foreign");
         let new = NewCluster { net: "127.0.3.0".parse().unwrap(), names: Names::Random, ..new_cluster(1) };
-        init::cluster(&folder, &new).unwrap();
-        self.add(&folder).await;
+        init::cluster(&directory, &new).unwrap();
+        self.add(&directory).await;
     }
 
-    /// Runs the HSMs of a cluster's folder.
-    async fn add(&mut self, folder: &Path) {
-        let config = Config::load(&folder.join(CONFIG)).unwrap();
-        for (hsm, server) in folder::hsm_folders(folder).unwrap().into_iter().zip(config.servers()) {
+    /// Runs the HSMs of a cluster's directory.
+    async fn add(&mut self, directory: &Path) {
+        let config = Config::load(&directory.join(CONFIG)).unwrap();
+        for (hsm, server) in folder::hsm_folders(directory).unwrap().into_iter().zip(config.servers()) {
             let running = run(&hsm, &self.clock).await;
             self.relays.push(Relay::start(&running, any_port()).unwrap());
             self.hsms.push(Some(running));
             self.servers.push(Dial::new(server).unwrap());
-            self.folders.push(hsm);
+            self.hsm_directories.push(hsm);
         }
     }
 
-    fn hsm_folder(&self, number: usize) -> PathBuf {
-        self.folders[number].clone()
+    fn hsm_directory(&self, number: usize) -> PathBuf {
+        self.hsm_directories[number].clone()
     }
 
     pub fn path(&self) -> PathBuf {
-        self.folder.path().join("cluster")
+        self.directory.path().join("cluster")
     }
 
     /// How a console reaches the relays.
@@ -118,7 +116,7 @@ impl TestCluster {
 
     /// Ends a console's connections, and waits until the HSMs have noticed: nobody is logged in on them any more. One that
     /// was broken already is not waited for long.
-    pub async fn part(&self, mut console: Cluster) {
+    pub async fn disconnect(&self, mut console: Cluster) {
         let mut before = Vec::new();
         for server in console.servers().iter().filter(|server| server.is_connected()) {
             let probe = Probe::of(self.hsms[server.number()].as_ref().unwrap());
@@ -126,7 +124,7 @@ impl TestCluster {
             before.push((probe, connections));
         }
         console.close().await;
-        let deadline = Instant::now() + PATIENT.hello / 5;
+        let deadline = Instant::now() + LONG_TIMEOUTS.hello / 5;
         for (probe, before) in before {
             while probe.look().await.connections >= before && Instant::now() < deadline {
                 sleep(Duration::from_millis(5)).await;
@@ -136,9 +134,10 @@ impl TestCluster {
 
     /// A cloned cluster, made of a backup of one of these HSMs while it runs; its HSMs follow these in the console.
     pub async fn add_clone(&mut self, of: usize, nodes: u32) {
-        let original = self.hsm_folder(of);
-        let beside = |what: &str| self.folder.path().join(format!("{what}{}", self.hsms.len()));
-        let (file, key) = (beside("backup"), beside("key"));
+        let original = self.hsm_directory(of);
+        let beside = |what: &str| self.directory.path().join(format!("{what}{}", self.hsms.len()));
+        let file = beside("backup");
+        let key = beside("key");
         Backup::of(&original).unwrap().write(&file, &key).unwrap();
         let clone = beside("clone");
         let new = NewCluster { net: "127.0.2.0".parse().unwrap(), ..new_cluster(nodes) };
@@ -147,7 +146,7 @@ impl TestCluster {
     }
 
     /// A fault on purpose; the clock is that of all HSMs.
-    pub async fn obey(&mut self, direction: &Direction) {
+    pub async fn inject(&mut self, direction: &Direction) {
         let number = direction.server.unwrap_or(0);
         match &direction.what {
             What::Door(door) => self.relays[number].set_door(*door).await.unwrap(),
@@ -155,11 +154,11 @@ impl TestCluster {
             What::Restarts => self.restart(number).await,
             What::Lacks(lost) => self.hsms[number].as_ref().unwrap().lose(lost.clone()).await.unwrap(),
             What::ClockAhead(time) => self.clock.advance(*time),
-            What::Condition(_) => panic!("{direction}: only a development cluster obeys this"),
+            What::Condition(_) => panic!("{direction}: only a development cluster supports this"),
         }
     }
 
-    /// Stops an HSM and starts it again from its folder: connections and logins are gone, the rest is not.
+    /// Stops an HSM and starts it again from its directory: connections and logins are gone, the rest is not.
     pub async fn restart(&mut self, number: usize) {
         self.hsms[number].take().unwrap().stop().await;
         self.relays[number].emptied().await;
@@ -176,7 +175,7 @@ impl TestCluster {
     }
 
     async fn start_again(&mut self, number: usize) {
-        let running = run(&self.hsm_folder(number), &self.clock).await;
+        let running = run(&self.hsm_directory(number), &self.clock).await;
         self.relays[number].lead_to(running.address);
         self.hsms[number] = Some(running);
     }
@@ -194,10 +193,10 @@ fn new_cluster(nodes: u32) -> NewCluster {
 }
 
 /// One that was killed may still be writing.
-async fn run(folder: &Path, clock: &Clock) -> Running {
-    let deadline = Instant::now() + PATIENT.hello;
+async fn run(directory: &Path, clock: &Clock) -> Running {
+    let deadline = Instant::now() + LONG_TIMEOUTS.hello;
     loop {
-        match Running::start_at(folder, Some(any_port()), clock.clone()).await {
+        match Running::start_at(directory, Some(any_port()), clock.clone()).await {
             Ok(running) => return running,
             Err(error) => assert!(Instant::now() < deadline, "{error}"),
         }

@@ -1,8 +1,8 @@
 //! A crypto user's work through a `Client`, with signatures that are verified outside the HSMs.
 
-use ::client::{Connection, Error, Key};
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
+use client::{Connection, Error, Key};
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::flags::Flags;
 use protocol::key::{
@@ -11,11 +11,7 @@ use protocol::key::{
 };
 
 /// Creates an EC pair whose label and id are `name`, and returns its private half.
-pub(crate) async fn create(
-    cluster: &mut Connection,
-    name: &str,
-    properties: Vec<Property>,
-) -> Result<Key, Error> {
+pub async fn create(cluster: &mut Connection, name: &str, properties: Vec<Property>) -> Result<Key, Error> {
     let flags = Flags { sign: true, destroyable: true, ..Flags::default() };
     let half = KeyTemplate {
         label: name.to_owned(),
@@ -30,7 +26,7 @@ pub(crate) async fn create(
 }
 
 /// Signs, and asserts that the signature is by the key with this id.
-pub(crate) async fn sign(cluster: &mut Connection, key: &Key, name: &str) -> Result<(), Error> {
+pub async fn sign(cluster: &mut Connection, key: &Key, name: &str) -> Result<(), Error> {
     let mechanism = SignMechanism { scheme: SignScheme::Ecdsa, hash: Hash::Sha256 };
     let hash = digest(&SHA256, b"data").as_ref().to_vec();
     let signature = cluster.ask(&[key], Sign { handle: key.handle, mechanism, hash }).await?;

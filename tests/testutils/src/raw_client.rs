@@ -19,7 +19,7 @@ use wire::link::Link;
 use crate::cluster::{CO_PASSWORD, Cluster};
 
 /// For clients that may take as long as a busy machine needs.
-pub(crate) const PATIENT: Limits = Limits {
+pub const LONG_TIMEOUTS: Limits = Limits {
     connect: Duration::from_secs(30),
     handshake: Duration::from_secs(30),
     hello: Duration::from_secs(30),
@@ -27,12 +27,12 @@ pub(crate) const PATIENT: Limits = Limits {
 };
 
 /// How to reach an HSM of a cluster.
-pub(crate) fn dial(cluster: &Cluster, node: usize) -> Dial {
+pub fn dial(cluster: &Cluster, node: usize) -> Dial {
     Dial::new(Config::load(&cluster.config()).unwrap().servers().nth(node).unwrap()).unwrap()
 }
 
 /// A connection, if the HSM takes it.
-pub(crate) async fn connect(dial: &Dial, limits: &Limits) -> Option<Link> {
+pub async fn connect(dial: &Dial, limits: &Limits) -> Option<Link> {
     match dial.open(limits).await {
         Opened::Trusted(link) => Some(link),
         Opened::Limited(..) | Opened::Failed(_) => None,
@@ -40,41 +40,41 @@ pub(crate) async fn connect(dial: &Dial, limits: &Limits) -> Option<Link> {
 }
 
 /// Asks, and gives the link back if there was an answer.
-pub(crate) async fn ask(link: Link, request: Request) -> Option<(Link, Response)> {
+pub async fn send(link: Link, request: Request) -> Option<(Link, Response)> {
     static NEXT: AtomicU64 = AtomicU64::new(1);
     let id = OperationId(NEXT.fetch_add(1, Ordering::Relaxed).into());
     let call = encode(&Call { round: Round::Perform(id), request }).unwrap();
-    link.call(call, &PATIENT).await.ok()
+    link.call(call, &LONG_TIMEOUTS).await.ok()
 }
 
-pub(crate) fn login(user_type: UserType, name: &str, password: &str) -> Request {
+pub fn login(user_type: UserType, name: &str, password: &str) -> Request {
     let password = Secret::new(password.to_owned());
     Request::Login(Login { user_type, name: name.to_owned(), password, second_factor: None })
 }
 
 /// A CO's connection, logged in; `None` if any of it did not work.
-pub(crate) async fn officer(dial: &Dial, limits: &Limits) -> Option<Link> {
+pub async fn connect_as_co(dial: &Dial, limits: &Limits) -> Option<Link> {
     let link = connect(dial, limits).await?;
-    match ask(link, login(UserType::Co, "admin", CO_PASSWORD)).await {
+    match send(link, login(UserType::Co, "admin", CO_PASSWORD)).await {
         Some((link, Ok(Some(Reply::Login(()))))) => Some(link),
         _ => None,
     }
 }
 
 /// A TCP connection from an address of the loopback.
-pub(crate) async fn tcp(from: Ipv4Addr, to: SocketAddr) -> std::io::Result<TcpStream> {
+pub async fn tcp(from: Ipv4Addr, to: SocketAddr) -> std::io::Result<TcpStream> {
     let socket = TcpSocket::new_v4()?;
     socket.bind(SocketAddr::from((from, 0)))?;
     socket.connect(to).await
 }
 
-pub(crate) fn socket_address(cluster: &Cluster, node: u32) -> SocketAddr {
+pub fn socket_address(cluster: &Cluster, node: u32) -> SocketAddr {
     format!("{}:{}", cluster.address(node), cluster.port).parse().unwrap()
 }
 
 /// Lets this process, which plays thousands of clients, have as many open files.
 #[must_use]
-pub(crate) fn allows_files(needed: u64) -> bool {
+pub fn raise_file_limit(needed: u64) -> bool {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     if maximum.is_some_and(|hard| hard < needed) {
         crate::tools::skip(&format!("the hard limit on open files is below {needed}"));

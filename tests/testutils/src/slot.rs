@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 /// A number below 200 that no other running test process has. It is held as the name of an abstract socket, which the
 /// kernel frees when the process exits.
-pub(crate) fn slot() -> u32 {
+pub fn slot() -> u32 {
     static SLOT: LazyLock<(u32, UnixDatagram)> = LazyLock::new(|| {
         // Not from 0: what the last holder of a slot started may still be exiting.
         let mut slots = (0..200).map(|step| (std::process::id() + step) % 200);

@@ -16,10 +16,11 @@ use wire::Limits;
 const CONNECTIONS: usize = 10;
 
 /// Has a CU make AES keys on a server of a configuration: `count` of them, or a few more.
-pub(crate) fn make_keys(config: &Path, server: usize, (name, password): (&str, &str), count: usize) {
+pub fn generate_keys(config: &Path, server: usize, (name, password): (&str, &str), count: usize) {
     let dial = Dial::new(Config::load(config).unwrap().servers().nth(server).unwrap()).unwrap();
     let login = |name: &str| {
-        let (name, password) = (name.to_owned(), Secret::new(password.to_owned()));
+        let name = name.to_owned();
+        let password = Secret::new(password.to_owned());
         Login { user_type: UserType::Cu, name, password, second_factor: None }
     };
     Runtime::new().unwrap().block_on(async {
@@ -29,10 +30,10 @@ pub(crate) fn make_keys(config: &Path, server: usize, (name, password): (&str, &
             let login = login(name);
             clients.spawn(async move {
                 hsm.open(&[0], |_| (), |_, _| ()).await;
-                ask(&mut hsm, login).await;
+                send(&mut hsm, login).await;
                 for _ in 0..count.div_ceil(CONNECTIONS) {
                     let spec = KeySpec::Aes { bytes: 32 };
-                    ask(&mut hsm, GenerateKey { spec, template: Template::default() }).await;
+                    send(&mut hsm, GenerateKey { spec, template: Template::default() }).await;
                 }
             });
         }
@@ -40,7 +41,7 @@ pub(crate) fn make_keys(config: &Path, server: usize, (name, password): (&str, &
     });
 }
 
-async fn ask<O: Operation>(hsm: &mut Cluster, operation: O) {
-    let question = Question::new(operation).unwrap();
-    assert!(hsm.perform(&[0], &question).await.remove(0).is_ok());
+async fn send<O: Operation>(hsm: &mut Cluster, operation: O) {
+    let request = Question::new(operation).unwrap();
+    assert!(hsm.perform(&[0], &request).await.remove(0).is_ok());
 }

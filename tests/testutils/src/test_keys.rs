@@ -1,30 +1,28 @@
 //! RSA and DSA keys that openssl has made ahead of the tests. `tests/keys/make` lists the kinds.
 
-#![allow(dead_code, reason = "each test program uses a part of it")]
-
 use std::collections::BTreeMap;
 use std::fs;
 use std::sync::Mutex;
 
 /// The first private key of a kind, such as `rsa-4096`: PKCS #8 in PEM.
-pub(crate) fn key_of(kind: &str) -> String {
-    nth_key_of(kind, 0)
+pub fn pem_key(kind: &str) -> String {
+    nth_pem_key(kind, 0)
 }
 
 /// An RSA key of 2048 bits. Within a test program, each name has a key of its own.
-pub(crate) fn rsa_key(name: &str) -> String {
+pub fn rsa_key(name: &str) -> String {
     static NUMBERS: Mutex<BTreeMap<String, usize>> = Mutex::new(BTreeMap::new());
     let number = {
         let mut numbers = NUMBERS.lock().unwrap();
         let next = numbers.len();
         *numbers.entry(name.to_owned()).or_insert(next)
     };
-    nth_key_of("rsa-2048", number)
+    nth_pem_key("rsa-2048", number)
 }
 
-/// As [`key_of`], for a test that needs several keys of a kind. Counts from 0.
-pub(crate) fn nth_key_of(kind: &str, number: usize) -> String {
-    let path = format!("{}/tests/keys/{kind}.pem", env!("CARGO_MANIFEST_DIR"));
+/// As [`pem_key`], for a test that needs several keys of a kind. Counts from 0.
+pub fn nth_pem_key(kind: &str, number: usize) -> String {
+    let path = format!("{}/../keys/{kind}.pem", env!("CARGO_MANIFEST_DIR"));
     let keys = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"));
     let Some(key) = keys.split_inclusive("-----END PRIVATE KEY-----\n").nth(number) else {
         panic!("{path} has too few keys: remove it, raise its count in tests/keys/make, and run that");

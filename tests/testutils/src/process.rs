@@ -1,133 +1,146 @@
 //! A program under test, from its start to its end.
 
+use std::env;
 use std::fs;
 use std::io::{Read, Write};
 use std::os::unix::process::ExitStatusExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-pub(crate) const PROMPT: &str = "aws-cloudhsm>";
+pub const PROMPT: &str = "aws-cloudhsm>";
 
 /// A running program, driven over pipes. It is killed when dropped.
-pub(crate) struct Process {
+pub struct Process {
     child: Child,
     input: Option<ChildStdin>,
-    stdout: Written,
-    stderr: Written,
+    stdout: Capture,
+    stderr: Capture,
     /// What of standard output was waited for already.
     cursor: usize,
 }
 
 /// What a program left when it ended.
-pub(crate) struct Ended {
-    pub(crate) code: Option<i32>,
+pub struct Exited {
+    pub code: Option<i32>,
     /// What killed it.
-    pub(crate) signal: Option<i32>,
-    pub(crate) stdout: String,
-    pub(crate) stderr: String,
+    pub signal: Option<i32>,
+    pub stdout: String,
+    pub stderr: String,
 }
 
 /// One stream of a program, collected as it comes.
-struct Written {
+struct Capture {
     bytes: Arc<Mutex<Vec<u8>>>,
     collector: Option<JoinHandle<()>>,
 }
 
-pub(crate) fn hsmd(arguments: &[&str]) -> Command {
-    program(env!("CARGO_BIN_EXE_hsmd"), arguments)
+pub fn hsmd(arguments: &[&str]) -> Command {
+    program("hsmd", arguments)
 }
 
-pub(crate) fn console(arguments: &[&str]) -> Command {
-    program(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), arguments)
+pub fn console(arguments: &[&str]) -> Command {
+    program("cloudhsm_mgmt_util", arguments)
 }
 
-pub(crate) fn keys(arguments: &[&str]) -> Command {
-    program(env!("CARGO_BIN_EXE_key_mgmt_util"), arguments)
+pub fn kmu(arguments: &[&str]) -> Command {
+    program("key_mgmt_util", arguments)
 }
 
-pub(crate) fn cli(arguments: &[&str]) -> Command {
-    program(env!("CARGO_BIN_EXE_cloudhsm-cli"), arguments)
+pub fn cli(arguments: &[&str]) -> Command {
+    program("cloudhsm-cli", arguments)
 }
 
-pub(crate) fn client(arguments: &[&str]) -> Command {
-    program(env!("CARGO_BIN_EXE_cloudhsm_client"), arguments)
+pub fn client(arguments: &[&str]) -> Command {
+    program("cloudhsm_client", arguments)
 }
 
-pub(crate) fn configure(arguments: &[&str]) -> Command {
-    program(env!("CARGO_BIN_EXE_configure"), arguments)
+pub fn configure(arguments: &[&str]) -> Command {
+    program("configure", arguments)
 }
 
 /// Runs a program to its end, with `input` as its standard input.
-pub(crate) fn run(command: &mut Command, input: &str) -> Ended {
+pub fn run(command: &mut Command, input: &str) -> Exited {
     let mut process = Process::start(command);
     process.send(input);
     process.end()
 }
 
 /// Stories that other programs take part in need those programs: `tests/run` installs them.
-pub(crate) fn must_be_installed(program: &str) {
+pub fn assert_installed(program: &str) {
     let found = Command::new("sh").args(["-c", &format!("command -v {program}")]).output().unwrap();
     assert!(found.status.success(), "{program} is not installed; tests/run installs what the tests need");
 }
 
-pub(crate) fn text(path: &Path) -> &str {
+/// Returns the path of a program under test.
+pub fn program_path(name: &str) -> PathBuf {
+    // `env!` works only in the package that has the programs. Cargo sets the variable at run time too, but a test that
+    // is started by hand has only its own location, `target/PROFILE/deps`.
+    let beside_tests = || env::current_exe().unwrap().ancestors().nth(2).unwrap().join(name);
+    env::var_os(format!("CARGO_BIN_EXE_{name}")).map_or_else(beside_tests, PathBuf::from)
+}
+
+pub fn utf8(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
 impl Process {
-    pub(crate) fn start(command: &mut Command) -> Self {
+    pub fn start(command: &mut Command) -> Self {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().unwrap();
         let input = child.stdin.take();
-        let stdout = Written::collect(child.stdout.take().unwrap());
-        let stderr = Written::collect(child.stderr.take().unwrap());
+        let stdout = Capture::collect(child.stdout.take().unwrap());
+        let stderr = Capture::collect(child.stderr.take().unwrap());
         Self { child, input, stdout, stderr, cursor: 0 }
     }
 
     /// Types; a program that is gone already does not mind.
-    pub(crate) fn send(&mut self, text: &str) {
+    pub fn send(&mut self, text: &str) {
         let _ = self.input.as_mut().unwrap().write_all(text.as_bytes());
     }
 
     /// Waits until standard output holds the text, and returns what came before it since the last wait.
-    pub(crate) fn wait_for(&mut self, text: &str) -> String {
-        let end = within_deadline(|| {
-            let written = self.stdout.so_far();
+    pub fn wait_for(&mut self, text: &str) -> String {
+        let end = poll(|| {
+            let written = self.stdout.contents();
             let found = written[self.cursor..].find(text)?;
             Some((written[self.cursor..self.cursor + found].to_owned(), self.cursor + found + text.len()))
         });
         let Some((before, end)) = end else {
-            panic!("no {text:?} in {:?}, {:?}", &self.stdout.so_far()[self.cursor..], self.stderr.so_far())
+            panic!(
+                "no {text:?} in {:?}, {:?}",
+                &self.stdout.contents()[self.cursor..],
+                self.stderr.contents()
+            )
         };
         self.cursor = end;
         before
     }
 
     /// Types a line at the prompt, and returns what it does.
-    pub(crate) fn command(&mut self, line: &str) -> String {
+    pub fn command(&mut self, line: &str) -> String {
         self.send(&format!("{line}\n"));
         self.wait_for(PROMPT)
     }
 
     /// Waits until the log on standard error holds the text.
-    pub(crate) fn wait_for_log(&self, text: &str) {
-        let found = within_deadline(|| self.log().contains(text).then_some(()));
+    pub fn wait_for_log(&self, text: &str) {
+        let found = poll(|| self.log().contains(text).then_some(()));
         assert!(found.is_some(), "no {text:?} in {:?}", self.log());
     }
 
-    pub(crate) fn log(&self) -> String {
-        self.stderr.so_far()
+    pub fn log(&self) -> String {
+        self.stderr.contents()
     }
 
-    pub(crate) fn id(&self) -> u32 {
+    pub fn id(&self) -> u32 {
         self.child.id()
     }
 
     /// Waits until all its threads sleep: it has dealt with all that has come in.
-    pub(crate) fn wait_until_asleep(&self) {
+    pub fn wait_until_asleep(&self) {
         wait_until(|| {
             let threads = fs::read_dir(format!("/proc/{}/task", self.id())).unwrap();
             // One that has just ended has no state.
@@ -138,31 +151,32 @@ impl Process {
     }
 
     /// `-TERM`, `-INT`, …
-    pub(crate) fn signal(&self, name: &str) {
+    pub fn signal(&self, name: &str) {
         let status = Command::new("kill").args([name, &self.child.id().to_string()]).status().unwrap();
         assert!(status.success());
     }
 
     /// As `kill -9` does; the process is gone afterwards.
-    pub(crate) fn kill(mut self) -> Ended {
+    pub fn kill(mut self) -> Exited {
         self.signal("-KILL");
         self.wait()
     }
 
     /// Ends the program's input and waits until it is gone.
-    pub(crate) fn end(mut self) -> Ended {
+    pub fn end(mut self) -> Exited {
         self.input = None;
         self.wait()
     }
 
     /// Waits until it is gone, with its input still open.
-    pub(crate) fn wait(&mut self) -> Ended {
-        let status = within_deadline(|| self.child.try_wait().unwrap());
+    pub fn wait(&mut self) -> Exited {
+        let status = poll(|| self.child.try_wait().unwrap());
         let Some(status) = status else {
-            panic!("still running: {:?}, {:?}", self.stdout.so_far(), self.stderr.so_far())
+            panic!("still running: {:?}, {:?}", self.stdout.contents(), self.stderr.contents())
         };
-        let (code, signal) = (status.code(), status.signal());
-        Ended { code, signal, stdout: self.stdout.whole(), stderr: self.stderr.whole() }
+        let code = status.code();
+        let signal = status.signal();
+        Exited { code, signal, stdout: self.stdout.finish(), stderr: self.stderr.finish() }
     }
 }
 
@@ -174,16 +188,16 @@ impl Drop for Process {
     }
 }
 
-impl Ended {
+impl Exited {
     /// Asserts the exit code, and shows everything if it is another.
     #[track_caller]
-    pub(crate) fn with_code(self, code: i32) -> Self {
+    pub fn with_code(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "stdout:\n{}\nstderr:\n{}", self.stdout, self.stderr);
         self
     }
 }
 
-impl Written {
+impl Capture {
     fn collect(mut stream: impl Read + Send + 'static) -> Self {
         let bytes = Arc::<Mutex<Vec<u8>>>::default();
         let collected = Arc::clone(&bytes);
@@ -196,35 +210,41 @@ impl Written {
         Self { bytes, collector: Some(collector) }
     }
 
-    fn so_far(&self) -> String {
+    fn contents(&self) -> String {
         String::from_utf8_lossy(&self.bytes.lock().unwrap()).into_owned()
     }
 
-    fn whole(&mut self) -> String {
+    fn finish(&mut self) -> String {
         if let Some(collector) = self.collector.take() {
             collector.join().unwrap();
         }
-        self.so_far()
+        self.contents()
     }
 }
 
-fn program(path: &str, arguments: &[&str]) -> Command {
-    let mut command = Command::new(path);
+fn program(name: &str, arguments: &[&str]) -> Command {
+    let mut command = Command::new(program_path(name));
     command.args(arguments).env_remove("RUST_LOG");
     command
 }
 
 /// Waits for what no stream tells.
-pub(crate) fn wait_until(mut is_so: impl FnMut() -> bool) {
-    assert!(within_deadline(|| is_so().then_some(())).is_some(), "it never is");
+#[track_caller]
+pub fn wait_until(mut condition: impl FnMut() -> bool) {
+    assert!(poll(|| condition().then_some(())).is_some(), "timed out waiting for a condition");
 }
 
 /// Generous, for a busy machine; nothing here asserts that something is fast.
-fn within_deadline<T>(mut look: impl FnMut() -> Option<T>) -> Option<T> {
+pub fn poll<T>(check: impl FnMut() -> Option<T>) -> Option<T> {
+    poll_for(Duration::from_secs(120), check)
+}
+
+/// Calls `check` until it returns a value or the timeout expires.
+pub fn poll_for<T>(timeout: Duration, mut check: impl FnMut() -> Option<T>) -> Option<T> {
     let start = Instant::now();
     loop {
-        let found = look();
-        if found.is_some() || start.elapsed() > Duration::from_secs(120) {
+        let found = check();
+        if found.is_some() || start.elapsed() > timeout {
             return found;
         }
         thread::sleep(Duration::from_millis(5));

@@ -1,24 +1,22 @@
 //! Skips tests whose tools are missing, except in CI.
 
-#![allow(dead_code, reason = "each test program uses a part of it")]
-
 use std::io::Write;
 use std::process::Command;
 use std::{env, fs, io, thread};
 
 /// Returns from the test, and reports it as skipped, unless all these tools of `tests/tools.txt` are installed.
-#[allow(unused_macros, reason = "each test program uses a part of this file")]
+#[macro_export]
 macro_rules! needs {
     ($($tool:literal),+) => {
-        if !($(crate::tools::has($tool))&&+) {
+        if !($($crate::tools::is_installed($tool))&&+) {
             return;
         }
     };
 }
 
 /// Whether a tool of `tests/tools.txt` is installed. If not, the calling test is reported as skipped.
-pub(crate) fn has(tool: &str) -> bool {
-    let row = include_str!("../tools.txt").lines().find(|row| row.split(' ').next() == Some(tool));
+pub fn is_installed(tool: &str) -> bool {
+    let row = include_str!("../../tools.txt").lines().find(|row| row.split(' ').next() == Some(tool));
     let probe = row.unwrap().splitn(3, '|').nth(2).unwrap();
     let is_installed = Command::new("sh").args(["-c", probe]).output().unwrap().status.success();
     if !is_installed {
@@ -28,7 +26,7 @@ pub(crate) fn has(tool: &str) -> bool {
 }
 
 /// Reports the calling test as skipped, which Rust's test harness cannot do at run time. In CI, fails it.
-pub(crate) fn skip(reason: &str) {
+pub fn skip(reason: &str) {
     assert!(env::var_os("CI").is_none(), "CI skips no test, but {reason}");
     let test = env::var("NEXTEST_TEST_NAME").ok().or_else(|| thread::current().name().map(str::to_owned));
     let line = format!("skipped {}: {reason}\n", test.unwrap_or_default());

@@ -1,0 +1,15 @@
+//! Code that the integration tests share: clusters, the programs under test, and test keys.
+
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
+#![allow(missing_docs, reason = "only the tests use this crate")]
+
+pub mod bulk_keys;
+pub mod cluster;
+pub mod in_process;
+pub mod process;
+pub mod raw_client;
+pub mod signer;
+pub mod slot;
+pub mod terminal;
+pub mod test_keys;
+pub mod tools;
