@@ -5,7 +5,7 @@ use std::fs;
 use client::cluster::Dial;
 use cloudhsm::dev::{Dev, Faults};
 use serde_json::{Value, json};
-use testutils::process::{self, kmu, run, utf8};
+use testutils::process::{kmu, run, utf8};
 use wire::link::Address;
 
 use crate::{Cluster, cluster, story, story_with};
@@ -156,7 +156,7 @@ fn a_key_is_made_once_whichever_answer_is_lost() {
     let cluster = json!({ "hsm_ca_file": ca, "servers": servers().collect::<Vec<_>>() });
     fs::write(&config, json!({ "clusters": [{ "cluster": cluster }] }).to_string()).unwrap();
 
-    let mut program = story_with("stories::a_program_makes_keys_when_it_is_told", &config);
+    let mut program = story_with("scenarios::a_program_makes_keys_when_it_is_told", &config);
     program.send("first\n");
     program.wait_for("), found 1\n");
     for (server, calls) in [0, 1].into_iter().flat_map(|server| (0..5).map(move |calls| (server, calls))) {

@@ -13,7 +13,7 @@ use cryptoki::types::AuthPin;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{Exited, Process, wait_until};
 
-use crate::stories::{begin, log_in};
+use crate::scenarios::{begin, log_in};
 use crate::{PIN, cluster, story_with};
 
 /// Takes lines such as `sign a`, and remembers the last handle of each label.

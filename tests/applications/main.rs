@@ -4,14 +4,14 @@
 mod certificates;
 mod cluster_types;
 mod conformance;
-mod dead_ends;
+mod error_messages;
+mod failover_timeout;
 mod failures;
 mod long_running;
-mod one_delay;
 mod programs;
 mod pytest;
+mod scenarios;
 mod shell;
-mod stories;
 mod test_suites;
 
 use std::env;
@@ -47,7 +47,7 @@ fn on<'a>(cluster: &Cluster, program: &'a mut Command) -> &'a mut Command {
 
 /// Runs one of the `stories` as a program of its own, as a process has the library once.
 fn story(name: &str, cluster: &Cluster) -> Process {
-    story_with(&format!("stories::{name}"), &cluster.path("cloudhsm-pkcs11.cfg"))
+    story_with(&format!("scenarios::{name}"), &cluster.path("cloudhsm-pkcs11.cfg"))
 }
 
 /// As [`story`], by its whole path and with any configuration.

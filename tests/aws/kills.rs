@@ -11,9 +11,9 @@ use std::thread::{self, sleep};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::client::{ask, look};
+use crate::console::{activate, log_in};
+use crate::kill_point::{Moment, Watch};
 use crate::model::{Asked, Call, Id, Model, State, World};
-use crate::moment::{Moment, Watch};
-use crate::officer::{activate, log_in};
 use crate::owner::Owner;
 use crate::random::SeededRandom;
 use crate::service::{Service, unused_port};

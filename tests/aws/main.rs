@@ -5,10 +5,10 @@
 
 mod client;
 mod configure;
+mod console;
+mod kill_point;
 mod kills;
 mod model;
-mod moment;
-mod officer;
 mod owner;
 mod random;
 mod service;

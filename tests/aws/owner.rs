@@ -7,8 +7,8 @@ use std::process::Command;
 use testutils::test_keys::rsa_key;
 
 use crate::client::{ask, clusters, look};
+use crate::console::activate;
 use crate::model::{Call, Id};
-use crate::officer::activate;
 
 /// In a folder.
 pub(crate) struct Owner(PathBuf);

@@ -39,7 +39,7 @@ fn what_cannot_happen_is_refused() {
         ("server 1 lacks key 9", "--fault server 1 lacks key 9: HSM Error: Invalid object handle"),
         ("rain", "rain: not a fault; they are: server N refuses"),
     ] {
-        for program in [console, keys, |arguments: &[&str]| cli(&[arguments, &["interactive"]].concat())] {
+        for program in [console, kmu, |arguments: &[&str]| cli(&[arguments, &["interactive"]].concat())] {
             let refused = run(&mut program(&["--dev", "2", "--fault", fault]), "").with_code(2);
             assert!(refused.stderr.contains(why), "{}", refused.stderr);
         }

@@ -16,7 +16,7 @@ const PROGRAMS: [Program; 6] = [
         console,
         &[&[], &["sign"], &["check"], &["record"], &["commands"], &["translate"]],
     ),
-    ("key_mgmt_util", keys, &[&[]]),
+    ("key_mgmt_util", kmu, &[&[]]),
     ("configure", configure, &[&[]]),
     ("cloudhsm_client", client, &[&[]]),
     (
@@ -234,7 +234,7 @@ fn a_manual_page_tells_once_what_every_subcommand_takes() {
 fn it_stands_alone() {
     for arguments in [
         (console as fn(&[&str]) -> Command, &["--generate", "man", "--dev"][..]),
-        (keys, &["--generate", "man", "--dev"]),
+        (kmu, &["--generate", "man", "--dev"]),
         (configure, &["--generate", "man", "-m"]),
         (hsmd, &["--generate", "man", "run", "/tmp"]),
         (hsmd, &["--log-format", "json", "--generate", "man"]),

@@ -3,7 +3,7 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-mod doors;
+mod connections;
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;

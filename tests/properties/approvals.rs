@@ -9,7 +9,7 @@ use protocol::{Effect, Operation, Refusal};
 
 use crate::key_users::{AES, ALICE, BOB, KeyUsers, id};
 use crate::officers;
-use crate::symbols::Value;
+use crate::symbolic_crypto::Value;
 
 #[test]
 fn a_key_is_wrapped_with_the_approvals_of_both_keys() {

@@ -12,7 +12,7 @@ use protocol::wrap::{UnwrapKey, WrapKey};
 use protocol::wrapping::WrapMechanism::{AesWrap, AesWrapPad, RsaOaep, RsaPkcs};
 
 use crate::key_users::{ALICE, BOB, KeyUsers, OFFICER, RSA};
-use crate::symbols::{Blob, Value};
+use crate::symbolic_crypto::{Blob, Value};
 
 #[test]
 fn wrapping_and_decrypting_with_one_key() {

@@ -11,7 +11,7 @@ use protocol::user::{UserId, UserType};
 use crate::key_users::{AES, ALICE, BOB, CARL, KeyUsers, OFFICER, RSA, id};
 use crate::masked_copies::altered;
 use crate::model;
-use crate::symbols::Value;
+use crate::symbolic_crypto::Value;
 
 #[test]
 fn keys_are_found_by_all_that_is_asked() {

@@ -10,7 +10,7 @@ use protocol::wrapping::WrapMechanism;
 use protocol::{Operation, Refusal, SecretBytes};
 
 use crate::model::{self, World};
-use crate::symbols::{Blob, Value};
+use crate::symbolic_crypto::{Blob, Value};
 
 pub(crate) const ALICE: SessionId = SessionId(1);
 pub(crate) const BOB: SessionId = SessionId(2);

@@ -20,7 +20,7 @@ use wire::frame::{decode, encode};
 use crate::expected_keys::{ExpectedKeys, OFFICER, OWNERS, listed};
 use crate::key_users::{ALICE, KeyUsers};
 use crate::model::{self, Asked, Step, World};
-use crate::symbols::{Blob, Value as Symbol};
+use crate::symbolic_crypto::{Blob, Value as Symbol};
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]

@@ -18,7 +18,7 @@ use protocol::wrap::{WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 
 use crate::key_users::{AES, ALICE, BOB, CARL, KeyUsers, OFFICER, RSA, id};
-use crate::symbols::{Blob, Value};
+use crate::symbolic_crypto::{Blob, Value};
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 2000, ..ProptestConfig::default() })]

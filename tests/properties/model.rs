@@ -14,7 +14,7 @@ use protocol::session::{Login, Logout};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserId, UserRow, UserType};
 use protocol::{Reply, Request, Secret};
 
-use crate::{keys, symbols};
+use crate::{keys, symbolic_crypto};
 
 const ADMIN: &str = "admin";
 /// Where those are who ask.
@@ -238,7 +238,9 @@ fn done(work: &Work, request: &Request, number: usize) -> Worked {
     match work {
         Work::HashPassword => Worked::Hashed(PasswordHash(given())),
         Work::CheckPassword(hash) => Worked::Checked { hash: hash.clone(), right: hash.0 == given() },
-        Work::Generate(spec) => Worked::Generated(symbols::generated(*spec, u32::try_from(number).unwrap())),
+        Work::Generate(spec) => {
+            Worked::Generated(symbolic_crypto::generated(*spec, u32::try_from(number).unwrap()))
+        }
         // Not random, but never the same.
         Work::Random => {
             let mut bytes = [0; 32];
@@ -251,7 +253,7 @@ fn done(work: &Work, request: &Request, number: usize) -> Worked {
         | Work::Unmask(_)
         | Work::MaskAll(_)
         | Work::UnmaskAll(_)
-        | Work::Print(_) => symbols::done(work).unwrap(),
+        | Work::Print(_) => symbolic_crypto::done(work).unwrap(),
     }
 }
 

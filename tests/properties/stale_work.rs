@@ -11,7 +11,7 @@ use protocol::wrapping::WrapMechanism;
 use protocol::{Operation, Refusal, Request};
 
 use crate::key_users::{AES, ALICE, KeyUsers, OFFICER, RSA, id};
-use crate::{model, symbols};
+use crate::{model, symbolic_crypto};
 
 const PRINT: Request = Request::PrintUsers(PrintUsers);
 
@@ -72,7 +72,7 @@ fn the_print_of_a_password_that_was_changed_meanwhile() {
     let mut lab = KeyUsers::new();
     let decide = |lab: &KeyUsers, worked| lab.world.decide_with(&PRINT, OFFICER, ROUND, worked).verdict;
     let Verdict::Needs(work) = decide(&lab, None) else { panic!("it prints") };
-    let worked = symbols::done(&work).unwrap();
+    let worked = symbolic_crypto::done(&work).unwrap();
     assert!(matches!(decide(&lab, Some(&worked)), Verdict::Reply(_)));
     let password = PasswordHash("newer".to_owned());
     lab.world.apply(vec![Event::PasswordChanged { id: id(ALICE), user_type: UserType::Cu, password }]);
@@ -90,8 +90,8 @@ fn assert_takes_only_its_own(lab: &KeyUsers, one: &Request, other: &Request) {
     let decide = |request, worked| lab.world.decide_with(request, ALICE, ROUND, worked).verdict;
     let Verdict::Needs(work) = decide(one, None) else { panic!("it needs work") };
     let worked = match work {
-        Work::Generate(spec) => Worked::Generated(symbols::generated(spec, 1)),
-        work => symbols::done(&work).unwrap(),
+        Work::Generate(spec) => Worked::Generated(symbolic_crypto::generated(spec, 1)),
+        work => symbolic_crypto::done(&work).unwrap(),
     };
     assert!(matches!(decide(one, Some(&worked)), Verdict::Reply(_)));
     assert!(matches!(decide(other, Some(&worked)), Verdict::Needs(_)));

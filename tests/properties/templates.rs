@@ -8,7 +8,7 @@ use protocol::wrapping::WrapMechanism;
 
 use crate::key_users::{AES, ALICE, BOB, KeyUsers, RSA, id};
 use crate::model;
-use crate::symbols::Value;
+use crate::symbolic_crypto::Value;
 
 #[test]
 fn a_template_keeps_to_the_limits() {

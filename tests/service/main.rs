@@ -3,12 +3,12 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod account;
+mod addresses;
 mod chain;
-mod deaths;
+mod crashes;
 mod hsm_types;
 mod joining;
-mod life;
-mod reach;
+mod lifecycle;
 mod recorded;
 mod replacement;
 mod time;

@@ -10,9 +10,9 @@ use std::time::Duration;
 use hsmd::storage::settings::HashCost;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use testutils::terminal::wait_for_text;
 
 use super::operator::PASSWORD;
-use super::session::wait_for_text;
 
 pub(crate) struct Cluster {
     folder: TempDir,

@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 use testutils::process::PROMPT;
 
 use crate::cluster::Cluster;
-use crate::person::person;
+use crate::interactive::person;
 
 const USERS: usize = 70;
 

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use super::session::{PROMPT, Session};
+use testutils::process::PROMPT;
+use testutils::terminal::Session;
 
 const SETUP: &str =
     "createUser CU alice crypto123\nloginHSM CU alice crypto123\ngenSymKey -t 31 -s 32 -l kek\n";

@@ -7,17 +7,17 @@
     reason = "a test fails by panicking"
 )]
 
-mod advice;
+mod aliases;
 mod clones;
 mod cluster;
 mod comparing;
 mod completion;
 mod copying;
 mod directives;
-mod habits;
-mod hints;
+mod hint_commands;
 mod history;
-mod key_advice;
+mod interactive;
+mod key_hints;
 mod keys;
 mod listing;
 mod modes;
@@ -25,13 +25,13 @@ mod names;
 mod officers;
 mod operator;
 mod pager;
-mod person;
-mod quorum_advice;
+mod pasted_input;
+mod quorum_hints;
 mod recovery;
 mod retry;
 mod second_factor;
 mod secrets;
-mod typist;
+mod typing_detection;
 
 use std::fs;
 use std::process::Command;

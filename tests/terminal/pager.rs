@@ -3,7 +3,7 @@
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console};
 
-use crate::person::person;
+use crate::interactive::person;
 
 /// Two lines of `help`: one on the first screen, and the last.
 const EARLY: &str = "changePswd ";

@@ -3,8 +3,8 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod circles;
+mod layers;
 mod paths;
-mod rooms;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -129,7 +129,7 @@ impl Stage {
             }
             ["server" | "clock", ..] => {
                 let direction = direction.parse().unwrap();
-                runtime.block_on(self.cluster().obey(&direction));
+                runtime.block_on(self.cluster().inject(&direction));
             }
             ["customerCA.crt", "is", state] => self.set_ca(state),
             [file, "is", other] if other.ends_with(".crt") => {
@@ -298,7 +298,7 @@ impl Stage {
     }
 
     fn part(&self, console: Cluster) {
-        self.runtime.block_on(self.cluster.as_ref().unwrap().part(console));
+        self.runtime.block_on(self.cluster.as_ref().unwrap().disconnect(console));
     }
 
     fn play_elsewhere(&mut self, lines: &str) {

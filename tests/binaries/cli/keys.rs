@@ -3,7 +3,7 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use testutils::process::{kmu as old_keys, run, utf8};
+use testutils::process::{kmu, run, utf8};
 
 use super::{ADMIN, ALICE, BOB, Desk};
 use crate::certificates::openssl;
@@ -211,22 +211,26 @@ fn ed25519_and_ml_dsa_keys_sign_data_whole_or_hashed() {
 fn what_one_tool_makes_the_others_list_and_use() {
     let desk = Desk::new(2);
     let config = desk.cluster.config();
-    let keys = |command: &str| {
+    let run_kmu = |command: &str| {
         let mut tool =
-            old_keys(&[utf8(&config), "singlecmd", "loginHSM", "-u", "CU", "-s", "alice", "-p", ALICE.2]);
+            kmu(&[utf8(&config), "singlecmd", "loginHSM", "-u", "CU", "-s", "alice", "-p", ALICE.2]);
         run(tool.args(command.split(' ')).current_dir(desk.home.path()), "").with_code(0).stdout
     };
-    kmu("genRSAKeyPair -m 2048 -e 65537 -l old");
+    run_kmu("genRSAKeyPair -m 2048 -e 65537 -l old");
     assert_eq!(desk.done(ALICE, &["key", "list", "--filter", "attr.label=old"])["total_key_count"], 2);
     fs::write(desk.home.path().join("data"), "an order").unwrap();
-    kmu("sign -f data -k 7 -m 1 -out signature");
+    run_kmu("sign -f data -k 7 -m 1 -out signature");
     let verify = ["crypto", "verify", "rsa-pkcs", "--hash-function", "sha256", "--data-path", "data"];
     let by = ["--signature-path", "signature", "--key-filter", "key-reference=6"];
     desk.done(BOB, &[&verify[..], &by].concat());
 
     let make = ["key", "generate-symmetric", "aes", "--key-length-bytes", "16", "--label", "new"];
     desk.done(ALICE, &make);
-    assert!(kmu("findKey -l new").contains("Total number of keys present 1"), "{}", kmu("findKey -l new"));
+    assert!(
+        run_kmu("findKey -l new").contains("Total number of keys present 1"),
+        "{}",
+        run_kmu("findKey -l new")
+    );
     let mut console = desk.cluster.at_prompt();
     console.command("loginHSM CU alice crypto123");
     // Bob's id is 4.

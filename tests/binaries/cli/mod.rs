@@ -3,12 +3,12 @@
 mod approvals;
 mod keys;
 mod members;
+mod membership_changes;
 mod mtls;
 mod one_cluster;
 mod partial;
 mod published;
 mod replicate;
-mod roster;
 mod scripts;
 mod users;
 

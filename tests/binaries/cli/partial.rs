@@ -4,7 +4,7 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{run, utf8};
 
 use super::{ADMIN, ALICE, Desk};
-use crate::trouble::{limit_files, limitable};
+use crate::storage_failures::{limit_files, limitable};
 
 fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()

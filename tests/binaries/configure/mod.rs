@@ -1,6 +1,6 @@
 //! `configure`: what it changes in the two files, and what it leaves as it was.
 
-mod failing;
+mod errors;
 mod files;
 mod pkcs11;
 

@@ -15,7 +15,7 @@ use wire::Limits;
 
 const CONNECTIONS: usize = 10;
 
-/// Has a CU make AES keys on a server of a configuration: `count` of them, or a few more.
+/// Generates at least `count` AES keys as a CU, on one server of the configuration.
 pub fn generate_keys(config: &Path, server: usize, (name, password): (&str, &str), count: usize) {
     let dial = Dial::new(Config::load(config).unwrap().servers().nth(server).unwrap()).unwrap();
     let login = |name: &str| {

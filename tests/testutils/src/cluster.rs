@@ -1,4 +1,4 @@
-//! A cluster's directory on addresses that no other test has.
+//! A cluster directory whose addresses no other test uses.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,10 +14,10 @@ use crate::process::{Exited, PROMPT, Process, console, hsmd, run, utf8};
 /// The password of `admin` once a cluster is activated.
 pub const CO_PASSWORD: &str = "officer123";
 
-/// Made by `hsmd cluster init`, gone at the end of the story.
+/// A cluster created by `hsmd cluster init`. Dropping it removes its directory.
 pub struct Cluster {
     home: TempDir,
-    /// The first three numbers of the addresses.
+    /// The first three octets of the HSMs' addresses.
     net: String,
     pub port: u16,
     nodes: u32,
@@ -29,7 +29,7 @@ impl Cluster {
         Self::at(net, port, nodes)
     }
 
-    /// One on the port that the original's HSMs have.
+    /// Creates a cluster on AWS's port, 2225.
     pub fn on_default_port(nodes: u32) -> Self {
         Self::at(unused_net().0, 2225, nodes)
     }
@@ -42,13 +42,13 @@ impl Cluster {
         let dir = cluster.path("");
         let mut init = hsmd(&["cluster", "init", "--nodes", &nodes, "--net", &net, "--port", &port]);
         run(init.args(["--dir", utf8(&dir)]), "").with_code(0);
-        // What these stories see of an HSM must not change by itself.
+        // Without replication, an HSM changes only when the test changes it.
         cluster.set_replication_interval(None);
         cluster.hash_passwords(HashCost::LEAST);
         cluster
     }
 
-    /// A clone of the HSM in a backup, with addresses of its own.
+    /// Creates a clone from a backup, with its own addresses.
     pub fn clone_of(backup: &Path, nodes: u32) -> Self {
         let (net, port) = unused_net();
         let cluster = Self { home: tempfile::tempdir().unwrap(), net, port, nodes };
@@ -61,12 +61,12 @@ impl Cluster {
         cluster
     }
 
-    /// One whose `admin` is a CO.
+    /// Creates a cluster whose `admin` is a CO.
     pub fn activated(nodes: u32) -> Self {
         Self::activated_with(nodes, HashCost::LEAST)
     }
 
-    /// One whose passwords are hashed at this cost.
+    /// Creates an activated cluster that hashes passwords at this cost.
     pub fn activated_with(nodes: u32, password_hash: HashCost) -> Self {
         let cluster = Self::new(nodes);
         cluster.hash_passwords(password_hash);
@@ -78,7 +78,7 @@ impl Cluster {
         cluster
     }
 
-    /// Of a file in the cluster's directory; of the directory itself if the name is empty.
+    /// Returns the path of a file in the cluster's directory, or of the directory itself if the name is empty.
     pub fn path(&self, name: &str) -> PathBuf {
         let directory = self.home.path().join("cluster");
         if name.is_empty() { directory } else { directory.join(name) }
@@ -88,7 +88,7 @@ impl Cluster {
         self.path("cloudhsm_mgmt_util.cfg")
     }
 
-    /// Writes the original's client file, which names this HSM.
+    /// Writes a `cloudhsm_client.cfg` that names this HSM.
     pub fn write_client_config(&self, node: u32, minimum_nodes: u32) -> PathBuf {
         let ca = self.path("customerCA.crt");
         let client = json!({
@@ -105,29 +105,29 @@ impl Cluster {
         format!("{}.{}", self.net, node + 1)
     }
 
-    /// `hsmd run` of the whole cluster, ready.
+    /// Starts `hsmd run` for the whole cluster, and waits until it is ready.
     pub fn run(&self) -> Process {
         self.run_in("")
     }
 
-    /// `hsmd run` of one HSM, ready.
+    /// Starts `hsmd run` for one HSM, and waits until it is ready.
     pub fn run_hsm(&self, node: u32) -> Process {
         self.run_in(&format!("hsm{node}"))
     }
 
-    /// Plays commands from standard input to their end.
+    /// Runs the console with these commands as its standard input.
     pub fn play(&self, commands: &str) -> Exited {
         run(&mut console(&[utf8(&self.config())]), commands)
     }
 
-    /// The console at its first prompt.
+    /// Starts the console, and waits for its first prompt.
     pub fn at_prompt(&self) -> Process {
         let mut console = Process::start(&mut console(&[utf8(&self.config())]));
         console.wait_for(PROMPT);
         console
     }
 
-    /// The console with `admin` logged in everywhere.
+    /// Starts the console, and logs `admin` in on every HSM.
     pub fn logged_in(&self) -> Process {
         let mut console = self.at_prompt();
         let response = console.command(&format!("loginHSM CO admin {CO_PASSWORD}"));
@@ -135,7 +135,7 @@ impl Cluster {
         console
     }
 
-    /// Alters the configuration of every server.
+    /// Sets a key for every server in the console's configuration.
     pub fn configure(&self, key: &str, value: &str) {
         let mut config: Value = serde_json::from_slice(&fs::read(self.config()).unwrap()).unwrap();
         for server in config["servers"].as_array_mut().unwrap() {
@@ -144,7 +144,7 @@ impl Cluster {
         fs::write(self.config(), config.to_string()).unwrap();
     }
 
-    /// Alters the cluster's entry in the configuration of the library and `cloudhsm-cli`.
+    /// Edits the cluster's entry in the configuration of the PKCS #11 library and `cloudhsm-cli`.
     pub fn configure_applications(&self, change: impl FnOnce(&mut Value)) {
         let path = self.path("cloudhsm-pkcs11.cfg");
         let mut config: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
@@ -152,23 +152,23 @@ impl Cluster {
         fs::write(path, config.to_string()).unwrap();
     }
 
-    /// The servers of the configuration.
+    /// Returns the servers in the console's configuration.
     pub fn servers(&self) -> Vec<Value> {
         let config: Value = serde_json::from_slice(&fs::read(self.config()).unwrap()).unwrap();
         config["servers"].as_array().unwrap().clone()
     }
 
-    /// Has the configuration name only these.
+    /// Replaces the servers in the console's configuration.
     pub fn write_servers(&self, servers: &[Value]) {
         edit_servers(self, |all| *all = servers.to_vec());
     }
 
-    /// Alters an HSM's settings.
+    /// Edits an HSM's settings.
     pub fn set(&self, node: u32, change: impl FnOnce(&mut Value)) {
         set(&self.path(&format!("hsm{node}")), change);
     }
 
-    /// Sets how often the HSMs ask each other for keys.
+    /// Sets the replication interval. `None` turns replication off.
     pub fn set_replication_interval(&self, seconds: Option<u32>) {
         self.set_everywhere("follow_keys_seconds", &json!(seconds));
     }
@@ -181,7 +181,7 @@ impl Cluster {
         (0..self.nodes).for_each(|node| self.set(node, |settings| settings[name] = value.clone()));
     }
 
-    /// What a program wrote, with the addresses and paths of the documentation.
+    /// Replaces the addresses and paths in a program's output with those that the documentation uses.
     pub fn as_documented(&self, written: &str) -> String {
         let written = written.replace(utf8(&self.path("")), "/opt/cloudhsm/etc");
         let written = written.replace(&format!("port {}", self.port), "port 2225");
@@ -195,7 +195,7 @@ impl Cluster {
     }
 }
 
-/// Alters the settings in an HSM's directory.
+/// Edits the settings in an HSM's directory.
 fn set(directory: &Path, change: impl FnOnce(&mut Value)) {
     let path = directory.join("hsmd.json");
     let mut settings: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
@@ -203,12 +203,12 @@ fn set(directory: &Path, change: impl FnOnce(&mut Value)) {
     fs::write(path, format!("{settings:#}")).unwrap();
 }
 
-/// Has an HSM that is not running hash new passwords as quickly as possible.
+/// Makes a stopped HSM hash new passwords at the lowest cost.
 pub fn use_fast_password_hash(directory: &Path) {
     set(directory, |settings| settings["password_hash"] = json!(HashCost::LEAST));
 }
 
-/// The users that each server listed, in the order of the listings, as `3 CU alice`.
+/// Returns the users of each listing in the output, in the form `3 CU alice`.
 pub fn listed_users(transcript: &str) -> Vec<Vec<String>> {
     transcript
         .split("Users on server ")
@@ -217,19 +217,19 @@ pub fn listed_users(transcript: &str) -> Vec<Vec<String>> {
         .collect()
 }
 
-/// Alters the servers of the configuration.
+/// Edits the servers in the console's configuration.
 pub fn edit_servers(cluster: &Cluster, change: impl FnOnce(&mut Vec<Value>)) {
     let mut config: Value = serde_json::from_slice(&fs::read(cluster.config()).unwrap()).unwrap();
     change(config["servers"].as_array_mut().unwrap());
     fs::write(cluster.config(), config.to_string()).unwrap();
 }
 
-/// Loopback addresses and a port: other tests run in this process and in others.
+/// Returns a loopback /24 network and a port that no other test uses, in this process or another.
 pub fn unused_net() -> (String, u16) {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let process = process::id();
     let count = COUNT.fetch_add(1, Ordering::Relaxed);
-    // After 256 nets, the same ones come again with another port.
+    // After 256 networks, the same ones are reused with another port.
     let port = u16::try_from(10_000 + (process / 200 + count / 256 * 1000) % 20_000).unwrap();
     (format!("127.{}.{}", 16 + crate::slot::slot(), count % 256), port)
 }

@@ -22,7 +22,7 @@ use tokio::time::sleep;
 use wire::Limits;
 use wire::link::Address;
 
-/// Longer than a loaded machine takes, to make a pair of RSA keys, too.
+/// Timeouts that suffice on a loaded machine, even for generating an RSA key pair.
 const LONG_TIMEOUTS: Limits = Limits {
     connect: Duration::from_secs(10),
     handshake: Duration::from_secs(10),
@@ -30,7 +30,7 @@ const LONG_TIMEOUTS: Limits = Limits {
     call: Duration::from_secs(60),
 };
 
-/// For a test that waits for them.
+/// Timeouts for a test that waits for them to expire.
 pub const SHORT_TIMEOUTS: Limits = Limits {
     connect: Duration::from_secs(2),
     handshake: Duration::from_secs(2),
@@ -38,15 +38,15 @@ pub const SHORT_TIMEOUTS: Limits = Limits {
     call: Duration::from_secs(4),
 };
 
-/// HSMs called 127.0.1.1, 127.0.1.2, …, on ephemeral ports behind relays.
+/// HSMs named 127.0.1.1, 127.0.1.2, and so on, which listen on ephemeral ports behind relays.
 pub struct TestCluster {
     directory: TempDir,
     hsm_directories: Vec<PathBuf>,
     servers: Vec<Dial>,
     hsms: Vec<Option<Running>>,
-    /// Of all consoles.
+    /// The timeouts of all consoles.
     pub limits: Limits,
-    /// Of all HSMs.
+    /// The clock of all HSMs.
     pub clock: Clock,
     pub relays: Vec<Relay>,
 }
@@ -73,7 +73,7 @@ impl TestCluster {
         cluster
     }
 
-    /// An HSM of another clone family and another owner; it follows these in the console.
+    /// Appends an HSM with another clone family and another owner.
     pub async fn add_foreign_hsm(&mut self) {
         let directory = self.directory.path().join("foreign");
         let new = NewCluster { net: "127.0.3.0".parse().unwrap(), names: Names::Random, ..new_cluster(1) };
@@ -81,7 +81,7 @@ impl TestCluster {
         self.add(&directory).await;
     }
 
-    /// Runs the HSMs of a cluster's directory.
+    /// Starts the HSMs in a cluster directory.
     async fn add(&mut self, directory: &Path) {
         let config = Config::load(&directory.join(CONFIG)).unwrap();
         for (hsm, server) in folder::hsm_folders(directory).unwrap().into_iter().zip(config.servers()) {
@@ -101,7 +101,7 @@ impl TestCluster {
         self.directory.path().join("cluster")
     }
 
-    /// How a console reaches the relays.
+    /// Returns the connection parameters of the relays.
     pub fn dials(&self) -> Vec<Dial> {
         let dial = |(server, relay): (&Dial, &Relay)| Dial {
             address: Address::Socket(relay.address),
@@ -114,8 +114,8 @@ impl TestCluster {
         Cluster::new(self.dials(), self.limits, interrupt.clone())
     }
 
-    /// Ends a console's connections, and waits until the HSMs have noticed: nobody is logged in on them any more. One that
-    /// was broken already is not waited for long.
+    /// Closes a console's connections, and waits until the HSMs have ended its logins. The wait is short, because a
+    /// connection may have been broken already.
     pub async fn disconnect(&self, mut console: Cluster) {
         let mut before = Vec::new();
         for server in console.servers().iter().filter(|server| server.is_connected()) {
@@ -132,7 +132,7 @@ impl TestCluster {
         }
     }
 
-    /// A cloned cluster, made of a backup of one of these HSMs while it runs; its HSMs follow these in the console.
+    /// Appends the HSMs of a cloned cluster, created from a backup of a running HSM.
     pub async fn add_clone(&mut self, of: usize, nodes: u32) {
         let original = self.hsm_directory(of);
         let beside = |what: &str| self.directory.path().join(format!("{what}{}", self.hsms.len()));
@@ -145,7 +145,7 @@ impl TestCluster {
         self.add(&clone).await;
     }
 
-    /// A fault on purpose; the clock is that of all HSMs.
+    /// Injects a fault. Advancing the clock affects all HSMs.
     pub async fn inject(&mut self, direction: &Direction) {
         let number = direction.server.unwrap_or(0);
         match &direction.what {
@@ -158,14 +158,14 @@ impl TestCluster {
         }
     }
 
-    /// Stops an HSM and starts it again from its directory: connections and logins are gone, the rest is not.
+    /// Restarts an HSM from its directory. Only connections and logins are lost.
     pub async fn restart(&mut self, number: usize) {
         self.hsms[number].take().unwrap().stop().await;
         self.relays[number].emptied().await;
         self.start_again(number).await;
     }
 
-    /// Ends an HSM without an answer to what is under way, and starts it again from its store.
+    /// Kills an HSM, so that requests in flight get no response, and restarts it from its store.
     pub async fn kill(&mut self, number: usize) {
         self.relays[number].hang_up().await;
         let killed = self.hsms[number].take().unwrap();
@@ -192,7 +192,7 @@ fn new_cluster(nodes: u32) -> NewCluster {
     }
 }
 
-/// One that was killed may still be writing.
+/// Starts an HSM. Retries, because a killed predecessor may still be writing to the store.
 async fn run(directory: &Path, clock: &Clock) -> Running {
     let deadline = Instant::now() + LONG_TIMEOUTS.hello;
     loop {

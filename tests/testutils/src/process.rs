@@ -1,4 +1,4 @@
-//! A program under test, from its start to its end.
+//! Starts and drives the programs under test.
 
 use std::env;
 use std::fs;
@@ -18,20 +18,20 @@ pub struct Process {
     input: Option<ChildStdin>,
     stdout: Capture,
     stderr: Capture,
-    /// What of standard output was waited for already.
+    /// The offset in standard output up to which `wait_for` has read.
     cursor: usize,
 }
 
-/// What a program left when it ended.
+/// The exit status and output of a program.
 pub struct Exited {
     pub code: Option<i32>,
-    /// What killed it.
+    /// The signal that killed the program.
     pub signal: Option<i32>,
     pub stdout: String,
     pub stderr: String,
 }
 
-/// One stream of a program, collected as it comes.
+/// An output stream of a program, collected by a background thread.
 struct Capture {
     bytes: Arc<Mutex<Vec<u8>>>,
     collector: Option<JoinHandle<()>>,
@@ -68,7 +68,7 @@ pub fn run(command: &mut Command, input: &str) -> Exited {
     process.end()
 }
 
-/// Stories that other programs take part in need those programs: `tests/run` installs them.
+/// Fails the test unless the program is in `PATH`.
 pub fn assert_installed(program: &str) {
     let found = Command::new("sh").args(["-c", &format!("command -v {program}")]).output().unwrap();
     assert!(found.status.success(), "{program} is not installed; tests/run installs what the tests need");
@@ -96,12 +96,12 @@ impl Process {
         Self { child, input, stdout, stderr, cursor: 0 }
     }
 
-    /// Types; a program that is gone already does not mind.
+    /// Writes to standard input. Errors are ignored, because the program may have exited.
     pub fn send(&mut self, text: &str) {
         let _ = self.input.as_mut().unwrap().write_all(text.as_bytes());
     }
 
-    /// Waits until standard output holds the text, and returns what came before it since the last wait.
+    /// Waits until the text appears on standard output, and returns the output between the previous match and this one.
     pub fn wait_for(&mut self, text: &str) -> String {
         let end = poll(|| {
             let written = self.stdout.contents();
@@ -119,13 +119,13 @@ impl Process {
         before
     }
 
-    /// Types a line at the prompt, and returns what it does.
+    /// Enters a line at the prompt, and returns its output.
     pub fn command(&mut self, line: &str) -> String {
         self.send(&format!("{line}\n"));
         self.wait_for(PROMPT)
     }
 
-    /// Waits until the log on standard error holds the text.
+    /// Waits until the text appears on standard error.
     pub fn wait_for_log(&self, text: &str) {
         let found = poll(|| self.log().contains(text).then_some(()));
         assert!(found.is_some(), "no {text:?} in {:?}", self.log());
@@ -139,36 +139,36 @@ impl Process {
         self.child.id()
     }
 
-    /// Waits until all its threads sleep: it has dealt with all that has come in.
+    /// Waits until all threads of the program sleep, which means that it has processed all input.
     pub fn wait_until_asleep(&self) {
         wait_until(|| {
             let threads = fs::read_dir(format!("/proc/{}/task", self.id())).unwrap();
-            // One that has just ended has no state.
+            // A thread that has just exited has no state.
             let states =
                 threads.filter_map(|thread| fs::read_to_string(thread.unwrap().path().join("stat")).ok());
             states.into_iter().all(|state| state.contains(") S "))
         });
     }
 
-    /// `-TERM`, `-INT`, …
+    /// Sends a signal, such as `-TERM` or `-INT`.
     pub fn signal(&self, name: &str) {
         let status = Command::new("kill").args([name, &self.child.id().to_string()]).status().unwrap();
         assert!(status.success());
     }
 
-    /// As `kill -9` does; the process is gone afterwards.
+    /// Sends SIGKILL, and waits for the program to exit.
     pub fn kill(mut self) -> Exited {
         self.signal("-KILL");
         self.wait()
     }
 
-    /// Ends the program's input and waits until it is gone.
+    /// Closes standard input, and waits for the program to exit.
     pub fn end(mut self) -> Exited {
         self.input = None;
         self.wait()
     }
 
-    /// Waits until it is gone, with its input still open.
+    /// Waits for the program to exit, with standard input still open.
     pub fn wait(&mut self) -> Exited {
         let status = poll(|| self.child.try_wait().unwrap());
         let Some(status) = status else {
@@ -182,14 +182,14 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // It has ended already in most stories.
+        // In most tests the program has exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
 impl Exited {
-    /// Asserts the exit code, and shows everything if it is another.
+    /// Asserts the exit code, and shows the output if it differs.
     #[track_caller]
     pub fn with_code(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "stdout:\n{}\nstderr:\n{}", self.stdout, self.stderr);
@@ -228,13 +228,13 @@ fn program(name: &str, arguments: &[&str]) -> Command {
     command
 }
 
-/// Waits for what no stream tells.
+/// Waits until the condition holds. Panics after the timeout of [`poll`].
 #[track_caller]
 pub fn wait_until(mut condition: impl FnMut() -> bool) {
     assert!(poll(|| condition().then_some(())).is_some(), "timed out waiting for a condition");
 }
 
-/// Generous, for a busy machine; nothing here asserts that something is fast.
+/// Calls `check` until it returns a value. The timeout is generous, so that a loaded machine fails no test.
 pub fn poll<T>(check: impl FnMut() -> Option<T>) -> Option<T> {
     poll_for(Duration::from_secs(120), check)
 }

@@ -1,4 +1,4 @@
-//! A client that says exactly what a test wants.
+//! A low-level client that sends exactly the requests that a test specifies.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,7 +18,7 @@ use wire::link::Link;
 
 use crate::cluster::{CO_PASSWORD, Cluster};
 
-/// For clients that may take as long as a busy machine needs.
+/// Timeouts that suffice on a loaded machine.
 pub const LONG_TIMEOUTS: Limits = Limits {
     connect: Duration::from_secs(30),
     handshake: Duration::from_secs(30),
@@ -26,12 +26,12 @@ pub const LONG_TIMEOUTS: Limits = Limits {
     call: Duration::from_secs(120),
 };
 
-/// How to reach an HSM of a cluster.
+/// Returns the connection parameters of an HSM.
 pub fn dial(cluster: &Cluster, node: usize) -> Dial {
     Dial::new(Config::load(&cluster.config()).unwrap().servers().nth(node).unwrap()).unwrap()
 }
 
-/// A connection, if the HSM takes it.
+/// Connects, or returns `None` if the HSM does not accept the connection.
 pub async fn connect(dial: &Dial, limits: &Limits) -> Option<Link> {
     match dial.open(limits).await {
         Opened::Trusted(link) => Some(link),
@@ -39,7 +39,7 @@ pub async fn connect(dial: &Dial, limits: &Limits) -> Option<Link> {
     }
 }
 
-/// Asks, and gives the link back if there was an answer.
+/// Sends a request, and returns the link with the response, or `None` if there is none.
 pub async fn send(link: Link, request: Request) -> Option<(Link, Response)> {
     static NEXT: AtomicU64 = AtomicU64::new(1);
     let id = OperationId(NEXT.fetch_add(1, Ordering::Relaxed).into());
@@ -52,7 +52,7 @@ pub fn login(user_type: UserType, name: &str, password: &str) -> Request {
     Request::Login(Login { user_type, name: name.to_owned(), password, second_factor: None })
 }
 
-/// A CO's connection, logged in; `None` if any of it did not work.
+/// Connects and logs in as the CO `admin`, or returns `None` if either step fails.
 pub async fn connect_as_co(dial: &Dial, limits: &Limits) -> Option<Link> {
     let link = connect(dial, limits).await?;
     match send(link, login(UserType::Co, "admin", CO_PASSWORD)).await {
@@ -61,7 +61,7 @@ pub async fn connect_as_co(dial: &Dial, limits: &Limits) -> Option<Link> {
     }
 }
 
-/// A TCP connection from an address of the loopback.
+/// Opens a TCP connection from the given loopback address.
 pub async fn tcp(from: Ipv4Addr, to: SocketAddr) -> std::io::Result<TcpStream> {
     let socket = TcpSocket::new_v4()?;
     socket.bind(SocketAddr::from((from, 0)))?;
@@ -72,7 +72,8 @@ pub fn socket_address(cluster: &Cluster, node: u32) -> SocketAddr {
     format!("{}:{}", cluster.address(node), cluster.port).parse().unwrap()
 }
 
-/// Lets this process, which plays thousands of clients, have as many open files.
+/// Raises this process's limit on open files. If the hard limit is too low, reports the test as skipped and returns
+/// `false`.
 #[must_use]
 pub fn raise_file_limit(needed: u64) -> bool {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);

@@ -1,4 +1,4 @@
-//! A crypto user's work through a `Client`, with signatures that are verified outside the HSMs.
+//! Creates keys and signs through a `Client`. The signatures are verified outside the HSMs.
 
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};

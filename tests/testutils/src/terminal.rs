@@ -17,7 +17,7 @@ use crate::process::{PROMPT, poll, poll_for, program_path, utf8};
 const ROWS: NonZero<u16> = NonZero::new(24).unwrap();
 const COLUMNS: NonZero<u16> = NonZero::new(80).unwrap();
 
-/// A running console. What it wrote is read from a cursor on, which each wait moves on.
+/// A running console. Each wait consumes its output up to the match.
 pub struct Session {
     pty: PtyPair,
     child: Box<dyn Child + Send + Sync>,
@@ -25,12 +25,12 @@ pub struct Session {
     output: Arc<Mutex<Vec<u8>>>,
     cursor: usize,
     modes_before: String,
-    /// Where lines are kept; gone with the session.
+    /// The session's `XDG_STATE_HOME`, which holds the history files.
     state: TempDir,
 }
 
 impl Session {
-    /// A console on a capable terminal, at its first prompt.
+    /// Starts a console on an xterm, and waits for its first prompt.
     pub fn at_prompt() -> Self {
         let mut session = Self::start(&console(), "xterm-256color");
         session.wait_for(PROMPT);
@@ -41,7 +41,7 @@ impl Session {
         Self::start_with(arguments, &[("TERM", term)])
     }
 
-    /// With these environment variables.
+    /// Starts a program with these environment variables.
     pub fn start_with(arguments: &[String], variables: &[(&str, &str)]) -> Self {
         let size = PtySize { rows: ROWS.get(), cols: COLUMNS.get(), pixel_width: 0, pixel_height: 0 };
         let pty = native_pty_system().openpty(size).unwrap();
@@ -78,7 +78,7 @@ impl Session {
         }
     }
 
-    /// Types as people do: after a while, and unevenly.
+    /// Types a line as a person does: after a pause, and at an uneven rate.
     pub fn type_by_hand(&mut self, line: &str) {
         thread::sleep(Duration::from_millis(600));
         for (key, gap) in line.chars().zip([90, 240, 120, 180].into_iter().cycle()) {
@@ -108,42 +108,42 @@ impl Session {
         (self.wait_for(text), text)
     }
 
-    /// Waits until everything since the start is as it should be.
+    /// Waits until the whole output satisfies the condition.
     pub fn wait_until(&self, condition: impl Fn(&str) -> bool) {
         let found = poll(|| condition(&self.everything()).then_some(()));
         assert!(found.is_some(), "in {:?}", self.everything());
     }
 
-    /// Passes over everything that was written so far: the line editor writes its prompt again and again.
+    /// Skips the output so far. The line editor redraws its prompt, so earlier output would match again.
     pub fn skip(&mut self) {
         self.cursor = self.output.lock().unwrap().len();
     }
 
-    /// Waits until the row that the cursor is on shows the text, as a person sees it.
+    /// Waits until the cursor's row on the emulated screen equals the text.
     pub fn wait_for_row(&self, text: &str) {
         if poll(|| (self.row() == text).then_some(())).is_none() {
             panic!("the row is {:?}, not {text:?}, in {:?}", self.row(), self.screen());
         }
     }
 
-    /// Whether the row comes to show the text in so much time.
+    /// Returns whether the cursor's row equals the text within the time limit.
     pub fn has_row_within(&self, limit: Duration, text: &str) -> bool {
         poll_for(limit, || (self.row() == text).then_some(())).is_some()
     }
 
-    /// Whether the text comes in so much time; it is passed over.
+    /// Returns whether the text appears within the time limit, and consumes it if so.
     pub fn has_within(&mut self, limit: Duration, text: &str) -> bool {
         let found = poll_for(limit, || find(&self.output.lock().unwrap()[self.cursor..], text.as_bytes()));
         self.cursor += found.map_or(0, |at| at + text.len());
         found.is_some()
     }
 
-    /// Everything since the start.
+    /// Returns all output since the start.
     pub fn everything(&self) -> String {
         String::from_utf8_lossy(&self.output.lock().unwrap()).into_owned()
     }
 
-    /// The file of the lines that are kept for later sessions of this program; nothing if there is none.
+    /// Returns the contents of the program's history file, or an empty string if there is none.
     pub fn kept(&self, program: &str) -> String {
         let file = self.state.path().join(format!("cloudhsm/{program}_history"));
         fs::read_to_string(file).unwrap_or_default()
@@ -159,7 +159,7 @@ impl Session {
         ended.unwrap_or_else(|| panic!("still running: {:?}", self.rest()))
     }
 
-    /// Asserts that the shell gets the terminal back as it lent it.
+    /// Asserts that the terminal's modes are the same as before the program started.
     pub fn assert_modes_restored(&self) {
         assert_eq!(modes(self.pty.master.as_ref()), self.modes_before);
     }
@@ -187,23 +187,23 @@ impl Session {
 
 impl Drop for Session {
     fn drop(&mut self) {
-        // It has ended already in most stories.
+        // In most tests the program has exited already.
         let _ = self.child.kill();
     }
 }
 
-/// The console with an embedded cluster of one HSM.
+/// Returns the command line of a console with an embedded cluster of one HSM.
 pub fn console() -> Vec<String> {
     [utf8(&program_path("cloudhsm_mgmt_util")), "--dev", "1"].map(str::to_owned).to_vec()
 }
 
-/// Waits until a file holds the text.
+/// Waits until a file contains the text.
 pub fn wait_for_text(file: &Path, text: &str) {
     let found = poll(|| fs::read_to_string(file).ok().filter(|read| read.contains(text)));
     assert!(found.is_some(), "no {text:?} in {}", file.display());
 }
 
-/// What a person is told while a command waits longer than a second, taken out.
+/// Removes the status line that a person sees when a command takes longer than a second.
 pub fn without_status(text: &str) -> String {
     let mut parts = text.split("\r\x1b[K");
     let first = parts.next().unwrap_or_default();

@@ -1,15 +1,15 @@
-//! RSA and DSA keys that openssl has made ahead of the tests. `tests/keys/make` lists the kinds.
+//! RSA and DSA keys generated in advance by openssl. `tests/keys/make` lists the kinds.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::sync::Mutex;
 
-/// The first private key of a kind, such as `rsa-4096`: PKCS #8 in PEM.
+/// Returns the first private key of a kind, such as `rsa-4096`, as PKCS #8 in PEM.
 pub fn pem_key(kind: &str) -> String {
     nth_pem_key(kind, 0)
 }
 
-/// An RSA key of 2048 bits. Within a test program, each name has a key of its own.
+/// Returns a 2048-bit RSA key. Within a test program, each name gets a different key.
 pub fn rsa_key(name: &str) -> String {
     static NUMBERS: Mutex<BTreeMap<String, usize>> = Mutex::new(BTreeMap::new());
     let number = {
@@ -20,7 +20,7 @@ pub fn rsa_key(name: &str) -> String {
     nth_pem_key("rsa-2048", number)
 }
 
-/// As [`pem_key`], for a test that needs several keys of a kind. Counts from 0.
+/// Returns the key with this zero-based index, for a test that needs several keys of a kind.
 pub fn nth_pem_key(kind: &str, number: usize) -> String {
     let path = format!("{}/../keys/{kind}.pem", env!("CARGO_MANIFEST_DIR"));
     let keys = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"));

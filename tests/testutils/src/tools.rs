@@ -14,7 +14,7 @@ macro_rules! needs {
     };
 }
 
-/// Whether a tool of `tests/tools.txt` is installed. If not, the calling test is reported as skipped.
+/// Returns whether a tool of `tests/tools.txt` is installed. If not, the calling test is reported as skipped.
 pub fn is_installed(tool: &str) -> bool {
     let row = include_str!("../../tools.txt").lines().find(|row| row.split(' ').next() == Some(tool));
     let probe = row.unwrap().splitn(3, '|').nth(2).unwrap();

@@ -9,7 +9,7 @@ use wire::anchor::Anchor;
 use wire::certificate::Distrust;
 use wire::pem_file::load_only;
 
-use crate::workplace::Workplace;
+use crate::fixture::Workplace;
 use crate::{ACTIVATE, CONFIG};
 
 const CA: &str = "basicConstraints=critical,CA:TRUE\nkeyUsage=critical,keyCertSign\n";

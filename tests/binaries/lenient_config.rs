@@ -28,8 +28,7 @@ fn what_is_not_json_is_reported_on_standard_error_and_the_session_is_the_same() 
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
     write_by_hand(&cluster, &[0, 1]);
-    for (name, program) in
-        [("cloudhsm_mgmt_util", console as fn(&[&str]) -> Command), ("key_mgmt_util", keys)]
+    for (name, program) in [("cloudhsm_mgmt_util", console as fn(&[&str]) -> Command), ("key_mgmt_util", kmu)]
     {
         let played = run(&mut program(&[utf8(&cluster.config())]), "listUsers\n").with_code(0);
         assert!(played.stdout.contains("app_user"), "{}", played.stdout);

@@ -9,7 +9,7 @@
 )]
 
 mod connections;
-mod files;
-mod knocking;
+mod file_limit;
+mod flood;
 mod memory;
 mod passwords;

@@ -3,13 +3,14 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod anchors;
-mod workplace;
+mod fixture;
 
 use std::fs;
 use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
+use fixture::Workplace;
 use protocol::message::{Call, OperationId, Response, Round};
 use protocol::session::Login;
 use protocol::user::{ListUsers, UserType};
@@ -18,7 +19,6 @@ use testutils::test_keys::{pem_key, rsa_key};
 use wire::link::{Address, Link};
 use wire::verifier::{Trust, client_config};
 use wire::{Limits, frame};
-use workplace::Workplace;
 
 const CONFIG: &str = "D/cloudhsm_mgmt_util.cfg";
 

@@ -110,7 +110,7 @@ fn no_session_begins_with_one_hsm_under_two_names() {
     edit_servers(&cluster, |servers| {
         servers[1]["hostname"] = without_third_number(&cluster.address(0)).into()
     });
-    for (program, code) in [(console as fn(&[&str]) -> Command, 3), (keys, 255)] {
+    for (program, code) in [(console as fn(&[&str]) -> Command, 3), (kmu, 255)] {
         let ended = run(&mut program(&[utf8(&cluster.config())]), "listUsers\n").with_code(code).stdout;
         let written = cluster.as_documented(&ended);
         let told = "server 0(10.0.0.1) and server 1(10.0.0.2) are the same HSM, exiting...\n";

@@ -11,7 +11,7 @@ use protocol::message::{OperationId, Round};
 use protocol::user::UserType;
 use protocol::{Refusal, Request};
 
-use crate::frozen::Disk;
+use crate::crash_disk::Disk;
 use crate::model::{self, CLIENT};
 
 /// Of each kind in a minute: more than a stranger of the old days needed to write a megabyte.
