@@ -38,6 +38,7 @@
 //! | `monitoring` | metrics of running HSMs, and notices for the service manager |
 //! | `service` | the AWS account around HSMs: CloudHSM's control plane, which makes, runs and backs up real HSMs |
 //! | [`files`] | files that people save, and the configuration files |
+//! | [`key_file`] | keys in PEM and DER, and files that refer to keys in an HSM |
 //! | [`crypto`] | cryptography that HSMs and clients have in common |
 //!
 //! Here, from the top down:
@@ -49,7 +50,7 @@
 //! * [`command`] is how the old tools read a line: what a command takes is declared once, and syntax, help, completion and redaction
 //!   read that. `common` has parts that the commands of both share, and [`session`] what they work with.
 //! * [`console`]: where lines come from and text goes. [`foreign`] keeps text of others from controlling a terminal.
-//! * [`key_file`] reads and writes keys in PEM. [`signing`] is for officers, who sign outside the console. [`transcript`] plays and records sessions.
+//! * [`signing`] is for officers, who sign outside the console. [`transcript`] plays and records sessions.
 //! * [`dev`] runs HSMs inside the console, and [`testbed`] prepares them for a test. [`command_log`] is the input for
 //!   translating programs. [`configure`] writes configuration files, and [`generate`] makes completions and
 //!   manual pages.
@@ -57,7 +58,7 @@
 //! * Small words that several share: [`outcome`], how a command ended; [`waiting`], how long it takes; [`plural`], for one or
 //!   more.
 
-pub use ::{client, crypto, files, hsm, protocol, wire};
+pub use ::{client, crypto, files, hsm, key_file, protocol, wire};
 pub use client::{cluster, interrupt};
 pub use deprecated::hsmd;
 #[cfg(feature = "service")]
@@ -76,7 +77,6 @@ mod deprecated;
 pub mod dev;
 pub mod foreign;
 pub mod generate;
-pub mod key_file;
 pub mod kmu;
 pub mod outcome;
 pub mod plural;

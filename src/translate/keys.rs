@@ -6,7 +6,7 @@ use super::source::Command;
 use super::state::State;
 use super::words::Words;
 use super::{New, no_translation_reason};
-use crate::key_file::{public_key, type_of_public};
+use key_file::{public_key, type_of_public};
 use protocol::key::KeyType;
 use protocol::key_id;
 use protocol::user::UserType;

@@ -10,8 +10,8 @@ use super::make::{Users, make};
 use super::view::Key;
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::session::Session;
-use crate::key_file::{encode, fake_pem, key_reference, public_key};
 use files::{Readers, write};
+use key_file::{encode, fake_pem, key_reference, public_key};
 use protocol::attribute::ReadAttributes;
 use protocol::creation::KeySource;
 use protocol::key::{CreatePublicByTemplate, KeyClass, KeyType, Lifetime, PublicKeyInfo, ReadPublicKey};
@@ -108,11 +108,11 @@ impl Import {
     pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
         let Self::Pem(ImportPem { path, label, key_type_class, attributes }) = self;
         let spki = public_key(&path).map_err(|error| Failure(format!("{path}: {error}")))?;
-        if let Some(flaw) = crate::key_file::Flaw::of_public_key(&spki) {
+        if let Some(flaw) = key_file::Flaw::of_public_key(&spki) {
             return Err(Failure(format!("{path}: {flaw}")));
         }
         let wanted = if key_type_class == PublicKind::RsaPublic { KeyType::Rsa } else { KeyType::Ec };
-        if crate::key_file::type_of_public(&spki) != Some(wanted) {
+        if key_file::type_of_public(&spki) != Some(wanted) {
             return Err(Failure(format!("{path} holds another type of key than --key-type-class says")));
         }
         let template = template(KeyClass::Public, &label, Lifetime::Token, &attributes)?;

@@ -1,7 +1,6 @@
 //! `exportPrivateKey`
 
 use crate::command::{Argument, Given, Kind, Permission};
-use crate::key_file;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::transport::{Export, LOCAL, MECHANISM, attributes, must_be_aes_wrap, write_secret};

@@ -1,7 +1,6 @@
 //! `exportPubKey`
 
 use crate::command::{Argument, Kind, Permission};
-use crate::key_file;
 use crate::kmu::session::first;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::transport::{must_be_writable, write_public};

@@ -1,11 +1,11 @@
 //! `getCaviumPrivKey`
 
 use crate::command::{Argument, Kind, Permission};
-use crate::key_file::fake_pem;
 use crate::kmu::session::first;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::transport::{must_be_writable, write_public};
 use crate::kmu::{Action, Code, Command, Session};
+use key_file::fake_pem;
 use protocol::Refusal;
 use protocol::attribute::ReadAttributes;
 use protocol::key::{KeyClass, KeyHandle};

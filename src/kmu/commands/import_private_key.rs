@@ -1,12 +1,12 @@
 //! `importPrivateKey`
 
 use crate::command::{Argument, Given, Kind, Permission};
-use crate::key_file::{Flaw, PrivateKeyFile, private_key};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::stop::Printed;
 use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, SESSION, TIMEOUT, Template, USERS};
 use crate::kmu::transport::{Import, LOCAL, not_read};
 use crate::kmu::{Action, Command, Session};
+use key_file::{Flaw, PrivateKeyFile, private_key};
 use protocol::key::{KeyClass, KeyHandle};
 use protocol::wrap::UnwrapKey;
 

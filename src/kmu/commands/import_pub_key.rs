@@ -1,13 +1,13 @@
 //! `importPubKey`
 
 use crate::command::{Argument, Kind, Permission};
-use crate::key_file::{Flaw, public_key};
 use crate::kmu::create::Report;
 use crate::kmu::stop::Printed;
 use crate::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template};
 use crate::kmu::transport::not_read;
 use crate::kmu::{Action, Command, Session};
 use client::ask::by_login;
+use key_file::{Flaw, public_key};
 use protocol::key::{self, CreatePublicKey, KeyHandle, PublicKeyInfo};
 
 pub(super) static COMMAND: Command = Command {

@@ -1,11 +1,11 @@
 //! `IsValidKeyHandlefile`
 
 use crate::command::{Argument, Kind, Permission};
-use crate::key_file::{PrivateKeyFile, private_key};
 use crate::kmu::session::first;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::transport::not_read;
 use crate::kmu::{Action, Code, Command, Session};
+use key_file::{PrivateKeyFile, private_key};
 use protocol::Refusal;
 use protocol::key::DescribeKey;
 

@@ -14,10 +14,11 @@ use protocol::attribute::Attributes;
 use protocol::key::{Curve, KeyHandle, KeyType};
 
 /// The digit is the version of the layout; four bytes follow, the handle.
-pub(super) const MARK: &[u8] = b"CHSMKEY1";
+pub const MARK: &[u8] = b"CHSMKEY1";
 
 /// The file for a private key with these attributes; `None` if it is neither an RSA nor an EC key for ECDSA.
-pub(crate) fn encode(handle: KeyHandle, attributes: &Attributes) -> Option<Zeroizing<String>> {
+#[must_use]
+pub fn encode(handle: KeyHandle, attributes: &Attributes) -> Option<Zeroizing<String>> {
     let private = [MARK, &handle.0.to_be_bytes()].concat();
     let public = attributes.modulus.as_deref()?;
     match attributes.key_type {
@@ -32,7 +33,8 @@ pub(crate) fn encode(handle: KeyHandle, attributes: &Attributes) -> Option<Zeroi
 }
 
 /// The handle in a key that [`encode`] made; `None` if it is another key.
-pub(super) fn handle(key_type: KeyType, der: &[u8]) -> Option<KeyHandle> {
+#[must_use]
+pub fn handle(key_type: KeyType, der: &[u8]) -> Option<KeyHandle> {
     let private = match key_type {
         KeyType::Rsa => RsaPrivateKeyRef::from_der(der).ok()?.private_exponent.as_bytes(),
         KeyType::Ec => EcPrivateKey::from_der(der).ok()?.private_key,

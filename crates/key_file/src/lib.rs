@@ -3,21 +3,23 @@
 //! A private key goes to an HSM in PKCS #8 and a public key as SubjectPublicKeyInfo, so older encodings become these.
 //! Whether the numbers in them are a key is for the HSM to say.
 
-pub(crate) mod fake_pem;
+pub mod encoding;
+pub mod fake_pem;
 mod flaw;
-pub(crate) mod key_reference;
+pub mod key_reference;
 mod pem_text;
 
 use crypto::oid::{DSA, EC, RSA};
-use der::asn1::{BitStringRef, ContextSpecific, Null, OctetStringRef, UintRef};
+use der::asn1::{ContextSpecific, Null, OctetStringRef, UintRef};
 use der::{AnyRef, Decode, Encode, Reader, SliceReader, Tag, TagNumber, Tagged};
 use pem::Pem;
 use pkcs1::{RsaPrivateKeyRef, RsaPublicKeyRef};
-use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
-use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
+use pkcs8::PrivateKeyInfoRef;
+use pkcs8::spki::SubjectPublicKeyInfoRef;
 use sec1::{EcParameters, EcPrivateKey};
 use zeroize::Zeroizing;
 
+use encoding::{pkcs8, spki};
 use files::{Unreadable, pem_lines, read};
 use protocol::key::{KeyHandle, KeyType};
 
@@ -69,13 +71,21 @@ impl From<der::Error> for NoKey {
 /// Larger than any key's file, in bytes.
 const MAX_FILE: u64 = 64 * 1024;
 
-/// Reads the file of a private key, or of a handle.
-pub(crate) fn private_key(path: &str) -> Result<PrivateKeyFile, NoKey> {
+/// Reads a file with a private key or a key handle.
+///
+/// # Errors
+///
+/// Fails if the file cannot be read, or as [`parse_private_key`] does.
+pub fn private_key(path: &str) -> Result<PrivateKeyFile, NoKey> {
     parse_private_key(&Zeroizing::new(read(path, MAX_FILE)?))
 }
 
-/// Reads the file of a public key: a SubjectPublicKeyInfo.
-pub(crate) fn public_key(path: &str) -> Result<Vec<u8>, NoKey> {
+/// Reads a file with a public key, and returns its SubjectPublicKeyInfo.
+///
+/// # Errors
+///
+/// Fails if the file cannot be read, or as [`parse_public_key`] does.
+pub fn public_key(path: &str) -> Result<Vec<u8>, NoKey> {
     parse_public_key(&read(path, MAX_FILE)?)
 }
 
@@ -130,16 +140,15 @@ pub fn parse_public_key(text: &[u8]) -> Result<Vec<u8>, NoKey> {
         "PUBLIC KEY" => Ok(SubjectPublicKeyInfoRef::from_der(der)?.to_der()?),
         "RSA PUBLIC KEY" => {
             RsaPublicKeyRef::from_der(der)?;
-            let algorithm = AlgorithmIdentifierRef { oid: RSA, parameters: Some(Null.into()) };
-            let subject_public_key = BitStringRef::from_bytes(der)?;
-            Ok(SubjectPublicKeyInfoRef { algorithm, subject_public_key }.to_der()?)
+            Ok(spki(RSA, Some(Null.into()), der)?)
         }
         _ => Err(NoKey::NotPublic),
     }
 }
 
-/// The type of a SubjectPublicKeyInfo.
-pub(crate) fn type_of_public(spki: &[u8]) -> Option<KeyType> {
+/// Returns the key type of a SubjectPublicKeyInfo, if it is RSA, EC or DSA.
+#[must_use]
+pub fn type_of_public(spki: &[u8]) -> Option<KeyType> {
     match SubjectPublicKeyInfoRef::from_der(spki).ok()?.algorithm.oid {
         RSA => Some(KeyType::Rsa),
         EC => Some(KeyType::Ec),
@@ -154,16 +163,6 @@ fn block(text: &[u8], kind: &str) -> Result<Option<Pem>, NoKey> {
     Ok(blocks.into_iter().find(|block| block.tag().ends_with(kind)))
 }
 
-fn pkcs8(
-    oid: ObjectIdentifier,
-    parameters: Option<AnyRef<'_>>,
-    key: &[u8],
-) -> Result<Zeroizing<Vec<u8>>, NoKey> {
-    let algorithm = AlgorithmIdentifierRef { oid, parameters };
-    let info = PrivateKeyInfoRef::new(algorithm, OctetStringRef::new(key)?);
-    Ok(Zeroizing::new(info.to_der()?))
-}
-
 /// In SEC 1 the curve is a part of the key, in PKCS #8 it stands beside it.
 fn from_sec1(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, NoKey> {
     if has_explicit_curve(der) {
@@ -172,7 +171,7 @@ fn from_sec1(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, NoKey> {
     let key = EcPrivateKey::from_der(der)?;
     let curve = key.parameters.and_then(EcParameters::named_curve).ok_or(Flaw::NamelessCurve)?;
     let bare = Zeroizing::new(EcPrivateKey { parameters: None, ..key }.to_der()?);
-    pkcs8(EC, Some(AnyRef::from(&curve)), &bare)
+    Ok(pkcs8(EC, Some(AnyRef::from(&curve)), &bare)?)
 }
 
 /// Whether the curve is given by its numbers. The crate `sec1` takes such a key for a damaged one.
@@ -197,7 +196,7 @@ fn from_dsa(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, NoKey> {
     let [_, p, q, g, _, x] = numbers.as_slice() else { return Err(NoKey::Damaged) };
     let parameters = vec![*p, *q, *g].to_der()?;
     let x = Zeroizing::new(x.to_der()?);
-    pkcs8(DSA, Some(AnyRef::from_der(&parameters)?), &x)
+    Ok(pkcs8(DSA, Some(AnyRef::from_der(&parameters)?), &x)?)
 }
 
 #[cfg(test)]

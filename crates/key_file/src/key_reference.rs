@@ -12,7 +12,8 @@ use protocol::attribute::Attributes;
 use protocol::key::{KeyHandle, KeyType, ParameterSet};
 
 /// The file for a private key with these attributes; `None` if it is neither an Ed25519 nor an ML-DSA key.
-pub(crate) fn encode(handle: KeyHandle, attributes: &Attributes) -> Option<Zeroizing<String>> {
+#[must_use]
+pub fn encode(handle: KeyHandle, attributes: &Attributes) -> Option<Zeroizing<String>> {
     let algorithm = match (attributes.key_type, ParameterSet::of_length(attributes.value_len)) {
         (KeyType::Ec, _) if attributes.is_ed25519() => "1.3.101.112",
         (KeyType::MlDsa, Some(ParameterSet::MlDsa44)) => "2.16.840.1.101.3.4.3.17",

@@ -34,7 +34,8 @@ pub enum Flaw {
 
 impl Flaw {
     /// The flaw of a private key in PKCS #8, if it has one of these.
-    pub(crate) fn of_private_key(pkcs8: &[u8]) -> Option<Self> {
+    #[must_use]
+    pub fn of_private_key(pkcs8: &[u8]) -> Option<Self> {
         let key = PrivateKeyInfoRef::from_der(pkcs8).ok()?;
         match key.algorithm.oid {
             RSA => {
@@ -49,7 +50,8 @@ impl Flaw {
     }
 
     /// The flaw of a SubjectPublicKeyInfo, if it has one of these.
-    pub(crate) fn of_public_key(spki: &[u8]) -> Option<Self> {
+    #[must_use]
+    pub fn of_public_key(spki: &[u8]) -> Option<Self> {
         let key = SubjectPublicKeyInfoRef::from_der(spki).ok()?;
         let bytes = key.subject_public_key.as_bytes()?;
         match key.algorithm.oid {
