@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::cluster::{Failure, MixedClustersError, Unaskable};
+use crate::input_error::InputError;
 use protocol::Refusal;
 
 /// Why a call of a [`Connection`](crate::Connection) failed.
@@ -38,6 +39,15 @@ pub enum Error {
     /// The configuration lists several clusters as one, so the client serves none of them.
     #[error(transparent)]
     MixedClusters(#[from] MixedClustersError),
+    /// The key, the parameters or the data do not suit a key operation.
+    #[error(transparent)]
+    Input(#[from] InputError),
+    /// An HSM's response does not match the request.
+    #[error("an HSM's response does not match the request")]
+    BadResponse,
+    /// This machine's random number generator has failed.
+    #[error("the random number generator has failed")]
+    Random,
 }
 
 /// HSMs by name, each with its failure.

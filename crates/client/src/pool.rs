@@ -3,7 +3,7 @@
 //! A thread takes a connection for a call, and drives it by itself. Connections are kept until a logout: a session key lives
 //! as long as the connection that created it.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use tokio::runtime::{Builder, Runtime};
 
@@ -12,19 +12,21 @@ use crate::cluster::Failure;
 use crate::idle::{Idle, Lent};
 use crate::interrupt::Interrupt;
 use crate::state::Shared;
-use crate::{Connection, Error, Missed};
+use crate::{Connection, Error, Key, Missed, Restrictions};
 
 /// A cluster as one HSM, for any number of threads. It starts no thread of its own.
 pub struct Client {
     shared: Arc<Shared>,
     idle: Idle<(Connection, Runtime)>,
+    /// The session key that imports keys, with the epoch of the login that it belongs to.
+    pub(crate) transport_key: Mutex<Option<(u64, Key)>>,
 }
 
 impl Client {
     /// It connects when it is first used.
     #[must_use]
     pub fn new(settings: Settings) -> Self {
-        Self { shared: Arc::new(Shared::new(settings)), idle: Idle::new() }
+        Self { shared: Arc::new(Shared::new(settings)), idle: Idle::new(), transport_key: Mutex::default() }
     }
 
     /// Lends a connection of the pool, and blocks until the work is done.
@@ -73,12 +75,23 @@ impl Client {
         self.shared.state().membership.cluster_type()
     }
 
+    /// Returns the restrictions of the cluster's type, which is known once an HSM has responded.
+    #[must_use]
+    pub fn restrictions(&self) -> Restrictions<'_> {
+        Restrictions::new(self.settings(), self.cluster_type())
+    }
+
     /// Ends the login, and closes the pool's connections. Those in use are closed after their call.
     pub fn close(&self) {
         self.shared.state().end_login();
         for (mut connection, runtime) in self.idle.clear() {
             runtime.block_on(connection.close());
         }
+    }
+
+    /// Returns a number that changes whenever a login ends.
+    pub(crate) fn login_epoch(&self) -> u64 {
+        self.shared.state().epoch
     }
 
     fn grow(&self) -> Result<Lent<(Connection, Runtime)>, Error> {

@@ -1,0 +1,231 @@
+//! Signatures and MACs.
+
+use super::keys::LoadedKey;
+use super::message::{Message, Payload, SignatureAlgorithm};
+use crate::input_error::InputError;
+use crate::usage::Usage;
+use crate::{Client, Connection, Error, Key, Restrictions};
+use crypto::ecdsa;
+use protocol::Refusal;
+use protocol::attribute::Attributes;
+use protocol::cipher::{Authenticate, VerifyCode};
+use protocol::key::{KeyClass, KeyType, ParameterSet, Sign, SignScheme, Signature, Verify};
+
+/// A signature or MAC in progress. [`Client::sign`] completes it.
+#[derive(Clone)]
+pub struct Signer(State);
+
+/// The verification of a signature or MAC in progress. [`Client::verify`] completes it.
+#[derive(Clone)]
+pub struct Verifier(State);
+
+/// The encoding of an ECDSA signature.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum EcdsaFormat {
+    /// The numbers r and s, concatenated, each as long as the curve's order. PKCS #11 and JWS use this.
+    #[default]
+    Fixed,
+    /// A DER sequence of r and s. X.509, OpenSSL and Java use this.
+    Der,
+}
+
+#[derive(Clone)]
+struct State {
+    key: Key,
+    message: Message,
+    signature_len: usize,
+    ecdsa_format: EcdsaFormat,
+}
+
+impl LoadedKey {
+    /// Starts a signature or MAC with this key. No HSM is contacted.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the algorithm needs another type of key, or if the key may not sign.
+    pub fn signer(&self, algorithm: SignatureAlgorithm) -> Result<Signer, InputError> {
+        State::new(self, algorithm, Usage::Sign).map(Signer)
+    }
+
+    /// Starts the verification of a signature or MAC with this key. No HSM is contacted.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the algorithm needs another type of key, or if the key may not verify.
+    pub fn verifier(&self, algorithm: SignatureAlgorithm) -> Result<Verifier, InputError> {
+        State::new(self, algorithm, Usage::Verify).map(Verifier)
+    }
+}
+
+impl Signer {
+    /// Chooses the encoding of an ECDSA signature. Other schemes have only one encoding.
+    #[must_use]
+    pub fn with_ecdsa_format(self, ecdsa_format: EcdsaFormat) -> Self {
+        Self(State { ecdsa_format, ..self.0 })
+    }
+
+    /// Adds a part of the data.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the algorithm is single-part only, or if the data is too long for a MAC.
+    pub fn update(&mut self, part: &[u8]) -> Result<(), InputError> {
+        self.0.message.update(part)
+    }
+
+    /// Returns the length of the signature or MAC in bytes; for ECDSA, that of [`EcdsaFormat::Fixed`].
+    #[must_use]
+    pub fn signature_len(&self) -> usize {
+        self.0.signature_len
+    }
+}
+
+impl Verifier {
+    /// Chooses the encoding of an ECDSA signature. Other schemes have only one encoding.
+    #[must_use]
+    pub fn with_ecdsa_format(self, ecdsa_format: EcdsaFormat) -> Self {
+        Self(State { ecdsa_format, ..self.0 })
+    }
+
+    /// Adds a part of the data.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the algorithm is single-part only, or if the data is too long for a MAC.
+    pub fn update(&mut self, part: &[u8]) -> Result<(), InputError> {
+        self.0.message.update(part)
+    }
+
+    /// Returns the length of a valid signature or MAC in bytes; for ECDSA, that of [`EcdsaFormat::Fixed`].
+    #[must_use]
+    pub fn signature_len(&self) -> usize {
+        self.0.signature_len
+    }
+}
+
+impl Client {
+    /// Returns the signature or MAC of the data, of which `last` is the last or only part.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the data does not suit the algorithm, or if no HSM signs it.
+    pub fn sign(&self, signer: Signer, last: &[u8]) -> Result<Vec<u8>, Error> {
+        self.run(async |connection| connection.sign(signer, last).await)
+    }
+
+    /// Verifies the signature or MAC of the data, of which `last` is the last or only part.
+    ///
+    /// # Errors
+    ///
+    /// Fails with [`Refusal::BadSignature`] if the signature is wrong or malformed. Other errors mean that it was not
+    /// checked.
+    pub fn verify(&self, verifier: Verifier, last: &[u8], signature: &[u8]) -> Result<(), Error> {
+        self.run(async |connection| connection.verify(verifier, last, signature).await)
+    }
+}
+
+impl Connection {
+    /// Returns the signature or MAC of the data, of which `last` is the last or only part.
+    ///
+    /// # Errors
+    ///
+    /// See [`Client::sign`].
+    pub async fn sign(&mut self, signer: Signer, last: &[u8]) -> Result<Vec<u8>, Error> {
+        let State { key, message, signature_len, ecdsa_format } = signer.0;
+        let is_raw = matches!(message, Message::Raw(_));
+        let (mut mechanism, hash) = match message.finish(last, signature_len)? {
+            Payload::Signature(mechanism, hash) => (mechanism, hash),
+            Payload::Mac(mechanism, data) => {
+                return Ok(self.ask(&[&key], Authenticate { key: key.handle, mechanism, data }).await?.0);
+            }
+        };
+        // `RsaPss` signs faster. Verification cannot use it, because it accepts any salt length.
+        if matches!(mechanism.scheme, SignScheme::RsaPssWithSalt(salt) if usize::from(salt) == mechanism.hash.bytes())
+        {
+            mechanism.scheme = SignScheme::RsaPss;
+        }
+        let request = Sign { handle: key.handle, mechanism, hash };
+        let order_len = signature_len / 2;
+        // The rule against weak hashes applies only if the caller has named a hash function.
+        let request = if is_raw {
+            request.into_raw_ecdsa(order_len)
+        } else {
+            Restrictions::new(self.settings(), self.cluster_type()).check_hash(request, order_len)?
+        };
+        let Signature(signature) = self.ask(&[&key], request).await?;
+        match (mechanism.scheme, ecdsa_format) {
+            (SignScheme::Ecdsa, EcdsaFormat::Fixed) => {
+                ecdsa::numbers(&signature, signature_len).ok_or(Error::BadResponse)
+            }
+            _ => Ok(signature),
+        }
+    }
+
+    /// Verifies the signature or MAC of the data, of which `last` is the last or only part.
+    ///
+    /// # Errors
+    ///
+    /// See [`Client::verify`].
+    pub async fn verify(&mut self, verifier: Verifier, last: &[u8], signature: &[u8]) -> Result<(), Error> {
+        let State { key, message, signature_len, ecdsa_format } = verifier.0;
+        let payload = message.finish(last, signature_len)?;
+        // No encoding doubles the length, and a much longer signature would not fit in a request.
+        if signature.len() > signature_len.saturating_mul(2) {
+            return Err(Error::Refused(Refusal::BadSignature));
+        }
+        match payload {
+            Payload::Mac(mechanism, data) => {
+                self.ask(&[&key], VerifyCode { key: key.handle, mechanism, data, code: signature.to_vec() })
+                    .await
+            }
+            Payload::Signature(mechanism, hash) => {
+                let signature = match (mechanism.scheme, ecdsa_format) {
+                    (SignScheme::Ecdsa, EcdsaFormat::Fixed) => {
+                        ecdsa::sequence(signature).ok_or(Error::Refused(Refusal::BadSignature))?
+                    }
+                    _ => signature.to_vec(),
+                };
+                self.ask(&[&key], Verify { handle: key.handle, mechanism, hash, signature }).await
+            }
+        }
+    }
+}
+
+impl State {
+    fn new(key: &LoadedKey, algorithm: SignatureAlgorithm, usage: Usage) -> Result<Self, InputError> {
+        let attributes = &key.attributes;
+        let signature_len = match algorithm {
+            SignatureAlgorithm::Mac(mac) => (attributes.key_type == mac.key_type()).then(|| mac.bytes()),
+            SignatureAlgorithm::Hashed(scheme, _)
+            | SignatureAlgorithm::Prehashed(scheme, _)
+            | SignatureAlgorithm::Raw(scheme) => signature_len(attributes).filter(|_| {
+                attributes.key_type == scheme.key_type() && attributes.is_ed25519() == scheme.is_ed25519()
+            }),
+        };
+        let signature_len = signature_len.ok_or(InputError::KeyType)?;
+        // An unrestricted cluster can hold a public key whose `sign` attribute is true.
+        if !usage.fits_class(attributes.class) {
+            return Err(InputError::NotPermitted(usage));
+        }
+        key.check_usage(usage)?;
+        let message = Message::new(algorithm);
+        Ok(Self { key: key.key.clone(), message, signature_len, ecdsa_format: EcdsaFormat::default() })
+    }
+}
+
+/// Returns the length of a key's signatures: that of an RSA modulus, or twice that of a curve's order.
+fn signature_len(key: &Attributes) -> Option<usize> {
+    if key.class == KeyClass::Secret {
+        return None;
+    }
+    if key.key_type == KeyType::MlDsa {
+        // FIPS 204, table 2.
+        return Some(match ParameterSet::of_length(key.value_len)? {
+            ParameterSet::MlDsa44 => 2420,
+            ParameterSet::MlDsa65 => 3309,
+            ParameterSet::MlDsa87 => 4627,
+        });
+    }
+    let bytes = usize::try_from(key.modulus_bits?).ok()?.div_ceil(8);
+    Some(if key.key_type == KeyType::Ec { bytes.saturating_mul(2) } else { bytes })
+}
