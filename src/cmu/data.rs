@@ -46,6 +46,7 @@ trait Data {
 }
 
 impl Data for () {}
+impl Data for protocol::fence::Fenced {}
 
 // Files hold these, not reports.
 impl Data for MaskedObject {}

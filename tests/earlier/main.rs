@@ -20,7 +20,7 @@ use testutils::cluster::{listed_users, unused_net};
 use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, utf8};
 
 /// Each by its commit: stores and backups of the first two are told apart by their content, later ones by a number.
-const RELEASES: [&str; 10] = [
+const RELEASES: [&str; 12] = [
     "590d861",
     "2e34779",
     "55f2ab8",
@@ -31,6 +31,8 @@ const RELEASES: [&str; 10] = [
     "91ca691-killed-busy",
     "cc0d525",
     "cc0d525-killed",
+    "680d9d7",
+    "680d9d7-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

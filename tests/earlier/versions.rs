@@ -5,8 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use hsm::{CopiedKey, History, Offered, Performed, State, Version};
 use protocol::cipher::ONE_TIME_KEY;
-use protocol::message::VERSION;
+use protocol::key::KeyHandle;
+use protocol::message::{OperationId, VERSION};
 use protocol::release::{FIRST, SECOND, as_known_to};
 use protocol::{Refusal, Reply, Request};
 use serde::Serialize;
@@ -15,7 +17,7 @@ use serde_json::Value;
 
 /// For each version: how many operations and refusals it has, and the variants that it added to other enums. Released
 /// rows never change.
-pub(crate) const VERSIONS: [(u16, usize, usize, &str); 10] = [
+pub(crate) const VERSIONS: [(u16, usize, usize, &str); 11] = [
     (1, 30, 54, ""),
     (2, 44, 62, "Dsa RsaWithExponent Sha1 Sha224"),
     (3, 54, 63, "RsaPkcsAny RsaRaw RsaPssWithSalt"),
@@ -25,7 +27,8 @@ pub(crate) const VERSIONS: [(u16, usize, usize, &str); 10] = [
     (7, 67, 69, ""),
     (8, 69, 72, ""),
     (9, 71, 79, "Unmodifiable"),
-    (10, Request::NAMES.len(), Refusal::ALL.len(), "P224 UseQuorum"),
+    (10, 74, 79, "P224 UseQuorum"),
+    (11, Request::NAMES.len(), Refusal::ALL.len(), "Commit"),
 ];
 
 #[test]
@@ -62,6 +65,27 @@ fn every_version_gets_responses_that_it_can_read() {
         let sent = refusal.as_known_to(version);
         assert!(sent.since() <= version, "{refusal:?} needs a substitute for version {version}");
         assert!(refusal.since() > version || sent == refusal, "{refusal:?} is changed");
+    }
+}
+
+/// A replicated key brings the reply to the operation that last changed it.
+#[test]
+fn every_version_can_read_what_is_replicated_after_any_operation() {
+    for reply in samples::<Reply>().into_iter().step_by(5) {
+        let first = first_version(&reply);
+        let mark = postcard::from_bytes(&[0; 32]).unwrap();
+        let offered = Offered::<CopiedKey> {
+            handle: KeyHandle(6),
+            version: Version { changes: 1, state: State::DELETED },
+            past: History::default(),
+            performed: Some(Performed { id: OperationId(1), mark, reply, gave: None }),
+            key: None,
+        };
+        assert_eq!(offered.since(), first);
+        for version in SECOND..=VERSION {
+            let sent = offered.clone().as_known_to(version).unwrap();
+            assert_eq!(sent.performed.is_some(), first <= version, "version {version}");
+        }
     }
 }
 

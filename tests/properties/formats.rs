@@ -129,12 +129,13 @@ fn the_past_of_a_key_is_as_other_members_have_it() {
     let followed = Event::BareKeyFollowed { handle, key: None, past: past.clone() };
     assert_eq!(hex(&followed), format!("170600{expected}"));
     assert_eq!(hex(&Event::KeyFollowed { handle, key: None, past }), format!("260600{expected}"));
-    let snapshot = hex(&lab.world.hsm.snapshot());
     let second = format!("{}0106{expected}", hex(&lab.world.hsm));
     let third = format!("{second}00");
     let fourth = format!("{third}000000");
     let fifth = format!("{fourth}00");
     let sixth = format!("{fifth}00");
+    // Earlier formats have the deletion's version, but no tombstone.
+    let snapshot = format!("{fourth}000200000100");
     for earlier in [
         format!("02{second}"),
         format!("03{third}"),
@@ -148,6 +149,10 @@ fn the_past_of_a_key_is_as_other_members_have_it() {
     ] {
         assert!(Hsm::read_snapshot(&bytes(&earlier)).is_ok_and(|hsm| hex(&hsm.snapshot()) == snapshot));
     }
+    let ninth = format!("{fourth}00030000010003010006b7e83caadf1aefca6fda45d1cd33557401");
+    assert_eq!(hex(&lab.world.hsm.snapshot()), ninth);
+    let read = Hsm::read_snapshot(&bytes(&format!("09{ninth}")));
+    assert!(read.is_ok_and(|hsm| hex(&hsm.snapshot()) == ninth));
 }
 
 /// What an officer's createUser leaves in the store: the user, the answer to be given again, with what the officer gave

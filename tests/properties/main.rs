@@ -34,6 +34,7 @@ mod stale_work;
 mod symbolic_crypto;
 mod templates;
 mod tokens;
+mod tombstones;
 mod unauthenticated;
 mod users;
 

@@ -11,6 +11,7 @@ use protocol::cipher::{Authenticate, CipherMechanism, Decrypt, Encrypt, MacMecha
 use protocol::compare::{PrintKeys, PrintUsers};
 use protocol::creation::{CreateKeys, KeySource};
 use protocol::device::{DescribeHsm, DescribePartition, ListMembers};
+use protocol::fence::FenceKey;
 use protocol::key::{
     CreatePublicByTemplate, CreatePublicKey, DeleteKey, DescribeKey, FindHeldKeys, FindKeys,
     GenerateByTemplate, Hash, KeyClass, KeyHandle, KeySpec, KeyType, Lifetime, ListKeys, PublicKeyInfo,
@@ -29,6 +30,7 @@ use protocol::quorum::{
     ApproveToken, DeleteTokens, GetMValue, GetToken, ListTokens, RegisterQuorumKey, Service, SetMValue,
 };
 use protocol::random::GenerateRandom;
+use protocol::search::KeyRef;
 use protocol::search::SearchKeys;
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::session::{GetTicket, JoinLogin, Logout, Ticket};
@@ -160,6 +162,7 @@ fn of_keys() -> Vec<Row> {
         (Request::FindHeldKeys(FindHeldKeys::default()), &[CU]),
         (Request::DescribeKey(DescribeKey { handle }), &[CU]),
         (Request::ReadAttributes(ReadAttributes { handle }), &[CU]),
+        (Request::FenceKey(FenceKey { key: KeyRef { handle, identity: [0; 16] } }), &[CO, CU, AU]),
         (Request::InspectKey(InspectKey { handle }), &[CO, CU, AU]),
         (Request::ReadKeyProperties(ReadKeyProperties { handle }), &[CO, CU, AU]),
         (Request::AmendKey(AmendKey { handle, amendment: Amendment::Unmodifiable }), &[CU]),

@@ -92,6 +92,25 @@ fn an_operation_that_is_asked_again_after_the_key_has_followed_is_done_already()
 }
 
 #[test]
+fn diverged_versions_merge_to_what_both_allow_with_the_label_of_the_longer_history() {
+    let mut cluster = Cluster::new();
+    cluster.make(0, &[false, true, true]);
+    let handle = cluster.keys[0];
+    for (id, what) in (1..).zip([What::Label(1), What::Share, What::Trust(1)]) {
+        cluster.members[0].change(id, handle, what).unwrap();
+    }
+    cluster.members[1].change(4, handle, What::Label(2)).unwrap();
+    cluster.exchange_all().unwrap();
+    for member in &cluster.members {
+        let key = member.hsm().offer(&[handle]).remove(0).key.unwrap();
+        assert_eq!(
+            (key.attributes.label.as_str(), key.attributes.trusted, key.shared_with.len()),
+            ("1", false, 0)
+        );
+    }
+}
+
+#[test]
 fn a_key_waits_for_its_owner_and_for_those_who_share_it() {
     let mut cluster = Cluster::new();
     cluster.make(0, &[false; 3]);

@@ -13,11 +13,13 @@ use std::time::{Duration, Instant};
 
 use tokio::time::timeout;
 
-use crate::ask::{Answers, NotDone, Unchanged, ask, ask_one, change};
+use crate::ask::{Answers, NotDone, Unchanged, ask, ask_one, ask_single, change};
 use crate::cluster::{Answer, Cluster, Failure, Unaskable};
 use crate::copying::{AfterFailure, Control, Destination, Key, NotCopied, copy};
-use protocol::key::{DeleteKey, DescribeKey, KeyDescription, KeyHandle, Lifetime};
+use protocol::fence::{FenceKey, Fenced};
+use protocol::key::{DeleteKey, DescribeKey, FindKeys, KeyDescription, KeyHandle, Lifetime};
 use protocol::masked::Existing;
+use protocol::search::{KeyRef, SearchKeys};
 use protocol::{Operation, Refusal};
 
 /// How far a new key goes.
@@ -108,6 +110,10 @@ impl Copies {
         self.iter().filter(|(_, copied)| copied.is_ok()).map(|(number, _)| number).collect()
     }
 
+    fn is_refused(&self, refusal: Refusal) -> bool {
+        self.by_hsm.values().any(|copied| is_refusal(copied, refusal))
+    }
+
     fn reach(&self, minimum: Minimum) -> bool {
         self.holders().len() >= minimum.hsms
     }
@@ -147,7 +153,7 @@ pub async fn spread(
         Reach::OneHsm => Copies::only(maker, &handles),
         Reach::AllHsms(minimum) => {
             let copies = copy_until(cluster, maker, &handles, minimum, progress).await;
-            if !copies.reach(minimum) {
+            if !copies.reach(minimum) || copies.is_refused(Refusal::KeySuperseded) {
                 progress(Progress::TakingBack(&copies));
                 return Err(take_back(cluster, copies).await);
             }
@@ -202,9 +208,29 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Copies the keys to the HSMs that lack them. Both halves of a pair have to arrive.
 async fn fill(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: &[KeyHandle]) {
     let holders = copies.holders();
-    let others = cluster.everywhere().into_iter().filter(|number| !holders.contains(number));
-    let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, Existing::Compare)).collect();
-    let mut others: Vec<_> = others.map(|number| Destination::new(number, wanted.clone())).collect();
+    let others: Vec<_> =
+        cluster.everywhere().into_iter().filter(|number| !holders.contains(number)).collect();
+    fill_as(cluster, copies, (from, &others), handles, Existing::Commit).await;
+    let older = copies.iter().filter(|(_, copied)| is_refusal(copied, Refusal::OlderRelease));
+    let older: Vec<_> = older.map(|(number, _)| number).collect();
+    if !older.is_empty() {
+        fill_as(cluster, copies, (from, &older), handles, Existing::Compare).await;
+    }
+}
+
+fn is_refusal(copied: &Result<(), NotCopied>, refusal: Refusal) -> bool {
+    matches!(copied, Err(NotCopied::Failed(Failure::Refused(given))) if *given == refusal)
+}
+
+async fn fill_as(
+    cluster: &mut Cluster,
+    copies: &mut Copies,
+    (from, to): (usize, &[usize]),
+    handles: &[KeyHandle],
+    existing: Existing,
+) {
+    let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, existing)).collect();
+    let mut others: Vec<_> = to.iter().map(|number| Destination::new(*number, wanted.clone())).collect();
     let batches = handles.iter().map(|handle| vec![*handle]).collect();
     let interrupt = cluster.interrupt().clone();
     let control = Control { after_failure: AfterFailure::GiveUp, interrupt: &interrupt, progress: &|_| () };
@@ -280,12 +306,41 @@ pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<Answers<
         let without_replies = found.into_iter().map(|(number, answer)| (number, answer.map(|_| ())));
         return Err(NotDeleted::NotFound(without_replies.collect()));
     }
-    change(cluster, &scope_of_deletion(&found), DeleteKey { handle }).await.map_err(|unchanged| {
-        match unchanged {
+    let scope = scope_of_deletion(&found);
+    let lacking: Vec<_> = cluster.everywhere().into_iter().filter(|number| !scope.contains(number)).collect();
+    let key = if lacking.is_empty() { None } else { identify_token_key(cluster, &found, handle).await };
+    let mut answers =
+        change(cluster, &scope, DeleteKey { handle }).await.map_err(|unchanged| match unchanged {
             Unchanged::Unaskable(error) => NotDeleted::Unaskable(error),
             Unchanged::Refused(answers) => NotDeleted::Refused(answers),
+        })?;
+    let Some(key) = key else { return Ok(answers) };
+    // The key's creation may still be on its way to the others.
+    for (number, fenced) in ask(cluster, &lacking, FenceKey { key }).await.map_err(NotDeleted::Unaskable)? {
+        match fenced {
+            Ok(Fenced { has_key: true }) => {
+                answers.push((number, ask_single(cluster, number, DeleteKey { handle }).await))
+            }
+            Ok(Fenced { has_key: false }) | Err(Failure::Refused(Refusal::OlderRelease)) => {}
+            Err(failure) => answers.push((number, Err(failure))),
         }
-    })
+    }
+    Ok(answers)
+}
+
+/// Returns the identity of a token key, unless only HSMs of earlier releases have it.
+async fn identify_token_key(
+    cluster: &mut Cluster,
+    found: &Answers<KeyDescription>,
+    handle: KeyHandle,
+) -> Option<KeyRef> {
+    let is_token_key = |key: &KeyDescription| key.lifetime == Lifetime::Token;
+    for (number, _) in found.iter().filter(|(_, answer)| answer.as_ref().is_ok_and(is_token_key)) {
+        if let Ok(keys) = ask_single(cluster, *number, SearchKeys::Usable(FindKeys::default())).await {
+            return keys.into_iter().find(|key| key.handle == handle);
+        }
+    }
+    None
 }
 
 /// Whether this is the answer of an HSM that has the key.

@@ -127,6 +127,8 @@ pub enum Event {
     KeyPropertiesSet { handle: KeyHandle, properties: KeyProperties },
     /// A user's sessions were closed, at this time in microseconds since 1970. Earlier logins cannot be resumed.
     SessionsClosed { user: UserId, at: u64 },
+    /// A key that this HSM lacks was changed or deleted on the others.
+    KeyFenced(protocol::search::KeyRef),
 }
 
 impl Event {
@@ -147,6 +149,7 @@ impl Event {
             | Self::ChallengeGiven { .. }
             | Self::ChallengeUsed(_)
             | Self::TicketGiven { .. }
+            | Self::KeyFenced(_)
             | Self::LoginJoined { .. } => false,
             Self::Made(_)
             | Self::TypeSet(_)

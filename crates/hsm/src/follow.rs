@@ -12,6 +12,7 @@ use super::version::{History, Order, Version};
 use super::{AuditedCommand, CopiedKey, Event, Hsm, Key, MAX_KEYS, SessionId};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
+use protocol::release::FIRST;
 use protocol::user::UserType;
 
 /// A key as another HSM has it.
@@ -60,6 +61,24 @@ impl<K> Offered<K> {
     }
 }
 
+impl Offered<CopiedKey> {
+    /// Returns the first protocol version whose HSMs can read all of it.
+    #[must_use]
+    pub fn since(&self) -> u16 {
+        let key = self.key.as_ref().and_then(CopiedKey::since);
+        let reply = self.performed.as_ref().map(|performed| performed.reply.since());
+        key.max(reply).unwrap_or(FIRST)
+    }
+
+    /// Returns it as an HSM of this version can read it, or `None` if that cannot hold the key. Without the operation, such
+    /// an HSM only cannot repeat a response that it would not know.
+    #[must_use]
+    pub fn as_known_to(self, version: u16) -> Option<Self> {
+        let performed = self.performed.filter(|performed| performed.reply.since() <= version);
+        Some(Self { performed, ..self }).filter(|offered| offered.since() <= version)
+    }
+}
+
 impl Hsm {
     /// Offers these keys with their versions. Keys that this HSM never had are left out.
     #[must_use]
@@ -94,8 +113,8 @@ impl Hsm {
             let handle = offered.handle;
             let next = match self.order(handle, offered.version, Some(&offered.past)) {
                 Order::Known => continue,
-                Order::Unordered => self.merged(offered),
-                Order::Newer => Some(offered),
+                Order::Unordered => self.deleted_again(&offered).or_else(|| self.merged(offered)),
+                Order::Newer => self.deleted_again(&offered).or(Some(offered)),
             };
             let Some(Offered { version, past, performed, key, .. }) = next else {
                 unordered.push(handle);
@@ -155,7 +174,9 @@ impl Hsm {
 
     fn taken(&self, handle: KeyHandle, copied: &CopiedKey, room: &mut usize) -> Result<Key, Refusal> {
         let key = self.resolve(copied)?;
-        if self.keys.token(handle).is_ok() {
+        // The creator's commit may never arrive.
+        let is_provisional = self.keys.provisional(handle).is_some_and(|own| own.has_value_of(&key));
+        if self.keys.token(handle).is_ok() || is_provisional {
             return Ok(key);
         }
         if self.keys.get(handle).is_ok() {

@@ -257,14 +257,14 @@ impl Case<'_> {
     /// The key, if the caller may use it.
     pub(super) fn usable_key(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
         let (user, _) = self.user()?;
-        let key = self.hsm.keys.get(handle)?;
+        let key = self.hsm.keys.seen_by(self.caller, handle)?;
         if key.is_usable_by(user) { Ok(key) } else { Err(Refusal::KeyAccessDenied) }
     }
 
     /// The key, if the caller owns it.
     pub(super) fn own_key(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
         let (user, _) = self.user()?;
-        let key = self.hsm.keys.get(handle)?;
+        let key = self.hsm.keys.seen_by(self.caller, handle)?;
         if key.owner == user { Ok(key) } else { Err(Refusal::KeyAccessDenied) }
     }
 }

@@ -7,6 +7,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::handles::NextIndex;
+use super::key_mark::KeyMark;
 use super::related_keys::RelatedKeys;
 use super::{Key, Material, SessionId};
 use protocol::Refusal;
@@ -22,7 +23,7 @@ pub(super) struct Keys {
     token: OrdMap<KeyHandle, Arc<Key>>,
     next_index: NextIndex,
     /// Decisions that an older copy of a key must not undo, by fingerprint: it would bring the key back as it was.
-    marks: OrdMap<[u8; 32], Mark>,
+    marks: OrdMap<[u8; 32], KeyMark>,
     /// They end with their sessions, and are not stored.
     #[serde(skip)]
     session: OrdMap<KeyHandle, (SessionId, Arc<Key>)>,
@@ -36,7 +37,7 @@ pub(super) struct Keys {
 struct Stored {
     token: OrdMap<KeyHandle, Arc<Key>>,
     next_index: NextIndex,
-    marks: OrdMap<[u8; 32], Mark>,
+    marks: OrdMap<[u8; 32], KeyMark>,
 }
 
 impl From<Stored> for Keys {
@@ -44,27 +45,6 @@ impl From<Stored> for Keys {
         let mut related = RelatedKeys::default();
         token.iter().for_each(|(handle, key)| related.add(*handle, key));
         Self { token, next_index, marks, session: OrdMap::new(), related }
-    }
-}
-
-/// The approved changes of deleted keys with this value, and [`Mark::TRUSTED`] if one was ever trusted.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Mark(u32);
-
-impl Mark {
-    /// No key has so many approved changes.
-    const TRUSTED: u32 = 1 << 31;
-
-    fn approved(self) -> u32 {
-        self.0 & !Self::TRUSTED
-    }
-
-    fn set_approved(&mut self, approved: u32) {
-        self.0 = (self.0 & Self::TRUSTED) | approved;
-    }
-
-    fn was_trusted(self) -> bool {
-        self.0 & Self::TRUSTED != 0
     }
 }
 
@@ -101,6 +81,13 @@ impl Keys {
 
     pub(super) fn token(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
         self.token.get(&handle).ok_or(Refusal::InvalidHandle)
+    }
+
+    /// As [`get`](Self::get), but a provisional key exists only for its creator: the commit would undo any change.
+    pub(super) fn seen_by(&self, session: SessionId, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
+        let is_hidden =
+            self.session.get(&handle).is_some_and(|(of, key)| key.attributes.token && *of != session);
+        if is_hidden { Err(Refusal::InvalidHandle) } else { self.get(handle) }
     }
 
     /// A token key that its creator has not committed yet.
@@ -190,7 +177,7 @@ impl Keys {
     fn remember_trust(&mut self, handle: KeyHandle) {
         let Some(trusted) = self.token.get(&handle).filter(|key| key.attributes.trusted) else { return };
         for twin in self.related.of(trusted).filter_map(|handle| self.token.get(&handle)) {
-            self.marks.entry(twin.material.fingerprint).or_default().0 |= Mark::TRUSTED;
+            self.marks.entry(twin.material.fingerprint).or_default().set_trusted();
         }
     }
 

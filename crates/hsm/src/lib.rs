@@ -27,6 +27,7 @@ mod hash;
 mod inventory;
 mod key;
 mod key_format;
+mod key_mark;
 mod key_properties;
 mod key_templates;
 mod keys;
@@ -48,6 +49,7 @@ mod stored;
 mod stored_certificate;
 mod template;
 mod token;
+mod tombstones;
 mod totals;
 mod unlock;
 mod user;
@@ -86,6 +88,7 @@ pub use session::SessionId;
 pub use stored::{EVENTS, HsmWithoutCredentials, NotRead, SNAPSHOT};
 pub use stored_certificate::{CertificateVersion, OfferedCertificate};
 pub use token::MAX_TOKENS;
+pub use tombstones::MAX_TOMBSTONES;
 pub use totals::Totals;
 pub use unlock::Unlock;
 pub use user::{FIRST_PASSWORD, MAX_USERS, PasswordHash, User, UserName};
@@ -102,6 +105,7 @@ use second_factor::Challenges;
 use session::Sessions;
 use stored_certificate::StoredCertificates;
 use token::Tokens;
+use tombstones::Tombstones;
 use version::Histories;
 
 /// One HSM: everything that survives a restart, and the sessions open now.
@@ -125,9 +129,14 @@ pub struct Hsm {
     mutual_tls: MutualTls,
     #[serde(skip)]
     cluster_type: ClusterType,
+    #[serde(skip)]
+    tombstones: Tombstones,
     /// When each user's sessions were last closed, in microseconds since 1970.
     #[serde(skip)]
     sessions_closed: OrdMap<UserId, u64>,
+    /// Keys that were changed elsewhere while this HSM lacked them.
+    #[serde(skip)]
+    fences: Tombstones,
     #[serde(skip)]
     sessions: Sessions,
     #[serde(skip)]
@@ -233,17 +242,16 @@ impl Hsm {
             Event::KeyRecorded(record) => self.end_log(&record.whole()),
             Event::Unlocked(id) => self.forget_failures(*id),
             Event::Tallied(tallied) => self.audit = tallied.whole().head(),
-            Event::KeyCreated { handle, key, session } => {
-                self.changing(&[*handle], |hsm| hsm.insert_key(*handle, key, *session));
-            }
-            Event::KeyDeleted(handle) => self.changing(&[*handle], |hsm| hsm.delete_key(*handle)),
+            Event::KeyCreated { handle, key, session } => self.apply_creation(*handle, key, *session),
+            Event::KeyDeleted(handle) => self.apply_deletion(*handle),
+            Event::KeyFenced(key) => self.fence(*key),
             Event::KeyShared { handle, users, sharing } => {
                 self.changing(&[*handle], |hsm| hsm.keys.share(*handle, users, *sharing));
             }
             Event::AttributeSet { handle, attribute, value } => {
                 self.changing(&[*handle], |hsm| hsm.keys.set(*handle, *attribute, value));
             }
-            Event::KeyFollowed { handle, key, past } => self.follow_key(*handle, key.as_ref(), past),
+            Event::KeyFollowed { handle, key, past } => self.apply_replicated(*handle, key.as_ref(), past),
             Event::DeletionsForgotten(all) => all.iter().for_each(|handle| self.pasts.forget(*handle)),
             Event::QuorumKeySet { id, key } => self.set_quorum_key(*id, key.as_ref()),
             Event::MValueSet { service: Service::Cluster, m } => self.mutual_tls.m_value = *m,
@@ -274,9 +282,9 @@ impl Hsm {
     /// Goes on from what a store holds that had failed: with the sessions that are open.
     #[must_use]
     pub fn resumed(&self, stored: Self) -> Self {
-        let Self { sessions, tokens, challenges, .. } = self.clone();
+        let Self { fences, sessions, tokens, challenges, .. } = self.clone();
         let keys = stored.keys.with_session_keys_of(&self.keys);
-        let same = Self { keys, sessions, tokens, challenges, ..stored };
+        let same = Self { keys, fences, sessions, tokens, challenges, ..stored };
         // If the change that was in doubt is made, it may have used up a token.
         if same == *self {
             same
@@ -313,7 +321,9 @@ impl Hsm {
             certificates: self.certificates.clone(),
             mutual_tls: self.mutual_tls.clone(),
             cluster_type: self.cluster_type,
+            tombstones: Tombstones::default(),
             sessions_closed: self.sessions_closed.clone(),
+            fences: Tombstones::default(),
             sessions: Sessions::default(),
             tokens: Tokens::default(),
             challenges: Challenges::default(),
@@ -346,6 +356,7 @@ impl Hsm {
 
     fn start(&mut self) {
         self.reboots = self.reboots.saturating_add(1);
+        self.fences = Tombstones::default();
         self.sessions = Sessions::default();
         self.tokens = Tokens::default();
         self.challenges = Challenges::default();

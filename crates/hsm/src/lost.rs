@@ -1,6 +1,6 @@
 //! How an HSM comes to differ from others on purpose, so that the repair can be tried.
 
-use super::{Event, Hsm};
+use super::{Event, History, Hsm};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
@@ -31,10 +31,10 @@ impl Hsm {
                 }
             }
             // Without a memory of the deletion, which would spread to the other HSMs of the cluster.
-            Lost::Key(handle) => self
-                .keys
-                .get(*handle)
-                .map(|_| vec![Event::KeyDeleted(*handle), Event::DeletionsForgotten(vec![*handle])]),
+            Lost::Key(handle) => {
+                self.keys.get(*handle)?;
+                Ok(vec![Event::KeyFollowed { handle: *handle, key: None, past: History::default() }])
+            }
         }
     }
 }

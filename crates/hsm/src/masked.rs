@@ -136,7 +136,7 @@ impl Decide for InsertUser {
         ]);
         match self.existing {
             _ if differences.is_empty() => Ok(Decided::read(Inserted::Equal(id))),
-            Existing::Compare => Ok(Decided::read(Inserted::Differs(id, differences))),
+            Existing::Compare | Existing::Commit => Ok(Decided::read(Inserted::Differs(id, differences))),
             Existing::Replace if case.hsm.has_session(id, None) => Err(Refusal::UserIsLoggedIn.into()),
             Existing::Replace => {
                 let events = vec![
@@ -183,6 +183,10 @@ impl Case<'_> {
                 free.first().copied().ok_or(Refusal::TooManyKeys)?
             }
         };
+        let is_new = existing == Existing::Commit && self.hsm.keys.token(handle).is_err();
+        if is_new && self.hsm.is_superseded(handle, &key) {
+            return Err(Refusal::KeySuperseded);
+        }
         let present = self.hsm.keys.get(handle).ok();
         if !self.is_overseer() {
             key.attributes.wrap_with_trusted |= self.hsm.keys.must_guard(&key);
@@ -292,7 +296,7 @@ fn compared(
     let differences = differences(present, key);
     Ok(match existing {
         _ if differences.is_empty() => Inserted::Equal(handle),
-        Existing::Compare => Inserted::Differs(handle, differences),
+        Existing::Compare | Existing::Commit => Inserted::Differs(handle, differences),
         Existing::Replace => Inserted::Replaced(handle),
     })
 }

@@ -4,8 +4,9 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use super::hash::sha256_of;
-use super::{Case, Decide, Decided, Hsm, Key, Ruling};
+use super::{Case, CopiedKey, Decide, Decided, Hsm, Key, Material, Ruling};
 use protocol::Refusal;
+use protocol::attribute::Attributes;
 use protocol::compare::PAGE;
 use protocol::key::{FindHeldKeys, KeyHandle};
 use protocol::key_summary::{KeySummaries, KeySummary, SummarizeKeys};
@@ -54,16 +55,40 @@ impl Case<'_> {
 
 impl Hsm {
     pub(super) fn key_ref(&self, handle: KeyHandle) -> Result<KeyRef, Refusal> {
-        self.keys.get(handle).map(|key| KeyRef { handle, identity: self.identity_of(handle, key) })
+        self.keys.get(handle).map(|key| self.reference(handle, key))
+    }
+
+    pub(super) fn reference(&self, handle: KeyHandle, key: &Key) -> KeyRef {
+        KeyRef { handle, identity: self.identity_of(handle, key) }
     }
 
     /// Programs import equal values. So a session key is never the same as a token key, or as one from before a restart.
     pub(super) fn identity_of(&self, handle: KeyHandle, key: &Key) -> [u8; 16] {
         let owner = self.users.get(&key.owner).map(|user| user.name.folded());
         let boot = (!key.attributes.token).then_some(self.reboots);
-        let fixed =
-            (handle, key.material.fingerprint, key.attributes.class, key.attributes.key_type, owner, boot);
-        // These types can always be encoded.
-        sha256_of(&fixed).unwrap_or_default().first_chunk().copied().unwrap_or_default()
+        identity(handle, &key.material, &key.attributes, owner, boot)
     }
+}
+
+impl CopiedKey {
+    /// Returns the key's identity, which needs no user of this HSM.
+    pub(super) fn reference(&self) -> KeyRef {
+        let owner = Some(self.owner.1.to_ascii_lowercase());
+        KeyRef {
+            handle: self.handle,
+            identity: identity(self.handle, &self.material, &self.attributes, owner, None),
+        }
+    }
+}
+
+fn identity(
+    handle: KeyHandle,
+    material: &Material,
+    attributes: &Attributes,
+    owner: Option<String>,
+    boot: Option<u32>,
+) -> [u8; 16] {
+    let fixed = (handle, material.fingerprint, attributes.class, attributes.key_type, owner, boot);
+    // These types can always be encoded.
+    sha256_of(&fixed).unwrap_or_default().first_chunk().copied().unwrap_or_default()
 }

@@ -12,6 +12,7 @@ use super::done::{Done, Mark, Performed};
 use super::keys::Keys;
 use super::quorum::MValues;
 use super::stored_certificate::StoredCertificates;
+use super::tombstones::Tombstones;
 use super::version::Histories;
 use super::{Event, Hsm, Identity, User};
 use protocol::key::KeyHandle;
@@ -27,16 +28,19 @@ pub const EVENTS: u8 = 2;
 /// The format of a snapshot: an [`Hsm`], the pasts of its keys, the certificates of programs, mutual TLS, the versions of
 /// certificates, and a list of tagged sections.
 ///
-/// Number 7 has the first four of these, then the templates of keys, the versions of certificates, and the cluster type with
-/// the unmodifiable keys. Number 6 lacks the last of these, number 5 the last two, and so on; number 1 has two layouts.
-pub const SNAPSHOT: u8 = 8;
+/// Number 8 has no section of tombstones. Number 7 has the first four parts, then the templates of keys, the versions of
+/// certificates, and the cluster type with the unmodifiable keys. Number 6 lacks the last of these, number 5 the last two,
+/// and so on; number 1 has two layouts.
+pub const SNAPSHOT: u8 = 9;
 
-/// A part of a snapshot. New ones go to the end, and need no new format: a missing section leaves its default.
+/// A part of a snapshot. A missing section leaves its default, so a new one needs no new reader. It goes to the end, and
+/// raises [`SNAPSHOT`]: otherwise an earlier release would report the store as damaged, and not as newer.
 #[derive(Serialize, Deserialize)]
 enum Section {
     ClusterType(ClusterType),
     KeyProperties(Vec<(KeyHandle, KeyProperties)>),
     SessionsClosed(imbl::OrdMap<UserId, u64>),
+    Tombstones(Tombstones),
 }
 
 /// Why something stored is not read.
@@ -74,6 +78,9 @@ impl Hsm {
         if !self.sessions_closed.is_empty() {
             sections.push(Section::SessionsClosed(self.sessions_closed.clone()));
         }
+        if self.tombstones != Tombstones::default() {
+            sections.push(Section::Tombstones(self.tombstones.clone()));
+        }
         (self, &self.pasts, &self.certificates, &self.mutual_tls, &self.certificates.changes, sections)
     }
 
@@ -86,6 +93,7 @@ impl Hsm {
         for section in sections {
             match section {
                 Section::ClusterType(cluster_type) => hsm.cluster_type = cluster_type,
+                Section::Tombstones(tombstones) => hsm.tombstones = tombstones,
                 Section::SessionsClosed(times) => hsm.sessions_closed = times,
                 Section::KeyProperties(all) => {
                     for (handle, properties) in all {
@@ -126,7 +134,7 @@ impl Hsm {
     /// Why not.
     pub fn read_snapshot(stored: &[u8]) -> Result<Self, NotRead> {
         match stored.split_first() {
-            Some((&SNAPSHOT, snapshot)) => Self::from_snapshot(snapshot),
+            Some((&SNAPSHOT | 8, snapshot)) => Self::from_snapshot(snapshot),
             Some((6 | 7, snapshot)) => Self::from_format_6_or_7(snapshot),
             Some((5, snapshot)) => Self::take_format_5(snapshot).and_then(without_rest),
             Some((4, snapshot)) => Self::take_format_4(snapshot).and_then(without_rest),

@@ -3,7 +3,7 @@
 //! [`operation`] is the table of everything that can be asked. The structs behind it are filed by noun: [`user`],
 //! [`session`], [`quorum`], [`second_factor`], [`key`], [`key_id`], [`key_templates`], [`attribute`], [`flags`], [`cipher`],
 //! [`derivation`], [`wrap`], [`wrapping`], [`wrapped_file`], [`masked`], [`compare`], [`attestation`], [`device`], [`certificate`],
-//! [`stored_certificate`], [`random`], [`creation`], [`search`], [`amendment`], [`key_properties`].
+//! [`stored_certificate`], [`random`], [`creation`], [`search`], [`amendment`], [`key_properties`], [`fence`].
 //! [`message`] frames a question for the wire, [`refusal`] is the closed list of reasons to say no, and [`release`] says what
 //! older programs know. [`restriction`] lists what AWS's cluster types reject.
 
@@ -20,6 +20,7 @@ pub mod creation;
 mod curve;
 pub mod derivation;
 pub mod device;
+pub mod fence;
 pub mod flags;
 pub mod key;
 mod key_handle;

@@ -109,6 +109,8 @@ pub enum Existing {
     Compare,
     /// Make it like the copy.
     Replace,
+    /// As `Compare`, for the commit of a new key. Unlike the others, it never restores a key that was deleted meanwhile.
+    Commit,
 }
 
 /// The result of inserting a copy.

@@ -14,7 +14,7 @@ use super::{Refusal, Reply, Request};
 
 /// The version of everything below, of the operations and of the refusals. A release that adds to them raises it, and
 /// marks each addition with it: see [`release`](super::release).
-pub const VERSION: u16 = super::release::TENTH;
+pub const VERSION: u16 = super::release::ELEVENTH;
 
 /// The flag that an HSM adds to the version in its hello when it calls another HSM.
 pub const MEMBER: u16 = 0x8000;
@@ -75,7 +75,7 @@ pub enum Reservation {
     Release,
 }
 
-/// After this time, another connection may take a reservation away.
+/// After this time, a reservation is no longer honoured, and another connection may take it away.
 pub const LEASE: core::time::Duration = core::time::Duration::from_secs(5);
 
 /// Changes of the same resource conflict.

@@ -28,6 +28,7 @@ use super::derivation::DeriveKey;
 use super::device::{
     DescribeHsm, DescribePartition, HsmDescription, ListMembers, Member, PartitionDescription,
 };
+use super::fence::{FenceKey, Fenced};
 use super::key::{
     CreatePublicByTemplate, CreatePublicKey, DeleteKey, DescribeKey, FindHeldKeys, FindKeys,
     GenerateByTemplate, GenerateKey, KeyDescription, KeyHandle, KeyList, ListKeys, PublicKeyInfo,
@@ -325,4 +326,5 @@ operations! {
     10: SummarizeKeys     -> KeySummaries,        User,          None,    -,      -;
     10: ReadKeyProperties -> KeyProperties,       User,          None,    -,      -;
     10: ResumeLogin       -> (),                  Anyone,        Session, 0x0d,   -;
+    11: FenceKey          -> Fenced,              User,          Session, -,      -;
 }

@@ -232,6 +232,10 @@ refusals! {
     9: DataTooLong or InvalidInput = 0x10054, "HSM Error: The data is longer than this mechanism allows in one call";
     /// Another key of the same class has the id.
     9: DuplicateKeyId or InvalidInput = 0x10055, "HSM Error: Another key has this id";
+    /// The key of a creation was deleted or changed before the commit arrived.
+    11: KeySuperseded or HandleTaken = 0x10056, "HSM Error: The key was deleted or changed while it was being created";
+    /// The commit came after its reservation had expired. Nobody has had the resource since, so it may be sent again.
+    11: ReservationExpired or Reserved = 0x10057, "HSM Error: The change arrived too late, try again";
 }
 
 impl Refusal {

@@ -35,8 +35,11 @@ pub const EIGHTH: u16 = 8;
 /// The version with cluster types, throttling, unmodifiable keys, and replies sealed with a one-time key.
 pub const NINTH: u16 = 9;
 
-/// The version with fences against late messages, and with the cluster's identity.
+/// The version with the cluster's identity, key properties, and logins that can be resumed.
 pub const TENTH: u16 = 10;
+
+/// The version with fences against late messages.
+pub const ELEVENTH: u16 = 11;
 
 /// Returns a response without what clients of a version cannot read.
 ///

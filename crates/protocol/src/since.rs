@@ -20,8 +20,8 @@ use super::user::{self, UserType};
 use super::wrapping::WrapMechanism;
 use super::{Refusal, Reply, Request, Visit};
 use super::{
-    attestation, compare, device, key_properties, key_summary, key_templates, mutual_tls, random, session,
-    stored_certificate, wrap,
+    attestation, compare, device, fence, key_properties, key_summary, key_templates, mutual_tls, random,
+    session, stored_certificate, wrap,
 };
 
 /// A part of a request or a reply.
@@ -114,6 +114,7 @@ enums! {
     }
     Existing {
         Self::Compare | Self::Replace => 1,
+        Self::Commit => 11,
     }
     Hash {
         Self::Sha256 | Self::Sha384 | Self::Sha512 => 1,
@@ -190,6 +191,7 @@ structs! {
     derivation::DeriveKey { derivation, key_type, template }, derivation::X963 { hash },
     device::DescribeHsm, device::DescribePartition, device::HsmDescription, device::ListMembers, device::Member,
     device::PartitionDescription { m_values },
+    fence::FenceKey, fence::Fenced,
     key::CreatePublicByTemplate { template }, key::CreatePublicKey { lifetime }, key::DeleteKey, key::DescribeKey,
     key::FindHeldKeys { find }, key::FindKeys { class, key_type, lifetime },
     key::GenerateByTemplate { spec, templates }, key::GenerateKey { spec, template }, key::KeyDescription { lifetime },

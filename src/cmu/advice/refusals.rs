@@ -72,6 +72,7 @@ pub(super) fn way_out(refusal: Refusal) -> WayOut {
         R::DigestUnknown => Line("Repeat the command: it writes new digests to sign"),
         R::DigestUnsigned => Line("Sign the file as it is now: cloudhsm_mgmt_util sign"),
         R::OlderRelease => Line("Update the program of the HSM, and start it again"),
+        R::KeySuperseded | R::ReservationExpired => Line("Repeat the command"),
         R::Reserved => Line("Repeat the command when the other client is done"),
         R::ShuttingDown => Line("Repeat the command when the HSM runs again"),
 

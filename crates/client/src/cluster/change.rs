@@ -151,8 +151,10 @@ impl Cluster {
         question: &Question<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> Changed {
+        // One server has no order to keep with others, unless it could give a reservation away.
+        let needs_order = question.is_ordered && (self.servers.len() > 1 || agreement.reserved.is_some());
         agreement.reserved = agreement.reserved.filter(|since| since.elapsed() < LEASE / 2);
-        while self.needs_order(question)
+        while needs_order
             && agreement.reserved.is_none()
             && !agreement.willing.is_empty()
             && !self.interrupt.is_raised()
@@ -165,7 +167,7 @@ impl Cluster {
         let mut changed = Changed { missing, ..Changed::default() };
         // Giving up early would only leave the outcome in doubt.
         let patience = replace(&mut self.patience, Patience::Full);
-        let answers = self.perform(&willing, question).await;
+        let answers = self.commit(&willing, question).await;
         self.patience = patience;
         // The servers were asked all at once, so `Stop` cannot keep the change from any of them. After an interrupt,
         // too, the operator must learn which servers made it.

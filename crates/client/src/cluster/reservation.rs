@@ -19,7 +19,7 @@ impl Cluster {
         question: &Question<O>,
         mut how: Reservation,
     ) -> (Vec<Answer<()>>, Option<Instant>) {
-        if !self.needs_order(question) {
+        if !question.is_ordered {
             return (self.rehearse(scope, question).await, None);
         }
         let (start, mut backoff) = (Instant::now(), Duration::from_millis(4));
@@ -50,8 +50,38 @@ impl Cluster {
         }
     }
 
-    pub(super) fn needs_order<O>(&self, question: &Question<O>) -> bool {
-        question.is_ordered && self.servers.len() > 1
+    /// Waits until these servers have no reservation for what a change is about, so that no earlier commit can still take
+    /// effect. Returns their responses to its dry run.
+    pub(crate) async fn fence<O: Operation>(
+        &mut self,
+        scope: &[usize],
+        question: &Question<O>,
+    ) -> Vec<Answer<()>> {
+        let (answers, reserved) = self.reserve(scope, question, Reservation::Take).await;
+        if reserved.is_some() {
+            self.rehearse_with(scope, question, Reservation::Release).await;
+        }
+        answers
+    }
+
+    /// Commits a reserved change. A server that finds its reservation expired is told that the client is still waiting.
+    pub(super) async fn commit<O: Operation>(
+        &mut self,
+        scope: &[usize],
+        question: &Question<O>,
+    ) -> Vec<Answer<O::Reply>> {
+        let mut answers = self.perform(scope, question).await;
+        let is_late = |(_, answer): &(&usize, &mut Answer<O::Reply>)| {
+            matches!(answer, Err(Failure::Refused(Refusal::ReservationExpired)))
+        };
+        let (late, places): (Vec<usize>, Vec<_>) = scope.iter().zip(&mut answers).filter(is_late).unzip();
+        if !late.is_empty() {
+            places
+                .into_iter()
+                .zip(self.perform(&late, question).await)
+                .for_each(|(place, answer)| *place = answer);
+        }
+        answers
     }
 
     async fn rehearse_with<O: Operation>(

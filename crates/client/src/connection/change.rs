@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use super::fence::without_replies;
 use super::{Connection, Effort};
 use crate::Error;
 use crate::ask::{Answers, change_this, is_unavailable};
@@ -19,7 +20,8 @@ pub enum Coverage {
 }
 
 impl Connection {
-    /// Makes a change on all members but these, which have it already; or on none if one refuses.
+    /// Makes a change on all members but these, which have it already; or on none if one refuses. The excepted ones get
+    /// it, too, if a late message has undone it there.
     ///
     /// # Errors
     ///
@@ -32,7 +34,9 @@ impl Connection {
     ) -> Result<(), Error> {
         self.prepare(if coverage == Coverage::All { Effort::Thorough } else { Effort::Fresh }).await;
         let scope: Vec<_> = self.members().into_iter().filter(|number| !except.contains(number)).collect();
-        let answers = self.change_on(&scope, &Question::new(operation)?, coverage).await?;
+        let question = Question::new(operation)?;
+        let mut answers = without_replies(self.change_on(&scope, &question, coverage).await?);
+        answers.extend(self.fence_change(except, &question).await);
         self.outcome(&answers)
     }
 

@@ -11,7 +11,7 @@ use protocol::amendment::{AmendKey, Amendment};
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::{DeleteKey, KeyHandle, KeySpec, Lifetime, SetKeyQuorum, ShareKey, Sharing};
 use protocol::key_templates::SetKeyTemplates;
-use protocol::masked::{Existing, ExtractKeys, InsertKeys, KeyCopy};
+use protocol::masked::{Existing, ExtractKeys, InsertKeys, KeyCopy, MaskedObject};
 use protocol::release::TENTH;
 use protocol::user::ListUsers;
 use protocol::{Operation, Refusal, Since};
@@ -48,7 +48,11 @@ impl Connection {
             if reached < self.settings().copies {
                 continue;
             }
-            let answers = self.insert(&others, &insert).await;
+            let answers = self.insert(&others, &insert).await?;
+            // Replication would delete the other copies, too.
+            if answers.iter().any(|(_, answer)| *answer == Err(Failure::Refused(Refusal::KeySuperseded))) {
+                return self.roll_back(&keys).await.and(Err(Error::Refused(Refusal::KeySuperseded)));
+            }
             holders.extend(answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(number, _)| *number));
             reached = holders.len();
             if reached >= self.settings().copies {
@@ -62,28 +66,44 @@ impl Connection {
         self.roll_back(&keys).await.and(Err(Error::TooFewCopies(reached)))
     }
 
-    /// The request that inserts an HSM's keys under the same handles.
+    /// Returns an HSM's keys as masked objects.
     pub(super) async fn extract(
         &mut self,
         holder: Attempt,
         handles: Vec<KeyHandle>,
-    ) -> Result<Question<InsertKeys>, Error> {
+    ) -> Result<Vec<MaskedObject>, Error> {
         let objects = self.ask_once(holder, ExtractKeys { handles }).await?;
-        let copies = objects
-            .into_iter()
-            .map(|object| object.map(|object| KeyCopy { object, existing: Existing::Compare }));
-        Ok(Question::new(InsertKeys { copies: copies.collect::<Result<_, _>>().map_err(Error::Refused)? })?)
+        objects.into_iter().collect::<Result<_, _>>().map_err(Error::Refused)
     }
 
-    pub(super) async fn insert(&mut self, scope: &[usize], insert: &Question<InsertKeys>) -> Answers<()> {
+    /// Commits new keys under the handles that they have.
+    pub(super) async fn insert(
+        &mut self,
+        scope: &[usize],
+        objects: &[MaskedObject],
+    ) -> Result<Answers<()>, Error> {
+        let mut answers = self.insert_as(scope, objects, Existing::Commit).await?;
+        let older =
+            answers.extract_if(.., |(_, answer)| *answer == Err(Failure::Refused(Refusal::OlderRelease)));
+        let older: Vec<_> = older.map(|(number, _)| number).collect();
+        if !older.is_empty() {
+            answers.extend(self.insert_as(&older, objects, Existing::Compare).await?);
+        }
+        Ok(answers)
+    }
+
+    async fn insert_as(
+        &mut self,
+        scope: &[usize],
+        objects: &[MaskedObject],
+        existing: Existing,
+    ) -> Result<Answers<()>, Error> {
+        let copies = objects.iter().map(|object| KeyCopy { object: object.clone(), existing }).collect();
         let whole = |rows: Vec<Result<_, _>>| {
             rows.into_iter().try_for_each(|row| row.map(drop).map_err(Failure::Refused))
         };
-        self.round(scope, insert)
-            .await
-            .into_iter()
-            .map(|(number, answer)| (number, answer.and_then(whole)))
-            .collect()
+        let answers = self.round(scope, &Question::new(InsertKeys { copies })?).await;
+        Ok(answers.into_iter().map(|(number, answer)| (number, answer.and_then(whole))).collect())
     }
 
     async fn create_on_one(

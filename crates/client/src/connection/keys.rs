@@ -2,20 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use super::{Connection, Coverage, Effort, RetryPolicy, question};
+use super::{Connection, Effort, RetryPolicy, question};
 use crate::ask::Answers;
 use crate::cluster::{Failure, Question};
 use crate::schedule::Attempt;
 use crate::{Error, Missed, Settings};
+use protocol::Refusal;
 use protocol::amendment::{AmendKey, Amendment, InspectKey, KeyDetails};
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, Value};
-use protocol::key::{
-    DeleteKey, DescribeKey, FindHeldKeys, KeyDescription, KeyHandle, Lifetime, ListKeys, ShareKey, Sharing,
-};
+use protocol::key::{DeleteKey, DescribeKey, FindHeldKeys, KeyDescription, KeyHandle, Lifetime, ListKeys};
 use protocol::key_properties::ReadKeyProperties;
 use protocol::search::{KeyRef, SearchKeys};
-use protocol::user::{ListUsers, UserId, UserRow, UserType};
-use protocol::{Operation, Refusal};
+use protocol::user::{UserId, UserRow, UserType};
 
 /// A key that was found or created. A request with it never reaches another key that has the same handle.
 #[derive(Clone, Debug)]
@@ -202,7 +200,7 @@ impl Connection {
         let holders = self.change_key(key, SetAttribute { handle: key.handle, attribute, value }).await?;
         let (Attribute::Token, Some(holder)) = (attribute, holders.first()) else { return Ok(()) };
         let insert = self.extract(Attempt { member: *holder, timeout: None }, vec![key.handle]).await?;
-        let answers = self.insert(&self.members(), &insert).await;
+        let answers = self.insert(&self.members(), &insert).await?;
         self.outcome(&answers)
     }
 
@@ -263,67 +261,11 @@ impl Connection {
         }
     }
 
-    /// Lets a crypto user use a key, or withdraws that.
-    ///
-    /// # Errors
-    ///
-    /// Unless every member has the change.
-    pub async fn share(&mut self, key: &Key, user: &str, sharing: Sharing) -> Result<(), Error> {
-        let copies = self.possible_holders(key).await?;
-        let scope: Vec<_> = copies.keys().copied().collect();
-        // The same user may have another id on another HSM.
-        let (mut by_id, mut answers) = (BTreeMap::<_, Vec<_>>::new(), Answers::new());
-        for (number, users) in self.round(&scope, &Question::new(ListUsers)?).await {
-            let lacks =
-                |id| matches!(copies.get(&number), Some(Some(copy)) if !copy.shared_with.contains(&id));
-            match users.map(|users| user_id(&users, user)) {
-                // An unshare that missed an HSM is repeated for that one.
-                Ok(Ok(id)) if sharing == Sharing::Unshare && lacks(id) => answers.push((number, Ok(()))),
-                Ok(id) => by_id.entry(id?).or_default().push(number),
-                Err(failure) => answers.push((number, Err(failure))),
-            }
-        }
-        if by_id.is_empty() {
-            return self.outcome(&answers).and(Err(Error::Refused(Refusal::InvalidInput)));
-        }
-        for (group, (id, scope)) in by_id.into_iter().enumerate() {
-            let share = question(&[key], ShareKey { handle: key.handle, users: vec![id], sharing })?;
-            match self.change_on(&scope, &share, Coverage::Reachable).await {
-                Err(Error::Refused(refusal)) if group > 0 => {
-                    answers.extend(scope.into_iter().map(|number| (number, Err(Failure::Refused(refusal)))));
-                }
-                changed => answers.extend(changed?),
-            }
-        }
-        self.outcome(&answers)
-    }
-
-    /// Returns the members that have made the change.
-    async fn change_key<O: Operation>(&mut self, key: &Key, operation: O) -> Result<Vec<usize>, Error> {
-        let scope: Vec<_> = self.possible_holders(key).await?.into_keys().collect();
-        let answers = self.change_on(&scope, &question(&[key], operation)?, Coverage::Reachable).await?;
-        self.outcome(&answers).map(|()| scope)
-    }
-
-    /// A token key may be on every member that does not deny it. A session key is only where it is found.
-    async fn possible_holders(
+    pub(super) async fn locate(
         &mut self,
         key: &Key,
-    ) -> Result<BTreeMap<usize, Option<KeyDescription>>, Error> {
-        let mut answers = self.locate(key, Effort::Fresh).await?;
-        let is_session_key = answers
-            .iter()
-            .any(|(_, answer)| answer.as_ref().is_ok_and(|key| key.lifetime == Lifetime::Session));
-        answers.retain(|(_, answer)| {
-            answer.is_ok() || !(is_session_key || *answer == Err(Failure::Refused(Refusal::InvalidHandle)))
-        });
-        if answers.is_empty() {
-            return Err(Error::Refused(Refusal::InvalidHandle));
-        }
-        Ok(answers.into_iter().map(|(number, answer)| (number, answer.ok())).collect())
-    }
-
-    async fn locate(&mut self, key: &Key, effort: Effort) -> Result<Answers<KeyDescription>, Error> {
+        effort: Effort,
+    ) -> Result<Answers<KeyDescription>, Error> {
         Ok(self.fan_out(&question(&[key], DescribeKey { handle: key.handle })?, effort).await)
     }
 

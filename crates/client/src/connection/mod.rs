@@ -5,6 +5,8 @@ mod certificates;
 mod change;
 mod create;
 mod failover;
+mod fence;
+mod key_change;
 mod keys;
 mod login;
 mod probe;

@@ -12,6 +12,7 @@ use super::clock::Clock;
 use super::core::Core;
 use super::job::Job;
 use super::published::Published;
+use super::reservations::Reservations;
 use super::status::Status;
 use super::task::run;
 use crate::storage::store::{Store, StoreError};
@@ -30,6 +31,7 @@ pub struct Engine {
     /// Tells the task that something has to be recorded later.
     to_record: Arc<Notify>,
     published: Arc<Published>,
+    pub(crate) reservations: Arc<Reservations>,
 }
 
 /// The trust anchors for clients, and whether clients need a certificate, at any moment.
@@ -66,7 +68,7 @@ impl Engine {
         let core = Core::start(store, hsm, members, Arc::clone(&published), sender.downgrade())?;
         let (core, to_record) = (Arc::new(Mutex::new(core)), Arc::new(Notify::new()));
         let task = task::spawn(run(Arc::clone(&core), jobs, Arc::clone(&to_record)));
-        Ok((Self { core, jobs: sender, to_record, published }, task))
+        Ok((Self { core, jobs: sender, to_record, published, reservations: Arc::default() }, task))
     }
 
     /// A view of the trust anchors for clients. Unlike a handle, it does not keep the HSM running.

@@ -4,6 +4,7 @@
 //! makes each `batch` of decisions durable in the `shared_store`. Who only reads decides on the state that is `published`.
 //! [`worker`] does slow work on other threads: it hashes passwords, in the order of the `hash_queue`, and makes and uses keys.
 //! [`attester`] signs what the HSM states. `store_recovery` tries a store again that has failed.
+//! `reservations` order the changes of clients among each other, and against replication.
 
 mod attempt;
 pub mod attester;
@@ -15,6 +16,7 @@ mod handle;
 pub mod hash_queue;
 mod job;
 mod published;
+pub(crate) mod reservations;
 mod shared_store;
 pub mod status;
 mod store_recovery;

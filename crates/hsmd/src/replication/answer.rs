@@ -12,8 +12,10 @@ use super::membership::EXPORTER;
 use super::message::{Ask, Deletion, Met, Proof, Told, TurnedAway, Who};
 use super::view::View;
 use super::{PeerGroup, pull};
-use hsm::{Copied, CopiedKey, Offered, Version};
+use hsm::{Copied, Version};
 use protocol::key::KeyHandle;
+use protocol::message::Resource;
+use protocol::release::SECOND;
 use wire::frame::{self, Frames, Garbage, MAX_CALL, MAX_HELLO};
 use wire::link::{Address, Link};
 
@@ -82,6 +84,8 @@ impl PeerGroup {
 
     /// `None` if the HSM is stopping, or its store fails.
     async fn told(&self, ask: Ask, caller: u32, replica: &Replica) -> Option<Told> {
+        // Before the view: a change that ends in between is in it, and the caller sees one that begins in between.
+        let reserved = replica.engine.reservations.reserved(|resource| ask.copies(resource));
         let view = self.view(&replica.engine).await?;
         match ask {
             Ask::Buckets => Some(Told::Buckets(view.buckets.clone())),
@@ -89,8 +93,15 @@ impl PeerGroup {
                 let (versions, deletions) = self.bucket(&view, number, &named, caller);
                 Some(Told::Bucket(versions, deletions))
             }
-            Ask::Keys(handles) => self.keys(&view, &handles, caller, replica).await,
-            Ask::Certificates => Some(Told::Certificates(view.hsm.certificate_versions())),
+            Ask::Keys(mut handles) => {
+                handles.retain(|handle| !reserved.contains(&Resource::Key(*handle)));
+                self.keys(&view, &handles, caller, replica).await
+            }
+            Ask::Certificates => {
+                let mut versions = view.hsm.certificate_versions();
+                versions.retain(|id, _| !reserved.contains(&Resource::Certificate(*id)));
+                Some(Told::Certificates(versions))
+            }
             Ask::Certificate(id) => view.hsm.offer_certificate(id).map(Told::Certificate),
         }
     }
@@ -112,12 +123,11 @@ impl PeerGroup {
     async fn keys(&self, view: &View, handles: &[KeyHandle], caller: u32, replica: &Replica) -> Option<Told> {
         let handles = handles.get(..pull::BATCH.min(handles.len()))?;
         let mut offered = view.hsm.offer(handles);
-        let since = |offered: &Offered<CopiedKey>| offered.key.as_ref().and_then(CopiedKey::since);
-        // A member drops the whole batch for one key that it cannot read.
-        if offered.iter().any(|offered| since(offered).is_some())
+        // A member drops the whole batch for one part that it cannot read. All that replicate have the second version.
+        if offered.iter().any(|offered| offered.since() > SECOND)
             && let Some(version) = self.version_of(caller, replica).await
         {
-            offered.retain(|offered| since(offered) <= Some(version));
+            offered = offered.into_iter().filter_map(|offered| offered.as_known_to(version)).collect();
         }
         let named = offered.iter().filter(|offered| offered.key.is_some());
         let named: Vec<_> = named.map(|offered| offered.handle).collect();

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::view::Digest;
 use hsm::{CertificateVersion, Offered, OfferedCertificate, Version};
 use protocol::key::KeyHandle;
+use protocol::message::Resource;
 use protocol::stored_certificate::CertificateId;
 
 /// The version in the hello of a member. No client ever has it.
@@ -77,6 +78,17 @@ pub struct Deletion {
     pub handle: KeyHandle,
     pub version: Version,
     pub seen_by: BTreeSet<u32>,
+}
+
+impl Ask {
+    /// Returns whether the response leads to a copy of this resource.
+    pub(super) fn copies(&self, resource: &Resource) -> bool {
+        match (self, resource) {
+            (Self::Keys(handles), Resource::Key(handle)) => handles.contains(handle),
+            (Self::Certificates, Resource::Certificate(_)) => true,
+            _ => false,
+        }
+    }
 }
 
 impl Who {

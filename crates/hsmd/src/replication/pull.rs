@@ -13,10 +13,12 @@ use super::Replica;
 use super::membership::EXPORTER;
 use super::message::{Ask, Met, PEER, Told, TurnedAway};
 use super::view::{BUCKETS, Digest, View};
+use crate::engine::reservations::Watch;
 use hsm::{Copied, CopiedKey, Followed, Hsm, Offered, Order};
 use protocol::Refusal;
 use protocol::device::Member;
 use protocol::key::KeyHandle;
+use protocol::message::Resource;
 use wire::frame::{self, Garbage};
 use wire::link::{Address, CallError, Link, OpenError};
 
@@ -79,6 +81,8 @@ struct Exchange<'a> {
     replica: &'a Replica,
     link: Option<Link>,
     peer: u32,
+    /// Whether something was left for later, because a client was changing it on either side.
+    has_deferred: bool,
 }
 
 /// Brings the keys up to date with those of another member; `None` if nothing is new since the last time.
@@ -90,7 +94,8 @@ pub(super) async fn exchange(
     let address = Address::Named(member.hostname.clone(), member.port);
     let tls = Arc::clone(&following.membership.tls);
     let link = Link::open_as(PEER, &address, tls, &replica.limits).await?;
-    let mut exchange = Exchange { following, replica, link: Some(link), peer: member.node_id };
+    let mut exchange =
+        Exchange { following, replica, link: Some(link), peer: member.node_id, has_deferred: false };
     exchange.recall().await?;
     let view = following.view(&replica.engine).await.ok_or(ExchangeError::Stopping)?;
     let root = exchange.meet(&view).await?;
@@ -148,7 +153,7 @@ impl Exchange<'_> {
         }
         let wanted = self.wanted(view).await?;
         let exchanged = self.take(wanted).await?;
-        if exchanged.taken == 0 {
+        if exchanged.taken == 0 && !self.has_deferred {
             self.following.board().peer(self.peer).compared = Some((view.number, root));
         }
         self.forget().await;
@@ -181,6 +186,9 @@ impl Exchange<'_> {
     }
 
     async fn take_certificates(&mut self, view: &View) -> Result<(), ExchangeError> {
+        let watch = self.replica.engine.reservations.watch();
+        // The other member does not say which certificates it has left out.
+        self.has_deferred = true;
         let Told::Certificates(theirs) = self.ask(&Ask::Certificates).await? else {
             return Err(Garbage.into());
         };
@@ -189,7 +197,11 @@ impl Exchange<'_> {
             let Told::Certificate(offered) = self.ask(&Ask::Certificate(id)).await? else {
                 return Err(Garbage.into());
             };
-            let change = move |hsm: &Hsm, now| Ok(hsm.follow_certificate(offered, now));
+            let watch = Arc::clone(&watch);
+            let change = move |hsm: &Hsm, now| {
+                let is_outdated = watch.has_seen(Resource::Certificate(id));
+                Ok(if is_outdated { Vec::new() } else { hsm.follow_certificate(offered, now) })
+            };
             self.replica.engine.by_owner(change).await.map_err(ExchangeError::Refused)?;
         }
         Ok(())
@@ -201,10 +213,12 @@ impl Exchange<'_> {
         for batch in wanted.chunks(BATCH) {
             // Monitoring sees how far it is.
             self.following.board().peer(self.peer).progress(&exchanged.behind);
+            let watch = self.replica.engine.reservations.watch();
             let Told::Keys(offered) = self.ask(&Ask::Keys(batch.to_vec())).await? else {
                 return Err(Garbage.into());
             };
-            let Taken { taken, waiting, unordered } = self.follow(offered).await?;
+            let Taken { decided, taken, waiting, unordered } = self.follow(offered, watch).await?;
+            self.has_deferred |= decided < batch.len();
             exchanged.behind.retain(|handle, _| !batch.contains(handle));
             self.following.board().count_followed(taken);
             exchanged.taken = exchanged.taken.saturating_add(taken);
@@ -215,7 +229,12 @@ impl Exchange<'_> {
         Ok(exchanged)
     }
 
-    async fn follow(&self, offered: Vec<Offered<Vec<u8>>>) -> Result<Taken, ExchangeError> {
+    /// Decides about a batch, except for keys that clients have been changing since it was requested.
+    async fn follow(
+        &self,
+        offered: Vec<Offered<Vec<u8>>>,
+        watch: Arc<Watch>,
+    ) -> Result<Taken, ExchangeError> {
         let unmasked = self.replica.worker.with_vault(move |vault| {
             let unmask = |object: Vec<u8>| match vault.unmask(&object)? {
                 Copied::Key(key) => Ok(key),
@@ -227,12 +246,15 @@ impl Exchange<'_> {
             let unmasked = offered.into_iter().map(|offered| offered.map(unmask));
             unmasked.filter(|offered| offered.as_ref().map_or(true, fits)).collect::<Result<Vec<_>, _>>()
         });
-        let offered = unmasked.await.ok_or(ExchangeError::Stopping)?.map_err(ExchangeError::Refused)?;
+        let mut offered = unmasked.await.ok_or(ExchangeError::Stopping)?.map_err(ExchangeError::Refused)?;
         let (sender, outcome) = oneshot::channel();
         let change = move |hsm: &Hsm, now| {
+            // Here no commit can come between this check and the events. A deletion wins in any case.
+            offered.retain(|offered| offered.key.is_none() || !watch.has_seen(Resource::Key(offered.handle)));
+            let decided = offered.len();
             let Followed { events, taken, waiting, unordered } = hsm.follow(offered, now);
             // Whoever asked may have stopped waiting.
-            let _ = sender.send(Taken { taken: taken.len(), waiting, unordered });
+            let _ = sender.send(Taken { decided, taken: taken.len(), waiting, unordered });
             Ok(events)
         };
         self.replica.engine.by_owner(change).await.map_err(ExchangeError::Refused)?;
@@ -268,6 +290,7 @@ impl Exchange<'_> {
 
 /// The result of one batch.
 struct Taken {
+    decided: usize,
     taken: usize,
     waiting: Vec<(KeyHandle, Refusal)>,
     unordered: Vec<KeyHandle>,

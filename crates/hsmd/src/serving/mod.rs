@@ -14,7 +14,6 @@ mod listener;
 pub mod order;
 pub mod probe;
 pub mod requests;
-mod reservations;
 pub mod run;
 pub mod server;
 mod session;

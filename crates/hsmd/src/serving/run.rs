@@ -13,7 +13,6 @@ use tokio_util::sync::CancellationToken;
 use super::control::Control;
 use super::gate::Gate;
 use super::requests::Requests;
-use super::reservations::Reservations;
 use super::server;
 use super::shared::Shared;
 use super::throttle::Throttle;
@@ -139,7 +138,6 @@ impl Running {
             max_idle: max_idle_seconds.map(|seconds| Duration::from_secs(seconds.into())),
             troubles: Throttle::default(),
             requests: Requests::default(),
-            reservations: Reservations::default(),
             gate,
             part: Arc::new(part),
         });

@@ -11,11 +11,11 @@ use tokio::time::timeout;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 
-use super::reservations::Reserved;
 use super::shared::Shared;
 use super::unauthenticated::{Guest, Stage};
 use crate::engine::Attempt;
 use crate::engine::hash_queue::Recent;
+use crate::engine::reservations::Reserved;
 use crate::faults::damage;
 use crate::faults::fault::Fault;
 use crate::replication;
@@ -180,7 +180,11 @@ async fn serve_calls(
         let (call, mut terms) = frame::decode_call(&frame)?;
         let fault = meet_fault(frames, &terms, shared).await?;
         // Strangers must not hold others up.
-        terms.reservation = terms.reservation.filter(|_| guest.time_left(shared.without_login).is_none());
+        if guest.time_left(shared.without_login).is_none() {
+            shared.engine.reservations.announce(&call.request);
+        } else {
+            terms.reservation = None;
+        }
         if frame.len() > MAX_CALL && !matches!(call.request, Request::InsertKeys(_)) {
             return Err(frame::Garbage.into());
         }
@@ -304,10 +308,16 @@ async fn answer_in_order<'a>(
 ) -> Response {
     shared.gate.throttle(&call.request)?;
     let before = reserved.take().filter(|_| call.round != Round::Rehearse);
-    let now = match (before, terms.reservation) {
-        (Some(before), _) => before.redeem(&call.request)?,
+    let now = match (before.filter(|before| before.is_for(&call.request)), terms.reservation) {
+        (Some(before), _) => match before.redeem() {
+            Ok(()) => Some(before),
+            Err(refusal) => {
+                *reserved = Some(before);
+                return Err(refusal);
+            }
+        },
         (None, Some(Reservation::Take | Reservation::Retake)) => {
-            shared.reservations.take(&call.request, session)?
+            shared.engine.reservations.take(&call.request, session)?
         }
         (None, Some(Reservation::Release)) => return Ok(None),
         (None, None) => None,
@@ -330,7 +340,7 @@ async fn answer(
     let request = Arc::new(request);
     let mut worked = None;
     for _ in 0..MAX_WORK {
-        shared.reservations.wait_if_login(&request).await;
+        shared.engine.reservations.wait_if_login(&request).await;
         let attempt =
             Attempt { request: Arc::clone(&request), round, keys: keys.to_vec(), caller: session, worked };
         match (shared.engine.decide(attempt).await, round) {

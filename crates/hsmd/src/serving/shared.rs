@@ -7,7 +7,6 @@ use tokio::sync::Semaphore;
 
 use super::gate::Gate;
 use super::requests::Requests;
-use super::reservations::Reservations;
 use super::throttle::Throttle;
 use super::tls::Acceptor;
 use super::unauthenticated::Strangers;
@@ -36,7 +35,6 @@ pub struct Shared {
     /// For what clients do wrong, as anyone can.
     pub troubles: Throttle,
     pub requests: Requests,
-    pub(crate) reservations: Reservations,
     pub(crate) gate: Gate,
     pub part: Arc<Replication>,
 }

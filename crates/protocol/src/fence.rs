@@ -1,0 +1,23 @@
+//! Fences against messages that arrive after a later change was acknowledged.
+
+use serde::{Deserialize, Serialize};
+
+use super::about::About;
+use super::search::KeyRef;
+
+/// Tells an HSM that a key which it lacked has been changed or deleted on the others. The HSM then refuses the key's
+/// [creation](super::masked::Existing::Commit), and discards replicated copies that are on their way.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FenceKey {
+    /// A token key.
+    pub key: KeyRef,
+}
+
+impl About for FenceKey {}
+
+/// The reply to [`FenceKey`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fenced {
+    /// Whether the key has arrived meanwhile. Then this HSM needs the change, too.
+    pub has_key: bool,
+}
