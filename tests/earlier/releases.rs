@@ -1,7 +1,5 @@
 //! Programs of different releases, side by side.
 
-use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 
 use client::cluster::{Cluster, Dial, Failure, Question};
@@ -11,25 +9,20 @@ use files::config::Config;
 use protocol::creation::Property;
 use protocol::device::DescribePartition;
 use protocol::key::FindKeys;
-use protocol::message::{Call, Hello, OperationId, Round, VERSION, Welcome};
+use protocol::message::{Call, OperationId, Round, VERSION};
 use protocol::quorum::{GetMValue, Service};
 use protocol::release::FIRST;
 use protocol::search::SearchKeys;
 use protocol::session::Login;
 use protocol::user::{CreateUser, DeleteUser, UserType};
-use protocol::{Operation, Refusal, Request, Secret};
-use rustls::ServerConfig;
-use rustls::crypto::aws_lc_rs::default_provider;
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use protocol::{Operation, Refusal, Secret};
+use testutils::older_hsm::older_hsm;
 use testutils::process::{cli, run};
 use testutils::signer::{create, sign};
-use tokio::net::{TcpListener, TcpStream};
-use tokio_rustls::TlsAcceptor;
 use wire::Limits;
 use wire::anchor::Anchor;
-use wire::frame::{MAX_CALL, decode, encode, frames};
+use wire::frame::encode;
 use wire::link::{Address, Link};
-use wire::pem_file::{load_chain, load_key};
 use wire::verifier::{Trust, client_config};
 
 use crate::{Heritage, RELEASES, stop};
@@ -39,7 +32,7 @@ async fn an_older_hsm_refuses_what_it_cannot_do_and_the_login_stays() {
     let left = Heritage::of(RELEASES[0]);
     let daemon = left.run("cluster");
     let config = Config::load(&left.path("cluster/cloudhsm_mgmt_util.cfg")).unwrap();
-    let older = release((1, 30), &left.path("cluster/hsm0"), left.address()).await;
+    let older = older_hsm(1, &left.path("cluster/hsm0"), left.address()).await;
     let dial = Dial { address: Address::Socket(older), ..Dial::new(&config.entries()[0]).unwrap() };
     let mut cluster = Cluster::new(vec![dial], Limits::default(), Interrupt::default());
     cluster.open(&[0], |_| (), |_, _| ()).await;
@@ -89,7 +82,7 @@ async fn a_client_creates_finds_and_deletes_keys_on_an_hsm_without_identities() 
     let left = Heritage::of("91ca691");
     let _daemon = left.run("cluster");
     let config = Config::load(&left.path("cluster/cloudhsm_mgmt_util.cfg")).unwrap();
-    let older = release((7, 67), &left.path("cluster/hsm0"), left.address()).await;
+    let older = older_hsm(7, &left.path("cluster/hsm0"), left.address()).await;
     let dial = Dial { address: Address::Socket(older), ..Dial::new(&config.entries()[0]).unwrap() };
     let mut cluster = Client::new(Settings::of_all(vec![dial])).connection(Interrupt::default());
     let (name, password) = ("alice".to_owned(), Secret::new("crypto123".to_owned()));
@@ -124,8 +117,8 @@ async fn a_member_of_an_older_release_is_offered_only_keys_that_it_can_hold() {
     run(cli(&["interactive", "--config"]).arg(cluster.path("cloudhsm-pkcs11.cfg")), lines).with_code(0);
     drop(first);
     // To the first HSM, the second seems to have version 4.
-    let older = release(
-        (4, 60),
+    let older = older_hsm(
+        4,
         &cluster.path("hsm1"),
         format!("{}:{}", cluster.address(1), cluster.port).parse().unwrap(),
     )
@@ -145,51 +138,4 @@ async fn a_member_of_an_older_release_is_offered_only_keys_that_it_can_hold() {
 fn login() -> Login {
     let (name, password) = ("admin".to_owned(), Secret::new("officer123".to_owned()));
     Login { user_type: UserType::Co, name, password, second_factor: None }
-}
-
-/// An HSM as clients knew it with this version and number of operations: it hangs up on all else. What it knows,
-/// `hsmd` answers.
-async fn release(known: (u16, usize), folder: &Path, hsm: SocketAddr) -> SocketAddr {
-    let (chain, key) =
-        (load_chain(&folder.join("cluster.crt")).unwrap(), load_key(&folder.join("cluster.key")).unwrap());
-    let provider = Arc::new(default_provider());
-    let certified = CertifiedKey::new(chain, provider.key_provider.load_private_key(key).unwrap());
-    let config =
-        ServerConfig::builder_with_provider(provider).with_protocol_versions(&[&rustls::version::TLS13]);
-    let config = config.unwrap().with_no_client_auth();
-    let tls =
-        TlsAcceptor::from(Arc::new(config.with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)))));
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    tokio::spawn(async move {
-        while let Ok((tcp, _)) = listener.accept().await {
-            tokio::spawn(serve(known, tcp, tls.clone(), hsm));
-        }
-    });
-    address
-}
-
-async fn serve(
-    (version, operations): (u16, usize),
-    tcp: TcpStream,
-    tls: TlsAcceptor,
-    hsm: SocketAddr,
-) -> Option<()> {
-    let mut client = frames(tls.accept(tcp).await.ok()?, MAX_CALL);
-    let hello: Hello = decode(&client.next().await?.ok()?).ok()?;
-    let welcome = Welcome { version, hsm_id: "hsm-aaaaaaaaaaa".to_owned() };
-    client.send(encode(&welcome).unwrap()).await.ok()?;
-    if hello.version != version {
-        return None;
-    }
-    let tls = Arc::new(client_config(Trust::Nobody, None).unwrap());
-    let mut link = Link::open_as(version, &Address::Socket(hsm), tls, &Limits::default()).await.ok()?;
-    loop {
-        let frame = client.next().await?.ok()?;
-        let call: Call = decode(&frame).ok()?;
-        Request::NAMES.iter().take(operations).find(|known| **known == call.request.name())?;
-        let answer;
-        (link, answer) = link.call(frame, &Limits::default()).await.ok()?;
-        client.send(encode(&answer).unwrap()).await.ok()?;
-    }
 }

@@ -71,7 +71,9 @@ fn main() {
     let history = move || Ok(history::play(seed, Duration::from_secs(seconds))?);
     // One after the other: the soak measures times and memory.
     let usual = libtest_mimic::Arguments { test_threads: Some(1), ..usual };
-    libtest_mimic::run(&usual, vec![Trial::test("soak", soak), Trial::test("history", history)]).exit();
+    let mut trials = vec![Trial::test("soak", soak), Trial::test("history", history)];
+    trials.extend(history::scenarios::all());
+    libtest_mimic::run(&usual, trials).exit();
 }
 
 /// Says that the program has been started in its namespace.

@@ -1,41 +1,44 @@
-//! Several `Client`s on HSMs that replicate, while these are killed, hung, cut off and replaced. Each client keeps a
-//! model of what it was told, and in the end every HSM must agree with all models.
+//! Several `Client`s on HSMs that replicate, while these are killed, hung, cut off and replaced, and messages arrive late.
+//! Each client keeps a model of what it was told. No HSM may contradict it at any time, and in the end all must agree.
 
+mod application;
+mod certificates;
+mod key;
+mod network;
 mod owner;
 mod rivals;
+pub(crate) mod scenarios;
+mod stage;
+mod users;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
-use ::client::cluster::Dial;
-use ::client::{Client, Settings};
-use files::config::Config;
-use hsmd::faults::{Fault, Relay};
-use protocol::Secret;
-use protocol::session::Login;
-use protocol::user::UserType;
-use serde_json::{Value, json};
-use testutils::cluster::{CO_PASSWORD, Cluster};
+use protocol::user::UserType::{Co, Cu};
 use tokio::runtime::Runtime;
-use wire::link::Address;
 
-use crate::nodes::Node;
 use crate::random::SeededRandom;
+use application::Application;
+use certificates::Certificates;
 use owner::Owner;
 use rivals::Rivals;
+use stage::{Actor, Stage};
+use users::Users;
 
-/// A cluster of which three HSMs are members at a time. The others wait, without keys, for their turn.
-struct Stage {
-    cluster: Arc<Cluster>,
-    nodes: Vec<Node>,
-    relays: Vec<Relay>,
-    servers: Vec<Value>,
-    dials: Vec<Dial>,
-    members: Vec<usize>,
+/// A client with a model of what it was told.
+trait Role: Send {
+    /// Makes one call or a few, and asserts what must hold at any time.
+    fn step(&mut self);
+
+    /// Repeats the changes that HSMs do not replicate, once the faults are over.
+    fn repair(&mut self) {}
+
+    /// Asserts what must hold once the HSMs are equal, and returns counts of what it did.
+    fn verify(&mut self, judge: &Actor) -> String;
 }
 
+/// In every fourth history, one member speaks the previous protocol version to clients.
 pub(crate) fn play(seed: u64, time: Duration) -> Result<(), String> {
     let played = thread::spawn(move || run(seed, time)).join();
     played.map_err(|_| format!("the history failed with --seed {seed} --seconds {}", time.as_secs()))
@@ -43,184 +46,60 @@ pub(crate) fn play(seed: u64, time: Duration) -> Result<(), String> {
 
 fn run(seed: u64, time: Duration) {
     let runtime = Runtime::new().unwrap();
-    let (_inside, replacements) = (runtime.enter(), (time.as_secs() / 30).clamp(1, 12) as u32);
-    let mut stage = Stage::new(3 + replacements);
-    let mut owners: Vec<_> =
-        (0..3).map(|number| Owner::new(stage.client(number, UserType::Cu, "alice"), seed, number)).collect();
-    let mut rivals = Rivals::new(|number, user_type, name| stage.client(number, user_type, name));
-    let (is_over, mut random) = (&AtomicBool::new(false), SeededRandom::new(seed, "faults"));
-    let repeat = |step: &mut dyn FnMut()| {
-        while !is_over.load(Ordering::Relaxed) {
-            step();
-            sleep(Duration::from_millis(10));
-        }
-    };
+    let _inside = runtime.enter();
+    let replacements = (time.as_secs() / 30).clamp(1, 12) as u32;
+    let mut stage = Stage::new(3 + replacements, seed.is_multiple_of(4));
+    let mut roles = cast(&stage, seed);
+    let is_over = &AtomicBool::new(false);
     thread::scope(|scope| {
-        for owner in &mut owners {
-            scope.spawn(move || repeat(&mut || owner.step()));
-        }
-        scope.spawn(|| {
-            repeat(&mut || {
-                rivals.race();
+        for role in &mut roles {
+            scope.spawn(move || {
+                while !is_over.load(Ordering::Relaxed) {
+                    role.step();
+                    sleep(Duration::from_millis(10));
+                }
             });
-        });
-        let faults = scope.spawn(|| {
-            for act in 0..=replacements {
-                if act > 0 {
-                    stage.replace_oldest();
-                }
-                let start = Instant::now();
-                while start.elapsed() < time / (replacements + 1) {
-                    stage.disturb(&mut random);
-                }
-            }
-        });
-        let ended = faults.join();
+        }
+        let ended = scope.spawn(|| disturb(&mut stage, seed, time, replacements)).join();
         is_over.store(true, Ordering::Relaxed);
         ended.unwrap();
     });
-    // HSMs do not replicate users: a password change that was reported as partial is repeated.
-    assert!((0..50).any(|_| rivals.race()), "no change succeeds on a sound cluster");
+    stage.heal();
+    roles.iter_mut().for_each(|role| role.repair());
     stage.converge();
-    let judge = stage.client(2, UserType::Cu, "alice");
-    owners.iter().for_each(|owner| owner.verify(&judge));
+    let judge = stage.discoverer(SeededRandom::new(seed, "judge"), Cu, "alice");
+    roles.iter_mut().for_each(|role| println!("history: {}", role.verify(&judge)));
 }
 
-impl Stage {
-    fn new(count: u32) -> Self {
-        let cluster = Arc::new(Cluster::activated(count));
-        cluster.set_replication_interval(Some(1));
-        let nodes: Vec<_> = (0..count).map(|number| Node::start(&cluster, number, None)).collect();
-        let users =
-            ["alice", "bob", "carol"].map(|name| format!("createUser CU {name} {CO_PASSWORD}\ny\n")).concat();
-        cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\n{users}")).with_code(0);
-        let relay = |(number, node): (u32, &Node)| {
-            Relay::start_for(
-                &node.folder(),
-                testutils::raw_client::socket_address(&cluster, number),
-                "127.0.0.1:0".parse().unwrap(),
-            )
-            .unwrap()
-        };
-        let relays = (0..).zip(&nodes).map(relay).collect();
-        let dials = Config::load(&cluster.config())
-            .unwrap()
-            .servers()
-            .map(|server| Dial::new(server).unwrap())
-            .collect();
-        let stage =
-            Self { servers: cluster.servers(), cluster, nodes, relays, dials, members: vec![0, 1, 2] };
-        stage.nodes[3..].iter().for_each(|spare| spare.end("-TERM"));
-        stage.announce();
-        stage
-    }
+fn cast(stage: &Stage, seed: u64) -> Vec<Box<dyn Role>> {
+    let actor = |role: &str, user_type, name| stage.actor(SeededRandom::new(seed, role), user_type, name);
+    let discoverer =
+        |role: &str, user_type, name| stage.discoverer(SeededRandom::new(seed, role), user_type, name);
+    let owner = |number, actor| Box::new(Owner::new(actor, number, stage.is_mixed));
+    vec![
+        owner(0, actor("owner 0", Cu, "alice")),
+        owner(1, actor("owner 1", Cu, "alice")),
+        owner(2, actor("owner 2", Cu, "alice")),
+        owner(3, discoverer("owner 3", Cu, "alice")),
+        Box::new(Rivals::new(
+            [actor("officer 0", Co, "admin"), discoverer("officer 1", Co, "admin")],
+            [actor("rival 0", Cu, "alice"), discoverer("rival 1", Cu, "alice")],
+        )),
+        Box::new(Users::new(actor("users", Co, "admin"))),
+        Box::new(Certificates::new(actor("certificates", Cu, "alice"))),
+        Box::new(Application::new(actor("application", Cu, "dave"), actor("closer", Co, "admin"))),
+    ]
+}
 
-    /// Client 2 knows one address. The others reach the HSMs through relays, as through mapped ports.
-    fn client(&self, number: usize, user_type: UserType, name: &str) -> Client {
-        let relayed = self
-            .dials
-            .iter()
-            .zip(&self.relays)
-            .map(|(dial, relay)| Dial { address: Address::Socket(relay.address), ..dial.clone() });
-        let mut settings = Settings::new(if number == 2 {
-            vec![self.dials[self.members[0]].clone()]
-        } else {
-            relayed.collect()
-        });
-        settings.failover_timeout = Duration::from_millis(500);
-        let client = Client::new(settings);
-        let login = Login {
-            user_type,
-            name: name.to_owned(),
-            password: Secret::new(CO_PASSWORD.to_owned()),
-            second_factor: None,
-        };
-        client.run(async |cluster| cluster.log_in(login).await).unwrap();
-        client
-    }
-
-    fn disturb(&self, random: &mut SeededRandom) {
-        let mut members = self.members.clone();
-        members.rotate_left(random.below(3));
-        let [one, other, third] = [0, 1, 2].map(|at| &self.nodes[members[at]]);
-        let time = random.millis(200..1000);
-        match random.below(5) {
-            0 => {
-                one.end("-KILL");
-                sleep(time);
-                one.start_again();
-            }
-            1 => {
-                one.signal("-STOP");
-                sleep(time);
-                one.signal("-CONT");
-            }
-            2 => {
-                // Alternate outages: neither side learns what the other has done.
-                for node in [other, third] {
-                    node.end("-KILL");
-                }
-                sleep(time);
-                one.end("-KILL");
-                for node in [other, third] {
-                    node.start_again();
-                }
-                sleep(time);
-                one.start_again();
-            }
-            _ => {
-                for _ in 0..10 {
-                    self.relays[members[0]].fail_after(random.below(4), Fault::ClosesAfter);
-                    sleep(time / 10);
-                }
-            }
+fn disturb(stage: &mut Stage, seed: u64, time: Duration, replacements: u32) {
+    let mut random = SeededRandom::new(seed, "faults");
+    for act in 0..=replacements {
+        if act > 0 {
+            stage.replace_oldest();
         }
-        sleep(random.millis(100..600));
-    }
-
-    fn replace_oldest(&mut self) {
-        let new = self.members[2] + 1;
-        self.members.push(new);
-        self.tell(new);
-        self.nodes[new].start_again();
-        self.announce();
-        // Several rounds of replication, for what only the oldest has.
-        sleep(Duration::from_secs(4));
-        self.nodes[self.members.remove(0)].end("-TERM");
-        self.announce();
-    }
-
-    /// A rolling restart with the present members.
-    fn announce(&self) {
-        for number in &self.members {
-            self.nodes[*number].end("-TERM");
-            self.tell(*number);
-            self.nodes[*number].start_again();
-        }
-    }
-
-    fn tell(&self, number: usize) {
-        let member = |node: &usize| json!({ "node_id": node, "hostname": self.dials[*node].hostname, "port": self.cluster.port });
-        self.cluster
-            .set(number as u32, |settings| settings["members"] = self.members.iter().map(member).collect());
-    }
-
-    fn converge(&self) {
-        self.cluster.write_servers(
-            &self.members.iter().map(|number| self.servers[*number].clone()).collect::<Vec<_>>(),
-        );
         let start = Instant::now();
-        loop {
-            let compared = self.cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncompareHSM\n"));
-            if compared.code == Some(0) {
-                return;
-            }
-            assert!(
-                start.elapsed() < Duration::from_secs(60),
-                "the HSMs do not converge: {}",
-                compared.stdout
-            );
-            sleep(Duration::from_millis(200));
+        while start.elapsed() < time / (replacements + 1) {
+            stage.disturb(&mut random);
         }
     }
 }

@@ -1,134 +1,98 @@
 //! A client that creates, changes, uses and deletes keys of its own, and its model of them.
 
-use ::client::{Client, Connection, Error, Key};
+use client::{Connection, Error, Key};
 use protocol::Refusal;
-use protocol::attribute::{Attribute, ReadAttributes, Value};
 use protocol::creation::Property;
-use protocol::key::{DescribeKey, FindKeys, KeyClass, Sharing};
+use protocol::key::{FindKeys, KeyClass};
 use protocol::search::SearchKeys;
 use testutils::signer::{create, sign};
 
-use crate::random::SeededRandom;
+use super::key::{Model, with_bob};
+use super::{Actor, Role};
 
 pub(super) struct Owner {
-    client: Client,
-    random: SeededRandom,
+    actor: Actor,
     number: usize,
+    /// An older member has no fence, so it may show an outdated copy until it replicates.
+    is_mixed: bool,
     steps: usize,
-    signatures: usize,
+    acknowledged: usize,
     keys: Vec<Model>,
     /// Keys that no HSM was able to create.
     unborn: Vec<String>,
 }
 
-/// `None` is what a failure has left open.
-#[derive(Debug)]
-struct Model {
-    name: String,
-    key: Key,
-    exists: Option<bool>,
-    is_shared: Option<bool>,
-    label: Option<String>,
-    /// A change has missed an HSM, so that a merge may choose another label, or withdraw a share.
-    may_diverge: bool,
-}
-
 impl Owner {
-    pub(super) fn new(client: Client, seed: u64, number: usize) -> Self {
-        let random = SeededRandom::new(seed, &format!("owner {number}"));
-        Self { client, random, number, steps: 0, signatures: 0, keys: Vec::new(), unborn: Vec::new() }
-    }
-
-    pub(super) fn step(&mut self) {
-        self.steps += 1;
-        let name = format!("{}-{}", self.number, self.steps);
-        let mut recent: Vec<_> =
-            self.keys.iter_mut().rev().filter(|model| model.exists != Some(false)).take(4).collect();
-        let choice = self.random.below(20);
-        if recent.is_empty() || choice < 2 {
-            return self.create(name);
-        }
-        let model = recent.swap_remove(self.random.below(recent.len()));
-        let done = self.client.run(async |cluster| match choice {
-            2 => {
-                let deleted = cluster.delete(&model.key).await;
-                model.exists = deleted.is_ok().then_some(false);
-                deleted
-            }
-            3..7 => {
-                let shares = model.is_shared == Some(false);
-                let done = cluster
-                    .share(&model.key, "bob", if shares { Sharing::Share } else { Sharing::Unshare })
-                    .await;
-                (model.is_shared, model.may_diverge) =
-                    (done.is_ok().then_some(shares), model.may_diverge || done.is_err());
-                done
-            }
-            7..11 => {
-                let done =
-                    cluster.set_attribute(&model.key, Attribute::Label, Value::Text(name.clone())).await;
-                (model.label, model.may_diverge) =
-                    (done.is_ok().then_some(name), model.may_diverge || done.is_err());
-                done
-            }
-            11..14 => try_quorum_keys(cluster).await,
-            _ => sign(cluster, &model.key, &model.name).await.inspect(|()| self.signatures += 1),
-        });
-        assert!(
-            model.exists != Some(true) || !done.is_err_and(|error| error.is_gone()),
-            "{model:?} is reported as missing"
-        );
+    pub(super) fn new(actor: Actor, number: usize, is_mixed: bool) -> Self {
+        Self { actor, number, is_mixed, steps: 0, acknowledged: 0, keys: Vec::new(), unborn: Vec::new() }
     }
 
     fn create(&mut self, name: String) {
-        match self.client.run(async |cluster| create(cluster, &name, vec![with_bob()]).await) {
-            Ok(key) => self.keys.push(Model {
-                label: Some(name.clone()),
-                name,
-                key,
-                exists: Some(true),
-                is_shared: Some(true),
-                may_diverge: false,
-            }),
+        match self.actor.client.run(async |cluster| Model::create(cluster, &name).await) {
+            Ok(model) => self.keys.push(model),
             // An HSM that was lost during the commit may have it.
             Err(Error::TooFewCopies(_)) => {}
             Err(_) => self.unborn.push(name),
         }
     }
+}
 
-    /// Once the HSMs are equal.
-    pub(super) fn verify(&self, judge: &Client) {
-        println!(
-            "history: client {}: {} steps, {} keys, {} signatures",
-            self.number,
-            self.steps,
-            self.keys.len(),
-            self.signatures
-        );
-        assert!(self.signatures > 0);
-        let verified = judge.run(async |cluster| {
+impl Role for Owner {
+    fn step(&mut self) {
+        self.steps += 1;
+        if !self.keys.is_empty() && !self.is_mixed {
+            let model = &self.keys[self.keys.len() - 1 - self.actor.random.below(self.keys.len().min(8))];
+            let _ = self.actor.client.run(async |cluster| model.audit(cluster, &model.key).await);
+        }
+        self.actor.risk_delay(4);
+        let name = format!("{}-{}", self.number, self.steps);
+        let recent = self.keys.iter_mut().rev().filter(|model| model.exists != Some(false));
+        let mut recent: Vec<_> = recent.take(2).collect();
+        let choice = self.actor.random.below(20);
+        if recent.is_empty() || choice < 3 {
+            return self.create(name);
+        }
+        let model = recent.swap_remove(self.actor.random.below(recent.len()));
+        let flag = self.actor.random.below(2) == 0;
+        let done = self.actor.client.run(async |cluster| match choice {
+            3..5 => model.delete(cluster).await,
+            5..11 => model.share(cluster, model.is_shared.map_or(flag, |is_shared| !is_shared)).await,
+            11..14 => model.set_label(cluster, name).await,
+            14..16 => model.set_derive(cluster, flag).await,
+            16 => try_quorum_keys(cluster).await,
+            _ => sign(cluster, &model.key, &model.name).await,
+        });
+        self.acknowledged += usize::from(done.is_ok());
+        let is_gone = done.is_err_and(|error| error.is_gone());
+        assert!(model.exists != Some(true) || !is_gone, "a key is reported as missing: {model:?}");
+        if model.exists.is_none() && is_gone {
+            // It is not worth more steps, and may still turn up on a member that was down.
+            self.keys.retain(|model| model.exists.is_some());
+        }
+    }
+
+    fn verify(&mut self, judge: &Actor) -> String {
+        let verified = judge.client.run(async |cluster| {
             for name in &self.unborn {
-                assert!(find(cluster, name).await?.is_empty(), "{name} is an orphan");
+                assert!(find(cluster, name).await?.is_empty(), "a failed creation has left {name}");
             }
             for model in &self.keys {
                 let found = find(cluster, &model.name).await?;
-                assert!(found.iter().all(|key| key.id() == model.key.id()), "{model:?} has an orphan twin");
-                assert_ne!(model.exists, Some(found.is_empty()), "{model:?} is lost, or has returned");
+                assert!(found.iter().all(|key| key.id() == model.key.id()), "a key has a twin: {model:?}");
+                assert!(model.exists != Some(true) || !found.is_empty(), "a key is lost: {model:?}");
                 let Some(key) = found.first() else { continue };
-                let is_shared =
-                    !cluster.ask(&[key], DescribeKey { handle: key.handle }).await?.shared_with.is_empty();
-                let label = cluster.ask(&[key], ReadAttributes { handle: key.handle }).await?.label;
-                assert!(!is_shared || model.is_shared != Some(false), "{model:?} is shared again");
-                assert!(
-                    model.may_diverge
-                        || (Some(is_shared), Some(&label)) == (model.is_shared, model.label.as_ref()),
-                    "{model:?} has lost a change: {is_shared}, {label}"
-                );
+                model.audit(cluster, key).await?;
                 sign(cluster, key, &model.name).await?;
             }
             Ok(())
         });
         verified.unwrap();
+        format!(
+            "{} steps with keys, {} acknowledged, {} keys",
+            self.steps,
+            self.acknowledged,
+            self.keys.len()
+        )
     }
 }
 
@@ -152,8 +116,4 @@ pub(super) async fn find(cluster: &mut Connection, id: &str) -> Result<Vec<Key>,
             ..FindKeys::default()
         }))
         .await
-}
-
-fn with_bob() -> Property {
-    Property::SharedWith(vec!["bob".to_owned()])
 }

@@ -2,7 +2,7 @@
 
 use std::thread;
 
-use ::client::{Client, Connection, Coverage, Error};
+use client::{Connection, Coverage, Error};
 use protocol::Secret;
 use protocol::attribute::{Attribute, Value};
 use protocol::compare::PrintUsers;
@@ -10,23 +10,37 @@ use protocol::user::{ChangePassword, UserType};
 use testutils::signer::create;
 
 use super::owner::find;
+use super::{Actor, Role};
 
 pub(super) struct Rivals {
-    officers: [Client; 2],
-    owners: [Client; 2],
+    officers: [Actor; 2],
+    owners: [Actor; 2],
     races: usize,
 }
 
+impl Role for Rivals {
+    fn step(&mut self) {
+        self.officers[0].risk_delay(8);
+        self.race();
+    }
+
+    fn repair(&mut self) {
+        assert!((0..50).any(|_| self.race()), "no change succeeds on a sound cluster");
+    }
+
+    fn verify(&mut self, _: &Actor) -> String {
+        format!("{} races", self.races)
+    }
+}
+
 impl Rivals {
-    pub(super) fn new(client: impl Fn(usize, UserType, &str) -> Client) -> Self {
-        let officers = [1, 2].map(|number| client(number, UserType::Co, "admin"));
-        let owners = [1, 2].map(|number| client(number, UserType::Cu, "alice"));
-        owners[0].run(async |cluster| create(cluster, "contested", Vec::new()).await).unwrap();
+    pub(super) fn new(officers: [Actor; 2], owners: [Actor; 2]) -> Self {
+        owners[0].client.run(async |cluster| create(cluster, "contested", Vec::new()).await).unwrap();
         Self { officers, owners, races: 0 }
     }
 
     /// Whether both changed the password. Then all HSMs must have the same one; the label has to converge in the end.
-    pub(super) fn race(&mut self) -> bool {
+    fn race(&mut self) -> bool {
         self.races += 1;
         self.both(&self.owners, async |cluster, label| {
             let Some(key) = find(cluster, "contested").await?.pop() else { return Ok(()) };
@@ -43,9 +57,12 @@ impl Rivals {
         });
         // Only while both know the same three: an HSM that joins has missed the change.
         let [Some(members), Some(others)] = changed else { return false };
-        let mut users =
-            self.officers[0].run(async |cluster| cluster.ask_all(&[], PrintUsers).await).unwrap_or_default();
+        let mut users = self.officers[0]
+            .client
+            .run(async |cluster| cluster.ask_all(&[], PrintUsers).await)
+            .unwrap_or_default();
         users.retain(|(number, _)| members.contains(number) && members.len() == others.len());
+        users.iter_mut().for_each(|(_, prints)| prints.users.retain(|user| user.name == "carol"));
         assert!(
             users.windows(2).all(|pair| pair[0].1 == pair[1].1),
             "two successful changes left two passwords"
@@ -55,11 +72,12 @@ impl Rivals {
 
     fn both<T: Send>(
         &self,
-        clients: &[Client; 2],
+        clients: &[Actor; 2],
         change: impl AsyncFn(&mut Connection, String) -> Result<T, Error> + Sync,
     ) -> [Option<T>; 2] {
         let run = |number: usize| {
             clients[number]
+                .client
                 .run(async |cluster| change(cluster, format!("value-{number}-{}", self.races)).await)
                 .ok()
         };

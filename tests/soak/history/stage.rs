@@ -1,0 +1,234 @@
+//! The HSMs, the paths to them, and the faults of both.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use client::cluster::Dial;
+use client::{Client, Settings};
+use files::config::Config;
+use protocol::Secret;
+use protocol::message::VERSION;
+use protocol::session::Login;
+use protocol::user::UserType;
+use serde_json::{Value, json};
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::older_hsm::older_hsm;
+use testutils::raw_client::socket_address;
+use tokio::runtime::Handle;
+use wire::link::Address;
+
+use super::network::{Direction, Path};
+use crate::nodes::{Node, on_small_disk};
+use crate::random::SeededRandom;
+
+/// The HSM that clients see with the previous protocol version, in a mixed cluster.
+const OLDER: usize = 1;
+
+/// The HSM whose disk fills up.
+const SMALL: u32 = 2;
+
+/// A cluster of which three HSMs are members at a time. The others wait, without keys, for their turn.
+pub(super) struct Stage {
+    pub(super) cluster: Arc<Cluster>,
+    pub(super) nodes: Vec<Node>,
+    /// The addresses that members have for each other, and that clients discover.
+    advertised: Vec<Path>,
+    /// Where the paths of clients lead.
+    targets: Vec<SocketAddr>,
+    client_paths: Mutex<Vec<Arc<Path>>>,
+    servers: Vec<Value>,
+    dials: Vec<Dial>,
+    members: Vec<usize>,
+    pub(super) is_mixed: bool,
+}
+
+/// A client with paths of its own, as through mapped ports.
+pub(super) struct Actor {
+    pub(super) client: Client,
+    pub(super) random: SeededRandom,
+    pub(super) paths: Vec<Arc<Path>>,
+    login: Login,
+}
+
+impl Actor {
+    /// Holds back a message of one step in `steps`.
+    pub(super) fn risk_delay(&mut self, steps: usize) {
+        if self.random.below(steps) == 0 && !self.paths.is_empty() {
+            self.paths[self.random.below(self.paths.len())].hold_back(&mut self.random);
+        }
+    }
+
+    pub(super) fn log_in(&self) -> bool {
+        self.client.run(async |cluster| cluster.log_in(self.login.clone()).await).is_ok()
+    }
+}
+
+impl Stage {
+    pub(super) fn new(count: u32, is_mixed: bool) -> Self {
+        let cluster = Arc::new(Cluster::activated(count));
+        cluster.set_replication_interval(Some(1));
+        let start = |number| {
+            let disk = (number == SMALL).then(|| on_small_disk(&cluster.path(&format!("hsm{number}")), 48));
+            Node::start(&cluster, number, disk.flatten())
+        };
+        let nodes: Vec<_> = (0..count).map(start).collect();
+        let users =
+            ["alice", "bob", "carol", "dave"].map(|name| format!("createUser CU {name} {CO_PASSWORD}\ny\n"));
+        cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\n{}", users.concat())).with_code(0);
+        let mut targets: Vec<_> = (0..count).map(|number| socket_address(&cluster, number)).collect();
+        let advertised = targets.iter().copied().map(Path::to).collect();
+        if is_mixed {
+            targets[OLDER] =
+                Handle::current().block_on(older_hsm(VERSION - 1, &nodes[OLDER].folder(), targets[OLDER]));
+        }
+        let config = Config::load(&cluster.config()).unwrap();
+        let stage = Self {
+            dials: config.servers().map(|server| Dial::new(server).unwrap()).collect(),
+            servers: cluster.servers(),
+            client_paths: Mutex::default(),
+            members: vec![0, 1, 2],
+            cluster,
+            nodes,
+            advertised,
+            targets,
+            is_mixed,
+        };
+        stage.nodes[3..].iter().for_each(|spare| spare.end("-TERM"));
+        stage.announce();
+        stage
+    }
+
+    /// Returns a client that has the addresses of all HSMs.
+    pub(super) fn actor(&self, random: SeededRandom, user_type: UserType, name: &str) -> Actor {
+        let mut paths: Vec<_> = self.targets.iter().map(|target| Arc::new(Path::to(*target))).collect();
+        let dial = |(dial, path): (&Dial, &Arc<Path>)| Dial {
+            address: Address::Socket(path.address),
+            ..dial.clone()
+        };
+        let seeds = self.dials.iter().zip(&paths).map(dial).collect();
+        self.client_paths.lock().unwrap().extend(paths.clone());
+        if self.is_mixed {
+            // An older HSM has no fence against late messages.
+            paths.remove(OLDER);
+        }
+        Actor { paths, ..logged_in(seeds, random, user_type, name) }
+    }
+
+    /// Returns a client that has one address, and discovers the others.
+    pub(super) fn discoverer(&self, random: SeededRandom, user_type: UserType, name: &str) -> Actor {
+        logged_in(vec![self.dials[self.members[0]].clone()], random, user_type, name)
+    }
+
+    pub(super) fn disturb(&self, random: &mut SeededRandom) {
+        let mut members = self.members.clone();
+        members.rotate_left(random.below(3));
+        let [one, other, third] = [0, 1, 2].map(|at| &self.nodes[members[at]]);
+        let path = &self.advertised[members[0]];
+        let time = random.millis(200..1000);
+        for number in &members {
+            let latency = if random.below(2) == 0 { random.millis(20..120) } else { Duration::ZERO };
+            self.advertised[*number].set_latency(latency);
+        }
+        match random.below(9) {
+            0 => restart(one, "-KILL", time),
+            1 => restart(one, "-TERM", time),
+            2 => {
+                one.signal("-STOP");
+                sleep(time);
+                one.signal("-CONT");
+            }
+            3 => {
+                // Alternate outages: neither side learns what the other has done.
+                [other, third].iter().for_each(|node| node.end("-KILL"));
+                sleep(time);
+                one.end("-KILL");
+                [other, third].iter().for_each(|node| node.start_again());
+                sleep(time);
+                one.start_again();
+            }
+            4 => path.cut(random.weighted(&[(1, Direction::Request), (1, Direction::Response)]), time * 3),
+            5 => {
+                let direction = random.weighted(&[(1, Direction::Request), (1, Direction::Response)]);
+                let paths = self.client_paths.lock().unwrap();
+                let to_one = paths.iter().skip(members[0]).step_by(self.nodes.len());
+                to_one.filter(|_| !self.is_mixed).for_each(|path| path.cut(direction, time * 2));
+            }
+            6 if self.nodes[SMALL as usize].has_small_disk() => {
+                self.nodes[SMALL as usize].without_space(|| sleep(time * 2));
+            }
+            _ => path.hold_back(random),
+        }
+        sleep(random.millis(500..2000));
+    }
+
+    pub(super) fn replace_oldest(&mut self) {
+        self.heal();
+        let new = self.members[2] + 1;
+        self.members.push(new);
+        self.tell(new);
+        self.nodes[new].start_again();
+        self.announce();
+        // Several rounds of replication, for what only the oldest has.
+        sleep(Duration::from_secs(4));
+        self.nodes[self.members.remove(0)].end("-TERM");
+        self.announce();
+    }
+
+    /// Ends all faults of the network, and waits for the messages that are still on their way.
+    pub(super) fn heal(&self) {
+        let of_clients = self.client_paths.lock().unwrap().iter().map(|path| path.heal()).max().flatten();
+        let last = self.advertised.iter().map(Path::heal).max().flatten().max(of_clients);
+        sleep(last.map_or(Duration::ZERO, |last| last.saturating_duration_since(Instant::now())));
+    }
+
+    pub(super) fn converge(&self) {
+        let servers: Vec<_> = self.members.iter().map(|number| self.servers[*number].clone()).collect();
+        self.cluster.write_servers(&servers);
+        let start = Instant::now();
+        loop {
+            let compared = self.cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncompareHSM\n"));
+            if compared.code == Some(0) {
+                return;
+            }
+            assert!(
+                start.elapsed() < Duration::from_secs(120),
+                "the HSMs do not converge: {}",
+                compared.stdout
+            );
+            sleep(Duration::from_millis(200));
+        }
+    }
+
+    /// A rolling restart with the present members.
+    fn announce(&self) {
+        for number in &self.members {
+            self.nodes[*number].end("-TERM");
+            self.tell(*number);
+            self.nodes[*number].start_again();
+        }
+    }
+
+    fn tell(&self, number: usize) {
+        let member = |node: &usize| json!({ "node_id": node, "hostname": "127.0.0.1", "port": self.advertised[*node].address.port() });
+        let members: Value = self.members.iter().map(member).collect();
+        self.cluster.set(number as u32, |settings| settings["members"] = members);
+    }
+}
+
+fn restart(node: &Node, signal: &str, time: Duration) {
+    node.end(signal);
+    sleep(time);
+    node.start_again();
+}
+
+fn logged_in(seeds: Vec<Dial>, random: SeededRandom, user_type: UserType, name: &str) -> Actor {
+    let mut settings = Settings::new(seeds);
+    settings.failover_timeout = Duration::from_millis(500);
+    let password = Secret::new(CO_PASSWORD.to_owned());
+    let login = Login { user_type, name: name.to_owned(), password, second_factor: None };
+    let actor = Actor { client: Client::new(settings), random, paths: Vec::new(), login };
+    assert!(actor.log_in());
+    actor
+}
