@@ -33,7 +33,7 @@ pub(super) struct Asker {
 
 /// How many hashes somebody has had lately.
 #[derive(Default)]
-pub(crate) struct Recent {
+pub(crate) struct RecentHashes {
     count: u64,
     last: Option<Instant>,
 }
@@ -42,7 +42,7 @@ struct State {
     free: Vec<Memory>,
     /// In the order of their arrival.
     waiting: Vec<Waiting>,
-    users: HashMap<String, Recent>,
+    users: HashMap<String, RecentHashes>,
 }
 
 struct Waiting {
@@ -124,14 +124,14 @@ impl State {
 }
 
 impl Asker {
-    pub(super) fn of(request: &Request, hashes: &Recent) -> Self {
+    pub(super) fn of(request: &Request, hashes: &RecentHashes) -> Self {
         let user =
             request.subject().map(|(user_type, name)| format!("{user_type:?} {}", name.to_lowercase()));
         Self { user: user.unwrap_or_default(), hashes: hashes.count(Instant::now()) }
     }
 }
 
-impl Recent {
+impl RecentHashes {
     pub(super) fn count(&self, now: Instant) -> u64 {
         let counts = self.last.is_some_and(|last| now.saturating_duration_since(last) < FORGET);
         if counts { self.count } else { 0 }
@@ -163,7 +163,7 @@ mod tests {
 
     use tokio::sync::oneshot::Receiver;
 
-    use super::{Asker, FORGET, Recent, Turn, Turns};
+    use super::{Asker, FORGET, RecentHashes, Turn, Turns};
 
     fn ask(turns: &'static Turns, user: &str, hashes: u64) -> Receiver<Turn> {
         turns.join(Asker { user: user.to_owned(), hashes })
@@ -208,7 +208,7 @@ mod tests {
 
     #[test]
     fn hashes_are_forgotten_after_a_while() {
-        let (mut recent, now) = (Recent::default(), Instant::now());
+        let (mut recent, now) = (RecentHashes::default(), Instant::now());
         recent.add(now);
         recent.add(now);
         assert_eq!((recent.count(now), recent.count(now + FORGET)), (2, 0));

@@ -32,7 +32,7 @@ struct Lease {
 }
 
 /// One connection's reservation; released when dropped.
-pub(crate) struct Reserved<'a> {
+pub(crate) struct ReservationGuard<'a> {
     all: &'a Reservations,
     resource: Resource,
     holder: SessionId,
@@ -44,7 +44,11 @@ pub(crate) struct Watch(Mutex<BTreeSet<Resource>>);
 
 impl Reservations {
     /// Reserves what a request changes, if anything.
-    pub(crate) fn take(&self, request: &Request, holder: SessionId) -> Result<Option<Reserved<'_>>, Refusal> {
+    pub(crate) fn take(
+        &self,
+        request: &Request,
+        holder: SessionId,
+    ) -> Result<Option<ReservationGuard<'_>>, Refusal> {
         let Some(resource) = Resource::of(request) else { return Ok(None) };
         let mut leases = self.leases();
         if leases.get(&resource).is_some_and(Lease::is_valid) {
@@ -52,7 +56,7 @@ impl Reservations {
         }
         let expires = Some(Instant::now() + LEASE);
         leases.insert(resource, Lease { holder, expires, is_challenged: false, subject: subject(request) });
-        Ok(Some(Reserved { all: self, resource, holder }))
+        Ok(Some(ReservationGuard { all: self, resource, holder }))
     }
 
     /// Returns the resources that are reserved now. Expired reservations end: their commits must not follow a copy that
@@ -117,7 +121,7 @@ impl Lease {
     }
 }
 
-impl Reserved<'_> {
+impl ReservationGuard<'_> {
     pub(crate) fn is_for(&self, request: &Request) -> bool {
         Resource::of(request) == Some(self.resource)
     }
@@ -138,7 +142,7 @@ impl Reserved<'_> {
     }
 }
 
-impl Drop for Reserved<'_> {
+impl Drop for ReservationGuard<'_> {
     fn drop(&mut self) {
         let mut leases = self.all.leases();
         if leases.get(&self.resource).is_some_and(|lease| lease.holder == self.holder) {

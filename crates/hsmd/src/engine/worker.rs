@@ -9,7 +9,7 @@ use tokio::task;
 
 use super::attester::Attester;
 use super::compute::{compute, is_quick};
-use super::hash_queue::{Asker, Recent, TURNS, Turn};
+use super::hash_queue::{Asker, RecentHashes, TURNS, Turn};
 use crate::storage::password::Hasher;
 use crate::storage::vault::{Vault, random_key};
 use hsm::{Work, Worked};
@@ -43,7 +43,12 @@ impl Worker {
 
     /// Does the work that a request needs, on a thread for blocking work unless it takes less time than to go there; `None` if there is not enough memory, or no
     /// random numbers.
-    pub(crate) async fn work(&self, work: Work, request: &Request, hashes: &mut Recent) -> Option<Worked> {
+    pub(crate) async fn run(
+        &self,
+        work: Work,
+        request: &Request,
+        hashes: &mut RecentHashes,
+    ) -> Option<Worked> {
         let work = match work {
             Work::Compute(of) if is_quick(&of) => return self.work_here(Work::Compute(of), None, None),
             work => work,

@@ -22,7 +22,7 @@ use wire::link::{Address, Link};
 type Connection = Frames<TlsStream<TcpStream>>;
 
 /// Reads the caller's proof and answers it; `None` if the caller is turned away.
-pub(crate) async fn admit(frames: &mut Connection, replica: &Replica) -> io::Result<Option<Member>> {
+pub(crate) async fn admit_peer(frames: &mut Connection, replica: &Replica) -> io::Result<Option<Member>> {
     // A stranger may say the same hello.
     frames.set_limit(MAX_HELLO);
     let Some(frame) = frames.next().await else { return Ok(None) };
@@ -49,7 +49,7 @@ async fn meet(frames: &mut Connection, replica: &Replica, proof: Proof) -> (Met,
 }
 
 /// Answers the questions of a member until it goes.
-pub(crate) async fn answer(
+pub(crate) async fn serve_peer(
     frames: &mut Connection,
     replica: &Replica,
     Member(who): Member,

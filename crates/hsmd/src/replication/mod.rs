@@ -35,9 +35,9 @@ use tombstones::Collected;
 use view::View;
 use wire::Limits;
 
-pub(crate) use answer::{admit, answer};
+pub(crate) use answer::{admit_peer, serve_peer};
 pub(crate) use message::PEER;
-pub(crate) use schedule::go_round;
+pub(crate) use schedule::replicate;
 
 /// The HSM on this side of an exchange.
 #[derive(Clone)]
@@ -182,7 +182,7 @@ impl PeerGroup {
     }
 
     /// Says which keys of a page stay as they are, whatever other members have.
-    pub(crate) fn mark(&self, page: &mut KeyPrints) {
+    pub(crate) fn mark_unordered(&self, page: &mut KeyPrints) {
         let unordered = self.board().unordered();
         if !unordered.is_empty() {
             let handles = page.keys.iter().map(|key| key.handle);

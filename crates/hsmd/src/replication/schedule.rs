@@ -25,7 +25,7 @@ const AGAIN: Duration = Duration::from_secs(10);
 const NAMED: usize = 8;
 
 /// Asks members for ever.
-pub(crate) async fn go_round(replica: Replica) {
+pub(crate) async fn replicate(replica: Replica) {
     let part = &replica.part;
     loop {
         let following = part.now();

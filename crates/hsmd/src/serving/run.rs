@@ -22,7 +22,7 @@ use crate::engine::Engine;
 use crate::engine::attester::Attester;
 use crate::engine::clock::Clock;
 use crate::engine::worker::Worker;
-use crate::replication::{Replication, go_round};
+use crate::replication::{Replication, replicate};
 use crate::storage::folder::{Folder, FolderError, read_cluster_name};
 use crate::storage::password::{BadCost, Hasher};
 use crate::storage::settings::Settings;
@@ -222,7 +222,7 @@ impl Running {
                 // An HSM that is back starts over, and so asks every member at once.
                 loop {
                     gate.online().await;
-                    tokio::select! { () = go_round(replica.clone()) => return, () = gate.offline() => {} }
+                    tokio::select! { () = replicate(replica.clone()) => return, () = gate.offline() => {} }
                 }
             }));
         }

@@ -14,8 +14,8 @@ use tokio_util::sync::CancellationToken;
 use super::shared::Shared;
 use super::unauthenticated::{Guest, Stage};
 use crate::engine::Attempt;
-use crate::engine::hash_queue::Recent;
-use crate::engine::reservations::Reserved;
+use crate::engine::hash_queue::RecentHashes;
+use crate::engine::reservations::ReservationGuard;
 use crate::faults::damage;
 use crate::faults::fault::Fault;
 use crate::replication;
@@ -125,14 +125,14 @@ async fn serve_member(
 ) -> Result<(), SessionError> {
     let (pushed_out, replica) = (guest.pushed_out(), shared.replica());
     let member = tokio::select! {
-        admitted = timeout(shared.limits.hello, replication::admit(frames, &replica)) => {
+        admitted = timeout(shared.limits.hello, replication::admit_peer(frames, &replica)) => {
             admitted.map_err(|_| SessionError::NoHello)??.ok_or(SessionError::NotAMember)?
         }
         () = pushed_out.cancelled() => return Err(SessionError::PushedOut),
     };
     guest.logged_in();
     tokio::select! {
-        answered = replication::answer(frames, &replica, member) => Ok(answered?),
+        answered = replication::serve_peer(frames, &replica, member) => Ok(answered?),
         () = shared.gate.offline() => Ok(()),
         () = stop.cancelled() => Ok(()),
     }
@@ -170,7 +170,7 @@ async fn serve_calls(
     Client { session, version, has_certificate }: Client,
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
-    let (mut hashes, mut reserved) = (Recent::default(), None);
+    let (mut hashes, mut reserved) = (RecentHashes::default(), None);
     loop {
         let frame = tokio::select! {
             frame = next_call(frames, shared, guest) => frame?,
@@ -198,7 +198,7 @@ async fn serve_calls(
             answer_in_order((call, terms), shared, session, &mut hashes, &mut reserved).await
         };
         if let (Ok(Some(Reply::PrintKeys(page))), Some(following)) = (&mut answer, shared.part.now()) {
-            following.mark(page);
+            following.mark_unordered(page);
         }
         guest.is_at(Stage::Waiting);
         shared.requests.count(name, &answer);
@@ -303,8 +303,8 @@ async fn answer_in_order<'a>(
     (call, terms): (Call, Terms),
     shared: &'a Shared,
     session: SessionId,
-    hashes: &mut Recent,
-    reserved: &mut Option<Reserved<'a>>,
+    hashes: &mut RecentHashes,
+    reserved: &mut Option<ReservationGuard<'a>>,
 ) -> Response {
     shared.gate.throttle(&call.request)?;
     let before = reserved.take().filter(|_| call.round != Round::Rehearse);
@@ -334,7 +334,7 @@ async fn answer(
     keys: &[KeyRef],
     shared: &Shared,
     session: SessionId,
-    hashes: &mut Recent,
+    hashes: &mut RecentHashes,
 ) -> Response {
     let Call { round, request } = call;
     let request = Arc::new(request);
@@ -349,7 +349,7 @@ async fn answer(
             (Verdict::Needs(work), Round::Rehearse) if !refuses(&work, &request) => return Ok(None),
             (Verdict::Reply(reply), Round::Perform(_)) => return Ok(Some(reply)),
             (Verdict::Needs(work), Round::Rehearse | Round::Perform(_)) => {
-                let done = shared.worker.work(work, &request, hashes).await;
+                let done = shared.worker.run(work, &request, hashes).await;
                 worked = Some(done.ok_or(Refusal::OutOfResources)?);
             }
         }
