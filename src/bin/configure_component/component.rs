@@ -215,16 +215,7 @@ fn command(tool: &Tool) -> Command {
     let command = command.override_usage(format!("{0} <OPTIONS>\n       {0} <COMMAND>", tool.name));
     let command = command.mut_arg("config", |file| file.default_value(tool.component.config_path()));
     let irrelevant = SPECIFIC_OPTIONS.into_iter().filter(|(_, component)| *component != tool.component);
-    let command =
-        irrelevant.fold(command, |command, (option, _)| command.mut_arg(option, |option| option.hide(true)));
-    if tool.component != Component::Cli {
-        return command;
-    }
-    ["log_level", "log_type", "log_file", "log_rotation"].into_iter().fold(command, |command, log| {
-        command.mut_arg(log, |log| {
-            log.help("Accepted for compatibility; cloudhsm-cli logs to standard error, as RUST_LOG selects")
-        })
-    })
+    irrelevant.fold(command, |command, (option, _)| command.mut_arg(option, |option| option.hide(true)))
 }
 
 /// The options that affect only one component. The other tools accept them, but leave them out of their help.
