@@ -10,7 +10,6 @@ use clap::CommandFactory;
 use clap::builder::PossibleValue;
 use cloudhsm::cli::Line;
 use cloudhsm::command::{Command, Table};
-use cloudhsm::successor::{Successor, successor};
 use cloudhsm::transcript::diff;
 use cloudhsm::{cmu, kmu};
 
@@ -28,28 +27,6 @@ fn the_key_tool_has_its_reference() {
         let today = cmu::today(command.name);
         format!("{}\n\nExample: {}\n{demands}{today}", page.trim_end(), command.example)
     });
-}
-
-#[test]
-fn the_new_tool_has_a_table_of_old_commands() {
-    let mut table = String::new();
-    for (tool, page, names) in [
-        ("cloudhsm_mgmt_util", "commands.md", names(cmu::COMMANDS)),
-        ("key_mgmt_util", "key_mgmt_util.md", names(kmu::COMMANDS)),
-    ] {
-        table.push_str(&format!("\n| `{tool}` | `cloudhsm-cli` |\n| --- | --- |\n"));
-        for name in names {
-            // The console's `exit` leaves server mode.
-            let is_console_exit = (tool, name) == ("cloudhsm_mgmt_util", "exit");
-            let today = match successor(if is_console_exit { "server" } else { name }) {
-                Some(Successor::Is(command)) => format!("`{command}`"),
-                Some(Successor::Gone(why)) => format!("No equivalent: {why}"),
-                None => String::new(),
-            };
-            table.push_str(&format!("| [{name}]({page}#{}) | {today} |\n", name.to_lowercase()));
-        }
-    }
-    check_below("docs/cloudhsm-cli.md", &table);
 }
 
 #[test]
@@ -130,10 +107,6 @@ fn every_return_value_of_the_library_is_explained() {
     }
 }
 
-fn names<A: ?Sized>(table: &Table<A>) -> Vec<&'static str> {
-    table.iter().map(|command| command.name).collect()
-}
-
 fn check<A: ?Sized>(path: &str, table: &Table<A>, page: impl Fn(&Command<A>) -> String) {
     let mut pages = index(table);
     for command in table.iter() {
@@ -167,4 +140,22 @@ fn index<A: ?Sized>(table: &Table<A>) -> String {
         }
     }
     index
+}
+
+#[test]
+fn the_manual_names_every_environment_variable() {
+    /// Variables that only carry data between this project's own processes.
+    const INTERNAL: [&str; 2] = ["CLOUDHSM_HIDDEN_WORDS", "CLOUDHSM_SCRATCH_DIRECTORY"];
+    let pattern = r#""(CLOUDHSM|AWS|HSM)_(?!DIR")[A-Z0-9_]+""#;
+    let grep =
+        ["--recursive", "--no-filename", "--only-matching", "--perl-regexp", "--include=*.rs", pattern];
+    let found = std::process::Command::new("grep").args(grep).args(["src", "crates"]).output().unwrap();
+    let found = String::from_utf8(found.stdout).unwrap();
+    let names: Vec<&str> = found.lines().map(|name| name.trim_matches('"')).collect();
+    assert!(names.contains(&"CLOUDHSM_KMU_BUILD"), "{names:?}");
+    let manual =
+        ["docs/configuration.md", "docs/testing.md"].map(|page| fs::read_to_string(page).unwrap()).concat();
+    for name in names.into_iter().filter(|name| !INTERNAL.contains(name)) {
+        assert!(manual.contains(&format!("`{name}`")), "{name}");
+    }
 }

@@ -78,7 +78,7 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("fuzz/run wire -max_total_time=240", "takes minutes"),
     ("cargo install cargo-mutants --locked", "changes the machine"),
     ("cargo mutants --re crates/hsm/src/quorum.rs", "takes an hour"),
-    ("cargo mutants --re cmu/change.rs -- --test binaries --test strangers --test terminal", "takes an hour"),
+    ("cargo mutants --re cmu/change.rs -- --test binaries --test unauthenticated --test terminal", "takes an hour"),
     ("git diff main >target/change.diff", "a clone for tests has no main"),
     ("cargo mutants --in-diff target/change.diff", "takes minutes"),
 ];
@@ -105,7 +105,7 @@ type Output = (&'static str, fn(&str));
 /// What holds of the output, besides what the pages show of it.
 const MORE: &[Output] = &[
     ("docs/configuration.md", all_hsms_are_configured),
-    ("docs/monitoring.md", both_hsms_are_up),
+    ("docs/deployment.md", both_hsms_are_up),
     ("docs/quorum.md", the_quorum_creates_a_user),
     ("docs/recovery.md", all_hashes_are_equal),
 ];

@@ -42,7 +42,7 @@ impl Page {
                 "sh" => blocks.push(Block { script: content, shown: None }),
                 "text" if last == "sh" => blocks.last_mut().unwrap().shown = Some(content),
                 // tests/applications/pytest.rs runs the Python.
-                "python" if page.path == "docs/pytest.md" => {}
+                "python" if page.path == "docs/testing.md" => {}
                 "rust" => {}
                 _ if language.split(' ').next() == Some("console") => {
                     blocks.push(console::block(language["console".len()..].trim(), &content));
