@@ -14,7 +14,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let config = Config::load(Path::new(&path))?;
     let dials = config.servers().map(Dial::new).collect::<Result<_, _>>()?;
     let mut cluster = Cluster::new(dials, Limits::default(), Interrupt::default());
-    let everywhere = cluster.everywhere();
+    let everywhere = cluster.server_numbers();
     cluster.open(&everywhere, |_| (), |_, _| ()).await;
 
     let responses = cluster.read(&everywhere, ListUsers).await?;

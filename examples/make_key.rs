@@ -33,7 +33,7 @@ pub async fn make_key(config: &Path, user: &str, password: String) -> Result<Cre
     let config = Config::load(config)?;
     let dials = config.servers().map(Dial::new).collect::<Result<_, _>>()?;
     let mut cluster = Cluster::new(dials, Limits::default(), Interrupt::default());
-    let everywhere = cluster.everywhere();
+    let everywhere = cluster.server_numbers();
     cluster.open(&everywhere, |_| (), |_, _| ()).await;
 
     let name = user.to_owned();

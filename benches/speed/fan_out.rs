@@ -5,7 +5,7 @@ use std::process::{ChildStdin, ChildStdout, Stdio};
 use std::time::Duration;
 
 use bytes::Bytes;
-use client::cluster::Opened;
+use client::cluster::OpenOutcome;
 use protocol::Operation;
 use protocol::message::{Call, OperationId, Round};
 use protocol::user::ListUsers;
@@ -63,7 +63,7 @@ impl Console {
 async fn exchange_bytes(hsms: &Hsms) -> (Bytes, Bytes) {
     let round = Round::Perform(OperationId(1));
     let call = frame::encode(&Call { round, request: ListUsers.into_request() }).unwrap();
-    let Opened::Trusted(link) = hsms.dials().remove(0).open(&Limits::default()).await else {
+    let OpenOutcome::Trusted(link) = hsms.dials().remove(0).open(&Limits::default()).await else {
         panic!("not connected")
     };
     let (_, response) = link.call(call.clone(), &Limits::default()).await.unwrap();

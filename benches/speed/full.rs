@@ -45,7 +45,7 @@ pub(crate) fn compare() -> Vec<Row> {
 async fn fill_with_users(hsms: &Hsms) {
     let officers = join_all((0..4).map(async |officer| {
         let mut cluster = Cluster::new(hsms.dials(), Limits::default(), Interrupt::default());
-        cluster.open(&cluster.everywhere(), |_| (), |_, _| ()).await;
+        cluster.open(&cluster.server_numbers(), |_| (), |_, _| ()).await;
         let name = "admin".to_owned();
         let password = Secret::new(PASSWORD.to_owned());
         send(&mut cluster, Login { user_type: UserType::Co, name, password, second_factor: None }).await;

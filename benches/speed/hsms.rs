@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use client::cluster::{Cluster, Dial, Question};
+use client::cluster::{Cluster, Dial, PreparedRequest};
 use client::interrupt::Interrupt;
 use files::config::Config;
 use futures_util::future::join_all;
@@ -80,7 +80,7 @@ impl Hsms {
     /// Connects, and logs in as the crypto user.
     pub(crate) async fn alice(&self) -> Cluster {
         let mut cluster = Cluster::new(self.dials(), Limits::default(), Interrupt::default());
-        cluster.open(&cluster.everywhere(), |_| (), |_, _| ()).await;
+        cluster.open(&cluster.server_numbers(), |_| (), |_, _| ()).await;
         let name = "alice".to_owned();
         let password = Secret::new("alicepw1".to_owned());
         send(&mut cluster, Login { user_type: UserType::Cu, name, password, second_factor: None }).await;
@@ -100,8 +100,8 @@ fn disable_replication(settings: &Path) {
 
 /// Runs an operation on server 0, and panics if it fails.
 pub(crate) async fn send<O: Operation>(cluster: &mut Cluster, operation: O) -> O::Reply {
-    let request = Question::new(operation).unwrap();
-    let Some(Ok(reply)) = cluster.perform(&[0], &request).await.pop() else { panic!("not done") };
+    let request = PreparedRequest::new(operation).unwrap();
+    let Some(Ok(reply)) = cluster.execute(&[0], &request).await.pop() else { panic!("not done") };
     reply
 }
 

@@ -13,7 +13,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{CommandFactory, Parser};
-use client::cluster::{Cluster, Dial, NoMembers, Server, members};
+use client::cluster::{Cluster, Dial, DiscoveryError, Server, members};
 use client::interrupt::Interrupt;
 use cloudhsm::console;
 use cloudhsm::generate::{Artifact, ManualSection, generate};
@@ -112,7 +112,7 @@ async fn discover(config: &KeyConfig, log: &RefCell<StatusLog>) -> Result<Vec<Di
     loop {
         match members(client, limits()).await {
             Ok(dials) => return Ok(dials),
-            Err(NoMembers::Identity(error)) => return Err(config_error(error)),
+            Err(DiscoveryError::Identity(error)) => return Err(config_error(error)),
             Err(error) => log.borrow_mut().report(0, format!("{error}")).map_err(runtime_error)?,
         }
         sleep(POLL_INTERVAL).await;
@@ -149,7 +149,7 @@ fn limits() -> Limits {
 
 fn state(server: &Server) -> String {
     match server.limitation() {
-        _ if !server.is_connected() => format!("is not connected: {}", server.why_down()),
+        _ if !server.is_connected() => format!("is not connected: {}", server.down_reason()),
         Some(limitation) => format!("has not proved that it belongs to the cluster: {limitation}"),
         None => "is connected".to_owned(),
     }

@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use super::CONSOLE_FILE;
-use client::cluster::{Clusters, Unlisted};
+use client::cluster::{Clusters, UnlistedMembers};
 use files::config::ConfigError;
 use protocol::message::PORT;
 
 /// Returns a line that names the unlisted HSMs and says how to add them. With several clusters it suggests no command,
 /// because `configure --cmu` would remove the other clusters' HSMs.
 #[must_use]
-pub fn advice(path: &Path, unlisted: &Unlisted) -> String {
+pub fn advice(path: &Path, unlisted: &UnlistedMembers) -> String {
     let names = unlisted.members.iter().map(|member| match member.port {
         PORT => member.hostname.clone(),
         port => format!("{}:{port}", member.hostname),

@@ -16,7 +16,7 @@ mod template;
 use std::path::PathBuf;
 use std::slice;
 
-use client::cluster::{NoMembers, proven_members, proven_members_of};
+use client::cluster::{DiscoveryError, authenticated_members, authenticated_members_of};
 use client_file::ClientFile;
 use console_file::ConsoleFile;
 use files::config::{ConfigError, ServerConfig, Warning};
@@ -98,17 +98,17 @@ pub enum ConfigureError {
     Config(#[from] ConfigError),
     /// The HSM did not list its cluster's members.
     #[error(transparent)]
-    Members(#[from] NoMembers),
+    Members(#[from] DiscoveryError),
     /// The HSM failed authentication against the CA certificate.
     #[error("{0}\n{path} must be the customerCA.crt of this HSM's cluster", path = .1.display())]
-    NotProved(NoMembers, PathBuf),
+    NotProved(DiscoveryError, PathBuf),
     /// The HSM cannot be authenticated, because the CA certificate is missing.
     #[error(
         "{0}\n{path} must be the customerCA.crt of this HSM's cluster; `configure --cluster DIR` installs it from a \
          cluster directory",
         path = .1.display()
     )]
-    NoCa(NoMembers, PathBuf),
+    NoCa(DiscoveryError, PathBuf),
     /// The client certificate or its key cannot be used.
     #[error(transparent)]
     Identity(#[from] PemError),
@@ -167,7 +167,7 @@ impl Files {
         let address = client.servers()?.into_iter();
         let seeds = address.map(|address| HostPort { port: port.unwrap_or(address.port), ..address });
         let seeds: Vec<_> = seeds.map(|seed| console.server_at(&seed)).collect();
-        let members = proven_members_of(&seeds, limits).await;
+        let members = authenticated_members_of(&seeds, limits).await;
         let members = members.map_err(|error| discovery_error(error, &seeds))?;
         Ok(Plan { warnings, replacements: vec![console.set_servers(&members, ChangeKind::Members)?] })
     }
@@ -176,7 +176,7 @@ impl Files {
         let (client, console) = both(self.open_client(), self.open_required_console())?;
         let warnings = warnings(client.as_ref(), Some(&console));
         let server = console.server_at(address);
-        let members = proven_members(&server, limits)
+        let members = authenticated_members(&server, limits)
             .await
             .map_err(|error| discovery_error(error, slice::from_ref(&server)))?;
         let client = client.map(|file| file.set_server(address)).transpose()?;
@@ -235,12 +235,12 @@ fn both<A, B>(
     }
 }
 
-fn discovery_error(error: NoMembers, seeds: &[ServerConfig]) -> ConfigureError {
+fn discovery_error(error: DiscoveryError, seeds: &[ServerConfig]) -> ConfigureError {
     match (error, seeds.first()) {
-        (error @ NoMembers::NotProved { .. }, Some(server)) if !server.owner_cert_path().exists() => {
+        (error @ DiscoveryError::NotProved { .. }, Some(server)) if !server.owner_cert_path().exists() => {
             ConfigureError::NoCa(error, server.owner_cert_path().to_owned())
         }
-        (error @ NoMembers::NotProved { .. }, Some(server)) => {
+        (error @ DiscoveryError::NotProved { .. }, Some(server)) => {
             ConfigureError::NotProved(error, server.owner_cert_path().to_owned())
         }
         (error, _) => error.into(),

@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use tokio::runtime::{Builder, Runtime};
 
-use client::cluster::{Dial, Opened, Owner};
+use client::cluster::{Dial, OpenOutcome, Owner};
 use files::config::{Config, ServerConfig};
 use hsmd::faults::{self, DirectError, Direction, Injector};
 use hsmd::provisioning::init::{self, InitError, Names, NewCluster};
@@ -256,7 +256,7 @@ impl Dev {
 async fn type_of_any(dials: &[Dial]) -> Option<ClusterType> {
     let limits = Limits::default();
     for dial in dials {
-        if let Opened::Trusted(link) = dial.open(&limits).await {
+        if let OpenOutcome::Trusted(link) = dial.open(&limits).await {
             let cluster_type = link.cluster_type();
             link.close(&limits).await;
             return Some(cluster_type);

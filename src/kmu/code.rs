@@ -1,6 +1,6 @@
 //! Result codes of calls and node states, with their texts.
 
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use client::copying::NotCopied;
 use protocol::Refusal;
 
@@ -46,7 +46,7 @@ impl Code {
     pub const FOREIGN_TOKEN: Self = Self(0x3001_0003);
 
     /// The code of a node's answer.
-    pub fn of<R>(answer: &Result<R, Failure>) -> Self {
+    pub fn of<R>(answer: &Result<R, ServerError>) -> Self {
         answer.as_ref().map_or_else(Self::from, |_| Self::SUCCESS)
     }
 
@@ -101,14 +101,14 @@ impl Code {
     }
 }
 
-impl From<&Failure> for Code {
-    fn from(failure: &Failure) -> Self {
+impl From<&ServerError> for Code {
+    fn from(failure: &ServerError) -> Self {
         match failure {
-            Failure::Refused(refusal) => refusal.into(),
+            ServerError::Refused(refusal) => refusal.into(),
             // The original has no code for an interrupt; nothing happened there either.
-            Failure::NotReached(_) | Failure::Interrupted => Self::UNAVAILABLE,
-            Failure::NoAnswer(_) => Self::UNKNOWN_OUTCOME,
-            Failure::Limited => Self::NOT_PROVED,
+            ServerError::NotReached(_) | ServerError::Interrupted => Self::UNAVAILABLE,
+            ServerError::NoAnswer(_) => Self::UNKNOWN_OUTCOME,
+            ServerError::Limited => Self::NOT_PROVED,
         }
     }
 }

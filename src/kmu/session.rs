@@ -10,7 +10,7 @@ use crate::common::GotToken;
 use crate::console::Console;
 use crate::session::SessionCore;
 use client::ask::{self, NotDone, Unchanged};
-use client::cluster::{Cluster, Dial, Failure, Reconnected, Unaskable};
+use client::cluster::{Cluster, Dial, PrepareError, ReconnectOutcome, ServerError};
 use client::copying::NotCopied;
 use client::interrupt::Interrupt;
 use client::keys::Copies;
@@ -95,7 +95,7 @@ impl<'a> Session<'a> {
     /// The numbers of all nodes.
     #[must_use]
     pub fn everywhere(&self) -> Vec<usize> {
-        self.cluster.everywhere()
+        self.cluster.server_numbers()
     }
 
     /// Makes every node of a scope do this.
@@ -107,7 +107,7 @@ impl<'a> Session<'a> {
     pub(super) fn asked<R>(
         &mut self,
         scope: &[usize],
-        question: impl AsyncFnOnce(&mut Cluster) -> Result<Answers<R>, Unaskable>,
+        question: impl AsyncFnOnce(&mut Cluster) -> Result<Answers<R>, PrepareError>,
     ) -> Answers<R> {
         match self.watched(question) {
             Ok(answers) => self.noted(answers),
@@ -154,10 +154,13 @@ impl<'a> Session<'a> {
         }
     }
 
-    pub(super) fn note<'f>(&mut self, failures: impl Iterator<Item = (usize, &'f Failure)>) {
+    pub(super) fn note<'f>(&mut self, failures: impl Iterator<Item = (usize, &'f ServerError)>) {
         let refusals = failures.filter_map(|(node, failure)| match failure {
-            Failure::Refused(refusal) => Some((node, *refusal)),
-            Failure::NotReached(_) | Failure::Interrupted | Failure::NoAnswer(_) | Failure::Limited => None,
+            ServerError::Refused(refusal) => Some((node, *refusal)),
+            ServerError::NotReached(_)
+            | ServerError::Interrupted
+            | ServerError::NoAnswer(_)
+            | ServerError::Limited => None,
         });
         let refusals: Vec<_> = refusals.collect();
         if let Some((_, last)) = refusals.last() {
@@ -175,7 +178,7 @@ impl<'a> Session<'a> {
     pub fn reconnect(&mut self) {
         let scope = self.everywhere();
         for (number, how) in self.watched(async |cluster| cluster.reconnect(&scope).await) {
-            if let Reconnected::Trusted { was: Some(who) } = how {
+            if let ReconnectOutcome::Trusted { was: Some(who) } = how {
                 self.console.print(&super::frame::line(&format!(
                     "Reconnected to node id {number}: {who} is no longer logged in; use loginHSM again"
                 )));
@@ -220,8 +223,8 @@ pub(super) fn first<R>(answers: Answers<R>) -> Result<R, Code> {
     })
 }
 
-fn unaskable<R>(scope: &[usize], error: &Unaskable) -> Answers<R> {
+fn unaskable<R>(scope: &[usize], error: &PrepareError) -> Answers<R> {
     // This tool reports results as codes only.
     tracing::debug!(%error, "not asked");
-    scope.iter().map(|number| (*number, Err(Failure::Refused(error.refusal())))).collect()
+    scope.iter().map(|number| (*number, Err(ServerError::Refused(error.refusal())))).collect()
 }

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use super::Session;
 use super::commands::help::list;
-use client::cluster::{Limitation, Opened, Server};
+use client::cluster::{Limitation, OpenOutcome, Server};
 
 const INITIALIZED: &str = "
 \tCfm3Initialize() returned app id : 01000000 
@@ -20,13 +20,13 @@ const INITIALIZED: &str = "
 pub fn start_up(session: &mut Session<'_>) -> bool {
     let scope = session.everywhere();
     let (mut trusted, mut problems) = (0_usize, String::new());
-    let after = |server: &Server, opened: &Opened| match opened {
-        Opened::Trusted(_) => trusted = trusted.saturating_add(1),
-        Opened::Limited(_, Limitation::NoAnchor(error)) => problems.push_str(&problem(server, error)),
-        Opened::Limited(_, Limitation::Distrust(reason)) => {
+    let after = |server: &Server, opened: &OpenOutcome| match opened {
+        OpenOutcome::Trusted(_) => trusted = trusted.saturating_add(1),
+        OpenOutcome::Limited(_, Limitation::NoAnchor(error)) => problems.push_str(&problem(server, error)),
+        OpenOutcome::Limited(_, Limitation::Distrust(reason)) => {
             problems.push_str(&problem(server, &format!("Certificate ERROR: [{reason}]")));
         }
-        Opened::Failed(reason) => problems.push_str(&problem(server, reason)),
+        OpenOutcome::Failed(reason) => problems.push_str(&problem(server, reason)),
     };
     session.wait(async |cluster, _| cluster.open(&scope, |_| (), after).await);
     session.print(&problems);
@@ -34,7 +34,7 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         session.console.hint(&remedy);
     }
     // A copy would go to the HSM that made the key, and count as a second node that holds it.
-    let twice = session.cluster.twice_the_same().map(|(one, other)| format!("{one} and {other}"));
+    let twice = session.cluster.duplicate_servers().map(|(one, other)| format!("{one} and {other}"));
     if let Some(both) = twice {
         session.print(&format!("\n{both} are the same HSM, exiting...\n"));
         return false;

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use crate::cmu::{Session, Unreachable, limited_lines, trusted_lines};
-use client::cluster::{Opened, Server};
+use client::cluster::{OpenOutcome, Server};
 
 const CONNECTING: &str = "\
 Connecting to the server(s), it may take time
@@ -20,20 +20,20 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
         session.tally.go_without_unreachable();
     }
     session.console.print(CONNECTING);
-    let scope = session.cluster.everywhere();
+    let scope = session.cluster.server_numbers();
     let missing = session.wait(async |cluster, console| {
         let mut missing = 0_usize;
         // Both closures print, and `open` holds both at once.
         let console = std::cell::RefCell::new(console);
         let before = |server: &Server| console.borrow_mut().print(&connecting(server));
-        let after = |server: &Server, opened: &Opened| {
+        let after = |server: &Server, opened: &OpenOutcome| {
             console.borrow_mut().print(&connected(server, opened));
-            missing = missing.saturating_add(usize::from(matches!(opened, Opened::Failed(_))));
+            missing = missing.saturating_add(usize::from(matches!(opened, OpenOutcome::Failed(_))));
         };
         cluster.open(&scope, before, after).await;
         missing
     });
-    if let Some((one, other)) = session.cluster.twice_the_same() {
+    if let Some((one, other)) = session.cluster.duplicate_servers() {
         let text = format!("{one} and {other} are the same HSM, exiting...\n");
         session.console.print(&text);
         session.record_start(false);
@@ -52,14 +52,14 @@ fn connecting(server: &Server) -> String {
     format!("Connecting to server '{}': hostname '{}', port {}...\n", dial.name, dial.hostname, dial.port)
 }
 
-fn connected(server: &Server, opened: &Opened) -> String {
+fn connected(server: &Server, opened: &OpenOutcome) -> String {
     let dial = server.dial();
     let mut text =
         format!("Connected to server '{}': hostname '{}', port {}.\n", dial.name, dial.hostname, dial.port);
     match opened {
-        Opened::Trusted(_) => text.push_str(&trusted_lines(server)),
-        Opened::Limited(_, limitation) => text.push_str(&limited_lines(server, limitation)),
-        Opened::Failed(reason) => {
+        OpenOutcome::Trusted(_) => text.push_str(&trusted_lines(server)),
+        OpenOutcome::Limited(_, limitation) => text.push_str(&limited_lines(server, limitation)),
+        OpenOutcome::Failed(reason) => {
             text.clear();
             // Writing to a string does not fail.
             let _ = writeln!(

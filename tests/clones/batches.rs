@@ -1,6 +1,6 @@
 //! Batches that are longer than any other call.
 
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use protocol::key::KeySpec;
 use protocol::masked::{Existing, ExtractKeys, InsertKeys, Inserted, KeyCopy};
 use testutils::in_process::TestCluster;
@@ -26,5 +26,5 @@ async fn a_long_batch_is_read_of_somebody_who_is_logged_in() {
     assert!(rows == handles.into_iter().map(|handle| Ok(Inserted::Created(handle))).collect::<Vec<_>>());
     region.log_out().await;
     let unread = region.ask(1, InsertKeys { copies }).await;
-    assert!(matches!(unread, Err(Failure::NoAnswer(_))), "the connection is closed");
+    assert!(matches!(unread, Err(ServerError::NoAnswer(_))), "the connection is closed");
 }

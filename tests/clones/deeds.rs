@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::compare::{KeyPrint, PrintKeys, PrintUsers, UserDetails};
 use protocol::key::{DeleteKey, FindKeys, GenerateKey, KeyHandle, ShareKey, Sharing, Template};
@@ -108,7 +108,7 @@ impl Deed {
         })
     }
 
-    pub(crate) async fn perform(&self, region: &mut Region, server: usize) -> Result<(), Failure> {
+    pub(crate) async fn perform(&self, region: &mut Region, server: usize) -> Result<(), ServerError> {
         let initial = || secret("password1");
         match self.clone() {
             Self::CreateUser(user_type, name) => {

@@ -5,7 +5,7 @@ use std::io::Cursor;
 use std::rc::Rc;
 use std::time::Duration;
 
-use client::cluster::{Cluster, Failure};
+use client::cluster::{Cluster, ServerError};
 use client::interrupt::Interrupt;
 use cloudhsm::cmu::{Caution, Session};
 use cloudhsm::console::{EchoedBy, Script};
@@ -102,7 +102,7 @@ impl Family {
         self.region.as_officer().await;
         let Some(deed) = Deed::on(&mut self.region, server, dice).await else { return };
         let done = self.perform(&deed, server, dice).await;
-        if !matches!(done, Ok(()) | Err(Failure::Refused(_))) {
+        if !matches!(done, Ok(()) | Err(ServerError::Refused(_))) {
             self.cluster.relays[server].set_door(Door::Open).await.unwrap();
             self.region = Region::reached(&self.cluster).await;
         }
@@ -111,7 +111,7 @@ impl Family {
         for (other, (before, after)) in self.holds.iter().zip(&now).enumerate() {
             let is_right = match &done {
                 Ok(()) if other == server => deed.explains(before, after) && deed.shows(before, after),
-                Err(Failure::Refused(_)) => before == after,
+                Err(ServerError::Refused(_)) => before == after,
                 Err(_) if other == server => deed.explains(before, after),
                 Ok(()) | Err(_) => before == after,
             };
@@ -120,7 +120,7 @@ impl Family {
         self.holds = now;
     }
 
-    async fn perform(&mut self, deed: &Deed, server: usize, dice: &mut Dice) -> Result<(), Failure> {
+    async fn perform(&mut self, deed: &Deed, server: usize, dice: &mut Dice) -> Result<(), ServerError> {
         match dice.throw(4) {
             0 => {
                 self.cluster.relays[server].fail_after(0, CUTS[dice.throw(CUTS.len())]);

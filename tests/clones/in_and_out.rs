@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use crypto::sealing::Recipient;
 use protocol::attestation::{Attest, Statement};
 use protocol::attribute::{Attribute, ReadAttributes, SetAttribute, Value};
@@ -285,7 +285,7 @@ async fn unwrap(
     mechanism: WrapMechanism,
     wrapped: WrappedBytes,
     (class, key_type): (KeyClass, KeyType),
-) -> Result<KeyHandle, Failure> {
+) -> Result<KeyHandle, ServerError> {
     let template = Template::default();
     region.ask(0, UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags: None, template }).await
 }
@@ -295,7 +295,7 @@ async fn decrypt(
     wrapping: KeyHandle,
     mechanism: WrapMechanism,
     wrapped: WrappedBytes,
-) -> Result<SecretBytes, Failure> {
+) -> Result<SecretBytes, ServerError> {
     let answer = Recipient::new().unwrap();
     let recipient = answer.public_key().to_vec();
     let sealed = region.ask(0, UnwrapHost { wrapping, mechanism, wrapped, recipient }).await?;
@@ -314,6 +314,6 @@ fn cloudhsm_gcm() -> WrapMechanism {
     WrapMechanism::CloudHsmAesGcm(Gcm::default())
 }
 
-fn refused<T>(refusal: Refusal) -> Result<T, Failure> {
-    Err(Failure::Refused(refusal))
+fn refused<T>(refusal: Refusal) -> Result<T, ServerError> {
+    Err(ServerError::Refused(refusal))
 }

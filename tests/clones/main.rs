@@ -12,7 +12,7 @@ mod operators;
 mod region;
 mod replication;
 
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::key::{DeleteKey, KeySpec, ShareKey, Sharing};
@@ -44,7 +44,7 @@ async fn a_clone_holds_what_the_original_held_and_gets_what_came_later() {
     let late = both.generate(0, AES).await[0];
     both.as_officer().await;
     let refused = both.sync_key(late, 0, 2, Existing::Compare).await;
-    assert_eq!(refused, Err(Failure::Refused(Refusal::MaskedOwnerMissing)));
+    assert_eq!(refused, Err(ServerError::Refused(Refusal::MaskedOwnerMissing)));
     both.sync_user("bob", 0, 2).await.unwrap();
     assert_eq!(both.sync_key(late, 0, 2, Existing::Compare).await, Ok(Inserted::Created(late)));
     assert_eq!(both.sync_key(late, 0, 2, Existing::Compare).await, Ok(Inserted::Equal(late)));
@@ -103,15 +103,15 @@ async fn what_must_not_be_copied_is_refused_and_changes_nothing() {
     let object = region.ask(0, ExtractKey { handle }).await.unwrap();
     let insert =
         || InsertKey { object: object.clone(), place: Place::SameHandle, existing: Existing::Replace };
-    let refusal = |answer: Result<_, Failure>| match answer {
-        Err(Failure::Refused(refusal)) => refusal,
+    let refusal = |answer: Result<_, ServerError>| match answer {
+        Err(ServerError::Refused(refusal)) => refusal,
         other => panic!("{other:?}"),
     };
     assert_eq!(refusal(foreign.ask(0, insert()).await), Refusal::MaskedObjectForeign);
     region.as_cu("bob").await;
     assert_eq!(refusal(region.ask(1, insert()).await), Refusal::KeyAccessDenied, "not bob's");
     let extracted = region.ask(0, ExtractKey { handle }).await;
-    assert_eq!(extracted, Err(Failure::Refused(Refusal::KeyAccessDenied)), "not bob's");
+    assert_eq!(extracted, Err(ServerError::Refused(Refusal::KeyAccessDenied)), "not bob's");
     region.log_out().await;
     assert_eq!(refusal(region.ask(1, insert()).await), Refusal::NotLoggedIn);
     region.as_cu("alice").await;
@@ -162,7 +162,7 @@ async fn a_handle_that_is_another_key_is_refused() {
     let before = region.describe(2, handle).await;
     for existing in [Existing::Compare, Existing::Replace] {
         let refused = region.sync_key(handle, 1, 2, existing).await;
-        assert_eq!(refused, Err(Failure::Refused(Refusal::HandleTaken)));
+        assert_eq!(refused, Err(ServerError::Refused(Refusal::HandleTaken)));
     }
     assert_eq!(region.describe(2, handle).await, before);
 }

@@ -1,6 +1,6 @@
 //! A console on the HSMs of one clone family, and what an operator does there.
 
-use client::cluster::{Cluster, Failure, Question};
+use client::cluster::{Cluster, PreparedRequest, ServerError};
 use client::interrupt::Interrupt;
 use protocol::attribute::{Attributes, ReadAttributes};
 use protocol::key::{
@@ -41,7 +41,7 @@ impl Region {
     }
 
     pub(crate) async fn open(mut console: Cluster) -> Self {
-        let everywhere = console.everywhere();
+        let everywhere = console.server_numbers();
         console.open(&everywhere, |_| (), |_, _| ()).await;
         Self(console)
     }
@@ -70,9 +70,9 @@ impl Region {
         &mut self,
         server: usize,
         operation: O,
-    ) -> Result<O::Reply, Failure> {
-        let question = Question::new(operation).unwrap();
-        let mut answers = self.0.perform(&[server], &question).await;
+    ) -> Result<O::Reply, ServerError> {
+        let question = PreparedRequest::new(operation).unwrap();
+        let mut answers = self.0.execute(&[server], &question).await;
         answers.pop().unwrap()
     }
 
@@ -108,7 +108,7 @@ impl Region {
         self.try_create_user(server, name).await.unwrap();
     }
 
-    pub(crate) async fn try_create_user(&mut self, server: usize, name: &str) -> Result<UserId, Failure> {
+    pub(crate) async fn try_create_user(&mut self, server: usize, name: &str) -> Result<UserId, ServerError> {
         let (user_type, password) = (UserType::Cu, secret(PASSWORD));
         self.ask(server, CreateUser { user_type, name: name.to_owned(), password, second_factor: None }).await
     }
@@ -149,12 +149,12 @@ impl Region {
         from: usize,
         to: usize,
         existing: Existing,
-    ) -> Result<Inserted<KeyHandle>, Failure> {
+    ) -> Result<Inserted<KeyHandle>, ServerError> {
         let object = self.ask(from, ExtractKey { handle }).await?;
         self.ask(to, InsertKey { object, place: Place::SameHandle, existing }).await
     }
 
-    pub(crate) async fn sync_user(&mut self, name: &str, from: usize, to: usize) -> Result<(), Failure> {
+    pub(crate) async fn sync_user(&mut self, name: &str, from: usize, to: usize) -> Result<(), ServerError> {
         let object = self.extract_user(name, from).await;
         self.insert_user(&object, to, Existing::Replace).await.map(drop)
     }
@@ -169,7 +169,7 @@ impl Region {
         object: &MaskedObject,
         to: usize,
         existing: Existing,
-    ) -> Result<Inserted<UserId>, Failure> {
+    ) -> Result<Inserted<UserId>, ServerError> {
         self.ask(to, InsertUser { object: object.clone(), existing }).await
     }
 
@@ -225,7 +225,7 @@ impl Region {
     }
 
     fn everywhere(&self) -> Vec<usize> {
-        self.0.everywhere()
+        self.0.server_numbers()
     }
 
     fn ways(&self) -> Vec<(usize, usize)> {

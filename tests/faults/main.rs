@@ -229,7 +229,7 @@ impl Supervisor<ListUsers> for Listener {
         Choice::Retry
     }
 
-    fn rehearsed(&mut self, server: &Server, answer: Result<(), &Failure>) {
+    fn dry_run_completed(&mut self, server: &Server, answer: Result<(), &Failure>) {
         self.agreed.insert(server.number(), answer.is_ok());
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 
@@ -109,12 +109,12 @@ pub(crate) enum Said {
     Wrong,
 }
 
-pub(crate) fn said(failure: &Failure) -> Said {
+pub(crate) fn said(failure: &ServerError) -> Said {
     match failure {
-        Failure::NotReached(_) | Failure::Interrupted => Said::Nothing,
-        Failure::NoAnswer(_) => Said::Silence,
-        Failure::Refused(refusal) => refused(refusal.code()),
-        Failure::Limited => Said::Wrong,
+        ServerError::NotReached(_) | ServerError::Interrupted => Said::Nothing,
+        ServerError::NoAnswer(_) => Said::Silence,
+        ServerError::Refused(refusal) => refused(refusal.code()),
+        ServerError::Limited => Said::Wrong,
     }
 }
 

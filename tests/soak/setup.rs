@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
-use client::cluster::{Dial, Failure};
+use client::cluster::{Dial, ServerError};
 use files::config::Config;
 use futures_util::future::join_all;
 use protocol::Secret;
@@ -131,7 +131,7 @@ async fn make_user(desk: &mut UserSession, user: &CreateUser) {
     for _ in 0..ATTEMPTS {
         desk.ready().await;
         let answers = desk.change(user.clone()).await;
-        let is_there = |failure: &Failure| said(failure) == Said::Present;
+        let is_there = |failure: &ServerError| said(failure) == Said::Present;
         if answers.iter().all(|answer| answer.as_ref().err().is_none_or(is_there)) {
             return;
         }

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use client::cluster::{Choice, Cluster, Dial, Failure, Question, Reconnected, Server, Supervisor};
+use client::cluster::{
+    Choice, Cluster, Dial, PreparedRequest, ReconnectOutcome, Server, ServerError, Supervisor,
+};
 use client::interrupt::Interrupt;
 use protocol::session::Login;
 use protocol::user::UserType;
@@ -56,23 +58,25 @@ impl UserSession {
 
     /// Waits for answers for as long as a busy machine takes.
     pub(crate) fn patient(mut self) -> Self {
-        self.cluster.limit_calls(LONG_TIMEOUTS.call);
+        self.cluster.set_call_timeout(LONG_TIMEOUTS.call);
         self
     }
 
     pub(crate) fn impatient(mut self) -> Self {
-        self.cluster.limit_calls(LIMITS.call);
+        self.cluster.set_call_timeout(LIMITS.call);
         self
     }
 
     /// Reconnects and logs in where that is necessary and possible.
     pub(crate) async fn ready(&mut self) {
-        let scope = self.cluster.everywhere();
+        let scope = self.cluster.server_numbers();
         for (server, how) in self.cluster.reconnect(&scope).await {
             match how {
-                Reconnected::Trusted { .. } => drop(self.out.insert(server)),
-                Reconnected::No => {}
-                Reconnected::Limited => self.wrong(&format!("server {server} has not proved its cluster")),
+                ReconnectOutcome::Trusted { .. } => drop(self.out.insert(server)),
+                ReconnectOutcome::No => {}
+                ReconnectOutcome::Limited => {
+                    self.wrong(&format!("server {server} has not proved its cluster"))
+                }
             }
         }
         let is_connected = |server: &usize| self.cluster.servers()[*server].is_connected();
@@ -83,7 +87,7 @@ impl UserSession {
         let (user_type, name) = (self.user_type, self.name.clone());
         let login =
             Login { user_type, name, password: Secret::new(self.password.clone()), second_factor: None };
-        let answers = self.cluster.perform(&out, &Question::new(login).unwrap()).await;
+        let answers = self.cluster.execute(&out, &PreparedRequest::new(login).unwrap()).await;
         for (server, answer) in out.into_iter().zip(answers) {
             match answer.map_err(|failure| (said(&failure), failure)) {
                 Ok(()) => {
@@ -97,8 +101,8 @@ impl UserSession {
     }
 
     /// Asks all servers for something that changes nothing.
-    pub(crate) async fn read<O: Operation>(&mut self, operation: O) -> Vec<Result<O::Reply, Failure>> {
-        let scope = self.cluster.everywhere();
+    pub(crate) async fn read<O: Operation>(&mut self, operation: O) -> Vec<Result<O::Reply, ServerError>> {
+        let scope = self.cluster.server_numbers();
         let answers = self.cluster.read(&scope, operation).await.unwrap();
         answers.iter().enumerate().for_each(|(server, answer)| self.note(server, answer));
         answers
@@ -109,26 +113,26 @@ impl UserSession {
         &mut self,
         server: usize,
         operation: O,
-    ) -> Result<O::Reply, Failure> {
-        let question = Question::new(operation).unwrap();
+    ) -> Result<O::Reply, ServerError> {
+        let question = PreparedRequest::new(operation).unwrap();
         let began = Instant::now();
-        let answer = self.cluster.perform(&[server], &question).await.pop().unwrap();
+        let answer = self.cluster.execute(&[server], &question).await.pop().unwrap();
         self.world.figures.time("a call to one HSM", began.elapsed());
         self.note(server, &answer);
         self.settled(server, answer, &question).await
     }
 
     /// Makes a change on all servers that agree, and asks those again that do not answer.
-    pub(crate) async fn change<O: Operation>(&mut self, operation: O) -> Vec<Result<O::Reply, Failure>> {
-        let scope = self.cluster.everywhere();
-        let question = Question::new(operation).unwrap();
+    pub(crate) async fn change<O: Operation>(&mut self, operation: O) -> Vec<Result<O::Reply, ServerError>> {
+        let scope = self.cluster.server_numbers();
+        let question = PreparedRequest::new(operation).unwrap();
         let mut answers = Answers(scope.iter().map(|_| None).collect());
         let began = Instant::now();
         self.cluster.change(&scope, &question, &mut answers).await;
         self.world.figures.time("a change of all HSMs, in two rounds", began.elapsed());
         let mut settled = Vec::new();
         for (server, answer) in answers.0.into_iter().enumerate() {
-            let answer = answer.unwrap_or_else(|| Err(Failure::NotReached("not asked".to_owned())));
+            let answer = answer.unwrap_or_else(|| Err(ServerError::NotReached("not asked".to_owned())));
             self.note(server, &answer);
             settled.push(self.settled(server, answer, &question).await);
         }
@@ -139,17 +143,17 @@ impl UserSession {
     async fn settled<O: Operation>(
         &mut self,
         server: usize,
-        answer: Result<O::Reply, Failure>,
-        question: &Question<O>,
-    ) -> Result<O::Reply, Failure> {
-        if !matches!(answer, Err(Failure::NoAnswer(_))) {
+        answer: Result<O::Reply, ServerError>,
+        question: &PreparedRequest<O>,
+    ) -> Result<O::Reply, ServerError> {
+        if !matches!(answer, Err(ServerError::NoAnswer(_))) {
             return answer;
         }
         self.world.figures.count("answers lost");
         for _ in 0..ATTEMPTS {
             sleep(BETWEEN_ATTEMPTS).await;
             self.ready().await;
-            let Some(again) = self.cluster.perform(&[server], question).await.pop() else { break };
+            let Some(again) = self.cluster.execute(&[server], question).await.pop() else { break };
             self.note(server, &again);
             match again.as_ref().map_err(said) {
                 Ok(_) => {
@@ -164,7 +168,7 @@ impl UserSession {
         answer
     }
 
-    fn note<R>(&mut self, server: usize, answer: &Result<R, Failure>) {
+    fn note<R>(&mut self, server: usize, answer: &Result<R, ServerError>) {
         let Err(failure) = answer else { return };
         match said(failure) {
             Said::LoggedOut => drop(self.out.insert(server)),
@@ -187,10 +191,10 @@ impl UserSession {
 }
 
 /// Leaves out whoever fails, and keeps what each has said last.
-struct Answers<R>(Vec<Option<Result<R, Failure>>>);
+struct Answers<R>(Vec<Option<Result<R, ServerError>>>);
 
 impl<O: Operation> Supervisor<O> for Answers<O::Reply> {
-    fn failed(&mut self, server: &Server, failure: &Failure) -> Choice {
+    fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self.0[server.number()] = Some(Err(failure.clone()));
         Choice::LeaveOut
     }

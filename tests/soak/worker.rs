@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use protocol::attribute::{Attribute, ReadAttributes, SetAttribute, Value};
 use protocol::key::{Curve, DeleteKey, FindKeys, GenerateKey, KeyHandle, KeySpec, Template};
 use protocol::masked::{Existing, ExtractKey, InsertKey, Inserted, Place};
@@ -171,7 +171,13 @@ impl Worker {
     }
 
     /// What an answer to a change of a key says of it.
-    fn note(&mut self, server: usize, handle: KeyHandle, value: Option<u64>, answer: Result<(), Failure>) {
+    fn note(
+        &mut self,
+        server: usize,
+        handle: KeyHandle,
+        value: Option<u64>,
+        answer: Result<(), ServerError>,
+    ) {
         let cell: &mut Cell<_> = &mut self.book.keys.get_mut(&handle).unwrap()[server];
         match answer.map_err(|failure| (said(&failure), failure)) {
             Ok(()) => {

@@ -1,6 +1,6 @@
 //! Keys for a story: made on server 0, and copied to the others as clients do.
 
-use client::cluster::{Cluster, Question};
+use client::cluster::{Cluster, PreparedRequest};
 use protocol::key::{GenerateKey, KeySpec, Lifetime, Template};
 use protocol::masked::{Existing, ExtractKey, InsertKey, Place};
 use protocol::session::Login;
@@ -62,7 +62,7 @@ pub(crate) async fn make(cluster: &mut Cluster, name: &str, new: &GenerateKey, e
 }
 
 pub(crate) async fn ask<O: Operation>(cluster: &mut Cluster, scope: &[usize], operation: O) -> Vec<O::Reply> {
-    let question = Question::new(operation).unwrap();
-    let answers = cluster.perform(scope, &question).await;
+    let question = PreparedRequest::new(operation).unwrap();
+    let answers = cluster.execute(scope, &question).await;
     answers.into_iter().map(|answer| answer.unwrap()).collect()
 }

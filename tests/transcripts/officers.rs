@@ -53,7 +53,7 @@ pub(crate) fn sign(folder: &Path, name: &str, file: &str, approval: Option<(User
 
 /// Sets a CO's password again, with a second factor, on a connection of its own.
 pub(crate) async fn give_second_factor(cluster: &mut Cluster, folder: &Path, name: &str, password: &str) {
-    let scope = cluster.everywhere();
+    let scope = cluster.server_numbers();
     cluster.open(&scope, |_| (), |_, _| ()).await;
     let (user_type, who) = (UserType::Co, || name.to_owned());
     let password = || Secret::new(password.to_owned());

@@ -3,24 +3,25 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::{
-    Answer, Choice, Cluster, Failure, Question, Reconnected, Server, Supervisor, Unaskable,
+    Choice, Cluster, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerError, ServerResult,
+    Supervisor,
 };
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{DeleteTokens, ListTokens, Token};
 use protocol::{Operation, Refusal};
 
 /// The answer of each HSM of a scope, with its number.
-pub type Answers<R> = Vec<(usize, Answer<R>)>;
+pub type Answers<R> = Vec<(usize, ServerResult<R>)>;
 
 /// Why no HSM did what one of them was asked to do.
 #[derive(Debug, thiserror::Error)]
 pub enum NotDone {
     /// No HSM was asked.
     #[error(transparent)]
-    Unaskable(#[from] Unaskable),
+    Unaskable(#[from] PrepareError),
     /// The HSMs that were asked, with their failures.
     #[error("{}", .0.iter().map(|(number, failure)| format!("server {number}: {failure}")).collect::<Vec<_>>().join("; "))]
-    Failed(Vec<(usize, Failure)>),
+    Failed(Vec<(usize, ServerError)>),
 }
 
 /// Makes each of these HSMs do this.
@@ -32,7 +33,7 @@ pub async fn ask<O: Operation>(
     cluster: &mut Cluster,
     scope: &[usize],
     operation: O,
-) -> Result<Answers<O::Reply>, Unaskable> {
+) -> Result<Answers<O::Reply>, PrepareError> {
     let answers = cluster.read(scope, operation).await?;
     Ok(scope.iter().copied().zip(answers).collect())
 }
@@ -42,9 +43,9 @@ pub(crate) async fn ask_single<O: Operation>(
     cluster: &mut Cluster,
     number: usize,
     operation: O,
-) -> Answer<O::Reply> {
+) -> ServerResult<O::Reply> {
     let mut answers =
-        cluster.read(&[number], operation).await.map_err(|error| Failure::Refused(error.refusal()))?;
+        cluster.read(&[number], operation).await.map_err(|error| ServerError::Refused(error.refusal()))?;
     answers.pop().unwrap_or_else(|| Err(not_asked()))
 }
 
@@ -61,7 +62,7 @@ pub async fn ask_one<O: Operation>(
     candidates: &[usize],
     operation: O,
 ) -> Result<(usize, O::Reply), NotDone> {
-    ask_one_this(cluster, candidates, &Question::new(operation)?).await
+    ask_one_this(cluster, candidates, &PreparedRequest::new(operation)?).await
 }
 
 /// As [`ask_one`], with a question that can be repeated: an HSM that has done it, and whose answer was lost, answers again
@@ -73,18 +74,22 @@ pub async fn ask_one<O: Operation>(
 pub async fn ask_one_this<O: Operation>(
     cluster: &mut Cluster,
     candidates: &[usize],
-    question: &Question<O>,
+    question: &PreparedRequest<O>,
 ) -> Result<(usize, O::Reply), NotDone> {
     let mut failed = Vec::new();
     for number in candidates {
-        let Some(answer) = cluster.perform(&[*number], question).await.pop() else { continue };
-        if O::SERVICE.is_some() && matches!(answer, Ok(_) | Err(Failure::NoAnswer(_))) {
+        let Some(answer) = cluster.execute(&[*number], question).await.pop() else { continue };
+        if O::SERVICE.is_some() && matches!(answer, Ok(_) | Err(ServerError::NoAnswer(_))) {
             spend(cluster, *number).await;
         }
         match answer {
             Ok(reply) => return Ok((*number, reply)),
-            Err(failure @ (Failure::NotReached(_) | Failure::Limited)) => failed.push((*number, failure)),
-            Err(failure @ (Failure::Interrupted | Failure::NoAnswer(_) | Failure::Refused(_))) => {
+            Err(failure @ (ServerError::NotReached(_) | ServerError::Limited)) => {
+                failed.push((*number, failure))
+            }
+            Err(
+                failure @ (ServerError::Interrupted | ServerError::NoAnswer(_) | ServerError::Refused(_)),
+            ) => {
                 return Err(NotDone::Failed(vec![(*number, failure)]));
             }
         }
@@ -97,14 +102,14 @@ pub async fn ask_one_this<O: Operation>(
 pub fn by_login(cluster: &Cluster) -> Vec<usize> {
     let is_logged_in =
         |number: &usize| cluster.servers().get(*number).is_some_and(|server| server.login().is_some());
-    let (mut first, last): (Vec<_>, Vec<_>) = cluster.everywhere().into_iter().partition(is_logged_in);
+    let (mut first, last): (Vec<_>, Vec<_>) = cluster.server_numbers().into_iter().partition(is_logged_in);
     first.extend(last);
     first
 }
 
 /// The HSMs that have a key which the user may use. A session key is on one HSM only.
 pub async fn holders(cluster: &mut Cluster, handle: KeyHandle) -> Vec<usize> {
-    let answers = ask(cluster, &cluster.everywhere(), DescribeKey { handle }).await.unwrap_or_default();
+    let answers = ask(cluster, &cluster.server_numbers(), DescribeKey { handle }).await.unwrap_or_default();
     answers.into_iter().filter(|(_, answer)| answer.is_ok()).map(|(number, _)| number).collect()
 }
 
@@ -124,7 +129,7 @@ pub async fn holders_of_all(cluster: &mut Cluster, handles: &[KeyHandle]) -> Vec
 #[derive(Debug)]
 pub enum Unchanged<R> {
     /// No HSM was asked.
-    Unaskable(Unaskable),
+    Unaskable(PrepareError),
     /// An HSM refused, or the change was interrupted. HSMs that agreed count as not reached: nothing happened there.
     Refused(Answers<R>),
 }
@@ -139,7 +144,7 @@ pub async fn change<O: Operation>(
     scope: &[usize],
     operation: O,
 ) -> Result<Answers<O::Reply>, Unchanged<O::Reply>> {
-    let question = Question::new(operation).map_err(Unchanged::Unaskable)?;
+    let question = PreparedRequest::new(operation).map_err(Unchanged::Unaskable)?;
     change_this(cluster, scope, &question, Choice::LeaveOut).await.map_err(|failed| {
         let mut answers: BTreeMap<_, _> = scope.iter().map(|number| (*number, Err(not_asked()))).collect();
         answers.extend(failed);
@@ -151,7 +156,7 @@ pub async fn change<O: Operation>(
 pub(crate) async fn change_this<O: Operation>(
     cluster: &mut Cluster,
     scope: &[usize],
-    question: &Question<O>,
+    question: &PreparedRequest<O>,
     silent: Choice,
 ) -> Result<Answers<O::Reply>, Answers<O::Reply>> {
     let mut collector = Collector { answers: BTreeMap::new(), is_vetoed: false, silent };
@@ -161,23 +166,23 @@ pub(crate) async fn change_this<O: Operation>(
 }
 
 /// The answer of an HSM that agreed to a change which another one stopped.
-fn not_asked() -> Failure {
-    Failure::NotReached("not asked".to_owned())
+fn not_asked() -> ServerError {
+    ServerError::NotReached("not asked".to_owned())
 }
 
 /// Returns whether a failure means that the HSM takes no changes now, and says nothing about this one. An HSM with a full disk
 /// must not keep the others from deleting a key.
-pub(crate) fn is_unavailable(failure: &Failure) -> bool {
+pub(crate) fn is_unavailable(failure: &ServerError) -> bool {
     match failure {
-        Failure::Refused(refusal) => matches!(refusal, Refusal::StoreFailure | Refusal::ShuttingDown),
-        Failure::NotReached(_) | Failure::NoAnswer(_) | Failure::Limited => true,
-        Failure::Interrupted => false,
+        ServerError::Refused(refusal) => matches!(refusal, Refusal::StoreFailure | Refusal::ShuttingDown),
+        ServerError::NotReached(_) | ServerError::NoAnswer(_) | ServerError::Limited => true,
+        ServerError::Interrupted => false,
     }
 }
 
 /// Collects the answers while a change is made.
 struct Collector<R> {
-    answers: BTreeMap<usize, Answer<R>>,
+    answers: BTreeMap<usize, ServerResult<R>>,
     is_vetoed: bool,
     silent: Choice,
 }
@@ -189,7 +194,7 @@ impl<R> Collector<R> {
 }
 
 impl<O: Operation> Supervisor<O> for Collector<O::Reply> {
-    fn failed(&mut self, server: &Server, failure: &Failure) -> Choice {
+    fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self.answers.insert(server.number(), Err(failure.clone()));
         // `Veto`, not `Stop`: the caller learns of all HSMs that refuse.
         let choice = if is_unavailable(failure) { self.silent } else { Choice::Veto };
@@ -203,8 +208,8 @@ impl<O: Operation> Supervisor<O> for Collector<O::Reply> {
 }
 
 /// Connects again to the HSMs that lost their connection. Nobody is logged in on a new connection.
-pub async fn reconnect(cluster: &mut Cluster) -> Vec<(usize, Reconnected)> {
-    let everywhere = cluster.everywhere();
+pub async fn reconnect(cluster: &mut Cluster) -> Vec<(usize, ReconnectOutcome)> {
+    let everywhere = cluster.server_numbers();
     cluster.reconnect(&everywhere).await
 }
 
@@ -222,7 +227,7 @@ async fn spend(cluster: &mut Cluster, used: usize) {
             .iter()
             .any(|token| left.iter().any(|row| row.about == token.about))
     };
-    let others: Vec<_> = cluster.everywhere().into_iter().filter(|number| *number != used).collect();
+    let others: Vec<_> = cluster.server_numbers().into_iter().filter(|number| *number != used).collect();
     for file in cluster.approved.extract_if(.., is_spent).collect::<Vec<_>>() {
         // Where there is no connection, there is no token.
         let _ = ask(cluster, &others, DeleteTokens::OfFile(file)).await;

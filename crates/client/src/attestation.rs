@@ -9,7 +9,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use aws_lc_rs::rand;
 
 use crate::ask::ask;
-use crate::cluster::{Cluster, Failure, Opened, Server};
+use crate::cluster::{Cluster, OpenOutcome, Server, ServerError};
 use protocol::Operation;
 use protocol::attestation::{Attest, Attestation, Statement};
 use protocol::attribute::Attributes;
@@ -29,7 +29,7 @@ pub enum Unproved {
     NoHolder,
     /// An HSM with this number made no statement.
     #[error("server {0}: {1}")]
-    Silent(usize, Failure),
+    Silent(usize, ServerError),
     /// The statement of the HSM with this number is not signed by the cluster, or describes something else.
     #[error("server {0}: the statement does not prove it")]
     Wrong(usize),
@@ -106,7 +106,7 @@ async fn signed(server: &Server, certificate: &Certificate, attestation: &Attest
         // The file may lack intermediate CAs, which an HSM presents only in a handshake. It is a new handshake, because
         // the file may have changed since the session's.
         let is_same_key = server.identity().is_some_and(|identity| identity.key == parsed.public_key().raw);
-        if !is_same_key || !matches!(dial.open(&Limits::default()).await, Opened::Trusted(_)) {
+        if !is_same_key || !matches!(dial.open(&Limits::default()).await, OpenOutcome::Trusted(_)) {
             return None;
         }
     }

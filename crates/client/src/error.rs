@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::cluster::{Failure, MixedClustersError, Unaskable};
+use crate::cluster::{MixedClustersError, PrepareError, ServerError};
 use crate::input_error::InputError;
 use protocol::Refusal;
 
@@ -35,7 +35,7 @@ pub enum Error {
     TooFewCopies(usize),
     /// No HSM was asked.
     #[error(transparent)]
-    Unaskable(#[from] Unaskable),
+    Unaskable(#[from] PrepareError),
     /// The configuration lists several clusters as one, so the client serves none of them.
     #[error(transparent)]
     MixedClusters(#[from] MixedClustersError),
@@ -52,7 +52,7 @@ pub enum Error {
 
 /// HSMs by name, each with its failure.
 #[derive(Debug, Default)]
-pub struct Missed(pub Vec<(String, Failure)>);
+pub struct Missed(pub Vec<(String, ServerError)>);
 
 impl Error {
     /// Whether it says that a key or certificate does not exist, or no longer does for this user.
@@ -65,8 +65,8 @@ impl Error {
 impl Missed {
     /// A refusal decides: the other HSMs would refuse, too.
     pub(crate) fn refusal_or(self, silence: fn(Self) -> Error) -> Error {
-        let refusal = |(_, failure): &(_, Failure)| {
-            if let Failure::Refused(refusal) = failure { Some(*refusal) } else { None }
+        let refusal = |(_, failure): &(_, ServerError)| {
+            if let ServerError::Refused(refusal) = failure { Some(*refusal) } else { None }
         };
         self.0.iter().find_map(refusal).map_or_else(|| silence(self), Error::Refused)
     }

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use tokio::time::timeout;
 
 use crate::ask::{Answers, NotDone, Unchanged, ask, ask_one, ask_single, change};
-use crate::cluster::{Answer, Cluster, Failure, Unaskable};
+use crate::cluster::{Cluster, PrepareError, ServerError, ServerResult};
 use crate::copying::{AfterFailure, Control, Destination, Key, NotCopied, copy};
 use protocol::fence::{FenceKey, Fenced};
 use protocol::key::{DeleteKey, DescribeKey, FindKeys, KeyDescription, KeyHandle, Lifetime};
@@ -182,7 +182,7 @@ async fn copy_until(
     let (start, interrupt) = (Instant::now(), cluster.interrupt().clone());
     let left = || limit.checked_sub(start.elapsed()).filter(|left| !left.is_zero());
     // An HSM that does not answer must not hold the caller up for longer than it wants to wait.
-    let usual = cluster.limit_calls(limit);
+    let usual = cluster.set_call_timeout(limit);
     let mut copies = copy_to_others(cluster, from, handles).await;
     while !copies.reach(minimum)
         && !interrupt.is_raised()
@@ -195,10 +195,10 @@ async fn copy_until(
             // Whatever is asked now ends at once, with its connection, and that is still needed to delete the key.
             break;
         }
-        cluster.limit_calls(left);
+        cluster.set_call_timeout(left);
         fill(cluster, &mut copies, from, handles).await;
     }
-    cluster.limit_calls(usual);
+    cluster.set_call_timeout(usual);
     copies
 }
 
@@ -209,7 +209,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 async fn fill(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: &[KeyHandle]) {
     let holders = copies.holders();
     let others: Vec<_> =
-        cluster.everywhere().into_iter().filter(|number| !holders.contains(number)).collect();
+        cluster.server_numbers().into_iter().filter(|number| !holders.contains(number)).collect();
     fill_as(cluster, copies, (from, &others), handles, Existing::Commit).await;
     let older = copies.iter().filter(|(_, copied)| is_refusal(copied, Refusal::OlderRelease));
     let older: Vec<_> = older.map(|(number, _)| number).collect();
@@ -219,7 +219,7 @@ async fn fill(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: 
 }
 
 fn is_refusal(copied: &Result<(), NotCopied>, refusal: Refusal) -> bool {
-    matches!(copied, Err(NotCopied::Failed(Failure::Refused(given))) if *given == refusal)
+    matches!(copied, Err(NotCopied::Failed(ServerError::Refused(given))) if *given == refusal)
 }
 
 async fn fill_as(
@@ -236,7 +236,7 @@ async fn fill_as(
     let control = Control { after_failure: AfterFailure::GiveUp, interrupt: &interrupt, progress: &|_| () };
     let lost = match copy::<Key>(cluster, from, &mut others, batches, &control).await {
         Ok(lost) => lost,
-        Err(error) => Some(Failure::Refused(error.refusal())),
+        Err(error) => Some(ServerError::Refused(error.refusal())),
     };
     for other in others {
         // An equal key was there before, and is not ours to delete.
@@ -247,7 +247,7 @@ async fn fill_as(
             (None, Some(failure)) => Err(NotCopied::Failed(failure)),
             (None, None) if is_whole => Ok(()),
             // The source did not hand out all keys.
-            (None, None) => Err(NotCopied::Failed(lost.clone().unwrap_or(Failure::Interrupted))),
+            (None, None) => Err(NotCopied::Failed(lost.clone().unwrap_or(ServerError::Interrupted))),
         };
         copies.by_hsm.insert(other.number, copied);
     }
@@ -263,7 +263,7 @@ async fn take_back(cluster: &mut Cluster, copies: Copies) -> NotCreated {
         for (number, answer) in answers {
             let worst = deleted.entry(number).or_insert(Ok(()));
             // The handle is invalid where a copy was only feared to have been made.
-            if answer.is_err() && answer != Err(Failure::Refused(Refusal::InvalidHandle)) {
+            if answer.is_err() && answer != Err(ServerError::Refused(Refusal::InvalidHandle)) {
                 *worst = answer;
                 left.push((number, *handle));
             }
@@ -286,7 +286,7 @@ pub fn found_anywhere(answers: &Answers<Vec<KeyHandle>>) -> Vec<KeyHandle> {
 #[derive(Debug)]
 pub enum NotDeleted {
     /// No HSM was asked.
-    Unaskable(Unaskable),
+    Unaskable(PrepareError),
     /// No HSM has it.
     NotFound(Answers<()>),
     /// An HSM that has it refused.
@@ -300,14 +300,15 @@ pub enum NotDeleted {
 /// If nothing was deleted.
 pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<Answers<()>, NotDeleted> {
     // First find out where the key is: an HSM without it would refuse, and a refusal stops the deletion everywhere.
-    let found = ask(cluster, &cluster.everywhere(), DescribeKey { handle }).await;
+    let found = ask(cluster, &cluster.server_numbers(), DescribeKey { handle }).await;
     let found = found.map_err(NotDeleted::Unaskable)?;
     if !found.iter().any(|(_, answer)| is_of_holder(answer)) {
         let without_replies = found.into_iter().map(|(number, answer)| (number, answer.map(|_| ())));
         return Err(NotDeleted::NotFound(without_replies.collect()));
     }
     let scope = scope_of_deletion(&found);
-    let lacking: Vec<_> = cluster.everywhere().into_iter().filter(|number| !scope.contains(number)).collect();
+    let lacking: Vec<_> =
+        cluster.server_numbers().into_iter().filter(|number| !scope.contains(number)).collect();
     let key = if lacking.is_empty() { None } else { identify_token_key(cluster, &found, handle).await };
     let mut answers =
         change(cluster, &scope, DeleteKey { handle }).await.map_err(|unchanged| match unchanged {
@@ -321,7 +322,7 @@ pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<Answers<
             Ok(Fenced { has_key: true }) => {
                 answers.push((number, ask_single(cluster, number, DeleteKey { handle }).await))
             }
-            Ok(Fenced { has_key: false }) | Err(Failure::Refused(Refusal::OlderRelease)) => {}
+            Ok(Fenced { has_key: false }) | Err(ServerError::Refused(Refusal::OlderRelease)) => {}
             Err(failure) => answers.push((number, Err(failure))),
         }
     }
@@ -344,19 +345,20 @@ async fn identify_token_key(
 }
 
 /// Whether this is the answer of an HSM that has the key.
-fn is_of_holder<R>(answer: &Answer<R>) -> bool {
-    matches!(answer, Ok(_) | Err(Failure::Refused(Refusal::KeyAccessDenied)))
+fn is_of_holder<R>(answer: &ServerResult<R>) -> bool {
+    matches!(answer, Ok(_) | Err(ServerError::Refused(Refusal::KeyAccessDenied)))
 }
 
 /// A token key may be on every HSM that does not deny having it, even if it did not answer. A session key is only where it
 /// was found.
 fn scope_of_deletion(found: &Answers<KeyDescription>) -> Vec<usize> {
-    let has_session_key =
-        |answer: &Answer<KeyDescription>| answer.as_ref().is_ok_and(|key| key.lifetime == Lifetime::Session);
+    let has_session_key = |answer: &ServerResult<KeyDescription>| {
+        answer.as_ref().is_ok_and(|key| key.lifetime == Lifetime::Session)
+    };
     let is_session_key = found.iter().any(|(_, answer)| has_session_key(answer));
-    let may_have_it = |answer: &Answer<KeyDescription>| match is_session_key {
+    let may_have_it = |answer: &ServerResult<KeyDescription>| match is_session_key {
         true => has_session_key(answer),
-        false => !matches!(answer, Err(Failure::Refused(Refusal::InvalidHandle))),
+        false => !matches!(answer, Err(ServerError::Refused(Refusal::InvalidHandle))),
     };
     found.iter().filter(|(_, answer)| may_have_it(answer)).map(|(number, _)| *number).collect()
 }

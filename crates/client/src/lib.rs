@@ -26,6 +26,7 @@ pub mod attestation;
 pub mod cluster;
 mod connection;
 pub mod copying;
+mod deprecated;
 mod error;
 mod health;
 mod idle;

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use crate::ask::{Answers, ask, ask_single};
-use crate::cluster::{Answer, Cluster, Failure, Server, Unaskable};
+use crate::cluster::{Cluster, PrepareError, Server, ServerError, ServerResult};
 use protocol::session::{GetTicket, JoinLogin, Login, Logout, Ticket};
 use protocol::{Refusal, Secret};
 
@@ -14,8 +14,8 @@ use protocol::{Refusal, Secret};
 /// # Errors
 ///
 /// If the login cannot be sent to any HSM.
-pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<Answers<()>, Unaskable> {
-    ask(cluster, &cluster.everywhere(), login).await
+pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<Answers<()>, PrepareError> {
+    ask(cluster, &cluster.server_numbers(), login).await
 }
 
 /// Ends the login on every HSM, which deletes the session's keys there.
@@ -23,8 +23,8 @@ pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<Answers<()>, 
 /// # Errors
 ///
 /// If the request cannot be sent to any HSM.
-pub async fn log_out(cluster: &mut Cluster) -> Result<Answers<()>, Unaskable> {
-    ask(cluster, &cluster.everywhere(), Logout).await
+pub async fn log_out(cluster: &mut Cluster) -> Result<Answers<()>, PrepareError> {
+    ask(cluster, &cluster.server_numbers(), Logout).await
 }
 
 /// Whether a login holds for the cluster. One HSM that accepts it is enough where the others are not reached. An HSM that
@@ -33,8 +33,9 @@ pub async fn log_out(cluster: &mut Cluster) -> Result<Answers<()>, Unaskable> {
 /// # Errors
 ///
 /// The failure that decides; `None` if there is no HSM.
-pub fn outcome(answers: &Answers<()>) -> Result<(), Option<&Failure>> {
-    let is_absence = |failure: &&Failure| matches!(failure, Failure::NotReached(_) | Failure::Interrupted);
+pub fn outcome(answers: &Answers<()>) -> Result<(), Option<&ServerError>> {
+    let is_absence =
+        |failure: &&ServerError| matches!(failure, ServerError::NotReached(_) | ServerError::Interrupted);
     let failures = || answers.iter().filter_map(|(_, answer)| answer.as_ref().err());
     match failures().find(|failure| !is_absence(failure)) {
         Some(refusal) => Err(Some(refusal)),
@@ -64,10 +65,10 @@ struct Known {
 pub enum NotLoggedIn {
     /// The failure that decides.
     #[error(transparent)]
-    Failed(Failure),
+    Failed(ServerError),
     /// No HSM was asked.
     #[error(transparent)]
-    Unaskable(#[from] Unaskable),
+    Unaskable(#[from] PrepareError),
     /// There is no HSM.
     #[error("the cluster has no HSM")]
     NoServer,
@@ -87,7 +88,7 @@ impl Joinable {
             log_out(cluster).await?;
             return Err(reason);
         }
-        Ok(Self::of(cluster, &cluster.everywhere(), login).await)
+        Ok(Self::of(cluster, &cluster.server_numbers(), login).await)
     }
 
     /// Takes over a login that these HSMs have accepted.
@@ -117,23 +118,23 @@ impl Joinable {
 
     /// Logs one connection in. An HSM that does not know the ticket gets the password, unless the ticket shows that it would
     /// count as a wrong one. [`Refusal::LoginEnded`] means that the login is over, for the whole cluster.
-    pub(crate) async fn join_one(&self, cluster: &mut Cluster, number: usize) -> Answer<()> {
+    pub(crate) async fn join_one(&self, cluster: &mut Cluster, number: usize) -> ServerResult<()> {
         let id = hsm_id(cluster, number);
         let own = self.known().tickets.get(&id).cloned();
         if let Some(ticket) = own.clone().or_else(|| self.known().tickets.values().next().cloned()) {
             let join = JoinLogin { user_type: self.login.user_type, name: self.login.name.clone(), ticket };
             match ask_single(cluster, number, join).await {
-                Err(Failure::Refused(Refusal::LoginFailure | Refusal::OlderRelease)) => {}
-                Err(Failure::Refused(Refusal::PasswordChanged)) if own.is_some() => {
-                    return Err(Failure::Refused(Refusal::LoginEnded));
+                Err(ServerError::Refused(Refusal::LoginFailure | Refusal::OlderRelease)) => {}
+                Err(ServerError::Refused(Refusal::PasswordChanged)) if own.is_some() => {
+                    return Err(ServerError::Refused(Refusal::LoginEnded));
                 }
                 answer => return answer,
             }
         }
         if self.login.second_factor.is_some() {
-            return Err(Failure::Refused(Refusal::SecondFactorMissing));
+            return Err(ServerError::Refused(Refusal::SecondFactorMissing));
         }
-        let wrong = Err(Failure::Refused(Refusal::LoginFailure));
+        let wrong = Err(ServerError::Refused(Refusal::LoginFailure));
         if self.known().refused.contains(&id) {
             return wrong;
         }
@@ -170,13 +171,13 @@ fn hsm_id(cluster: &Cluster, number: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::outcome;
-    use crate::cluster::Failure;
+    use crate::cluster::ServerError;
     use protocol::Refusal;
 
     #[test]
     fn a_login_needs_one_hsm_that_accepts_it_and_none_that_refuses() {
         let (refused, absent) =
-            (Failure::Refused(Refusal::LoginFailure), Failure::NotReached("no route".to_owned()));
+            (ServerError::Refused(Refusal::LoginFailure), ServerError::NotReached("no route".to_owned()));
         let ok = || Ok(());
         assert_eq!(outcome(&vec![(0, ok()), (1, Err(absent.clone()))]), Ok(()));
         let other = outcome(&vec![(0, ok()), (1, Err(refused.clone()))]) == Err(Some(&refused));

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use tokio::runtime::{Builder, Runtime};
 
 use crate::Settings;
-use crate::cluster::Failure;
+use crate::cluster::ServerError;
 use crate::idle::{Idle, Lent};
 use crate::interrupt::Interrupt;
 use crate::state::Shared;
@@ -96,7 +96,7 @@ impl Client {
 
     fn grow(&self) -> Result<Lent<(Connection, Runtime)>, Error> {
         let failed = |error: std::io::Error| {
-            Missed(vec![("all servers".to_owned(), Failure::NotReached(error.to_string()))])
+            Missed(vec![("all servers".to_owned(), ServerError::NotReached(error.to_string()))])
         };
         let runtime =
             Builder::new_current_thread().enable_all().build().map_err(failed).map_err(Error::Unreachable)?;

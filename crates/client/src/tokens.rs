@@ -1,7 +1,7 @@
 //! Tokens, which others sign to approve an operation.
 
 use crate::ask::{Answers, ask};
-use crate::cluster::{Cluster, Failure, Question, Server, Unaskable};
+use crate::cluster::{Cluster, PrepareError, PreparedRequest, Server, ServerError};
 use protocol::quorum::{ApproveToken, GetToken, Token};
 
 /// Why there is no token of an HSM.
@@ -9,7 +9,7 @@ use protocol::quorum::{ApproveToken, GetToken, Token};
 pub enum NoToken {
     /// The HSM did not issue one.
     #[error(transparent)]
-    Failed(Failure),
+    Failed(ServerError),
     /// The HSM issued a token that nobody asked for. Whoever signs it approves something else.
     #[error("the server issued a token for something else; it is not written")]
     Foreign,
@@ -24,7 +24,7 @@ pub async fn get_tokens(
     cluster: &mut Cluster,
     scope: &[usize],
     request: &GetToken,
-) -> Result<Vec<(usize, Result<Token, NoToken>)>, Unaskable> {
+) -> Result<Vec<(usize, Result<Token, NoToken>)>, PrepareError> {
     let answers = ask(cluster, scope, request.clone()).await?;
     let checked = answers.into_iter().map(|(number, answer)| {
         let hsm_id = cluster.servers().get(number).and_then(Server::hsm_id).unwrap_or_default();
@@ -57,9 +57,9 @@ pub async fn approve(
     cluster: &mut Cluster,
     scope: &[usize],
     approvals: Vec<ApproveToken>,
-) -> Result<Submission, Unaskable> {
+) -> Result<Submission, PrepareError> {
     let files: Vec<_> = approvals.iter().map(|approval| approval.tokens.clone()).collect();
-    let questions: Vec<_> = approvals.into_iter().map(Question::new).collect::<Result<_, _>>()?;
+    let questions: Vec<_> = approvals.into_iter().map(PreparedRequest::new).collect::<Result<_, _>>()?;
     let (mut willing, mut submission) = (scope.to_vec(), Submission::default());
     let narrow = |answers: Vec<_>, willing: &mut Vec<usize>| {
         let answers: Answers<()> = willing.iter().copied().zip(answers).collect();
@@ -67,13 +67,14 @@ pub async fn approve(
         answers
     };
     for question in &questions {
-        submission.rehearsed.push(narrow(cluster.rehearse(&willing, question).await, &mut willing));
+        submission.rehearsed.push(narrow(cluster.dry_run(&willing, question).await, &mut willing));
     }
-    if submission.rehearsed.iter().flatten().any(|(_, answer)| matches!(answer, Err(Failure::Refused(_)))) {
+    if submission.rehearsed.iter().flatten().any(|(_, answer)| matches!(answer, Err(ServerError::Refused(_))))
+    {
         return Ok(submission);
     }
     for question in &questions {
-        submission.performed.push(narrow(cluster.perform(&willing, question).await, &mut willing));
+        submission.performed.push(narrow(cluster.execute(&willing, question).await, &mut willing));
     }
     cluster.approved.extend(files);
     cluster.approved.dedup();

@@ -46,7 +46,7 @@ pub(crate) fn set(slot: &Slot, id: CertificateId, template: &Template<'_>) -> Re
 pub(crate) fn read(slot: &Slot, id: CertificateId) -> Result<StoredCertificate, Error> {
     Ok(*slot
         .client
-        .run(async |cluster| cluster.ask(&[], ReadCertificate { id }).await)
+        .run(async |cluster| cluster.send(&[], ReadCertificate { id }).await)
         .map_err(Error::of_object)?)
 }
 

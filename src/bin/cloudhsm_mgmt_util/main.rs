@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use arguments::{Arguments, Other};
 use clap::CommandFactory;
-use client::cluster::{Cluster, Dial, proven_users};
+use client::cluster::{Cluster, Dial, authenticated_users};
 use client::interrupt::Interrupt;
 use cloudhsm::cmu::{COMMANDS, Session, is_answer};
 use cloudhsm::command::Known;
@@ -135,7 +135,7 @@ fn language(known: &Known) -> Language {
 const PATIENCE: Duration = Duration::from_secs(1);
 
 fn ask_for_users(known: &Known, dials: Vec<Dial>, runtime: Rc<Runtime>) {
-    known.ask_for_users(move || runtime.block_on(proven_users(&dials, PATIENCE)));
+    known.ask_for_users(move || runtime.block_on(authenticated_users(&dials, PATIENCE)));
 }
 
 fn prepare(session: &mut Session<'_>, arguments: &Arguments) {

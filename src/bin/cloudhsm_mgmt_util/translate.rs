@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use client::cluster::{Dial, proven_users};
+use client::cluster::{Dial, authenticated_users};
 use cloudhsm::configure::no_config;
 use cloudhsm::console;
 use cloudhsm::plural::counted;
@@ -95,8 +95,11 @@ fn users(path: &Path) -> Result<BTreeMap<UserId, (UserType, String)>, String> {
     let config = Config::load(path).map_err(|error| no_config(&error))?;
     let dials: Vec<Dial> = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
     let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
-    let lists: Vec<_> =
-        runtime.block_on(proven_users(&dials, Limits::default().connect)).into_iter().flatten().collect();
+    let lists: Vec<_> = runtime
+        .block_on(authenticated_users(&dials, Limits::default().connect))
+        .into_iter()
+        .flatten()
+        .collect();
     if lists.is_empty() {
         return Err(format!("{}: no HSM of this configuration is reachable and trusted", path.display()));
     }

@@ -7,7 +7,7 @@ use cloudhsm::configure::update_command;
 
 /// A line for each reason, and one for the way out. `config` is the configuration, if it is in a file.
 pub(crate) fn trouble(cluster: &Cluster, config: Option<&Path>) -> Vec<String> {
-    if let Some((one, other)) = cluster.twice_the_same() {
+    if let Some((one, other)) = cluster.duplicate_servers() {
         return vec![format!("{one} and {other} are the same HSM")];
     }
     let (reached, missing): (Vec<_>, Vec<_>) =
@@ -20,9 +20,9 @@ pub(crate) fn trouble(cluster: &Cluster, config: Option<&Path>) -> Vec<String> {
 fn reasons(missing: &[&Server]) -> Vec<String> {
     let mut reasons: Vec<(&str, Vec<String>)> = Vec::new();
     for server in missing {
-        match reasons.iter_mut().find(|(reason, _)| *reason == server.why_down()) {
+        match reasons.iter_mut().find(|(reason, _)| *reason == server.down_reason()) {
             Some((_, names)) => names.push(server.to_string()),
-            None => reasons.push((server.why_down(), vec![server.to_string()])),
+            None => reasons.push((server.down_reason(), vec![server.to_string()])),
         }
     }
     let line =

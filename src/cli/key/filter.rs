@@ -71,7 +71,7 @@ impl Condition {
     pub(in crate::cli) fn available(session: &mut Session<'_>, conditions: &[Self]) -> Result<Key, Failure> {
         let mut key = Self::single(session, conditions)?;
         if session.is_crypto_user() {
-            session.run(async |cluster| cluster.must_be_available(&mut key).await)?;
+            session.run(async |cluster| cluster.check_availability(&mut key).await)?;
         }
         Ok(key)
     }

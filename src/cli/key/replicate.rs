@@ -32,8 +32,8 @@ impl Replicate {
         session.choose(Some(&self.source_cluster_id))?;
         session.connect()?;
         let key = Condition::single(session, &self.filter)?;
-        let copies =
-            session.run(async |cluster| cluster.ask_all(&[&key], ExtractKey { handle: key.handle }).await)?;
+        let copies = session
+            .run(async |cluster| cluster.send_to_all(&[&key], ExtractKey { handle: key.handle }).await)?;
         if copies.len() < session.cluster().members().len() {
             return Err(Failure::new("The selected key is not synchronized throughout the cluster"));
         }

@@ -38,7 +38,7 @@ impl Role for Application {
         paths.iter().filter(|_| random.below(4) == 0).for_each(|path| path.reset());
         sleep(random.millis(0..2000));
         let served = client.run(async |cluster| {
-            cluster.ask(&[], FindKeys::default()).await?;
+            cluster.send(&[], FindKeys::default()).await?;
             // An HSM that has joined since has not been told.
             Ok(cluster.members().iter().all(|member| members.contains(member)))
         });

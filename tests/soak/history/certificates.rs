@@ -19,11 +19,11 @@ impl Certificates {
     }
 
     async fn audit(&self, cluster: &mut Connection) -> Result<(), Error> {
-        for (_, ids) in cluster.ask_all(&[], ListCertificates).await? {
+        for (_, ids) in cluster.send_to_all(&[], ListCertificates).await? {
             assert!(ids.iter().all(|id| !self.removed.contains(id)), "a removed certificate has returned");
         }
         let Some((id, Some(label))) = &self.current else { return Ok(()) };
-        for (_, found) in cluster.ask_all(&[], ReadCertificate { id: *id }).await? {
+        for (_, found) in cluster.send_to_all(&[], ReadCertificate { id: *id }).await? {
             assert_eq!(found.label, *label, "a certificate has lost a change");
         }
         Ok(())

@@ -59,7 +59,7 @@ impl Rivals {
         let [Some(members), Some(others)] = changed else { return false };
         let mut users = self.officers[0]
             .client
-            .run(async |cluster| cluster.ask_all(&[], PrintUsers).await)
+            .run(async |cluster| cluster.send_to_all(&[], PrintUsers).await)
             .unwrap_or_default();
         users.retain(|(number, _)| members.contains(number) && members.len() == others.len());
         users.iter_mut().for_each(|(_, prints)| prints.users.retain(|user| user.name == "carol"));

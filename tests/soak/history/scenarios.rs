@@ -4,7 +4,7 @@ use std::process::Command;
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
-use client::cluster::{Choice, Cluster, Dial, Failure, Question, Server};
+use client::cluster::{Choice, Cluster, Dial, PreparedRequest, Server, ServerError};
 use client::interrupt::Interrupt;
 use client::{Connection, Error};
 use files::config::Config;
@@ -158,19 +158,19 @@ fn slow_commit(stage: &Stage) {
         };
         let create =
             CreateUser { user_type: UserType::Cu, name: name.clone(), password, second_factor: None };
-        let question = Question::new(create).unwrap();
-        let mut supervisor = |_: &Server, _: &Failure| Choice::Stop;
+        let question = PreparedRequest::new(create).unwrap();
+        let mut supervisor = |_: &Server, _: &ServerError| Choice::Stop;
         let changed = runtime.block_on(async {
             cluster.open(&[0], |_| (), |_, _| ()).await;
             assert_eq!(cluster.read(&[0], login).await.unwrap(), [Ok(())]);
-            let agreement = cluster.agree(&[0], &question, &mut supervisor).await;
+            let agreement = cluster.prepare(&[0], &question, &mut supervisor).await;
             let time = LEASE + Duration::from_secs(1);
             if is_waiting {
                 path.cut(Direction::Request, time)
             } else {
                 path.hold_request(0, time)
             }
-            cluster.carry_out(agreement, &question, &mut supervisor).await
+            cluster.commit(agreement, &question, &mut supervisor).await
         });
         sleep(path.heal().unwrap().saturating_duration_since(Instant::now()) + LATE);
         assert_eq!(changed.done.len(), usize::from(is_waiting));
@@ -223,7 +223,7 @@ fn closed_sessions(stage: &Stage) {
             .with_code(0);
         stage.nodes.iter().for_each(|node| node.end("-KILL"));
         node.start_again();
-        let search = || application.client.run(async |cluster| cluster.ask(&[], FindKeys::default()).await);
+        let search = || application.client.run(async |cluster| cluster.send(&[], FindKeys::default()).await);
         wait_until(|| {
             assert!(search().is_err(), "closeSessions has not lasted");
             !application.client.is_logged_in()
@@ -237,7 +237,7 @@ fn mapped_port(stage: &Stage) {
     let alice = alice(stage);
     let before: Vec<_> = alice.paths.iter().map(|path| path.heal()).collect();
     wait_until(|| {
-        let found = alice.client.run(async |cluster| cluster.ask_all(&[], FindKeys::default()).await);
+        let found = alice.client.run(async |cluster| cluster.send_to_all(&[], FindKeys::default()).await);
         found.is_ok_and(|found| found.iter().map(|(number, _)| *number).eq(0..3))
     });
     assert!(alice.paths.iter().zip(before).all(|(path, before)| path.heal() > before), "a path is unused");

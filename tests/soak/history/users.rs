@@ -21,7 +21,7 @@ impl Users {
 
     /// Deletes a user wherever it is, and asserts that no earlier one is anywhere.
     async fn delete(cluster: &mut Connection, number: usize) -> Result<(), Error> {
-        let lists = cluster.ask_all(&[], ListUsers).await?;
+        let lists = cluster.send_to_all(&[], ListUsers).await?;
         let mut lacking = Vec::new();
         for (member, users) in lists {
             let mut names = users.iter().filter_map(|user| user.name.strip_prefix("temporary")).peekable();
@@ -66,7 +66,7 @@ impl Role for Users {
     }
 
     fn verify(&mut self, judge: &Actor) -> String {
-        let users = judge.client.run(async |cluster| cluster.ask(&[], ListUsers).await).unwrap();
+        let users = judge.client.run(async |cluster| cluster.send(&[], ListUsers).await).unwrap();
         assert!(users.iter().all(|user| !user.name.starts_with("temporary")), "a deleted user has returned");
         format!("{} users created and deleted", self.deleted)
     }

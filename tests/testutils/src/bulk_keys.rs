@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use client::cluster::{Cluster, Dial, Question};
+use client::cluster::{Cluster, Dial, PreparedRequest};
 use client::interrupt::Interrupt;
 use files::config::Config;
 use protocol::key::{GenerateKey, KeySpec, Template};
@@ -42,6 +42,6 @@ pub fn generate_keys(config: &Path, server: usize, (name, password): (&str, &str
 }
 
 async fn send<O: Operation>(hsm: &mut Cluster, operation: O) {
-    let request = Question::new(operation).unwrap();
-    assert!(hsm.perform(&[0], &request).await.remove(0).is_ok());
+    let request = PreparedRequest::new(operation).unwrap();
+    assert!(hsm.execute(&[0], &request).await.remove(0).is_ok());
 }

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use client::cluster::{Dial, Opened};
+use client::cluster::{Dial, OpenOutcome};
 use files::config::Config;
 use protocol::message::{Call, OperationId, Response, Round};
 use protocol::session::Login;
@@ -34,8 +34,8 @@ pub fn dial(cluster: &Cluster, node: usize) -> Dial {
 /// Connects, or returns `None` if the HSM does not accept the connection.
 pub async fn connect(dial: &Dial, limits: &Limits) -> Option<Link> {
     match dial.open(limits).await {
-        Opened::Trusted(link) => Some(link),
-        Opened::Limited(..) | Opened::Failed(_) => None,
+        OpenOutcome::Trusted(link) => Some(link),
+        OpenOutcome::Limited(..) | OpenOutcome::Failed(_) => None,
     }
 }
 

@@ -29,8 +29,8 @@ pub async fn create(cluster: &mut Connection, name: &str, properties: Vec<Proper
 pub async fn sign(cluster: &mut Connection, key: &Key, name: &str) -> Result<(), Error> {
     let mechanism = SignMechanism { scheme: SignScheme::Ecdsa, hash: Hash::Sha256 };
     let hash = digest(&SHA256, b"data").as_ref().to_vec();
-    let signature = cluster.ask(&[key], Sign { handle: key.handle, mechanism, hash }).await?;
-    let attributes = cluster.ask(&[key], ReadAttributes { handle: key.handle }).await?;
+    let signature = cluster.send(&[key], Sign { handle: key.handle, mechanism, hash }).await?;
+    let attributes = cluster.send(&[key], ReadAttributes { handle: key.handle }).await?;
     assert_eq!(attributes.id, name);
     UnparsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, attributes.modulus.unwrap())
         .verify(b"data", &signature.0)

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::login::LoginEffect;
 use super::round::{Perform, RoundKind};
-use super::{Answer, Cluster, Dial, Failure, Question};
+use super::{Cluster, Dial, PreparedRequest, ServerError, ServerResult};
 use protocol::message::{Reservation, Response, Terms};
 use protocol::release::EIGHTH;
 use protocol::{Access, Effect, Operation, Refusal};
@@ -19,18 +19,18 @@ use wire::frame::with_terms;
 use wire::link::Link;
 
 /// The result of a call.
-pub struct Called<R> {
+pub struct CompletedCall<R> {
     number: usize,
     /// `None` if there was no whole answer: the rest of it, or a late one, would be taken for the answer to the next
     /// question.
     link: Option<Link>,
     login: LoginEffect,
-    answer: Answer<R>,
+    answer: ServerResult<R>,
 }
 
 /// A call before anybody looks whether it is the answer to this question. All operations share this type, so that the code
 /// that waits for servers is compiled once and not for each of them.
-pub(super) type Heard = Called<Response>;
+pub(super) type Heard = CompletedCall<Response>;
 
 /// A call under way.
 pub(super) type Calling = Pin<Box<dyn Future<Output = Heard> + Send>>;
@@ -44,7 +44,7 @@ struct Asked {
     since: u16,
     /// Whether the server makes a lasting change.
     is_commit: bool,
-    silence: fn(&dyn Display) -> Failure,
+    silence: fn(&dyn Display) -> ServerError,
 }
 
 impl Cluster {
@@ -52,22 +52,22 @@ impl Cluster {
     /// [`finish`](Self::finish) has what came of it.
     pub fn start<O: Operation>(
         &mut self,
-        asked: &[(usize, Question<O>)],
-    ) -> impl Future<Output = Vec<Called<O::Reply>>> + use<O> {
+        asked: &[(usize, PreparedRequest<O>)],
+    ) -> impl Future<Output = Vec<CompletedCall<O::Reply>>> + use<O> {
         let calls: Vec<_> =
             asked.iter().map(|(number, question)| self.call::<O, Perform>(*number, question)).collect();
         async move { join_all(calls).await.into_iter().map(Heard::understood::<O, Perform>).collect() }
     }
 
     /// The answers, in the order of what was asked.
-    pub fn finish<R>(&mut self, called: Vec<Called<R>>) -> Vec<Answer<R>> {
+    pub fn finish<R>(&mut self, called: Vec<CompletedCall<R>>) -> Vec<ServerResult<R>> {
         called.into_iter().map(|called| self.end(called)).collect()
     }
 
     pub(super) fn call<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
     ) -> Calling {
         self.call_reserving::<O, K>(number, question, None)
     }
@@ -75,7 +75,7 @@ impl Cluster {
     pub(super) fn call_reserving<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
         reservation: Option<Reservation>,
     ) -> Calling {
         let terms = Terms { keys: question.keys.clone(), reservation };
@@ -99,13 +99,13 @@ impl Cluster {
             };
             // It would hang up, and the login would be lost.
             if link.version() < since {
-                return (Some(link), Err(Failure::Refused(Refusal::OlderRelease)));
+                return (Some(link), Err(ServerError::Refused(Refusal::OlderRelease)));
             }
             let Ok(call) = (if link.version() < EIGHTH { Ok(call) } else { with_terms(call, &terms) }) else {
-                return (Some(link), Err(Failure::Refused(Refusal::InvalidInput)));
+                return (Some(link), Err(ServerError::Refused(Refusal::InvalidInput)));
             };
             if interrupt.is_raised() && (is_commit || grace.is_zero()) {
-                return (Some(link), Err(Failure::Interrupted));
+                return (Some(link), Err(ServerError::Interrupted));
             }
             // On every failure below the link is dropped with its connection.
             let deadline = Instant::now() + grace;
@@ -114,7 +114,7 @@ impl Cluster {
                 // An answer that is there counts.
                 called = pending.during(number, dial, link.call(call, &limits)) => called,
                 () = interrupt.raised_after(deadline) => {
-                    return (None, Err(Failure::interrupted(silence(&"interrupted"))));
+                    return (None, Err(ServerError::interrupted(silence(&"interrupted"))));
                 }
             };
             match called {
@@ -124,15 +124,15 @@ impl Cluster {
         };
         Box::pin(async move {
             let (link, answer) = answered.await;
-            Called { number, link, login, answer }
+            CompletedCall { number, link, login, answer }
         })
     }
 
     /// Returns the answer, gives the connection back to the server, and updates who is logged in.
-    pub(super) fn end<R>(&mut self, called: Called<R>) -> Answer<R> {
-        let Called { number, link, login, answer } = called;
+    pub(super) fn end<R>(&mut self, called: CompletedCall<R>) -> ServerResult<R> {
+        let CompletedCall { number, link, login, answer } = called;
         if let Some(server) = self.servers.get_mut(number) {
-            if server.login().is_some() && matches!(answer, Err(Failure::Refused(Refusal::NotLoggedIn))) {
+            if server.login().is_some() && matches!(answer, Err(ServerError::Refused(Refusal::NotLoggedIn))) {
                 self.was_logged_out = true;
                 // An officer has closed the user's sessions, perhaps while another server was down.
                 self.kept_logins.clear();
@@ -143,24 +143,24 @@ impl Cluster {
         answer
     }
 
-    fn take_link(&mut self, number: usize, access: Access) -> Result<(Link, Arc<Dial>), Failure> {
+    fn take_link(&mut self, number: usize, access: Access) -> Result<(Link, Arc<Dial>), ServerError> {
         let Some(server) = self.servers.get_mut(number) else {
-            return Err(Failure::NotReached("no such server".to_owned()));
+            return Err(ServerError::NotReached("no such server".to_owned()));
         };
         // In limited commands mode the other end may be an impostor: it must not see a password, and its answers must
         // not be taken for the cluster's.
         if !server.is_trusted() && access != Access::Public && server.is_connected() {
-            return Err(Failure::Limited);
+            return Err(ServerError::Limited);
         }
-        let why = server.why_down().to_owned();
-        let link = server.take_link().ok_or(Failure::NotReached(why))?;
+        let why = server.down_reason().to_owned();
+        let link = server.take_link().ok_or(ServerError::NotReached(why))?;
         Ok((link, server.dial()))
     }
 }
 
 impl Heard {
     /// Stands in for a call that is still under way.
-    pub(super) fn overdue(number: usize, failure: Failure) -> Self {
+    pub(super) fn overdue(number: usize, failure: ServerError) -> Self {
         Self { number, link: None, login: LoginEffect::Unchanged, answer: Err(failure) }
     }
 
@@ -174,13 +174,13 @@ impl Heard {
     }
 
     /// Reads the response as one to this question in this round.
-    pub(super) fn understood<O: Operation, K: RoundKind<O>>(self) -> Called<K::Reply> {
+    pub(super) fn understood<O: Operation, K: RoundKind<O>>(self) -> CompletedCall<K::Reply> {
         let Self { number, link, login, answer } = self;
         let (link, answer) = match answer.map(K::understand) {
             Ok(Some(answer)) => (link, answer),
             Ok(None) => (None, Err(K::silence(&"the answer was to a different request"))),
             Err(failure) => (link, Err(failure)),
         };
-        Called { number, link, login, answer }
+        CompletedCall { number, link, login, answer }
     }
 }

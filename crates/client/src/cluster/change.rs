@@ -4,7 +4,9 @@ use std::mem::replace;
 use std::time::Instant;
 
 use super::round::{Perform, Rehearse, RoundKind};
-use super::{Answer, Cluster, Failure, LoggedIn, Patience, Question, Reconnected, Server};
+use super::{
+    Cluster, LoggedInUser, Patience, PreparedRequest, ReconnectOutcome, Server, ServerError, ServerResult,
+};
 use protocol::message::{LEASE, Reservation};
 use protocol::{Operation, Refusal};
 
@@ -13,24 +15,31 @@ use protocol::{Operation, Refusal};
 /// A closure that decides is enough for a caller who needs only the result.
 pub trait Supervisor<O: Operation> {
     /// A server refused, in either round, or did not answer.
-    fn failed(&mut self, server: &Server, failure: &Failure) -> Choice;
+    fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice;
 
     /// A server has answered the rehearsal. All have been heard before the first failure is decided, as the decision
     /// about one may end the change without a look at the others.
-    fn rehearsed(&mut self, _server: &Server, _answer: Result<(), &Failure>) {}
+    fn dry_run_completed(&mut self, server: &Server, result: Result<(), &ServerError>) {
+        #[expect(deprecated, reason = "earlier programs implement this method")]
+        self.rehearsed(server, result);
+    }
+
+    /// The earlier name of [`dry_run_completed`](Self::dry_run_completed).
+    #[deprecated = "implement `dry_run_completed`"]
+    fn rehearsed(&mut self, _server: &Server, _result: Result<(), &ServerError>) {}
 
     /// A server has made the change.
     fn done(&mut self, _server: &Server, _reply: O::Reply) {}
 
     /// A server that is asked again has been reconnected, or could not be.
-    fn reconnected(&mut self, _server: &Server, _how: Reconnected) {}
+    fn reconnected(&mut self, _server: &Server, _how: ReconnectOutcome) {}
 
     /// A retry has repeated a [kept login](Cluster::keep_login).
-    fn logged_in_again(&mut self, _server: &Server, _user: &LoggedIn) {}
+    fn logged_in_again(&mut self, _server: &Server, _user: &LoggedInUser) {}
 }
 
-impl<O: Operation, F: FnMut(&Server, &Failure) -> Choice> Supervisor<O> for F {
-    fn failed(&mut self, server: &Server, failure: &Failure) -> Choice {
+impl<O: Operation, F: FnMut(&Server, &ServerError) -> Choice> Supervisor<O> for F {
+    fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self(server, failure)
     }
 }
@@ -48,30 +57,30 @@ pub enum Choice {
     Veto,
 }
 
-/// The servers that agreed to make a change; [`Cluster::carry_out`] makes it on them.
+/// The servers that agreed to make a change; [`Cluster::commit`] makes it on them.
 #[derive(Debug, Default)]
-pub struct Agreement {
+pub struct PreparedChange {
     willing: Vec<usize>,
     /// Since when they have reserved the change, if they still do.
     reserved: Option<Instant>,
-    missing: Vec<(usize, Failure)>,
+    missing: Vec<(usize, ServerError)>,
 }
 
 /// The result of a change, server by server.
 #[derive(Debug, Default)]
-pub struct Changed {
+pub struct ChangeOutcome {
     /// The servers that made it.
     pub done: Vec<usize>,
     /// The servers that did not, with the reason.
-    pub missing: Vec<(usize, Failure)>,
+    pub missing: Vec<(usize, ServerError)>,
     /// The servers that were asked to make it and did not answer.
     pub unknown: Vec<usize>,
 }
 
-impl Agreement {
+impl PreparedChange {
     /// The servers that agreed; none if the supervisor stopped the change.
     #[must_use]
-    pub fn willing(&self) -> &[usize] {
+    pub fn servers(&self) -> &[usize] {
         &self.willing
     }
 
@@ -90,48 +99,49 @@ impl Cluster {
     pub async fn change<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
-    ) -> Changed {
-        let agreement = self.agree(scope, question, supervisor).await;
-        self.carry_out(agreement, question, supervisor).await
+    ) -> ChangeOutcome {
+        let agreement = self.prepare(scope, question, supervisor).await;
+        self.commit(agreement, question, supervisor).await
     }
 
     /// The first half of [`change`](Self::change): asks every server whether it agrees, and changes nothing.
-    pub async fn agree<O: Operation>(
+    pub async fn prepare<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
-    ) -> Agreement {
+    ) -> PreparedChange {
         self.agree_reserving(scope, question, supervisor, Reservation::Take).await
     }
 
     async fn agree_reserving<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
         how: Reservation,
-    ) -> Agreement {
+    ) -> PreparedChange {
         let (answers, reserved) = self.reserve(scope, question, how).await;
         for (number, answer) in scope.iter().zip(&answers) {
             if let Some(server) = self.servers.get(*number) {
-                supervisor.rehearsed(server, answer.as_ref().copied());
+                supervisor.dry_run_completed(server, answer.as_ref().copied());
             }
         }
-        let (mut agreement, mut is_vetoed) = (Agreement { reserved, ..Agreement::default() }, false);
+        let (mut agreement, mut is_vetoed) =
+            (PreparedChange { reserved, ..PreparedChange::default() }, false);
         for (number, answer) in scope.iter().copied().zip(answers) {
             match self.settle::<O, Rehearse>(number, answer, question, supervisor).await {
                 Ok(()) => {
                     // Once more, as it may have agreed only when it was asked again.
                     if let Some(server) = self.servers.get(number) {
-                        supervisor.rehearsed(server, Ok(()));
+                        supervisor.dry_run_completed(server, Ok(()));
                     }
                     agreement.willing.push(number);
                 }
                 // An empty agreement: no server will perform the change.
-                Err((_, Choice::Stop)) => return Agreement::default(),
+                Err((_, Choice::Stop)) => return PreparedChange::default(),
                 Err((failure, choice)) => {
                     is_vetoed |= choice == Choice::Veto;
                     agreement.missing.push((number, failure));
@@ -139,18 +149,18 @@ impl Cluster {
             }
         }
         // After a veto nothing is performed, but by now the supervisor has received every server's answer.
-        if is_vetoed { Agreement::default() } else { agreement }
+        if is_vetoed { PreparedChange::default() } else { agreement }
     }
 
     /// The second half of [`change`](Self::change): makes the change on the servers that agreed.
     ///
     /// Each of them is reported, whatever the supervisor chooses about another one.
-    pub async fn carry_out<O: Operation>(
+    pub async fn commit<O: Operation>(
         &mut self,
-        mut agreement: Agreement,
-        question: &Question<O>,
+        mut agreement: PreparedChange,
+        question: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
-    ) -> Changed {
+    ) -> ChangeOutcome {
         // One server has no order to keep with others, unless it could give a reservation away.
         let needs_order = question.is_ordered && (self.servers.len() > 1 || agreement.reserved.is_some());
         agreement.reserved = agreement.reserved.filter(|since| since.elapsed() < LEASE / 2);
@@ -163,11 +173,11 @@ impl Cluster {
                 self.agree_reserving(&agreement.willing, question, supervisor, Reservation::Retake).await;
             agreement = again.after(agreement);
         }
-        let Agreement { willing, missing, .. } = agreement;
-        let mut changed = Changed { missing, ..Changed::default() };
+        let PreparedChange { willing, missing, .. } = agreement;
+        let mut changed = ChangeOutcome { missing, ..ChangeOutcome::default() };
         // Giving up early would only leave the outcome in doubt.
         let patience = replace(&mut self.patience, Patience::Full);
-        let answers = self.commit(&willing, question).await;
+        let answers = self.commit_reserved(&willing, question).await;
         self.patience = patience;
         // The servers were asked all at once, so `Stop` cannot keep the change from any of them. After an interrupt,
         // too, the operator must learn which servers made it.
@@ -179,7 +189,7 @@ impl Cluster {
                         supervisor.done(server, reply);
                     }
                 }
-                Err((Failure::NoAnswer(_), _)) => changed.unknown.push(number),
+                Err((ServerError::NoAnswer(_), _)) => changed.unknown.push(number),
                 Err((failure, _)) => changed.missing.push((number, failure)),
             }
         }
@@ -190,10 +200,10 @@ impl Cluster {
     async fn settle<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
-        mut answer: Answer<K::Reply>,
-        question: &Question<O>,
+        mut answer: ServerResult<K::Reply>,
+        question: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
-    ) -> Result<K::Reply, (Failure, Choice)> {
+    ) -> Result<K::Reply, (ServerError, Choice)> {
         let mut in_doubt = None;
         loop {
             let failure = match answer {
@@ -204,7 +214,7 @@ impl Cluster {
                 Some(server) => supervisor.failed(server, &failure),
                 None => Choice::Stop,
             };
-            if matches!(failure, Failure::NoAnswer(_)) {
+            if matches!(failure, ServerError::NoAnswer(_)) {
                 // Only a success ends the doubt. The lost call may still be under way and succeed after the server has
                 // refused a later one.
                 in_doubt = Some(failure.clone());
@@ -221,17 +231,17 @@ impl Cluster {
     async fn retry<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
-    ) -> Answer<K::Reply> {
+    ) -> ServerResult<K::Reply> {
         // A call without an answer has dropped its link.
         let mut reconnected = self.reconnect(&[number]).await.pop().map(|(_, how)| how);
-        let answer = self.ask_one::<O, K>(number, question).await;
+        let answer = self.call_one::<O, K>(number, question).await;
         let resumed = match answer {
-            Err(Failure::Refused(Refusal::NotLoggedIn)) => self.resume_login(number).await,
+            Err(ServerError::Refused(Refusal::NotLoggedIn)) => self.resume_login(number).await,
             _ => Ok(None),
         };
-        if let (Ok(Some(_)), Some(Reconnected::Trusted { was })) = (&resumed, &mut reconnected) {
+        if let (Ok(Some(_)), Some(ReconnectOutcome::Trusted { was })) = (&resumed, &mut reconnected) {
             *was = None;
         }
         if let (Some(how), Some(server)) = (reconnected, self.servers.get(number)) {
@@ -239,6 +249,6 @@ impl Cluster {
         }
         let (Some(user), Some(server)) = (resumed?, self.servers.get(number)) else { return answer };
         supervisor.logged_in_again(server, &user);
-        self.ask_one::<O, K>(number, question).await
+        self.call_one::<O, K>(number, question).await
     }
 }

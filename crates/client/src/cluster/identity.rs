@@ -1,6 +1,6 @@
 //! Telling clusters apart. One CA may vouch for many clusters, and clones even share their key.
 
-use super::{Cluster, Opened, Server};
+use super::{Cluster, OpenOutcome, Server};
 use protocol::message::ClusterId;
 use wire::certificate;
 use wire::link::Link;
@@ -57,7 +57,7 @@ impl Cluster {
     }
 }
 
-impl Opened {
+impl OpenOutcome {
     /// Turns a connection that leads outside the pinned cluster into a failure.
     pub(super) fn within(mut self, pinned: Option<&ClusterIdentity>) -> Self {
         if let (Self::Trusted(link), Some(pinned)) = (&mut self, pinned)

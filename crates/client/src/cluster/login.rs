@@ -11,7 +11,7 @@ use protocol::user::UserType;
 /// The user who is logged in on a connection, as given at the login.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the names say it all")]
-pub struct LoggedIn {
+pub struct LoggedInUser {
     pub user_type: UserType,
     pub name: String,
 }
@@ -20,7 +20,7 @@ pub struct LoggedIn {
 #[derive(Clone)]
 pub(super) enum LoginEffect {
     Unchanged,
-    Now(LoggedIn),
+    Now(LoggedInUser),
     /// A PRECO that changes its password becomes a CO and stays logged in.
     Activated,
     Gone,
@@ -29,13 +29,13 @@ pub(super) enum LoginEffect {
 impl LoginEffect {
     pub(super) fn of(request: &Request) -> Self {
         if let Request::Login(login) = request {
-            return Self::Now(LoggedIn { user_type: login.user_type, name: login.name.clone() });
+            return Self::Now(LoggedInUser { user_type: login.user_type, name: login.name.clone() });
         }
         if let Request::ResumeLogin(ResumeLogin { login, .. }) = request {
-            return Self::Now(LoggedIn { user_type: login.user_type, name: login.name.clone() });
+            return Self::Now(LoggedInUser { user_type: login.user_type, name: login.name.clone() });
         }
         if let Request::JoinLogin(join) = request {
-            return Self::Now(LoggedIn { user_type: join.user_type, name: join.name.clone() });
+            return Self::Now(LoggedInUser { user_type: join.user_type, name: join.name.clone() });
         }
         if let Request::ChangePassword(op) = request
             && op.user_type == UserType::PreCo
@@ -45,7 +45,7 @@ impl LoginEffect {
         if matches!(request, Request::Logout(_)) { Self::Gone } else { Self::Unchanged }
     }
 
-    pub(super) fn apply(&self, login: &mut Option<LoggedIn>) {
+    pub(super) fn apply(&self, login: &mut Option<LoggedInUser>) {
         match self {
             Self::Unchanged => {}
             Self::Now(who) => *login = Some(who.clone()),
@@ -60,7 +60,7 @@ impl LoginEffect {
     }
 }
 
-impl fmt::Display for LoggedIn {
+impl fmt::Display for LoggedInUser {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}({})", self.name, self.user_type)
     }
@@ -68,7 +68,7 @@ impl fmt::Display for LoggedIn {
 
 #[cfg(test)]
 mod tests {
-    use super::{LoggedIn, LoginEffect};
+    use super::{LoggedInUser, LoginEffect};
     use protocol::user::UserType::{Co, Cu, PreCo};
     use protocol::user::{ChangePassword, UserType};
     use protocol::{Request, Secret};
@@ -82,8 +82,8 @@ mod tests {
         }
     }
 
-    fn logged_in(user_type: UserType) -> LoggedIn {
-        LoggedIn { user_type, name: "alice".to_owned() }
+    fn logged_in(user_type: UserType) -> LoggedInUser {
+        LoggedInUser { user_type, name: "alice".to_owned() }
     }
 
     fn change(user_type: UserType) -> Request {

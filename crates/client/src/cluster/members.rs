@@ -13,7 +13,7 @@ use wire::pem_file::PemError;
 /// Why the members are not known. `server` is a host name and port.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the names of the fields say it all")]
-pub enum NoMembers {
+pub enum DiscoveryError {
     /// The server did not answer.
     #[error("{server}: {reason}")]
     Silent { server: String, reason: String },
@@ -30,7 +30,7 @@ pub enum NoMembers {
 /// # Errors
 ///
 /// If the HSM that the file names does not answer, or the client certificate cannot be used.
-pub async fn members(config: &ClientConfig, limits: Limits) -> Result<Vec<Dial>, NoMembers> {
+pub async fn members(config: &ClientConfig, limits: Limits) -> Result<Vec<Dial>, DiscoveryError> {
     let members = first(&config.servers(), limits, listed_by).await?;
     let dial = |member: &Member| Ok(Dial::new(&config.member(&member.hostname, member.port))?);
     members.iter().map(dial).collect()
@@ -38,34 +38,37 @@ pub async fn members(config: &ClientConfig, limits: Limits) -> Result<Vec<Dial>,
 
 /// Returns the answer of the first of these servers that gives one. They are one HSM by several ports, so only the last
 /// is waited for as long as `limits` allow.
-async fn first<F: Future<Output = Result<Vec<Member>, NoMembers>>>(
+async fn first<F: Future<Output = Result<Vec<Member>, DiscoveryError>>>(
     servers: &[ServerConfig],
     limits: Limits,
     ask: impl Fn(ServerConfig, Limits) -> F,
-) -> Result<Vec<Member>, NoMembers> {
+) -> Result<Vec<Member>, DiscoveryError> {
     let Some((last, others)) = servers.split_last() else { return Ok(Vec::new()) };
     let quick = Limits { connect: limits.connect.min(Duration::from_secs(1)), ..limits };
     for server in others {
         match ask(server.clone(), quick).await {
-            Err(NoMembers::Silent { .. }) => {}
+            Err(DiscoveryError::Silent { .. }) => {}
             said => return said,
         }
     }
     ask(last.clone(), limits).await
 }
 
-async fn listed_by(server: ServerConfig, limits: Limits) -> Result<Vec<Member>, NoMembers> {
+async fn listed_by(server: ServerConfig, limits: Limits) -> Result<Vec<Member>, DiscoveryError> {
     let mut seed = connect(&server, limits).await?;
     listed(&mut seed, &server).await
 }
 
-/// As [`proven_members`], of the first of these servers that answers: they are one HSM by several ports.
+/// As [`authenticated_members`], of the first of these servers that answers: they are one HSM by several ports.
 ///
 /// # Errors
 ///
 /// As there.
-pub async fn proven_members_of(servers: &[ServerConfig], limits: Limits) -> Result<Vec<Member>, NoMembers> {
-    first(servers, limits, async |server, limits| proven_members(&server, limits).await).await
+pub async fn authenticated_members_of(
+    servers: &[ServerConfig],
+    limits: Limits,
+) -> Result<Vec<Member>, DiscoveryError> {
+    first(servers, limits, async |server, limits| authenticated_members(&server, limits).await).await
 }
 
 /// The HSMs of the cluster that this server belongs to, in the order of their node ids.
@@ -73,13 +76,16 @@ pub async fn proven_members_of(servers: &[ServerConfig], limits: Limits) -> Resu
 /// # Errors
 ///
 /// If it does not answer, or does not prove that it belongs to the owner's cluster.
-pub async fn proven_members(server: &ServerConfig, limits: Limits) -> Result<Vec<Member>, NoMembers> {
+pub async fn authenticated_members(
+    server: &ServerConfig,
+    limits: Limits,
+) -> Result<Vec<Member>, DiscoveryError> {
     let mut seed = connect(server, limits).await?;
     let limitation = seed.servers().first().and_then(Server::limitation).map(reason);
     // An impostor would name servers of its own.
     if let Some(reason) = limitation {
         seed.close().await;
-        return Err(NoMembers::NotProved { server: address(server), reason });
+        return Err(DiscoveryError::NotProved { server: address(server), reason });
     }
     listed(&mut seed, server).await
 }
@@ -105,10 +111,10 @@ async fn connect(server: &ServerConfig, limits: Limits) -> Result<Cluster, PemEr
     Ok(seed)
 }
 
-async fn listed(seed: &mut Cluster, server: &ServerConfig) -> Result<Vec<Member>, NoMembers> {
+async fn listed(seed: &mut Cluster, server: &ServerConfig) -> Result<Vec<Member>, DiscoveryError> {
     let members = ask(seed, 0).await;
     seed.close().await;
-    members.map_err(|reason| NoMembers::Silent { server: address(server), reason })
+    members.map_err(|reason| DiscoveryError::Silent { server: address(server), reason })
 }
 
 fn reason(limitation: &Limitation) -> String {

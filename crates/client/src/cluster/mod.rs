@@ -8,25 +8,24 @@
 //! id repeats its answer, so asking again is safe. The first round also *reserves* what is changed, so that the changes of
 //! several clients have one order on all servers.
 //!
-//! A server that dies, stalls or answers garbage yields an answer, too: a [`Failure`]. Its connection is dropped;
+//! A server that dies, stalls or answers garbage yields an answer, too: a [`ServerError`]. Its connection is dropped;
 //! [`Cluster::reconnect`] makes a new one, on which nobody is logged in.
 
-mod answer;
 mod call;
 mod change;
-mod earlier;
 mod identity;
 mod login;
 mod members;
-mod patience;
 mod pending;
-mod question;
+mod request;
 mod reservation;
+mod result;
 mod resume;
 mod round;
 mod server;
 mod unlisted;
 mod users;
+mod wait_policy;
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -43,22 +42,22 @@ use crate::interrupt::Interrupt;
 use protocol::Operation;
 use wire::Limits;
 
-pub use answer::{Answer, Failure};
-pub use call::Called;
-pub use change::{Agreement, Changed, Choice, Supervisor};
-#[expect(deprecated, reason = "they are offered to programs that were written with them")]
-pub use earlier::{client_config, config};
+pub use call::CompletedCall;
+pub use change::{ChangeOutcome, Choice, PreparedChange, Supervisor};
 pub use identity::MixedClustersError;
-pub use login::LoggedIn;
-pub use members::{NoMembers, members, proven_members, proven_members_of};
-pub use pending::Pending;
-pub use question::{Question, Unaskable};
-pub use server::{Dial, Limitation, Opened, Owner, Server};
-pub use unlisted::{Clusters, Peers, Unlisted, all_unlisted, peers, unlisted, with_all_members};
-pub use users::proven_users;
+pub use login::LoggedInUser;
+pub use members::{DiscoveryError, authenticated_members, authenticated_members_of, members};
+pub use pending::PendingServers;
+pub use request::{PrepareError, PreparedRequest};
+pub use result::{ServerError, ServerResult};
+pub use server::{Dial, Limitation, OpenOutcome, Owner, Server};
+pub use unlisted::{Clusters, Peers, UnlistedMembers, all_unlisted, peers, unlisted, with_all_members};
+pub use users::authenticated_users;
+
+pub use crate::deprecated::cluster::*;
 
 pub(crate) use identity::{ClusterIdentity, foreign};
-pub(crate) use patience::Patience;
+pub(crate) use wait_policy::Patience;
 
 use call::{Calling, Heard};
 use resume::KeptLogin;
@@ -73,7 +72,7 @@ pub struct Cluster {
     grace: Duration,
     /// The logins that a retry may repeat, by server.
     kept_logins: BTreeMap<usize, KeptLogin>,
-    pending: Pending,
+    pending: PendingServers,
     pub(crate) patience: Patience,
     /// Times the patience. It stays set between calls, as to put it off is quicker than to set one.
     timer: Option<Pin<Box<Sleep>>>,
@@ -86,11 +85,11 @@ pub struct Cluster {
 }
 
 /// How reconnecting to a server went.
-pub enum Reconnected {
+pub enum ReconnectOutcome {
     /// There is a connection again.
     Trusted {
         /// The user who was logged in on the lost connection and has to log in again.
-        was: Option<LoggedIn>,
+        was: Option<LoggedInUser>,
     },
     /// There is a connection again, but the server has not proved that it belongs to the cluster.
     Limited,
@@ -110,7 +109,7 @@ impl Cluster {
             interrupt,
             grace: Duration::ZERO,
             kept_logins: BTreeMap::new(),
-            pending: Pending::default(),
+            pending: PendingServers::default(),
             patience: Patience::Full,
             timer: None,
             was_logged_out: false,
@@ -120,7 +119,7 @@ impl Cluster {
     }
 
     /// Limits how long a call may take from now on, and returns the limit until now.
-    pub fn limit_calls(&mut self, limit: Duration) -> Duration {
+    pub fn set_call_timeout(&mut self, limit: Duration) -> Duration {
         std::mem::replace(&mut self.limits.call, limit)
     }
 
@@ -132,7 +131,7 @@ impl Cluster {
 
     /// The servers that have not answered the current question, kept up to date while it is asked.
     #[must_use]
-    pub fn pending(&self) -> Pending {
+    pub fn pending(&self) -> PendingServers {
         self.pending.clone()
     }
 
@@ -144,7 +143,7 @@ impl Cluster {
 
     /// Two servers of the configuration that are the same HSM: a change on it would be reported as a change on two.
     #[must_use]
-    pub fn twice_the_same(&self) -> Option<(&Server, &Server)> {
+    pub fn duplicate_servers(&self) -> Option<(&Server, &Server)> {
         self.servers.iter().enumerate().find_map(|(at, one)| {
             let is_same = |other: &&Server| one.hsm_id().is_some() && other.hsm_id() == one.hsm_id();
             let other = self.servers.iter().skip(at.saturating_add(1)).find(is_same)?;
@@ -154,7 +153,7 @@ impl Cluster {
 
     /// The numbers of all servers.
     #[must_use]
-    pub fn everywhere(&self) -> Vec<usize> {
+    pub fn server_numbers(&self) -> Vec<usize> {
         (0..self.servers.len()).collect()
     }
 
@@ -164,7 +163,7 @@ impl Cluster {
         &mut self,
         scope: &[usize],
         mut before: impl FnMut(&Server),
-        mut after: impl FnMut(&Server, &Opened),
+        mut after: impl FnMut(&Server, &OpenOutcome),
     ) {
         let limits = self.limits;
         let deadline = Instant::now() + self.grace;
@@ -182,10 +181,10 @@ impl Cluster {
         for (number, mut opening) in opening {
             let Some(server) = self.servers.get_mut(number) else { continue };
             before(server);
-            let interrupted = || Opened::Failed("interrupted".to_owned());
+            let interrupted = || OpenOutcome::Failed("interrupted".to_owned());
             let opened = tokio::select! {
                 biased;
-                opened = &mut opening => opened.unwrap_or_else(|error| Opened::Failed(error.to_string())),
+                opened = &mut opening => opened.unwrap_or_else(|error| OpenOutcome::Failed(error.to_string())),
                 () = self.interrupt.raised_after(deadline) => {
                     opening.abort();
                     // The aborted task must first drop its connection and leave the list of pending servers. How it
@@ -212,7 +211,7 @@ impl Cluster {
     }
 
     /// Makes new connections to the servers among these that have lost theirs, and returns those servers.
-    pub async fn reconnect(&mut self, scope: &[usize]) -> Vec<(usize, Reconnected)> {
+    pub async fn reconnect(&mut self, scope: &[usize]) -> Vec<(usize, ReconnectOutcome)> {
         let lost = self.lost(scope).await;
         let mut results = Vec::new();
         self.open(
@@ -220,9 +219,9 @@ impl Cluster {
             |_| (),
             |server, opened| {
                 let how = match opened {
-                    Opened::Trusted(_) => Reconnected::Trusted { was: server.login().cloned() },
-                    Opened::Limited(..) => Reconnected::Limited,
-                    Opened::Failed(_) => Reconnected::No,
+                    OpenOutcome::Trusted(_) => ReconnectOutcome::Trusted { was: server.login().cloned() },
+                    OpenOutcome::Limited(..) => ReconnectOutcome::Limited,
+                    OpenOutcome::Failed(_) => ReconnectOutcome::No,
                 };
                 results.push((server.number(), how));
             },
@@ -233,22 +232,22 @@ impl Cluster {
 
     /// Asks these servers, all at once, whether they would do this. Changes nothing. The answers are in the order of
     /// `scope`.
-    pub async fn rehearse<O: Operation>(
+    pub async fn dry_run<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
-    ) -> Vec<Answer<()>> {
-        self.ask_all::<O, Rehearse>(scope, question).await
+        question: &PreparedRequest<O>,
+    ) -> Vec<ServerResult<()>> {
+        self.call_all::<O, Rehearse>(scope, question).await
     }
 
     /// Makes these servers do this, all at once. The answers are in the order of `scope`. A server that gets the same
     /// question twice does it once. The safe way to change something on several servers is [`change`](Self::change).
-    pub async fn perform<O: Operation>(
+    pub async fn execute<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
-    ) -> Vec<Answer<O::Reply>> {
-        self.ask_all::<O, Perform>(scope, question).await
+        question: &PreparedRequest<O>,
+    ) -> Vec<ServerResult<O::Reply>> {
+        self.call_all::<O, Perform>(scope, question).await
     }
 
     /// Asks these servers, all at once, for something that changes nothing, such as a list.
@@ -260,9 +259,9 @@ impl Cluster {
         &mut self,
         scope: &[usize],
         operation: O,
-    ) -> Result<Vec<Answer<O::Reply>>, Unaskable> {
+    ) -> Result<Vec<ServerResult<O::Reply>>, PrepareError> {
         // One round is enough: a server that fails leaves nothing half done on the others.
-        Ok(self.perform(scope, &Question::new(operation)?).await)
+        Ok(self.execute(scope, &PreparedRequest::new(operation)?).await)
     }
 
     /// Reads page after page from each of these servers; none waits for another. `next` asks for what comes after a
@@ -276,9 +275,9 @@ impl Cluster {
         scope: &[usize],
         first: O,
         next: impl Fn(&O::Reply) -> Option<O>,
-    ) -> Result<Vec<Answer<Vec<O::Reply>>>, Unaskable> {
-        let first = Question::new(first)?;
-        let mut read: Vec<Answer<Vec<_>>> = scope.iter().map(|_| Ok(Vec::new())).collect();
+    ) -> Result<Vec<ServerResult<Vec<O::Reply>>>, PrepareError> {
+        let first = PreparedRequest::new(first)?;
+        let mut read: Vec<ServerResult<Vec<_>>> = scope.iter().map(|_| Ok(Vec::new())).collect();
         let turns =
             scope.iter().enumerate().map(|(at, number)| turn(at, self.call::<O, Perform>(*number, &first)));
         let mut turns: FuturesUnordered<_> = turns.collect();
@@ -288,7 +287,7 @@ impl Cluster {
             match answer {
                 Ok(page) => {
                     if let Some(more) = next(&page) {
-                        turns.push(turn(at, self.call::<O, Perform>(*number, &Question::new(more)?)));
+                        turns.push(turn(at, self.call::<O, Perform>(*number, &PreparedRequest::new(more)?)));
                     }
                     if let Ok(pages) = pages {
                         pages.push(page);
@@ -301,7 +300,7 @@ impl Cluster {
     }
 
     /// From now on obeys this interrupt; returns the one until now.
-    pub fn obey(&mut self, interrupt: Interrupt) -> Interrupt {
+    pub fn set_interrupt(&mut self, interrupt: Interrupt) -> Interrupt {
         std::mem::replace(&mut self.interrupt, interrupt)
     }
 
@@ -311,23 +310,23 @@ impl Cluster {
         &self.interrupt
     }
 
-    async fn ask_all<O: Operation, K: RoundKind<O>>(
+    async fn call_all<O: Operation, K: RoundKind<O>>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
-    ) -> Vec<Answer<K::Reply>> {
+        question: &PreparedRequest<O>,
+    ) -> Vec<ServerResult<K::Reply>> {
         let calls: Vec<_> = scope.iter().map(|number| self.call::<O, K>(*number, question)).collect();
         let called = self.gather(scope, calls, K::silence).await;
         called.into_iter().map(|heard| self.end(heard.understood::<O, K>())).collect()
     }
 
-    async fn ask_one<O: Operation, K: RoundKind<O>>(
+    async fn call_one<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
-        question: &Question<O>,
-    ) -> Answer<K::Reply> {
-        let answer = self.ask_all::<O, K>(&[number], question).await.pop();
-        answer.unwrap_or_else(|| Err(Failure::NotReached("no such server".to_owned())))
+        question: &PreparedRequest<O>,
+    ) -> ServerResult<K::Reply> {
+        let answer = self.call_all::<O, K>(&[number], question).await.pop();
+        answer.unwrap_or_else(|| Err(ServerError::NotReached("no such server".to_owned())))
     }
 
     /// Closes all connections.

@@ -9,14 +9,14 @@ use super::Dial;
 
 /// The servers that have been asked and have not answered yet, by number. Clones share the list.
 #[derive(Clone, Default)]
-pub struct Pending(Arc<Mutex<BTreeMap<usize, Waiting>>>);
+pub struct PendingServers(Arc<Mutex<BTreeMap<usize, Waiting>>>);
 
 struct Waiting {
     dial: Arc<Dial>,
     since: Instant,
 }
 
-impl Pending {
+impl PendingServers {
     /// The names of the servers, made by `name`, in the order of their numbers.
     pub fn names(&self, name: impl Fn(usize, &Dial) -> String) -> Vec<String> {
         self.lock().iter().map(|(number, waiting)| name(*number, &waiting.dial)).collect()
@@ -44,7 +44,7 @@ impl Pending {
 
 /// Removes the server from the list when dropped.
 struct Asked<'a> {
-    pending: &'a Pending,
+    pending: &'a PendingServers,
     number: usize,
 }
 

@@ -6,7 +6,7 @@ use aws_lc_rs::rand;
 use tokio::time::timeout;
 
 use super::round::{Rehearse, RoundKind};
-use super::{Answer, Cluster, Failure, Question};
+use super::{Cluster, PreparedRequest, ServerError, ServerResult};
 use protocol::message::Reservation;
 use protocol::{Operation, Refusal};
 
@@ -16,11 +16,11 @@ impl Cluster {
     pub(super) async fn reserve<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
         mut how: Reservation,
-    ) -> (Vec<Answer<()>>, Option<Instant>) {
+    ) -> (Vec<ServerResult<()>>, Option<Instant>) {
         if !question.is_ordered {
-            return (self.rehearse(scope, question).await, None);
+            return (self.dry_run(scope, question).await, None);
         }
         let (start, mut backoff) = (Instant::now(), Duration::from_millis(4));
         loop {
@@ -39,7 +39,7 @@ impl Cluster {
             if !self.interrupt.is_raised() {
                 self.rehearse_with(&held, question, Reservation::Release).await;
             }
-            let is_contended = answers.contains(&Err(Failure::Refused(Refusal::Reserved)));
+            let is_contended = answers.contains(&Err(ServerError::Refused(Refusal::Reserved)));
             if !is_contended
                 || start.elapsed() > self.limits.call
                 || timeout(jittered(backoff), self.interrupt.raised()).await.is_ok()
@@ -55,8 +55,8 @@ impl Cluster {
     pub(crate) async fn fence<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
-    ) -> Vec<Answer<()>> {
+        question: &PreparedRequest<O>,
+    ) -> Vec<ServerResult<()>> {
         let (answers, reserved) = self.reserve(scope, question, Reservation::Take).await;
         if reserved.is_some() {
             self.rehearse_with(scope, question, Reservation::Release).await;
@@ -65,20 +65,20 @@ impl Cluster {
     }
 
     /// Commits a reserved change. A server that finds its reservation expired is told that the client is still waiting.
-    pub(super) async fn commit<O: Operation>(
+    pub(super) async fn commit_reserved<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
-    ) -> Vec<Answer<O::Reply>> {
-        let mut answers = self.perform(scope, question).await;
-        let is_late = |(_, answer): &(&usize, &mut Answer<O::Reply>)| {
-            matches!(answer, Err(Failure::Refused(Refusal::ReservationExpired)))
+        question: &PreparedRequest<O>,
+    ) -> Vec<ServerResult<O::Reply>> {
+        let mut answers = self.execute(scope, question).await;
+        let is_late = |(_, answer): &(&usize, &mut ServerResult<O::Reply>)| {
+            matches!(answer, Err(ServerError::Refused(Refusal::ReservationExpired)))
         };
         let (late, places): (Vec<usize>, Vec<_>) = scope.iter().zip(&mut answers).filter(is_late).unzip();
         if !late.is_empty() {
             places
                 .into_iter()
-                .zip(self.perform(&late, question).await)
+                .zip(self.execute(&late, question).await)
                 .for_each(|(place, answer)| *place = answer);
         }
         answers
@@ -87,9 +87,9 @@ impl Cluster {
     async fn rehearse_with<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
         how: Reservation,
-    ) -> Vec<Answer<()>> {
+    ) -> Vec<ServerResult<()>> {
         let calls = scope
             .iter()
             .map(|number| self.call_reserving::<O, Rehearse>(*number, question, Some(how)))

@@ -5,7 +5,7 @@
 use std::time::Instant;
 
 use super::round::Perform;
-use super::{Answer, Cluster, Failure, LoggedIn, Question, Server};
+use super::{Cluster, LoggedInUser, PreparedRequest, Server, ServerError, ServerResult};
 use protocol::quorum::ListTokens;
 use protocol::session::{Login, ResumeLogin};
 use protocol::user::{ChangePassword, UserType};
@@ -34,9 +34,9 @@ impl Cluster {
 
     /// Returns the user whose login is kept for a server.
     #[must_use]
-    pub fn kept_login(&self, number: usize) -> Option<LoggedIn> {
+    pub fn kept_login(&self, number: usize) -> Option<LoggedInUser> {
         let Login { user_type, name, .. } = &self.kept_logins.get(&number)?.login;
-        Some(LoggedIn { user_type: *user_type, name: name.clone() })
+        Some(LoggedInUser { user_type: *user_type, name: name.clone() })
     }
 
     /// Updates the kept login after a server has changed a password, if it is that user's.
@@ -52,33 +52,39 @@ impl Cluster {
 
     /// Repeats the kept login on a server. `None` if there is none, or if it has ended. A refused login is never tried
     /// again, because the HSM counts wrong passwords.
-    pub(super) async fn resume_login(&mut self, number: usize) -> Answer<Option<LoggedIn>> {
+    pub(super) async fn resume_login(&mut self, number: usize) -> ServerResult<Option<LoggedInUser>> {
         self.check_other_logins(number).await;
         let Some(kept) = self.kept_logins.get(&number) else { return Ok(None) };
         match self.repeat_login(number, kept.login.clone(), kept.began).await {
             Ok(()) => Ok(self.kept_login(number)),
-            Err(Failure::Refused(_)) => {
+            Err(ServerError::Refused(_)) => {
                 self.forget_login(number);
                 Ok(None)
             }
             // Only the login is in doubt, not the caller's change.
-            Err(Failure::NoAnswer(reason)) => Err(Failure::NotReached(reason)),
+            Err(ServerError::NoAnswer(reason)) => Err(ServerError::NotReached(reason)),
             Err(failure) => Err(failure),
         }
     }
 
     /// Repeats a login that began earlier, unless the server has closed the user's sessions since.
-    pub(crate) async fn repeat_login(&mut self, number: usize, login: Login, began: Instant) -> Answer<()> {
+    pub(crate) async fn repeat_login(
+        &mut self,
+        number: usize,
+        login: Login,
+        began: Instant,
+    ) -> ServerResult<()> {
         let age_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
         match self.perform_on(number, ResumeLogin { login: login.clone(), age_ms }).await {
-            Err(Failure::Refused(Refusal::OlderRelease)) => self.perform_on(number, login).await,
+            Err(ServerError::Refused(Refusal::OlderRelease)) => self.perform_on(number, login).await,
             answer => answer,
         }
     }
 
-    async fn perform_on<O: Operation>(&mut self, number: usize, operation: O) -> Answer<O::Reply> {
-        let question = Question::new(operation).map_err(|error| Failure::Refused(error.refusal()))?;
-        self.ask_one::<_, Perform>(number, &question).await
+    async fn perform_on<O: Operation>(&mut self, number: usize, operation: O) -> ServerResult<O::Reply> {
+        let question =
+            PreparedRequest::new(operation).map_err(|error| ServerError::Refused(error.refusal()))?;
+        self.call_one::<_, Perform>(number, &question).await
     }
 
     /// Finds out whether an officer has closed the user's sessions on the other servers while this one was down. A

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use bytes::Bytes;
 
-use super::{Answer, Failure, Question};
+use super::{PreparedRequest, ServerError, ServerResult};
 use protocol::{Effect, Operation, message};
 
 /// One of the two rounds.
@@ -16,13 +16,13 @@ pub(super) trait RoundKind<O: Operation> {
     const IS_COMMIT: bool;
 
     /// The bytes to send to a server.
-    fn call(question: &Question<O>, number: usize) -> Bytes;
+    fn call(question: &PreparedRequest<O>, number: usize) -> Bytes;
 
     /// Reads the answer to this round; `None` if it is an answer to something else.
-    fn understand(answer: message::Response) -> Option<Answer<Self::Reply>>;
+    fn understand(answer: message::Response) -> Option<ServerResult<Self::Reply>>;
 
     /// The failure to report for a server that was asked and did not answer.
-    fn silence(reason: &dyn Display) -> Failure;
+    fn silence(reason: &dyn Display) -> ServerError;
 }
 
 /// The servers decide and change nothing.
@@ -36,21 +36,21 @@ impl<O: Operation> RoundKind<O> for Rehearse {
 
     const IS_COMMIT: bool = false;
 
-    fn call(question: &Question<O>, number: usize) -> Bytes {
-        question.for_server(number).rehearse.clone()
+    fn call(question: &PreparedRequest<O>, number: usize) -> Bytes {
+        question.for_server(number).dry_run.clone()
     }
 
-    fn understand(answer: message::Response) -> Option<Answer<()>> {
+    fn understand(answer: message::Response) -> Option<ServerResult<()>> {
         match answer {
-            Err(refusal) => Some(Err(Failure::Refused(refusal))),
+            Err(refusal) => Some(Err(ServerError::Refused(refusal))),
             Ok(None) => Some(Ok(())),
             Ok(Some(_)) => None,
         }
     }
 
-    fn silence(reason: &dyn Display) -> Failure {
+    fn silence(reason: &dyn Display) -> ServerError {
         // A rehearsal changes nothing, so it makes no difference whether it reached the server.
-        Failure::NotReached(reason.to_string())
+        ServerError::NotReached(reason.to_string())
     }
 }
 
@@ -59,24 +59,24 @@ impl<O: Operation> RoundKind<O> for Perform {
 
     const IS_COMMIT: bool = true;
 
-    fn call(question: &Question<O>, number: usize) -> Bytes {
-        question.for_server(number).perform.clone()
+    fn call(question: &PreparedRequest<O>, number: usize) -> Bytes {
+        question.for_server(number).execute.clone()
     }
 
-    fn understand(answer: message::Response) -> Option<Answer<O::Reply>> {
+    fn understand(answer: message::Response) -> Option<ServerResult<O::Reply>> {
         match answer {
-            Err(refusal) => Some(Err(Failure::Refused(refusal))),
+            Err(refusal) => Some(Err(ServerError::Refused(refusal))),
             Ok(Some(reply)) => Some(Ok(O::reply(reply)?)),
             Ok(None) => None,
         }
     }
 
-    fn silence(reason: &dyn Display) -> Failure {
+    fn silence(reason: &dyn Display) -> ServerError {
         match O::EFFECT {
             // A read without an answer leaves no doubt: nothing can have changed.
-            Effect::None => Failure::NotReached(reason.to_string()),
+            Effect::None => ServerError::NotReached(reason.to_string()),
             // Perhaps only the answer was lost, and the login is in effect or the change is made.
-            Effect::Session | Effect::Change => Failure::NoAnswer(reason.to_string()),
+            Effect::Session | Effect::Change => ServerError::NoAnswer(reason.to_string()),
         }
     }
 }

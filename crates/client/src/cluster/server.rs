@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio::task::JoinHandle;
 
 use super::ClusterIdentity;
-use super::login::{LoggedIn, LoginEffect};
+use super::login::{LoggedInUser, LoginEffect};
 use files::config::ServerConfig;
 use protocol::ClusterType;
 use wire::Limits;
@@ -45,7 +45,7 @@ pub enum Owner {
 }
 
 /// How connecting went.
-pub enum Opened {
+pub enum OpenOutcome {
     /// The server proved that it belongs to the cluster: "E2E".
     Trusted(Link),
     /// There is a connection, but the server has proved nothing: limited commands mode.
@@ -73,7 +73,7 @@ pub struct Server {
     standing: Standing,
     hsm_id: Option<String>,
     cluster_type: ClusterType,
-    login: Option<LoggedIn>,
+    login: Option<LoggedInUser>,
     /// A call that has the link, and that nobody waits for.
     pub(super) overdue: Option<JoinHandle<(Option<Link>, LoginEffect)>>,
 }
@@ -115,22 +115,22 @@ impl Dial {
     }
 
     /// Connects and asks for proof; without proof, connects in limited commands mode.
-    pub async fn open(&self, limits: &Limits) -> Opened {
+    pub async fn open(&self, limits: &Limits) -> OpenOutcome {
         let limitation = match self.anchor() {
             Err(error) => Limitation::NoAnchor(error),
             Ok(anchor) => match self.open_link(Trust::Owner(anchor), limits).await {
-                Ok(link) => return Opened::Trusted(link),
+                Ok(link) => return OpenOutcome::Trusted(link),
                 Err(OpenError::Distrust(reason)) => Limitation::Distrust(reason),
-                Err(error) => return Opened::Failed(error.to_string()),
+                Err(error) => return OpenOutcome::Failed(error.to_string()),
             },
         };
         // A handshake that failed on distrust cannot go on, so limited commands mode needs a second connection.
         match self.open_link(Trust::Nobody, limits).await {
-            Ok(link) => Opened::Limited(link, limitation),
+            Ok(link) => OpenOutcome::Limited(link, limitation),
             Err(error) => match limitation {
-                Limitation::NoAnchor(_) => Opened::Failed(error.to_string()),
+                Limitation::NoAnchor(_) => OpenOutcome::Failed(error.to_string()),
                 Limitation::Distrust(reason) => {
-                    Opened::Failed(format!("Certificate ERROR: [{reason}], and {error}"))
+                    OpenOutcome::Failed(format!("Certificate ERROR: [{reason}], and {error}"))
                 }
             },
         }
@@ -201,7 +201,7 @@ impl Server {
 
     /// The user who is logged in there, or was when the connection was lost.
     #[must_use]
-    pub fn login(&self) -> Option<&LoggedIn> {
+    pub fn login(&self) -> Option<&LoggedInUser> {
         self.login.as_ref()
     }
 
@@ -238,7 +238,7 @@ impl Server {
 
     /// The reason why there is no connection.
     #[must_use]
-    pub fn why_down(&self) -> &str {
+    pub fn down_reason(&self) -> &str {
         match &self.standing {
             Standing::Down(reason) => reason,
             Standing::Trusted(_) | Standing::Limited(_) => "the connection was lost",
@@ -246,14 +246,14 @@ impl Server {
     }
 
     /// Records the result of connecting.
-    pub(super) fn connected(&mut self, opened: Opened) {
+    pub(super) fn connected(&mut self, opened: OpenOutcome) {
         (self.link, self.standing) = match opened {
-            Opened::Trusted(mut link) => {
+            OpenOutcome::Trusted(mut link) => {
                 let identity = ClusterIdentity::of(&mut link);
                 (Some(link), Standing::Trusted(identity))
             }
-            Opened::Limited(link, limitation) => (Some(link), Standing::Limited(limitation)),
-            Opened::Failed(reason) => (None, Standing::Down(reason)),
+            OpenOutcome::Limited(link, limitation) => (Some(link), Standing::Limited(limitation)),
+            OpenOutcome::Failed(reason) => (None, Standing::Down(reason)),
         };
         // The login of a lost connection is kept until there is a new one, so that the operator can be told who has
         // to log in again.

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use tokio::net::lookup_host;
 
-use super::{Cluster, Dial, Server, members, proven_members};
+use super::{Cluster, Dial, Server, authenticated_members, members};
 use files::config::{Config, ServerConfig};
 use protocol::device::Member;
 use wire::Limits;
 use wire::link::Address;
 
 /// The HSMs that a server knows and the configuration does not.
-pub struct Unlisted {
+pub struct UnlistedMembers {
     /// The server that named them.
     pub asked: Arc<Dial>,
     /// In the order of their node ids; never empty.
@@ -32,15 +32,15 @@ pub enum Clusters {
 }
 
 /// Returns the first cluster that [`all_unlisted`] finds.
-pub async fn unlisted(cluster: &mut Cluster, config: &Config) -> Option<Unlisted> {
+pub async fn unlisted(cluster: &mut Cluster, config: &Config) -> Option<UnlistedMembers> {
     all_unlisted(cluster, config).await.into_iter().next()
 }
 
 /// Asks one trusted server of each cluster for its members, and returns the clusters of which the configuration lacks
 /// some. A cluster whose servers do not answer is left out.
-pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unlisted> {
+pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<UnlistedMembers> {
     let mut lists: Vec<(Arc<Dial>, Vec<Member>)> = Vec::new();
-    for number in cluster.everywhere() {
+    for number in cluster.server_numbers() {
         let server =
             cluster.servers().get(number).filter(|server| server.is_trusted() && server.is_connected());
         let Some(dial) = server.map(Server::dial) else { continue };
@@ -59,7 +59,7 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
     for (asked, members) in lists {
         let (members, clusters) = not_in(config, members).await;
         let clusters = if is_single { clusters } else { Clusters::Several };
-        unlisted.extend((!members.is_empty()).then_some(Unlisted { asked, members, clusters }));
+        unlisted.extend((!members.is_empty()).then_some(UnlistedMembers { asked, members, clusters }));
     }
     unlisted
 }
@@ -88,7 +88,7 @@ pub async fn peers(cluster: &mut Cluster, config: &Config, number: usize) -> Pee
 /// not answer, or does not authenticate, adds none.
 pub async fn with_all_members(config: &Config, limits: Limits) -> Config {
     let mut servers: Vec<ServerConfig> = config.servers().cloned().collect();
-    let lists = join_all(config.servers().map(|server| proven_members(server, limits))).await;
+    let lists = join_all(config.servers().map(|server| authenticated_members(server, limits))).await;
     for (seed, members) in config.servers().zip(lists) {
         let (missing, _) = not_in(&Config::of(servers.clone()), members.unwrap_or_default()).await;
         for member in missing {

@@ -6,7 +6,7 @@ use aws_lc_rs::rand;
 
 use super::{Connection, Coverage};
 use crate::Error;
-use crate::cluster::Unaskable;
+use crate::cluster::PrepareError;
 use crate::schedule::Attempt;
 use protocol::Refusal;
 use protocol::stored_certificate::{
@@ -20,7 +20,7 @@ impl Connection {
     ///
     /// If no member answers.
     pub async fn certificates(&mut self) -> Result<Vec<(CertificateId, StoredCertificate)>, Error> {
-        let lists = match self.ask_all(&[], ListCertificates).await {
+        let lists = match self.send_to_all(&[], ListCertificates).await {
             Err(Error::Refused(Refusal::OlderRelease)) => Vec::new(),
             lists => lists?,
         };
@@ -31,7 +31,7 @@ impl Connection {
             match self.ask_once(Attempt { member: holder, timeout }, ReadCertificate { id }).await {
                 Ok(certificate) => found.push((id, *certificate)),
                 Err(error) if error.is_gone() => {}
-                Err(_) => found.push((id, *self.ask(&[], ReadCertificate { id }).await?)),
+                Err(_) => found.push((id, *self.send(&[], ReadCertificate { id }).await?)),
             }
         }
         Ok(found)
@@ -44,7 +44,7 @@ impl Connection {
     /// If one refuses, or none answers.
     pub async fn add_certificate(&mut self, certificate: StoredCertificate) -> Result<CertificateId, Error> {
         let mut id = CertificateId([0; 16]);
-        rand::fill(&mut id.0).map_err(|_| Unaskable::NoRandom)?;
+        rand::fill(&mut id.0).map_err(|_| PrepareError::NoRandom)?;
         match self.replace_certificate(id, certificate).await {
             Err(partial @ Error::Partial { .. }) => {
                 tracing::warn!("a new certificate waits for replication: {partial}");
@@ -75,7 +75,7 @@ impl Connection {
     /// Unless it is known to be gone from every member.
     pub async fn remove_certificate(&mut self, id: CertificateId) -> Result<(), Error> {
         self.connect().await?;
-        let lists = self.ask_all(&[], ListCertificates).await?;
+        let lists = self.send_to_all(&[], ListCertificates).await?;
         let without: Vec<_> =
             lists.iter().filter(|(_, ids)| !ids.contains(&id)).map(|(number, _)| *number).collect();
         if without == self.members() {

@@ -6,7 +6,7 @@ use super::fence::without_replies;
 use super::{Connection, Effort};
 use crate::Error;
 use crate::ask::{Answers, change_this, is_unavailable};
-use crate::cluster::{Choice, Failure, Question};
+use crate::cluster::{Choice, PreparedRequest, ServerError};
 use protocol::Operation;
 
 /// The members without which a change does not start.
@@ -34,7 +34,7 @@ impl Connection {
     ) -> Result<(), Error> {
         self.prepare(if coverage == Coverage::All { Effort::Thorough } else { Effort::Fresh }).await;
         let scope: Vec<_> = self.members().into_iter().filter(|number| !except.contains(number)).collect();
-        let question = Question::new(operation)?;
+        let question = PreparedRequest::new(operation)?;
         let mut answers = without_replies(self.change_on(&scope, &question, coverage).await?);
         answers.extend(self.fence_change(except, &question).await);
         self.outcome(&answers)
@@ -44,7 +44,7 @@ impl Connection {
     pub(super) async fn change_on<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
         coverage: Coverage,
     ) -> Result<Answers<O::Reply>, Error> {
         let (ready, absent) = self.split(scope);
@@ -60,7 +60,7 @@ impl Connection {
         let answers = changed.map_err(|answers| {
             let missed = self.missed(&answers);
             match missed.0.iter().find(|(_, failure)| !is_unavailable(failure)) {
-                Some((_, Failure::Refused(refusal))) => Error::Refused(*refusal),
+                Some((_, ServerError::Refused(refusal))) => Error::Refused(*refusal),
                 _ => Error::NotStarted(missed),
             }
         })?;

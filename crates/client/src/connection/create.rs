@@ -5,7 +5,7 @@ use super::keys::user_id;
 use super::{Connection, Effort, Key, RetryPolicy, question};
 use crate::Error;
 use crate::ask::Answers;
-use crate::cluster::{Failure, Question};
+use crate::cluster::{PreparedRequest, ServerError};
 use crate::schedule::Attempt;
 use protocol::amendment::{AmendKey, Amendment};
 use protocol::creation::{CreateKeys, KeySource, Property};
@@ -50,7 +50,8 @@ impl Connection {
             }
             let answers = self.insert(&others, &insert).await?;
             // Replication would delete the other copies, too.
-            if answers.iter().any(|(_, answer)| *answer == Err(Failure::Refused(Refusal::KeySuperseded))) {
+            if answers.iter().any(|(_, answer)| *answer == Err(ServerError::Refused(Refusal::KeySuperseded)))
+            {
                 return self.roll_back(&keys).await.and(Err(Error::Refused(Refusal::KeySuperseded)));
             }
             holders.extend(answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(number, _)| *number));
@@ -84,7 +85,7 @@ impl Connection {
     ) -> Result<Answers<()>, Error> {
         let mut answers = self.insert_as(scope, objects, Existing::Commit).await?;
         let older =
-            answers.extract_if(.., |(_, answer)| *answer == Err(Failure::Refused(Refusal::OlderRelease)));
+            answers.extract_if(.., |(_, answer)| *answer == Err(ServerError::Refused(Refusal::OlderRelease)));
         let older: Vec<_> = older.map(|(number, _)| number).collect();
         if !older.is_empty() {
             answers.extend(self.insert_as(&older, objects, Existing::Compare).await?);
@@ -100,9 +101,9 @@ impl Connection {
     ) -> Result<Answers<()>, Error> {
         let copies = objects.iter().map(|object| KeyCopy { object: object.clone(), existing }).collect();
         let whole = |rows: Vec<Result<_, _>>| {
-            rows.into_iter().try_for_each(|row| row.map(drop).map_err(Failure::Refused))
+            rows.into_iter().try_for_each(|row| row.map(drop).map_err(ServerError::Refused))
         };
-        let answers = self.round(scope, &Question::new(InsertKeys { copies })?).await;
+        let answers = self.round(scope, &PreparedRequest::new(InsertKeys { copies })?).await;
         Ok(answers.into_iter().map(|(number, answer)| (number, answer.and_then(whole))).collect())
     }
 
@@ -156,17 +157,17 @@ impl Connection {
     async fn restrict(&mut self, maker: usize, handle: KeyHandle, property: Property) -> Result<(), Error> {
         match property {
             Property::SharedWith(names) => {
-                let all = self.ask_member(maker, ListUsers).await?;
+                let all = self.send_to(maker, ListUsers).await?;
                 let users = names.iter().map(|name| user_id(&all, name)).collect::<Result<_, _>>()?;
-                self.ask_member(maker, ShareKey { handle, users, sharing: Sharing::Share }).await
+                self.send_to(maker, ShareKey { handle, users, sharing: Sharing::Share }).await
             }
             Property::Unmodifiable => {
-                self.ask_member(maker, AmendKey { handle, amendment: Amendment::Unmodifiable }).await
+                self.send_to(maker, AmendKey { handle, amendment: Amendment::Unmodifiable }).await
             }
             Property::UseQuorum(_) => Err(Error::Refused(Refusal::OlderRelease)),
-            Property::Quorum(m) => self.ask_member(maker, SetKeyQuorum { handle, m }).await,
+            Property::Quorum(m) => self.send_to(maker, SetKeyQuorum { handle, m }).await,
             Property::Templates(templates) => {
-                self.ask_member(maker, SetKeyTemplates { handle, templates }).await
+                self.send_to(maker, SetKeyTemplates { handle, templates }).await
             }
         }
     }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::{Connection, Key, is_holder, is_local};
 use crate::ask::{NotDone, ask_one_this};
-use crate::cluster::{Answer, Failure, Patience, Question};
+use crate::cluster::{Patience, PreparedRequest, ServerError, ServerResult};
 use crate::schedule::{self, Attempt, Candidate, Effort, RetryPolicy};
 use crate::{Error, Missed};
 use protocol::{Operation, Refusal};
@@ -15,7 +15,7 @@ impl Connection {
     pub(super) async fn fail_over<O: Operation>(
         &mut self,
         keys: &[&Key],
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
         policy: RetryPolicy,
     ) -> Result<(usize, O::Reply), Error> {
         let is_replaceable = keys.iter().any(|key| key.is_replaceable) && self.can_fail_over();
@@ -44,10 +44,10 @@ impl Connection {
     async fn try_members<O: Operation>(
         &mut self,
         keys: &[&Key],
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
         policy: RetryPolicy,
     ) -> Result<(usize, O::Reply), Error> {
-        let mut failures = BTreeMap::<usize, Failure>::new();
+        let mut failures = BTreeMap::<usize, ServerError>::new();
         let mut in_doubt = None;
         for effort in schedule::passes(policy).iter().copied() {
             match effort {
@@ -64,7 +64,7 @@ impl Connection {
                     None => self.absence(attempt.member),
                 };
                 let is_in_doubt =
-                    policy == RetryPolicy::SameMember && matches!(failure, Failure::NoAnswer(_));
+                    policy == RetryPolicy::SameMember && matches!(failure, ServerError::NoAnswer(_));
                 in_doubt = is_in_doubt.then_some(attempt.member);
                 failures.insert(attempt.member, failure);
                 if is_in_doubt {
@@ -84,7 +84,7 @@ impl Connection {
         attempt: Attempt,
         operation: O,
     ) -> Result<O::Reply, Error> {
-        let answer = self.attempt(attempt, &Question::new(operation)?).await;
+        let answer = self.attempt(attempt, &PreparedRequest::new(operation)?).await;
         let answer = answer.unwrap_or_else(|| Err(self.absence(attempt.member)));
         answer.map_err(|failure| self.why(&[], &BTreeMap::from([(attempt.member, failure)])))
     }
@@ -93,8 +93,8 @@ impl Connection {
     async fn attempt<O: Operation>(
         &mut self,
         Attempt { member, timeout }: Attempt,
-        question: &Question<O>,
-    ) -> Option<Answer<O::Reply>> {
+        question: &PreparedRequest<O>,
+    ) -> Option<ServerResult<O::Reply>> {
         if !self.is_ready(member) && !self.prepare_one(member).await {
             return None;
         }
@@ -111,17 +111,17 @@ impl Connection {
         match done {
             Ok((_, reply)) => Some(Ok(reply)),
             Err(NotDone::Failed(mut failures)) => failures.pop().map(|(_, failure)| Err(failure)),
-            Err(NotDone::Unaskable(error)) => Some(Err(Failure::Refused(error.refusal()))),
+            Err(NotDone::Unaskable(error)) => Some(Err(ServerError::Refused(error.refusal()))),
         }
     }
 
     /// Returns the failure if another member may be tried after it, and otherwise the error of the whole call.
-    fn must_allow_failover(&self, member: usize, failure: Failure) -> Result<Failure, Error> {
+    fn must_allow_failover(&self, member: usize, failure: ServerError) -> Result<ServerError, Error> {
         let retries = self.settings().retries;
         match failure {
-            Failure::Refused(Refusal::Busy) if retries => Ok(failure),
-            Failure::Refused(refusal) if is_local(refusal) => Ok(failure),
-            Failure::Refused(refusal) => Err(Error::Refused(refusal)),
+            ServerError::Refused(Refusal::Busy) if retries => Ok(failure),
+            ServerError::Refused(refusal) if is_local(refusal) => Ok(failure),
+            ServerError::Refused(refusal) => Err(Error::Refused(refusal)),
             _ if retries && !self.cluster.interrupt().is_raised() => Ok(failure),
             _ => Err(Error::Unreachable(Missed(vec![(self.name(member), failure)]))),
         }

@@ -6,7 +6,7 @@
 use super::{Connection, Coverage, Key, is_local};
 use crate::Error;
 use crate::ask::Answers;
-use crate::cluster::{Failure, Question};
+use crate::cluster::{PreparedRequest, ServerError};
 use protocol::fence::FenceKey;
 use protocol::{Operation, Refusal};
 
@@ -16,7 +16,7 @@ impl Connection {
     pub(super) async fn fence_change<O: Operation>(
         &mut self,
         members: &[usize],
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
     ) -> Answers<()> {
         let (ready, mut answers) = self.split(members);
         if ready.is_empty() {
@@ -26,7 +26,7 @@ impl Connection {
         for (number, answer) in ready.iter().copied().zip(self.fan().fence(&ready, question).await) {
             match answer {
                 Ok(()) => behind.push(number),
-                Err(Failure::Refused(refusal)) if is_decided(refusal) => {}
+                Err(ServerError::Refused(refusal)) if is_decided(refusal) => {}
                 Err(failure) => answers.push((number, Err(failure))),
             }
         }
@@ -45,12 +45,13 @@ impl Connection {
     ) -> Result<Vec<usize>, Error> {
         let Some(key) = key.reference().filter(|_| !lacking.is_empty()) else { return Ok(Vec::new()) };
         let mut arrived = Vec::new();
-        for (number, answer) in self.round(&std::mem::take(lacking), &Question::new(FenceKey { key })?).await
+        for (number, answer) in
+            self.round(&std::mem::take(lacking), &PreparedRequest::new(FenceKey { key })?).await
         {
             match answer {
                 Ok(fenced) if fenced.has_key => arrived.push(number),
                 Ok(_) => lacking.push(number),
-                Err(Failure::Refused(Refusal::OlderRelease)) => {
+                Err(ServerError::Refused(Refusal::OlderRelease)) => {
                     let name = self.name(number);
                     tracing::warn!(
                         "{name} is of an older release: a late message can undo this change there"
@@ -66,15 +67,15 @@ impl Connection {
     pub(super) async fn change_remaining<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
+        question: &PreparedRequest<O>,
     ) -> Answers<()> {
         if scope.is_empty() {
             return Vec::new();
         }
         let failure = match self.change_on(scope, question, Coverage::Reachable).await {
             Ok(answers) => return without_replies(answers),
-            Err(Error::Refused(refusal)) => Failure::Refused(refusal),
-            Err(error) => Failure::NotReached(error.to_string()),
+            Err(Error::Refused(refusal)) => ServerError::Refused(refusal),
+            Err(error) => ServerError::NotReached(error.to_string()),
         };
         scope.iter().map(|number| (*number, Err(failure.clone()))).collect()
     }

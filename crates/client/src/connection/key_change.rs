@@ -7,7 +7,7 @@ use super::keys::user_id;
 use super::{Connection, Coverage, Effort, Key, question};
 use crate::Error;
 use crate::ask::Answers;
-use crate::cluster::{Failure, Question};
+use crate::cluster::{PreparedRequest, ServerError};
 use protocol::key::{KeyDescription, Lifetime, ShareKey, Sharing};
 use protocol::user::ListUsers;
 use protocol::{Operation, Refusal};
@@ -70,7 +70,7 @@ impl Connection {
         // The same user may have another id on another HSM. Those that have the change already come last.
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         let scope: Vec<_> = holders.keys().copied().collect();
-        for (number, users) in self.round(&scope, &Question::new(ListUsers)?).await {
+        for (number, users) in self.round(&scope, &PreparedRequest::new(ListUsers)?).await {
             match users {
                 Ok(users) => {
                     let id = user_id(&users, user)?;
@@ -108,7 +108,7 @@ impl Connection {
         for (number, answer) in answers {
             match answer {
                 Err(_) if is_session_key => {}
-                Err(Failure::Refused(Refusal::InvalidHandle)) => location.lacking.push(number),
+                Err(ServerError::Refused(Refusal::InvalidHandle)) => location.lacking.push(number),
                 answer => drop(location.holders.insert(number, answer.ok())),
             }
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Connection, Effort, RetryPolicy, question};
 use crate::ask::Answers;
-use crate::cluster::{Failure, Question};
+use crate::cluster::{PreparedRequest, ServerError};
 use crate::schedule::Attempt;
 use crate::{Error, Missed, Settings};
 use protocol::Refusal;
@@ -47,7 +47,7 @@ impl Key {
         KeyRef { handle: self.handle, identity: self.identity.unwrap_or_default() }
     }
 
-    /// Whether it has passed [the availability check](Connection::must_be_available).
+    /// Whether it has passed [the availability check](Connection::check_availability).
     #[must_use]
     pub fn is_available(&self, settings: &Settings) -> bool {
         self.is_pinned || self.holders.len() >= settings.copies
@@ -83,11 +83,11 @@ impl Connection {
     /// If no member has searched.
     pub async fn search(&mut self, search: &SearchKeys) -> Result<(Vec<Key>, Missed), Error> {
         let mut answers = Answers::<Vec<_>>::new();
-        for (number, answer) in self.fan_out(&Question::new(search.clone())?, Effort::Routine).await {
+        for (number, answer) in self.fan_out(&PreparedRequest::new(search.clone())?, Effort::Routine).await {
             answers.push((
                 number,
                 match answer {
-                    Err(Failure::Refused(Refusal::OlderRelease)) => Ok(self
+                    Err(ServerError::Refused(Refusal::OlderRelease)) => Ok(self
                         .find_handles(number, search)
                         .await?
                         .into_iter()
@@ -125,7 +125,7 @@ impl Connection {
     /// # Errors
     ///
     /// If too few have it, also at a second look.
-    pub async fn must_be_available(&mut self, key: &mut Key) -> Result<(), Error> {
+    pub async fn check_availability(&mut self, key: &mut Key) -> Result<(), Error> {
         for effort in [Effort::Fresh, Effort::Thorough] {
             if !key.is_available(self.settings()) {
                 let answers = self.locate(key, effort).await?;
@@ -157,7 +157,7 @@ impl Connection {
     pub async fn delete(&mut self, key: &Key) -> Result<(), Error> {
         let delete = DeleteKey { handle: key.handle };
         if key.is_pinned {
-            self.ask(&[key], delete).await
+            self.send(&[key], delete).await
         } else {
             self.change_key(key, delete).await.map(drop)
         }
@@ -220,8 +220,8 @@ impl Connection {
     /// If none has the key.
     pub async fn attributes(&mut self, key: &Key) -> Result<Attributes, Error> {
         let handle = key.handle;
-        match self.ask(&[key], InspectKey { handle }).await {
-            Err(Error::Refused(Refusal::OlderRelease)) => self.ask(&[key], ReadAttributes { handle }).await,
+        match self.send(&[key], InspectKey { handle }).await {
+            Err(Error::Refused(Refusal::OlderRelease)) => self.send(&[key], ReadAttributes { handle }).await,
             details => Ok(details?.into_parts().1),
         }
     }
@@ -235,7 +235,7 @@ impl Connection {
         let (handle, mut answers) = (key.handle, Answers::new());
         for (number, answer) in self.fan_out(&question(&[key], InspectKey { handle })?, Effort::Routine).await
         {
-            if answer != Err(Failure::Refused(Refusal::OlderRelease)) {
+            if answer != Err(ServerError::Refused(Refusal::OlderRelease)) {
                 answers.push((number, answer.map(KeyDetails::into_parts)));
                 continue;
             }
@@ -254,7 +254,7 @@ impl Connection {
     ///
     /// If no member has the key.
     pub async fn use_quorum(&mut self, key: &Key) -> Result<Option<u8>, Error> {
-        match self.ask(&[key], ReadKeyProperties { handle: key.handle }).await {
+        match self.send(&[key], ReadKeyProperties { handle: key.handle }).await {
             // It holds no such key.
             Err(Error::Refused(Refusal::OlderRelease)) => Ok(None),
             properties => Ok(properties?.use_quorum),
@@ -272,10 +272,10 @@ impl Connection {
     /// The search of an HSM that knows no identities.
     async fn find_handles(&mut self, number: usize, search: &SearchKeys) -> Result<Vec<KeyHandle>, Error> {
         let found = match search.clone() {
-            SearchKeys::Usable(find) => self.ask_member(number, find).await,
-            SearchKeys::Held(find) => self.ask_member(number, FindHeldKeys { find }).await,
+            SearchKeys::Usable(find) => self.send_to(number, find).await,
+            SearchKeys::Held(find) => self.send_to(number, FindHeldKeys { find }).await,
             SearchKeys::All => {
-                let list = self.ask_member(number, ListKeys { user: None, hash: false }).await;
+                let list = self.send_to(number, ListKeys { user: None, hash: false }).await;
                 list.map(|list| list.keys.into_iter().map(|(handle, _)| handle).collect())
             }
         };

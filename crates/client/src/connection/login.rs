@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{Connection, Coverage, Effort};
 use crate::ask::ask_single;
-use crate::cluster::{Cluster, Failure, LoggedIn, Question};
+use crate::cluster::{Cluster, LoggedInUser, PreparedRequest, ServerError};
 use crate::login::Joinable;
 use crate::tokens::{self, NoToken};
 use crate::{Error, Missed};
@@ -23,19 +23,19 @@ impl Connection {
     pub async fn log_in(&mut self, login: Login) -> Result<(), Error> {
         // The links stay: a second factor is good only on those that got its digests.
         self.forget_login();
-        let answers = self.fan_out(&Question::new(login.clone())?, Effort::Fresh).await;
+        let answers = self.fan_out(&PreparedRequest::new(login.clone())?, Effort::Fresh).await;
         let accepted: Vec<_> =
             answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(number, _)| *number).collect();
         let decides = |refusal: &Refusal| !super::is_local(*refusal);
         if accepted.is_empty()
             || answers
                 .iter()
-                .any(|(_, answer)| matches!(answer, Err(Failure::Refused(refusal)) if decides(refusal)))
+                .any(|(_, answer)| matches!(answer, Err(ServerError::Refused(refusal)) if decides(refusal)))
         {
             self.log_out().await?;
             return Err(self.missed(&answers).refusal_or(Error::Unreachable));
         }
-        for number in self.cluster.everywhere().into_iter().filter(|number| !accepted.contains(number)) {
+        for number in self.cluster.server_numbers().into_iter().filter(|number| !accepted.contains(number)) {
             // It may still have the earlier login.
             self.cluster.detach(number);
         }
@@ -50,16 +50,19 @@ impl Connection {
     /// If the request cannot be sent to any HSM.
     pub async fn log_out(&mut self) -> Result<(), Error> {
         self.forget_login();
-        self.round(&self.members(), &Question::new(Logout)?).await;
+        self.round(&self.members(), &PreparedRequest::new(Logout)?).await;
         self.hang_up_on_absent();
         Ok(())
     }
 
     /// The user who is logged in.
     #[must_use]
-    pub fn user(&self) -> Option<LoggedIn> {
+    pub fn user(&self) -> Option<LoggedInUser> {
         let joinable = self.shared.state().login.clone()?;
-        Some(LoggedIn { user_type: joinable.login().user_type, name: joinable.login().name.to_lowercase() })
+        Some(LoggedInUser {
+            user_type: joinable.login().user_type,
+            name: joinable.login().name.to_lowercase(),
+        })
     }
 
     /// Changes a password. If it is the user's own, new connections log in with the new one.
@@ -70,7 +73,7 @@ impl Connection {
     pub async fn change_password(&mut self, change: ChangePassword, coverage: Coverage) -> Result<(), Error> {
         let ChangePassword { user_type, name, password, .. } = change.clone();
         let changed = self.change(&[], change, coverage).await;
-        let is_own = self.user() == Some(LoggedIn { user_type, name: name.to_lowercase() });
+        let is_own = self.user() == Some(LoggedInUser { user_type, name: name.to_lowercase() });
         if is_own && matches!(changed, Ok(()) | Err(Error::Partial { .. })) {
             let (ready, _) = self.split::<()>(&self.members());
             self.remember(Login { user_type, name, password, second_factor: None }, &ready).await;
@@ -111,7 +114,7 @@ impl Connection {
         self.take_stock();
         let failure = |why| match why {
             NoToken::Failed(failure) => failure,
-            NoToken::Foreign => Failure::NotReached(why.to_string()),
+            NoToken::Foreign => ServerError::NotReached(why.to_string()),
         };
         answers.extend(got.into_iter().map(|(number, token)| (number, token.map_err(failure))));
         Ok(self.replies(keys, answers)?.into_iter().map(|(_, token)| token).collect())

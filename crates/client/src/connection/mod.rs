@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::ask::Answers;
-use crate::cluster::{Cluster, Failure, Patience, Pending, Question, Server};
+use crate::cluster::{Cluster, Patience, PendingServers, PreparedRequest, Server, ServerError};
 use crate::health::Observation;
 use crate::interrupt::Interrupt;
 use crate::schedule::{Effort, RetryPolicy};
@@ -95,7 +95,7 @@ impl Connection {
 
     /// The HSMs that are being waited for.
     #[must_use]
-    pub fn pending(&self) -> Pending {
+    pub fn pending(&self) -> PendingServers {
         self.cluster.pending()
     }
 
@@ -104,7 +104,7 @@ impl Connection {
     /// # Errors
     ///
     /// If there is no reply.
-    pub async fn ask_all<O: Operation>(
+    pub async fn send_to_all<O: Operation>(
         &mut self,
         keys: &[&Key],
         operation: O,
@@ -118,7 +118,7 @@ impl Connection {
     /// # Errors
     ///
     /// If none has done it.
-    pub async fn ask<O: Operation>(&mut self, keys: &[&Key], operation: O) -> Result<O::Reply, Error> {
+    pub async fn send<O: Operation>(&mut self, keys: &[&Key], operation: O) -> Result<O::Reply, Error> {
         Ok(self.fail_over(keys, &question(keys, operation)?, RetryPolicy::Failover).await?.1)
     }
 
@@ -127,8 +127,8 @@ impl Connection {
     /// # Errors
     ///
     /// If it has not done it.
-    pub async fn ask_member<O: Operation>(&mut self, number: usize, operation: O) -> Result<O::Reply, Error> {
-        let answers = self.round(&[number], &Question::new(operation)?).await;
+    pub async fn send_to<O: Operation>(&mut self, number: usize, operation: O) -> Result<O::Reply, Error> {
+        let answers = self.round(&[number], &PreparedRequest::new(operation)?).await;
         self.replies(&[], answers)?.pop().map(|(_, reply)| reply).ok_or(Error::Unreachable(Missed::default()))
     }
 
@@ -143,10 +143,15 @@ impl Connection {
     }
 
     /// One answer for each member.
-    async fn fan_out<O: Operation>(&mut self, question: &Question<O>, effort: Effort) -> Answers<O::Reply> {
+    async fn fan_out<O: Operation>(
+        &mut self,
+        question: &PreparedRequest<O>,
+        effort: Effort,
+    ) -> Answers<O::Reply> {
         self.prepare(effort).await;
         let answers = self.round(&self.members(), question).await;
-        let is_heard = answers.iter().any(|(_, answer)| matches!(answer, Ok(_) | Err(Failure::Refused(_))));
+        let is_heard =
+            answers.iter().any(|(_, answer)| matches!(answer, Ok(_) | Err(ServerError::Refused(_))));
         if is_heard || !self.settings().retries || self.cluster.interrupt().is_raised() {
             return answers;
         }
@@ -154,10 +159,14 @@ impl Connection {
         self.round(&self.members(), question).await
     }
 
-    async fn round<O: Operation>(&mut self, scope: &[usize], question: &Question<O>) -> Answers<O::Reply> {
+    async fn round<O: Operation>(
+        &mut self,
+        scope: &[usize],
+        question: &PreparedRequest<O>,
+    ) -> Answers<O::Reply> {
         let (ready, mut answers) = self.split(scope);
         let sent = Instant::now();
-        let heard = self.fan().perform(&ready, question).await;
+        let heard = self.fan().execute(&ready, question).await;
         self.take_stock();
         self.record_timeouts(&ready, sent);
         answers.extend(ready.into_iter().zip(heard));
@@ -206,8 +215,8 @@ impl Connection {
         (ready, absent.into_iter().map(|number| (number, Err(self.absence(number)))).collect())
     }
 
-    fn absence(&self, number: usize) -> Failure {
-        Failure::NotReached(self.shared.state().membership.why_missing(number))
+    fn absence(&self, number: usize) -> ServerError {
+        ServerError::NotReached(self.shared.state().membership.why_missing(number))
     }
 
     fn replies<R>(&self, keys: &[&Key], answers: Answers<R>) -> Result<Vec<(usize, R)>, Error> {
@@ -222,13 +231,13 @@ impl Connection {
     }
 
     /// Why nobody has replied. A key is missing only if every member that had it says so.
-    fn why(&self, keys: &[&Key], failures: &BTreeMap<usize, Failure>) -> Error {
+    fn why(&self, keys: &[&Key], failures: &BTreeMap<usize, ServerError>) -> Error {
         if let Err(conflict) = self.must_be_one_cluster() {
             return conflict;
         }
         let has_holder = failures.keys().any(|number| is_holder(keys, *number));
-        let counts = |(number, failure): &(&usize, &Failure)| match failure {
-            Failure::Refused(refusal) => *refusal != Refusal::InvalidHandle,
+        let counts = |(number, failure): &(&usize, &ServerError)| match failure {
+            ServerError::Refused(refusal) => *refusal != Refusal::InvalidHandle,
             _ => !has_holder || is_holder(keys, **number),
         };
         let missed: Vec<_> = failures
@@ -251,8 +260,8 @@ impl Connection {
     }
 }
 
-fn question<O: Operation>(keys: &[&Key], operation: O) -> Result<Question<O>, Error> {
-    Ok(Question::new(operation)?.about(keys.iter().filter_map(|key| key.reference())))
+fn question<O: Operation>(keys: &[&Key], operation: O) -> Result<PreparedRequest<O>, Error> {
+    Ok(PreparedRequest::new(operation)?.with_keys(keys.iter().filter_map(|key| key.reference())))
 }
 
 fn is_holder(keys: &[&Key], number: usize) -> bool {

@@ -15,7 +15,7 @@ use tokio::time::timeout_at;
 
 use super::Connection;
 use crate::ask::ask_single;
-use crate::cluster::{Answer, Cluster, Failure, Question, Server};
+use crate::cluster::{Cluster, PreparedRequest, Server, ServerError, ServerResult};
 use crate::health::Observation;
 use crate::membership::Seen;
 use crate::schedule::{Effort, Wait};
@@ -29,7 +29,7 @@ pub(super) type Probe = BoxFuture<'static, Probed>;
 pub(super) struct Probed {
     /// It has the link; `None` unless the HSM has proved to be this member.
     alone: Option<Cluster>,
-    outcome: Answer<()>,
+    outcome: ServerResult<()>,
     took: Duration,
 }
 
@@ -61,7 +61,7 @@ impl Connection {
         if asks_all {
             self.shared.state().refreshed = Some(Instant::now());
         }
-        self.cluster.lost(&self.cluster.everywhere()).await;
+        self.cluster.lost(&self.cluster.server_numbers()).await;
         let (mut tried, mut epoch) = (Vec::new(), self.epoch);
         // An answer may name more members.
         while !self.cluster.interrupt().is_raised() && self.must_be_one_cluster().is_ok() {
@@ -150,23 +150,25 @@ impl Connection {
         }
         let observation = match outcome {
             Ok(()) => Observation::Responded,
-            Err(Failure::Refused(Refusal::LoginEnded)) => {
+            Err(ServerError::Refused(Refusal::LoginEnded)) => {
                 self.end_login();
                 Observation::Responded
             }
-            Err(Failure::Refused(refusal)) => Observation::Failed(refusal.text().to_owned()),
+            Err(ServerError::Refused(refusal)) => Observation::Failed(refusal.text().to_owned()),
             Err(_) if !started.contains(&number) => {
                 started.push(number);
                 return self.start_probe(number);
             }
-            Err(Failure::NotReached(reason) | Failure::NoAnswer(reason)) => {
+            Err(ServerError::NotReached(reason) | ServerError::NoAnswer(reason)) => {
                 if took < self.settings().failover_timeout {
                     Observation::Failed(reason)
                 } else {
                     Observation::TimedOut { reason, waited: took }
                 }
             }
-            Err(other @ (Failure::Interrupted | Failure::Limited)) => Observation::Failed(other.to_string()),
+            Err(other @ (ServerError::Interrupted | ServerError::Limited)) => {
+                Observation::Failed(other.to_string())
+            }
         };
         self.shared.state().membership.record(number, observation);
         true
@@ -184,7 +186,7 @@ impl Connection {
     pub(super) fn hang_up_on_absent(&mut self) {
         self.probes.clear();
         let (ready, _) = self.split::<()>(&self.members());
-        for number in self.cluster.everywhere().into_iter().filter(|number| !ready.contains(number)) {
+        for number in self.cluster.server_numbers().into_iter().filter(|number| !ready.contains(number)) {
             self.cluster.detach(number);
         }
     }
@@ -229,14 +231,14 @@ async fn probe(mut alone: Cluster, number: usize, shared: Arc<Shared>) -> Probed
 }
 
 /// Checks which HSM is at an address, before it sees a password. Another cluster, even a clone, may be there.
-async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> Answer<()> {
-    let server = alone.servers.get(number).ok_or(Failure::Interrupted)?;
+async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> ServerResult<()> {
+    let server = alone.servers.get(number).ok_or(ServerError::Interrupted)?;
     if let Some(limitation) = server.limitation() {
         let remedy = limitation.remedy().map(|remedy| format!("; {remedy}")).unwrap_or_default();
-        return Err(Failure::NotReached(format!("{limitation}{remedy}")));
+        return Err(ServerError::NotReached(format!("{limitation}{remedy}")));
     }
     let cluster =
-        server.identity().cloned().ok_or_else(|| Failure::NotReached(server.why_down().to_owned()))?;
+        server.identity().cloned().ok_or_else(|| ServerError::NotReached(server.down_reason().to_owned()))?;
     let hsm_id = server.hsm_id().unwrap_or_default().to_owned();
     let cluster_type = server.cluster_type();
     let members = ask_single(alone, number, ListMembers).await?;
@@ -244,12 +246,12 @@ async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> Answer
     let node_id = match before.filter(|before| before.hsm_id == hsm_id) {
         Some(before) => before.node_id,
         None => match ask_single(alone, number, DescribePartition).await {
-            Err(Failure::Refused(Refusal::OlderRelease)) => None,
+            Err(ServerError::Refused(Refusal::OlderRelease)) => None,
             described => Some(described?.node_id),
         },
     };
     let seen = Seen { hsm_id, node_id, cluster, cluster_type, members };
-    shared.state().membership.admit(number, seen).map_err(Failure::NotReached)
+    shared.state().membership.admit(number, seen).map_err(ServerError::NotReached)
 }
 
 /// Deletes the session keys that were [discarded](Connection::discard) while the member was silent.
@@ -258,8 +260,8 @@ async fn delete_discarded(alone: &mut Cluster, number: usize, shared: &Shared) {
         shared.state().membership.endpoints.get_mut(number).map(|endpoint| take(&mut endpoint.discarded));
     for key in discarded.unwrap_or_default() {
         // A key that stays ends with its connection.
-        if let Ok(delete) = Question::new(DeleteKey { handle: key.handle }) {
-            alone.perform(&[number], &delete.about([key])).await;
+        if let Ok(delete) = PreparedRequest::new(DeleteKey { handle: key.handle }) {
+            alone.execute(&[number], &delete.with_keys([key])).await;
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The kinds of objects that can be copied. Users go one at a time, as each copy may need approvals of its own. Keys go
 //! one at a time or in batches, which HSMs of the first releases do not know.
 
-use crate::cluster::{Answer, Failure};
+use crate::cluster::{ServerError, ServerResult};
 use protocol::Operation;
 use protocol::key::KeyHandle;
 use protocol::masked::{
@@ -28,9 +28,9 @@ pub trait Copyable {
     ///
     /// A failure that is not a refusal.
     fn extracted(
-        answer: Answer<<Self::Extract as Operation>::Reply>,
+        answer: ServerResult<<Self::Extract as Operation>::Reply>,
         count: usize,
-    ) -> Answer<Rows<MaskedObject>>;
+    ) -> ServerResult<Rows<MaskedObject>>;
 
     /// The question that inserts these copies; `None` if there are none.
     fn insert(copies: Vec<KeyCopy>) -> Option<Self::Insert>;
@@ -41,9 +41,9 @@ pub trait Copyable {
     ///
     /// A failure that is not a refusal.
     fn inserted(
-        answer: Answer<<Self::Insert as Operation>::Reply>,
+        answer: ServerResult<<Self::Insert as Operation>::Reply>,
         count: usize,
-    ) -> Answer<Rows<Inserted<Self::Id>>>;
+    ) -> ServerResult<Rows<Inserted<Self::Id>>>;
 }
 
 /// Users.
@@ -64,7 +64,7 @@ impl Copyable for User {
         ExtractUser { id: ids.first().copied().unwrap_or(UserId(0)) }
     }
 
-    fn extracted(answer: Answer<MaskedObject>, count: usize) -> Answer<Rows<MaskedObject>> {
+    fn extracted(answer: ServerResult<MaskedObject>, count: usize) -> ServerResult<Rows<MaskedObject>> {
         rows(answer.map(|object| vec![Ok(object)]), count)
     }
 
@@ -73,7 +73,10 @@ impl Copyable for User {
         Some(InsertUser { object, existing })
     }
 
-    fn inserted(answer: Answer<Inserted<UserId>>, count: usize) -> Answer<Rows<Inserted<UserId>>> {
+    fn inserted(
+        answer: ServerResult<Inserted<UserId>>,
+        count: usize,
+    ) -> ServerResult<Rows<Inserted<UserId>>> {
         rows(answer.map(|inserted| vec![Ok(inserted)]), count)
     }
 }
@@ -87,7 +90,7 @@ impl Copyable for Key {
         ExtractKey { handle: ids.first().copied().unwrap_or(KeyHandle(0)) }
     }
 
-    fn extracted(answer: Answer<MaskedObject>, count: usize) -> Answer<Rows<MaskedObject>> {
+    fn extracted(answer: ServerResult<MaskedObject>, count: usize) -> ServerResult<Rows<MaskedObject>> {
         rows(answer.map(|object| vec![Ok(object)]), count)
     }
 
@@ -96,7 +99,10 @@ impl Copyable for Key {
         Some(InsertKey { object, place: Place::SameHandle, existing })
     }
 
-    fn inserted(answer: Answer<Inserted<KeyHandle>>, count: usize) -> Answer<Rows<Inserted<KeyHandle>>> {
+    fn inserted(
+        answer: ServerResult<Inserted<KeyHandle>>,
+        count: usize,
+    ) -> ServerResult<Rows<Inserted<KeyHandle>>> {
         rows(answer.map(|inserted| vec![Ok(inserted)]), count)
     }
 }
@@ -110,7 +116,7 @@ impl Copyable for Keys {
         ExtractKeys { handles: ids.to_vec() }
     }
 
-    fn extracted(answer: Answer<Rows<MaskedObject>>, count: usize) -> Answer<Rows<MaskedObject>> {
+    fn extracted(answer: ServerResult<Rows<MaskedObject>>, count: usize) -> ServerResult<Rows<MaskedObject>> {
         rows(answer, count)
     }
 
@@ -119,17 +125,17 @@ impl Copyable for Keys {
     }
 
     fn inserted(
-        answer: Answer<Rows<Inserted<KeyHandle>>>,
+        answer: ServerResult<Rows<Inserted<KeyHandle>>>,
         count: usize,
-    ) -> Answer<Rows<Inserted<KeyHandle>>> {
+    ) -> ServerResult<Rows<Inserted<KeyHandle>>> {
         rows(answer, count)
     }
 }
 
 /// An HSM that refuses a question refuses each object of it.
-fn rows<R: Clone>(answer: Answer<Rows<R>>, count: usize) -> Answer<Rows<R>> {
+fn rows<R: Clone>(answer: ServerResult<Rows<R>>, count: usize) -> ServerResult<Rows<R>> {
     match answer {
-        Err(Failure::Refused(refusal)) => Ok(vec![Err(refusal); count]),
+        Err(ServerError::Refused(refusal)) => Ok(vec![Err(refusal); count]),
         answer => answer,
     }
 }

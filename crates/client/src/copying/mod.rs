@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join;
 use tokio::sync::mpsc;
 
-use crate::cluster::{Answer, Cluster, Failure, Question, Unaskable};
+use crate::cluster::{Cluster, PrepareError, PreparedRequest, ServerError, ServerResult};
 use crate::interrupt::Interrupt;
 use protocol::key::KeyHandle;
 use protocol::masked::{Existing, Inserted, KeyCopy, MAX_BATCH, MAX_BATCH_BYTES, MaskedObject, Rows};
@@ -33,7 +33,7 @@ pub struct Destination<Id> {
     /// Sent, and perhaps copied: the answer was lost.
     pub in_doubt: Vec<Id>,
     /// Why it gets no more.
-    pub lost: Option<Failure>,
+    pub lost: Option<ServerError>,
     /// The size of what was sent.
     pub bytes: u64,
 }
@@ -46,7 +46,7 @@ pub enum NotCopied {
     Differs,
     /// The source or the destination refused it, or was not reached.
     #[error(transparent)]
-    Failed(Failure),
+    Failed(ServerError),
 }
 
 /// The choice for an HSM that did not take an object.
@@ -80,11 +80,11 @@ impl<Id: Copy + Ord> Destination<Id> {
         self.lost.is_none() && (after_failure == AfterFailure::GoOn || self.failed.is_empty())
     }
 
-    fn settle(&mut self, ids: &[Id], answer: Answer<Rows<Inserted<Id>>>) {
+    fn settle(&mut self, ids: &[Id], answer: ServerResult<Rows<Inserted<Id>>>) {
         let rows = match answer {
             Ok(rows) => rows,
             Err(failure) => {
-                if matches!(failure, Failure::NoAnswer(_)) {
+                if matches!(failure, ServerError::NoAnswer(_)) {
                     self.in_doubt.extend(ids);
                 }
                 self.lost = Some(failure);
@@ -96,7 +96,7 @@ impl<Id: Copy + Ord> Destination<Id> {
                 Ok(Inserted::Created(_) | Inserted::Replaced(_)) => self.copied.push(*id),
                 Ok(Inserted::Equal(_)) => self.equal.push(*id),
                 Ok(Inserted::Differs(..)) => self.failed.push((*id, NotCopied::Differs)),
-                Err(refusal) => self.failed.push((*id, NotCopied::Failed(Failure::Refused(refusal)))),
+                Err(refusal) => self.failed.push((*id, NotCopied::Failed(ServerError::Refused(refusal)))),
             }
         }
     }
@@ -113,7 +113,7 @@ pub async fn copy<K: Copyable>(
     destinations: &mut [Destination<K::Id>],
     batches: Vec<Vec<K::Id>>,
     control: &Control<'_>,
-) -> Result<Option<Failure>, Unaskable> {
+) -> Result<Option<ServerError>, PrepareError> {
     // Borrowed only where a call begins or ends: both ends work at the same time.
     let cluster = RefCell::new(cluster);
     let (extracted, ready) = mpsc::channel(AHEAD);
@@ -137,12 +137,12 @@ async fn extract<K: Copyable>(
     interrupt: &Interrupt,
     batches: Vec<Vec<K::Id>>,
     extracted: mpsc::Sender<Extracted<K>>,
-) -> Result<Option<Failure>, Unaskable> {
+) -> Result<Option<ServerError>, PrepareError> {
     for ids in batches {
         if interrupt.is_raised() {
             break;
         }
-        let question = Question::new(K::extract(&ids))?;
+        let question = PreparedRequest::new(K::extract(&ids))?;
         let call = cluster.borrow_mut().start(&[(source, question)]);
         let called = call.await;
         let Some(answer) = cluster.borrow_mut().finish(called).pop() else { break };
@@ -165,7 +165,7 @@ async fn insert<K: Copyable>(
     destinations: &mut [Destination<K::Id>],
     control: &Control<'_>,
     mut ready: mpsc::Receiver<Extracted<K>>,
-) -> Result<(), Unaskable> {
+) -> Result<(), PrepareError> {
     while let Some(batch) = ready.recv().await {
         if control.interrupt.is_raised() {
             break;
@@ -193,13 +193,14 @@ async fn insert<K: Copyable>(
 
 /// The places of the destinations that take any objects of a batch, each with the objects, and the questions that insert
 /// them there.
-type Inserts<K> = (Vec<(usize, Vec<<K as Copyable>::Id>)>, Vec<(usize, Question<<K as Copyable>::Insert>)>);
+type Inserts<K> =
+    (Vec<(usize, Vec<<K as Copyable>::Id>)>, Vec<(usize, PreparedRequest<<K as Copyable>::Insert>)>);
 
 fn questions<K: Copyable>(
     destinations: &mut [Destination<K::Id>],
     after_failure: AfterFailure,
     (ids, rows): &Extracted<K>,
-) -> Result<Inserts<K>, Unaskable> {
+) -> Result<Inserts<K>, PrepareError> {
     let (mut taken, mut questions) = (Vec::new(), Vec::new());
     for (at, destination) in destinations.iter_mut().enumerate() {
         if !destination.takes_more(after_failure) {
@@ -216,12 +217,12 @@ fn questions<K: Copyable>(
                     copies.push(KeyCopy { object: object.clone(), existing });
                 }
                 Err(refusal) => {
-                    destination.failed.push((*id, NotCopied::Failed(Failure::Refused(*refusal))));
+                    destination.failed.push((*id, NotCopied::Failed(ServerError::Refused(*refusal))));
                 }
             }
         }
         if let Some(insert) = K::insert(copies) {
-            questions.push((destination.number, Question::new(insert)?));
+            questions.push((destination.number, PreparedRequest::new(insert)?));
             taken.push((at, sent));
         }
     }

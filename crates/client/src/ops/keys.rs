@@ -83,7 +83,7 @@ impl Client {
         if key.is_available(self.settings()) {
             return Ok(());
         }
-        self.run(async |connection| connection.must_be_available(key).await)
+        self.run(async |connection| connection.check_availability(key).await)
     }
 
     /// Reads the current attributes of a key.
@@ -159,7 +159,7 @@ impl Client {
 
     /// Sends a request that names `keys` to one HSM, with failover.
     pub(super) fn send<O: Operation>(&self, keys: &[&Key], operation: O) -> Result<O::Reply, Error> {
-        self.run(async |connection| connection.ask(keys, operation).await)
+        self.run(async |connection| connection.send(keys, operation).await)
     }
 }
 
@@ -170,6 +170,6 @@ impl Connection {
     ///
     /// Fails if no HSM has the key, or if it is not a public key.
     pub async fn public_key(&mut self, key: &Key) -> Result<Vec<u8>, Error> {
-        Ok(self.ask(&[key], ReadPublicKey { handle: key.handle }).await?.0)
+        Ok(self.send(&[key], ReadPublicKey { handle: key.handle }).await?.0)
     }
 }

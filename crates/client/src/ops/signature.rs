@@ -136,7 +136,7 @@ impl Connection {
         let (mut mechanism, hash) = match message.finish(last, signature_len)? {
             Payload::Signature(mechanism, hash) => (mechanism, hash),
             Payload::Mac(mechanism, data) => {
-                return Ok(self.ask(&[&key], Authenticate { key: key.handle, mechanism, data }).await?.0);
+                return Ok(self.send(&[&key], Authenticate { key: key.handle, mechanism, data }).await?.0);
             }
         };
         // `RsaPss` signs faster. Verification cannot use it, because it accepts any salt length.
@@ -152,7 +152,7 @@ impl Connection {
         } else {
             Restrictions::new(self.settings(), self.cluster_type()).check_hash(request, order_len)?
         };
-        let Signature(signature) = self.ask(&[&key], request).await?;
+        let Signature(signature) = self.send(&[&key], request).await?;
         match (mechanism.scheme, ecdsa_format) {
             (SignScheme::Ecdsa, EcdsaFormat::Fixed) => {
                 ecdsa::numbers(&signature, signature_len).ok_or(Error::BadResponse)
@@ -175,7 +175,7 @@ impl Connection {
         }
         match payload {
             Payload::Mac(mechanism, data) => {
-                self.ask(&[&key], VerifyCode { key: key.handle, mechanism, data, code: signature.to_vec() })
+                self.send(&[&key], VerifyCode { key: key.handle, mechanism, data, code: signature.to_vec() })
                     .await
             }
             Payload::Signature(mechanism, hash) => {
@@ -185,7 +185,7 @@ impl Connection {
                     }
                     _ => signature.to_vec(),
                 };
-                self.ask(&[&key], Verify { handle: key.handle, mechanism, hash, signature }).await
+                self.send(&[&key], Verify { handle: key.handle, mechanism, hash, signature }).await
             }
         }
     }

@@ -20,10 +20,10 @@ const _: () = assert!(MAX_BATCH_BYTES + 8192 <= MAX_BATCH_CALL);
 ///
 /// An HSM that has made the change of an id repeats its answer, so performing the same question twice makes the change
 /// once.
-pub struct Question<O> {
-    pub(super) id: OperationId,
-    pub(super) rehearse: Bytes,
-    pub(super) perform: Bytes,
+pub struct PreparedRequest<O> {
+    pub(crate) id: OperationId,
+    pub(super) dry_run: Bytes,
+    pub(super) execute: Bytes,
     pub(super) login: LoginEffect,
     /// The first version of the protocol that has it.
     pub(super) since: u16,
@@ -37,7 +37,7 @@ pub struct Question<O> {
 
 /// Why an operation cannot be sent.
 #[derive(Debug, thiserror::Error)]
-pub enum Unaskable {
+pub enum PrepareError {
     /// Longer than the longest request that an HSM accepts; it would close the connection.
     #[error("the arguments are too long")]
     TooLong,
@@ -49,7 +49,7 @@ pub enum Unaskable {
     Unencodable(#[from] Garbage),
 }
 
-impl Unaskable {
+impl PrepareError {
     /// The refusal that is closest to it, for callers that report refusals only.
     #[must_use]
     pub fn refusal(&self) -> Refusal {
@@ -60,16 +60,16 @@ impl Unaskable {
     }
 }
 
-impl<O: Operation> Question<O> {
+impl<O: Operation> PreparedRequest<O> {
     /// Prepares an operation under a new id.
     ///
     /// # Errors
     ///
     /// If the operation is longer than an HSM accepts, or no random numbers are available.
-    pub fn new(operation: O) -> Result<Self, Unaskable> {
+    pub fn new(operation: O) -> Result<Self, PrepareError> {
         // Random, because no two consoles, which do not know each other, may ever use the same id.
         let mut id = [0; 16];
-        rand::fill(&mut id).map_err(|_| Unaskable::NoRandom)?;
+        rand::fill(&mut id).map_err(|_| PrepareError::NoRandom)?;
         Self::with_id(OperationId(u128::from_be_bytes(id)), operation)
     }
 
@@ -79,7 +79,7 @@ impl<O: Operation> Question<O> {
     /// # Errors
     ///
     /// If the operation is longer than an HSM accepts.
-    pub fn with_variant(mut self, number: usize, operation: O) -> Result<Self, Unaskable> {
+    pub fn with_variant(mut self, number: usize, operation: O) -> Result<Self, PrepareError> {
         self.variants.insert(number, Self::with_id(self.id, operation)?);
         Ok(self)
     }
@@ -88,21 +88,21 @@ impl<O: Operation> Question<O> {
         self.variants.get(&number).unwrap_or(self)
     }
 
-    fn with_id(id: OperationId, operation: O) -> Result<Self, Unaskable> {
+    fn with_id(id: OperationId, operation: O) -> Result<Self, PrepareError> {
         let request = operation.into_request();
         let (login, since) = (LoginEffect::of(&request), request.since());
         let limit = if matches!(request, Request::InsertKeys(_)) { MAX_BATCH_CALL } else { MAX_CALL };
-        let rehearse = frame::encode(&Call { round: Round::Rehearse, request: &request })?;
-        let perform = frame::encode(&Call { round: Round::Perform(id), request: &request })?;
+        let dry_run = frame::encode(&Call { round: Round::Rehearse, request: &request })?;
+        let execute = frame::encode(&Call { round: Round::Perform(id), request: &request })?;
         // The rehearsal is shorter: it has no id.
-        if perform.len() > limit {
-            return Err(Unaskable::TooLong);
+        if execute.len() > limit {
+            return Err(PrepareError::TooLong);
         }
         let is_ordered = Resource::of(&request).is_some();
         Ok(Self {
             id,
-            rehearse,
-            perform,
+            dry_run,
+            execute,
             login,
             since,
             keys: Vec::new(),
@@ -114,7 +114,7 @@ impl<O: Operation> Question<O> {
 
     /// Has HSMs refuse it unless these handles still name these keys. Those of earlier releases cannot check that.
     #[must_use]
-    pub fn about(self, keys: impl IntoIterator<Item = KeyRef>) -> Self {
+    pub fn with_keys(self, keys: impl IntoIterator<Item = KeyRef>) -> Self {
         Self { keys: keys.into_iter().collect(), ..self }
     }
 }

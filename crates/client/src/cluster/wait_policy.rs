@@ -8,7 +8,7 @@ use futures_util::FutureExt;
 use tokio::time::sleep;
 
 use super::call::{Calling, Heard};
-use super::{Cluster, Failure, Server};
+use super::{Cluster, Server, ServerError};
 
 /// How long servers are waited for.
 #[derive(Clone, Copy)]
@@ -27,7 +27,7 @@ impl Cluster {
         &mut self,
         scope: &[usize],
         calls: Vec<Calling>,
-        silence: fn(&dyn std::fmt::Display) -> Failure,
+        silence: fn(&dyn std::fmt::Display) -> ServerError,
     ) -> Vec<Heard> {
         let (limit, mut is_running) = match self.patience {
             Patience::Full => return futures_util::future::join_all(calls).await,

@@ -3,11 +3,11 @@
 use protocol::Refusal;
 
 /// One server's answer.
-pub type Answer<R> = Result<R, Failure>;
+pub type ServerResult<R> = Result<R, ServerError>;
 
 /// Why a server did not do what it was asked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Failure {
+pub enum ServerError {
     /// The request did not reach it, or could not change anything: nothing happened there.
     #[error("HSM CLUSTER ERROR: Server in cluster is unavailable ({0})")]
     NotReached(String),
@@ -25,7 +25,7 @@ pub enum Failure {
     Limited,
 }
 
-impl Failure {
+impl ServerError {
     /// The failure of an interrupted call, given the failure that the silence alone would be.
     ///
     /// A call that may have changed something stays [`NoAnswer`](Self::NoAnswer): the interrupt does not undo it.
