@@ -19,6 +19,7 @@ use protocol::key_id;
 use crate::abi::{Attribute, AttributeOut};
 use crate::buffer::count;
 use crate::error::Error;
+use crate::names;
 use crate::vendor::CKA_CLOUDHSM_PARAMETER_SET;
 
 /// The value of an attribute.
@@ -78,12 +79,11 @@ pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>
 
 /// Whether only keys of other classes have this flag.
 pub(crate) fn is_of_other_class(kind: CK_ATTRIBUTE_TYPE, class: KeyClass) -> bool {
-    match class {
-        KeyClass::Public => matches!(kind, CKA_DECRYPT | CKA_SIGN | CKA_SIGN_RECOVER | CKA_UNWRAP),
-        KeyClass::Private => {
-            matches!(kind, CKA_ENCRYPT | CKA_VERIFY | CKA_VERIFY_RECOVER | CKA_WRAP | CKA_TRUSTED)
-        }
-        KeyClass::Secret => matches!(kind, CKA_SIGN_RECOVER | CKA_VERIFY_RECOVER),
+    match kind {
+        CKA_SIGN_RECOVER => class != KeyClass::Private,
+        CKA_VERIFY_RECOVER => class != KeyClass::Public,
+        CKA_TRUSTED => class == KeyClass::Private,
+        _ => names::usage(kind).is_some_and(|usage| !usage.fits_class(class)),
     }
 }
 
@@ -110,10 +110,7 @@ fn public(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
         }
         (KeyType::Ec, CKA_EC_PARAMS) => key.curve().and_then(|curve| crypto::curve::oid(curve).to_der().ok()),
         // As the original has it.
-        (KeyType::Ec, CKA_EC_POINT) if key.is_ed25519() => {
-            let info = b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00";
-            key.modulus.as_deref().map(|point| [info, point].concat())
-        }
+        (KeyType::Ec, CKA_EC_POINT) if key.is_ed25519() => key_file::encoding::public_key_of(key),
         // Of a private key, too: without it, libp11 takes any public key with the same id for the other half.
         (KeyType::Ec, CKA_EC_POINT) => {
             key.modulus.as_deref().and_then(|point| OctetStringRef::new(point).ok()?.to_der().ok())

@@ -1,51 +1,123 @@
-//! Keys that a program brings: `C_CreateObject`.
+//! Key import: `C_CreateObject`.
 
-use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE};
+use cryptoki_sys::{
+    CK_ATTRIBUTE_TYPE, CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_COEFFICIENT, CKA_EC_PARAMS, CKA_EC_POINT,
+    CKA_EXPONENT_1, CKA_EXPONENT_2, CKA_KEY_TYPE, CKA_MODULUS, CKA_PRIME_1, CKA_PRIME_2,
+    CKA_PRIVATE_EXPONENT, CKA_PUBLIC_EXPONENT, CKA_VALUE,
+};
+use der::Decode;
+use der::asn1::OctetStringRef;
+use zeroize::Zeroizing;
 
-use protocol::Refusal;
-use protocol::creation::KeySource;
-use protocol::key::{CreatePublicByTemplate, KeyClass, PublicKeyInfo};
-use protocol::wrap::UnwrapByTemplate;
+use client::ops::{KeyValue, NewKey};
+use key_file::encoding::{self, EncodingError, RsaComponents};
+use protocol::key::{KeyClass, KeyType};
 
-use crate::encoding::{parts, public_key, value};
 use crate::error::Error;
 use crate::slot::Slot;
 use crate::template::Template;
 
-/// Makes a key with the value in the template. It may do only what the template says.
-pub(crate) fn create(
+/// Imports the key in a template. The key has only the uses that the template permits.
+pub(crate) fn import(
     slot: &Slot,
     session: CK_SESSION_HANDLE,
     template: &Template<'_>,
 ) -> Result<CK_OBJECT_HANDLE, Error> {
-    let (class, key_type) = (template.class()?, template.key_type()?);
-    let new = template.for_import(&slot.restrictions(), (class, key_type), parts(class, key_type))?;
-    let properties = template.properties((class, key_type))?;
-    let [made] = if class == KeyClass::Public {
-        let key = PublicKeyInfo(public_key(template, key_type)?);
-        let create = CreatePublicByTemplate { key, template: new.clone() };
-        slot.create(session, &[], KeySource::Public(create), [properties])?
-    } else {
-        let value = value(template, key_type)?;
-        let carried = |is_lost| {
-            let carrier = slot.carrier(is_lost)?;
-            let (encrypt, mechanism) = carrier.wrap(&value);
-            let (wrapped, template) = (slot.ask(&[&carrier.key], encrypt)?, new.clone());
-            let unwrap = UnwrapByTemplate {
-                wrapping: carrier.key.handle,
-                mechanism,
-                wrapped,
-                class,
-                key_type,
-                template,
-            };
-            slot.create(session, &[&carrier.key], KeySource::Unwrap(unwrap), [properties.clone()])
-        };
-        match carried(false) {
-            // Its HSM was restarted.
-            Err(Error::Refused(Refusal::InvalidHandle) | Error::NoHsm(_)) => carried(true)?,
-            made => made?,
+    let class = template.class()?;
+    let key_type = template.key_type()?;
+    let new = NewKey {
+        template: template.for_import(
+            &slot.restrictions(),
+            (class, key_type),
+            components(class, key_type),
+        )?,
+        properties: template.properties((class, key_type))?,
+    };
+    let lifetime = new.template.lifetime;
+    let key = match class {
+        KeyClass::Public => slot.client.import_key(KeyValue::Public(&public_key(template, key_type)?), new),
+        KeyClass::Private => {
+            slot.client.import_key(KeyValue::Private(key_type, &value(template, key_type)?), new)
+        }
+        KeyClass::Secret => {
+            slot.client.import_key(KeyValue::Secret(key_type, &value(template, key_type)?), new)
         }
     };
-    Ok(made)
+    Ok(slot.register(key?, lifetime, session))
+}
+
+/// Returns the attributes that make up the value of such a key.
+fn components(class: KeyClass, key_type: KeyType) -> &'static [CK_ATTRIBUTE_TYPE] {
+    match (class, key_type) {
+        (KeyClass::Public, KeyType::Rsa) => &[CKA_MODULUS, CKA_PUBLIC_EXPONENT],
+        (KeyClass::Public, KeyType::Ec) => &[CKA_EC_PARAMS, CKA_EC_POINT],
+        (KeyClass::Private, KeyType::Rsa) => &[
+            CKA_MODULUS,
+            CKA_PUBLIC_EXPONENT,
+            CKA_PRIVATE_EXPONENT,
+            CKA_PRIME_1,
+            CKA_PRIME_2,
+            CKA_EXPONENT_1,
+            CKA_EXPONENT_2,
+            CKA_COEFFICIENT,
+        ],
+        (KeyClass::Private, KeyType::Ec) => &[CKA_EC_PARAMS, CKA_VALUE],
+        (KeyClass::Secret, _) => &[CKA_VALUE],
+        (KeyClass::Public | KeyClass::Private, _) => &[],
+    }
+}
+
+/// Returns the SubjectPublicKeyInfo of the public key in a template.
+fn public_key(template: &Template<'_>, key_type: KeyType) -> Result<Vec<u8>, Error> {
+    let spki = match key_type {
+        KeyType::Rsa => {
+            encoding::rsa_public_key(template.required(CKA_MODULUS)?, template.required(CKA_PUBLIC_EXPONENT)?)
+        }
+        KeyType::Ec => {
+            let point = template.parsed(CKA_EC_POINT, |point| <&OctetStringRef>::from_der(point).ok())?;
+            encoding::ec_public_key(template.required(CKA_EC_PARAMS)?, point.as_bytes())
+        }
+        KeyType::Dsa | KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::MlDsa => {
+            return Err(Error::AttributeValueInvalid.at(CKA_KEY_TYPE));
+        }
+    };
+    spki.map_err(invalid_component)
+}
+
+/// Returns the value of the secret key in a template, or its private key in PKCS #8.
+fn value(template: &Template<'_>, key_type: KeyType) -> Result<Zeroizing<Vec<u8>>, Error> {
+    let pkcs8 = match key_type {
+        KeyType::Aes | KeyType::GenericSecret | KeyType::TripleDes => {
+            return Ok(Zeroizing::new(template.required(CKA_VALUE)?.to_vec()));
+        }
+        KeyType::Rsa => encoding::rsa_private_key(&RsaComponents {
+            modulus: template.required(CKA_MODULUS)?,
+            public_exponent: template.required(CKA_PUBLIC_EXPONENT)?,
+            private_exponent: template.required(CKA_PRIVATE_EXPONENT)?,
+            crt: crt_components(template),
+        }),
+        KeyType::Ec => {
+            let scalar = template.required(CKA_VALUE)?;
+            encoding::ec_private_key(template.required(CKA_EC_PARAMS)?, scalar)
+        }
+        KeyType::Dsa | KeyType::MlDsa => return Err(Error::AttributeValueInvalid.at(CKA_KEY_TYPE)),
+    };
+    pkcs8.map_err(invalid_component)
+}
+
+fn crt_components<'a>(template: &Template<'a>) -> Option<[&'a [u8]; 5]> {
+    let [p, q, dp, dq, q_inverse] =
+        [CKA_PRIME_1, CKA_PRIME_2, CKA_EXPONENT_1, CKA_EXPONENT_2, CKA_COEFFICIENT]
+            .map(|kind| template.bytes(kind));
+    Some([p?, q?, dp?, dq?, q_inverse?])
+}
+
+fn invalid_component(error: EncodingError) -> Error {
+    Error::AttributeValueInvalid.at(match error {
+        EncodingError::Curve => CKA_EC_PARAMS,
+        EncodingError::Modulus => CKA_MODULUS,
+        EncodingError::PublicExponent => CKA_PUBLIC_EXPONENT,
+        EncodingError::PrivateExponent => CKA_PRIVATE_EXPONENT,
+        _ => return Error::AttributeValueInvalid,
+    })
 }

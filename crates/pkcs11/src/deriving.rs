@@ -7,12 +7,11 @@ use cryptoki_sys::{
 use der::Decode;
 use der::asn1::OctetStringRef;
 
-use protocol::attribute::Attributes;
+use client::ops::{LoadedKey, NewKey};
 use protocol::cipher::MacMechanism;
-use protocol::creation::KeySource;
-use protocol::derivation::{Derivation, DeriveKey, X963};
+use protocol::derivation::{Derivation, X963};
 use protocol::flags::Flags;
-use protocol::key::{Curve, Hash, KeyClass, KeyType};
+use protocol::key::{Hash, KeyClass, KeyType};
 
 use crate::abi::{EcdhParameters, RawMechanism};
 use crate::counter_kdf::CounterKdf;
@@ -79,22 +78,19 @@ pub(crate) fn derive(
         KeyType::TripleDes => (24, &[]),
         _ => (template.number(CKA_VALUE_LEN)?, &[CKA_VALUE_LEN]),
     };
-    let (base, attributes) = slot.usable(base)?;
+    let base = slot.usable(base)?;
     let derivation = match kdf {
-        Kdf::Ecdh { public, kdf } => Derivation::Agreement { public: point(&public, &attributes)?, kdf },
+        Kdf::Ecdh { public, kdf } => Derivation::Agreement { public: point(&public, &base)?, kdf },
         Kdf::Counter(kdf) => kdf.derivation(bytes)?,
     };
     if matches!(derivation, Derivation::Agreement { kdf: None, .. }) {
         allow_bare(slot, template)?;
     }
-    let templates = [template.properties((class, key_type))?];
+    let properties = template.properties((class, key_type))?;
     let template = template.for_new(&slot.restrictions(), (class, key_type), Flags::default(), shape)?;
-    if !derivation.accepts(attributes.key_type) {
-        return Err(Error::KeyType);
-    }
-    let derive = DeriveKey { base: base.handle, derivation, key_type, bytes, template };
-    let [made] = slot.create(session, &[&base], KeySource::Derive(derive), templates)?;
-    Ok(made)
+    let lifetime = template.lifetime;
+    let key = slot.client.derive_key(&base, derivation, key_type, bytes, NewKey { template, properties })?;
+    Ok(slot.register(key, lifetime, session))
 }
 
 /// Whether what both sides have in common may become a key as it is: as the original, if the configuration says so, and
@@ -111,11 +107,11 @@ fn allow_bare(slot: &Slot, template: &Template<'_>) -> Result<(), Error> {
 }
 
 /// Returns the other side's bare point, for an agreement with this key.
-fn point(public: &[u8], base: &Attributes) -> Result<Vec<u8>, Error> {
-    if matches!(base.curve(), None | Some(Curve::Secp256k1 | Curve::Ed25519)) {
+fn point(public: &[u8], base: &LoadedKey) -> Result<Vec<u8>, Error> {
+    if !base.supports_ecdh() {
         return Err(Error::KeyType);
     }
-    if base.modulus.as_ref().is_some_and(|own| own.len() == public.len()) {
+    if base.attributes.modulus.as_ref().is_some_and(|own| own.len() == public.len()) {
         return Ok(public.to_vec());
     }
     let point =

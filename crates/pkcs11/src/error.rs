@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use cryptoki_sys::*;
 
+use client::ops::{Direction, InputError};
 use protocol::Refusal;
 
 use crate::names;
@@ -233,7 +234,33 @@ impl From<client::Error> for Error {
             client::Error::Refused(refusal) => Self::Refused(refusal),
             client::Error::Unaskable(reason) => Self::Refused(reason.refusal()),
             client::Error::Unavailable => Self::Unavailable("The key".to_owned()),
+            client::Error::Input(error) => error.into(),
+            client::Error::BadResponse => Self::BadReply,
+            client::Error::Random => Self::Cryptography,
             other => Self::NoHsm(other.to_string()),
         }
+    }
+}
+
+impl From<InputError> for Error {
+    fn from(error: InputError) -> Self {
+        const OVERFLOW: &str = "the counter of ulCounterBits would overflow";
+        match error {
+            InputError::KeyType => Self::KeyType,
+            InputError::NotPermitted(usage) => Self::NotPermitted.at(names::usage_attribute(usage)),
+            InputError::DataLength => Self::DataLength,
+            InputError::CiphertextLength => Self::EncryptedDataLength,
+            InputError::Padding => Self::EncryptedData,
+            InputError::CounterOverflow(Direction::Encrypt) => Self::DataLength.about(OVERFLOW),
+            InputError::CounterOverflow(Direction::Decrypt) => Self::EncryptedDataLength.about(OVERFLOW),
+            InputError::SinglePartOnly => Self::SinglePartOnly,
+            other => Self::parameter(other),
+        }
+    }
+}
+
+impl From<der::Error> for Error {
+    fn from(_: der::Error) -> Self {
+        Self::AttributeValueInvalid
     }
 }

@@ -11,6 +11,9 @@ use cryptoki_sys::{
     CKU_USER,
 };
 
+use zeroize::Zeroizing;
+
+use client::ops::Direction;
 use protocol::random::MAX_RANDOM;
 
 use crate::abi::{
@@ -19,7 +22,6 @@ use crate::abi::{
 use crate::attributes::Content;
 use crate::buffer::count;
 use crate::certificates::is_for_certificate;
-use crate::cipher::Way;
 use crate::error::Error;
 use crate::library::{self, library, session};
 use crate::mechanism::{self, with};
@@ -109,7 +111,7 @@ functions! {
         if is_for_certificate(&template) {
             return place.write(certificates::create(&session.slot, &template)?);
         }
-        place.write(creating::create(&session.slot, handle, &template)?)
+        place.write(creating::import(&session.slot, handle, &template)?)
     };
     C_CopyObject(_: Session, _: Object, _: Attributes, _: CK_ULONG, _: Out<Object>) unsupported();
     C_DestroyObject(handle: Session, key: Object) {
@@ -152,51 +154,51 @@ functions! {
     C_FindObjectsFinal(handle: Session) session(handle)?.end_find();
     C_EncryptInit(handle: Session, mechanism: Mechanism, key: Object) {
         let session = session(handle)?;
-        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Way::Encrypt))
+        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Direction::Encrypt))
     };
     C_Encrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Single, |session| {
             let out = out?;
-            let result = session.cipher(Way::Encrypt, data?, out.room());
+            let result = session.cipher(Direction::Encrypt, data?, out.room());
             out.put(result)
         })
     };
     C_EncryptUpdate(handle: Session, part[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Update, |session| {
             let out = out?;
-            let result = session.update_cipher(Way::Encrypt, part?, out.room());
+            let result = session.update_cipher(Direction::Encrypt, part?, out.room());
             out.put(result)
         })
     };
     C_EncryptFinal(handle: Session, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Final, |session| {
             let out = out?;
-            let result = session.finish_cipher(Way::Encrypt, out.room());
+            let result = session.finish_cipher(Direction::Encrypt, out.room());
             out.put(result)
         })
     };
     C_DecryptInit(handle: Session, mechanism: Mechanism, key: Object) {
         let session = session(handle)?;
-        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Way::Decrypt))
+        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Direction::Decrypt))
     };
     C_Decrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Single, |session| {
             let out = out?;
-            let result = session.cipher(Way::Decrypt, data?, out.room());
+            let result = session.cipher(Direction::Decrypt, data?, out.room());
             out.put(result)
         })
     };
     C_DecryptUpdate(handle: Session, part[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Update, |session| {
             let out = out?;
-            let result = session.update_cipher(Way::Decrypt, part?, out.room());
+            let result = session.update_cipher(Direction::Decrypt, part?, out.room());
             out.put(result)
         })
     };
     C_DecryptFinal(handle: Session, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Final, |session| {
             let out = out?;
-            let result = session.finish_cipher(Way::Decrypt, out.room());
+            let result = session.finish_cipher(Direction::Decrypt, out.room());
             out.put(result)
         })
     };
@@ -332,7 +334,9 @@ functions! {
     C_GenerateRandom(handle: Session, out[length]: OutArray<CK_BYTE>) {
         let (session, mut out) = (session(handle)?, out?);
         while let left @ 1.. = out.capacity()? {
-            out.append(session.slot.random(u32::try_from(left).unwrap_or(MAX_RANDOM).min(MAX_RANDOM))?.expose())?;
+            let mut random = Zeroizing::new(vec![0; left.min(MAX_RANDOM as usize)]);
+            session.slot.client.random(&mut random)?;
+            out.append(&random)?;
         }
         Ok(())
     };

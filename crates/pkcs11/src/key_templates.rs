@@ -9,7 +9,7 @@ use pkcs8::spki::SubjectPublicKeyInfoRef;
 
 use protocol::attribute::{Attribute, Attributes, Value};
 use protocol::creation::Property;
-use protocol::key::{KeyClass, KeyType, ReadPublicKey};
+use protocol::key::{KeyClass, KeyType};
 use protocol::key_id;
 use protocol::key_templates::{KeyTemplates, Values};
 use protocol::restriction::Rule;
@@ -55,16 +55,14 @@ pub(crate) fn reader(
 ) -> Result<impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Content, Error>, Error> {
     let key = slot.attributes(handle)?;
     let values = move |kind| -> Result<_, Error> {
-        let (object, _) = slot.object(handle)?;
-        let templates = slot.templates(&object)?;
+        let templates = slot.client.key_templates(&slot.object(handle)?.key)?;
         Ok(if kind == CKA_WRAP_TEMPLATE { templates.wrap } else { templates.unwrap })
     };
     let read = move |kind, key: &Attributes| match (kind, key.class) {
         (CKA_VALUE, KeyClass::Public) if key.key_type == KeyType::MlDsa => {
-            let (object, _) = slot.object(handle)?;
-            let info = slot.ask(&[&object], ReadPublicKey { handle: object.handle })?;
+            let spki = slot.client.public_key(&slot.object(handle)?.key)?;
             Ok(Content::Bytes(
-                SubjectPublicKeyInfoRef::from_der(&info.0)?.subject_public_key.raw_bytes().to_vec(),
+                SubjectPublicKeyInfoRef::from_der(&spki)?.subject_public_key.raw_bytes().to_vec(),
             ))
         }
         (CKA_WRAP_TEMPLATE, KeyClass::Private) | (CKA_UNWRAP_TEMPLATE, KeyClass::Public) => {

@@ -16,15 +16,12 @@
 
 pub mod abi;
 mod attributes;
-mod blocks;
 mod buffer;
-mod carrier;
 mod certificates;
 mod cipher;
 mod counter_kdf;
 mod creating;
 mod deriving;
-mod encoding;
 mod error;
 pub mod exports;
 pub mod functions;

@@ -1,20 +1,19 @@
 //! New keys: `C_GenerateKey` and `C_GenerateKeyPair`.
 
 use cryptoki_sys::{
-    CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_DERIVE, CKA_EC_PARAMS, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT,
-    CKA_VALUE_LEN,
+    CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_EC_PARAMS, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT, CKA_VALUE_LEN,
 };
 use der::Decode;
 use pkcs8::ObjectIdentifier;
 
+use client::ops::{NewKey, Usage};
 use protocol::Refusal;
-use protocol::creation::KeySource;
 use protocol::flags::Flags;
-use protocol::key::{Curve, GenerateByTemplate, KeyClass, KeySpec, KeyType, ParameterSet};
+use protocol::key::{Curve, KeyClass, KeySpec, KeyType, ParameterSet};
 
 use crate::error::Error;
 use crate::slot::Slot;
-use crate::template::{CIPHER_USES, Template, number};
+use crate::template::{Template, number};
 use crate::vendor::CKA_CLOUDHSM_PARAMETER_SET;
 
 /// The type of secret key that a mechanism generates.
@@ -52,9 +51,9 @@ pub(crate) fn key(
     let kind = (KeyClass::Secret, key_type);
     let properties = template.properties(kind)?;
     let template = template.for_new(&slot.restrictions(), kind, uses, shape)?;
-    let generate = GenerateByTemplate { spec, templates: vec![template] };
-    let [made] = slot.create(session, &[], KeySource::Generate(generate), [properties])?;
-    Ok(made)
+    let lifetime = template.lifetime;
+    let key = slot.client.generate_key(spec, NewKey { template, properties })?;
+    Ok(slot.register(key, lifetime, session))
 }
 
 /// Makes a pair, the public half first. Each half may do only what its template says.
@@ -74,19 +73,22 @@ pub(crate) fn pair(
     };
     let private_shape = if key_type == KeyType::MlDsa { shape } else { &[] };
     let (of_public, of_private) = ((KeyClass::Public, key_type), (KeyClass::Private, key_type));
-    let properties = [public.properties(of_public)?, private.properties(of_private)?];
+    let public_properties = public.properties(of_public)?;
+    let private_properties = private.properties(of_private)?;
     let public = public.for_new(&slot.restrictions(), of_public, Flags::default(), shape)?;
     let private = private.for_new(&slot.restrictions(), of_private, Flags::default(), private_shape)?;
     // They go to other HSMs together, or stay together on one.
     if public.lifetime != private.lifetime {
         return Err(Error::TemplateInconsistent.about("CKA_TOKEN differs between the two keys"));
     }
-    let generate = GenerateByTemplate { spec, templates: vec![public, private] };
-    match slot.create(session, &[], KeySource::Generate(generate), properties) {
-        Err(Error::Refused(Refusal::NotInFipsMode)) if spec == KeySpec::Ec(Curve::Ed25519) => {
+    let lifetime = public.lifetime;
+    let public = NewKey { template: public, properties: public_properties };
+    let private = NewKey { template: private, properties: private_properties };
+    match slot.client.generate_key_pair(spec, public, private) {
+        Err(client::Error::Refused(Refusal::NotInFipsMode)) if spec == KeySpec::Ec(Curve::Ed25519) => {
             Err(Error::NoEd25519)
         }
-        created => created,
+        keys => Ok(keys?.map(|key| slot.register(key, lifetime, session))),
     }
 }
 
@@ -102,7 +104,7 @@ fn rsa(template: &Template<'_>) -> Result<KeySpec, Error> {
 
 fn ml_dsa(public: &Template<'_>, private: &Template<'_>) -> Result<KeySpec, Error> {
     for template in [public, private] {
-        template.must_not_set(&CIPHER_USES).and(template.must_not_set(&[CKA_DERIVE]))?;
+        template.must_not_permit(|usage| !matches!(usage, Usage::Sign | Usage::Verify))?;
     }
     let kind = CKA_CLOUDHSM_PARAMETER_SET;
     if public.bytes(kind).zip(private.bytes(kind)).is_some_and(|(one, other)| one != other) {

@@ -1,6 +1,8 @@
-//! The names of attributes, for the log.
+//! The names of attributes, for the log, and the attributes that stand for the uses of a key.
 
 use cryptoki_sys::*;
+
+use client::ops::Usage;
 
 use crate::vendor::CKA_CLOUDHSM_PARAMETER_SET;
 
@@ -27,4 +29,22 @@ const ATTRIBUTES: &[(CK_ATTRIBUTE_TYPE, &str)] = named! {
 /// `None` for an unknown attribute.
 pub(crate) fn attribute(kind: CK_ATTRIBUTE_TYPE) -> Option<&'static str> {
     ATTRIBUTES.iter().find(|(known, _)| *known == kind).map(|(_, name)| *name)
+}
+
+/// Returns the attribute that permits a use.
+pub(crate) fn usage_attribute(usage: Usage) -> CK_ATTRIBUTE_TYPE {
+    match usage {
+        Usage::Encrypt => CKA_ENCRYPT,
+        Usage::Decrypt => CKA_DECRYPT,
+        Usage::Wrap => CKA_WRAP,
+        Usage::Unwrap => CKA_UNWRAP,
+        Usage::Sign => CKA_SIGN,
+        Usage::Verify => CKA_VERIFY,
+        Usage::Derive => CKA_DERIVE,
+    }
+}
+
+/// Returns the use that an attribute permits, if it is a usage attribute.
+pub(crate) fn usage(kind: CK_ATTRIBUTE_TYPE) -> Option<Usage> {
+    Usage::ALL.into_iter().find(|usage| usage_attribute(*usage) == kind)
 }

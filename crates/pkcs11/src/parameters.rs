@@ -6,19 +6,14 @@ use cryptoki_sys::{
     CKM_SHA512, CKZ_DATA_SPECIFIED,
 };
 
+use client::ops::{GCM_IV_LEN, MAX_AAD};
 use protocol::key::Hash;
 use protocol::restriction::Rule;
 use protocol::wrapping::{Gcm, TagLength};
 
-use crate::abi::{IV, IvBuffer, RawMechanism};
+use crate::abi::{IvBuffer, RawMechanism};
 use crate::error::Error;
 use crate::slot::Slot;
-
-/// The fewest bytes that PKCS #1 v1.5 adds to what it signs or encrypts.
-pub(crate) const PKCS1_PADDING: usize = 11;
-
-/// With more additional data, the request to decrypt the result might not fit in a frame.
-const MAX_AAD: usize = 47 * 1024;
 
 /// `CK_GCM_PARAMS`
 #[derive(Clone)]
@@ -39,7 +34,7 @@ impl GcmParameters {
     pub(crate) fn without_iv(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
         let refusal = || Error::parameter("pIv must be NULL, because the IV precedes the ciphertext");
         match raw.gcm_iv()? {
-            Some(iv) if iv.given() != [0; IV] => return Err(refusal()),
+            Some(iv) if iv.given() != [0; GCM_IV_LEN] => return Err(refusal()),
             Some(_) => slot.enforce(Rule::RedundantParameter, refusal())?,
             None => {}
         }
@@ -51,7 +46,7 @@ impl GcmParameters {
         if self.gcm.aad.len() > MAX_AAD {
             return Err(Error::parameter("ulAADLen must be at most 47 KiB"));
         }
-        if self.iv.is_some_and(|iv| iv.given() != [0; IV]) { Err(Error::IvNotZero) } else { Ok(()) }
+        if self.iv.is_some_and(|iv| iv.given() != [0; GCM_IV_LEN]) { Err(Error::IvNotZero) } else { Ok(()) }
     }
 }
 

@@ -7,14 +7,14 @@ use std::vec::IntoIter;
 use aws_lc_rs::digest::Context;
 use cryptoki_sys::CK_OBJECT_HANDLE;
 
+use client::ops::{Cipher, Direction, InputError, Signer, Verifier};
 use protocol::restriction::Rule;
 
 use crate::buffer::Room;
 use crate::certificates;
-use crate::cipher::{Cipher, Way};
+use crate::cipher::ActiveCipher;
 use crate::error::Error;
 use crate::mechanism::Mechanism;
-use crate::signing::{Purpose, Signing};
 use crate::slot::Slot;
 use crate::template::Criteria;
 
@@ -32,10 +32,10 @@ pub(crate) struct Session {
 struct Active {
     found: Option<IntoIter<CK_OBJECT_HANDLE>>,
     hashing: Option<(usize, Context)>,
-    signing: Option<Signing>,
-    verifying: Option<Signing>,
-    encrypting: Option<Cipher>,
-    decrypting: Option<Cipher>,
+    signing: Option<Signer>,
+    verifying: Option<Verifier>,
+    encrypting: Option<ActiveCipher>,
+    decrypting: Option<ActiveCipher>,
     /// Those that have had a part of their data.
     updated: BTreeSet<Operation>,
 }
@@ -140,56 +140,65 @@ impl Session {
     pub(crate) fn begin_sign(&self, mechanism: &Mechanism, key: CK_OBJECT_HANDLE) -> Result<(), Error> {
         let mut active = self.active();
         must_be_free(active.signing.as_ref())?;
-        active.signing = Some(self.signing(mechanism, key, Purpose::Sign)?);
+        let algorithm = mechanism.signature()?;
+        active.signing = Some(self.slot.begin(key, |key| Ok(key.signer(algorithm)?))?);
         Ok(())
     }
 
     pub(crate) fn update_sign(&self, part: &[u8]) -> Result<(), Error> {
-        self.active().signing.as_mut().ok_or(Error::OperationNotInitialized)?.update(part)
+        Ok(self.active().signing.as_mut().ok_or(Error::OperationNotInitialized)?.update(part)?)
     }
 
     pub(crate) fn sign(&self, last: &[u8], room: Room) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
-        take(&mut active.signing, |signing| room.must_fit(signing.length()))?.sign(&self.slot, last)
+        let signer = take(&mut active.signing, |signer| room.must_fit(signer.signature_len()))?;
+        Ok(self.slot.client.sign(signer, last)?)
     }
 
     pub(crate) fn begin_verify(&self, mechanism: &Mechanism, key: CK_OBJECT_HANDLE) -> Result<(), Error> {
         let mut active = self.active();
         must_be_free(active.verifying.as_ref())?;
-        active.verifying = Some(self.signing(mechanism, key, Purpose::Verify)?);
+        let algorithm = mechanism.signature()?;
+        active.verifying = Some(self.slot.begin(key, |key| Ok(key.verifier(algorithm)?))?);
         Ok(())
     }
 
     pub(crate) fn update_verify(&self, part: &[u8]) -> Result<(), Error> {
-        self.active().verifying.as_mut().ok_or(Error::OperationNotInitialized)?.update(part)
+        Ok(self.active().verifying.as_mut().ok_or(Error::OperationNotInitialized)?.update(part)?)
     }
 
     pub(crate) fn verify(&self, last: &[u8], signature: &[u8]) -> Result<(), Error> {
         let mut active = self.active();
-        take(&mut active.verifying, |_| Ok(()))?.verify(&self.slot, last, signature)
+        let verifier = take(&mut active.verifying, |_| Ok(()))?;
+        if signature.len() != verifier.signature_len() {
+            return Err(Error::SignatureLength);
+        }
+        Ok(self.slot.client.verify(verifier, last, signature)?)
     }
 
     pub(crate) fn begin_cipher(
         &self,
         mechanism: &Mechanism,
         key: CK_OBJECT_HANDLE,
-        way: Way,
+        direction: Direction,
     ) -> Result<(), Error> {
         let mut active = self.active();
-        must_be_free(active.cipher(way).as_ref())?;
+        must_be_free(active.cipher(direction).as_ref())?;
         let mode = mechanism.cipher()?;
-        *active.cipher(way) = Some(
-            self.slot.begin(key, |key, attributes| Cipher::begin(mode.clone(), (key, attributes), way))?,
-        );
+        *active.cipher(direction) =
+            Some(self.slot.begin(key, |key| ActiveCipher::begin(mode.clone(), key, direction))?);
         Ok(())
     }
 
-    pub(crate) fn update_cipher(&self, way: Way, part: &[u8], room: Room) -> Result<Vec<u8>, Error> {
+    pub(crate) fn update_cipher(
+        &self,
+        direction: Direction,
+        part: &[u8],
+        room: Room,
+    ) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
-        let place = active.cipher(way);
-        let fits = |cipher: &Cipher| {
-            cipher.length_of_part(Some(part.len())).and_then(|length| room.must_fit(length))
-        };
+        let place = active.cipher(direction);
+        let fits = |active: &ActiveCipher| room.must_fit(active.cipher.update_len(part.len())?);
         let mut cipher = take(place, fits)?;
         let updated = cipher.update(&self.slot, part)?;
         *place = Some(cipher);
@@ -197,27 +206,27 @@ impl Session {
     }
 
     /// Ends with all of the data.
-    pub(crate) fn cipher(&self, way: Way, data: &[u8], room: Room) -> Result<Vec<u8>, Error> {
-        self.end_cipher(way, data, room, |cipher| cipher.length_of_all(data))
+    pub(crate) fn cipher(&self, direction: Direction, data: &[u8], room: Room) -> Result<Vec<u8>, Error> {
+        self.end_cipher(direction, data, room, |cipher| cipher.output_len(data.len()))
     }
 
     /// Ends after some parts.
-    pub(crate) fn finish_cipher(&self, way: Way, room: Room) -> Result<Vec<u8>, Error> {
-        self.end_cipher(way, &[], room, |cipher| cipher.length_of_part(None))
+    pub(crate) fn finish_cipher(&self, direction: Direction, room: Room) -> Result<Vec<u8>, Error> {
+        self.end_cipher(direction, &[], room, Cipher::finish_len)
     }
 
     fn end_cipher(
         &self,
-        way: Way,
+        direction: Direction,
         last: &[u8],
         room: Room,
-        most: impl FnOnce(&Cipher) -> Result<usize, Error>,
+        most: impl FnOnce(&Cipher) -> Result<usize, InputError>,
     ) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
-        let place = active.cipher(way);
+        let place = active.cipher(direction);
         // Padding may make decrypted data shorter: only the result says whether there is room.
-        let fits = |cipher: &Cipher| match (most(cipher)?, way, room) {
-            (_, Way::Decrypt, Room::Bytes(_)) => Ok(()),
+        let fits = |active: &ActiveCipher| match (most(&active.cipher)?, direction, room) {
+            (_, Direction::Decrypt, Room::Bytes(_)) => Ok(()),
             (most, ..) => room.must_fit(most),
         };
         let cipher = take(place, fits)?;
@@ -227,16 +236,6 @@ impl Session {
             return Err(Error::TooShort(done.len()));
         }
         Ok(done)
-    }
-
-    fn signing(
-        &self,
-        mechanism: &Mechanism,
-        key: CK_OBJECT_HANDLE,
-        purpose: Purpose,
-    ) -> Result<Signing, Error> {
-        let algorithm = mechanism.signature()?;
-        self.slot.begin(key, |key, attributes| Signing::begin(algorithm, (key, attributes), purpose))
     }
 
     fn active(&self) -> MutexGuard<'_, Active> {
@@ -266,10 +265,10 @@ impl Active {
         }
     }
 
-    fn cipher(&mut self, way: Way) -> &mut Option<Cipher> {
-        match way {
-            Way::Encrypt => &mut self.encrypting,
-            Way::Decrypt => &mut self.decrypting,
+    fn cipher(&mut self, direction: Direction) -> &mut Option<ActiveCipher> {
+        match direction {
+            Direction::Encrypt => &mut self.encrypting,
+            Direction::Decrypt => &mut self.decrypting,
         }
     }
 }

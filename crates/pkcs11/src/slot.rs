@@ -5,22 +5,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use aws_lc_rs::digest::{SHA256, digest};
 use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CK_SLOT_ID, CKR_KEY_FUNCTION_NOT_PERMITTED};
 
+use client::ops::LoadedKey;
 use client::{Client, Key, Restrictions};
 use files::config::KeyWrapMapping;
 use protocol::attribute::{Attribute, Attributes, Value};
-use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::Lifetime;
-use protocol::key_templates::{KeyTemplates, ReadKeyTemplates};
-use protocol::random::{GenerateRandom, RandomBytes};
 use protocol::restriction::Rule;
 use protocol::search::SearchKeys;
-use protocol::session::Login;
 use protocol::stored_certificate::CertificateId;
-use protocol::user::UserType;
-use protocol::{ClusterType, Operation, Refusal, Secret, SecretBytes};
+use protocol::{ClusterType, Refusal};
 
 use crate::buffer::count;
-use crate::carrier::Carrier;
 use crate::error::Error;
 use crate::objects::{Object, Objects};
 use crate::setup::ClusterSetup;
@@ -37,7 +32,6 @@ pub(crate) struct Slot {
     pub(crate) has_sdk3_token: bool,
     pub(crate) key_wrap_mapping: KeyWrapMapping,
     objects: Mutex<Objects>,
-    carrier: Mutex<Option<Carrier>>,
     /// Held by the one thread that logs in or out.
     logging: Mutex<()>,
 }
@@ -54,10 +48,9 @@ impl Slot {
             key_wrap_mapping,
         } = setup;
         let client = Client::new(settings);
-        client.run(async |cluster| cluster.connect().await)?;
+        client.connect()?;
         let hash = digest(&SHA256, &[client.cluster_key().unwrap_or_default(), id.into_bytes()].concat());
         let serial = hash.as_ref().iter().take(8).map(|byte| format!("{byte:02x}")).collect();
-        let (objects, carrier, logging) = Default::default();
         Ok(Self {
             client,
             serial,
@@ -65,9 +58,8 @@ impl Slot {
             stores_certificates,
             has_sdk3_token,
             key_wrap_mapping,
-            objects,
-            carrier,
-            logging,
+            objects: Mutex::default(),
+            logging: Mutex::default(),
         })
     }
 
@@ -83,26 +75,12 @@ impl Slot {
     }
 
     pub(crate) fn restrictions(&self) -> Restrictions<'_> {
-        Restrictions::new(self.client.settings(), self.client.cluster_type())
+        self.client.restrictions()
     }
 
     /// Handles a call that violates a rule: it fails with `error` if the cluster's type has the rule.
     pub(crate) fn enforce(&self, rule: Rule, error: Error) -> Result<(), Error> {
         self.restrictions().enforce(rule).map_err(|_| error)
-    }
-
-    /// Random bytes of an HSM.
-    pub(crate) fn random(&self, bytes: u32) -> Result<SecretBytes, Error> {
-        match self.ask(&[], GenerateRandom { bytes }) {
-            Ok(RandomBytes(random)) if u32::try_from(random.expose().len()) == Ok(bytes) => Ok(random),
-            Ok(_) => Err(Error::BadReply),
-            Err(Error::Refused(Refusal::OlderRelease)) => {
-                let mut random = vec![0; usize::try_from(bytes).unwrap_or_default()];
-                aws_lc_rs::rand::fill(&mut random).map_err(|_| Error::Cryptography)?;
-                Ok(SecretBytes::new(random.into()))
-            }
-            Err(error) => Err(error),
-        }
     }
 
     pub(crate) fn is_logged_in(&self) -> bool {
@@ -117,12 +95,9 @@ impl Slot {
         }
         let pin = std::str::from_utf8(pin).map_err(|_| Error::PinIncorrect)?;
         let (name, password) = pin.split_once(':').ok_or(Error::PinIncorrect)?;
-        let (name, password) = (name.to_owned(), Secret::new(password.to_owned()));
-        let login = Login { user_type: UserType::Cu, name, password, second_factor: None };
         // An HSM may have ended the last login.
         self.objects().forget_keys();
-        *lock(&self.carrier) = None;
-        Ok(self.client.run(async |cluster| cluster.log_in(login).await)?)
+        Ok(self.client.log_in(name, password)?)
     }
 
     pub(crate) fn log_out(&self) -> Result<(), Error> {
@@ -139,8 +114,7 @@ impl Slot {
     pub(crate) fn find_keys(&self, criteria: &Criteria<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
         let mut found = Vec::new();
         let search = criteria.find().cloned().map(SearchKeys::Held);
-        let tokens =
-            search.map(|search| self.client.run(async |cluster| cluster.find(&search).await)).transpose()?;
+        let tokens = search.map(|search| self.client.find_keys(&search)).transpose()?;
         for key in tokens.unwrap_or_default() {
             let handle = self.objects().add(key, None);
             match (!criteria.are_found()).then(|| self.attributes(handle)).transpose() {
@@ -155,66 +129,53 @@ impl Slot {
         found.extend(
             of_sessions
                 .into_iter()
-                .filter(|handle| self.object(*handle).is_ok_and(|(_, key)| criteria.match_all(&key))),
+                .filter(|handle| self.object(*handle).is_ok_and(|key| criteria.match_all(&key.attributes))),
         );
         Ok(found)
     }
 
-    /// The key that carries keys into the HSMs. A new one is made for the first key, and if its HSM has lost it or is away.
-    pub(crate) fn carrier(&self, is_lost: bool) -> Result<Carrier, Error> {
-        let known = lock(&self.carrier).clone().filter(|_| !is_lost);
-        let carrier = self.client.run(async |cluster| match known {
-            Some(known) if cluster.reaches(&known.key).await => Ok(known),
-            Some(_) | None => Carrier::make(cluster).await,
-        })?;
-        let Carrier { key } = lock(&self.carrier).insert(carrier).clone();
-        // The caller tries once more with a new one, and only that try waits for a slow HSM.
-        Ok(Carrier { key: if is_lost { key } else { key.replaceable() } })
-    }
-
-    /// A key with its attributes, as they were last read.
-    pub(crate) fn object(&self, handle: CK_OBJECT_HANDLE) -> Result<(Key, Arc<Attributes>), Error> {
+    /// Returns a key with its cached attributes.
+    pub(crate) fn object(&self, handle: CK_OBJECT_HANDLE) -> Result<LoadedKey, Error> {
         let Object { key, attributes, .. } = self.known(handle)?;
-        Ok((key, attributes.map_or_else(|| self.attributes(handle), Ok)?))
+        Ok(LoadedKey { key, attributes: attributes.map_or_else(|| self.attributes(handle), Ok)? })
     }
 
-    /// A key that the program is about to use, and that has passed the availability check.
-    pub(crate) fn usable(&self, handle: CK_OBJECT_HANDLE) -> Result<(Key, Arc<Attributes>), Error> {
-        let (mut key, attributes) = self.object(handle).map_err(|error| match error {
+    /// Returns a key that the application is about to use, after the availability check.
+    pub(crate) fn usable(&self, handle: CK_OBJECT_HANDLE) -> Result<LoadedKey, Error> {
+        let mut loaded = self.object(handle).map_err(|error| match error {
             Error::ObjectHandle => Error::KeyHandle,
             other => other,
         })?;
-        if !key.is_available(self.client.settings()) {
-            match self.client.run(async |cluster| cluster.must_be_available(&mut key).await) {
-                Err(client::Error::Unavailable) => {
-                    return Err(Error::Unavailable(format!("Key {}", key.handle.0)));
-                }
-                checked => checked?,
-            }
-            self.objects().keys.entry(handle).and_modify(|object| object.key = key.clone());
+        if !loaded.key.is_available(self.client.settings()) {
+            self.client.check_availability(&mut loaded.key).map_err(|error| match error {
+                client::Error::Unavailable => Error::Unavailable(format!("Key {}", loaded.key.handle)),
+                other => other.into(),
+            })?;
+            self.objects().keys.entry(handle).and_modify(|object| object.key = loaded.key.clone());
         }
-        Ok((key, attributes))
+        Ok(loaded)
     }
 
-    /// Begins an operation with a key. If its attributes forbid that, they are read again: the owner may have changed them.
+    /// Begins an operation with a key. If the cached attributes forbid it, they are read again, because the owner may have
+    /// changed them.
     pub(crate) fn begin<T>(
         &self,
         handle: CK_OBJECT_HANDLE,
-        begin: impl Fn(Key, &Attributes) -> Result<T, Error>,
+        begin: impl Fn(&LoadedKey) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let (key, attributes) = self.usable(handle)?;
-        match begin(key.clone(), &attributes) {
+        let key = self.usable(handle)?;
+        match begin(&key) {
             Err(error) if error.code() == CKR_KEY_FUNCTION_NOT_PERMITTED => {
-                begin(key, &*self.attributes(handle)?)
+                begin(&LoadedKey { attributes: self.attributes(handle)?, ..key })
             }
-            begun => begun,
+            result => result,
         }
     }
 
     /// The attributes of a key as they are now.
     pub(crate) fn attributes(&self, handle: CK_OBJECT_HANDLE) -> Result<Arc<Attributes>, Error> {
         let key = self.known(handle)?.key;
-        let read = self.client.run(async |cluster| cluster.attributes(&key).await);
+        let read = self.client.attributes(&key);
         let attributes = Arc::new(read.map_err(Error::of_object)?);
         self.objects()
             .keys
@@ -223,47 +184,20 @@ impl Slot {
         Ok(attributes)
     }
 
-    /// The templates that a key has for others.
-    pub(crate) fn templates(&self, key: &Key) -> Result<KeyTemplates, Error> {
-        match self.ask(&[key], ReadKeyTemplates { handle: key.handle }) {
-            // It knows of no templates.
-            Err(Error::Refused(Refusal::OlderRelease)) => Ok(KeyTemplates::default()),
-            answer => answer,
-        }
-    }
-
-    /// [`client::Connection::ask`]
-    pub(crate) fn ask<O: Operation>(&self, keys: &[&Key], operation: O) -> Result<O::Reply, Error> {
-        Ok(self.client.run(async |cluster| cluster.ask(keys, operation).await)?)
-    }
-
-    /// Creates keys, each with its properties. Session keys end with `session`.
-    pub(crate) fn create<const N: usize>(
+    /// Returns a handle for a key that `session` has just created. A session key ends with that session.
+    pub(crate) fn register(
         &self,
+        key: Key,
+        lifetime: Lifetime,
         session: CK_SESSION_HANDLE,
-        from: &[&Key],
-        source: KeySource,
-        properties: [Vec<Property>; N],
-    ) -> Result<[CK_OBJECT_HANDLE; N], Error> {
-        let session =
-            source.templates().iter().any(|new| new.lifetime == Lifetime::Session).then_some(session);
-        let create = CreateKeys { source, properties: properties.into() };
-        let keys = self.client.run(async |cluster| match cluster.create(from, &create).await {
-            // No HSM is missing: the cluster is too small.
-            Err(client::Error::TooFewCopies(_)) if cluster.members().len() < 2 => {
-                Err(client::Error::Unavailable)
-            }
-            created => created,
-        })?;
-        let keys = <[Key; N]>::try_from(keys).map_err(|_| Error::BadReply)?;
-        let handles = keys.map(|key| self.objects().add(key, session));
+    ) -> CK_OBJECT_HANDLE {
+        let session = (lifetime == Lifetime::Session).then_some(session);
+        let handle = self.objects().add(key, session);
         if session.is_some() {
-            // Cached now, so that no search waits for the only HSM that has the key.
-            for handle in handles {
-                drop(self.attributes(handle));
-            }
+            // The attributes are cached now, so that no search waits for the only HSM that has the key.
+            drop(self.attributes(handle));
         }
-        Ok(handles)
+        handle
     }
 
     /// Deletes an object from every HSM. After a failure its handle stays, for another try.
@@ -272,7 +206,7 @@ impl Slot {
             self.client.run(async |cluster| cluster.remove_certificate(id).await)
         } else {
             let key = self.known(handle)?.key;
-            self.client.run(async |cluster| cluster.delete(&key).await)
+            self.client.delete_key(&key)
         };
         match destroyed {
             Err(client::Error::Refused(Refusal::InvalidHandle)) => Err(Error::ObjectHandle),
@@ -317,9 +251,7 @@ impl Slot {
             return Err(Error::ObjectHandle);
         }
         let key = self.known(handle)?.key;
-        Ok(self
-            .client
-            .run(async |cluster| cluster.set_attribute(&key, Attribute::Destroyable, Value::Byte(1)).await)?)
+        Ok(self.client.set_attribute(&key, Attribute::Destroyable, Value::Byte(1))?)
     }
 
     fn known(&self, handle: CK_OBJECT_HANDLE) -> Result<Object, Error> {

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use cryptoki_sys::{
-    CK_ATTRIBUTE_TYPE, CK_ULONG, CKA_ALWAYS_SENSITIVE, CKA_CHECK_VALUE, CKA_CLASS, CKA_DECRYPT, CKA_DERIVE,
-    CKA_DESTROYABLE, CKA_ENCRYPT, CKA_EXTRACTABLE, CKA_ID, CKA_KEY_GEN_MECHANISM, CKA_KEY_TYPE, CKA_LABEL,
-    CKA_LOCAL, CKA_MODIFIABLE, CKA_MODULUS, CKA_NEVER_EXTRACTABLE, CKA_PRIVATE, CKA_SENSITIVE, CKA_SIGN,
-    CKA_SIGN_RECOVER, CKA_TOKEN, CKA_TRUSTED, CKA_UNWRAP, CKA_VERIFY, CKA_VERIFY_RECOVER, CKA_WRAP,
-    CKA_WRAP_WITH_TRUSTED,
+    CK_ATTRIBUTE_TYPE, CK_ULONG, CKA_ALWAYS_SENSITIVE, CKA_CHECK_VALUE, CKA_CLASS, CKA_DESTROYABLE,
+    CKA_EXTRACTABLE, CKA_ID, CKA_KEY_GEN_MECHANISM, CKA_KEY_TYPE, CKA_LABEL, CKA_LOCAL, CKA_MODIFIABLE,
+    CKA_MODULUS, CKA_NEVER_EXTRACTABLE, CKA_PRIVATE, CKA_SENSITIVE, CKA_SIGN_RECOVER, CKA_TOKEN, CKA_TRUSTED,
+    CKA_VERIFY_RECOVER, CKA_WRAP_WITH_TRUSTED,
 };
 
 use client::Restrictions;
+use client::ops::Usage;
 use protocol::attribute::Attributes;
 use protocol::flags::Flags;
 use protocol::key::{FindKeys, KeyClass, KeyTemplate, KeyType, Lifetime};
@@ -18,8 +18,8 @@ use protocol::key_id;
 use protocol::restriction::Rule;
 
 use crate::abi::{Attribute, is_template};
-use crate::attributes;
 use crate::error::Error;
+use crate::{attributes, names};
 
 /// A template: attributes and their values.
 pub(crate) struct Template<'a> {
@@ -145,22 +145,21 @@ impl<'a> Template<'a> {
         shape: &[CK_ATTRIBUTE_TYPE],
     ) -> Result<KeyTemplate, Error> {
         if key.1 == KeyType::Ec
-            && let Err(error) = self.must_not_set(&CIPHER_USES)
+            && let Err(error) = self.must_not_permit(Usage::needs_cipher)
         {
             restrictions.enforce(Rule::CipherUsageOfImportedEcKey).map_err(|_| error)?;
         }
         self.for_new(restrictions, key, Flags::default(), shape)
     }
 
-    /// Refuses a template in which one of these flags is true.
-    pub(crate) fn must_not_set(&self, kinds: &[CK_ATTRIBUTE_TYPE]) -> Result<(), Error> {
-        let set = kinds.iter().find(|kind| self.bytes(**kind) == Some(&[1]));
-        set.map_or(Ok(()), |kind| Err(Error::TemplateInconsistent.at(*kind)))
+    /// Refuses a template that permits one of the forbidden uses.
+    pub(crate) fn must_not_permit(&self, is_forbidden: impl Fn(Usage) -> bool) -> Result<(), Error> {
+        let mut forbidden =
+            Usage::ALL.into_iter().filter(|usage| is_forbidden(*usage)).map(names::usage_attribute);
+        let permitted = forbidden.find(|kind| self.bytes(*kind) == Some(&[1]));
+        permitted.map_or(Ok(()), |kind| Err(Error::TemplateInconsistent.at(kind)))
     }
 }
-
-/// The uses that keys for signatures lack.
-pub(crate) const CIPHER_USES: [CK_ATTRIBUTE_TYPE; 4] = [CKA_ENCRYPT, CKA_DECRYPT, CKA_WRAP, CKA_UNWRAP];
 
 /// Applies one attribute to the choices for a new key.
 fn apply(
@@ -192,11 +191,8 @@ fn apply(
         _ => match (a_use(&mut new.flags, kind, key), kind) {
             (Some(place), _) => *place = flag(value)?,
             // Bindings send every usage flag, whatever the key.
-            (
-                None,
-                CKA_ENCRYPT | CKA_DECRYPT | CKA_WRAP | CKA_UNWRAP | CKA_SIGN | CKA_VERIFY | CKA_SIGN_RECOVER
-                | CKA_VERIFY_RECOVER,
-            ) if value == [0] => {}
+            (None, CKA_SIGN_RECOVER | CKA_VERIFY_RECOVER) if value == [0] => {}
+            (None, _) if value == [0] && names::usage(kind).is_some() => {}
             (None, _) => return Err(Error::misplaced(kind)),
         },
     }
@@ -224,20 +220,12 @@ fn a_use(
     kind: CK_ATTRIBUTE_TYPE,
     (class, key_type): (KeyClass, KeyType),
 ) -> Option<&mut bool> {
-    let is_cipher = matches!(key_type, KeyType::Aes | KeyType::TripleDes);
-    let (is_public, is_private) = (class == KeyClass::Public, class == KeyClass::Private);
-    let is_secret = class == KeyClass::Secret;
     match kind {
-        CKA_DERIVE => Some(&mut flags.derive),
         CKA_DESTROYABLE => Some(&mut flags.destroyable),
-        CKA_ENCRYPT if is_public || is_cipher => Some(&mut flags.encrypt),
-        CKA_WRAP if is_public || is_cipher => Some(&mut flags.wrap),
-        CKA_DECRYPT if is_private || is_cipher => Some(&mut flags.decrypt),
-        CKA_UNWRAP if is_private || is_cipher => Some(&mut flags.unwrap),
-        CKA_SIGN if is_private || is_secret => Some(&mut flags.sign),
-        CKA_VERIFY if is_public || is_secret => Some(&mut flags.verify),
-        CKA_WRAP_WITH_TRUSTED if !is_public => Some(&mut flags.wrap_with_trusted),
-        _ => None,
+        CKA_WRAP_WITH_TRUSTED if class != KeyClass::Public => Some(&mut flags.wrap_with_trusted),
+        _ => names::usage(kind)
+            .filter(|usage| usage.is_accepted(class, key_type))
+            .map(|usage| usage.flag(flags)),
     }
 }
 

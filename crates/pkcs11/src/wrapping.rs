@@ -2,11 +2,11 @@
 
 use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_VALUE_LEN};
 
+use client::ops::{NewKey, WrappedKey};
 use files::config::KeyWrapMapping;
 use protocol::Refusal;
-use protocol::creation::KeySource;
 use protocol::restriction::Rule;
-use protocol::wrap::{UnwrapByTemplate, WrapKey, WrappedBytes};
+use protocol::wrap::WrappedBytes;
 use protocol::wrapping::WrapMechanism;
 
 use crate::abi::{IvBuffer, RawMechanism};
@@ -93,10 +93,10 @@ pub(crate) fn wrap(
         parameters.must_suit_encryption()?;
     }
     let (mechanism, iv) = algorithm.into_parts();
-    let request = || {
-        let (wrapping, _) = slot.usable(wrapping)?;
-        let (key, _) = slot.usable(key)?;
-        slot.ask(&[&key, &wrapping], WrapKey { handle: key.handle, wrapping: wrapping.handle, mechanism })
+    let request = || -> Result<_, Error> {
+        let wrapping = slot.usable(wrapping)?.key;
+        let key = slot.usable(key)?.key;
+        Ok(slot.client.wrap_key(&wrapping, mechanism, &key)?)
     };
     let wrapped = request().map_err(|error| {
         // An HSM does not say which of the two keys it lacks.
@@ -125,18 +125,19 @@ pub(crate) fn unwrap(
     if template.bytes(CKA_VALUE_LEN).is_some() {
         return Err(Error::AttributeTypeInvalid.at(CKA_VALUE_LEN));
     }
-    let (unwrapping, _) = slot.usable(unwrapping).map_err(of_unwrapping)?;
-    let wrapped = WrappedBytes { bytes: bytes.to_vec(), iv };
-    let make = |template: &Template<'_>| {
-        let templates = [template.properties(kind)?];
+    let unwrapping = slot.usable(unwrapping).map_err(of_unwrapping)?.key;
+    let wrapped =
+        WrappedKey { mechanism, wrapped: WrappedBytes { bytes: bytes.to_vec(), iv }, class, key_type };
+    let make = |template: &Template<'_>| -> Result<_, Error> {
+        let properties = template.properties(kind)?;
         let template = template.for_import(&slot.restrictions(), kind, &[])?;
-        let (wrapping, mechanism, wrapped) = (unwrapping.handle, mechanism.clone(), wrapped.clone());
-        let unwrap = UnwrapByTemplate { wrapping, mechanism, wrapped, class, key_type, template };
-        slot.create(session, &[&unwrapping], KeySource::Unwrap(unwrap), templates).map_err(of_unwrapping)
+        let lifetime = template.lifetime;
+        let key = slot.client.unwrap_key(&unwrapping, wrapped.clone(), NewKey { template, properties });
+        Ok(slot.register(key.map_err(|error| of_unwrapping(error.into()))?, lifetime, session))
     };
-    let [made] = match make(template) {
+    match make(template) {
         Err(Error::Refused(Refusal::TemplateExcludesKey)) => {
-            let mut wanted = written(&slot.templates(&unwrapping)?.unwrap);
+            let mut wanted = written(&slot.client.key_templates(&unwrapping)?.unwrap);
             // The value has it, and no caller can give it.
             wanted.retain(|(kind, _)| *kind != CKA_VALUE_LEN);
             make(&template.with(&wanted)?).map_err(|error| match error {
@@ -144,11 +145,10 @@ pub(crate) fn unwrap(
                     Error::TemplateInconsistent.about("CKA_UNWRAP_TEMPLATE of the unwrapping key")
                 }
                 other => other,
-            })?
+            })
         }
-        made => made?,
-    };
-    Ok(made)
+        result => result,
+    }
 }
 
 /// Returns the error that PKCS #11 defines for `C_UnwrapKey`.

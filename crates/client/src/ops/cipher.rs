@@ -112,6 +112,12 @@ impl LoadedKey {
 }
 
 impl Cipher {
+    /// Returns whether this cipher encrypts or decrypts.
+    #[must_use]
+    pub fn direction(&self) -> Direction {
+        self.direction
+    }
+
     /// Returns the most bytes that [`Client::finish_cipher`] produces from a last part of this length.
     ///
     /// # Errors

@@ -9,13 +9,12 @@ use cryptoki_sys::{
     CKM_AES_GCM, CKM_ECDH1_DERIVE, CKM_RSA_AES_KEY_WRAP,
 };
 
+use client::ops::GCM_IV_LEN;
+
 use super::{In, slice_at};
 use crate::buffer::count;
 use crate::error::Error;
 use crate::vendor::{CKM_CLOUDHSM_AES_GCM, CKM_CLOUDHSM_SP800_108_COUNTER_KDF};
-
-/// The length of an IV of AES-GCM.
-pub(crate) const IV: usize = 12;
 
 /// A mechanism of the caller's.
 #[repr(transparent)]
@@ -36,8 +35,8 @@ pub(crate) struct EcdhParameters<'call> {
 /// `C_Encrypt` writes to what `C_EncryptInit` was given.
 #[derive(Clone, Copy)]
 pub(crate) struct IvBuffer {
-    place: NonNull<[u8; IV]>,
-    given: [u8; IV],
+    place: NonNull<[u8; GCM_IV_LEN]>,
+    given: [u8; GCM_IV_LEN],
 }
 
 // SAFETY: the caller keeps it until the operation ends, whichever of its threads goes on with that.
@@ -101,7 +100,7 @@ impl<'call> RawMechanism<'call> {
     /// Returns the IV of AES-GCM; `None` if its pointer is null. Either field may give its length.
     pub(crate) fn gcm_iv(&self) -> Result<Option<IvBuffer>, Error> {
         let gcm: CK_GCM_PARAMS = self.parameter_of(&[CKM_AES_GCM, CKM_CLOUDHSM_AES_GCM])?;
-        match (NonNull::<[u8; IV]>::new(gcm.pIv.cast()), gcm.ulIvLen, gcm.ulIvBits) {
+        match (NonNull::<[u8; GCM_IV_LEN]>::new(gcm.pIv.cast()), gcm.ulIvLen, gcm.ulIvBits) {
             (None, 0 | 12, 0 | 96) => Ok(None),
             // SAFETY: it has this length.
             (Some(place), 12, 0 | 96) | (Some(place), 0, 96) => {
@@ -164,7 +163,7 @@ impl KdfPart<'_> {
 
 impl IvBuffer {
     /// Returns what the buffer held when the operation began.
-    pub(crate) fn given(self) -> [u8; IV] {
+    pub(crate) fn given(self) -> [u8; GCM_IV_LEN] {
         self.given
     }
 

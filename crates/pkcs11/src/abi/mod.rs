@@ -23,7 +23,7 @@ pub use attribute::Attribute;
 pub(crate) use attribute::{AttributeOut, is_template};
 pub(crate) use embedding::on_capable_thread;
 pub use mechanism::RawMechanism;
-pub(crate) use mechanism::{EcdhParameters, IV, IvBuffer, KdfPart};
+pub(crate) use mechanism::{EcdhParameters, IvBuffer, KdfPart};
 
 /// Makes each entry a function for C, a field of the list, and its value. `name[length]` is an array and the argument
 /// after it: the body gets the result of [`Array::join`] under that name.

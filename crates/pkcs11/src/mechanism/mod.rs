@@ -4,6 +4,7 @@ mod table;
 
 use cryptoki_sys::{CK_MECHANISM_INFO, CK_MECHANISM_TYPE, CKF_HW, CKM_AES_KEY_WRAP, CKM_AES_KEY_WRAP_PAD};
 
+use client::ops::SignatureAlgorithm;
 use files::config::KeyWrapMapping;
 use protocol::key::Hash;
 
@@ -12,7 +13,6 @@ use crate::cipher::CipherMode;
 use crate::deriving::Kdf;
 use crate::error::Error;
 use crate::making::{PairGenerator, SecretGenerator};
-use crate::signing::SignatureAlgorithm;
 use crate::slot::Slot;
 use crate::wrapping::KeyWrap;
 use table::{MECHANISMS, Operation, Parser, Row, SECRET};

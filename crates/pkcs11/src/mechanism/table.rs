@@ -2,22 +2,21 @@
 
 use cryptoki_sys::*;
 
-use protocol::cipher::CipherMechanism::{
-    AesCbc, AesEcb, RsaOaep, RsaPkcs, RsaRaw, TripleDesCbc, TripleDesEcb,
-};
+use client::ops::CipherAlgorithm::{AesCbc, AesEcb, RsaOaep, RsaPkcs, RsaRaw, TripleDesCbc, TripleDesEcb};
+use client::ops::Padding;
+use client::ops::SignatureAlgorithm::{self, Hashed, Mac, Raw};
 use protocol::cipher::MacMechanism::{self, AesCmac, Hmac};
 use protocol::key::Hash::{self, Sha1, Sha224, Sha256, Sha384, Sha512};
 use protocol::key::SignScheme;
 use protocol::wrapping::WrapMechanism;
 
 use crate::abi::RawMechanism;
-use crate::blocks::End::{Bare, Padding};
-use crate::cipher::CipherMode::{self, Block, Rsa};
+use crate::cipher::CipherMode::{self, Other};
 use crate::deriving::Kdf;
 use crate::error::Error;
 use crate::making::{PairGenerator, SecretGenerator};
 use crate::parameters::{self, GcmParameters};
-use crate::signing::SignatureAlgorithm::{self, Hashed, Mac, Whole};
+use crate::signing::{eddsa, pss};
 use crate::slot::Slot;
 use crate::vendor::*;
 use crate::wrapping::KeyWrap;
@@ -97,29 +96,29 @@ pub(super) const MECHANISMS: &[Row] = rows! {
     CKM_AES_KEY_GEN, AES, Generate(Fixed(SecretGenerator::Aes));
     CKM_GENERIC_SECRET_KEY_GEN, SECRET, Generate(Fixed(SecretGenerator::GenericSecret));
     CKM_DES3_KEY_GEN, DES3, Generate(Fixed(SecretGenerator::TripleDes));
-    CKM_RSA_X_509, RSA, Sign(Fixed(Whole(SignScheme::RsaRaw, None))), Encrypt(Fixed(Rsa(RsaRaw)));
+    CKM_RSA_X_509, RSA, Sign(Fixed(Raw(SignScheme::RsaRaw))), Encrypt(Fixed(Other(RsaRaw)));
     CKM_RSA_PKCS, RSA,
-        Sign(Fixed(Whole(SignScheme::RsaPkcs, None))),
-        Encrypt(Fixed(Rsa(RsaPkcs))),
+        Sign(Fixed(Raw(SignScheme::RsaPkcs))),
+        Encrypt(Fixed(Other(RsaPkcs))),
         Wrap(Fixed(KeyWrap::Plain(WrapMechanism::RsaPkcs)));
-    CKM_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| SignatureAlgorithm::pss(raw, None)));
+    CKM_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| pss(raw, None)));
     CKM_SHA1_RSA_PKCS, RSA, Sign(Fixed(Hashed(SignScheme::RsaPkcs, Sha1)));
     CKM_SHA224_RSA_PKCS, RSA, Sign(Fixed(Hashed(SignScheme::RsaPkcs, Sha224)));
     CKM_SHA256_RSA_PKCS, RSA, Sign(Fixed(Hashed(SignScheme::RsaPkcs, Sha256)));
     CKM_SHA384_RSA_PKCS, RSA, Sign(Fixed(Hashed(SignScheme::RsaPkcs, Sha384)));
     CKM_SHA512_RSA_PKCS, RSA, Sign(Fixed(Hashed(SignScheme::RsaPkcs, Sha512)));
-    CKM_SHA1_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| SignatureAlgorithm::pss(raw, Some(Sha1))));
-    CKM_SHA224_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| SignatureAlgorithm::pss(raw, Some(Sha224))));
-    CKM_SHA256_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| SignatureAlgorithm::pss(raw, Some(Sha256))));
-    CKM_SHA384_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| SignatureAlgorithm::pss(raw, Some(Sha384))));
-    CKM_SHA512_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| SignatureAlgorithm::pss(raw, Some(Sha512))));
-    CKM_ECDSA, EC, Sign(Fixed(Whole(SignScheme::Ecdsa, None)));
+    CKM_SHA1_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| pss(raw, Some(Sha1))));
+    CKM_SHA224_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| pss(raw, Some(Sha224))));
+    CKM_SHA256_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| pss(raw, Some(Sha256))));
+    CKM_SHA384_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| pss(raw, Some(Sha384))));
+    CKM_SHA512_RSA_PKCS_PSS, RSA, Sign(Reads(|_, raw| pss(raw, Some(Sha512))));
+    CKM_ECDSA, EC, Sign(Fixed(Raw(SignScheme::Ecdsa)));
     CKM_ECDSA_SHA1, EC, Sign(Fixed(Hashed(SignScheme::Ecdsa, Sha1)));
     CKM_ECDSA_SHA224, EC, Sign(Fixed(Hashed(SignScheme::Ecdsa, Sha224)));
     CKM_ECDSA_SHA256, EC, Sign(Fixed(Hashed(SignScheme::Ecdsa, Sha256)));
     CKM_ECDSA_SHA384, EC, Sign(Fixed(Hashed(SignScheme::Ecdsa, Sha384)));
     CKM_ECDSA_SHA512, EC, Sign(Fixed(Hashed(SignScheme::Ecdsa, Sha512)));
-    CKM_CLOUDHSM_EDDSA, ED25519, Sign(Reads(SignatureAlgorithm::eddsa));
+    CKM_CLOUDHSM_EDDSA, ED25519, Sign(Reads(eddsa));
     CKM_SHA_1, NO_KEY, Digest(Fixed(Sha1));
     CKM_SHA224, NO_KEY, Digest(Fixed(Sha224));
     CKM_SHA256, NO_KEY, Digest(Fixed(Sha256));
@@ -131,13 +130,13 @@ pub(super) const MECHANISMS: &[Row] = rows! {
     CKM_CLOUDHSM_AES_GCM, AES,
         Encrypt(Reads(|slot, raw| GcmParameters::without_iv(slot, raw).map(CipherMode::Gcm))),
         Wrap(Reads(|slot, raw| GcmParameters::without_iv(slot, raw).map(KeyWrap::Gcm)));
-    CKM_AES_ECB, AES, Encrypt(Fixed(Block(AesEcb, Bare)));
-    CKM_AES_CBC, AES, Encrypt(Reads(|_, raw| Ok(Block(AesCbc(raw.parameter()?), Bare))));
-    CKM_AES_CBC_PAD, AES, Encrypt(Reads(|_, raw| Ok(Block(AesCbc(raw.parameter()?), Padding))));
+    CKM_AES_ECB, AES, Encrypt(Fixed(Other(AesEcb(Padding::None))));
+    CKM_AES_CBC, AES, Encrypt(Reads(|_, raw| Ok(Other(AesCbc(raw.parameter()?, Padding::None)))));
+    CKM_AES_CBC_PAD, AES, Encrypt(Reads(|_, raw| Ok(Other(AesCbc(raw.parameter()?, Padding::Pkcs7)))));
     CKM_AES_CTR, AES, Encrypt(Reads(|_, raw| CipherMode::counter(raw.parameter()?)));
-    CKM_DES3_ECB, DES3, Encrypt(Fixed(Block(TripleDesEcb, Bare)));
-    CKM_DES3_CBC, DES3, Encrypt(Reads(|_, raw| Ok(Block(TripleDesCbc(raw.parameter()?), Bare))));
-    CKM_DES3_CBC_PAD, DES3, Encrypt(Reads(|_, raw| Ok(Block(TripleDesCbc(raw.parameter()?), Padding))));
+    CKM_DES3_ECB, DES3, Encrypt(Fixed(Other(TripleDesEcb(Padding::None))));
+    CKM_DES3_CBC, DES3, Encrypt(Reads(|_, raw| Ok(Other(TripleDesCbc(raw.parameter()?, Padding::None)))));
+    CKM_DES3_CBC_PAD, DES3, Encrypt(Reads(|_, raw| Ok(Other(TripleDesCbc(raw.parameter()?, Padding::Pkcs7)))));
     CKM_AES_CMAC, AES, Sign(Fixed(Mac(AesCmac)));
     CKM_SHA_1_HMAC, SECRET, Sign(Fixed(Mac(Hmac(Sha1))));
     CKM_SHA224_HMAC, SECRET, Sign(Fixed(Mac(Hmac(Sha224))));
@@ -145,7 +144,7 @@ pub(super) const MECHANISMS: &[Row] = rows! {
     CKM_SHA384_HMAC, SECRET, Sign(Fixed(Mac(Hmac(Sha384))));
     CKM_SHA512_HMAC, SECRET, Sign(Fixed(Mac(Hmac(Sha512))));
     CKM_RSA_PKCS_OAEP, RSA,
-        Encrypt(Reads(|_, raw| Ok(Rsa(RsaOaep(parameters::oaep(raw.parameter()?)?))))),
+        Encrypt(Reads(|_, raw| Ok(Other(RsaOaep(parameters::oaep(raw.parameter()?)?))))),
         Wrap(Reads(|_, raw| Ok(KeyWrap::Plain(WrapMechanism::RsaOaep(parameters::oaep(raw.parameter()?)?)))));
     CKM_RSA_AES_KEY_WRAP, RSA, Wrap(Reads(|_, raw| KeyWrap::rsa_aes(raw)));
     CKM_CLOUDHSM_AES_KEY_WRAP_NO_PAD, AES, Wrap(Reads(|_, raw| KeyWrap::rfc_3394(raw, WrapMechanism::AesWrap)));
@@ -154,8 +153,8 @@ pub(super) const MECHANISMS: &[Row] = rows! {
     CKM_ECDH1_DERIVE, EC, Derive(Reads(|_, raw| Kdf::ecdh(raw)));
     CKM_CLOUDHSM_SP800_108_COUNTER_KDF, SECRET, Derive(Reads(|slot, raw| Kdf::counter(slot, raw, mac)));
     CKM_CLOUDHSM_ML_DSA_KEY_PAIR_GEN, ML_DSA, GeneratePair(Fixed(PairGenerator::MlDsa));
-    CKM_CLOUDHSM_ML_DSA, ML_DSA, Sign(Fixed(Whole(SignScheme::MlDsa, None)));
-    CKM_CLOUDHSM_EXT_MU_ML_DSA, ML_DSA, Sign(Fixed(Whole(SignScheme::MlDsaMu, None)));
+    CKM_CLOUDHSM_ML_DSA, ML_DSA, Sign(Fixed(Raw(SignScheme::MlDsa)));
+    CKM_CLOUDHSM_EXT_MU_ML_DSA, ML_DSA, Sign(Fixed(Raw(SignScheme::MlDsaMu)));
     CKM_AES_KEY_WRAP, AES, Wrap(Reads(KeyWrap::mapped));
     CKM_AES_KEY_WRAP_PAD, AES, Wrap(Reads(KeyWrap::mapped_with_padding));
 };
