@@ -5,6 +5,7 @@ use serde::Serialize;
 use crate::common::without_kind;
 use crate::foreign::escaped;
 use client::cluster::Unaskable;
+use client::ops::InputError;
 use client::{Error, Missed};
 use protocol::Refusal;
 
@@ -48,6 +49,9 @@ impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         match error {
             Error::Refused(refusal) => refusal.into(),
+            // The messages do not depend on whether the client or an HSM has found the fault.
+            Error::Input(InputError::KeyType | InputError::NotPermitted(_)) => Refusal::KeyUnfit.into(),
+            Error::Input(InputError::DataLength) => Refusal::InvalidInput.into(),
             Error::Unavailable | Error::TooFewCopies(_) => Self::new(TOO_FEW),
             Error::NotStarted(missed) => Self(format!(
                 "Nothing was changed, as not every HSM answers. {missed}. Repeat the command when all HSMs can be reached; \

@@ -1,6 +1,7 @@
 //! `crypto`: signatures.
 
-use aws_lc_rs::digest::digest;
+use std::sync::Arc;
+
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use data_encoding::BASE64;
 use serde::Serialize;
@@ -9,12 +10,9 @@ use super::answer::{Answer, Failure, done};
 use super::approval::Approved;
 use super::key::{Condition, HashFunction, Mgf, given, reference};
 use super::session::Session;
-use client::Key;
-use crypto::digest::algorithm;
-use crypto::ecdsa;
+use client::ops::{LoadedKey, SignatureAlgorithm};
 use protocol::Refusal;
-use protocol::attribute::ReadAttributes;
-use protocol::key::{Hash, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify};
+use protocol::key::{Hash, MAX_MESSAGE, SignScheme};
 
 /// `crypto`
 #[derive(Subcommand)]
@@ -200,17 +198,16 @@ impl Command {
     }
 }
 
-/// The bytes that an HSM signs, and how.
+/// The key, the algorithm and the data of a signature.
 struct Signable {
     key_filter: Vec<Condition>,
-    mechanism: SignMechanism,
-    /// A hash, or for some schemes other bytes.
-    hash: Vec<u8>,
+    algorithm: SignatureAlgorithm,
+    data: Vec<u8>,
 }
 
 impl<T: Args> Mechanism<T> {
     fn signable(self) -> Result<(Signable, T), Failure> {
-        let (input, (mechanism, hash), other) = match self {
+        let (input, (algorithm, data), other) = match self {
             Self::Ecdsa(Simple { input, hashing, other }) => {
                 let hashed = hashing.hashed(&input, SignScheme::Ecdsa)?;
                 (input, hashed, other)
@@ -236,18 +233,13 @@ impl<T: Args> Mechanism<T> {
             Self::MlDsa(MlDsa { input, hash_function: Shake256::Shake256, data_type, other }) => {
                 let whole = match data_type {
                     MlDsaData::Raw => input.whole(SignScheme::MlDsa, "--data-type external-mu is for")?,
-                    MlDsaData::ExternalMu => (any_hash(SignScheme::MlDsaMu), input.mu()?),
+                    MlDsaData::ExternalMu => (SignatureAlgorithm::Raw(SignScheme::MlDsaMu), input.mu()?),
                 };
                 (input, whole, other)
             }
         };
-        Ok((Signable { key_filter: input.key_filter, mechanism, hash }, other))
+        Ok((Signable { key_filter: input.key_filter, algorithm, data }, other))
     }
-}
-
-/// A mechanism whose scheme names no hash function: the HSM ignores it.
-fn any_hash(scheme: SignScheme) -> SignMechanism {
-    SignMechanism { scheme, hash: Hash::Sha512 }
 }
 
 impl Input {
@@ -256,7 +248,7 @@ impl Input {
     }
 
     /// Data that an HSM gets as it is; for longer data there is another way.
-    fn whole(&self, scheme: SignScheme, other: &str) -> Result<(SignMechanism, Vec<u8>), Failure> {
+    fn whole(&self, scheme: SignScheme, other: &str) -> Result<(SignatureAlgorithm, Vec<u8>), Failure> {
         let data = self.read()?;
         if data.len() > MAX_MESSAGE {
             let length = data.len();
@@ -264,7 +256,7 @@ impl Input {
                 "The data has {length} bytes, and an HSM takes {MAX_MESSAGE}; {other} longer data"
             )));
         }
-        Ok((any_hash(scheme), data))
+        Ok((SignatureAlgorithm::Raw(scheme), data))
     }
 
     fn mu(&self) -> Result<Vec<u8>, Failure> {
@@ -275,17 +267,15 @@ impl Input {
 
 impl Hashing {
     /// Hashes the input, and says how the HSM signs it.
-    fn hashed(&self, input: &Input, scheme: SignScheme) -> Result<(SignMechanism, Vec<u8>), Failure> {
+    fn hashed(&self, input: &Input, scheme: SignScheme) -> Result<(SignatureAlgorithm, Vec<u8>), Failure> {
         let (data, hash) = (input.read()?, Hash::from(self.hash_function));
         match (self.data_type, scheme) {
-            (DataType::Raw, _) => {
-                Ok((SignMechanism { scheme, hash }, digest(algorithm(hash), &data).as_ref().to_vec()))
-            }
+            (DataType::Raw, _) => Ok((SignatureAlgorithm::Hashed(scheme, hash), data)),
             // With the name of the hash in it.
-            (DataType::Digest, SignScheme::RsaPkcs) => {
-                Ok((SignMechanism { scheme: SignScheme::RsaPkcsAny, hash }, data))
+            (DataType::Digest, SignScheme::RsaPkcs) => Ok((SignatureAlgorithm::Raw(scheme), data)),
+            (DataType::Digest, _) if data.len() == hash.bytes() => {
+                Ok((SignatureAlgorithm::Prehashed(scheme, hash), data))
             }
-            (DataType::Digest, _) if data.len() == hash.bytes() => Ok((SignMechanism { scheme, hash }, data)),
             (DataType::Digest, _) => Err(Failure(format!(
                 "A digest of this hash function has {} bytes, not {}",
                 hash.bytes(),
@@ -296,42 +286,30 @@ impl Hashing {
 }
 
 fn sign(session: &mut Session<'_>, mechanism: Mechanism<Signing>) -> Answer {
-    let (Signable { key_filter, mechanism, hash }, Signing { approved }) = mechanism.signable()?;
-    let key = Condition::available(session, &key_filter)?;
-    let handle = key.handle;
+    let (Signable { key_filter, algorithm, data }, Signing { approved }) = mechanism.signable()?;
+    let key = load_key(session, &key_filter)?;
     approved.hand_in(session)?;
-    let sign = Sign { handle, mechanism, hash };
-    let signature = if mechanism.scheme == SignScheme::Ecdsa {
-        let length = length(session, &key)?;
-        let sign = session.restrictions().check_hash(sign, length / 2)?;
-        let Signature(der) = session.ask(&[&key], sign)?;
-        ecdsa::numbers(&der, length).ok_or_else(|| Failure::new("The HSM returned no ECDSA signature"))?
-    } else {
-        session.ask(&[&key], sign)?.0
-    };
-    done(Signed { key_reference: reference(handle), signature: BASE64.encode(&signature) })
-}
-
-/// The length of both numbers of an ECDSA signature.
-fn length(session: &mut Session<'_>, key: &Key) -> Result<usize, Failure> {
-    let bits = session.ask(&[key], ReadAttributes { handle: key.handle })?.modulus_bits;
-    let bytes = bits.and_then(|bits| usize::try_from(bits.div_ceil(8)).ok());
-    Ok(bytes.unwrap_or_default().saturating_mul(2))
+    let signature = session.run(async |cluster| cluster.sign(key.signer(algorithm)?, &data).await)?;
+    done(Signed { key_reference: reference(key.key.handle), signature: BASE64.encode(&signature) })
 }
 
 fn verify(session: &mut Session<'_>, mechanism: Mechanism<Verifying>) -> Answer {
-    let (Signable { key_filter, mechanism, hash }, verifying) = mechanism.signable()?;
+    let (Signable { key_filter, algorithm, data }, verifying) = mechanism.signable()?;
     let signature =
         given(verifying.signature.as_deref(), verifying.signature_path.as_deref(), MAX_SIGNATURE)?;
-    let key = Condition::available(session, &key_filter)?;
-    let handle = key.handle;
-    let failed = "Signature verification failed";
-    let is_ecdsa = mechanism.scheme == SignScheme::Ecdsa;
-    let signature =
-        if is_ecdsa { ecdsa::sequence(&signature).ok_or_else(|| Failure::new(failed))? } else { signature };
-    let verify = Verify { handle, mechanism, hash, signature };
-    session.run_wording(&[(Refusal::BadSignature, failed)], async |cluster| {
-        cluster.ask(&[&key], verify).await
+    let key = load_key(session, &key_filter)?;
+    session.run_wording(&[(Refusal::BadSignature, "Signature verification failed")], async |cluster| {
+        cluster.verify(key.verifier(algorithm)?, &data, &signature).await
     })?;
     done(Verified { message: "Signature verified successfully" })
+}
+
+fn load_key(session: &mut Session<'_>, filter: &[Condition]) -> Result<LoadedKey, Failure> {
+    let key = Condition::available(session, filter)?;
+    // An admin can read the attributes, but the error must name the role and not an attribute.
+    if !session.is_crypto_user() {
+        return Err(Refusal::NotAuthorized.into());
+    }
+    let attributes = session.run(async |cluster| cluster.attributes(&key).await)?;
+    Ok(LoadedKey { key, attributes: Arc::new(attributes) })
 }

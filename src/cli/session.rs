@@ -10,7 +10,7 @@ use crate::console::Console;
 use crate::waiting::watched;
 use client::cluster::{Dial, LoggedIn};
 use client::interrupt::Interrupt;
-use client::{Client, Connection, Coverage, Error, Key, Settings};
+use client::{Client, Connection, Coverage, Error, Settings};
 use protocol::user::UserType;
 use protocol::{Operation, Refusal};
 
@@ -138,13 +138,11 @@ impl<'a> Session<'a> {
         &self.place.cluster
     }
 
-    pub(super) fn restrictions(&self) -> client::Restrictions<'_> {
-        client::Restrictions::new(self.cluster().settings(), self.cluster().cluster_type())
-    }
-
     /// Handles a command that violates a rule: it fails if the type of the connected cluster has the rule.
     pub(super) fn enforce(&self, rule: protocol::restriction::Rule) -> Result<(), Failure> {
-        self.restrictions().enforce(rule).map_err(|error| Failure::new(error.to_string()))
+        let restrictions =
+            client::Restrictions::new(self.cluster().settings(), self.cluster().cluster_type());
+        restrictions.enforce(rule).map_err(|error| Failure::new(error.to_string()))
     }
 
     pub(super) fn account(&self) -> Option<Account> {
@@ -196,11 +194,6 @@ impl<'a> Session<'a> {
     /// [`Connection::ask_all`]
     pub(super) fn ask_all<O: Operation>(&mut self, operation: O) -> Result<Vec<(usize, O::Reply)>, Failure> {
         self.run(async |cluster| cluster.ask_all(&[], operation).await)
-    }
-
-    /// [`Connection::ask`]
-    pub(super) fn ask<O: Operation>(&mut self, keys: &[&Key], operation: O) -> Result<O::Reply, Failure> {
-        self.run(async |cluster| cluster.ask(keys, operation).await)
     }
 
     /// [`Connection::change`]

@@ -5,8 +5,10 @@ use std::str::FromStr;
 use super::view::{NAMES, bytes};
 use crate::cli::answer::Failure;
 use crate::common::too_long;
+use client::ops::{NewKey, Usage};
 use protocol::amendment::Amendment;
 use protocol::attribute::{Attribute, SetBy, Value};
+use protocol::creation::Property;
 use protocol::flags::Flags;
 use protocol::key::{KeyClass, KeyTemplate, Lifetime};
 use protocol::key_id;
@@ -30,14 +32,13 @@ impl FromStr for Setting {
     }
 }
 
-/// The choices for a new key. Secret keys may sign and verify unless their settings say otherwise; nothing else is allowed
-/// that they do not name.
-pub(super) fn template(
+/// Returns the attributes of a new key. A secret key may sign and verify by default, and every other use must be named.
+pub(super) fn new_key(
     class: KeyClass,
     label: &str,
     lifetime: Lifetime,
     settings: &[Setting],
-) -> Result<KeyTemplate, Failure> {
+) -> Result<NewKey, Failure> {
     if let Some(why) = too_long(label) {
         return Err(Failure(why));
     }
@@ -56,19 +57,18 @@ pub(super) fn template(
             new.extractable = is_set;
         } else if name == "token" {
             new.lifetime = if is_set { Lifetime::Token } else { Lifetime::Session };
-        } else if let Some(place) = a_use(&mut new.flags, name, class) {
+        } else if let Some(place) = settable_flag(&mut new.flags, name, class) {
             *place = is_set;
         } else if name != "modifiable" && usual(name, class) != Some(is_set) {
             return Err(fixed());
         }
     }
-    Ok(new)
-}
-
-/// Whether they say `modifiable=false`, for which a template has no place.
-pub(super) fn are_unmodifiable(settings: &[Setting]) -> bool {
-    settings.iter().rfind(|setting| setting.name == "modifiable").and_then(|setting| flag(&setting.value))
-        == Some(false)
+    let modifiable = settings.iter().rfind(|setting| setting.name == "modifiable");
+    let is_unmodifiable = modifiable.and_then(|setting| flag(&setting.value)) == Some(false);
+    Ok(NewKey {
+        template: new,
+        properties: Vec::from_iter(is_unmodifiable.then_some(Property::Unmodifiable)),
+    })
 }
 
 fn id(value: &str) -> Result<String, Failure> {
@@ -88,18 +88,14 @@ fn flag(value: &str) -> Option<bool> {
     }
 }
 
-fn a_use<'a>(flags: &'a mut Flags, name: &str, class: KeyClass) -> Option<&'a mut bool> {
-    match name {
-        "encrypt" => Some(&mut flags.encrypt),
-        "decrypt" => Some(&mut flags.decrypt),
-        "wrap" if class != KeyClass::Private => Some(&mut flags.wrap),
-        "unwrap" if class != KeyClass::Public => Some(&mut flags.unwrap),
-        "sign" => Some(&mut flags.sign),
-        "verify" => Some(&mut flags.verify),
-        "derive" => Some(&mut flags.derive),
-        "destroyable" => Some(&mut flags.destroyable),
-        "wrap-with-trusted" => Some(&mut flags.wrap_with_trusted),
-        _ => None,
+/// Returns the flag that a setting names. Other uses that the class lacks are left to the cluster's restrictions.
+fn settable_flag<'a>(flags: &'a mut Flags, name: &str, class: KeyClass) -> Option<&'a mut bool> {
+    match (name, Usage::ALL.into_iter().find(|usage| usage.name() == name)) {
+        (_, Some(usage @ (Usage::Wrap | Usage::Unwrap))) if !usage.fits_class(class) => None,
+        (_, Some(usage)) => Some(usage.flag(flags)),
+        ("destroyable", None) => Some(&mut flags.destroyable),
+        ("wrap-with-trusted", None) => Some(&mut flags.wrap_with_trusted),
+        (_, None) => None,
     }
 }
 
@@ -137,12 +133,14 @@ pub(super) fn change(name: &str, value: &str) -> Result<(Attribute, Value), Fail
 
 #[cfg(test)]
 mod tests {
-    use super::{Attribute, KeyClass, Lifetime, NAMES, Setting, Value, change, template};
+    use super::{Attribute, KeyClass, Lifetime, NAMES, Setting, Value, change, new_key};
     use crate::cli::key::view::Shown;
 
     fn new(class: KeyClass, words: &[&str]) -> Result<protocol::key::KeyTemplate, String> {
         let settings: Vec<Setting> = words.iter().map(|word| word.parse().unwrap()).collect();
-        template(class, "web", Lifetime::Token, &settings).map_err(|error| error.to_string())
+        new_key(class, "web", Lifetime::Token, &settings)
+            .map(|new| new.template)
+            .map_err(|error| error.to_string())
     }
 
     #[test]

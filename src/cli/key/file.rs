@@ -4,7 +4,7 @@ use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use serde::Serialize;
 
 use super::Chosen;
-use super::attributes::{Setting, template};
+use super::attributes::{Setting, new_key};
 use super::change::Message;
 use super::make::{Users, make};
 use super::view::Key;
@@ -12,9 +12,7 @@ use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::session::Session;
 use files::{Readers, write};
 use key_file::{encode, fake_pem, key_reference, public_key};
-use protocol::attribute::ReadAttributes;
-use protocol::creation::KeySource;
-use protocol::key::{CreatePublicByTemplate, KeyClass, KeyType, Lifetime, PublicKeyInfo, ReadPublicKey};
+use protocol::key::{KeyClass, KeyType, Lifetime};
 
 #[derive(Args)]
 pub(super) struct GenerateFile {
@@ -42,10 +40,10 @@ impl GenerateFile {
     pub(super) fn run(&self, session: &mut Session<'_>) -> Answer {
         let key = self.chosen.find(session)?;
         let handle = key.handle;
-        let attributes = session.ask(&[&key], ReadAttributes { handle })?;
+        let attributes = session.run(async |cluster| cluster.attributes(&key).await)?;
         let text = match self.encoding {
             Encoding::Pem if attributes.class == KeyClass::Public => {
-                let PublicKeyInfo(spki) = session.ask(&[&key], ReadPublicKey { handle })?;
+                let spki = session.run(async |cluster| cluster.public_key(&key).await)?;
                 Some(encode("PUBLIC KEY", &spki))
             }
             Encoding::ReferencePem if attributes.class == KeyClass::Private => {
@@ -115,10 +113,11 @@ impl Import {
         if key_file::type_of_public(&spki) != Some(wanted) {
             return Err(Failure(format!("{path} holds another type of key than --key-type-class says")));
         }
-        let template = template(KeyClass::Public, &label, Lifetime::Token, &attributes)?;
-        let create = CreatePublicByTemplate { key: PublicKeyInfo(spki), template };
+        let key = new_key(KeyClass::Public, &label, Lifetime::Token, &attributes)?;
         let made =
-            make(session, &[], (KeySource::Public(create), &[&attributes]), (&Users::default(), None))?;
+            make(session, [(KeyClass::Public, key)], &Users::default(), None, async |cluster, [key]| {
+                Ok([cluster.import_public_key(&spki, key).await?])
+            })?;
         done(KeyAndMessage { key: made.into_iter().next(), message: "Successfully imported key" })
     }
 }

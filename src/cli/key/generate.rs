@@ -3,13 +3,12 @@
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
-use super::attributes::{Setting, template};
+use super::attributes::{Setting, new_key};
 use super::make::{PrivateQuorum, Quorum, Users, make};
 use super::view::Key;
 use crate::cli::answer::{Answer, done};
 use crate::cli::session::Session;
-use protocol::creation::KeySource;
-use protocol::key::{Curve, GenerateByTemplate, KeyClass, KeySpec, ParameterSet};
+use protocol::key::{Curve, KeyClass, KeySpec, ParameterSet};
 
 /// `key generate-symmetric`
 #[derive(Subcommand)]
@@ -48,14 +47,12 @@ impl Symmetric {
             Self::Aes(new) => (new, |bytes| KeySpec::Aes { bytes }),
             Self::GenericSecret(new) => (new, |bytes| KeySpec::GenericSecret { bytes }),
         };
-        let template = template(KeyClass::Secret, &new.label, new.users.lifetime(), &new.attributes)?;
-        let generate = GenerateByTemplate { spec: spec(new.key_length_bytes), templates: vec![template] };
-        let made = make(
-            session,
-            &[],
-            (KeySource::Generate(generate), &[&new.attributes]),
-            (&new.users, new.quorum.m()?),
-        )?;
+        let spec = spec(new.key_length_bytes);
+        let key = new_key(KeyClass::Secret, &new.label, new.users.lifetime(), &new.attributes)?;
+        let made =
+            make(session, [(KeyClass::Secret, key)], &new.users, new.quorum.m()?, async |cluster, [key]| {
+                Ok([cluster.generate_key(spec, key).await?])
+            })?;
         done(OneKey { key: made.into_iter().next() })
     }
 }
@@ -183,13 +180,12 @@ impl Pair {
 impl Halves {
     fn make(self, session: &mut Session<'_>, spec: KeySpec) -> Answer {
         let lifetime = self.users.lifetime();
-        let templates = vec![
-            template(KeyClass::Public, &self.public_label, lifetime, &self.public_attributes)?,
-            template(KeyClass::Private, &self.private_label, lifetime, &self.private_attributes)?,
-        ];
-        let source = KeySource::Generate(GenerateByTemplate { spec, templates });
-        let settings = [self.public_attributes.as_slice(), &self.private_attributes];
-        let made = make(session, &[], (source, &settings), (&self.users, self.quorum.m()?))?;
+        let public = new_key(KeyClass::Public, &self.public_label, lifetime, &self.public_attributes)?;
+        let private = new_key(KeyClass::Private, &self.private_label, lifetime, &self.private_attributes)?;
+        let keys = [(KeyClass::Public, public), (KeyClass::Private, private)];
+        let made = make(session, keys, &self.users, self.quorum.m()?, async |cluster, [public, private]| {
+            cluster.generate_key_pair(spec, public, private).await
+        })?;
         let mut made = made.into_iter();
         done(TwoKeys { public_key: made.next(), private_key: made.next() })
     }

@@ -2,13 +2,14 @@
 
 use clap::Args;
 
-use super::attributes::{Setting, are_unmodifiable};
 use super::view::{Key, Names, view};
 use crate::cli::answer::Failure;
 use crate::cli::session::Session;
+use client::ops::{NewKey, Usage};
+use client::{Connection, Error};
 use protocol::Refusal;
-use protocol::creation::{CreateKeys, KeySource, Property};
-use protocol::key::Lifetime;
+use protocol::creation::Property;
+use protocol::key::{KeyClass, Lifetime};
 use protocol::restriction::Rule;
 
 /// Who may use a new key, and for how long.
@@ -92,21 +93,27 @@ pub(super) fn check_label(session: &Session<'_>, label: &str) -> Result<(), Fail
     if label.chars().count() > 127 { session.enforce(Rule::LabelLength) } else { Ok(()) }
 }
 
-/// Creates a key or a pair, the public half first, each with its settings. `from` is the key that unwraps it.
-pub(super) fn make(
+/// Creates a key, or a pair with the public key first, and returns their descriptions. The last key gets the shared users
+/// and the quorum values.
+pub(super) fn make<const N: usize>(
     session: &mut Session<'_>,
-    from: &[&client::Key],
-    (source, settings): (KeySource, &[&[Setting]]),
-    (users, m): (&Users, Option<QuorumValues>),
+    mut new_keys: [(KeyClass, NewKey); N],
+    users: &Users,
+    m: Option<QuorumValues>,
+    create: impl AsyncFnOnce(&mut Connection, [NewKey; N]) -> Result<[client::Key; N], Error>,
 ) -> Result<Vec<Key>, Failure> {
-    let (names, sharers) = (Names::of(session)?, &users.share_crypto_users);
-    source.templates().iter().try_for_each(|template| check_label(session, &template.label))?;
-    let sharing = (!sharers.is_empty()).then(|| Property::SharedWith(sharers.clone()));
-    let of_key =
-        |settings: &&[Setting]| Vec::from_iter(are_unmodifiable(settings).then_some(Property::Unmodifiable));
-    let mut properties: Vec<_> = settings.iter().map(of_key).collect();
-    if let Some(last) = properties.last_mut() {
-        last.extend(sharing.into_iter().chain(m.into_iter().flat_map(QuorumValues::properties)));
+    let names = Names::of(session)?;
+    let sharers = &users.share_crypto_users;
+    for (class, NewKey { template, .. }) in &mut new_keys {
+        check_label(session, &template.label)?;
+        if Usage::ALL.into_iter().any(|usage| *usage.flag(&mut template.flags) && !usage.fits_class(*class)) {
+            session.enforce(Rule::FlagOfOtherClass)?;
+        }
+    }
+    let mut new_keys = new_keys.map(|(_, new)| new);
+    if let Some(NewKey { properties, .. }) = new_keys.last_mut() {
+        properties.extend((!sharers.is_empty()).then(|| Property::SharedWith(sharers.clone())));
+        properties.extend(m.into_iter().flat_map(QuorumValues::properties));
     }
     let unknown =
         sharers.iter().find(|name| !names.has(name)).cloned().unwrap_or_else(|| sharers.join(" or "));
@@ -116,9 +123,7 @@ pub(super) fn make(
         m.map_or(0, |m| m.manage.max(m.usage))
     );
     let words = [(Refusal::NoSuchUser, unknown.as_str()), (Refusal::MValueInvalid, &too_high)];
-    let keys = session.run_wording(&words, async |cluster| {
-        cluster.create(from, &CreateKeys { source, properties }).await
-    })?;
+    let keys = session.run_wording(&words, async |cluster| create(cluster, new_keys).await)?;
     for number in keys.first().map(|key| session.cluster().lacking(key)).unwrap_or_default() {
         let server = session.cluster().name(number);
         session.console.advise(&format!("{server} lacks the new key until it replicates it"));

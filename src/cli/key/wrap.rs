@@ -5,7 +5,7 @@ use data_encoding::{BASE64, HEXLOWER};
 use files::{Readers, read, write};
 use serde::Serialize;
 
-use super::attributes::{Setting, template};
+use super::attributes::{Setting, new_key};
 use super::generate::OneKey;
 use super::make::{Quorum, Users, make};
 use super::mechanism::{Mechanism, hexadecimal};
@@ -14,9 +14,9 @@ use super::{Chosen, Condition};
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::approval::{Approved, hand_in};
 use crate::cli::session::Session;
-use protocol::creation::KeySource;
+use client::ops::WrappedKey;
 use protocol::key::{KeyClass, KeyType};
-use protocol::wrap::{UnwrapByTemplate, WrapKey, WrappedBytes};
+use protocol::wrap::WrappedBytes;
 use protocol::wrapping::WrapMechanism;
 
 #[derive(Args)]
@@ -66,7 +66,7 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Ans
     let (handle, wrapping) = (payload.handle, wrapper.handle);
     let is_by_rsa = matches!(mechanism, WrapMechanism::RsaAes(_) | WrapMechanism::RsaOaep(_));
     let WrappedBytes { bytes, iv } =
-        session.ask(&[&payload, &wrapper], WrapKey { handle, wrapping, mechanism })?;
+        session.run(async |cluster| cluster.wrap_key(&wrapper, mechanism, &payload).await)?;
     if let Some(path) = &options.path {
         write(path, &bytes, Readers::Everybody)
             .map_err(|error| Failure(format!("cannot write {path}: {error}")))?;
@@ -146,14 +146,13 @@ pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) ->
     };
     let bytes = given(options.data.as_deref(), options.data_path.as_deref(), MAX_WRAPPED)?;
     let (class, key_type) = options.key_type_class.kind();
-    let template = template(class, &options.label, options.users.lifetime(), &options.attributes)?;
+    let key = new_key(class, &options.label, options.users.lifetime(), &options.attributes)?;
     let wrapping = options.chosen.find(session)?;
     options.approved.hand_in(session)?;
-    let wrapped = WrappedBytes { bytes, iv };
-    let unwrap =
-        UnwrapByTemplate { wrapping: wrapping.handle, mechanism, wrapped, class, key_type, template };
-    let users = (&options.users, options.quorum.m()?);
-    let made = make(session, &[&wrapping], (KeySource::Unwrap(unwrap), &[&options.attributes]), users)?;
+    let wrapped = WrappedKey { mechanism, wrapped: WrappedBytes { bytes, iv }, class, key_type };
+    let made = make(session, [(class, key)], &options.users, options.quorum.m()?, async |cluster, [key]| {
+        Ok([cluster.unwrap_key(&wrapping, wrapped, key).await?])
+    })?;
     done(OneKey { key: made.into_iter().next() })
 }
 
