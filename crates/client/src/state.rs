@@ -22,12 +22,21 @@ pub(crate) struct State {
     pub(crate) epoch: u64,
     /// How many were made.
     pub(crate) connections: usize,
+    /// The member that gets new session keys, once one has been created.
+    pub(crate) session_home: Option<usize>,
 }
 
 impl Shared {
     pub(crate) fn new(settings: Settings) -> Self {
         let membership = Membership::of(&settings.seeds);
-        let state = Mutex::new(State { membership, refreshed: None, login: None, epoch: 0, connections: 0 });
+        let state = Mutex::new(State {
+            membership,
+            refreshed: None,
+            login: None,
+            epoch: 0,
+            connections: 0,
+            session_home: None,
+        });
         Self { settings, state }
     }
 

@@ -10,6 +10,7 @@ mod key_change;
 mod keys;
 mod login;
 mod probe;
+mod session_keys;
 
 use std::collections::BTreeMap;
 use std::mem::take;

@@ -211,7 +211,7 @@ impl Connection {
         source: KeySource,
         properties: [Vec<Property>; N],
     ) -> Result<[Key; N], Error> {
-        match self.create(inputs, &CreateKeys { source, properties: properties.into() }).await {
+        match self.create_at_home(inputs, &CreateKeys { source, properties: properties.into() }).await {
             // No HSM is missing, so a retry cannot help: the cluster is too small.
             Err(Error::TooFewCopies(_)) if self.members().len() < 2 => Err(Error::Unavailable),
             keys => keys?.try_into().map_err(|_| Error::BadResponse),

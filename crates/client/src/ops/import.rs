@@ -78,12 +78,14 @@ impl Client {
         value
     }
 
-    /// Returns the transport key of this login's imports. Generates one if there is none, or if its HSM is unreachable.
+    /// Returns the transport key of this login's imports. Generates one if there is none, or if its HSM is unreachable or
+    /// no longer gets the client's session keys.
     fn import_transport_key(&self) -> Result<Key, Error> {
         let cached = self.transport_key.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if let Some((epoch, key)) = cached
             && epoch == self.login_epoch()
-            && self.run(async |connection| Ok(connection.reaches(&key).await))?
+            && self
+                .run(async |connection| Ok(connection.is_at_home(&key) && connection.reaches(&key).await))?
         {
             return Ok(key);
         }

@@ -1,0 +1,68 @@
+//! The placement of session keys.
+//!
+//! A session key exists on one HSM only, and an operation with two keys needs an HSM that has both. So all connections of
+//! a client create their session keys on the same member, the *home*. The home moves when it fails to create one.
+
+use super::Connection;
+use super::keys::Key;
+use crate::Error;
+use protocol::creation::CreateKeys;
+use protocol::key::{KeyHandle, Lifetime};
+
+impl Connection {
+    /// Creates keys like [`create`](Self::create), but session keys on the home if it can and has the keys `inputs`.
+    pub(crate) async fn create_at_home(
+        &mut self,
+        inputs: &[&Key],
+        create: &CreateKeys,
+    ) -> Result<Vec<Key>, Error> {
+        let is_session =
+            create.source.templates().iter().all(|template| template.lifetime == Lifetime::Session);
+        let home = self.session_home();
+        if !is_session || inputs.iter().any(|key| key.is_pinned || !key.holders.contains(&home)) {
+            return self.create(inputs, create).await;
+        }
+        let keys = self.create_preferring(home, inputs, create).await?;
+        let creator = keys.first().and_then(|key| key.holders.first()).copied().unwrap_or(home);
+        let current = self.move_home(home, creator);
+        if current == creator {
+            return Ok(keys);
+        }
+        // Two connections have failed over to different members at the same time, and the other one has decided.
+        for key in &keys {
+            self.discard(key)
+                .await
+                .unwrap_or_else(|error| tracing::warn!("a session key stays until the logout: {error}"));
+        }
+        self.create_preferring(current, inputs, create).await
+    }
+
+    /// Returns whether a session key is on the member that gets new session keys.
+    pub(crate) fn is_at_home(&self, key: &Key) -> bool {
+        key.holders.contains(&self.session_home())
+    }
+
+    async fn create_preferring(
+        &mut self,
+        member: usize,
+        inputs: &[&Key],
+        create: &CreateKeys,
+    ) -> Result<Vec<Key>, Error> {
+        // Failover first tries the members on which a request's keys were last seen. This stand-in has no identity, so it
+        // is not part of the request.
+        let preference = Key::new(KeyHandle(0), None, member);
+        self.create(&[inputs, &[&preference]].concat(), create).await
+    }
+
+    /// Moves the home unless another connection has moved it first, and returns where it is now.
+    fn move_home(&self, from: usize, to: usize) -> usize {
+        let mut state = self.shared.state();
+        let home = state.session_home.filter(|home| *home != from).unwrap_or(to);
+        *state.session_home.insert(home)
+    }
+
+    fn session_home(&self) -> usize {
+        let state = self.shared.state();
+        state.session_home.or_else(|| state.membership.members.first().copied()).unwrap_or_default()
+    }
+}
