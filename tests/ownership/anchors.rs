@@ -1,8 +1,11 @@
 //! The trust anchors that AWS's guide allows: every key and signature, and chains through intermediate CAs.
 
-use std::fs;
 use std::path::Path;
+use std::process::Command;
+use std::{env, fs};
 
+use testutils::needs;
+use testutils::process::run;
 use testutils::test_keys::{pem_key, rsa_key};
 use time::OffsetDateTime;
 use wire::anchor::Anchor;
@@ -131,6 +134,46 @@ fn every_client_trusts_a_chain_or_its_root() {
     assert!(
         desk.console(CONFIG, "").1.contains("Certificate ERROR: [unable to get local issuer certificate]")
     );
+}
+
+#[test]
+fn the_pkcs11_library_signs_on_a_cluster_below_an_intermediate_ca() {
+    needs!("pkcs11-tool");
+    let desk = Workplace::with_csr(2);
+    certify(&desk, "root", "root", CA, "");
+    certify(&desk, "issuing", "root", CA, "");
+    certify(&desk, "sibling", "root", CA, "");
+    sign(&desk, "issuing", "");
+    join(&desk, "issuing root");
+    assert_eq!(desk.initialize("cluster.crt", "chain.crt"), Ok(()));
+    let _daemon = desk.run("D");
+    desk.console(CONFIG, &format!("{ACTIVATE}createUser CU app password1\ny\n"));
+    desk.write("data", "to be signed");
+    let pkcs11_tool = |words: &str| {
+        let mut command = Command::new("pkcs11-tool");
+        command.arg("--module").arg(env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so"));
+        command.args(["--login", "--pin", "app:password1", "--id", "01"]).args(words.split(' '));
+        command
+            .env("CLOUDHSM_CONFIG_FILENAME", desk.path("D/cloudhsm-pkcs11.cfg"))
+            .current_dir(desk.path("."));
+        run(&mut command, "")
+    };
+    let trust = |names| {
+        join(&desk, names);
+        fs::copy(desk.path("chain.crt"), desk.path("D/customerCA.crt")).unwrap();
+    };
+    pkcs11_tool("--keypairgen --key-type EC:prime256v1 --private --usage-sign").with_code(0);
+    let sign = "--sign --mechanism ECDSA-SHA256 --input-file data --output-file signature";
+    for trusted in ["issuing root", "root"] {
+        trust(trusted);
+        pkcs11_tool(sign).with_code(0);
+        let verified =
+            pkcs11_tool("--verify --mechanism ECDSA-SHA256 --input-file data --signature-file signature");
+        assert!(verified.stdout.contains("Signature is valid"), "{trusted}: {}", verified.stdout);
+    }
+    trust("sibling root");
+    let refused = pkcs11_tool(sign).with_code(1).stderr;
+    assert!(refused.contains("unable to get local issuer certificate"), "{refused}");
 }
 
 /// The extensions and options of an intermediate CA below `upper`, and what is wrong with it.
