@@ -8,8 +8,8 @@ use protocol::key::{KeyClass, KeyType};
 /// A use of a key, which the attribute of the same name permits.
 ///
 /// ```
-/// use cloudhsm_client::ops::Usage;
-/// use protocol::key::{KeyClass, KeyType};
+/// use cloudhsm::client::ops::Usage;
+/// use cloudhsm::protocol::key::{KeyClass, KeyType};
 ///
 /// assert!(Usage::Sign.is_supported(KeyClass::Private, KeyType::Ec));
 /// assert!(!Usage::Sign.fits_class(KeyClass::Public));

@@ -15,6 +15,81 @@
 //!
 //! The methods of `Client` block. [`Connection`](crate::Connection) has asynchronous forms of those that `cloudhsm-cli`
 //! needs.
+//!
+//! # Examples
+//!
+//! Generating a key pair, signing with it, and verifying the signature:
+//!
+//! ```
+//! use cloudhsm::client::ops::{EcdsaFormat, SignatureAlgorithm};
+//! use cloudhsm::client::{Client, Settings};
+//! use cloudhsm::protocol::flags::Flags;
+//! use cloudhsm::protocol::key::{Curve, Hash, KeySpec, KeyTemplate, Lifetime, SignScheme};
+//!
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! # let plan = cloudhsm::testbed::ClusterPlan { nodes: Some(2), ..Default::default() };
+//! # let testbed = cloudhsm::testbed::Testbed::start(plan, &Default::default())?;
+//! # testbed.set_up("createUser CU alice crypto12")?;
+//! # let seeds = testbed.dev().ok_or("no cluster")?.dials.clone();
+//! // `Settings::of` reads the seeds from a configuration file.
+//! let client = Client::new(Settings::new(seeds));
+//! client.log_in("alice", "crypto12")?;
+//!
+//! let template = |flags| KeyTemplate {
+//!     label: "releases".to_owned(),
+//!     id: String::new(),
+//!     flags,
+//!     extractable: false,
+//!     lifetime: Lifetime::Token,
+//! };
+//! let [public, private] = client.generate_key_pair(
+//!     KeySpec::Ec(Curve::P256),
+//!     template(Flags { verify: true, ..Flags::default() }).into(),
+//!     template(Flags { sign: true, ..Flags::default() }).into(),
+//! )?;
+//!
+//! let algorithm = SignatureAlgorithm::Hashed(SignScheme::Ecdsa, Hash::Sha256);
+//! let signer = client.load_key(private)?.signer(algorithm)?.with_ecdsa_format(EcdsaFormat::Der);
+//! let signature = client.sign(signer, b"release 1.0")?;
+//!
+//! let verifier = client.load_key(public)?.verifier(algorithm)?.with_ecdsa_format(EcdsaFormat::Der);
+//! client.verify(verifier.clone(), b"release 1.0", &signature)?;
+//! assert!(client.verify(verifier, b"release 1.1", &signature).is_err());
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! Importing an AES key for this login, and encrypting with it:
+//!
+//! ```
+//! use cloudhsm::client::ops::{CipherAlgorithm, KeyValue};
+//! use cloudhsm::protocol::flags::Flags;
+//! use cloudhsm::protocol::key::{KeyTemplate, KeyType, Lifetime};
+//! use cloudhsm::protocol::wrapping::Gcm;
+//!
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! # let plan = cloudhsm::testbed::ClusterPlan { nodes: Some(2), ..Default::default() };
+//! # let testbed = cloudhsm::testbed::Testbed::start(plan, &Default::default())?;
+//! # testbed.set_up("createUser CU alice crypto12")?;
+//! # let seeds = testbed.dev().ok_or("no cluster")?.dials.clone();
+//! # let client = cloudhsm::client::Client::new(cloudhsm::client::Settings::new(seeds));
+//! # client.log_in("alice", "crypto12")?;
+//! let template = KeyTemplate {
+//!     label: "records".to_owned(),
+//!     id: String::new(),
+//!     flags: Flags { encrypt: true, decrypt: true, ..Flags::default() },
+//!     extractable: false,
+//!     lifetime: Lifetime::Session,
+//! };
+//! let key = client.import_key(KeyValue::Secret(KeyType::Aes, &[7; 32]), template.into())?;
+//! let key = client.load_key(key)?;
+//!
+//! let algorithm = CipherAlgorithm::AesGcmPrefixed(Gcm::default());
+//! let ciphertext = client.encrypt(&key, algorithm.clone(), b"a record")?.bytes;
+//! assert_eq!(client.decrypt(&key, algorithm, &ciphertext)?, b"a record");
+//! # Ok(())
+//! # }
+//! ```
 
 mod blocks;
 mod cipher;

@@ -9,7 +9,7 @@ use crypto::ecdsa;
 use protocol::Refusal;
 use protocol::attribute::Attributes;
 use protocol::cipher::{Authenticate, VerifyCode};
-use protocol::key::{KeyClass, KeyType, ParameterSet, Sign, SignScheme, Signature, Verify};
+use protocol::key::{KeyClass, KeyType, ParameterSet, Sign, SignMechanism, SignScheme, Signature, Verify};
 
 /// A signature or MAC in progress. [`Client::sign`] completes it.
 #[derive(Clone)]
@@ -169,8 +169,14 @@ impl Connection {
     pub async fn verify(&mut self, verifier: Verifier, last: &[u8], signature: &[u8]) -> Result<(), Error> {
         let State { key, message, signature_len, ecdsa_format } = verifier.0;
         let payload = message.finish(last, signature_len)?;
-        // No encoding doubles the length, and a much longer signature would not fit in a request.
-        if signature.len() > signature_len.saturating_mul(2) {
+        let has_valid_len = match payload {
+            // DER adds a few bytes or drops leading zeros. A much longer signature would not fit in a request.
+            Payload::Signature(SignMechanism { scheme: SignScheme::Ecdsa | SignScheme::Dsa, .. }, _) => {
+                signature.len() <= signature_len.saturating_mul(2)
+            }
+            Payload::Signature(..) | Payload::Mac(..) => signature.len() == signature_len,
+        };
+        if !has_valid_len {
             return Err(Error::Refused(Refusal::BadSignature));
         }
         match payload {
