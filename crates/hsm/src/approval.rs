@@ -1,4 +1,4 @@
-//! Whether a request has the approvals that it needs.
+//! Checks that a request has the quorum approvals that it needs.
 
 use super::Case;
 use super::permission::is_about;
@@ -7,25 +7,25 @@ use protocol::key::KeyHandle;
 use protocol::quorum::Service;
 use protocol::{Access, Refusal, Request};
 
-/// The approval that a request needs.
+/// One approval that a request needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Needed {
     pub(super) service: Service,
-    /// 0 if it is not about a key.
+    /// The key, or 0 if the approval is not about one.
     pub(super) key: KeyHandle,
-    /// Always more than 1.
+    /// The number of approvers, which is always more than 1.
     pub(super) m: u8,
 }
 
 impl Case<'_> {
-    /// The tokens by which a request is approved: one for each approval that it needs.
+    /// Returns the tokens that approve a request, one for each approval that it needs.
     pub(super) fn approvals(&self, request: &Request) -> Result<Vec<u32>, Refusal> {
         let approved = |needed: Needed| {
             if wrapping_key(request) != Some(needed.key) {
                 return self.approved_token(needed).ok_or(Refusal::MxnAuthFailed);
             }
-            // AWS counts wrapping as management of both keys. A token to use the wrapping key does, too, if it has enough
-            // approvals for both.
+            // AWS counts wrapping as management of both keys. A token for using the wrapping key is also
+            // accepted, if it has enough approvals for both services.
             let token = |service| {
                 let m =
                     self.hsm.m_of(service, needed.key).max(self.hsm.m_of(Service::ManageKey, needed.key))?;
@@ -38,7 +38,7 @@ impl Case<'_> {
 
     pub(super) fn needed(&self, request: &Request) -> Vec<Needed> {
         let Some(service) = request.service() else { return Vec::new() };
-        // Nobody has to ask others for a new password of their own.
+        // Changing one's own password needs no approval.
         let is_own = self.user().is_ok_and(|(_, user)| is_about(request, user));
         if is_own && request.access() == Access::OfficerOrSelf {
             return Vec::new();
@@ -53,7 +53,7 @@ impl Case<'_> {
             | Service::Cluster => [Some(KeyHandle(0)), None],
         };
         if keys == [None, None] {
-            // An operation on a key that does not say which cannot be approved.
+            // A key operation that names no key cannot be approved.
             return vec![Needed { service, key: KeyHandle(0), m: u8::MAX }];
         }
         let needed = |key| self.hsm.m_of(service, key).map(|m| Needed { service, key, m });
@@ -61,7 +61,7 @@ impl Case<'_> {
     }
 }
 
-/// The key that wraps or unwraps another.
+/// Returns the wrapping or unwrapping key of a request.
 fn wrapping_key(request: &Request) -> Option<KeyHandle> {
     match request {
         Request::WrapKey(wrap) => Some(wrap.wrapping),

@@ -48,7 +48,8 @@ impl Decide for SetAttribute {
             SetBy::Owner => case.own_key(self.handle)?,
             SetBy::Nobody => return Err(Refusal::AttributeReadOnly.into()),
         };
-        // A CO can still withdraw trust, and a client that closes a session can still delete its keys.
+        // A CO can still withdraw trust, and a client that closes a session can still delete its session
+        // keys.
         let is_exempt = self.attribute == Attribute::Trusted
             || (self.attribute == Attribute::Destroyable && !key.attributes.token);
         if key.properties.unmodifiable && !is_exempt {
@@ -59,7 +60,7 @@ impl Decide for SetAttribute {
         let becomes_token = after.token && !key.attributes.token;
         let is_about_trust = attribute == Attribute::Trusted && (key.attributes.trusted || after.trusted);
         let set = if becomes_token {
-            // Whole, as a snapshot taken before does not have a session's key.
+            // Store the whole key, because an earlier snapshot does not include session keys.
             Event::KeyCreated { handle, key: Key { attributes: after, ..Key::clone(key) }, session: None }
         } else {
             Event::AttributeSet { handle, attribute, value }
@@ -70,8 +71,8 @@ impl Decide for SetAttribute {
 }
 
 impl Case<'_> {
-    /// Restricts all keys that decrypt as much as a trusted one, so that none gives away what it encrypts. This also
-    /// holds for a key that was trusted until now.
+    /// Returns the events that set `wrap_with_trusted` on every key that can decrypt what `trusted` encrypts,
+    /// so that none of them can leak it. This also applies when trust is withdrawn.
     fn guards(&self, trusted: &Key) -> Vec<Event> {
         let unguarded =
             |(_, key): &(KeyHandle, &Key)| key.is_twin_of(trusted) && !key.attributes.wrap_with_trusted;
@@ -84,7 +85,7 @@ impl Case<'_> {
     }
 }
 
-/// `None` if the attribute cannot have this value, or can no longer have it.
+/// Returns the attributes after the change, or `None` if the value is invalid or would undo a one-way change.
 fn apply(set: &SetAttribute, before: &Attributes) -> Option<Attributes> {
     let is_too_long = matches!(&set.value, Value::Text(text) if text.len() > MAX_TEXT);
     let is_one_way = set.attribute == Attribute::Token

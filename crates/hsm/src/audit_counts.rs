@@ -1,5 +1,7 @@
-//! Commands of clients that are not logged in. They are counted in the audit log, not listed: such clients can ask without
-//! end, and the log is never shortened by itself.
+//! Counts the commands of unauthenticated clients for the audit log.
+//!
+//! They get one record for many commands, because such clients can send without limit, and the log is never
+//! pruned automatically.
 
 use core::net::IpAddr;
 use core::time::Duration;
@@ -8,22 +10,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::audit::{AuditRecord, AuditedCommand, CommandCount, Opcode};
 use super::{Event, Hsm};
 
-/// From one record of a kind to the next.
+/// The minimum interval between two records of one kind.
 const PAUSE: Duration = Duration::from_secs(60);
 
-/// Commands without a login that no record has yet, by their kind. There are only so many operations and refusals.
+/// The unauthenticated commands that are not recorded yet, by opcode and refusal. Both sets are finite, so
+/// the map is bounded.
 #[derive(Default)]
 pub struct AuditCounts(BTreeMap<(Opcode, Option<u32>), Kind>);
 
-/// Commands of one operation that ended alike.
+/// The commands with one opcode and one outcome.
 #[derive(Default)]
 struct Kind {
-    /// When the last record was made, in microseconds since 1970.
+    /// The time of the last record, in microseconds since the Unix epoch.
     recorded: Option<u64>,
     pending: Option<AlikeCommands>,
 }
 
-/// Commands that share a record.
+/// Commands that share one audit record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlikeCommands {
     deed: AuditedCommand,
@@ -31,7 +34,7 @@ pub struct AlikeCommands {
 }
 
 impl AuditCounts {
-    /// Totals.
+    /// Counts one command.
     pub fn note(&mut self, deed: AuditedCommand, address: IpAddr) {
         let tally = CommandCount { count: 1, addresses: BTreeSet::from([address]), others: false };
         self.add(AlikeCommands { deed, tally });
@@ -45,7 +48,8 @@ impl AuditCounts {
         }
     }
 
-    /// Takes out what is due for a record: the first of a kind at once, and what follows it after a minute.
+    /// Takes the commands that are due for a record: the first of a kind at once, and later ones after a
+    /// minute.
     pub fn due(&mut self, now: u64) -> Vec<AlikeCommands> {
         let mut due = Vec::new();
         for kind in self.0.values_mut().filter(|kind| kind.wait(now).is_some_and(|wait| wait.is_zero())) {
@@ -55,12 +59,12 @@ impl AuditCounts {
         due
     }
 
-    /// Takes out all.
+    /// Takes all pending commands.
     pub fn rest(&mut self) -> Vec<AlikeCommands> {
         self.0.values_mut().filter_map(|kind| kind.pending.take()).collect()
     }
 
-    /// Puts back what could not be recorded.
+    /// Returns commands that could not be recorded to the pending ones.
     pub fn put_back(&mut self, due: Vec<AlikeCommands>) {
         for deeds in due {
             if let Some(kind) = self.0.get_mut(&deeds.deed.kind()) {
@@ -70,7 +74,7 @@ impl AuditCounts {
         }
     }
 
-    /// How long until something is due; `None` if nothing is pending.
+    /// Returns the time until a record is due, or `None` if nothing is pending.
     #[must_use]
     pub fn wait(&self, now: u64) -> Option<Duration> {
         self.0.values().filter_map(|kind| kind.wait(now)).min()
@@ -80,7 +84,7 @@ impl AuditCounts {
 impl Kind {
     fn wait(&self, now: u64) -> Option<Duration> {
         self.pending.as_ref()?;
-        // A clock that was set back makes the pause no longer.
+        // Setting the clock back must not extend the interval.
         let since = self.recorded.map(|recorded| Duration::from_micros(now.abs_diff(recorded)));
         Some(since.map_or(Duration::ZERO, |since| PAUSE.saturating_sub(since)))
     }
@@ -94,7 +98,7 @@ impl AlikeCommands {
 }
 
 impl Hsm {
-    /// The records of what strangers did, in a row.
+    /// Returns consecutive audit records for groups of unauthenticated commands.
     #[must_use]
     pub fn tallied(&self, due: &[AlikeCommands], now: u64) -> Vec<Event> {
         let mut head = self.audit.clone();
@@ -185,7 +189,7 @@ mod tests {
         (0..200).for_each(|last| strangers.note(deed(1, "bill"), address(last)));
         let tally = strangers.rest().remove(0).tally;
         assert_eq!((tally.count, tally.addresses.len(), tally.others), (200, MAX_ADDRESSES, true));
-        // What could not be recorded is added to what came later.
+        // Commands that could not be recorded are merged with later ones.
         let (mut few, many) =
             (CommandCount::default(), CommandCount { others: true, ..CommandCount::default() });
         few.add(CommandCount::default());

@@ -1,4 +1,5 @@
-//! One request before an HSM: from who may ask, through approvals and the rule, to the verdict.
+//! Decides one request: permissions, then approvals, then the operation's rule, and finally the audit
+//! records.
 
 use super::done::Performed;
 use super::{
@@ -9,12 +10,12 @@ use protocol::message::OperationId;
 use protocol::user::UserId;
 use protocol::{Effect, Operation, Refusal, Reply, Request, Visit};
 
-/// A rule: what an HSM says to one operation. Whether the caller may ask, and has the approvals, is settled before.
+/// The rule for one operation. Permissions and approvals are checked before it runs.
 pub(super) trait Decide: Operation {
     fn decide(&self, case: &Case<'_>) -> Ruling<Self::Reply>;
 }
 
-/// A request to decide: its caller, the HSM, and the world around.
+/// The context of one decision: the HSM, the caller, and the environment.
 #[derive(Clone, Copy)]
 pub(super) struct Case<'a> {
     pub(super) hsm: &'a Hsm,
@@ -25,37 +26,37 @@ pub(super) struct Case<'a> {
 /// The result of a rule.
 pub(super) type Ruling<R> = Result<Decided<R>, No>;
 
-/// A reply, and what makes it true.
+/// A successful reply, and the events that put it into effect.
 pub(super) struct Decided<R> {
     pub(super) reply: R,
-    /// To be stored, then applied, in this order.
+    /// The events, to be stored and then applied in this order.
     pub(super) events: Vec<Event>,
-    /// For the audit record, if the request could not name it: the key that is made or inserted; of a pair, the
-    /// public half.
+    /// The key for the audit record, if the request could not name it because it is created or inserted. For
+    /// a pair, this is the public key.
     pub(super) key: Option<KeyHandle>,
-    /// For a batch, what has a record of its own; `None` if the reply is that of a whole command.
+    /// The items of a batch, each of which gets its own audit record. `None` for a single command.
     pub(super) batch: Option<Vec<Part>>,
 }
 
-/// A part of a batch: its key, if it has one, and why it was refused, if it was.
+/// The outcome of one item of a batch.
 #[derive(Clone, Copy)]
 pub(super) struct Part {
     pub(super) key: Option<KeyHandle>,
     pub(super) refusal: Option<Refusal>,
 }
 
-/// Why a rule gives no reply.
+/// The reason why a rule gives no reply.
 pub(super) enum No {
     Refused(Refusal),
-    /// Refused, and counted: this user's password or second factor was wrong.
+    /// The user's password or second factor was wrong, which counts toward a lockout.
     LoginFailed(UserId, Refusal),
-    /// Not before this work is done.
+    /// The rule cannot decide until this work is done.
     Needs(Work),
 }
 
 impl Case<'_> {
-    /// Decides and changes nothing. A refusal is recorded even so: for the client it ends the command, and no other
-    /// record of the attempt would follow.
+    /// Decides a request without changing anything. A refusal is still audited: it ends the command for the
+    /// client, so no other record of the attempt would follow.
     pub(super) fn rehearse(&self, request: &Request) -> Decision {
         match self.answer(request) {
             Ok(decided) => Decision::quiet(Verdict::Reply(decided.reply)),
@@ -67,7 +68,7 @@ impl Case<'_> {
         }
     }
 
-    /// Decides, with the events that do it.
+    /// Decides a request, and returns the events that commit it.
     pub(super) fn perform(&self, id: OperationId, request: &Request) -> Decision {
         if let Some(earlier) = self.hsm.done.earlier(id, request) {
             return Decision::quiet(earlier.map_or_else(Verdict::Refused, |earlier| self.repeated(earlier)));
@@ -92,7 +93,8 @@ impl Case<'_> {
         self.recorded(verdict, events, deeds)
     }
 
-    /// With the audit records. A stranger who changes nothing can ask without end, and is counted instead.
+    /// Adds the audit records to a decision. An unauthenticated command that changes nothing is only counted,
+    /// because such a client can send without limit.
     fn recorded(&self, verdict: Verdict, mut events: Vec<Event>, mut deeds: Vec<AuditedCommand>) -> Decision {
         if self.user().is_err() && !events.iter().any(Event::is_lasting) {
             return Decision { verdict, events, by_stranger: deeds.pop() };
@@ -106,8 +108,10 @@ impl Case<'_> {
         Decision { verdict, events, by_stranger: None }
     }
 
-    /// An answer is repeated for the same password only. It is compared with the one that the change gave, not with the
-    /// one that the user has now: whoever gave it knows it, and learns no other.
+    /// Replays the reply to an operation that was already committed, if the request has the same password.
+    ///
+    /// The password is compared with the one that the operation set, not with the user's current one. The
+    /// caller already knows the former, so the comparison reveals nothing.
     fn repeated(&self, earlier: &Performed) -> Verdict {
         match earlier.gave.as_ref().map_or(Ok(true), |gave| self.checked(&gave.password)) {
             Ok(true) => Verdict::Reply(earlier.reply.clone()),
@@ -116,23 +120,25 @@ impl Case<'_> {
         }
     }
 
-    /// Whether the request's password is the one of this hash.
+    /// Returns whether the request's password matches this hash, or the work that finds out.
     pub(super) fn checked(&self, password: &PasswordHash) -> Result<bool, Work> {
         match self.env.worked {
             Some(Worked::Checked { hash, right }) if hash == password => Ok(*right),
-            // Nothing was compared yet, or another hash: the password was changed meanwhile.
+            // Either nothing was compared yet, or the password has changed since.
             _ => Err(Work::CheckPassword(password.clone())),
         }
     }
 
-    /// The user who is logged in on the caller's session.
+    /// Returns the user who is logged in on the caller's session.
     pub(super) fn user(&self) -> Result<(UserId, &User), Refusal> {
         self.hsm.user_of(self.caller).ok_or(Refusal::NotLoggedIn)
     }
 
-    /// The order matters. Before a cluster has an owner, clients cannot know whom they tell a secret.
-    /// Those who may not ask learn nothing of approvals, and those without approvals nothing of what the rule would
-    /// have said.
+    /// Runs all checks, and then the rule.
+    ///
+    /// The order matters. Until a cluster has an owner, clients cannot know who receives their secrets. A
+    /// caller without permission must learn nothing about approvals, and one without approvals nothing about
+    /// the rule's result.
     fn answer(&self, request: &Request) -> Ruling<Reply> {
         self.must_have_owner(request)?;
         self.permit(request)?;
@@ -145,14 +151,14 @@ impl Case<'_> {
             Err(No::Refused(_) | No::LoginFailed(..)) => {}
         }
         let mut decided = ruling?;
-        // To insert a copy that equals what is there changes nothing, and costs no approvals.
+        // Inserting a copy that equals the existing object changes nothing, so it consumes no approvals.
         let is_used = request.effect() != Effect::Change || !decided.events.is_empty();
         decided.events.extend(tokens.into_iter().filter(|_| is_used).map(Event::TokenRemoved));
         Ok(decided)
     }
 }
 
-/// The dispatch to the rules: without a rule for each operation of the table, [`Request::visit`] does not compile.
+/// Dispatches to the rules. [`Request::visit`] does not compile unless every operation has one.
 impl<O: Decide> Visit<O> for Case<'_> {
     type Output = Ruling<Reply>;
 
@@ -163,7 +169,7 @@ impl<O: Decide> Visit<O> for Case<'_> {
 }
 
 impl Decision {
-    /// One that leaves nothing behind.
+    /// Returns a decision without events.
     fn quiet(verdict: Verdict) -> Self {
         Self { verdict, events: Vec::new(), by_stranger: None }
     }
@@ -174,7 +180,7 @@ impl<R> Decided<R> {
         Self { reply, events, key: None, batch: None }
     }
 
-    /// The reply to a question that changes nothing.
+    /// Returns a reply that changes nothing.
     pub(super) fn read(reply: R) -> Self {
         Self::new(reply, Vec::new())
     }

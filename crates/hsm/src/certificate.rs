@@ -1,4 +1,4 @@
-//! The HSM's certificates, and what it does before it has an owner.
+//! The HSM's certificates, and the restrictions on an HSM that has no owner yet.
 
 use super::{Case, Decide, Decided, Ruling};
 use protocol::certificate::{Certificate, CertificateKind, GetCertificate};
@@ -7,22 +7,22 @@ use protocol::{Access, Refusal, Request};
 /// The certificates of one HSM. They are not part of its history: each decision gets them with its `Env`.
 #[derive(Clone)]
 pub struct Certificates {
-    /// The manufacturer's CA.
+    /// The manufacturer's CA certificate.
     pub manufacturer_root: Certificate,
-    /// This HSM's hardware, signed by the manufacturer's CA.
+    /// This HSM's hardware certificate, issued by the manufacturer's CA.
     pub hardware: Certificate,
-    /// The cluster's key, signed by the hardware.
+    /// The cluster's certificate, issued by the hardware.
     pub cluster_by_hardware: Certificate,
-    /// `None` until the cluster is initialized.
+    /// The owner's certificates, or `None` until the cluster is initialized.
     pub owner: Option<OwnerCertificates>,
 }
 
 /// The certificates that the cluster's owner signed.
 #[derive(Clone, PartialEq, Eq)]
 pub struct OwnerCertificates {
-    /// The owner's CA, `customerCA.crt`.
+    /// The owner's CA certificate, `customerCA.crt`.
     pub root: Certificate,
-    /// The cluster's key, signed by the owner's CA.
+    /// The cluster's certificate, issued by the owner's CA.
     pub cluster: Certificate,
 }
 
@@ -39,7 +39,7 @@ impl Certificates {
 }
 
 impl Case<'_> {
-    /// Refuses what is not public as long as nobody owns the cluster.
+    /// Rejects all but public requests until the cluster is initialized.
     pub(super) fn must_have_owner(&self, request: &Request) -> Result<(), Refusal> {
         match (request.access(), &self.env.certificates.owner) {
             (Access::Public, _) | (_, Some(_)) => Ok(()),

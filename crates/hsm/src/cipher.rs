@@ -1,7 +1,8 @@
-//! The rules for the data of programs.
+//! The rules for encryption and MACs of application data.
 //!
-//! No key that may hold others' secrets decrypts for a caller (see `Keys::is_guarded`), and none encrypts single blocks:
-//! the bytes of AES-GCM are the data and encrypted counters, so whoever has counters encrypted can decrypt.
+//! A guarded key (see `Keys::is_guarded`) may protect other users' secrets, so it never decrypts for a
+//! caller. Nor does it encrypt raw blocks: AES-GCM ciphertext is the data combined with encrypted counters,
+//! so anyone who can encrypt counters can decrypt it.
 
 use super::{Case, Computation, Computed, Decide, Decided, Key, Ruling};
 use protocol::cipher::{Authenticate, CipherMechanism, Decrypt, Encrypt, MAX_DATA, MacMechanism, VerifyCode};
@@ -17,7 +18,7 @@ impl Decide for Encrypt {
         if !key.attributes.encrypt || reveals {
             return Err(Refusal::KeyUnfit.into());
         }
-        // Its attributes promise that the data comes back, and it never would.
+        // The key's attributes promise that the data can be decrypted, but that would always be rejected.
         if key.attributes.decrypt && key.attributes.class == KeyClass::Secret && case.hsm.keys.is_guarded(key)
         {
             return Err(Refusal::TrustedKeyDecrypts.into());
@@ -73,7 +74,8 @@ impl Decide for VerifyCode {
 }
 
 impl Case<'_> {
-    /// A key that the caller may use and that the mechanism fits; of a pair, this half.
+    /// Returns a key that the caller may use and that matches the mechanism. For RSA, it must be of class
+    /// `pair_class`.
     fn cipher_key(
         &self,
         handle: KeyHandle,

@@ -1,4 +1,4 @@
-//! The rules for comparing HSMs: what one says of its users and keys without their secrets.
+//! The rules for comparing HSMs: fingerprints of users and keys, without their secrets.
 
 use std::ops::Bound;
 use std::sync::{Arc, OnceLock};
@@ -11,7 +11,7 @@ use protocol::compare::{
 use protocol::key::KeyHandle;
 use protocol::user::UserId;
 
-/// A CU learns the names, as from `listUsers`: their keys are compared by the names of owners.
+/// A CU gets only the names, as from `listUsers`, because keys are compared by their owners' names.
 impl Decide for PrintUsers {
     fn decide(&self, case: &Case<'_>) -> Ruling<UserPrints> {
         let compared = if case.is_overseer() { usize::MAX } else { 0 };
@@ -20,7 +20,7 @@ impl Decide for PrintUsers {
             users().take(compared).map(|(_, user)| user.password.clone()).collect();
         let (family, prints) = match case.env.worked {
             Some(Worked::Printed { of, family, prints }) if *of == hashes => (*family, prints),
-            // Nothing was printed yet, or a password was changed meanwhile.
+            // Either no fingerprints were computed yet, or a password has changed since.
             _ => return Err(No::Needs(Work::Print(hashes))),
         };
         let mut prints = prints.iter();
@@ -42,10 +42,10 @@ impl Decide for PrintKeys {
         let mut keys = case.hsm.keys.tokens_after(after).filter(|(_, key)| sees_all || key.owner == caller);
         let mut buffer = Vec::new();
         let printed = |(handle, key): (&KeyHandle, &Arc<Key>)| case.hsm.printed(*handle, key, &mut buffer);
-        // With room for all: a list that grows is copied.
+        // Allocate once, to avoid copying a growing list.
         let mut page = Vec::with_capacity(PAGE.min(case.hsm.keys.len()));
         page.extend(keys.by_ref().take(PAGE).map(printed));
-        // Whoever knows the other HSMs adds that.
+        // Replication fills this in, as it knows the other HSMs.
         let unordered = Vec::new();
         Ok(Decided::read(KeyPrints { keys: page, is_last: keys.next().is_none(), unordered }))
     }
@@ -61,9 +61,9 @@ fn details(user: &User, (method, password): (Print, Print)) -> UserDetails {
     }
 }
 
-/// The prints of a key, made when they are first asked for: a list of all keys is asked for again and again.
+/// The fingerprints of a key, computed on first use, because the list of all keys is requested repeatedly.
 ///
-/// A clone has none yet, as it may be changed, and they do not count when keys are compared.
+/// A clone starts empty, since it may be modified. The cache is ignored when keys are compared.
 #[derive(Default)]
 pub struct Prints(OnceLock<Made>);
 
@@ -86,19 +86,22 @@ struct Made {
     handle: KeyHandle,
     value: Print,
     attributes: Print,
-    /// The size of attributes and fingerprint in a masked object.
+    /// The size of the attributes and the fingerprint in a masked object.
     size: usize,
 }
 
 impl Made {
-    /// The fingerprint, which only this family can make, goes into both prints, and the handle: without that, whoever can
-    /// make keys could find out a short value by making them all. The buffer is reused, as there are many keys.
+    /// Computes the fingerprints. `buffer` is reused, as there are many keys.
+    ///
+    /// Both include the key's own fingerprint, which only this family can compute. That of the value also
+    /// includes the handle: otherwise anyone who can create keys could find a short value by creating every
+    /// candidate.
     fn of(handle: KeyHandle, key: &Key, buffer: &mut Vec<u8>) -> Self {
         let fingerprint = &key.material.fingerprint;
         fill(buffer, &[b"value", &handle.0.to_be_bytes(), fingerprint]);
         let value = short(buffer);
         fill(buffer, &[b"attributes", fingerprint]);
-        // They can always be encoded.
+        // Encoding these types cannot fail.
         *buffer = postcard::to_extend(&key.attributes, std::mem::take(buffer)).unwrap_or_default();
         if let Some(templates) = &key.properties.templates {
             *buffer = postcard::to_extend(templates, std::mem::take(buffer)).unwrap_or_default();
@@ -114,7 +117,7 @@ impl Made {
 impl Hsm {
     fn printed(&self, handle: KeyHandle, key: &Key, buffer: &mut Vec<u8>) -> KeyPrint {
         let made = *key.prints.0.get_or_init(|| Made::of(handle, key, buffer));
-        // One key has one handle; if it had another, it would need other prints.
+        // A key has only one handle. Under another one, the cached fingerprints would be wrong.
         let made = if made.handle == handle { made } else { Made::of(handle, key, buffer) };
         let named =
             |id: &UserId| self.users.get(id).map_or(0, |user| user.name.as_str().len().saturating_add(2));
@@ -133,8 +136,8 @@ impl Hsm {
     }
 }
 
-/// The size of the rest of a masked object, in bytes: header, nonce and tag, handle and lengths. Names, attributes,
-/// wrapped value and fingerprint are counted apart.
+/// The size of the rest of a masked object, in bytes: header, nonce, tag, handle and lengths. Names,
+/// attributes, encrypted value and fingerprint are counted separately.
 const OVERHEAD: usize = 60;
 
 fn fill(buffer: &mut Vec<u8>, parts: &[&[u8]]) {

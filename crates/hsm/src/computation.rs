@@ -1,4 +1,4 @@
-//! Computations with the values of keys, which rules never see.
+//! Computations with key values, which rules never see in plaintext.
 
 use super::{Case, Material, NewKey, No, Work, Worked};
 use protocol::cipher::{CipherMechanism, MacMechanism};
@@ -8,13 +8,13 @@ use protocol::wrap::{Sealed, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 use protocol::{Refusal, SecretBytes};
 
-/// Something to be computed. Only the HSM's cryptography sees the values.
+/// A computation that a rule delegates to the HSM's cryptography.
 #[derive(Clone, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the types say it")]
+#[expect(missing_docs, reason = "the types are self-explanatory")]
 pub enum Computation {
-    /// Encrypts a key.
+    /// Wraps a key.
     Wrap { key: Material, wrapping: Material, mechanism: WrapMechanism },
-    /// Decrypts a key, and makes one of its value.
+    /// Unwraps a key.
     Unwrap {
         wrapping: Material,
         mechanism: WrapMechanism,
@@ -22,29 +22,30 @@ pub enum Computation {
         class: KeyClass,
         key_type: KeyType,
     },
-    /// Encrypts data of the caller.
+    /// Encrypts the caller's data with a wrapping mechanism.
     WrapHost { wrapping: Material, mechanism: WrapMechanism, data: SecretBytes },
-    /// Decrypts, and encrypts again for a recipient.
+    /// Decrypts data with a wrapping mechanism, and encrypts it to a recipient.
     UnwrapHost { wrapping: Material, mechanism: WrapMechanism, wrapped: WrappedBytes, recipient: Vec<u8> },
-    /// Makes a key of a public key.
+    /// Imports a public key.
+    #[doc(alias = "ImportPublic")]
     TakeInPublic(PublicKeyInfo),
-    /// Decrypts a public key.
+    /// Decrypts the stored value of a public key.
     ReadPublic(Material),
     /// Signs a hash with a private key.
     Sign { key: Material, mechanism: SignMechanism, hash: Vec<u8> },
-    /// Checks a signature with a public key.
+    /// Verifies a signature with a public key.
     Verify { key: Material, mechanism: SignMechanism, hash: Vec<u8>, signature: Vec<u8> },
     /// Encrypts data.
     Encrypt { key: Material, mechanism: CipherMechanism, data: SecretBytes },
-    /// Decrypts data, and encrypts it again for a recipient.
+    /// Decrypts data, and encrypts it to a recipient.
     Decrypt { key: Material, mechanism: CipherMechanism, encrypted: WrappedBytes, recipient: Vec<u8> },
-    /// Makes an authentication code.
+    /// Computes a MAC.
     Authenticate { key: Material, mechanism: MacMechanism, data: SecretBytes },
-    /// Checks an authentication code.
+    /// Verifies a MAC.
     VerifyCode { key: Material, mechanism: MacMechanism, data: SecretBytes, code: Vec<u8> },
-    /// Makes a secret key of another key.
+    /// Derives a secret key from another key.
     Derive { base: Material, derivation: Derivation, key_type: KeyType, bytes: u32 },
-    /// Draws so many random bytes.
+    /// Generates this many random bytes.
     Random(u32),
 }
 
@@ -80,7 +81,8 @@ impl Computed {
 }
 
 impl<'a> Case<'a> {
-    /// The result of a computation. That of another one is ignored: a handle may be another key's by now.
+    /// Returns the result of a computation, or requests it. The result of a different computation is ignored,
+    /// because a handle may refer to another key by now.
     pub(super) fn computed<T>(
         &self,
         what: Computation,

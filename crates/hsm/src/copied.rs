@@ -1,4 +1,4 @@
-//! The content of masked objects: keys and users on their way to other HSMs.
+//! The contents of masked objects: keys and users that are copied to other HSMs.
 
 use std::sync::Arc;
 
@@ -13,17 +13,17 @@ use protocol::key_templates::KeyTemplates;
 use protocol::release::{FIFTH, TENTH};
 use protocol::user::UserType;
 
-/// The content of a masked object. Users are named, as their numbers differ from HSM to HSM.
+/// The plaintext of a masked object. Users are given by name, because their IDs differ between HSMs.
 #[derive(Clone, Deserialize)]
 #[serde(from = "Read")]
 pub enum Copied {
-    /// A key with owner, sharing and quorum.
+    /// A key with its owner, sharing and quorum.
     Key(CopiedKey),
     /// A user with credentials.
     User(CopiedUser),
 }
 
-/// A key on its way to another HSM.
+/// A copy of a key for another HSM.
 #[derive(Clone, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the fields are those of a key")]
 pub struct CopiedKey {
@@ -34,12 +34,12 @@ pub struct CopiedKey {
     pub shared_with: Vec<(UserType, String)>,
     pub m_value: u8,
     pub approved: u32,
-    /// They follow the key, whose format is older.
+    /// The key's properties, which are encoded after the key because its format predates them.
     #[serde(skip)]
     pub properties: KeyProperties,
 }
 
-/// A user on its way to another HSM.
+/// A copy of a user for another HSM.
 #[derive(Clone, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the fields are those of a user")]
 pub struct CopiedUser {
@@ -49,8 +49,8 @@ pub struct CopiedUser {
     pub quorum_key: Option<QuorumKey>,
 }
 
-/// The format. A key is written as the oldest variant that holds its properties, so that HSMs of earlier releases read
-/// all that they can enforce, and nothing else.
+/// The serialized form. A key is written as the oldest variant that holds its properties, so that HSMs of
+/// earlier releases can read exactly the keys whose restrictions they can enforce.
 #[derive(Serialize)]
 enum Written<'a> {
     Key(&'a CopiedKey),
@@ -60,7 +60,7 @@ enum Written<'a> {
     KeyWithProperties(&'a CopiedKey, &'a KeyProperties),
 }
 
-/// As [`Written`].
+/// The owned counterpart of [`Written`], for deserializing.
 #[derive(Deserialize)]
 enum Read {
     Key(CopiedKey),
@@ -103,7 +103,7 @@ impl From<Read> for Copied {
 }
 
 impl CopiedKey {
-    /// The first version whose HSMs can hold it; `None` if all that replicate can.
+    /// Returns the first protocol version whose HSMs can hold the key, or `None` if all that replicate can.
     #[must_use]
     pub fn since(&self) -> Option<u16> {
         Some(self.attributes.since().max(self.properties.since())).filter(|since| *since >= FIFTH)

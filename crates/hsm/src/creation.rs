@@ -1,4 +1,4 @@
-//! The rule for keys that are created in one decision.
+//! The rule for creating keys atomically with their properties.
 
 use std::sync::Arc;
 

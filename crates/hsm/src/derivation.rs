@@ -1,6 +1,7 @@
-//! The rules for keys that are computed from others.
+//! The rule for key derivation.
 //!
-//! Only the owner of a key derives others from it: whoever may merely use it gets no keys of their own by that.
+//! Only a key's owner may derive from it, so that a user who may merely use it cannot obtain keys of their
+//! own.
 
 use std::slice;
 
@@ -10,8 +11,8 @@ use protocol::attribute::Attributes;
 use protocol::derivation::{Derivation, DeriveKey, MAX_INFO};
 use protocol::key::{KeyClass, KeyHandle, Template};
 
-/// Somebody who may use a shorter key can find its value by trying all: byte after byte, as a derived key often begins as
-/// a shorter one does.
+/// The minimum length of a key derived from a guarded one. A shorter key could be found by brute force, a
+/// byte at a time, because a derived key often begins like a shorter one.
 const SHORTEST_GUARDED: u32 = 16;
 
 impl Decide for DeriveKey {
@@ -36,7 +37,7 @@ impl Decide for DeriveKey {
         let new = case.computed(what, Computed::key)?;
         let attributes = self.template.flags.given_to(new.attributes.clone());
         let attributes = Attributes {
-            // Otherwise the owner of a guarded key could take out what it has in common with others.
+            // Otherwise the owner of a guarded key could extract a secret that it shares with others.
             wrap_with_trusted: attributes.wrap_with_trusted || is_guarded,
             always_sensitive: base.attributes.always_sensitive,
             never_extractable: base.attributes.never_extractable,
@@ -47,7 +48,7 @@ impl Decide for DeriveKey {
     }
 }
 
-/// Refuses parts that are too long.
+/// Rejects parameters that are too long.
 fn must_fit(derivation: &Derivation) -> Result<(), Refusal> {
     let parts = match derivation {
         Derivation::Agreement { public, kdf } => {

@@ -1,4 +1,4 @@
-//! The rules for questions about the HSM itself and its cluster.
+//! The rules for requests about the HSM itself and its cluster.
 
 use super::{Case, Decide, Decided, Ruling};
 use protocol::device::{
@@ -6,10 +6,10 @@ use protocol::device::{
 };
 use protocol::user::PASSWORD_LENGTHS;
 
-/// The memory that the original reports for token objects, in bytes.
+/// The memory that AWS reports for token objects, in bytes.
 const PUBLIC_MEMORY: u32 = 560_596;
 
-/// The part of it that each user takes.
+/// The share of that memory that each user takes.
 const USER_MEMORY: u32 = 256;
 
 impl Decide for DescribeHsm {

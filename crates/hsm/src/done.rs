@@ -1,4 +1,4 @@
-//! The changes made lately, so that a client that lost the answer may ask again.
+//! The idempotency cache: recent changes, so that a client that lost a response can safely retry.
 
 use std::sync::Arc;
 
@@ -12,41 +12,41 @@ use protocol::message::OperationId;
 use protocol::user::UserId;
 use protocol::{Effect, Refusal, Reply, Request};
 
-/// The last changes.
+/// The most recent committed operations.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Vector<Arc<Performed>>", into = "Vector<Arc<Performed>>")]
 pub struct Done {
-    /// Oldest first. This is what is stored.
+    /// The operations, oldest first. Only this is stored.
     order: Vector<Arc<Performed>>,
     by_id: OrdMap<OperationId, Arc<Performed>>,
 }
 
-/// A change that was made.
+/// A committed operation.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Performed {
-    /// The client chose it.
+    /// The idempotency key that the client chose.
     pub id: OperationId,
-    /// A mark of the request, so that the id is good for nothing else.
+    /// A hash of the request, so that the ID cannot be used for a different one.
     pub mark: Mark,
-    /// Repeated to a client that asks again.
+    /// The reply, which is replayed to a client that retries.
     pub reply: Reply,
-    /// The credentials that it gave a user, if there was a password in the request.
+    /// The credentials that the operation gave a user, if the request had a password.
     pub gave: Option<Credentials>,
 }
 
-/// Credentials that a user got.
+/// The credentials that an operation gave a user.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Credentials {
     /// The user who chose the password, and so knows it.
     pub by: UserId,
-    /// Its hash.
+    /// The hash of the password.
     pub password: PasswordHash,
-    /// `None` if only the password was changed.
+    /// The second factor, or `None` if only the password was changed.
     second_factor: Option<QuorumKey>,
 }
 
 impl Credentials {
-    /// The credentials that this event gives a user.
+    /// Returns the credentials that this event gives a user.
     fn of(event: &Event, by: UserId) -> Option<Self> {
         let (password, second_factor) = if let Event::UserCreated { user, .. } = event {
             (&user.password, user.second_factor())
@@ -58,15 +58,14 @@ impl Credentials {
         Some(Self { by, password: password.clone(), second_factor: second_factor.cloned() })
     }
 
-    /// Whether the user has had no others since.
+    /// Returns whether the user still has these credentials.
     pub(super) fn are_those_of(&self, user: &User) -> bool {
         self.password == user.password && self.second_factor.as_ref() == user.second_factor()
     }
 }
 
 impl Performed {
-    /// Remembers a request, so that a second one under the same id is harmless; `None` unless a change was made. `by`
-    /// is the user who is logged in.
+    /// Returns the cache entry for a request, or `None` unless it made a change. `by` is the logged-in user.
     pub(super) fn of(
         id: OperationId,
         request: &Request,
@@ -85,12 +84,13 @@ impl Performed {
     }
 }
 
-/// A hash of a request. It leaves out a password, which could be guessed from it, and all else that comes with one.
+/// A hash of a request. For a request with a password, it covers only the operation and the user, so that the
+/// password cannot be guessed from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark([u8; 32]);
 
 impl Mark {
-    /// `None` if the request cannot be encoded: it did not come by wire, and is like no other.
+    /// Hashes a request. Returns `None` if it cannot be encoded, in which case it equals no other.
     fn of(request: &Request) -> Option<Self> {
         let asked = match request.password() {
             Some(_) => postcard::to_stdvec(&(request.name(), request.subject())),
@@ -100,20 +100,23 @@ impl Mark {
     }
 }
 
-/// How many changes an HSM remembers. A client asks again within minutes, and one console makes few a minute.
+/// The number of operations that an HSM remembers. A client retries within minutes, and one console makes
+/// only a few changes a minute.
 const REMEMBERED: usize = 1024;
 
 impl Done {
-    /// Returns the stored result of this operation id, which is an idempotency key. This comes before any check of
-    /// login and rights, because a client that reconnects is not logged in yet. An id is 128 random bits, known only to
-    /// the client that made the change, and good for an equal request only.
+    /// Returns the stored result for an operation ID.
+    ///
+    /// This runs before any check of login and permissions, because a client that reconnects is not logged in
+    /// yet. That is safe: an ID is 128 random bits, known only to the client that made the change, and valid
+    /// only for an equal request.
     pub(super) fn earlier(&self, id: OperationId, request: &Request) -> Option<Result<&Performed, Refusal>> {
         let earlier = self.get(id)?;
         let is_equal = Mark::of(request) == Some(earlier.mark);
         Some(if is_equal { Ok(earlier) } else { Err(Refusal::OperationIdReused) })
     }
 
-    /// The last change that an equal request made, whoever made it and under whichever id.
+    /// Returns the last operation with an equal request, regardless of its caller and ID.
     pub(super) fn last(&self, request: &Request) -> Option<&Performed> {
         let mark = Mark::of(request)?;
         self.order.iter().rev().find(|earlier| earlier.mark == mark).map(Arc::as_ref)

@@ -1,4 +1,4 @@
-//! The events that can happen to an HSM. The store keeps them as an event log.
+//! The events that change an HSM. The store keeps them as an event log.
 
 use serde::{Deserialize, Serialize};
 
@@ -16,130 +16,134 @@ use protocol::quorum::{Service, Token};
 use protocol::stored_certificate::{CertificateId, StoredCertificate};
 use protocol::user::{UserId, UserType};
 
-/// One step of an HSM's history. New ones go to the end: the order is the store's format.
+/// One step of an HSM's history.
+///
+/// New variants must be appended: their order is the storage format.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "fields whose names say it all")]
 pub enum Event {
-    /// The HSM came to be; always the first event.
+    /// The HSM was created. This is always the first event.
     Made(Identity),
-    /// The HSM was started: no session is open.
+    /// The HSM was started, so no session is open.
     Started,
-    /// A user came to be, under the next free number.
+    /// A user was created with the next free ID.
     UserCreated { id: UserId, user: User },
-    /// A user is gone; its number is not reused.
+    /// A user was deleted. The ID is not reused.
     UserDeleted(UserId),
-    /// A user has a new password and no counted failures.
+    /// A user's password was changed, which resets the failure count.
     PasswordChanged {
         id: UserId,
-        /// Differs from before when a PRECO becomes a CO.
+        /// The user's type, which changes when a PRECO becomes a CO.
         user_type: UserType,
         password: PasswordHash,
     },
     /// A wrong password or second factor was given.
     LoginFailed(UserId),
-    /// A user logged in on a session; the user's failures are forgotten.
+    /// A user logged in on a session, which resets the failure count.
     LoggedIn { session: SessionId, user: UserId },
-    /// Nobody is logged in on a session any more.
+    /// A session's login ended.
     LoggedOut(SessionId),
-    /// A change was made under an id, with this reply.
+    /// An operation was committed under an idempotency key.
     Performed(Performed),
-    /// The audit log has one more record.
+    /// A record was appended to the audit log.
     Recorded(AuditRecord),
     /// [`KeyCreated`](Self::KeyCreated) of earlier releases, without the key's properties.
     BareKeyCreated { handle: KeyHandle, key: Key, session: Option<SessionId> },
-    /// A key is gone.
+    /// A key was deleted.
     KeyDeleted(KeyHandle),
-    /// More, or fewer, users may use a key.
+    /// A key was shared with users, or unshared.
     KeyShared { handle: KeyHandle, users: Vec<UserId>, sharing: Sharing },
-    /// A key's attribute has another value.
+    /// A key's attribute was changed.
     AttributeSet { handle: KeyHandle, attribute: Attribute, value: Value },
-    /// A user has another key for quorum approvals, or none any more.
+    /// A user's key for quorum approvals was replaced or removed.
     QuorumKeySet { id: UserId, key: Option<QuorumKey> },
-    /// A service needs the approval of this many users.
+    /// A service's M value was set.
     MValueSet { service: Service, m: u8 },
-    /// A session got a token, which ends with its login.
+    /// A token was issued to a session. It ends with the session's login.
     TokenIssued {
         token: Token,
         session: SessionId,
         /// The user who is logged in on the session.
         user: UserId,
-        /// Microseconds since 1970.
+        /// The time of issue, in microseconds since the Unix epoch.
         issued: u64,
     },
-    /// A token has one approval more, which rests on the approver's key.
+    /// A token was approved with this key of the approver.
     TokenApproved { token: u32, approver: UserId, key: PublicKey },
-    /// A token was used up or deleted, or had expired.
+    /// A token was consumed or deleted, or had expired.
     TokenRemoved(u32),
-    /// A session got a digest to sign; an earlier one is void.
+    /// A digest was issued to a session, replacing any earlier one.
     ChallengeGiven { session: SessionId, challenge: Challenge },
-    /// The digest of a session was signed, rightly or not.
+    /// A session's digest was used, whether or not the signature was valid.
     ChallengeUsed(SessionId),
-    /// The audit log has one more record, of what strangers did.
+    /// A record that counts unauthenticated commands was appended to the audit log.
     Tallied(Tallied),
-    /// The owner of the HSM's folder has unlocked a user.
+    /// The owner of the HSM's directory unlocked a user.
     Unlocked(UserId),
     /// [`KeyFollowed`](Self::KeyFollowed) of earlier releases, without the key's properties.
     BareKeyFollowed { handle: KeyHandle, key: Option<Key>, past: History },
     /// All HSMs of the cluster know that these keys are deleted.
     DeletionsForgotten(Vec<KeyHandle>),
-    /// The audit log has one more record, of a command about a key.
+    /// A record about a key was appended to the audit log.
     KeyRecorded(KeyRecord),
-    /// A session got a ticket for its login; an earlier one is void.
+    /// A ticket was issued for a session's login, replacing any earlier one.
     TicketGiven { session: SessionId, hash: [u8; 32] },
     /// A session joined the login of another one.
     LoginJoined { session: SessionId, user: UserId },
-    /// A program's certificate is kept, in place of the one with this id.
+    /// An application's certificate was stored, replacing any with this ID.
     CertificateStored { id: CertificateId, certificate: Box<StoredCertificate> },
-    /// A program's certificate is gone.
+    /// An application's certificate was removed.
     CertificateRemoved(CertificateId),
-    /// Another CA vouches for clients, or the HSM is to serve others, too.
+    /// The mutual TLS configuration was changed.
     MutualTlsChanged(MutualTlsChange),
-    /// A key has templates for others. Only earlier releases wrote this.
+    /// A key's templates were set. Only earlier releases wrote this.
     KeyTemplatesSet { handle: KeyHandle, templates: KeyTemplates },
-    /// The templates of the bare key that has just come. Only earlier releases wrote this.
+    /// The templates of the bare key in the preceding event. Only earlier releases wrote this.
     KeyTemplatesCopied { handle: KeyHandle, templates: KeyTemplates },
     /// A certificate, or its removal, was replicated from another HSM.
     CertificateFollowed(OfferedCertificate),
     /// The HSM enforces the restrictions of this type from now on.
     TypeSet(protocol::ClusterType),
-    /// A key is unmodifiable from now on. Only earlier releases wrote this.
+    /// A key was made unmodifiable. Only earlier releases wrote this.
     KeyFrozen(KeyHandle),
-    /// The bare key that has just come is unmodifiable. Only earlier releases wrote this.
+    /// The bare key in the preceding event is unmodifiable. Only earlier releases wrote this.
     KeyCameFrozen(KeyHandle),
-    /// A key came to be, or another copy of it took its place.
+    /// A key was created, or replaced by a copy of itself.
     KeyCreated {
-        /// The handle on this node, or that of the key that it is a copy of.
+        /// A handle of this node or, for a copy, that of its source.
         handle: KeyHandle,
-        /// With its wrapped value and its properties.
+        /// The key, with its encrypted value and its properties.
         #[serde(with = "key_format::whole")]
         key: Key,
-        /// The session that it ends with; `None` for a token key.
+        /// The session that the key ends with, or `None` for a token key.
         session: Option<SessionId>,
     },
-    /// A key is now as another HSM of the cluster has it, with the same past; `None` is deleted.
+    /// A key and its history were replicated from another HSM. A `key` of `None` is a deletion.
+    #[doc(alias = "KeyReplicated")]
     KeyFollowed {
         handle: KeyHandle,
         #[serde(with = "key_format::optional")]
         key: Option<Key>,
         past: History,
     },
-    /// A key has other properties.
+    /// A key's properties were changed.
     KeyPropertiesSet { handle: KeyHandle, properties: KeyProperties },
-    /// A user's sessions were closed, at this time in microseconds since 1970. Earlier logins cannot be resumed.
+    /// A user's sessions were closed, at this time in microseconds since the Unix epoch. Earlier logins
+    /// cannot be resumed.
     SessionsClosed { user: UserId, at: u64 },
     /// A key that this HSM lacks was changed or deleted on the others.
     KeyFenced(protocol::search::KeyRef),
 }
 
 impl Event {
-    /// Whether it concerns only what a session has to sign. Nothing else depends on that, so that it needs neither a
-    /// commit nor a copy of the HSM.
+    /// Returns whether the event concerns only a session's digest. Nothing else depends on that, so it needs
+    /// neither a commit nor a copy of the HSM.
     #[must_use]
     pub fn is_challenge(&self) -> bool {
         matches!(self, Self::ChallengeGiven { .. } | Self::ChallengeUsed(_))
     }
 
-    /// Whether it outlives a restart: only such events are stored.
+    /// Returns whether the event outlives a restart. Only such events are stored.
     #[must_use]
     pub fn is_lasting(&self) -> bool {
         match self {

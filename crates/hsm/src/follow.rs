@@ -1,6 +1,7 @@
-//! How an HSM brings its keys up to date with those of another HSM of its cluster: what it offers, and what it takes.
+//! Key replication between the HSMs of a cluster: what an HSM offers, and what it accepts.
 //!
-//! Users never follow. A key whose owner, or a user who shares it, is missing here waits until the user is created.
+//! Users are never replicated. A key whose owner, or a user that it is shared with, is missing here waits
+//! until that user is created.
 
 use std::collections::BTreeSet;
 
@@ -15,34 +16,35 @@ use protocol::key::KeyHandle;
 use protocol::release::FIRST;
 use protocol::user::UserType;
 
-/// A key as another HSM has it.
+/// A version of a key that another HSM offers.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Offered<K> {
-    /// The same on all HSMs of a cluster.
+    /// The key's handle, which is the same on all HSMs of a cluster.
     pub handle: KeyHandle,
     /// The current version.
     pub version: Version,
-    /// How it came to that.
+    /// The history that led to this version.
     pub past: History,
-    /// The operation that made the last change, if it is remembered.
+    /// The operation that made the last change, if it is still cached.
     pub performed: Option<Performed>,
-    /// `None` if it is deleted.
+    /// The key, or `None` if it is deleted.
     pub key: Option<K>,
 }
 
 /// The HSM's decision about offered keys.
 pub struct Followed {
-    /// To be stored, then applied.
+    /// The events, to be stored and then applied.
     pub events: Vec<Event>,
-    /// The keys that it has now.
+    /// The keys that were accepted.
     pub taken: Vec<KeyHandle>,
-    /// Newer keys that it cannot have yet, and why: a user is missing, there is no room, or a session key has the handle.
+    /// Newer keys that cannot be accepted yet, with the reason: a user is missing, the HSM is full, or a
+    /// session key has the handle.
     pub waiting: Vec<(KeyHandle, Refusal)>,
-    /// Handles that name different keys on the two HSMs: both stay as they are.
+    /// Handles that refer to different keys on the two HSMs. Both keys stay unchanged.
     pub unordered: Vec<KeyHandle>,
 }
 
-/// The opcode of the audit records.
+/// The opcodes of replication's audit records.
 const LOGIN: Opcode = Opcode(0x0d);
 const LOGOUT: Opcode = Opcode(0x0e);
 const DESTROY: Opcode = Opcode(0x11);
@@ -50,11 +52,11 @@ const EXTRACT: Opcode = Opcode(0xf0);
 const INSERT: Opcode = Opcode(0xf1);
 
 impl<K> Offered<K> {
-    /// The same with another form of the key.
+    /// Converts the key to another form.
     ///
     /// # Errors
     ///
-    /// That of `change`.
+    /// Returns the error of `change`.
     pub fn map<T, E>(self, change: impl FnOnce(K) -> Result<T, E>) -> Result<Offered<T>, E> {
         let Self { handle, version, past, performed, key } = self;
         Ok(Offered { handle, version, past, performed, key: key.map(change).transpose()? })
@@ -62,7 +64,7 @@ impl<K> Offered<K> {
 }
 
 impl Offered<CopiedKey> {
-    /// Returns the first protocol version whose HSMs can read all of it.
+    /// Returns the first protocol version whose HSMs can decode the whole offer.
     #[must_use]
     pub fn since(&self) -> u16 {
         let key = self.key.as_ref().and_then(CopiedKey::since);
@@ -70,8 +72,9 @@ impl Offered<CopiedKey> {
         key.max(reply).unwrap_or(FIRST)
     }
 
-    /// Returns it as an HSM of this version can read it, or `None` if that cannot hold the key. Without the operation, such
-    /// an HSM only cannot repeat a response that it would not know.
+    /// Converts the offer for an HSM of this version. Returns `None` if that HSM cannot hold the key.
+    ///
+    /// An operation whose reply it cannot decode is dropped, which only keeps it from replaying that reply.
     #[must_use]
     pub fn as_known_to(self, version: u16) -> Option<Self> {
         let performed = self.performed.filter(|performed| performed.reply.since() <= version);
@@ -95,14 +98,14 @@ impl Hsm {
         handles.iter().filter_map(offer).collect()
     }
 
-    /// The audit records of what it has offered. They name the AU, who copies keys in the original, too.
+    /// Returns the audit records for offering these keys. They name the AU, who also copies keys at AWS.
     #[must_use]
     pub fn offered(&self, handles: &[KeyHandle], now: u64) -> Vec<Event> {
         let offer = |handle: &KeyHandle| (EXTRACT, Some((*handle, KeyField::of(self.class_of(*handle)))));
         self.recorded(handles.iter().map(offer).collect(), now)
     }
 
-    /// Decides what to take of offered keys.
+    /// Decides which of the offered keys to accept.
     #[must_use]
     pub fn follow(&self, offered: Vec<Offered<CopiedKey>>, now: u64) -> Followed {
         let (mut events, mut done) = (Vec::new(), Vec::new());
@@ -127,7 +130,8 @@ impl Hsm {
                     continue;
                 }
             };
-            // A key that only counts more changes is no news to the audit log, nor is the end of one that was never here.
+            // Do not audit a version that differs only in its change count, or the deletion of a key that was
+            // never here.
             if self.version(handle).map_or(key.is_some(), |own| own.state != version.state) {
                 let class = key.as_ref().map(|key| key.attributes.class).or(self.class_of(handle));
                 done.push((
@@ -146,7 +150,7 @@ impl Hsm {
         Followed { events, taken, waiting, unordered }
     }
 
-    /// Forgets deletions that all HSMs of the cluster have seen. One that has changed again since is kept.
+    /// Forgets the deletions that all HSMs of the cluster have seen, unless the key has changed again since.
     #[must_use]
     pub fn forgotten(&self, seen: &[(KeyHandle, Version)]) -> Vec<Event> {
         let same = seen.iter().filter(|(handle, version)| self.version(*handle) == Some(*version));
@@ -186,7 +190,7 @@ impl Hsm {
         Ok(key)
     }
 
-    /// Records of the AU's deeds, between a login and a logout.
+    /// Returns audit records for commands of the AU, between a login and a logout.
     pub(super) fn recorded(
         &self,
         deeds: Vec<(Opcode, Option<(KeyHandle, KeyField)>)>,

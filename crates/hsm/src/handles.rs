@@ -1,23 +1,25 @@
-//! The order in which an HSM assigns handles: round robin, so that a freed one comes again as late as possible.
+//! The order in which an HSM assigns handles: round robin, so that a freed handle is reused as late as
+//! possible.
 
 use serde::{Deserialize, Serialize};
 
 use super::FIRST_INDEX;
 use protocol::key::{HANDLES_PER_NODE, KeyHandle};
 
-/// The index of the next handle; plus [`HANDLES_PER_NODE`] once all were assigned.
+/// The index of the next handle. Once all have been assigned, [`HANDLES_PER_NODE`] is added to it.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct NextIndex(u32);
 
 impl NextIndex {
-    /// All handles of a node, from the next one on.
+    /// Returns all handles of a node, starting with the next one.
     pub(super) fn handles(self, node_id: u32) -> impl Iterator<Item = KeyHandle> {
         let next = (self.0 % HANDLES_PER_NODE).max(FIRST_INDEX);
         let handle = move |index| node_id.checked_mul(HANDLES_PER_NODE)?.checked_add(index).map(KeyHandle);
         (next..HANDLES_PER_NODE).chain(FIRST_INDEX..next).filter_map(handle)
     }
 
-    /// After a key got a handle of this node. Copies and changes bring old handles, which never move the index back.
+    /// Returns the index after a key got a handle of this node. Copies and changes bring old handles, which
+    /// never move it back.
     pub(super) fn after(self, handle: KeyHandle, is_next: impl FnOnce() -> bool) -> Self {
         let next = (handle.0 % HANDLES_PER_NODE).saturating_add(1);
         match self.0 {

@@ -1,4 +1,4 @@
-//! What an HSM holds, for a program that runs it.
+//! Read-only access to an HSM's users and keys, for the program that runs it.
 
 use super::{Hsm, Key, User};
 use protocol::key::KeyHandle;
@@ -6,17 +6,17 @@ use protocol::quorum::Service;
 use protocol::user::UserId;
 
 impl Hsm {
-    /// In the order of their ids.
+    /// Returns the users, ordered by ID.
     pub fn users(&self) -> impl Iterator<Item = (UserId, &User)> {
         self.users.iter().map(|(id, user)| (*id, user))
     }
 
-    /// In the order of their handles.
+    /// Returns the token keys, ordered by handle.
     pub fn token_keys(&self) -> impl Iterator<Item = (KeyHandle, &Key)> {
         self.keys.tokens().map(|(handle, key)| (*handle, &**key))
     }
 
-    /// The M value of each service.
+    /// Returns the M value of each service.
     #[must_use]
     pub fn quorum_values(&self) -> Vec<(Service, u8)> {
         self.all_m_values()

@@ -23,46 +23,46 @@ use protocol::key::{
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
-/// How many keys an HSM holds.
+/// The maximum number of keys on an HSM.
 pub const MAX_KEYS: usize = 16_666;
 
-/// The index of an HSM's first key; the original reserves those before it.
+/// The index of an HSM's first key. AWS reserves the lower ones.
 pub const FIRST_INDEX: u32 = 6;
 
-/// The most users that a key is shared with, and its highest M value.
+/// The maximum number of users that a key is shared with, and its maximum M value.
 pub(super) const MAX_SHARED: usize = 8;
 
-/// The sizes that an RSA pair may get, if they are multiples of 256.
+/// The range of RSA modulus sizes, which must be multiples of 256.
 const RSA_BITS: std::ops::RangeInclusive<u32> = 2048..=4096;
 
-/// The public exponents that an RSA pair may get, if they are odd.
+/// The range of RSA public exponents, which must be odd.
 const EXPONENTS: std::ops::RangeInclusive<u32> = 65_537..=0x7fff_ffff;
 
 /// A key's value, encrypted.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wrapped(#[serde(with = "protocol::byte_string")] pub Vec<u8>);
 
-/// A key of an HSM.
+/// A key stored in an HSM.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "BareKey")]
 pub struct Key {
     /// The key's attributes.
     pub attributes: Attributes,
-    /// Its value, encrypted.
+    /// The key's encrypted value.
     pub material: Material,
-    /// The CU who made it.
+    /// The CU who created the key.
     pub owner: UserId,
-    /// The other CUs who may use it.
+    /// The other CUs who may use the key.
     pub shared_with: BTreeSet<UserId>,
-    /// How many users have to approve its management, and its use unless a property says otherwise; 0 and 1 mean no
-    /// approval.
+    /// The number of users who must approve the key's management, and its use unless a property says
+    /// otherwise; 0 and 1 mean no approval.
     pub m_value: u8,
-    /// How many changes of it were approved. An older copy has fewer: it must not bring back what they ended.
+    /// The number of approved changes. An older copy has fewer, and must not undo them.
     pub approved: u32,
-    /// Everything that came after the first format of a key. Events and snapshots encode it separately.
+    /// Everything added after the original key format. Events and snapshots encode it separately.
     #[serde(skip)]
     pub properties: KeyProperties,
-    /// Fingerprints of the current value.
+    /// The cached fingerprints of this version of the key.
     #[serde(skip)]
     pub prints: Prints,
 }
@@ -72,12 +72,13 @@ impl Key {
         self.attributes.class == KeyClass::Public || self.is_held_by(user)
     }
 
-    /// Whether the user owns it or shares it.
+    /// Returns whether the user owns the key, or it is shared with them.
     pub(super) fn is_held_by(&self, user: UserId) -> bool {
         self.owner == user || self.shared_with.contains(&user)
     }
 
-    /// Whether it can decrypt what the other has encrypted: the same value, or the other half of a pair.
+    /// Returns whether either key can decrypt what the other encrypts: they have the same value, or form a
+    /// pair.
     pub(super) fn is_twin_of(&self, other: &Self) -> bool {
         let (own, of_other) = (&self.attributes, &other.attributes);
         self.has_value_of(other)
@@ -88,13 +89,13 @@ impl Key {
         self.material.fingerprint == other.material.fingerprint
     }
 
-    /// Whether it can get this M value, which is set once.
+    /// Returns whether the key can be given this M value, which can be set only once.
     pub(super) fn takes_quorum(&self, m: u8) -> bool {
         let is_fit = self.attributes.token && self.attributes.class != KeyClass::Public && self.m_value < 2;
         is_fit && self.has_users_for(m)
     }
 
-    /// Whether this is a quorum value that its users can reach.
+    /// Returns whether `m` is a valid quorum for the number of the key's users.
     pub(super) fn has_users_for(&self, m: u8) -> bool {
         (2..=self.shared_with.len().saturating_add(1).min(MAX_SHARED)).contains(&m.into())
     }
@@ -254,14 +255,14 @@ impl Decide for ListKeys {
 }
 
 impl Case<'_> {
-    /// The key, if the caller may use it.
+    /// Returns the key, if the caller may use it.
     pub(super) fn usable_key(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
         let (user, _) = self.user()?;
         let key = self.hsm.keys.seen_by(self.caller, handle)?;
         if key.is_usable_by(user) { Ok(key) } else { Err(Refusal::KeyAccessDenied) }
     }
 
-    /// The key, if the caller owns it.
+    /// Returns the key, if the caller owns it.
     pub(super) fn own_key(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
         let (user, _) = self.user()?;
         let key = self.hsm.keys.seen_by(self.caller, handle)?;
@@ -281,8 +282,8 @@ impl Hsm {
         self.keys.remove(handle);
     }
 
-    /// A hash of every token key with its owner and sharers: the same on equal HSMs. Users go in by name, as their
-    /// numbers differ from HSM to HSM.
+    /// Returns a hash of every token key with its owner and sharing, which is equal on equal HSMs. Users are
+    /// hashed by name, because their IDs differ between HSMs.
     fn key_hash(&self) -> [u8; 32] {
         let name = |id: &UserId| {
             let user = self.users.get(id);
@@ -300,7 +301,7 @@ impl Hsm {
     }
 }
 
-/// The classes of the keys that are made, if the HSM makes such keys.
+/// Returns the classes of the keys that a specification generates. Fails if it is not supported.
 fn classes_of(spec: KeySpec) -> Result<&'static [KeyClass], Refusal> {
     const ONE: &[KeyClass] = &[KeyClass::Secret];
     const PAIR: &[KeyClass] = &[KeyClass::Public, KeyClass::Private];

@@ -1,4 +1,5 @@
-//! The encodings of a [`Key`]. Its own is the first format, and lacks its properties; these follow it in events.
+//! The encodings of a [`Key`]. Its own is the original format, without properties. In events, the properties
+//! follow it.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,7 @@ use protocol::attribute::Attributes;
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
-/// A key in the first format.
+/// A key in the original format.
 #[derive(Deserialize)]
 pub(super) struct BareKey {
     attributes: Attributes,

@@ -1,4 +1,4 @@
-//! The properties of keys, and the events by which earlier releases stored them.
+//! Key properties, and the events with which earlier releases stored them.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ impl Decide for ReadKeyProperties {
 }
 
 impl Case<'_> {
-    /// Returns the key if the caller may use it, or copies keys as a CO or the AU does.
+    /// Returns the key if the caller may use it, or is a CO or the AU, who copy keys.
     pub(super) fn inspectable_key(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
         if self.is_overseer() { self.hsm.keys.token(handle) } else { self.usable_key(handle) }
     }
@@ -26,8 +26,8 @@ impl Hsm {
         self.changing(&[handle], |hsm| hsm.keys.change(handle, |key| key.properties = properties.clone()));
     }
 
-    /// Applies an event of an earlier release. A key came without its properties there, which followed in events that
-    /// count as no change.
+    /// Applies an event of an earlier release. Those stored a key without its properties, which followed in
+    /// separate events that do not count as changes.
     pub(super) fn apply_earlier(&mut self, event: &Event) {
         match event {
             Event::BareKeyCreated { handle, key, session } => {
@@ -57,7 +57,7 @@ impl Hsm {
         self.keys.change(handle, |key| key.properties.templates = templates);
     }
 
-    /// A bare key keeps the properties of the copy that it replaces.
+    /// Gives a bare key the properties of the copy that it replaces.
     fn with_present_properties(&self, handle: KeyHandle, key: &Key) -> Key {
         let present = self.keys.get(handle).ok().filter(|present| present.has_value_of(key));
         Key { properties: present.map_or(key, Arc::as_ref).properties.clone(), ..key.clone() }

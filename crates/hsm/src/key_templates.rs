@@ -1,4 +1,4 @@
-//! The rules for the templates that a key has for others.
+//! The rules for wrap and unwrap templates.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use protocol::key::{KeyClass, MAX_ID};
 use protocol::key_properties::KeyProperties;
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 
-/// The longest value that is no text, in bytes: an RSA modulus.
+/// The maximum length of a byte string value, which is that of an RSA modulus.
 const MAX_BYTES: usize = 512;
 
 impl Decide for SetKeyTemplates {
@@ -46,7 +46,7 @@ fn owned(key: &Key) -> KeyTemplates {
     key.properties.templates.as_deref().cloned().unwrap_or_default()
 }
 
-/// Whether each attribute is there once, with a value that a key could have.
+/// Returns whether each attribute occurs once, with a value that a key could have.
 fn is_template(values: &[(Attribute, Value)]) -> bool {
     let is_short = |value: &Value| match value {
         Value::Byte(_) | Value::Number(_) => true,

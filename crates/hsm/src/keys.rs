@@ -1,4 +1,4 @@
-//! The keys of an HSM, by their handles.
+//! The keys of an HSM, indexed by handle.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -16,23 +16,23 @@ use protocol::key::{HANDLES_PER_NODE, KeyHandle, Sharing};
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
-/// All keys of an HSM. The maps share their parts: a copy costs what changes in it, however many keys there are.
+/// All keys of an HSM. The maps are persistent, so a clone costs only what changes in it.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Stored")]
 pub(super) struct Keys {
     token: OrdMap<KeyHandle, Arc<Key>>,
     next_index: NextIndex,
-    /// Decisions that an older copy of a key must not undo, by fingerprint: it would bring the key back as it was.
+    /// The decisions that an older copy of a key must not undo, by fingerprint.
     marks: OrdMap<[u8; 32], KeyMark>,
-    /// They end with their sessions, and are not stored.
+    /// The session keys, which are not stored.
     #[serde(skip)]
     session: OrdMap<KeyHandle, (SessionId, Arc<Key>)>,
-    /// An index of the keys above.
+    /// An index of the token and session keys.
     #[serde(skip)]
     related: RelatedKeys,
 }
 
-/// As a snapshot has them.
+/// The keys as a snapshot stores them.
 #[derive(Deserialize)]
 struct Stored {
     token: OrdMap<KeyHandle, Arc<Key>>,
@@ -49,7 +49,7 @@ impl From<Stored> for Keys {
 }
 
 impl Keys {
-    /// These token keys, and those keys of open sessions.
+    /// Returns these token keys together with the session keys of `open`.
     pub(super) fn with_session_keys_of(self, open: &Self) -> Self {
         let mut keys = self;
         for (handle, (session, key)) in &open.session {
@@ -61,12 +61,12 @@ impl Keys {
         keys
     }
 
-    /// The token keys, in the order of their handles.
+    /// Returns the token keys, ordered by handle.
     pub(super) fn tokens(&self) -> impl Iterator<Item = (&KeyHandle, &Arc<Key>)> {
         self.token.iter()
     }
 
-    /// The token keys whose handles come after this bound.
+    /// Returns the token keys whose handles come after this bound.
     pub(super) fn tokens_after(
         &self,
         after: Bound<KeyHandle>,
@@ -83,14 +83,15 @@ impl Keys {
         self.token.get(&handle).ok_or(Refusal::InvalidHandle)
     }
 
-    /// As [`get`](Self::get), but a provisional key exists only for its creator: the commit would undo any change.
+    /// Like [`get`](Self::get), but a provisional key is visible only to its creator, because the commit
+    /// would undo any change.
     pub(super) fn seen_by(&self, session: SessionId, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
         let is_hidden =
             self.session.get(&handle).is_some_and(|(of, key)| key.attributes.token && *of != session);
         if is_hidden { Err(Refusal::InvalidHandle) } else { self.get(handle) }
     }
 
-    /// A token key that its creator has not committed yet.
+    /// Returns a token key that its creator has not committed yet.
     pub(super) fn provisional(&self, handle: KeyHandle) -> Option<&Arc<Key>> {
         self.session.get(&handle).map(|(_, key)| key).filter(|key| key.attributes.token)
     }
@@ -100,8 +101,8 @@ impl Keys {
             || self.session.values().any(|(_, key)| key.owner == user)
     }
 
-    /// The next free ones of this node. A handle is reused only when all have been given once, so that a client that
-    /// missed a deletion does not take another key for the old one.
+    /// Returns the next free handles of this node. A handle is reused only after all have been assigned once,
+    /// so that a client that missed a deletion does not mistake a new key for the old one.
     pub(super) fn handles(&self, node_id: u32, count: usize) -> Result<Vec<KeyHandle>, Refusal> {
         let free = self.next_index.handles(node_id).filter(|handle| self.get(*handle).is_err());
         let handles: Vec<_> = free.take(count).collect();
@@ -127,7 +128,7 @@ impl Keys {
         }
     }
 
-    /// Handles up to this one count as given, if it is one of this node: copies bring those of other nodes.
+    /// Marks the handles up to this one as assigned, unless it is another node's, as a copy's may be.
     pub(super) fn use_up(&mut self, node_id: u32, handle: KeyHandle) {
         if handle.0.checked_div(HANDLES_PER_NODE) == Some(node_id) {
             self.next_index = self.next_index.after(handle, || self.handles(node_id, 1) == Ok(vec![handle]));
@@ -146,26 +147,27 @@ impl Keys {
         self.session.remove(&handle);
     }
 
-    /// The most changes that were approved for a key, under any handle and even if it is deleted: a copy with fewer
-    /// would undo one.
+    /// Returns the highest number of approved changes of any key with this value, even a deleted one. A copy
+    /// with fewer would undo one.
     pub(super) fn approved(&self, fingerprint: &[u8; 32]) -> u32 {
         let held = self.decided(fingerprint).map(|key| key.approved).max().unwrap_or_default();
         held.max(self.marks.get(fingerprint).map(|mark| mark.approved()).unwrap_or_default())
     }
 
-    /// Whether the values of other keys may be encrypted under this one, or its other half, that not even their owners
-    /// may have.
+    /// Returns whether a key is *guarded*: it, or its pair, may have wrapped keys whose values not even their
+    /// owners may know.
     ///
-    /// A CO may withdraw the trust in a key, and a copy of a trusted key is not trusted; what it has encrypted remains.
-    /// So a key that was ever trusted, and all that comes out of it, stays under the rule that only trusted keys may
-    /// wrap it, and decrypts no data for a caller.
+    /// A CO can withdraw trust, and a copy of a trusted key is not trusted, but what the key has wrapped
+    /// still exists. So a key that was ever trusted, and every key that it yields, can be wrapped only by
+    /// trusted keys, and decrypts no data for a caller.
     pub(super) fn is_guarded(&self, key: &Key) -> bool {
         key.attributes.trusted
             || key.attributes.wrap_with_trusted
             || self.twins_of(key).any(|twin| twin.attributes.trusted)
     }
 
-    /// Whether a copy of a key must be guarded: the key is, or was before it was deleted. The copy may be older.
+    /// Returns whether a copy, which may be older, must be guarded because the key is, or was before it was
+    /// deleted.
     pub(super) fn must_guard(&self, copy: &Key) -> bool {
         let fingerprint = copy.material.fingerprint;
         self.is_guarded(copy)
@@ -173,7 +175,7 @@ impl Keys {
             || self.decided(&fingerprint).any(|key| key.attributes.wrap_with_trusted)
     }
 
-    /// Only for token keys: there are no copies of a session's keys, and a snapshot does not have them.
+    /// Records that a key is trusted. Only token keys need this: session keys are neither copied nor stored.
     fn remember_trust(&mut self, handle: KeyHandle) {
         let Some(trusted) = self.token.get(&handle).filter(|key| key.attributes.trusted) else { return };
         for twin in self.related.of(trusted).filter_map(|handle| self.token.get(&handle)) {
@@ -196,7 +198,7 @@ impl Keys {
         shared.map(|(handle, _)| *handle).collect()
     }
 
-    /// None, but their handles are not given again: other HSMs may have the keys.
+    /// Returns an empty set that does not reassign these handles, as other HSMs may still have the keys.
     pub(super) fn emptied(&self) -> Self {
         Self { next_index: self.next_index, ..Self::default() }
     }
@@ -206,7 +208,7 @@ impl Keys {
         self.next_index = self.next_index.max(before.next_index);
     }
 
-    /// Whether one is a copy of the other that nothing was done to.
+    /// Returns whether one is an unmodified clone of the other.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         self.token.ptr_eq(&other.token)
     }
@@ -234,7 +236,7 @@ impl Keys {
     pub(super) fn set(&mut self, handle: KeyHandle, attribute: Attribute, value: &Value) {
         self.remember_trust(handle);
         self.change(handle, |key| {
-            // The rule has tried it.
+            // The rule has already validated the value.
             let _ = key.attributes.set(attribute, value);
             if attribute.set_by() != SetBy::Officer {
                 count_approval(key);
@@ -261,7 +263,7 @@ impl Keys {
         Ok(Stored { token, next_index: self.next_index, marks: self.marks.clone() }.into())
     }
 
-    /// Makes them the keys of another node. Among them may be copies of keys that a node of this number made: its next
+    /// Moves the keys to another node. Some may be copies from an earlier node with that ID, so the next
     /// handle comes after theirs.
     pub(super) fn move_to(&mut self, node_id: u32) {
         self.end_session(None);
@@ -279,7 +281,7 @@ impl Keys {
         self.related.add(handle, key);
     }
 
-    /// The keys with this value about which something was decided.
+    /// Returns the keys with this value that are trusted, guarded or have approved changes.
     fn decided(&self, fingerprint: &[u8; 32]) -> impl Iterator<Item = &Key> {
         self.related.decided(*fingerprint).filter_map(|handle| self.get(handle).ok()).map(Arc::as_ref)
     }
@@ -295,14 +297,14 @@ impl Keys {
     }
 }
 
-/// Always in a copy, even if nobody else holds the key: a copy has no prints yet.
+/// Modifies a key. It is always cloned, even if unshared, because cloning clears the cached fingerprints.
 fn change(key: &mut Arc<Key>, how: impl FnOnce(&mut Key)) {
     let mut changed = Key::clone(key);
     how(&mut changed);
     *key = Arc::new(changed);
 }
 
-/// The change of a key that needs approvals had them.
+/// Counts a change as approved, if the key requires approvals.
 fn count_approval(key: &mut Key) {
     if key.m_value > 1 {
         key.approved = key.approved.saturating_add(1);
@@ -318,7 +320,7 @@ mod tests {
     use crate::{Prints, Wrapped};
     use protocol::attribute::Attributes;
 
-    /// One of several values and moduli; the numbers count from 0.
+    /// Returns a key with one of a few values and moduli. `pick(n)` must return a number below `n`.
     fn key(mut pick: impl FnMut(u32) -> u32) -> Key {
         let mut attributes = postcard::from_bytes::<Attributes>(&[0; 64]).unwrap();
         attributes.modulus = Some(vec![u8::try_from(pick(5)).unwrap()]).filter(|modulus| *modulus != [0]);
@@ -340,7 +342,7 @@ mod tests {
         }
     }
 
-    /// The answer of the keys to a copy, found by a look at all of them.
+    /// Computes what the index should say about a copy, by scanning all keys.
     fn by_all(keys: &Keys, copy: &Key) -> (u32, bool, bool) {
         let fingerprint = &copy.material.fingerprint;
         let all = || keys.all().map(|(_, key)| key);
@@ -375,7 +377,7 @@ mod tests {
             let found =
                 (keys.approved(&key.material.fingerprint), keys.is_guarded(&key), keys.must_guard(&key));
             assert_eq!(found, by_all(&keys, &key));
-            // Else there is nothing to find sooner or later.
+            // Clear the marks now and then, or they would soon mask every lookup.
             if pick(50) == 0 {
                 keys.marks = Default::default();
             }

@@ -1,9 +1,10 @@
-//! The HSM as a value: [`Hsm::decide`] decides, [`Hsm::apply`] changes.
+//! The HSM as a state machine without I/O: [`Hsm::decide`] decides a request, and [`Hsm::apply`] applies its
+//! events.
 //!
-//! It is a state machine without I/O. Nothing here reads a clock, a file or a random number, hashes a password or makes a key. What a decision needs from
-//! outside comes in [`Env`]; what must be computed first it asks for by [`Verdict::Needs`].
+//! Nothing here reads a clock, a file or a random number, hashes a password or generates a key. A decision
+//! gets outside facts from [`Env`], and requests slow work with [`Verdict::Needs`].
 //!
-//! The nouns are those of [`protocol`]: the rule of an operation is in the file of the same name.
+//! The modules mirror those of [`protocol`]: an operation's rule is in the file of the same name.
 
 mod approval;
 mod attestation;
@@ -108,7 +109,7 @@ use token::Tokens;
 use tombstones::Tombstones;
 use version::Histories;
 
-/// One HSM: everything that survives a restart, and the sessions open now.
+/// The state of one HSM: everything that survives a restart, and the open sessions.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hsm {
     identity: Identity,
@@ -119,10 +120,11 @@ pub struct Hsm {
     done: Done,
     audit: AuditHead,
     m_values: MValues,
-    /// A snapshot has it beside the rest, whose format is older.
+    /// The version history of each key. A snapshot stores it separately, as the format of this struct
+    /// predates it.
     #[serde(skip)]
     pasts: Histories,
-    /// So it has these.
+    /// The applications' certificates. A snapshot also stores these, and the next fields, separately.
     #[serde(skip)]
     certificates: StoredCertificates,
     #[serde(skip)]
@@ -131,7 +133,7 @@ pub struct Hsm {
     cluster_type: ClusterType,
     #[serde(skip)]
     tombstones: Tombstones,
-    /// When each user's sessions were last closed, in microseconds since 1970.
+    /// When each user's sessions were last closed, in microseconds since the Unix epoch.
     #[serde(skip)]
     sessions_closed: OrdMap<UserId, u64>,
     /// Keys that were changed elsewhere while this HSM lacked them.
@@ -148,52 +150,55 @@ pub struct Hsm {
 /// The identity that distinguishes an HSM from all others; it never changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {
-    /// `hsm-` and eleven letters and digits.
+    /// The ID: `hsm-` and eleven letters and digits.
     pub hsm_id: String,
-    /// Such as `3.0A0101-ICM000001`.
+    /// The serial number, such as `3.0A0101-ICM000001`.
     pub serial_number: String,
-    /// Its place in its cluster, from 0.
+    /// The HSM's number in its cluster, from 0.
     pub node_id: u32,
 }
 
-/// The facts about the world that a decision may use.
+/// The outside facts that a decision may use.
 pub struct Env<'a> {
-    /// Microseconds since 1970.
+    /// The current time, in microseconds since the Unix epoch.
     pub now: u64,
     /// The HSMs of the cluster.
     pub members: &'a [Member],
-    /// Connections that this HSM serves at a time.
+    /// The maximum number of concurrent connections.
     pub max_connections: u32,
-    /// This HSM's.
+    /// This HSM's certificates.
     pub certificates: &'a Certificates,
-    /// The result of the work that an earlier decision on the same request needed.
+    /// The result of the work that the previous attempt at this request asked for.
     pub worked: Option<&'a Worked>,
-    /// The keys that the client means by the handles in its request.
+    /// The keys that the client expects the request's handles to refer to.
     pub keys: &'a [KeyRef],
 }
 
-/// The HSM's answer to a request.
+/// The outcome of deciding a request.
 pub enum Verdict {
-    /// Yes, and this.
+    /// The request succeeds with this reply.
     Reply(Reply),
-    /// No.
+    /// The request is rejected.
     Refused(Refusal),
-    /// Not refused so far; ask again with the result of this work.
+    /// The request must be decided again with the result of this work.
     Needs(Work),
 }
 
-/// A verdict and the events that make it true. A refusal can have events, too: a wrong password counts.
+/// A verdict, and the events that put it into effect. A refusal can have events too: a wrong password is
+/// counted.
 pub struct Decision {
-    /// For the client, once the events are durable.
+    /// The verdict, to be sent once the events are durable.
     pub verdict: Verdict,
-    /// To be stored, then applied, in this order.
+    /// The events, to be stored and then applied in this order.
     pub events: Vec<Event>,
-    /// A command without a login that changes nothing: to be counted, and recorded with [`Hsm::tallied`].
+    /// An unauthenticated command that changes nothing. It is to be counted, and recorded with
+    /// [`Hsm::tallied`].
+    #[doc(alias = "unauthenticated")]
     pub by_stranger: Option<AuditedCommand>,
 }
 
 impl Hsm {
-    /// Decides a request and changes nothing.
+    /// Decides a request without changing the HSM.
     #[must_use]
     pub fn decide(&self, request: &Request, round: Round, caller: SessionId, env: &Env<'_>) -> Decision {
         let case = Case { hsm: self, caller, env };
@@ -203,9 +208,9 @@ impl Hsm {
         }
     }
 
-    /// Makes changes that are already durable, in this order.
+    /// Applies events that are already durable, in order.
     pub fn apply_all(&mut self, events: &[Event]) {
-        // The hash of a record takes long, and only the last one is where the log ends.
+        // Hashing a record is slow, and only the last one determines the head of the log.
         let is_record = |event: &Event| matches!(event, Event::Recorded(_) | Event::KeyRecorded(_));
         let last = events.iter().rposition(is_record);
         for (at, event) in events.iter().enumerate() {
@@ -216,7 +221,7 @@ impl Hsm {
         }
     }
 
-    /// Makes a change that is already durable. It cannot fail: whatever could be wrong was decided before.
+    /// Applies an event that is already durable. This cannot fail, because the decision has validated it.
     #[expect(clippy::too_many_lines, reason = "a table with an arm for each event")]
     pub fn apply(&mut self, event: &Event) {
         match event {
@@ -279,13 +284,14 @@ impl Hsm {
         }
     }
 
-    /// Goes on from what a store holds that had failed: with the sessions that are open.
+    /// Returns the state to continue from after a store failure: what the store holds, with the open
+    /// sessions.
     #[must_use]
     pub fn resumed(&self, stored: Self) -> Self {
         let Self { fences, sessions, tokens, challenges, .. } = self.clone();
         let keys = stored.keys.with_session_keys_of(&self.keys);
         let same = Self { keys, fences, sessions, tokens, challenges, ..stored };
-        // If the change that was in doubt is made, it may have used up a token.
+        // If the change in doubt was committed, it may have consumed a token.
         if same == *self {
             same
         } else {
@@ -293,16 +299,16 @@ impl Hsm {
         }
     }
 
-    /// The same HSM with every key's value replaced by what `rewrap` makes of it.
+    /// Returns the HSM with every key's value re-encrypted by `rewrap`.
     ///
     /// # Errors
     ///
-    /// The first that `rewrap` returns.
+    /// Returns the first error of `rewrap`.
     pub fn rewrapped<E>(&self, rewrap: impl FnMut(&Material) -> Result<Material, E>) -> Result<Self, E> {
         Ok(Self { keys: self.keys.rewrapped(rewrap)?, ..self.clone() })
     }
 
-    /// A new HSM with the users, keys and M values of this one, and a history and an audit log of its own.
+    /// Returns a new HSM with this one's users, keys and M values, but its own history and audit log.
     #[must_use]
     pub fn clone_as(&self, identity: Identity) -> Self {
         let mut keys = self.keys.clone();
@@ -316,7 +322,7 @@ impl Hsm {
             done: Done::default(),
             audit: AuditHead::default(),
             m_values: self.m_values,
-            // The clone is another cluster: there is nobody who has older keys.
+            // The clone is another cluster, so no member has older versions of its keys.
             pasts: Histories::default(),
             certificates: self.certificates.clone(),
             mutual_tls: self.mutual_tls.clone(),
@@ -330,25 +336,25 @@ impl Hsm {
         }
     }
 
-    /// How many users and keys it holds.
+    /// Returns the number of users and the number of keys.
     #[must_use]
     pub fn counts(&self) -> (usize, usize) {
         (self.users.len(), self.keys.len())
     }
 
-    /// Where its audit log ends.
+    /// Returns the head of the audit log.
     #[must_use]
     pub fn audit_head(&self) -> &AuditHead {
         &self.audit
     }
 
-    /// The HSM's identity.
+    /// Returns the HSM's identity.
     #[must_use]
     pub fn identity(&self) -> &Identity {
         &self.identity
     }
 
-    /// The audit log ends with this record.
+    /// Makes this record the head of the audit log.
     fn end_log(&mut self, last: &AuditRecord) {
         self.pasts.name_nothing();
         self.audit = last.head();

@@ -1,25 +1,25 @@
-//! How an HSM comes to differ from others on purpose, so that the repair can be tried.
+//! Removes a user or key from one HSM, so that tests can exercise the repair.
 
 use super::{Event, History, Hsm};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
 
-/// An object that an HSM loses.
+/// An object to remove from one HSM.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Lost {
-    /// By type and name.
+    /// A user, by type and name.
     User(UserType, String),
-    /// By handle.
+    /// A key, by handle.
     Key(KeyHandle),
 }
 
 impl Hsm {
-    /// Decides to lose a user or a key. Nobody asked for that, so the audit log has no record of it.
+    /// Returns the events that remove a user or a key. No client requested this, so it is not audited.
     ///
     /// # Errors
     ///
-    /// If it is not there, or is a user who owns keys.
+    /// Fails if the object does not exist, or is a user who owns keys.
     pub fn lose(&self, lost: &Lost) -> Result<Vec<Event>, Refusal> {
         match lost {
             Lost::User(user_type, name) => {
@@ -30,7 +30,7 @@ impl Hsm {
                     Ok(vec![Event::UserDeleted(id)])
                 }
             }
-            // Without a memory of the deletion, which would spread to the other HSMs of the cluster.
+            // Leave no tombstone, which would spread the deletion to the other HSMs.
             Lost::Key(handle) => {
                 self.keys.get(*handle)?;
                 Ok(vec![Event::KeyFollowed { handle: *handle, key: None, past: History::default() }])

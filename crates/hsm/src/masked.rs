@@ -1,4 +1,4 @@
-//! The rules for copies: what may leave the HSM, and what may come in.
+//! The rules for extracting and inserting masked objects.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use protocol::masked::{
 };
 use protocol::user::{UserId, UserType};
 
-/// A CU copies its own keys, a CO and the AU any.
+/// A CU may extract its own keys; a CO and the AU may extract any.
 impl Decide for ExtractKey {
     fn decide(&self, case: &Case<'_>) -> Ruling<MaskedObject> {
         masked(Copied::Key(case.copied(self.handle)?), case.env)
@@ -36,7 +36,7 @@ impl Decide for ExtractKeys {
             {
                 masked
             }
-            // Nothing was encrypted yet, or other keys: one was deleted meanwhile.
+            // Either nothing was masked yet, or a key has been deleted since.
             _ => {
                 let copied = allowed.iter().flatten().map(|handle| case.copied(*handle));
                 return Err(No::Needs(Work::MaskAll(copied.collect::<Result<_, _>>()?)));
@@ -92,7 +92,7 @@ impl Decide for InsertKeys {
                 return Err(No::Needs(Work::UnmaskAll(objects)));
             }
         };
-        // Each is decided as if those before it were in: the HSM may be full after one of them.
+        // Decide each key as if the previous ones were inserted: the HSM may become full partway.
         let (mut hsm, mut rows, mut events, mut parts) =
             (case.hsm.clone(), Rows::new(), Vec::new(), Vec::new());
         for (KeyCopy { existing, .. }, copied) in self.copies.iter().zip(unmasked) {
@@ -150,12 +150,12 @@ impl Decide for InsertUser {
 }
 
 impl Case<'_> {
-    /// The key with all that belongs to it, if the caller may copy it.
+    /// Returns a copy of a key, if the caller may extract it.
     fn copied(&self, handle: KeyHandle) -> Result<CopiedKey, Refusal> {
         self.hsm.copied(handle, self.copyable(handle)?)
     }
 
-    /// The key, if the caller may copy it.
+    /// Returns a key, if the caller may extract it.
     fn copyable(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
         let key = self.hsm.keys.provisional(handle).map_or_else(|| self.hsm.keys.token(handle), Ok)?;
         self.must_manage(key.owner)?;
@@ -164,7 +164,7 @@ impl Case<'_> {
         if are_there { Ok(key) } else { Err(Refusal::NoSuchUser) }
     }
 
-    /// Decides about a copy, and returns the events that insert it.
+    /// Decides the insertion of a copy, and returns the outcome with its events.
     fn inserted(
         &self,
         copied: &CopiedKey,
@@ -194,7 +194,7 @@ impl Case<'_> {
         }
         let inserted = match present {
             Some(present) => {
-                // A CU may own the copy, but not what is here.
+                // A CU may own the copy, but not the existing key.
                 self.must_manage(present.owner)?;
                 let compared = compared(handle, present, &key, existing)?;
                 if self.hsm.keys.provisional(handle).is_some() { Inserted::Created(handle) } else { compared }
@@ -204,7 +204,7 @@ impl Case<'_> {
         };
         let events = match inserted {
             Inserted::Created(_) | Inserted::Replaced(_) => {
-                // Not even a CO makes a key modifiable again.
+                // Not even a CO can make a key modifiable again.
                 key.properties.unmodifiable |= present.is_some_and(|present| present.properties.unmodifiable);
                 vec![Event::KeyCreated { handle, key, session: None }]
             }
@@ -233,7 +233,7 @@ impl Copied {
 }
 
 impl Hsm {
-    /// The key with the names of its users, as their numbers differ from HSM to HSM.
+    /// Returns a copy of a key that has its users' names, because their IDs differ between HSMs.
     pub(super) fn copied(&self, handle: KeyHandle, key: &Key) -> Result<CopiedKey, Refusal> {
         let name = |id: &UserId| {
             let user = self.users.get(id).ok_or(Refusal::NoSuchUser)?;
@@ -251,7 +251,7 @@ impl Hsm {
         })
     }
 
-    /// The copied key with the numbers of this HSM's users, who are found by type and name.
+    /// Converts a copy to a key of this HSM, looking up its users by type and name.
     pub(super) fn resolve(&self, copied: &CopiedKey) -> Result<Key, Refusal> {
         let find = |(user_type, name): &(UserType, String)| {
             self.find_user(*user_type, name).map(|(id, _)| id).map_err(|_| Refusal::MaskedOwnerMissing)
@@ -269,7 +269,7 @@ impl Hsm {
     }
 }
 
-/// A CU must not use an older copy of its key to undo what a CO has decided about it, or what is decided for good.
+/// Keeps a CU from using an older copy to undo a CO's decisions or one-way changes.
 fn keep_what_others_decide(key: &mut Key, present: Option<&Arc<Key>>) {
     key.m_value = present.map_or(key.m_value, |present| present.m_value.max(key.m_value));
     key.attributes.trusted = present.is_some_and(|present| present.attributes.trusted);
@@ -283,7 +283,7 @@ fn keep_what_others_decide(key: &mut Key, present: Option<&Arc<Key>>) {
     }
 }
 
-/// Decides about a copy whose handle is in use, if it is a copy of the same key.
+/// Compares a copy with the key that has its handle. Fails if they are different keys.
 fn compared(
     handle: KeyHandle,
     present: &Key,

@@ -1,11 +1,12 @@
-//! Two versions of a key that have no order become one. Deletion and revocation win.
+//! Merges two concurrent versions of a key. Deletion and revocation win.
 //!
 //! The result is the same on either HSM, and newer than both versions, so all HSMs converge.
 
 use super::{CopiedKey, History, Hsm, Offered, State, Version};
 
 impl Hsm {
-    /// The successor of an offered version and this HSM's; `None` if they are of different keys with one handle.
+    /// Merges an offered version with this HSM's. Returns `None` if they are different keys with the same
+    /// handle.
     pub(super) fn merged(&self, theirs: Offered<CopiedKey>) -> Option<Offered<CopiedKey>> {
         let handle = theirs.handle;
         let own = self.offer(&[handle]).pop()?;
@@ -25,7 +26,8 @@ impl Hsm {
     }
 }
 
-/// Whether a tombstone is of this key, and not older than a deletion after which the key was restored.
+/// Returns whether a tombstone belongs to this key, and is not older than a deletion after which the key was
+/// restored.
 fn deletes(tombstone: &Offered<CopiedKey>, key: &Offered<CopiedKey>) -> bool {
     let restored =
         key.past.versions.iter().filter(|past| past.state == State::DELETED).map(|past| past.changes).max();
@@ -37,7 +39,7 @@ fn deletes(tombstone: &Offered<CopiedKey>, key: &Offered<CopiedKey>) -> bool {
         && key.past.versions.iter().chain([&key.version]).filter(is_since).any(is_common)
 }
 
-/// A key that allows only what both versions allow.
+/// Returns a key that allows only what both versions allow.
 fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
     if key.material.fingerprint != other.material.fingerprint
         || !key.owner.1.eq_ignore_ascii_case(&other.owner.1)

@@ -1,4 +1,4 @@
-//! The rules for mutual TLS: which CAs vouch for clients, and whether others may connect.
+//! The rules for mutual TLS: which CAs may issue client certificates, and whether one is required.
 
 use serde::{Deserialize, Serialize};
 use x509_parser::certificate::X509Certificate;
@@ -13,10 +13,10 @@ use protocol::mutual_tls::{
     SetMutualTls, TrustAnchor,
 };
 
-/// The COs who may require client certificates: the first one only, who can hardly be deleted by mistake.
+/// The only CO who may require client certificates: the first one, who is unlikely to be deleted by mistake.
 const FIRST_OFFICER: &str = "admin";
 
-/// A change of an HSM's mutual TLS.
+/// A change to an HSM's mutual TLS configuration.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the operations of these names say it")]
 pub enum MutualTlsChange {
@@ -26,7 +26,7 @@ pub enum MutualTlsChange {
 }
 
 impl Hsm {
-    /// The trust anchors, and whether clients need a certificate.
+    /// Returns the trust anchors, and whether clients need a certificate.
     #[must_use]
     pub fn mutual_tls(&self) -> &MutualTls {
         &self.mutual_tls
@@ -54,7 +54,8 @@ impl Decide for DescribeMutualTls {
 }
 
 impl Decide for RegisterTrustAnchor {
-    /// A CA that is registered already stays, so that a command that reached a part of the cluster can be repeated.
+    /// Registering the same anchor again succeeds, so that a command that reached only part of the cluster
+    /// can be repeated.
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
         let anchors = &case.hsm.mutual_tls.trust_anchors;
         if anchors.contains(&self.anchor) {
@@ -86,7 +87,7 @@ impl Decide for DeregisterTrustAnchor {
 }
 
 impl Decide for SetMutualTls {
-    /// Whether the caller has a client certificate, only the connection knows.
+    /// The server checks that the caller has a client certificate, because only the connection knows.
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
         if case.user()?.1.name.folded() != FIRST_OFFICER {
             return Err(Refusal::NotAuthorized.into());
@@ -105,8 +106,8 @@ fn parse(Certificate(der): &Certificate) -> Option<X509Certificate<'_>> {
         .map(|(_, certificate)| certificate)
 }
 
-/// Whether the first certificate is a CA's, and the others are those above it up to one that names itself. Signatures of
-/// clients are checked with the first one, and nothing depends on the others.
+/// Returns whether the certificates are CAs, each followed by its issuer, up to a self-issued one. Only the
+/// names are compared: clients are verified against the first certificate alone.
 fn is_chain(chain: &[Certificate]) -> bool {
     let length: usize = chain.iter().map(|Certificate(der)| der.len()).sum();
     let Some(parsed) = chain.iter().map(parse).collect::<Option<Vec<_>>>() else { return false };

@@ -1,11 +1,11 @@
-//! Permission: one decision for all requests, from what each says of itself.
+//! Checks permissions, in one place for all requests, from each request's metadata.
 
 use super::{Case, User};
 use protocol::user::UserType;
 use protocol::{Access, Refusal, Request};
 
 impl Case<'_> {
-    /// Refuses a request that the session's user may not make.
+    /// Rejects a request that the session's user may not make.
     pub(super) fn permit(&self, request: &Request) -> Result<(), Refusal> {
         let user = self.user().map(|(_, user)| user);
         let is_own = user.is_ok_and(|user| is_about(request, user));
@@ -18,14 +18,14 @@ impl Case<'_> {
             Access::CryptoUser => &[UserType::Cu],
             Access::Overseer => &[UserType::Co, UserType::Au],
             Access::User => &[UserType::Co, UserType::Cu, UserType::Au],
-            // The operation has named the user type that its attribute takes.
+            // `Oneself` here names another user, and `ByAttribute` was resolved by the operation.
             Access::Oneself | Access::ByAttribute => &[],
         };
         if allowed.contains(&user?.user_type) { Ok(()) } else { Err(Refusal::NotAuthorized) }
     }
 }
 
-/// Whether the request names this user.
+/// Returns whether the request names this user.
 pub(super) fn is_about(request: &Request, user: &User) -> bool {
     request.subject().is_some_and(|(user_type, name)| user.is_called(user_type, name))
 }

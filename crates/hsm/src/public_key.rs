@@ -8,7 +8,7 @@ use x509_parser::x509::SubjectPublicKeyInfo;
 
 use protocol::Refusal;
 
-/// An RSA key of 2048 bits. Equal keys are equal however they were encoded, so that one key cannot approve twice.
+/// A 2048-bit RSA public key. Equality ignores how it was encoded, so that one key cannot approve twice.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PublicKey {
     modulus: Vec<u8>,
@@ -18,11 +18,11 @@ pub struct PublicKey {
 const BYTES: usize = 2048 / 8;
 
 impl PublicKey {
-    /// Reads a SubjectPublicKeyInfo in DER.
+    /// Parses a SubjectPublicKeyInfo in DER.
     ///
     /// # Errors
     ///
-    /// [`Refusal::PublicKeyInvalid`] if it is another kind of key, or not a key.
+    /// Returns [`Refusal::PublicKeyInvalid`] for anything but a 2048-bit RSA key.
     pub fn parse(der: &[u8]) -> Result<Self, Refusal> {
         let parse = || {
             let (rest, info) = SubjectPublicKeyInfo::from_der(der).ok()?;
@@ -35,14 +35,14 @@ impl PublicKey {
         parse().ok_or(Refusal::PublicKeyInvalid)
     }
 
-    /// Whether the signature (PKCS #1 v1.5, SHA-256) is of this message by this key.
+    /// Returns whether the signature (PKCS #1 v1.5, SHA-256) is valid for the message.
     #[must_use]
     pub fn verifies(&self, message: &[u8], signature: &[u8]) -> bool {
         let key = RsaPublicKeyComponents { n: self.modulus.as_slice(), e: self.exponent.as_slice() };
         key.verify(&RSA_PKCS1_2048_8192_SHA256, message, signature).is_ok()
     }
 
-    /// The same for equal keys only.
+    /// Returns a canonical encoding, which is equal only for equal keys.
     pub(super) fn bytes(&self) -> Vec<u8> {
         [self.exponent.as_slice(), &self.modulus].concat()
     }
@@ -100,7 +100,7 @@ mod tests {
     }
 
     impl PublicKey {
-        /// One of many that nobody can sign with.
+        /// Returns one of many distinct keys that cannot verify anything.
         pub(crate) fn numbered(number: u8) -> Self {
             Self { modulus: vec![number], exponent: vec![3] }
         }

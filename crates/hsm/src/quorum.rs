@@ -1,4 +1,4 @@
-//! Approvals by M of N users: M values and registered keys.
+//! The rules for M of N approvals: M values and registered keys.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,23 +9,23 @@ use protocol::key::KeyHandle;
 use protocol::quorum::{GetMValue, MAX_REGISTRATION_TOKEN, RegisterQuorumKey, Service, SetMValue, Token};
 use protocol::user::{UserId, UserType};
 
-/// A key that verifies what its user approves.
+/// A key that verifies a user's approvals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuorumKey {
-    /// RSA, of 2048 bits.
+    /// The 2048-bit RSA key.
     pub public_key: PublicKey,
-    /// Whether its user also signs with it to log in.
+    /// Whether the user also signs with it to log in.
     pub is_second_factor: bool,
 }
 
-/// How many have to approve, for each service that has such a number; 0 is not set.
+/// The M value of each service that has one; 0 means not set.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct MValues {
     user_management: u8,
     misc_co: u8,
 }
 
-/// The M values that can be set.
+/// The range of valid M values.
 const M: std::ops::RangeInclusive<u8> = 2..=8;
 
 impl MValues {
@@ -46,7 +46,8 @@ impl MValues {
         match service {
             Service::UserManagement => self.user_management = m,
             Service::MiscCo => self.misc_co = m,
-            // The rule has refused these, and the last one is kept with what it is about.
+            // The rule rejects these services, except `Cluster`, whose value is stored with the mutual TLS
+            // settings.
             Service::BackupByCu
             | Service::BackupByCo
             | Service::Cloning
@@ -71,7 +72,7 @@ impl Decide for SetMValue {
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
         let MValues { user_management, misc_co } = case.hsm.m_values;
         let cluster = case.hsm.mutual_tls.m_value;
-        // Once it is set, those of service 4 approve a change, who are at least as many.
+        // Once a value is set, changing it needs the approvers of service 4, who must be at least as many.
         let breaks = |now: u8| (now > 0 && misc_co == 0) || (misc_co > 0 && self.m > misc_co);
         let breaks_order = match self.service {
             Service::UserManagement => breaks(user_management),
@@ -99,7 +100,7 @@ impl Decide for RegisterQuorumKey {
         if user.has_second_factor() {
             return Err(Refusal::PublicKeyIsSecondFactor.into());
         }
-        // A signed quorum token would be an approval and a registration in one.
+        // A signed quorum token would be both an approval and a registration.
         if !(1..=MAX_REGISTRATION_TOKEN).contains(&self.token.len()) || Token::begins(&self.token) {
             return Err(Refusal::InvalidInput.into());
         }
@@ -112,11 +113,11 @@ impl Decide for RegisterQuorumKey {
     }
 }
 
-/// A user's type, and its id unless it is new.
+/// A user's type, and their ID unless the user is new.
 type Account = (UserType, Option<UserId>);
 
 impl Hsm {
-    /// Every service with its M value; 1 is none, and keys have M values of their own.
+    /// Returns every service with its M value. 1 means none; keys have their own M values.
     pub(super) fn all_m_values(&self) -> Vec<(Service, u8)> {
         Service::ALL.map(|service| (service, self.m_values.of(service).max(1))).to_vec()
     }
@@ -125,7 +126,7 @@ impl Hsm {
         if service == Service::Cluster { self.mutual_tls.m_value } else { self.m_values.of(service) }
     }
 
-    /// How many have to approve an operation of the service on this key; `None` if nobody has to.
+    /// Returns the number of approvals that the service needs for this key, or `None` if it needs none.
     pub(super) fn m_of(&self, service: Service, key: KeyHandle) -> Option<u8> {
         let m = match service {
             Service::UseKey => {
@@ -142,7 +143,8 @@ impl Hsm {
         Some(m).filter(|m| *m > 1)
     }
 
-    /// Whether a user may approve this; whether the user has a registered key is another question.
+    /// Returns whether a user may approve this service and key. Does not check that the user has a registered
+    /// key.
     pub(super) fn may_approve(&self, user: UserId, service: Service, key: KeyHandle) -> bool {
         match service {
             Service::UseKey | Service::ManageKey => self.keys.get(key).is_ok_and(|key| key.is_held_by(user)),
@@ -155,8 +157,10 @@ impl Hsm {
         }
     }
 
-    /// Reads a user's new key. No other user of that role may have it, or one person could approve as two. A person's
-    /// admin and crypto-user accounts may share it, because they never approve the same token.
+    /// Parses a user's new key.
+    ///
+    /// No other user of that role may have it, or one person could approve twice. A person's admin and
+    /// crypto-user accounts may share it, because they never approve the same token.
     pub(super) fn key_for(&self, user: Account, der: &[u8]) -> Result<PublicKey, Refusal> {
         let public_key = PublicKey::parse(der)?;
         if self.is_anothers(user, &public_key) { Err(Refusal::PublicKeyTaken) } else { Ok(public_key) }
@@ -171,7 +175,7 @@ impl Hsm {
         })
     }
 
-    /// Refuses a copied user whose key another user has here.
+    /// Rejects a copied user whose key another user has on this HSM.
     pub(super) fn must_have_no_others_key(
         &self,
         user: Account,
@@ -183,8 +187,8 @@ impl Hsm {
         }
     }
 
-    /// Refuses to delete a CO without whom nothing could ever be approved again. Counted are those who have a registered
-    /// key and those who can still register one, which only they themselves can do.
+    /// Rejects the deletion of a CO without whom nothing could be approved again. This counts both the COs
+    /// with a registered key and all COs, since only a CO can register their own key.
     pub(super) fn must_be_dispensable(&self, user: &User) -> Result<(), Refusal> {
         let m = usize::from(self.m_values.highest().max(self.mutual_tls.m_value));
         let is_needed = |kind: fn(&User) -> bool| kind(user) && self.count(kind).saturating_sub(1) < m;
@@ -226,7 +230,7 @@ mod tests {
     use protocol::key::KeyHandle;
     use protocol::user::{UserId, UserType};
 
-    /// Approvals of service 4 cover changes of both numbers. So its M value comes second, and is never the lower one.
+    /// Service 4 approves changes to both values, so its M value is set second and is never the lower one.
     #[test]
     fn m_values_are_set_in_order_and_for_no_more_than_there_are() {
         const ORDER: Result<(), Refusal> = Err(Refusal::MValueOrder);
@@ -268,7 +272,7 @@ mod tests {
         assert_eq!(hsm.m_of(MiscCo, none), None, "1 is nobody else");
     }
 
-    /// As many COs have to remain as approve, and as many with a key.
+    /// At least M COs must remain, and at least M with a key.
     #[test]
     fn officers_who_are_needed_for_approvals_are_not_deleted() {
         for (officers, registered, set, expected) in [
@@ -287,7 +291,7 @@ mod tests {
         }
     }
 
-    /// Counted are those without a key, too: they can still register one.
+    /// COs without a key count too, because they can still register one.
     #[test]
     fn an_officer_without_a_key_is_not_needed_as_an_approver() {
         let hsm = hsm(4, 2, (2, 0));
@@ -317,7 +321,7 @@ mod tests {
         assert_eq!([1, 9, 10].map(may), [true, false, false]);
     }
 
-    /// With so many COs, the first of whom have registered keys.
+    /// Returns an HSM with this many COs, the first `registered` of whom have keys.
     fn hsm(officers: u32, registered: u32, (user_management, misc_co): (u8, u8)) -> Hsm {
         let mut hsm = Hsm { m_values: MValues { user_management, misc_co }, ..Hsm::default() };
         for id in 1..=officers {

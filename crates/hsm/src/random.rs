@@ -1,4 +1,4 @@
-//! The rule for random numbers of programs.
+//! The rule for random number generation.
 
 use super::{Case, Computation, Computed, Decide, Decided, Ruling};
 use protocol::random::{GenerateRandom, MAX_RANDOM, RandomBytes};

@@ -1,4 +1,4 @@
-//! An index of related keys: keys with the same value, and the other half of a pair.
+//! An index of related keys: those with the same value, and the two keys of a pair.
 
 use imbl::OrdSet;
 
@@ -6,9 +6,9 @@ use super::Key;
 use super::hash::sha256_of;
 use protocol::key::KeyHandle;
 
-/// The handles of keys by what they have in common. It follows from the keys, and is not stored.
+/// Key handles, indexed by what they have in common. The index is derived from the keys, and is not stored.
 ///
-/// Most keys are not in it: nothing was decided about them that a copy could undo.
+/// A key is indexed by value only if it has a restriction that a copy could undo, which most keys do not.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct RelatedKeys(OrdSet<(Bond, KeyHandle)>);
 
@@ -34,12 +34,13 @@ impl RelatedKeys {
         }
     }
 
-    /// The keys with this value about which something was decided: they are trusted or guarded, or changes were approved.
+    /// Returns the keys with this value that are trusted, guarded or have approved changes.
     pub(super) fn decided(&self, fingerprint: [u8; 32]) -> impl Iterator<Item = KeyHandle> {
         self.bound_by(Bond::Value(fingerprint))
     }
 
-    /// Related keys, and all with the same modulus. Some come twice, and the key itself comes, too, if the HSM has it.
+    /// Returns the related keys and all with the same modulus. The result may have duplicates, and includes
+    /// the key itself if the HSM has it.
     pub(super) fn of(&self, key: &Key) -> impl Iterator<Item = KeyHandle> {
         let modulus = Bond::modulus(key).into_iter().flat_map(|bond| self.bound_by(bond));
         self.decided(key.material.fingerprint).chain(modulus)
@@ -57,10 +58,10 @@ impl Bond {
         value.into_iter().chain(Self::modulus(key))
     }
 
-    /// `None` if it has no modulus.
+    /// Returns the relation by modulus, or `None` if the key has no modulus.
     fn modulus(Key { attributes, .. }: &Key) -> Option<Self> {
         let modulus = attributes.modulus.as_ref()?;
-        // These types can always be encoded.
+        // Encoding these types cannot fail.
         Some(Self::Modulus(sha256_of(&(attributes.key_type, modulus)).unwrap_or_default()))
     }
 }

@@ -1,4 +1,4 @@
-//! Finding and listing keys with their identities.
+//! The rules for finding and listing keys with their identities.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -46,7 +46,8 @@ impl Decide for SummarizeKeys {
 }
 
 impl Case<'_> {
-    /// Refuses a call whose handles name other keys than its client remembers. Strangers learn nothing of keys.
+    /// Rejects a call whose handles no longer refer to the keys that the client expects. An unauthenticated
+    /// client learns nothing about keys.
     pub(super) fn must_mean_these_keys(&self) -> Result<(), Refusal> {
         let is_meant = |key: &KeyRef| self.user().is_ok() && self.hsm.key_ref(key.handle) == Ok(*key);
         if self.env.keys.iter().all(is_meant) { Ok(()) } else { Err(Refusal::InvalidHandle) }
@@ -62,7 +63,9 @@ impl Hsm {
         KeyRef { handle, identity: self.identity_of(handle, key) }
     }
 
-    /// Programs import equal values. So a session key is never the same as a token key, or as one from before a restart.
+    /// Returns a hash of a key's immutable properties. Applications import equal values, so a session key's
+    /// hash includes the reboot count: it never equals that of a token key, or of a key from before a
+    /// restart.
     pub(super) fn identity_of(&self, handle: KeyHandle, key: &Key) -> [u8; 16] {
         let owner = self.users.get(&key.owner).map(|user| user.name.folded());
         let boot = (!key.attributes.token).then_some(self.reboots);
@@ -89,6 +92,6 @@ fn identity(
     boot: Option<u32>,
 ) -> [u8; 16] {
     let fixed = (handle, material.fingerprint, attributes.class, attributes.key_type, owner, boot);
-    // These types can always be encoded.
+    // Encoding these types cannot fail.
     sha256_of(&fixed).unwrap_or_default().first_chunk().copied().unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! Second factors: digests for one session, one user and one purpose, and their signatures.
+//! The rules for second factors: digests bound to one session, user and purpose, and their signatures.
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
@@ -11,28 +11,29 @@ use protocol::Refusal;
 use protocol::second_factor::{Digest, GetDigest, NewSecondFactor, Purpose, SignedDigests};
 use protocol::user::{UserId, UserType};
 
-/// Challenges that sessions have to sign, one each. Copies of an HSM share them.
+/// The pending challenge of each session. Clones of an HSM share the maps.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct Challenges {
     given: OrdMap<SessionId, (u64, Challenge)>,
-    /// The sessions by the number of their challenge, so that the oldest comes first.
+    /// The sessions by the serial number of their challenge, oldest first.
     order: OrdMap<u64, SessionId>,
     next: u64,
 }
 
-/// As many as there can be connections: what strangers ask for costs nobody else a challenge.
+/// The capacity. It equals the connection limit, so unauthenticated clients cannot evict another session's
+/// challenge.
 const MAX: usize = 10_000;
 
-/// Something to sign.
+/// A challenge that a user signs as a second factor.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Challenge {
     purpose: Purpose,
-    /// Its hash is what is signed.
+    /// The message whose hash is signed.
     message: Vec<u8>,
     digest: Digest,
 }
 
-/// The beginning of each message, so that no signature of one is a signature of anything else.
+/// The prefix of each message, so that its signature is valid for nothing else.
 const MAGIC: &[u8; 8] = b"CHSM2FA1";
 
 impl Challenge {
@@ -42,7 +43,7 @@ impl Challenge {
         Self { purpose: op.purpose, digest: Digest(sha256(&message)), message }
     }
 
-    /// Whether it was given for this user.
+    /// Returns whether the challenge was issued for this user.
     fn is_about(&self, hsm_id: &str, user_type: UserType, name: &str) -> bool {
         let op = GetDigest { purpose: self.purpose, user_type, name: name.to_owned() };
         let random = self.message.get(MAGIC.len()..).and_then(<[u8]>::first_chunk::<32>);
@@ -51,7 +52,8 @@ impl Challenge {
 }
 
 impl Challenges {
-    /// An earlier one of the session becomes void; of too many, the oldest is dropped.
+    /// Stores a session's challenge, replacing its previous one. Evicts the oldest challenge if the map is
+    /// full.
     pub(super) fn give(&mut self, session: SessionId, challenge: Challenge) {
         self.remove(session);
         if self.given.len() >= MAX
@@ -75,7 +77,8 @@ impl Challenges {
     }
 }
 
-/// Anyone may ask, before the login and for any name: a digest reveals nothing, and is good for nothing by itself.
+/// Anyone may request a digest, before the login and for any name: it reveals nothing, and is useless by
+/// itself.
 impl Decide for GetDigest {
     fn decide(&self, case: &Case<'_>) -> Ruling<Digest> {
         must_allow(self.purpose, self.user_type)?;
@@ -90,7 +93,8 @@ impl Decide for GetDigest {
 }
 
 impl Case<'_> {
-    /// The key of a new second factor, if whoever sets it has the private key; `None` if none is set.
+    /// Returns the key of a new second factor, after checking proof of possession. Returns `None` if the
+    /// request sets none.
     pub(super) fn new_second_factor(
         &self,
         new: Option<&NewSecondFactor>,
@@ -106,8 +110,8 @@ impl Case<'_> {
         Ok(Some(QuorumKey { public_key, is_second_factor: true }))
     }
 
-    /// Refuses a login without the second factor that its user has. This comes before the password, so that nobody
-    /// without the key learns whether a password is right.
+    /// Rejects a login that lacks the user's second factor. This precedes the password check, so that only
+    /// the key's holder can learn whether a password is right.
     pub(super) fn must_have_second_factor(
         &self,
         (id, user): (UserId, &User),
@@ -117,7 +121,8 @@ impl Case<'_> {
         let signed = signed.ok_or(Refusal::SecondFactorMissing)?;
         let about = (user.user_type, user.name.as_str());
         match self.must_be_signed(signed, &key.public_key, Purpose::Login, about) {
-            // A guess, as a wrong password is; the other refusals are of logins that brought no signature to try.
+            // A wrong signature counts as a failure, like a wrong password. The other refusals mean that none
+            // was tried.
             Err(refusal @ Refusal::SignatureInvalid) => Err(No::LoginFailed(id, refusal)),
             checked => Ok(checked?),
         }
@@ -141,7 +146,8 @@ impl Case<'_> {
     }
 }
 
-/// COs may have one from the start. CUs get one later, by `cloudhsm-cli`: the original's console knows none of theirs.
+/// A CO may be created with a second factor. A CU can add one only later, with `cloudhsm-cli`: AWS's CMU has
+/// none for CUs.
 fn must_allow(purpose: Purpose, user_type: UserType) -> Result<(), Refusal> {
     match (purpose, user_type) {
         (Purpose::Login, _)
@@ -166,7 +172,7 @@ mod tests {
         let mut challenges = Challenges::default();
         let last = u32::try_from(MAX).unwrap();
         (0..last).for_each(|session| challenges.give(SessionId(session), challenge.clone()));
-        // The second one of a session costs no other session its own.
+        // A session's second challenge does not evict another session's.
         challenges.give(SessionId(0), challenge.clone());
         challenges.give(SessionId(last), challenge.clone());
         assert_eq!(challenges.given.len(), MAX);

@@ -11,7 +11,7 @@ use protocol::session::{GetTicket, JoinLogin, Login, Logout, ResumeLogin, Ticket
 use protocol::user::UserId;
 use protocol::{Refusal, SecretBytes};
 
-/// Names one connection to one HSM; the audit log calls it the session handle.
+/// Identifies one connection to one HSM. The audit log calls it the session handle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SessionId(pub u32);
 
@@ -25,7 +25,7 @@ impl fmt::Display for SessionId {
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct Sessions {
     users: OrdMap<SessionId, UserId>,
-    /// The hashes of the tickets that they got.
+    /// The hash of each session's ticket.
     tickets: OrdMap<SessionId, [u8; 32]>,
 }
 
@@ -38,7 +38,7 @@ impl Sessions {
         self.tickets.insert(session, hash);
     }
 
-    /// Another user of the session has no ticket yet.
+    /// Logs a user in. The previous user's ticket is invalidated.
     fn open(&mut self, session: SessionId, user: UserId) {
         self.users.insert(session, user);
         self.tickets.remove(&session);
@@ -87,7 +87,7 @@ impl Decide for GetTicket {
     }
 }
 
-/// A wrong ticket does not count as a wrong password: nobody guesses one.
+/// A wrong ticket does not count as a failed login, because tickets cannot be guessed.
 impl Decide for JoinLogin {
     fn decide(&self, case: &Case<'_>) -> Ruling<()> {
         let Ticket { session, proof } = &self.ticket;
@@ -111,7 +111,8 @@ impl Decide for JoinLogin {
     }
 }
 
-/// How the user's password is hashed, and its hash. It is no help in guessing, as the salt is a secret of the clone family.
+/// Returns hashes of the password's parameters and of its whole hash. They do not help to guess it, as the
+/// salt is a secret of the clone family.
 fn stamp(user: &User) -> [[u8; 32]; 2] {
     let hash = user.password.0.as_str();
     [hash.rsplit_once('$').unwrap_or_default().0, hash].map(|part| sha256(part.as_bytes()))
@@ -124,7 +125,8 @@ impl Hsm {
         self.log_out(session);
     }
 
-    /// The ticket stays, so that whoever presents it learns that this login was ended.
+    /// Ends a session's login. The ticket is kept, so that whoever presents it learns that the login has
+    /// ended.
     pub(super) fn log_out(&mut self, session: SessionId) {
         self.sessions.users.remove(&session);
         self.tokens.end_session(session);
@@ -137,24 +139,24 @@ impl Hsm {
         self.sessions_closed.get(&user).copied().unwrap_or_default()
     }
 
-    /// Returns the beginning of a ticket: which HSM gave it, and after which closing of the user's sessions.
+    /// Returns the prefix of a ticket: the issuing HSM, and when the user's sessions were last closed.
     fn generation(&self, user: UserId) -> [[u8; 8]; 2] {
         let issuer = sha256(self.identity.hsm_id.as_bytes()).first_chunk().copied().unwrap_or_default();
         [issuer, self.closed_at(user).to_be_bytes()]
     }
 
-    /// The user of a session.
+    /// Returns the user who is logged in on a session.
     pub(super) fn user_of(&self, session: SessionId) -> Option<(UserId, &User)> {
         let id = self.sessions.users.get(&session)?;
         Some((*id, self.users.get(id)?))
     }
 
-    /// Where a user is logged in.
+    /// Returns the sessions on which a user is logged in.
     pub(super) fn sessions_of(&self, user: UserId) -> impl Iterator<Item = SessionId> {
         self.sessions.users.iter().filter(move |(_, of)| **of == user).map(|(session, _)| *session)
     }
 
-    /// Whether a user is logged in on another session than `but`.
+    /// Returns whether a user is logged in on any session other than `except`.
     pub(super) fn has_session(&self, user: UserId, but: Option<SessionId>) -> bool {
         self.sessions_of(user).any(|session| Some(session) != but)
     }
@@ -164,9 +166,9 @@ impl Hsm {
         self.forget_failures(user);
     }
 
-    /// As [`log_in`](Self::log_in), but guesses of the password still count.
+    /// Like [`log_in`](Self::log_in), but does not reset the failure count.
     pub(super) fn join(&mut self, session: SessionId, user: UserId) {
-        // Whoever was logged in here may have been another user.
+        // The session's previous user may have been a different one.
         self.tokens.end_session(session);
         self.sessions.open(session, user);
     }

@@ -11,7 +11,7 @@ impl Decide for Sign {
             return Err(Refusal::KeyUnfit.into());
         }
         must_fit(key, KeyClass::Private, self.mechanism, &self.hash)?;
-        // It would decrypt what was encrypted for the key.
+        // A raw RSA signature would decrypt what was encrypted to the key.
         if self.mechanism.scheme == SignScheme::RsaRaw && case.hsm.keys.is_guarded(key) {
             return Err(Refusal::KeyUnfit.into());
         }
@@ -35,7 +35,7 @@ impl Decide for Verify {
     }
 }
 
-/// Refuses a key of another kind than the mechanism's, and what it cannot sign.
+/// Rejects a key that does not match the mechanism, and input that it cannot sign.
 fn must_fit(key: &Key, class: KeyClass, mechanism: SignMechanism, hash: &[u8]) -> Result<(), Refusal> {
     if (key.attributes.class, key.attributes.key_type) != (class, mechanism.scheme.key_type()) {
         return Err(Refusal::KeyUnfit);
@@ -59,5 +59,5 @@ fn must_fit(key: &Key, class: KeyClass, mechanism: SignMechanism, hash: &[u8]) -
     if fits { Ok(()) } else { Err(Refusal::InvalidInput) }
 }
 
-/// The fewest bytes that PKCS #1 v1.5 adds.
+/// The minimum length of PKCS #1 v1.5 padding.
 const PKCS1_PADDING: usize = 11;

@@ -1,7 +1,8 @@
-//! How an HSM's history and its snapshots are stored, and the formats that earlier releases wrote.
+//! The stored formats of events and snapshots, including those of earlier releases.
 //!
-//! A format is a byte before the value. All that were ever written are read for ever: `tests/earlier/` has an HSM of
-//! each. Whoever changes a type that is stored keeps the old one here, beside a new number.
+//! Each value starts with a format byte. Every format that was ever written stays readable, and
+//! `tests/earlier/` has an HSM in each. When you change a stored type, keep the old one here and add a new
+//! format number.
 
 use postcard::take_from_bytes;
 use serde::de::DeserializeOwned;
@@ -22,19 +23,22 @@ use protocol::message::OperationId;
 use protocol::user::UserId;
 use protocol::{ClusterType, Reply};
 
-/// The format of the events of one decision. Number 1 stands for two layouts: `WithoutCredentials` and today's.
+/// The current format of the events of one decision. Format 1 has two layouts: `WithoutCredentials` and the
+/// current one.
 pub const EVENTS: u8 = 2;
 
-/// The format of a snapshot: an [`Hsm`], the pasts of its keys, the certificates of programs, mutual TLS, the versions of
-/// certificates, and a list of tagged sections.
+/// The current snapshot format: an [`Hsm`], the histories of its keys, the stored certificates, mutual TLS,
+/// the versions of certificates, and a list of tagged sections.
 ///
-/// Number 8 has no section of tombstones. Number 7 has the first four parts, then the templates of keys, the versions of
-/// certificates, and the cluster type with the unmodifiable keys. Number 6 lacks the last of these, number 5 the last two,
-/// and so on; number 1 has two layouts.
+/// Format 8 has no section of tombstones. Format 7 has the first four parts, then the key templates, the
+/// versions of certificates, and the cluster type with the unmodifiable keys. Format 6 lacks the last of
+/// these, format 5 the last two, and so on. Format 1 has two layouts.
 pub const SNAPSHOT: u8 = 9;
 
-/// A part of a snapshot. A missing section leaves its default, so a new one needs no new reader. It goes to the end, and
-/// raises [`SNAPSHOT`]: otherwise an earlier release would report the store as damaged, and not as newer.
+/// A section of a snapshot. A missing section leaves its default, so a new one needs no new reader.
+///
+/// A new variant must be appended, and must raise [`SNAPSHOT`]: otherwise an earlier release would report the
+/// store as damaged instead of newer.
 #[derive(Serialize, Deserialize)]
 enum Section {
     ClusterType(ClusterType),
@@ -43,21 +47,21 @@ enum Section {
     Tombstones(Tombstones),
 }
 
-/// Why something stored is not read.
+/// An error from decoding stored events or a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotRead {
-    /// A later release wrote it.
+    /// A later release wrote the value.
     Newer,
-    /// It is not what was written.
+    /// The value is corrupt.
     Damaged,
 }
 
 impl Event {
-    /// Reads the events of one decision.
+    /// Decodes the events of one decision, starting with the format byte.
     ///
     /// # Errors
     ///
-    /// Why not.
+    /// Fails if the value is corrupt, or in a later format.
     pub fn read_stored(stored: &[u8]) -> Result<Vec<Self>, NotRead> {
         match stored.split_first() {
             Some((&EVENTS, events)) => whole(events),
@@ -70,7 +74,7 @@ impl Event {
 }
 
 impl Hsm {
-    /// All that a snapshot holds.
+    /// Returns the contents of a snapshot, for serializing.
     #[must_use]
     pub fn snapshot(&self) -> impl Serialize {
         let mut sections =
@@ -84,7 +88,7 @@ impl Hsm {
         (self, &self.pasts, &self.certificates, &self.mutual_tls, &self.certificates.changes, sections)
     }
 
-    /// Reads what [`snapshot`](Self::snapshot) gave, encoded.
+    /// Decodes a serialized [`snapshot`](Self::snapshot) without a format byte.
     #[must_use]
     pub fn from_snapshot(bytes: &[u8]) -> Option<Self> {
         let (mut hsm, rest) = Self::take_format_4(bytes)?;
@@ -127,11 +131,11 @@ impl Hsm {
         Some((Self { pasts, certificates, mutual_tls, ..hsm }, rest))
     }
 
-    /// Reads a snapshot with its format.
+    /// Decodes a snapshot, starting with the format byte.
     ///
     /// # Errors
     ///
-    /// Why not.
+    /// Fails if the value is corrupt, or in a later format.
     pub fn read_snapshot(stored: &[u8]) -> Result<Self, NotRead> {
         match stored.split_first() {
             Some((&SNAPSHOT | 8, snapshot)) => Self::from_snapshot(snapshot),
@@ -153,8 +157,8 @@ impl Hsm {
     }
 }
 
-/// A value that takes all bytes. Where two layouts have one number, that tells them apart: as the other one, a value ends
-/// too early or too late.
+/// Decodes a value that consumes all bytes. That tells apart two layouts with one format number: the wrong
+/// one ends too early or too late.
 fn whole<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
     take_from_bytes(bytes).ok().and_then(without_rest)
 }
@@ -163,7 +167,7 @@ fn without_rest<T>((value, rest): (T, &[u8])) -> Option<T> {
     rest.is_empty().then_some(value)
 }
 
-/// [`Performed`] as it was before it knew what it gave a user.
+/// The layout of [`Performed`] before it had credentials.
 #[derive(Deserialize)]
 struct WithoutCredentials {
     id: OperationId,
@@ -171,10 +175,10 @@ struct WithoutCredentials {
     reply: Reply,
 }
 
-/// The place of [`Event::Performed`] among the events.
+/// The index of [`Event::Performed`] among the variants.
 const PERFORMED: u8 = 8;
 
-/// Events with the earlier [`Performed`]. All others are as they were.
+/// Decodes events with the earlier layout of [`Performed`]. All other variants are unchanged.
 fn events_without_credentials(bytes: &[u8]) -> Option<Vec<Event>> {
     let (count, mut rest) = take_from_bytes::<usize>(bytes).ok()?;
     let mut events = Vec::new();
@@ -192,7 +196,7 @@ fn events_without_credentials(bytes: &[u8]) -> Option<Vec<Event>> {
     rest.is_empty().then_some(events)
 }
 
-/// An [`Hsm`] with the earlier [`Performed`].
+/// An [`Hsm`] with the earlier layout of [`Performed`].
 #[derive(Deserialize)]
 pub struct HsmWithoutCredentials {
     identity: Identity,

@@ -1,4 +1,4 @@
-//! The rules for certificates that programs keep in an HSM.
+//! The rules for certificates that applications store in an HSM.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,25 +16,26 @@ use protocol::stored_certificate::{
     RemoveCertificate, StoreCertificate, StoredCertificate,
 };
 
-/// All certificates of an HSM.
+/// All stored certificates of an HSM.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct StoredCertificates {
     all: OrdMap<CertificateId, Arc<StoredCertificate>>,
-    /// How often each was stored. The entry of a removed one is its tombstone. A snapshot has them apart.
+    /// How often each certificate was stored. A removed one's entry is its tombstone. A snapshot stores these
+    /// separately.
     #[serde(skip)]
     pub(super) changes: OrdMap<CertificateId, u32>,
 }
 
-/// The greater of two versions wins: a removal, then the one with more changes.
+/// The version of a stored certificate. The greater one wins: a removal, or else the one with more changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum CertificateVersion {
     /// The number of changes, and a hash of the content.
     Stored(u32, [u8; 32]),
-    /// For good: a new certificate gets a new id.
+    /// The certificate was removed. That is final, since a new certificate gets a new ID.
     Removed,
 }
 
-/// A certificate as another HSM has it.
+/// A version of a certificate that another HSM offers.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OfferedCertificate {
     id: CertificateId,
@@ -52,14 +53,14 @@ impl OfferedCertificate {
 }
 
 impl Hsm {
-    /// The versions of all certificates, those of removed ones too.
+    /// Returns the versions of all certificates, including removed ones.
     #[must_use]
     pub fn certificate_versions(&self) -> BTreeMap<CertificateId, CertificateVersion> {
         let ids: BTreeSet<_> = self.certificates.all.keys().chain(self.certificates.changes.keys()).collect();
         ids.into_iter().filter_map(|id| Some((*id, self.offer_certificate(*id)?.version()))).collect()
     }
 
-    /// `None` if this HSM never had it.
+    /// Returns a certificate for replication, or `None` if this HSM never had it.
     #[must_use]
     pub fn offer_certificate(&self, id: CertificateId) -> Option<OfferedCertificate> {
         let (certificate, changes) =
@@ -71,7 +72,7 @@ impl Hsm {
         })
     }
 
-    /// Decides to take another HSM's version of a certificate, if that is the greater one.
+    /// Returns the events that accept another HSM's version of a certificate, if it is the greater one.
     #[must_use]
     pub fn follow_certificate(&self, offered: OfferedCertificate, now: u64) -> Vec<Event> {
         let own = self.offer_certificate(offered.id);

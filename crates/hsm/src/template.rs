@@ -1,4 +1,4 @@
-//! The rules for what the maker of a key says of it, the same for generated, unwrapped and imported keys.
+//! The rules for creation templates, which are the same for generated, unwrapped and imported keys.
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -11,7 +11,7 @@ use protocol::key_properties::KeyProperties;
 use protocol::user::{UserId, UserType};
 
 impl Case<'_> {
-    /// Refuses a template for new keys of the caller, one of each class.
+    /// Validates a template for new keys of the caller, one of each class.
     pub(super) fn check(&self, template: &Template, classes: &[KeyClass]) -> Result<(), Refusal> {
         let (owner, _) = self.user()?;
         let users: BTreeSet<_> = template.shared_with.iter().collect();
@@ -26,7 +26,7 @@ impl Case<'_> {
         {
             return Err(Refusal::InvalidInput);
         }
-        // Both halves of a pair have one id, also if they are imported one after the other.
+        // The two keys of a pair share an ID, even if they are imported separately.
         let is_taken =
             |key: &Key| key.attributes.id == template.id && classes.contains(&key.attributes.class);
         if !template.id.is_empty() && self.hsm.keys.all().any(|(_, key)| is_taken(key)) {
@@ -36,7 +36,7 @@ impl Case<'_> {
         self.must_have_room(classes.len())
     }
 
-    /// Refuses templates for new keys of the caller.
+    /// Validates PKCS #11 templates for new keys of the caller.
     pub(super) fn check_each(&self, templates: &[KeyTemplate]) -> Result<(), Refusal> {
         if templates.iter().any(|template| template.label.len() > MAX_TEXT || template.id.len() > MAX_ID) {
             return Err(Refusal::InvalidInput);
@@ -49,12 +49,12 @@ impl Case<'_> {
         if is_full { Err(Refusal::TooManyKeys) } else { Ok(()) }
     }
 
-    /// Gives new keys to the caller: of a pair, the public half first.
+    /// Creates keys that the caller owns. For a pair, the public key comes first.
     pub(super) fn create(&self, template: &Template, new: &[NewKey]) -> Ruling<Vec<KeyHandle>> {
         self.create_each(new.iter().map(|new| (new.clone(), template.clone())).collect())
     }
 
-    /// As [`create`](Self::create), with a template for each.
+    /// Like [`create`](Self::create), with a template for each key.
     pub(super) fn create_each(&self, new: Vec<(NewKey, Template)>) -> Ruling<Vec<KeyHandle>> {
         let (owner, _) = self.user()?;
         let handles = self.hsm.keys.handles(self.hsm.identity.node_id, new.len())?;
@@ -68,14 +68,14 @@ impl Case<'_> {
         Ok(Decided { key: first, ..Decided::new(handles, events) })
     }
 
-    /// Gives the caller a key that was outside the HSM: it may be known there, whatever becomes of it here.
+    /// Creates a key from an imported value, which may be known outside the HSM.
     pub(super) fn take_in(&self, template: &Template, new: NewKey) -> Ruling<KeyHandle> {
         let attributes =
             Attributes { local: false, always_sensitive: false, never_extractable: false, ..new.attributes };
         self.create_one(template, &NewKey { attributes, ..new })
     }
 
-    /// Gives the caller one new key.
+    /// Creates one key that the caller owns.
     pub(super) fn create_one(&self, template: &Template, new: &NewKey) -> Ruling<KeyHandle> {
         let created = self.create(template, slice::from_ref(new))?;
         let handle = created.key.ok_or(Refusal::TooManyKeys)?;
@@ -84,7 +84,7 @@ impl Case<'_> {
 }
 
 impl Hsm {
-    /// Refuses to share a key with its owner, or with users other than CUs.
+    /// Rejects sharing a key with its owner, or with users other than CUs.
     pub(super) fn must_be_others(&self, users: &[UserId], owner: UserId) -> Result<(), Refusal> {
         let is_other = |user: &UserId| {
             *user != owner && self.users.get(user).is_some_and(|user| user.user_type == UserType::Cu)
@@ -93,13 +93,14 @@ impl Hsm {
     }
 }
 
-/// A new key with the uses of its template, and everything else that the template says.
+/// Applies a PKCS #11 template's flags to a new key, and converts the rest of it.
 pub(super) fn with_template(new: &NewKey, template: &KeyTemplate) -> (NewKey, Template) {
     let attributes = template.flags.given_to(new.attributes.clone());
     (NewKey { attributes, material: new.material.clone() }, template.clone().into())
 }
 
-/// The key that the owner asked for; the public half of a pair is nobody's to share, and anybody's to use.
+/// Builds a key from its template. A public key is usable by everyone, so it has neither sharing nor a
+/// quorum.
 fn finish(new: &NewKey, template: &Template, owner: UserId) -> Key {
     let is_public = new.attributes.class == KeyClass::Public;
     let attributes = Attributes {

@@ -1,6 +1,6 @@
-//! Tokens: got by a session, approved by signatures, used up by one operation.
+//! Quorum tokens: issued to a session, approved by signatures, and consumed by one operation.
 //!
-//! They are not stored: a token ends with the login of its session, so it never outlives a restart.
+//! They are not stored: a token ends with its session's login, so it never outlives a restart.
 
 use std::collections::BTreeMap;
 
@@ -13,16 +13,16 @@ use protocol::quorum::{
 };
 use protocol::user::{UserId, UserType};
 
-/// How many tokens an HSM holds.
+/// The maximum number of tokens on an HSM.
 pub const MAX_TOKENS: usize = 1024;
 
 /// How long a token can be approved and used, in microseconds.
 const VALIDITY: u64 = 600 * 1_000_000;
 
-/// How far the clock may be set back without ending tokens, in microseconds.
+/// How far the clock may be set back without expiring tokens, in microseconds.
 const CLOCK_STEP: u64 = 60 * 1_000_000;
 
-/// All tokens of an HSM, by their numbers.
+/// All tokens of an HSM, by ID.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct Tokens {
     held: BTreeMap<u32, HeldToken>,
@@ -34,14 +34,15 @@ struct HeldToken {
     token: Token,
     session: SessionId,
     user: UserId,
-    /// Microseconds since 1970.
+    /// The time of issue, in microseconds since the Unix epoch.
     issued: u64,
-    /// The key of each approval: the approval ends with it, and no key approves twice, whoever has it.
+    /// The key of each approval. An approval lapses if the key is replaced, and no key approves twice,
+    /// whoever holds it.
     approvals: BTreeMap<UserId, PublicKey>,
 }
 
 impl HeldToken {
-    /// Setting the clock back makes no token last longer.
+    /// Returns the remaining validity in microseconds. Setting the clock back never extends it.
     fn left(&self, now: u64) -> u64 {
         if now.saturating_add(CLOCK_STEP) < self.issued {
             return 0;
@@ -67,7 +68,7 @@ impl Tokens {
         }
     }
 
-    /// Ends the tokens for a key whose handle may now be another's.
+    /// Removes the tokens for a key whose handle may now refer to another.
     pub(super) fn end_key(&mut self, handle: KeyHandle) {
         self.held.retain(|_, held| held.token.about.key != handle);
     }
@@ -163,7 +164,7 @@ impl Decide for DeleteTokens {
 }
 
 impl Case<'_> {
-    /// A token of this session for this, with enough approvals by those who may approve it.
+    /// Returns a token of this session that has enough valid approvals for the requirement.
     pub(super) fn approved_token(&self, needed: Needed) -> Option<u32> {
         let is_approved = |held: &HeldToken| {
             let Needed { service, key, m } = needed;
@@ -175,12 +176,13 @@ impl Case<'_> {
         self.hsm.tokens.held.iter().find(|(_, held)| is_approved(held)).map(|(id, _)| *id)
     }
 
-    /// The expired token that has to go for this one to fit, if the HSM is full.
+    /// Returns an expired token to evict, if the HSM is full. Fails if it is full and none has expired.
     fn in_the_way_of(&self, op: &GetToken) -> Result<Option<u32>, Refusal> {
         let held = &self.hsm.tokens.held;
         let of_keys = |held: &&HeldToken| held.token.about.key != KeyHandle(0);
         let is_full = held.len() >= MAX_TOKENS
-            // Half are kept for officers: any CU can make a key with an M value, and get tokens for it.
+            // Half of the capacity is reserved for COs, because any CU can create a key with an M value and
+            // request tokens for it.
             || (op.key != KeyHandle(0) && held.values().filter(of_keys).count() >= MAX_TOKENS / 2);
         if !is_full {
             return Ok(None);
@@ -189,7 +191,7 @@ impl Case<'_> {
         expired.map(|(id, _)| Some(*id)).ok_or(Refusal::TooManyTokens)
     }
 
-    /// Whether the caller may have this approved, and who that is.
+    /// Checks that the caller may request this token, and returns the caller's ID and name.
     fn may_get(&self, op: &GetToken) -> Result<(UserId, String), Refusal> {
         let (id, user) = self.user()?;
         let is_for_officers = match op.service {
@@ -212,7 +214,7 @@ impl Case<'_> {
         Ok((id, user.name.as_str().to_owned()))
     }
 
-    /// The token in the file that this session got.
+    /// Returns the token in the file that was issued to this session.
     fn own_token_in(&self, file: &[u8]) -> Result<(u32, &HeldToken), Refusal> {
         let (user, _) = self.user()?;
         match self.hsm.token_in(file)? {
@@ -224,10 +226,10 @@ impl Case<'_> {
 }
 
 impl Hsm {
-    /// The one token of this HSM in a file.
+    /// Returns this HSM's only token in a file.
     fn token_in(&self, file: &[u8]) -> Result<(u32, &HeldToken), Refusal> {
         let tokens = Token::parse_file(file).map_err(|_| Refusal::InvalidInput)?;
-        // Of two, nobody could say which one a signature approves.
+        // With two, it would be ambiguous which one a signature approves.
         let mut of_this = tokens.iter().filter(|token| token.hsm_id == self.identity.hsm_id);
         let token = of_this.next().ok_or(Refusal::TokenForeign)?;
         if of_this.next().is_some() {
@@ -237,7 +239,8 @@ impl Hsm {
         held.map(|held| (token.about.id, held)).ok_or(Refusal::TokenGone)
     }
 
-    /// The names of those who have approved and still could: an approval ends with the right and the key it rests on.
+    /// Returns the names of the approvers who still count: those who still have the permission, and the key
+    /// that they signed with.
     fn counted<'a>(&'a self, held: &'a HeldToken) -> impl Iterator<Item = &'a str> {
         let TokenAbout { service, key, .. } = held.token.about;
         held.approvals.iter().filter_map(move |(id, by)| {

@@ -14,7 +14,7 @@ use protocol::fence::{FenceKey, Fenced};
 use protocol::key::KeyHandle;
 use protocol::search::KeyRef;
 
-/// How many deleted keys an HSM remembers.
+/// The maximum number of deleted keys that an HSM remembers.
 pub const MAX_TOMBSTONES: usize = 65_536;
 
 /// The latest [`MAX_TOMBSTONES`] keys, each with the number of changes in the version that deleted it.
@@ -48,7 +48,8 @@ impl Tombstones {
         self.by_age.remove(&self.by_key.remove(&key)?).map(|(_, changes)| changes)
     }
 
-    /// Members may have counted other changes before a deletion. A restored key must be newer for all of them.
+    /// Raises the change count of a handle's tombstones. Members may have counted different changes before a
+    /// deletion, and a restored key must be newer for all of them.
     fn raise(&mut self, handle: KeyHandle, changes: u32) {
         let of_handle = KeyRef { handle, identity: [0; 16] }..=KeyRef { handle, identity: [u8::MAX; 16] };
         for (_, age) in self.by_key.range(of_handle) {
@@ -102,7 +103,7 @@ impl Hsm {
         Some(Offered { handle: offered.handle, version, past, performed: None, key: None })
     }
 
-    /// A fence is not stored: the messages that it stops end with their connections.
+    /// Fences a key. A fence is not stored, because the messages that it stops end with their connections.
     pub(super) fn fence(&mut self, key: KeyRef) {
         self.fences.insert(key, 0);
         if self.keys.provisional(key.handle).is_some() && self.key_ref(key.handle) == Ok(key) {
@@ -140,7 +141,8 @@ impl Hsm {
         }
     }
 
-    /// The history of a restored key must show the deletion, or other members would take it for an old copy.
+    /// Adds the deletion to the history of a restored key. Otherwise other members would mistake the key for
+    /// an old copy.
     fn note_restored(&mut self, key: KeyRef) {
         if let Some(changes) = self.tombstones.remove(key)
             && self.pasts.get(key.handle).is_none()

@@ -1,28 +1,28 @@
-//! The numbers of what an HSM holds.
+//! Totals of an HSM's contents, for metrics.
 
 use super::Hsm;
 
-/// Numbers alone: nothing in it names a user, a key or a session.
+/// Counts of an HSM's contents. They identify no user, key or session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Totals {
-    /// Users of all types.
+    /// The number of users of all types.
     pub users: usize,
-    /// Users with too many wrong passwords.
+    /// The number of users who are locked out.
     pub locked_out: usize,
-    /// Sessions with a login.
+    /// The number of logged-in sessions.
     pub logins: usize,
-    /// Token and session keys.
+    /// The number of token and session keys.
     pub keys: usize,
-    /// Quorum tokens in memory, including expired ones.
+    /// The number of quorum tokens in memory, including expired ones.
     pub tokens: usize,
-    /// The number of the last audit record, or 0.
+    /// The sequence number of the last audit record, or 0.
     pub audit_sequence: u64,
-    /// How often the HSM was started.
+    /// The number of times that the HSM was started.
     pub reboots: u32,
 }
 
 impl Hsm {
-    /// Totals. It is cheap enough for every scrape: a thousand users take microseconds.
+    /// Returns the totals. This is cheap enough for every scrape: a thousand users take microseconds.
     #[must_use]
     pub fn totals(&self) -> Totals {
         Totals {

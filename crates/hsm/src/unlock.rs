@@ -1,5 +1,5 @@
-//! How the owner of an HSM's host unlocks a user: without it, an HSM whose only CO is locked out could not be managed
-//! any more.
+//! Lets the owner of an HSM's host unlock a user. Otherwise an HSM whose only CO is locked out could never be
+//! managed again.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,21 +10,21 @@ use protocol::user::UserType;
 
 /// A user to unlock.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub struct Unlock {
     pub user_type: UserType,
     pub name: String,
 }
 
-/// The opcode of the audit record; the command is this project's.
+/// The opcode of the audit record. The command is this project's own.
 const OPCODE: Opcode = Opcode(0x1008);
 
 impl Hsm {
-    /// Decides to forget a user's failed logins, with the audit record.
+    /// Returns the events that reset a user's failure count, including the audit record.
     ///
     /// # Errors
     ///
-    /// If there is no such user.
+    /// Fails if there is no such user.
     pub fn unlock(&self, Unlock { user_type, name }: &Unlock, now: u64) -> Result<Vec<Event>, Refusal> {
         let (id, user) = self.find_user(*user_type, name)?;
         let deed = AuditedCommand {
@@ -38,13 +38,13 @@ impl Hsm {
         Ok(vec![Event::Unlocked(id), Event::Recorded(record)])
     }
 
-    /// Whether it has a CO: whoever activates an HSM makes one of its PRECO.
+    /// Returns whether the HSM has a CO. Activation turns its PRECO into one.
     #[must_use]
     pub fn is_activated(&self) -> bool {
         self.users.values().any(|user| user.user_type == UserType::Co)
     }
 
-    /// Whether nobody is left who could manage users.
+    /// Returns whether every user who could manage others is locked out.
     #[must_use]
     pub fn is_every_officer_locked_out(&self) -> bool {
         let is_officer = |user_type| matches!(user_type, UserType::Co | UserType::PreCo);

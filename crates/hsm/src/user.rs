@@ -10,29 +10,29 @@ use protocol::user::{
 };
 use protocol::{Operation, Refusal, Secret};
 
-/// How many users an HSM holds.
+/// The maximum number of users on an HSM.
 pub const MAX_USERS: usize = 1024;
 
-/// The password of a new HSM's `admin`. Whoever activates the HSM replaces it.
+/// The default password of a new HSM's `admin`, which activation replaces.
 pub const FIRST_PASSWORD: &str = "password";
 
 /// A user of an HSM.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct User {
-    /// Never [`UserType::Unknown`].
+    /// The user's type, which is never [`UserType::Unknown`].
     pub user_type: UserType,
-    /// Unique for its type, without regard to case.
+    /// The name, which is unique within the type, ignoring case.
     pub name: UserName,
-    /// The hash that a password is compared with.
+    /// The hash of the user's password.
     pub password: PasswordHash,
-    /// Wrong passwords and second factors since the last login.
+    /// The number of wrong passwords and second factors since the last login.
     failures: u32,
-    /// Registered for approvals, or with a second factor.
+    /// The key that the user registered for approvals, or as a second factor.
     pub(super) quorum_key: Option<QuorumKey>,
 }
 
 impl User {
-    /// A user without failed logins.
+    /// Creates a user without failed logins.
     #[must_use]
     pub fn new(user_type: UserType, name: UserName, password: PasswordHash) -> Self {
         Self { user_type, name, password, failures: 0, quorum_key: None }
@@ -59,37 +59,37 @@ impl User {
     }
 }
 
-/// 1 to 31 ASCII letters, digits and `_`, kept as typed.
+/// A user name: 1 to 31 ASCII letters, digits and `_`, with its case preserved.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UserName(String);
 
 impl UserName {
-    /// The longest name, in characters.
+    /// The maximum length of a name, in characters.
     pub const MAX: usize = MAX_NAME;
 
-    /// Reads a name.
+    /// Validates a name.
     ///
     /// # Errors
     ///
-    /// [`Refusal::InvalidInput`] if it is anything else.
+    /// Returns [`Refusal::InvalidInput`] if it has the wrong length or other characters.
     pub fn parse(text: &str) -> Result<Self, Refusal> {
         if is_name(text) { Ok(Self(text.to_owned())) } else { Err(Refusal::InvalidInput) }
     }
 
-    /// As typed when the user was created.
+    /// Returns the name as it was typed when the user was created.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// The same for all names that count as equal.
+    /// Returns the name in lower case, for comparisons.
     #[must_use]
     pub fn folded(&self) -> String {
         self.0.to_ascii_lowercase()
     }
 }
 
-/// An Argon2id hash in PHC string format. No password matches anything else.
+/// An Argon2id hash in PHC string format. Any other string matches no password.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PasswordHash(pub String);
 
@@ -123,9 +123,10 @@ impl Decide for CreateUser {
     }
 }
 
-/// Refuses to create a user who is there. Whoever repeats a command, as its answer was lost, learns whether it was done.
-/// The password is compared for nobody else, and with no other than the one that the caller gave the user: it helps
-/// nobody to guess.
+/// Returns the refusal for creating a user who exists.
+///
+/// A caller who repeats a command after a lost response learns that it succeeded. The password is compared
+/// only for that caller, and only with the one that they set, so this is no oracle for guessing.
 fn exists(create: &CreateUser, case: &Case<'_>, user: &User) -> No {
     let caller = case.user().ok().map(|(id, _)| id);
     let given = case.hsm.done.last(&create.clone().into_request()).and_then(|created| created.gave.as_ref());
@@ -156,8 +157,8 @@ impl Decide for DeleteUser {
     }
 }
 
-/// Refuses to delete a user who is not there. Whoever repeats a command, as its answer was lost, learns whether it was
-/// done.
+/// Returns the refusal for deleting a user who does not exist. A caller who repeats a command after a lost
+/// response learns that it succeeded.
 fn is_gone(delete: &DeleteUser, case: &Case<'_>) -> Refusal {
     if case.hsm.done.last(&delete.clone().into_request()).is_some() {
         Refusal::DeletedAlready
@@ -182,7 +183,7 @@ impl Decide for ChangePassword {
         let user_type = after_password_change(self.user_type)?;
         must_have_allowed_length(&self.password)?;
         let (id, user) = case.hsm.find_user(self.user_type, &self.name)?;
-        // Users change their own password while they are logged in; nobody else's session may be open.
+        // Users change their own password while logged in, so only the caller's session may be open.
         let own = Some(case.caller).filter(|_| case.user().is_ok_and(|(caller, _)| caller == id));
         if case.hsm.has_session(id, own) {
             return Err(Refusal::UserIsLoggedIn.into());
@@ -193,7 +194,8 @@ impl Decide for ChangePassword {
         let (new, about) = (self.second_factor.as_ref(), (self.user_type, self.name.as_str()));
         let key = case.new_second_factor(new, Purpose::ChangePassword, about)?;
         let mut events = vec![Event::PasswordChanged { id, user_type, password: new_password(case.env)? }];
-        // Without a new one, a second factor ends; a key that was only registered stays.
+        // Without a new second factor, the old one is removed. A key that was only registered for approvals
+        // stays.
         if key.is_some() || user.has_second_factor() {
             events.push(Event::QuorumKeySet { id, key });
         }
@@ -210,7 +212,7 @@ impl Hsm {
             .ok_or(Refusal::NoSuchUser)
     }
 
-    /// The number of the next user: never one that a user has had, as others may still name it by an old list.
+    /// Returns the ID for the next user. IDs are never reused, because a client may still have an old list.
     pub(super) fn free_user_id(&self) -> Result<UserId, Refusal> {
         if self.users.len() < MAX_USERS {
             Ok(UserId(self.next_user.max(1)))
@@ -230,8 +232,8 @@ impl Hsm {
             hsm.sessions_closed.remove(&id);
             hsm.keys.forget_user(id);
         });
-        // Do not record these changes under the operation's id: another HSM that receives the keys by replication has
-        // not deleted the user yet.
+        // Do not record these changes under the operation's ID: an HSM that receives the keys by replication
+        // has not deleted the user yet.
         self.pasts.name_nothing();
     }
 
@@ -256,7 +258,7 @@ impl Hsm {
     }
 }
 
-/// Officers create, copy and delete all users but the AU, which comes with the HSM.
+/// Rejects user types that COs cannot create, copy or delete. The AU comes with the HSM.
 pub(super) fn must_be_manageable(user_type: UserType) -> Result<(), Refusal> {
     match user_type {
         UserType::Co | UserType::Cu | UserType::PreCo => Ok(()),
@@ -264,7 +266,8 @@ pub(super) fn must_be_manageable(user_type: UserType) -> Result<(), Refusal> {
     }
 }
 
-/// A PRECO becomes a CO. For the first one, this activates the HSM.
+/// Returns a user's type after a password change. A PRECO becomes a CO, which for the first one activates the
+/// HSM.
 fn after_password_change(user_type: UserType) -> Result<UserType, Refusal> {
     match user_type {
         UserType::PreCo => Ok(UserType::Co),

@@ -1,9 +1,12 @@
-//! Versions of keys: the newer of two states follows from the key's own history, without a clock.
+//! Key versions, which are ordered by each key's own history instead of a clock.
 //!
-//! A state is a hash of all that syncKey copies, with users by name, so that equal keys have equal states on all HSMs
-//! of a cluster. A version is a state and the number of changes before it. Each key remembers its last versions: one
-//! HSM's version is newer than another's if it has the other's among those. A console makes a change on every HSM, so
-//! that all get the same new version; what changed differently on two sides of a cut has no order, and is merged.
+//! A *state* is a hash of everything that `syncKey` copies, with users by name, so equal keys have equal
+//! states on all HSMs of a cluster. A *version* is a state and the number of changes before it. Each key
+//! remembers its recent versions, and one HSM's version is newer than another's if its history contains the
+//! other's.
+//!
+//! A client makes a change on every HSM, so all get the same new version. Changes on different sides of a
+//! network partition are concurrent, and are merged.
 
 use std::sync::Arc;
 
@@ -21,42 +24,42 @@ use protocol::user::UserId;
 pub struct State([u8; 16]);
 
 impl State {
-    /// The state of a key that is deleted.
+    /// The state of a deleted key.
     pub const DELETED: Self = Self([0; 16]);
 }
 
 /// One version of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Version {
-    /// The changes of the key before this one.
+    /// The number of changes before this version.
     pub changes: u32,
-    /// The current state.
+    /// The key's state in this version.
     pub state: State,
 }
 
-/// How a key came to its version.
+/// The earlier versions of a key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct History {
-    /// How many changes it had.
+    /// The number of changes so far.
     pub changes: u32,
-    /// The first and the last versions before it, oldest first.
+    /// The first version and the most recent ones, oldest first.
     pub versions: Vec<Version>,
-    /// The client's operation that made the last change, if that changed nothing else.
+    /// The client's operation that made the last change, if it changed nothing else.
     pub operation: Option<OperationId>,
 }
 
-/// The order of another HSM's version and this HSM's.
+/// How another HSM's version of a key compares with this HSM's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
-    /// The same, or one that this HSM had.
+    /// The other version is this HSM's current one, or an earlier one.
     Known,
-    /// One that this HSM does not have yet.
+    /// The other version is newer.
     Newer,
-    /// Both have changed since they were the same.
+    /// The versions are concurrent: both have changed since they were equal.
     Unordered,
 }
 
-/// The past of each key that was changed, and of each that was deleted. A key without one is as it was made.
+/// The history of every key that was changed or deleted. A key without one is as it was created.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Histories {
     of: OrdMap<KeyHandle, Arc<History>>,
@@ -65,20 +68,21 @@ pub(super) struct Histories {
     touched: Vec<KeyHandle>,
 }
 
-/// How many versions a key remembers, its first among them. HSMs that are further apart than this have no order.
+/// The number of versions that a key remembers, including its first. HSMs that are further apart cannot be
+/// ordered.
 const REMEMBERED: usize = 256;
 
 impl History {
     pub(super) fn add(&mut self, version: Version) {
         self.versions.retain(|known| *known != version);
         self.versions.push(version);
-        // The first one tells which key a deletion was about.
+        // Keep the first version, which identifies the key that a tombstone belongs to.
         if self.versions.len() > REMEMBERED {
             self.versions.remove(1);
         }
     }
 
-    /// The past of a version whose state another HSM has reached in another way.
+    /// Combines two histories that led to the same state.
     pub(super) fn joined(&self, other: &Self) -> Self {
         let mut past = Self { changes: self.changes, operation: self.operation, versions: Vec::new() };
         let mut versions: Vec<_> = self.versions.iter().chain(&other.versions).copied().collect();
@@ -121,8 +125,8 @@ impl Histories {
         self.touched.push(handle);
     }
 
-    /// A client's operation has been applied. One that asks again under this id gets the same answer from an HSM that has
-    /// the change from another one; but not if the operation did more than that.
+    /// Attributes the last change to a client's operation, unless that changed several keys. An HSM that
+    /// receives the change by replication can then replay the reply to a retry.
     pub(super) fn name(&mut self, operation: OperationId) {
         if let [handle] = *self.touched.as_slice()
             && let Some(past) = self.of.get_mut(&handle)
@@ -138,7 +142,7 @@ impl Histories {
 }
 
 impl Hsm {
-    /// Applies what may change the keys, and notes which it changed.
+    /// Runs a function that may change these keys, and adds a version for each that it changed.
     pub(super) fn changing(&mut self, handles: &[KeyHandle], apply: impl FnOnce(&mut Self)) {
         let before: Vec<_> = handles.iter().map(|handle| (*handle, self.state(*handle))).collect();
         apply(self);
@@ -151,20 +155,20 @@ impl Hsm {
         }
     }
 
-    /// The version of a token key, or of one that is deleted; `None` if there never was one.
+    /// Returns the version of a token key or of its tombstone, or `None` if the HSM has neither.
     #[must_use]
     pub fn version(&self, handle: KeyHandle) -> Option<Version> {
         let changes = self.pasts.get(handle).map(|past| past.changes).unwrap_or_default();
         self.state(handle).map(|state| Version { changes, state })
     }
 
-    /// All versions, those of deleted keys too, as long as these are remembered.
+    /// Returns the versions of all token keys and tombstones.
     pub fn versions(&self) -> impl Iterator<Item = (KeyHandle, Version)> {
         let alive = self.keys.tokens().map(|(handle, _)| *handle);
         alive.filter_map(|handle| Some((handle, self.version(handle)?))).chain(self.deletions())
     }
 
-    /// The deleted keys that are remembered.
+    /// Returns the versions of all tombstones.
     pub fn deletions(&self) -> impl Iterator<Item = (KeyHandle, Version)> {
         let deleted = self.pasts.handles().filter(|handle| self.keys.token(*handle).is_err());
         deleted.filter_map(|handle| Some((handle, self.version(handle)?)))
@@ -177,7 +181,7 @@ impl Hsm {
         if own.state == theirs.state {
             return if own.changes >= theirs.changes { Order::Known } else { Order::Newer };
         }
-        // A copy from syncKey or a backup counts its changes from 0 again.
+        // A copy from `syncKey` or a backup counts its changes from 0 again.
         let is = |known: &Version, version: Version| {
             *known == version || (version.changes == 0 && known.state == version.state)
         };
@@ -193,7 +197,8 @@ impl Hsm {
         }
     }
 
-    /// Whether both have the same keys, certificates and users, without a look at each: one is a copy of the other.
+    /// Returns whether one HSM is a clone of the other with unmodified keys, certificates and users. This
+    /// takes constant time.
     #[must_use]
     pub fn has_keys_and_users_of(&self, other: &Self) -> bool {
         self.pasts.is_same(&other.pasts)
@@ -216,7 +221,8 @@ impl Hsm {
         sharers.sort();
         let told =
             (&key.attributes, key.material.fingerprint, name(&key.owner), sharers, key.m_value, key.approved);
-        // Most keys have no templates, and HSMs of earlier releases compare these states, too. These types can always be encoded.
+        // Hash optional properties only if they are present, so that states still match those of earlier
+        // releases. Encoding these types cannot fail.
         let properties = &key.properties;
         let hash = properties
             .templates

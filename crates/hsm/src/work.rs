@@ -1,7 +1,7 @@
-//! Slow or random work that a decision needs done elsewhere, and its results.
+//! Slow or random work that a decision delegates, and its results.
 //!
-//! A decision names the work and is made again with the result. So the HSM stays a function of its input, and other
-//! requests are decided while a password is hashed.
+//! A decision requests the work, and is repeated with the result. The HSM thus stays a pure function of its
+//! input, and other requests are decided while a password is being hashed.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,86 +11,90 @@ use protocol::attribute::Attributes;
 use protocol::compare::Print;
 use protocol::key::{KeyHandle, KeySpec};
 
-/// Work that has to be done before the HSM can decide.
+/// Work that must be done before the HSM can decide.
 #[derive(Clone)]
 pub enum Work {
-    /// Hash the new password of the request.
+    /// Hashes the request's new password.
     HashPassword,
-    /// Compare the password of the request with this hash.
+    /// Compares the request's password with this hash.
     CheckPassword(PasswordHash),
-    /// Make a key or a pair.
+    /// Generates a key or a pair.
     Generate(KeySpec),
-    /// Encrypt a copy for the clone family.
+    /// Encrypts a copy for the clone family.
     Mask(Box<Copied>),
-    /// Read a copy.
+    /// Decrypts a masked object.
     Unmask(Vec<u8>),
-    /// Encrypt several keys for the clone family.
+    /// Encrypts several keys for the clone family.
     MaskAll(Vec<CopiedKey>),
-    /// Read several copies.
+    /// Decrypts several masked objects.
     UnmaskAll(Vec<Vec<u8>>),
-    /// Print the hashes of passwords.
+    /// Computes the fingerprints of password hashes.
+    #[doc(alias = "Fingerprint")]
     Print(Vec<PasswordHash>),
-    /// Draw random bytes.
+    /// Generates 32 random bytes.
     Random,
-    /// Compute something with the values of keys.
+    /// Runs a computation with key values.
     Compute(Box<Computation>),
-    /// Sign a statement with the cluster's key.
+    /// Signs a statement with the cluster's key.
     Attest(Vec<u8>),
 }
 
 /// The result of [`Work`].
 #[derive(Clone)]
 pub enum Worked {
-    /// The new password, hashed.
+    /// The hash of the new password.
     Hashed(PasswordHash),
-    /// Whether the password is the one of `hash`.
+    /// The result of comparing the password with `hash`.
     Checked {
-        /// A decision ignores the comparison if this is no longer the user's.
+        /// The hash that was compared. A decision ignores the result if this is no longer the user's.
         hash: PasswordHash,
-        /// Whether it matched.
+        /// Whether the password matched.
         right: bool,
     },
-    /// The key, or the pair with the public half first.
+    /// The key, or the pair with the public key first.
     Generated(Vec<NewKey>),
-    /// The encrypted copy.
+    /// The masked object.
     Masked(Vec<u8>),
-    /// The copy, if it is one of this clone family.
+    /// The decrypted copy, if the object is valid and from this clone family.
     Unmasked(Result<Box<Copied>, Refusal>),
-    /// The encrypted copies by the handles of their keys; `None` for one that cannot be read.
+    /// The masked objects by key handle, with `None` for a key that cannot be decrypted.
     MaskedAll(Vec<(KeyHandle, Option<Vec<u8>>)>),
-    /// The copies, in order.
+    /// The decrypted copies, in order.
     UnmaskedAll(Vec<Result<Copied, Refusal>>),
-    /// The prints of these hashes, method first, in this clone family.
-    #[expect(missing_docs, reason = "the types say it")]
+    /// For each of these hashes, the fingerprints of its parameters and of the whole hash, in this clone
+    /// family.
+    #[expect(missing_docs, reason = "the types are self-explanatory")]
     Printed { of: Vec<PasswordHash>, family: [u8; 16], prints: Vec<(Print, Print)> },
-    /// Bytes that nobody can guess.
+    /// Random bytes.
     Random([u8; 32]),
     /// The result of a computation.
     Computed {
-        /// A decision ignores the result if it needs another one: a handle may now be another key's.
+        /// The computation. A decision that needs a different one ignores the result, as a handle may refer
+        /// to another key by now.
         of: Box<Computation>,
-        /// Refused if the values do not allow it.
+        /// The result, or a refusal if the values do not allow the computation.
         result: Result<Computed, Refusal>,
     },
     /// The signature of a statement.
-    #[expect(missing_docs, reason = "the types say it")]
+    #[expect(missing_docs, reason = "the types are self-explanatory")]
     Attested { statement: Vec<u8>, signature: Vec<u8> },
 }
 
-/// A key without a handle, as its value alone determines it.
+/// A new key without a handle, with only what its value determines.
 #[derive(Clone)]
-#[expect(missing_docs, reason = "the types say it")]
+#[expect(missing_docs, reason = "the types are self-explanatory")]
 pub struct NewKey {
-    /// The attributes that follow from the value, and the defaults of its kind.
+    /// The attributes that follow from the value, and the defaults of the key type.
     pub attributes: Attributes,
     pub material: Material,
 }
 
-/// A key's value as an HSM keeps it.
+/// A key's value as an HSM stores it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Material {
-    /// Encrypted under the HSM's master key; in a copy, under the clone family's masking key.
+    /// The value, encrypted under the HSM's master key or, in a copy, under the clone family's masking key.
     pub wrapped: Wrapped,
-    /// Equal for equal values on all HSMs of the clone family; nobody else can tell anything from it.
+    /// A keyed hash of the value, which is equal on all HSMs of the clone family and reveals nothing outside
+    /// it.
     pub fingerprint: [u8; 32],
 }

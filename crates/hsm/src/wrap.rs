@@ -1,9 +1,10 @@
-//! The rules for keys in and out.
+//! The rules for wrapping and unwrapping.
 //!
-//! The owner of an extractable key may have its value, and so may whoever can decrypt with a key that the owner wraps
-//! it with. Two kinds of keys are kept from their owners, too: those that are not extractable leave no HSM at all, and
-//! those that only trusted keys may wrap leave it in a form that nobody can decrypt outside an HSM. So what a trusted
-//! key has encrypted comes back only as a key of the second kind: see `Keys::is_guarded`.
+//! The owner of an extractable key can obtain its value, and so can anyone who can decrypt with a key that
+//! the owner wraps it with. Two kinds of keys are protected even from their owners. Unextractable keys never
+//! leave an HSM. Keys that only trusted keys may wrap leave it in a form that cannot be decrypted outside an
+//! HSM. Whatever a trusted key has wrapped must therefore come back as a key of the second kind: see
+//! `Keys::is_guarded`.
 
 use std::slice;
 
@@ -29,7 +30,8 @@ impl Decide for WrapKey {
         if !wrapping.attributes.wrap {
             return Err(Refusal::KeyUnfit.into());
         }
-        // Whoever could unwrap it has the key already, but a sharer, who may only use it, could decrypt its value.
+        // Wrapping a key with itself or its pair is useless, and would let a user that it is shared with
+        // decrypt its value.
         if key.is_twin_of(wrapping) {
             return Err(Refusal::KeyUnfit.into());
         }
@@ -68,7 +70,7 @@ impl Decide for UnwrapByTemplate {
 }
 
 impl Case<'_> {
-    /// Gives the caller the key in wrapped bytes, if the template of the key that unwraps it allows that.
+    /// Unwraps a key for the caller, if the unwrapping key's template allows it.
     fn unwrap(&self, operation: &UnwrapKey) -> Ruling<KeyHandle> {
         let wrapping = self.wrapping_key(operation.wrapping, Way::In, &operation.mechanism)?;
         if !wrapping.attributes.unwrap {
@@ -86,7 +88,7 @@ impl Case<'_> {
         }
     }
 
-    /// The key in wrapped bytes, with its uses: those that the caller says, or those that are wanted.
+    /// Returns the unwrapped key, with the caller's flags or else those of the unwrap template.
     fn unwrapped(
         &self,
         operation: &UnwrapKey,
@@ -98,16 +100,16 @@ impl Case<'_> {
         match operation.flags {
             Some(flags) => attributes = flags.given_to(attributes),
             None => {
-                // What the owner of a key may not set, a template does not set, either.
+                // A template cannot set what the key's owner could not.
                 for (attribute, value) in
                     wanted.iter().filter(|(attribute, _)| attribute.set_by() == SetBy::Owner)
                 {
-                    // What is neither a use nor a label is compared afterwards.
+                    // Values that cannot be set here are checked against the template afterwards.
                     let _ = attributes.set(*attribute, value);
                 }
             }
         }
-        // Otherwise the owner of a key that only trusted keys may wrap could make a weaker copy of it.
+        // Otherwise the owner of a key that only trusted keys may wrap could create a weaker copy of it.
         let wrap_with_trusted = attributes.wrap_with_trusted || self.hsm.keys.is_guarded(wrapping);
         let attributes = Attributes { wrap_with_trusted, ..attributes };
         Ok(NewKey { attributes, material: new.material.clone() })
@@ -156,20 +158,20 @@ impl Decide for UnwrapHost {
     }
 }
 
-/// The direction, which decides between the halves of an RSA pair.
+/// The direction of an operation, which selects the key of an RSA pair.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Way {
-    /// The private half decrypts.
+    /// Unwrapping, with the private key.
     In,
-    /// The public half encrypts.
+    /// Wrapping, with the public key.
     Out,
 }
 
 impl Case<'_> {
-    /// A key that the caller may use and that the mechanism fits.
+    /// Returns a key that the caller may use and that matches the mechanism.
     fn wrapping_key(&self, handle: KeyHandle, way: Way, mechanism: &WrapMechanism) -> Result<&Key, Refusal> {
         let key = self.usable_key(handle)?;
-        // Whether the padding was right is an answer, and enough answers reveal what was encrypted (Bleichenbacher).
+        // Whether the padding was valid is an oracle that reveals the plaintext (Bleichenbacher's attack).
         if *mechanism == WrapMechanism::RsaPkcs && self.hsm.keys.is_guarded(key) {
             return Err(Refusal::KeyUnfit);
         }
@@ -184,12 +186,12 @@ impl Case<'_> {
     }
 }
 
-/// Refuses kinds of keys that no value makes.
+/// Rejects combinations of class and type that cannot be unwrapped.
 fn must_have_value(class: KeyClass, key_type: KeyType) -> Result<(), Refusal> {
     match (class, key_type) {
         (KeyClass::Secret, KeyType::Aes | KeyType::TripleDes | KeyType::GenericSecret)
         | (KeyClass::Private, KeyType::Rsa | KeyType::Ec | KeyType::Dsa) => Ok(()),
-        // ML-DSA keys go nowhere but to the other HSMs.
+        // ML-DSA keys leave an HSM only as masked objects.
         (KeyClass::Secret | KeyClass::Private, KeyType::MlDsa)
         | (KeyClass::Secret, KeyType::Rsa | KeyType::Ec | KeyType::Dsa)
         | (KeyClass::Private, KeyType::Aes | KeyType::TripleDes | KeyType::GenericSecret)

@@ -1,18 +1,19 @@
-//! Zeroizing: an HSM keeps its name, and its audit log goes on.
+//! Zeroization and rejoining. In both, an HSM keeps its identity and continues its audit log.
 
 use super::audit::Opcode;
 use super::{AuditedCommand, Event, Hsm, SessionId, User};
 
-/// The opcode of the audit record; the command is this project's.
+/// The opcode of the zeroization record. The command is this project's own.
 const OPCODE: Opcode = Opcode(0x1009);
 
-/// The opcode of the record that an HSM got its users and keys from another member.
+/// The opcode of the record that an HSM copied its users and keys from another member.
 const REJOIN: Opcode = Opcode(0x1020);
 
 impl Hsm {
-    /// The HSM as `first` makes it, without any user or key of before, and the audit record of that.
+    /// Returns the HSM as the events `first` create it, without any earlier user or key, and the audit record
+    /// of that.
     ///
-    /// It remembers no key and no deletion either, so that other HSMs of the cluster lose none by it.
+    /// It keeps no tombstones either, so that the other HSMs of the cluster lose no key through it.
     #[must_use]
     pub fn zeroized(&self, first: &[Event], now: u64) -> (Self, Event) {
         let record = self.owners_record(OPCODE, now);
@@ -26,8 +27,8 @@ impl Hsm {
         (hsm, record)
     }
 
-    /// Returns this HSM with the users, keys and settings of another member, and the audit record of that. It keeps its
-    /// identity and its audit log, and assigns no handle again.
+    /// Returns this HSM with the users, keys and settings of another member, and the audit record of that. It
+    /// keeps its identity and its audit log, and reassigns no handle.
     #[must_use]
     pub fn rejoined(&self, member: &Self, now: u64) -> (Self, Event) {
         let record = self.owners_record(REJOIN, now);
@@ -40,8 +41,8 @@ impl Hsm {
         (hsm, record)
     }
 
-    /// Returns whether both have the same users with the same credentials, and the same rules for approvals and clients.
-    /// User ids and failed logins may differ between members, and do not count.
+    /// Returns whether both HSMs have the same users and credentials, and the same quorum and mutual TLS
+    /// settings. User IDs and failure counts may differ between members, and are ignored.
     #[must_use]
     pub fn has_accounts_of(&self, other: &Self) -> bool {
         let is_on_other = |user: &User| {

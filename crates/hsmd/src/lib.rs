@@ -1,16 +1,16 @@
-//! An [`Hsm`](hsm::Hsm) that runs: it has a data folder, a store, a clock and a network.
+//! The daemon around an [`Hsm`](hsm::Hsm): its data directory, store, clock and network.
 //!
-//! Each of these uses only those below it:
+//! Each module uses only those below it:
 //!
-//! * [`provisioning`]: new HSMs and clusters, their initialization, backups and clones.
-//! * [`auditing`]: the audit log as the owner of an HSM's folder reads, exports and prunes it.
-//! * [`faults`]: HSMs that fail on purpose, behind relays.
-//! * [`serving`]: a request's way through a running HSM.
-//! * [`replication`]: how the HSMs of a cluster bring each other's keys up to date.
-//! * [`engine`]: decides and commits, and does slow work on other threads.
-//! * [`storage`]: what an HSM keeps on disk, and how it is encrypted there.
-//! * [`cryptography`]: what an HSM computes with keys in plaintext.
-//! * [`process`]: what `hsmd` asks of the system for its own process.
+//! * [`provisioning`]: creates, initializes, backs up and clones HSMs and clusters.
+//! * [`auditing`]: reads, exports and prunes the audit log.
+//! * [`faults`]: injects faults, for tests.
+//! * [`serving`]: accepts connections and handles requests.
+//! * [`replication`]: synchronizes keys between the HSMs of a cluster.
+//! * [`engine`]: decides and commits requests, and runs slow work on other threads.
+//! * [`storage`]: the files of an HSM, and their encryption.
+//! * [`cryptography`]: operations on plaintext keys.
+//! * [`process`]: resource limits and memory protection of the process.
 
 pub mod auditing;
 pub mod cryptography;

@@ -1,31 +1,34 @@
-//! Limits and protection of the `hsmd` process itself.
+//! Resource limits and memory protection of the `hsmd` process.
 
 #[cfg(target_os = "linux")]
 use rustix::process::{DumpableBehavior, set_dumpable_behavior};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// The limit on open files is too low for any work.
+/// The error for a limit on open files that is too low to run.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "{needed} open files are needed for so many HSMs, but the limit is {limit}: raise it (LimitNOFILE= in a systemd unit, \
      or `ulimit -Hn`)"
 )]
-#[expect(missing_docs, reason = "the message says it")]
+#[expect(missing_docs, reason = "the error message describes the fields")]
 pub struct TooFewFiles {
     pub needed: u64,
     pub limit: u64,
 }
 
-/// Files of the program: standard streams, the runtime's, the metrics endpoint's and its connections.
+/// File descriptors of the process itself: standard streams, the runtime, and the metrics endpoint with its
+/// connections.
 const OWN_FILES: u64 = 64;
 
-/// Files of an HSM besides its connections: the listener, the store, the control socket, a connection being accepted.
+/// File descriptors of an HSM besides its connections: the listener, the store, the control socket, and a
+/// connection being accepted.
 const HSM_FILES: u64 = 16;
 
-/// The fewest connections with which an HSM is of use: an operator's, and one of another member.
+/// The minimum number of connections for an HSM: one for an operator and one for another member.
 const FEWEST: u64 = 2;
 
-/// Keeps the memory, which holds keys and passwords, from core dumps and, on Linux, from other programs of the same user.
+/// Excludes the memory, which holds keys and passwords, from core dumps. On Linux, also denies other
+/// processes of the same user access to it.
 pub fn protect_memory() {
     let none = Rlimit { current: Some(0), maximum: Some(0) };
     if let Err(error) = setrlimit(Resource::Core, none) {
@@ -37,7 +40,7 @@ pub fn protect_memory() {
     }
 }
 
-/// Raises the soft limit on open files to the hard one, where nobody knows yet how many HSMs there will be.
+/// Raises the soft limit on open files to the hard limit, for when the number of HSMs is not yet known.
 pub fn allow_all_files() {
     let hard = getrlimit(Resource::Nofile).maximum;
     // macOS reports no hard limit, but rejects a soft one above its `OPEN_MAX`.
@@ -47,12 +50,14 @@ pub fn allow_all_files() {
     }
 }
 
-/// Raises the soft limit on open files, if necessary, to what HSMs with so many connections each need. Returns how many
-/// each can have if the system allows fewer: otherwise connections to one HSM would keep out those to another one.
+/// Raises the soft limit on open files to what HSMs with these connection limits need.
+///
+/// If the system allows fewer files, returns a lower connection limit for each HSM. Without it, connections
+/// to one HSM could starve the others.
 ///
 /// # Errors
 ///
-/// If there are not even files for a few connections.
+/// Fails if the limit is too low even for a few connections.
 pub fn allow_files(max_connections: &[u32]) -> Result<Option<u32>, TooFewFiles> {
     let of = |connections: u64| connections.saturating_add(HSM_FILES);
     let most = max_connections.iter().map(|connections| of(u64::from(*connections)));
@@ -75,7 +80,7 @@ pub fn allow_files(max_connections: &[u32]) -> Result<Option<u32>, TooFewFiles> 
     Ok(u32::try_from(connections).ok())
 }
 
-/// Raises the soft limit as far as it is needed and allowed, and returns what it is then.
+/// Raises the soft limit as far as needed and allowed, and returns the resulting limit.
 fn raise_files(needed: u64) -> u64 {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let Some(soft) = current.filter(|soft| *soft < needed) else { return u64::MAX };

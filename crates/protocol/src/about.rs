@@ -1,64 +1,64 @@
-//! The facts that a request states about itself. Permission, approvals and the audit record are decided from these and
-//! the table of operations, so that no rule can forget them.
+//! The metadata of a request. Permissions, approvals and the audit record are derived from this and from the
+//! table of operations, so that no rule can forget them.
 
 use super::Secret;
 use super::key_handle::KeyHandle;
 use super::service::Service;
 use super::user_type::UserType;
 
-/// The facts that one operation states about itself. By default it names nothing and is as its line of the table lists
-/// it.
+/// The metadata of one operation. By default an operation names no user or key, and uses the values of its
+/// row in the table.
 pub trait About {
-    /// The user that the operation is about.
+    /// Returns the user that the operation applies to.
     fn subject(&self) -> Option<(UserType, &str)> {
         None
     }
 
-    /// The key that the operation uses or changes.
+    /// Returns the key that the operation uses or changes.
     fn key(&self) -> Option<KeyHandle> {
         None
     }
 
-    /// The second key that it uses, which needs approvals of its own.
+    /// Returns a second key that the operation uses, which needs its own approvals.
     fn other_key(&self) -> Option<KeyHandle> {
         None
     }
 
-    /// The password in it: given to log in, or new.
+    /// Returns the password in the request: one to log in with, or a new one.
     fn password(&self) -> Option<&Secret> {
         None
     }
 
-    /// Whether it brings signatures of digests.
+    /// Returns whether the request carries second-factor signatures.
     fn is_signed(&self) -> bool {
         false
     }
 
-    /// The users who may ask.
+    /// Returns who may send the request. `listed` is the value in the table.
     fn access(&self, listed: Access) -> Access {
         listed
     }
 
-    /// Its number in the audit log; `None` if it is not recorded.
+    /// Returns the opcode for the audit log, or `None` if the request is not audited.
     fn opcode(&self, listed: Option<u16>) -> Option<u16> {
         listed
     }
 
-    /// The service whose approvals it may need.
+    /// Returns the quorum service whose approvals the request may need.
     fn service(&self, listed: Option<Service>) -> Option<Service> {
         listed
     }
 }
 
-/// The users who may ask for an operation. An HSM decides this before anything else.
+/// The users who may request an operation. An HSM checks this before anything else.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// Anyone, even on a connection whose other end has proved nothing.
+    /// Anyone, even on a connection whose HSM is not authenticated.
     Public,
-    /// Anyone, once the HSM has proved that it belongs to the cluster: the question holds a secret, or the answer is
-    /// for a login.
+    /// Anyone, once the HSM has proved that it belongs to the cluster: the request holds a secret, or the
+    /// response is used for a login.
     Anyone,
-    /// Any user who is logged in.
+    /// Any logged-in user.
     LoggedIn,
     /// A CO.
     Officer,
@@ -68,10 +68,10 @@ pub enum Access {
     Oneself,
     /// A CU.
     CryptoUser,
-    /// A CO or the AU, who keep HSMs alike.
+    /// A CO or the AU, who keep HSMs synchronized.
     Overseer,
     /// A CU, a CO or the AU.
     User,
-    /// Whoever may set the attribute: [`About::access`] says who that is.
+    /// Depends on the attribute that is set: see [`About::access`].
     ByAttribute,
 }

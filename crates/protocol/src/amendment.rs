@@ -1,4 +1,5 @@
-//! The operations on keys that Client SDK 5 added: changes that the old consoles reject, and a description in one reply.
+//! The key operations that Client SDK 5 added: changes that the older tools reject, and a full description in
+//! one reply.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,9 +10,9 @@ use super::key::{KeyDescription, KeyHandle};
 /// Changes an attribute that is read-only for [`SetAttribute`](super::attribute::SetAttribute).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AmendKey {
-    /// The caller's own.
+    /// The key, which the caller must own.
     pub handle: KeyHandle,
-    /// Repeating it succeeds.
+    /// The change. Repeating it succeeds.
     pub amendment: Amendment,
 }
 
@@ -21,22 +22,24 @@ impl About for AmendKey {
     }
 }
 
-/// The change. New variants go to the end: the order is the wire format.
+/// A change that [`AmendKey`] makes.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Amendment {
-    /// A new id, in the form of [`key_id`](super::key_id).
+    /// Sets a new ID, in the form of [`key_id`](super::key_id).
     Id(String),
-    /// A secret or private key can never be wrapped again.
+    /// Makes a secret or private key permanently unextractable.
     Unextractable,
-    /// Its owner can never change an attribute again.
+    /// Makes the key's attributes permanently read-only.
     Unmodifiable,
 }
 
-/// Asks for everything about a key except its value.
+/// Requests everything about a key except its value.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct InspectKey {
-    /// For a CU one that it may use; for a CO or the AU, who copy keys, any token key.
+    /// The key: for a CU, one that it may use; for a CO or the AU, who copy keys, any token key.
     pub handle: KeyHandle,
 }
 
@@ -47,18 +50,18 @@ impl About for InspectKey {}
 pub struct KeyDetails {
     pub(crate) description: KeyDescription,
     pub(crate) attributes: Attributes,
-    /// The encoding of the attributes is older than this one.
+    /// Sent separately, because the encoding of [`Attributes`] predates it.
     unmodifiable: bool,
 }
 
 impl KeyDetails {
-    /// Joins the two parts.
+    /// Combines a key's description and attributes.
     #[must_use]
     pub fn new(description: KeyDescription, attributes: Attributes) -> Self {
         Self { description, unmodifiable: attributes.unmodifiable, attributes }
     }
 
-    /// The key's users, and all its attributes.
+    /// Returns the key's description and all its attributes.
     #[must_use]
     pub fn into_parts(self) -> (KeyDescription, Attributes) {
         (self.description, Attributes { unmodifiable: self.unmodifiable, ..self.attributes })

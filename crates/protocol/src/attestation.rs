@@ -1,4 +1,4 @@
-//! Attestation: what an HSM says of keys, signed with the cluster's key.
+//! Attestation: statements about keys, signed with the cluster's key.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,53 +6,54 @@ use super::about::About;
 use super::attribute::Attributes;
 use super::key_handle::KeyHandle;
 
-/// Asks the HSM to sign what it says of keys that the caller may use.
+/// Requests a signed statement about keys that the caller may use.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Attest {
-    /// One to [`MAX_ATTESTED`]: own, shared or public.
+    /// From one to [`MAX_ATTESTED`] keys that are the caller's own, shared or public.
     pub handles: Vec<KeyHandle>,
-    /// Chosen at random by the caller: an earlier attestation has another.
+    /// A random value chosen by the caller, which prevents replay.
     pub nonce: [u8; 32],
 }
 
 impl About for Attest {}
 
-/// How many keys one attestation is about.
+/// The maximum number of keys in one attestation.
 pub const MAX_ATTESTED: usize = 16;
 
 /// The statement that an HSM signs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Statement {
-    /// The caller's.
+    /// The caller's nonce.
     pub nonce: [u8; 32],
-    /// The id of the HSM that has the keys.
+    /// The ID of the HSM that holds the keys.
     pub hsm_id: String,
-    /// In the order of the question.
+    /// The keys and their attributes, in the order of the request.
     pub keys: Vec<(KeyHandle, Attributes)>,
 }
 
 /// An HSM's statement about keys, and its signature.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attestation {
-    /// A [`Statement`], encoded: what was signed, byte for byte.
+    /// The encoded [`Statement`], exactly as it was signed.
     pub statement: Vec<u8>,
-    /// Made with the cluster's key. The kind of key says how: RSA-PSS with SHA-256, or ECDSA in DER.
+    /// The signature by the cluster's key. The key's type determines the algorithm: RSA-PSS with SHA-256, or
+    /// ECDSA in DER.
     pub signature: Vec<u8>,
 }
 
-/// The first bytes of a statement; the digit is the version of the format. The cluster's key signs TLS handshakes and
-/// certificate requests, too: none of them begins like this.
+/// The prefix of a statement; the digit is the format version. It separates statements from the TLS
+/// handshakes and CSRs that the cluster's key also signs.
 const MAGIC: &[u8] = b"CHSMATT1";
 
 impl Statement {
-    /// The bytes to be signed.
+    /// Returns the bytes to be signed.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        // Postcard fails on types without a known length only, and has one encoding for each value.
+        // Postcard fails only on types of unknown length, and its encoding is deterministic.
         [MAGIC, &postcard::to_stdvec(self).unwrap_or_default()].concat()
     }
 
-    /// Reads what [`encode`](Self::encode) wrote; `None` if it is anything else.
+    /// Decodes the output of [`encode`](Self::encode). Returns `None` for anything else.
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (statement, rest) = postcard::take_from_bytes::<Self>(bytes.strip_prefix(MAGIC)?).ok()?;

@@ -1,4 +1,4 @@
-//! The attributes of keys, by PKCS #11's numbers, and the operations on them.
+//! Key attributes, numbered as in PKCS #11, and the operations on them.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,21 +8,21 @@ use super::key_handle::KeyHandle;
 use super::key_type::{KeyClass, KeyType};
 use super::service::Service;
 
-/// Asks for all attributes of a key that the caller may use.
+/// Requests all attributes of a key that the caller may use.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ReadAttributes {
-    /// Own, shared or public.
+    /// The key, which must be the caller's own, shared with the caller, or public.
     pub handle: KeyHandle,
 }
 
 impl About for ReadAttributes {}
 
-/// Changes an attribute of a key: the owner sets most of them, a CO only whether the key is trusted.
+/// Changes an attribute of a key. The owner sets most attributes; a CO sets only whether the key is trusted.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SetAttribute {
-    /// The caller's own; for a CO, any.
+    /// The key: the caller's own or, for a CO, any.
     pub handle: KeyHandle,
-    /// One that can be set.
+    /// The attribute, which must be settable.
     pub attribute: Attribute,
     /// The new value.
     pub value: Value,
@@ -36,12 +36,12 @@ impl About for SetAttribute {
     fn access(&self, _listed: Access) -> Access {
         match self.attribute.set_by() {
             SetBy::Officer => Access::Officer,
-            // The owner of the key learns from the HSM that nobody may set it.
+            // Let the owner's request through, so that the HSM can report the attribute as read-only.
             SetBy::Owner | SetBy::Nobody => Access::CryptoUser,
         }
     }
 
-    /// Approvals come from those who may use the key, and it is not for them to call it trusted.
+    /// Approvals come from the key's users, who have no say in whether it is trusted.
     fn service(&self, listed: Option<Service>) -> Option<Service> {
         match self.attribute.set_by() {
             SetBy::Officer => None,
@@ -52,19 +52,20 @@ impl About for SetAttribute {
 
 /// The properties and permitted uses of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "PKCS #11 has the names")]
+#[expect(missing_docs, reason = "named as in PKCS #11")]
 pub struct Attributes {
     pub class: KeyClass,
     pub key_type: KeyType,
-    /// Whether it outlives its session.
+    /// Whether the key outlives its session.
     pub token: bool,
-    /// Need not be unique.
+    /// The label, which need not be unique.
     pub label: String,
-    /// Unique among the HSM's keys of one class: both halves of a pair may have it. Empty if the key has no id.
+    /// The ID, or an empty string. It is unique among an HSM's keys of one class, so both keys of a pair may
+    /// share it.
     pub id: String,
-    /// Whether a CO vouches for it as a wrapping key.
+    /// Whether a CO has marked the key as a trusted wrapping key.
     pub trusted: bool,
-    /// Whether its value never leaves the HSM in clear.
+    /// Whether the value never leaves the HSM in plaintext.
     pub sensitive: bool,
     pub encrypt: bool,
     pub decrypt: bool,
@@ -73,37 +74,37 @@ pub struct Attributes {
     pub sign: bool,
     pub verify: bool,
     pub derive: bool,
-    /// Whether it may be wrapped out of the HSM.
+    /// Whether the key may be wrapped.
     pub extractable: bool,
-    /// Whether it was made in this clone family.
+    /// Whether the key was generated in this clone family.
     pub local: bool,
-    /// Whether it never could be wrapped out.
+    /// Whether the key has never been extractable.
     pub never_extractable: bool,
-    /// Whether it always was sensitive.
+    /// Whether the key has always been sensitive.
     pub always_sensitive: bool,
-    /// Whether it may be deleted.
+    /// Whether the key may be deleted.
     pub destroyable: bool,
-    /// Whether only a trusted key may wrap it.
+    /// Whether only a trusted key may wrap this key.
     pub wrap_with_trusted: bool,
-    /// Length in bytes; for an RSA key, what the original reports.
+    /// The length in bytes. For an RSA key, this is the value that AWS reports.
     pub value_len: u32,
-    /// Key check value: of a symmetric key the first bytes of an encrypted zero block, of a pair those of the SHA-1
-    /// of the public key. A generic secret has none.
+    /// The key check value: the first bytes of an encrypted zero block for a symmetric key, or of the public
+    /// key's SHA-1 for a pair. A generic secret has none.
     pub kcv: Option<[u8; 3]>,
-    /// An RSA key's modulus, an EC key's point.
+    /// The modulus of an RSA key, or the point of an EC key.
     pub modulus: Option<Vec<u8>>,
-    /// Bits of an RSA key's modulus or of an EC key's field.
+    /// The size in bits of an RSA key's modulus or an EC key's field.
     pub modulus_bits: Option<u32>,
-    /// An RSA key's.
+    /// The public exponent of an RSA key.
     pub public_exponent: Option<Vec<u8>>,
-    /// `CKA_MODIFIABLE` is false. HSMs keep it among a key's properties; only the reply to
-    /// [`InspectKey`](super::amendment::InspectKey) has it here.
+    /// Whether `CKA_MODIFIABLE` is false. HSMs store this among a key's properties; it is set here only in
+    /// the reply to [`InspectKey`](super::amendment::InspectKey).
     #[serde(skip)]
     pub unmodifiable: bool,
 }
 
 impl Attributes {
-    /// Returns the curve of an EC key. The encoding is older than that property, but the length identifies it.
+    /// Returns the curve of an EC key. The encoding has no field for it, but the key's length identifies it.
     #[must_use]
     pub fn curve(&self) -> Option<Curve> {
         Curve::ALL
@@ -111,26 +112,26 @@ impl Attributes {
             .find(|curve| self.key_type == KeyType::Ec && curve.key_length() == self.value_len)
     }
 
-    /// Whether it is an EC key for Ed25519: the only curve with a field of this size.
+    /// Returns whether this is an Ed25519 key, which is the only curve with a 255-bit field.
     #[must_use]
     pub fn is_ed25519(&self) -> bool {
         self.key_type == KeyType::Ec && self.modulus_bits == Some(ED25519_BITS)
     }
 }
 
-/// The size of the field of Ed25519.
+/// The field size of Ed25519, in bits.
 pub const ED25519_BITS: u32 = 255;
 
 /// The value of one attribute.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Value {
-    /// One byte wide: a flag, a class, a key type.
+    /// A one-byte value: a flag, a class or a key type.
     Byte(u8),
-    /// Four bytes wide.
+    /// A four-byte value.
     Number(u32),
-    /// A label or an id.
+    /// A label or an ID.
     Text(String),
-    /// A key check value, a modulus, an exponent.
+    /// A key check value, a modulus or an exponent.
     Bytes(Vec<u8>),
 }
 
@@ -141,35 +142,37 @@ pub enum SetBy {
     Owner,
     /// A CO.
     Officer,
-    /// Nobody.
+    /// No one: the attribute is read-only.
     Nobody,
 }
 
-/// A line of the list names an attribute, its number, the consoles' name for it, and who may set it.
+/// Defines [`Attribute`]. Each row has a variant, its number, its name in the tools, and who may set it.
 macro_rules! attributes {
     ($($name:ident = $number:literal, $text:literal, $set_by:ident;)*) => {
-        /// One attribute. New ones go to the end: the order is the wire format.
+        /// A key attribute.
+        ///
+        /// New variants must be appended: their order is the wire format.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
         #[expect(missing_docs, reason = "each is the field of that name, in `Attributes`")]
         pub enum Attribute { $($name,)* }
 
         impl Attribute {
-            /// All of them, in the order of `listAttributes`.
+            /// All attributes, in the order of `listAttributes`.
             pub const ALL: &[Self] = &[$(Self::$name,)*];
 
-            /// PKCS #11's number.
+            /// Returns the numeric value that PKCS #11 assigns.
             #[must_use]
             pub fn number(self) -> u32 {
                 match self { $(Self::$name => $number,)* }
             }
 
-            /// As the consoles show it.
+            /// Returns the name that the tools show.
             #[must_use]
             pub fn name(self) -> &'static str {
                 match self { $(Self::$name => $text,)* }
             }
 
-            /// The users who may change it.
+            /// Returns who may change the attribute.
             #[must_use]
             pub fn set_by(self) -> SetBy {
                 match self { $(Self::$name => SetBy::$set_by,)* }
@@ -205,7 +208,7 @@ attributes! {
     Destroyable      = 370, "OBJ_ATTR_DESTROYABLE",       Owner;
     Kcv              = 371, "OBJ_ATTR_KCV",               Nobody;
     WrapWithTrusted  = 528, "OBJ_ATTR_WRAP_WITH_TRUSTED", Owner;
-    // Programs read them by an operation of their own; how the original's consoles print them is not known.
+    // Applications read these with a separate operation. How AWS's tools print them is unknown.
     WrapTemplate     = 1_073_742_353, "OBJ_ATTR_WRAP_TEMPLATE",   Nobody;
     UnwrapTemplate   = 1_073_742_354, "OBJ_ATTR_UNWRAP_TEMPLATE", Nobody;
 }
@@ -217,7 +220,7 @@ pub const ALL_ATTRIBUTES: u32 = 512;
 pub const ALL_ATTRIBUTES_NAME: &str = "OBJ_ATTR_ALL";
 
 impl Attribute {
-    /// The attributes in a dump of all, in the original's order.
+    /// The attributes that a dump of all attributes shows, in AWS's order.
     pub const DUMPED: [Self; 26] = [
         Self::Class,
         Self::KeyType,
@@ -247,13 +250,13 @@ impl Attribute {
         Self::NeverExtractable,
     ];
 
-    /// The attribute with this number.
+    /// Returns the attribute with this number.
     #[must_use]
     pub fn numbered(number: u32) -> Option<Self> {
         Self::ALL.iter().copied().find(|attribute| attribute.number() == number)
     }
 
-    /// The attribute with exactly this name.
+    /// Returns the attribute with exactly this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|attribute| attribute.name() == name)
@@ -261,14 +264,14 @@ impl Attribute {
 }
 
 impl Attributes {
-    /// The value of an attribute; `None` if a key of this kind does not have it.
+    /// Returns the value of an attribute, or `None` if this type of key does not have it.
     #[must_use]
     pub fn value(&self, attribute: Attribute) -> Option<Value> {
         let byte = |number: u32| u8::try_from(number).ok().map(Value::Byte);
         match attribute {
             Attribute::Class => byte(self.class.number()),
             Attribute::KeyType => byte(self.key_type.number()),
-            // No key is shown without a login.
+            // Every key requires a login.
             Attribute::Private => byte(1),
             Attribute::Label => Some(Value::Text(self.label.clone())),
             Attribute::Id => Some(Value::Text(self.id.clone())),
@@ -281,7 +284,8 @@ impl Attributes {
         }
     }
 
-    /// Sets a flag, the label or the id; `None` if the attribute is none of these or cannot have this value.
+    /// Sets a flag, the label or the ID. Returns `None` if the attribute is none of these, or the value is
+    /// invalid for it.
     pub fn set(&mut self, attribute: Attribute, value: &Value) -> Option<()> {
         match value {
             Value::Text(text) if attribute == Attribute::Label => self.label.clone_from(text),

@@ -1,24 +1,24 @@
-//! Bytes, encoded and decoded at once: the same on the wire and in the store as one by one, and many times as fast.
+//! Serializes bytes as one string, for `#[serde(with = …)]`.
 //!
-//! For `#[serde(with = …)]`.
+//! In postcard the encoding equals that of a sequence, but it is many times faster.
 
 use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serializer};
 
-/// Encodes the bytes.
+/// Serializes the bytes.
 ///
 /// # Errors
 ///
-/// The serializer's.
+/// Returns the serializer's error.
 pub fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_bytes(bytes)
 }
 
-/// Reads what [`serialize`] wrote, or a sequence of bytes.
+/// Deserializes a byte string, or a sequence of bytes.
 ///
 /// # Errors
 ///
-/// The deserializer's.
+/// Returns the deserializer's error.
 pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
     Ok(Bytes::deserialize(deserializer)?.into())
 }

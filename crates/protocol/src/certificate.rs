@@ -7,27 +7,29 @@ use x509_parser::prelude::FromDer;
 
 use super::about::About;
 
-/// Asks for one of the HSM's certificates.
+/// Requests one of the HSM's certificates.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct GetCertificate {
-    /// The kind that is wanted.
+    /// The certificate to return.
     pub kind: CertificateKind,
 }
 
 impl About for GetCertificate {}
 
-/// The five certificates. New ones go to the end: the order is the wire format.
+/// One of an HSM's five certificates.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CertificateKind {
-    /// The manufacturer's CA, which signs itself.
+    /// The manufacturer's self-signed CA certificate.
     ManufacturerRoot,
-    /// The HSM's hardware, signed by the manufacturer's CA.
+    /// The HSM's hardware certificate, issued by the manufacturer's CA.
     ManufacturerHardware,
-    /// The owner's CA, which signs itself: `customerCA.crt`.
+    /// The owner's self-signed CA certificate, `customerCA.crt`.
     CustomerRoot,
-    /// The cluster's key, signed by the owner's CA.
+    /// The cluster's certificate, issued by the owner's CA.
     ClusterByCustomer,
-    /// The cluster's key, signed by the hardware.
+    /// The cluster's certificate, issued by the hardware.
     ClusterByHardware,
 }
 
@@ -35,18 +37,18 @@ pub enum CertificateKind {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Certificate(pub Vec<u8>);
 
-/// An HSM sent something else than a certificate.
+/// The error for bytes from an HSM that are not a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("what the HSM sent is not a certificate; it is not written")]
 pub struct NotACertificate;
 
 impl Certificate {
-    /// It, if it is a certificate. An HSM that has proved nothing can send any bytes, and people trust the file that they
-    /// get.
+    /// Checks that the bytes are a certificate. An unauthenticated HSM can send anything, and users trust the
+    /// file that they get.
     ///
     /// # Errors
     ///
-    /// If it is something else.
+    /// Fails unless the bytes are exactly one X.509 certificate.
     pub fn checked(&self) -> Result<&Self, NotACertificate> {
         match X509Certificate::from_der(&self.0) {
             Ok(([], _)) => Ok(self),
@@ -54,7 +56,7 @@ impl Certificate {
         }
     }
 
-    /// PEM, as it stands in a file.
+    /// Returns the certificate in PEM.
     #[must_use]
     pub fn pem(&self) -> String {
         let lines = EncodeConfig::new().set_line_ending(LineEnding::LF);
@@ -63,7 +65,7 @@ impl Certificate {
 }
 
 impl CertificateKind {
-    /// All of them.
+    /// All variants.
     pub const ALL: [Self; 5] = [
         Self::ManufacturerRoot,
         Self::ManufacturerHardware,
@@ -72,7 +74,7 @@ impl CertificateKind {
         Self::ClusterByHardware,
     ];
 
-    /// The number by which the original's getCert asks for it.
+    /// Returns the number that `getCert` uses for this certificate.
     #[must_use]
     pub fn number(self) -> usize {
         match self {
@@ -84,7 +86,7 @@ impl CertificateKind {
         }
     }
 
-    /// The certificate with that number, if there is one.
+    /// Returns the certificate with this `getCert` number, if there is one.
     #[must_use]
     pub fn of_number(number: usize) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.number() == number)

@@ -1,6 +1,6 @@
-//! Data of programs, encrypted and authenticated by keys that stay inside.
+//! Encryption and MACs of application data, with keys that stay in the HSM.
 //!
-//! [`wrap`](super::wrap) is for keys: each use is in the audit log there. Programs use these too often for that.
+//! Unlike the operations of [`wrap`](super::wrap), these are too frequent to be audited.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,20 +11,20 @@ use super::secret::SecretBytes;
 use super::wrap::WrappedBytes;
 use super::wrapping::Gcm;
 
-/// An HSM takes no more data than this at once.
+/// The maximum number of data bytes in one request.
 pub const MAX_DATA: usize = 16 * 1024;
 
-/// The length of a [`Decrypt::recipient`] that is an AES key for the one reply, and not a public key.
+/// The length of a [`Decrypt::recipient`] that is a one-time AES key instead of a public key.
 pub const ONE_TIME_KEY: usize = 32;
 
 /// Encrypts data.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Encrypt {
-    /// With OBJ_ATTR_ENCRYPT: a secret key, or the public half of a pair.
+    /// A secret or public key with `OBJ_ATTR_ENCRYPT`.
     pub key: KeyHandle,
-    /// It must fit the key.
+    /// The mechanism, which must match the key's type.
     pub mechanism: CipherMechanism,
-    /// At most [`MAX_DATA`] bytes.
+    /// The data, at most [`MAX_DATA`] bytes.
     pub data: SecretBytes,
 }
 
@@ -34,16 +34,16 @@ impl About for Encrypt {
     }
 }
 
-/// Decrypts for the caller alone: what comes out is encrypted to a key that only the caller has.
+/// Decrypts data. The plaintext is returned encrypted to a key that only the caller has.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Decrypt {
-    /// With OBJ_ATTR_DECRYPT: a secret key, or the private half of a pair; never trusted.
+    /// A secret or private key with `OBJ_ATTR_DECRYPT`. It must not be trusted.
     pub key: KeyHandle,
-    /// The one by which it was encrypted.
+    /// The mechanism that was used for encryption.
     pub mechanism: CipherMechanism,
-    /// The encrypted data.
+    /// The ciphertext.
     pub encrypted: WrappedBytes,
-    /// The caller's public key for this answer: an uncompressed point on P-256.
+    /// The caller's ephemeral public key for the response: an uncompressed point on P-256.
     pub recipient: Vec<u8>,
 }
 
@@ -53,31 +53,33 @@ impl About for Decrypt {
     }
 }
 
-/// How data is encrypted. New ones go to the end: the order is the wire format.
+/// An encryption mechanism.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CipherMechanism {
-    /// The HSM draws the IV, which is apart.
+    /// AES-GCM. The HSM generates the IV, and returns it separately.
     AesGcm(Gcm),
-    /// Whole blocks, each for itself.
+    /// AES-ECB, without padding.
     AesEcb,
-    /// Whole blocks, after this IV.
+    /// AES-CBC with this IV, without padding.
     AesCbc([u8; 16]),
-    /// From this counter on.
+    /// AES-CTR with this initial counter block.
     AesCtr([u8; 16]),
-    /// PKCS #1 v1.5.
+    /// RSA with PKCS #1 v1.5 padding.
     RsaPkcs,
-    /// With this hash for the mask, too, and an empty label.
+    /// RSA-OAEP with this hash, also for MGF1, and an empty label.
     RsaOaep(Hash),
-    /// Without padding: as many bytes as the modulus has.
+    /// Raw RSA. The data must be as long as the modulus.
     RsaRaw,
-    /// Triple DES: whole blocks, each for itself.
+    /// Triple DES in ECB mode, without padding.
     TripleDesEcb,
-    /// Triple DES: whole blocks, after this IV.
+    /// Triple DES in CBC mode with this IV, without padding.
     TripleDesCbc([u8; 8]),
 }
 
 impl CipherMechanism {
-    /// The type of key that it needs.
+    /// Returns the key type that the mechanism requires.
     #[must_use]
     pub fn key_type(&self) -> KeyType {
         match self {
@@ -87,13 +89,14 @@ impl CipherMechanism {
         }
     }
 
-    /// The length of the blocks that it works on.
+    /// Returns the block size in bytes.
     #[must_use]
     pub fn block(&self) -> usize {
         if self.key_type() == KeyType::TripleDes { 8 } else { 16 }
     }
 
-    /// Whether to encrypt by it helps to decrypt what another mechanism has encrypted: GCM is made of single blocks.
+    /// Returns whether the mechanism exposes raw block encryptions, which could be used to decrypt GCM
+    /// ciphertext under the same key.
     #[must_use]
     pub fn reveals_blocks(&self) -> bool {
         match self {
@@ -105,14 +108,15 @@ impl CipherMechanism {
     }
 }
 
-/// Makes an authentication code.
+/// Computes a MAC.
 #[derive(Clone, Serialize, Deserialize)]
+#[doc(alias("Mac", "ComputeMac"))]
 pub struct Authenticate {
     /// A secret key with OBJ_ATTR_SIGN.
     pub key: KeyHandle,
-    /// It must fit the key.
+    /// The mechanism, which must match the key's type.
     pub mechanism: MacMechanism,
-    /// At most [`MAX_DATA`] bytes.
+    /// The data, at most [`MAX_DATA`] bytes.
     pub data: SecretBytes,
 }
 
@@ -122,16 +126,17 @@ impl About for Authenticate {
     }
 }
 
-/// Checks an authentication code.
+/// Verifies a MAC.
 #[derive(Clone, Serialize, Deserialize)]
+#[doc(alias = "VerifyMac")]
 pub struct VerifyCode {
     /// A secret key with OBJ_ATTR_VERIFY.
     pub key: KeyHandle,
-    /// It must fit the key.
+    /// The mechanism, which must match the key's type.
     pub mechanism: MacMechanism,
-    /// At most [`MAX_DATA`] bytes.
+    /// The data, at most [`MAX_DATA`] bytes.
     pub data: SecretBytes,
-    /// The whole code.
+    /// The MAC, which must not be truncated.
     pub code: Vec<u8>,
 }
 
@@ -141,17 +146,19 @@ impl About for VerifyCode {
     }
 }
 
-/// How data is authenticated. New ones go to the end: the order is the wire format.
+/// A MAC mechanism.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MacMechanism {
-    /// By a generic secret.
+    /// HMAC, with a generic secret.
     Hmac(Hash),
-    /// By an AES key.
+    /// CMAC, with an AES key.
     AesCmac,
 }
 
 impl MacMechanism {
-    /// The type of key that it needs.
+    /// Returns the key type that the mechanism requires.
     #[must_use]
     pub fn key_type(self) -> KeyType {
         match self {
@@ -160,7 +167,7 @@ impl MacMechanism {
         }
     }
 
-    /// The length of a code.
+    /// Returns the length of a MAC in bytes.
     #[must_use]
     pub fn bytes(self) -> usize {
         match self {

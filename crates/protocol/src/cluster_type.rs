@@ -4,11 +4,13 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Which of AWS's restrictions an HSM enforces. New variants go to the end: the order is the wire format.
+/// The set of AWS's restrictions that an HSM enforces.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum ClusterType {
-    /// None. It describes itself as the hardware that the old consoles managed.
+    /// No restrictions. The HSM describes itself as the hardware that the older tools managed.
     #[default]
     Unrestricted,
     /// hsm1.medium, which has FIPS mode only.
@@ -20,7 +22,7 @@ pub enum ClusterType {
 }
 
 impl ClusterType {
-    /// The model that the tools show.
+    /// Returns the model that the tools show.
     #[must_use]
     pub fn model(self) -> &'static str {
         match self {
@@ -29,26 +31,27 @@ impl ClusterType {
         }
     }
 
-    /// The model of the PKCS #11 token, which has 16 characters at most.
+    /// Returns the model of the PKCS #11 token, which has at most 16 characters.
     #[must_use]
     pub fn token_model(self) -> &'static str {
         if self == Self::Hsm1 { "NITROX-III" } else { Self::Hsm2mFips.model() }
     }
 
-    /// The number of the FIPS state.
+    /// Returns the number of the FIPS state.
     #[must_use]
     pub fn fips_mode(self) -> u8 {
         if self == Self::Hsm2mNonFips { 0 } else { 2 }
     }
 
-    /// The FIPS state that the tools show.
+    /// Returns the FIPS state that the tools show.
     #[must_use]
     pub fn fips_state(self) -> String {
         let name = if self == Self::Hsm2mNonFips { "non-FIPS" } else { "FIPS" };
         format!("{} [{name} mode with single factor authentication]", self.fips_mode())
     }
 
-    /// Whether a backup of this type can be restored to the other: the mode stays, and the hardware gets no older.
+    /// Returns whether a backup of this type can be restored to `other`: the mode must stay the same, and the
+    /// hardware must not be older.
     #[must_use]
     pub fn restores_to(self, other: Self) -> bool {
         self == other || matches!((self, other), (Self::Unrestricted, _) | (Self::Hsm1, Self::Hsm2mFips))

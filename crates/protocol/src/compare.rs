@@ -1,4 +1,4 @@
-//! The content of HSMs in a form that can be compared: names, and fingerprints in the place of values.
+//! The contents of HSMs in a form that can be compared: names, and fingerprints instead of values.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,92 +6,96 @@ use super::about::About;
 use super::key_handle::KeyHandle;
 use super::user::{UserId, UserType};
 
-/// Stands for a value: equal for equal values in one clone family. Nobody can find the value by it.
+/// A keyed fingerprint of a value. Within one clone family, equal values have equal fingerprints. It reveals
+/// nothing about the value.
 pub type Print = [u8; 16];
 
-/// Asks for the prints of all users.
+/// Requests the fingerprints of all users.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[doc(alias = "FingerprintUsers")]
 pub struct PrintUsers;
 
 impl About for PrintUsers {}
 
-/// The users of an HSM. They all fit in a frame.
+/// The fingerprints of all users of an HSM, which always fit in one frame.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UserPrints {
-    /// The name of the clone family. Prints of another family say nothing.
+    /// The ID of the clone family. Fingerprints from different families cannot be compared.
     pub family: [u8; 16],
-    /// In the order of their ids.
+    /// The users, ordered by ID.
     pub users: Vec<UserPrint>,
 }
 
-/// One user.
+/// The identity and fingerprints of one user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UserPrint {
-    /// On the HSM that answers.
+    /// The user's ID on the responding HSM.
     pub id: UserId,
-    /// With the name, the same on all HSMs.
+    /// The user's type. Together with the name, it identifies the user on all HSMs.
     pub user_type: UserType,
-    /// As typed when the user was created.
+    /// The name, as it was typed when the user was created.
     pub name: String,
-    /// `None` for a caller who may not compare users.
+    /// The details, or `None` if the caller may not compare users.
     pub details: Option<UserDetails>,
 }
 
 /// The properties that may differ between two copies of a user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UserDetails {
-    /// How the password is hashed. If that differs, equal passwords have different prints.
+    /// The fingerprint of the password's hash parameters. If these differ, so do the fingerprints of equal
+    /// passwords.
     pub method: Print,
-    /// The hash of the password.
+    /// The fingerprint of the password's hash.
     pub password: Print,
-    /// The key registered for approvals, or as a second factor.
+    /// The fingerprint of the key registered for approvals or as a second factor.
     pub quorum_key: Option<Print>,
     /// Whether the user signs with that key to log in.
     pub second_factor: bool,
-    /// Whether too many wrong passwords were given.
+    /// Whether the user is locked out.
     pub locked: bool,
 }
 
-/// Asks for the prints of token keys: a CU for their own, a CO or the AU for all.
+/// Requests the fingerprints of token keys: a CU's own, or all for a CO or the AU.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[doc(alias = "FingerprintKeys")]
 pub struct PrintKeys {
-    /// The last handle of the page before.
+    /// The last handle of the previous page.
     pub after: Option<KeyHandle>,
 }
 
 impl About for PrintKeys {}
 
-/// A page of keys.
+/// A page of key fingerprints.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyPrints {
-    /// In the order of their handles.
+    /// The keys, ordered by handle.
     pub keys: Vec<KeyPrint>,
     /// Whether this is the last page.
     pub is_last: bool,
-    /// The keys among them that replication cannot merge with what another HSM of the cluster has. They stay as they are.
+    /// The keys on this page that replication cannot merge with another HSM's version, and leaves unchanged.
     pub unordered: Vec<KeyHandle>,
 }
 
-/// One key.
+/// The users and fingerprints of one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyPrint {
-    /// The same on all HSMs.
+    /// The key's handle, which is the same on all HSMs.
     pub handle: KeyHandle,
-    /// By the number that the owner has on this HSM.
+    /// The owner's ID on the responding HSM.
     pub owner: UserId,
-    /// By their numbers on this HSM.
+    /// The IDs, on the responding HSM, of the users that the key is shared with.
     pub shared_with: Vec<UserId>,
-    /// The key's value.
+    /// The fingerprint of the key's value.
     pub value: Print,
-    /// All attributes.
+    /// The fingerprint of all attributes.
     pub attributes: Print,
-    /// How many users have to approve its use.
+    /// The number of users who must approve the key's use.
     pub m_value: u8,
-    /// How many of its changes were approved.
+    /// The number of approved changes to the key.
     pub approved: u32,
-    /// About as many bytes has its masked object.
+    /// The approximate size of the key's masked object, in bytes.
     pub size: u32,
 }
 
-/// Keys of one page: at most some hundred kilobytes.
+/// The maximum number of keys on a page, which keeps it within a few hundred kilobytes.
 pub const PAGE: usize = 4096;

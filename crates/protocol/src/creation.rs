@@ -1,4 +1,4 @@
-//! Keys that are created in one decision, with everything that restricts them.
+//! Creates keys atomically, with all their restrictions.
 
 use std::slice;
 
@@ -11,21 +11,24 @@ use super::key_templates::KeyTemplates;
 use super::service::Service;
 use super::wrap::UnwrapByTemplate;
 
-/// Creates a key, or a pair: the public half first.
+/// Creates a key, or a pair with the public key first.
 ///
-/// A token key is *provisional* at first: no search finds it, and it ends with the connection. The client extracts it, and
-/// commits it by inserting it on every HSM, this one too. So a client that gets no answer may ask another HSM instead.
+/// A token key is *provisional* at first: no search finds it, and it ends with the connection. The client
+/// extracts it, and commits it by inserting it on every HSM, including this one. A client that gets no
+/// response can therefore safely retry on another HSM.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct CreateKeys {
-    /// Where the value comes from.
+    /// The source of the key's value.
     pub source: KeySource,
-    /// For each key, in order, what its template cannot say. Missing lists are empty.
+    /// For each key, in order, the properties that its template cannot express. Missing lists are empty.
     pub properties: Vec<Vec<Property>>,
 }
 
-/// The operation that creates the same keys without properties. New ones go to the end.
+/// The operation that would create the same keys without properties.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each variant is documented where its struct is")]
+#[expect(missing_docs, reason = "each variant is documented at its struct")]
 pub enum KeySource {
     Generate(GenerateByTemplate),
     Unwrap(UnwrapByTemplate),
@@ -33,23 +36,26 @@ pub enum KeySource {
     Derive(DeriveKey),
 }
 
-/// Something that a key has from its first moment. New ones go to the end: the order is the wire format.
+/// A property that a key has from its creation.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Property {
-    /// Other CUs who may use it, by name, as their ids may differ between HSMs.
+    /// The other CUs who may use the key. They are given by name, because their IDs may differ between HSMs.
     SharedWith(Vec<String>),
-    /// How many of its users approve each use and change. It comes after the sharers.
+    /// The number of the key's users who must approve each use and change. Must follow `SharedWith`.
     Quorum(u8),
-    /// Its templates for the keys that it wraps and unwraps.
+    /// The key's wrap and unwrap templates.
     Templates(KeyTemplates),
-    /// Its owner cannot change its attributes.
+    /// Makes the key's attributes read-only.
     Unmodifiable,
-    /// How many of its users approve each use. It comes after `Quorum`, which then applies to management only.
+    /// The number of the key's users who must approve each use. Must follow `Quorum`, which then applies to
+    /// management only.
     UseQuorum(u8),
 }
 
 impl KeySource {
-    /// One for each new key.
+    /// Returns the template of each new key.
     #[must_use]
     pub fn templates(&self) -> &[KeyTemplate] {
         match self {

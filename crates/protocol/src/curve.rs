@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-/// An elliptic curve that the original offers. New ones go to the end: the order is the wire format.
+/// An elliptic curve that AWS offers.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Curve {
     /// `NID_X9_62_prime256v1`
@@ -13,9 +15,9 @@ pub enum Curve {
     P521,
     /// `NID_secp256k1`
     Secp256k1,
-    /// For EdDSA only. The original's old tools do not have it.
+    /// Ed25519, for EdDSA only. AWS's older tools do not support it.
     Ed25519,
-    /// `NID_secp224r1`. The original's old tools do not generate keys on it.
+    /// `NID_secp224r1`. AWS's older tools do not generate keys on it.
     P224,
 }
 
@@ -36,8 +38,8 @@ impl Curve {
         }
     }
 
-    /// Returns the length of a private key in PKCS #8, which both halves of a pair report as their length. No two curves
-    /// have the same.
+    /// Returns the length of a private key in PKCS #8, which both keys of a pair report as their length. It
+    /// is different for every curve.
     #[must_use]
     pub fn key_length(self) -> u32 {
         match self {

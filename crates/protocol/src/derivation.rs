@@ -1,4 +1,4 @@
-//! Keys that an HSM computes from other keys.
+//! Key derivation.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,18 +7,18 @@ use super::cipher::MacMechanism;
 use super::key::{Hash, KeyTemplate, KeyType};
 use super::key_handle::KeyHandle;
 
-/// Makes a secret key of another key.
+/// Derives a secret key from another key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct DeriveKey {
-    /// Owned by the caller, with OBJ_ATTR_DERIVE.
+    /// The base key, which the caller must own, with `OBJ_ATTR_DERIVE`.
     pub base: KeyHandle,
-    /// It must fit the key.
+    /// The derivation mechanism, which must match the base key.
     pub derivation: Derivation,
-    /// AES, triple DES or a generic secret.
+    /// The type of the new key: AES, triple DES or generic secret.
     pub key_type: KeyType,
-    /// The length of the new key.
+    /// The length of the new key, in bytes.
     pub bytes: u32,
-    /// All else that its maker says of it.
+    /// The remaining attributes of the new key.
     pub template: KeyTemplate,
 }
 
@@ -28,29 +28,31 @@ impl About for DeriveKey {
     }
 }
 
-/// The longest part of a [`Derivation`], in bytes.
+/// The maximum length of each byte string in a [`Derivation`].
 pub const MAX_INFO: usize = 4096;
 
-/// How a key is computed. New ones go to the end: the order is the wire format.
+/// A key derivation mechanism.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Derivation {
-    /// By a private EC key, as somebody else computes it who has the private key of `public` (ECDH).
+    /// ECDH between a private EC key and the peer's public key.
     Agreement {
-        /// An uncompressed point on the key's curve.
+        /// The peer's public key: an uncompressed point on the base key's curve.
         public: Vec<u8>,
-        /// Without one, the key is the end of the x-coordinate that both sides get.
+        /// The KDF. Without one, the new key is the last bytes of the shared x-coordinate.
         kdf: Option<X963>,
     },
-    /// By a secret key, in the counter mode of NIST SP 800-108: the codes of `before`, a counter from 1, and `after`,
-    /// one after the other.
+    /// The counter-mode KDF of NIST SP 800-108. Each block is the MAC of `before`, a counter that starts at
+    /// 1, and `after`.
     Counter {
-        /// It must fit the key.
+        /// The MAC, which must match the base key.
         mechanism: MacMechanism,
-        /// At most [`MAX_INFO`] bytes.
+        /// The input before the counter, at most [`MAX_INFO`] bytes.
         before: Vec<u8>,
-        /// How many bytes the counter has: 1 to 4, the highest first.
+        /// The width of the big-endian counter, from 1 to 4 bytes.
         counter_bytes: u8,
-        /// At most [`MAX_INFO`] bytes.
+        /// The input after the counter, at most [`MAX_INFO`] bytes.
         after: Vec<u8>,
     },
 }
@@ -58,20 +60,21 @@ pub enum Derivation {
 /// The key derivation function of ANSI X9.63.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct X963 {
-    /// Makes the bytes of the key.
+    /// The hash function.
     pub hash: Hash,
     /// Bytes that both sides agree on, such as their names; at most [`MAX_INFO`] bytes.
     pub shared_info: Vec<u8>,
 }
 
 impl Derivation {
-    /// Whether a base key of this type fits. HMAC takes an AES key here, although it signs with none.
+    /// Returns whether a base key of this type is valid. HMAC accepts an AES key here, although not for
+    /// computing MACs.
     #[must_use]
     pub fn accepts(&self, key_type: KeyType) -> bool {
         key_type == self.key_type() || (key_type == KeyType::Aes && matches!(self, Self::Counter { .. }))
     }
 
-    /// The type of key that its mechanism is defined for.
+    /// Returns the key type that the mechanism is defined for.
     #[must_use]
     pub fn key_type(&self) -> KeyType {
         match self {

@@ -1,11 +1,11 @@
-//! The HSM itself and the cluster it belongs to.
+//! Operations that describe an HSM and its cluster.
 
 use serde::{Deserialize, Serialize};
 
 use super::about::About;
 use super::service::Service;
 
-/// Asks for the HSM's make, firmware and memory.
+/// Requests the HSM's serial number, firmware and memory.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct DescribeHsm;
 
@@ -14,19 +14,19 @@ impl About for DescribeHsm {}
 /// An HSM's description of itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HsmDescription {
-    /// Such as `3.0A0101-ICM000001`.
+    /// The serial number, such as `3.0A0101-ICM000001`.
     pub serial_number: String,
-    /// Bytes of memory for token objects.
+    /// The memory for token objects, in bytes.
     pub total_public_memory: u32,
-    /// How many of these bytes are free.
+    /// The free memory for token objects, in bytes.
     pub free_public_memory: u32,
-    /// The firmware's major and minor number: those of the program that serves the HSM.
+    /// The firmware's major and minor version, which are those of `hsmd`.
     pub firmware: (u16, u16),
-    /// The firmware's build: the program's patch number.
+    /// The firmware's build number, which is the patch version of `hsmd`.
     pub build: u16,
 }
 
-/// Asks which HSMs form the cluster.
+/// Requests the list of the cluster's HSMs.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ListMembers;
 
@@ -35,55 +35,55 @@ impl About for ListMembers {}
 /// One HSM of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Counts from 0 and is the high part of the handles of keys made there.
+    /// The node ID, which counts from 0 and forms the high bits of the handles of keys generated there.
     pub node_id: u32,
-    /// Where clients reach it.
+    /// The host name or address that clients connect to.
     pub hostname: String,
-    /// 2225 by default.
+    /// The port, 2225 by default.
     pub port: u16,
 }
 
-/// Asks for the limits and the policies of the HSM's partition, and how much of it is in use.
+/// Requests the limits, policies and usage of the HSM's partition.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct DescribePartition;
 
 impl About for DescribePartition {}
 
-/// A partition: on this HSM, all of it.
+/// The description of a partition. This HSM has exactly one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartitionDescription {
     /// The HSM's id.
     pub name: String,
-    /// The high part of the handles of keys made here.
+    /// The node ID, which forms the high bits of the handles of keys generated here.
     pub node_id: u32,
-    /// How many users it holds.
+    /// The maximum number of users.
     pub max_users: u32,
-    /// How many more users it has room for.
+    /// The number of users that can still be created.
     pub available_users: u32,
-    /// How many keys it holds, token and session keys together.
+    /// The maximum number of token and session keys together.
     pub max_keys: u32,
-    /// Token keys now.
+    /// The current number of token keys.
     pub token_keys: u32,
-    /// Session keys now.
+    /// The current number of session keys.
     pub session_keys: u32,
-    /// Sessions with a login now.
+    /// The current number of logged-in sessions.
     pub sessions: u32,
-    /// Connections that it serves at a time.
+    /// The maximum number of concurrent connections.
     pub max_connections: u32,
-    /// The shortest and the longest password, in characters.
+    /// The minimum and maximum length of a password, in characters.
     pub password_lengths: (u32, u32),
     /// Whether a user who owns keys cannot be deleted.
     pub block_delete_user_with_keys: bool,
-    /// Whether the HSM proves by a certificate whose it is.
+    /// Whether the HSM authenticates itself with its owner's certificate.
     pub cert_auth: bool,
-    /// Whether it takes two persons to restore a backup.
+    /// Whether restoring a backup requires two people.
     pub two_key_backup: bool,
-    /// How keys get to other HSMs: 0 is as masked objects.
+    /// The method of copying keys to other HSMs; 0 means masked objects.
     pub cloning_method: u8,
-    /// Where the key comes from that encrypts backups: 0 is the clone family.
+    /// The source of the key that encrypts backups; 0 means the clone family.
     pub kek_method: u8,
-    /// COs with a key to approve with: the N of M of N.
+    /// The number of COs with a registered quorum key: the N of M of N.
     pub approvers: u32,
-    /// Every service with its M value; 1 is none.
+    /// The M value of each service; 1 means no approval.
     pub m_values: Vec<(Service, u8)>,
 }

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::about::About;
 use super::search::KeyRef;
 
-/// Tells an HSM that a key which it lacked has been changed or deleted on the others. The HSM then refuses the key's
-/// [creation](super::masked::Existing::Commit), and discards replicated copies that are on their way.
+/// Tells an HSM that a key which it lacked has been changed or deleted on the others. The HSM then rejects
+/// the key's [creation](super::masked::Existing::Commit), and discards replicated copies that are in flight.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FenceKey {
     /// A token key.

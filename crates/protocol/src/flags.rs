@@ -1,10 +1,10 @@
-//! The permitted uses of a key, as far as its owner decides them.
+//! The usage flags of a key.
 
 use serde::{Deserialize, Serialize};
 
 use super::attribute::Attributes;
 
-/// The attributes of a key that its owner may choose, and that go with it when it is wrapped.
+/// The attributes that a key's owner may choose, and that stay with the key when it is wrapped.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "each is the field of that name in `Attributes`")]
 pub struct Flags {
@@ -20,7 +20,7 @@ pub struct Flags {
 }
 
 impl Flags {
-    /// The flags of a key.
+    /// Returns the flags of a key.
     #[must_use]
     pub fn of(attributes: &Attributes) -> Self {
         Self {
@@ -36,7 +36,7 @@ impl Flags {
         }
     }
 
-    /// The attributes of a key that gets these.
+    /// Returns `attributes` with these flags applied.
     #[must_use]
     pub fn given_to(self, attributes: Attributes) -> Attributes {
         Attributes {
@@ -83,7 +83,7 @@ pub(super) mod tests {
         assert_ne!(none.given_to(all.clone()), all);
     }
 
-    /// A key that may be used for all.
+    /// Returns attributes with every flag set.
     pub(crate) fn with_all() -> Attributes {
         Attributes {
             class: KeyClass::Secret,

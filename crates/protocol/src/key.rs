@@ -1,4 +1,4 @@
-//! Keys of an HSM, and the operations on them.
+//! Keys, and the operations on them.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +12,9 @@ pub use super::signature::{Hash, MAX_MESSAGE, Sign, SignMechanism, SignScheme, S
 pub use super::template::{KeyTemplate, Lifetime, MAX_ID, MAX_TEXT, Template};
 use super::user::UserId;
 
-/// The kind and size of a key to be made. New ones go to the end: the order is the wire format.
+/// The type and size of a key to generate.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the fields are the sizes that the variants speak of")]
 pub enum KeySpec {
@@ -34,12 +36,12 @@ pub enum KeySpec {
     MlDsa(ParameterSet),
 }
 
-/// Makes a key, or a pair: the public half first.
+/// Generates a key, or a pair with the public key first.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct GenerateKey {
-    /// Its kind and size.
+    /// The key's type and size.
     pub spec: KeySpec,
-    /// All else that its maker says of it.
+    /// The remaining attributes of the new key.
     pub template: Template,
 }
 
@@ -49,12 +51,12 @@ impl About for GenerateKey {
     }
 }
 
-/// Makes a key, or a pair, with a template for each: the public half first.
+/// Generates a key, or a pair with the public key first, with a template for each key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct GenerateByTemplate {
-    /// Its kind and size.
+    /// The key's type and size.
     pub spec: KeySpec,
-    /// One, or for a pair two.
+    /// One template, or two for a pair.
     pub templates: Vec<KeyTemplate>,
 }
 
@@ -64,7 +66,7 @@ impl About for GenerateByTemplate {
     }
 }
 
-/// The original makes a pair by a command of its own.
+/// Returns the opcode for generating a key. AWS has a separate command for pairs.
 fn opcode(spec: KeySpec, of_one_key: Option<u16>) -> Option<u16> {
     match spec {
         KeySpec::Aes { .. } | KeySpec::GenericSecret { .. } | KeySpec::TripleDes => of_one_key,
@@ -76,10 +78,10 @@ fn opcode(spec: KeySpec, of_one_key: Option<u16>) -> Option<u16> {
     }
 }
 
-/// Deletes a key; the other half of a pair stays.
+/// Deletes a key. The other key of a pair is not affected.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct DeleteKey {
-    /// Owned by the caller.
+    /// The key, which the caller must own.
     pub handle: KeyHandle,
 }
 
@@ -95,33 +97,33 @@ impl About for DeleteKey {
 pub struct FindKeys {
     pub class: Option<KeyClass>,
     pub key_type: Option<KeyType>,
-    /// The whole label.
+    /// The exact label.
     pub label: Option<String>,
-    /// The whole id.
+    /// The exact ID.
     pub id: Option<String>,
     pub lifetime: Option<Lifetime>,
-    /// All these users may use the key, too.
+    /// Users who must all be able to use the key too.
     pub users: Vec<UserId>,
-    /// An RSA key's.
+    /// The modulus of an RSA key.
     pub modulus: Option<Vec<u8>>,
     pub kcv: Option<Vec<u8>>,
 }
 
 impl About for FindKeys {}
 
-/// Finds keys as [`FindKeys`] does, but no public keys of strangers: own and shared keys, and the public halves of these.
+/// Like [`FindKeys`], but omits other users' public keys. Finds own and shared keys, and their public keys.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct FindHeldKeys {
-    /// All criteria must match.
+    /// The search criteria.
     pub find: FindKeys,
 }
 
 impl About for FindHeldKeys {}
 
-/// Asks for the owner and the sharers of a key that the caller may use.
+/// Requests the owner of a key that the caller may use, and the users that it is shared with.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct DescribeKey {
-    /// Own, shared or public.
+    /// The key, which must be the caller's own, shared with the caller, or public.
     pub handle: KeyHandle,
 }
 
@@ -130,24 +132,24 @@ impl About for DescribeKey {}
 /// The users of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyDescription {
-    /// The user who made it.
+    /// The user who created the key.
     pub owner: UserId,
-    /// The other CUs who may use it.
+    /// The other CUs who may use the key.
     pub shared_with: Vec<UserId>,
-    /// Token or session.
+    /// Whether the key is a token key or a session key.
     pub lifetime: Lifetime,
-    /// How many users have to approve its use; 0 and 1 mean no approval.
+    /// The number of users who must approve the key's use; 0 and 1 mean no approval.
     pub m_value: u8,
 }
 
-/// Lets other CUs use one of the caller's keys, or withdraws that.
+/// Shares one of the caller's keys with other CUs, or stops sharing it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ShareKey {
-    /// Secret or private.
+    /// A secret or private key.
     pub handle: KeyHandle,
     /// CUs other than the owner.
     pub users: Vec<UserId>,
-    /// Whether they may use it from now on.
+    /// Whether to share or unshare.
     pub sharing: Sharing,
 }
 
@@ -157,12 +159,12 @@ impl About for ShareKey {
     }
 }
 
-/// Has others approve each use of a key, and each change, from now on. Their number is set once.
+/// Requires approvals for each use and change of a key. The number can be set only once.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SetKeyQuorum {
-    /// Secret or private, and the caller's own.
+    /// A secret or private key, which the caller must own.
     pub handle: KeyHandle,
-    /// 2 to 8, and no more than may use the key.
+    /// The number of approvals: 2 to 8, and no more than the key has users.
     pub m: u8,
 }
 
@@ -172,21 +174,21 @@ impl About for SetKeyQuorum {
     }
 }
 
-/// Whether users may use a key from now on.
+/// Whether to grant or revoke the use of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Sharing {
-    /// They may.
+    /// Grants it.
     Share,
-    /// They no longer may.
+    /// Revokes it.
     Unshare,
 }
 
-/// Lists the keys of a user, or of all.
+/// Lists the keys of one user, or of all users.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ListKeys {
-    /// `None` is all users.
+    /// The user, or `None` for all users.
     pub user: Option<UserId>,
-    /// Whether to hash the keys of the whole HSM, with their owners and sharers.
+    /// Whether to also hash all keys of the HSM, with their owners and sharing.
     pub hash: bool,
 }
 
@@ -195,51 +197,51 @@ impl About for ListKeys {}
 /// The keys of a user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyList {
-    /// In the order of their handles, and what each is to the user, if one was named.
+    /// The keys, ordered by handle. If a user was named, each has its relation to that user.
     pub keys: Vec<(KeyHandle, Option<Hold>)>,
-    /// The same on every HSM whose keys, owners and sharers are the same.
+    /// The hash, which is equal on HSMs with the same keys, owners and sharing.
     pub hash: Option<[u8; 32]>,
 }
 
 /// The relation of a user to a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Hold {
-    /// The user made it.
+    /// The user owns the key.
     Owned,
-    /// Another user shares it with this one.
+    /// The key is shared with the user.
     Shared,
 }
 
-/// Takes in a public key, which any CU may then use.
+/// Imports a public key, which any CU may then use.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CreatePublicKey {
-    /// RSA, DSA or EC.
+    /// The public key: RSA, DSA or EC.
     pub key: PublicKeyInfo,
-    /// Need not be unique.
+    /// The label, which need not be unique.
     pub label: String,
-    /// No other public key of the HSM may have it. An empty one is no id.
+    /// The ID, or an empty string. No other public key of the HSM may have it.
     pub id: String,
-    /// Token or session.
+    /// Whether the key is a token key or a session key.
     pub lifetime: Lifetime,
 }
 
 impl About for CreatePublicKey {}
 
-/// Takes in a public key as [`CreatePublicKey`] does, with another template.
+/// Like [`CreatePublicKey`], with a PKCS #11 template.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CreatePublicByTemplate {
-    /// RSA, DSA or EC.
+    /// The public key: RSA, DSA or EC.
     pub key: PublicKeyInfo,
-    /// All else that its maker says of it.
+    /// The remaining attributes of the new key.
     pub template: KeyTemplate,
 }
 
 impl About for CreatePublicByTemplate {}
 
-/// Asks for the value of a public key.
+/// Requests the value of a public key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ReadPublicKey {
-    /// Anyone's.
+    /// Any user's public key.
     pub handle: KeyHandle,
 }
 

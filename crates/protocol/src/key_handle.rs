@@ -1,14 +1,14 @@
-//! The handles of keys.
+//! Key handles.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Names a key on every HSM of its clone family: node × 131072 + index.
+/// Identifies a key on every HSM of its clone family: node ID × 131072 + index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct KeyHandle(pub u32);
 
-/// How many handles each node of a cluster may give out.
+/// The number of handles that each node can assign.
 pub const HANDLES_PER_NODE: u32 = 1 << 17;
 
 impl fmt::Display for KeyHandle {

@@ -1,11 +1,11 @@
-//! Ids of keys: bytes for PKCS #11, text everywhere else.
+//! Converts key IDs between bytes, for PKCS #11, and text, which is used everywhere else.
 //!
-//! Bytes that are printable text are that text. Others are written as `0x` and hexadecimal digits, and so is a text that
-//! could be taken for such digits: each id has one text, and each text stands for one id.
+//! An ID that is printable text is represented by itself. Any other is written as `0x` and hexadecimal
+//! digits, and so is text that could be mistaken for that form. The mapping is one-to-one.
 
 use std::fmt::Write;
 
-/// The text of an id.
+/// Returns the text form of an ID.
 #[must_use]
 pub fn text(id: &[u8]) -> String {
     match std::str::from_utf8(id) {
@@ -18,13 +18,13 @@ pub fn text(id: &[u8]) -> String {
     }
 }
 
-/// The bytes of an id.
+/// Returns the bytes of an id.
 #[must_use]
 pub fn bytes(id: &str) -> Vec<u8> {
     hexadecimal(id).unwrap_or_else(|| id.as_bytes().to_vec())
 }
 
-/// The bytes that a text has digits for; `None` if it is an id of its own.
+/// Decodes the hexadecimal form. Returns `None` if the text represents itself.
 fn hexadecimal(text: &str) -> Option<Vec<u8>> {
     let digits = text.strip_prefix("0x")?;
     let pairs = digits.as_bytes().chunks(2).map(std::str::from_utf8);
@@ -45,10 +45,10 @@ mod tests {
             (&[0xff, 0], "0xff00"),
             ("\u{e9}".as_bytes(), "\u{e9}"),
             (b"a\n", "0x610a"),
-            // Not the text of another id.
+            // This is not the text form of another ID.
             (b"0x61", "0x61"),
             (b"0x1", "0x1"),
-            // It would be read as [1].
+            // As plain text, this would be read as [1].
             (b"0x01", "0x30783031"),
             (b"0x30783031", "0x30783330373833303331"),
         ] {

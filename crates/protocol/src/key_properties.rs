@@ -1,12 +1,12 @@
-//! The properties of a stored key that its first format has no place for.
+//! The properties of a stored key that its original format has no field for.
 //!
-//! They are encoded as a list of tagged values, in events, snapshots, masked objects and replies alike. A reader refuses
-//! a tag that it does not know, because it would use the key without that restriction.
+//! They are encoded as a list of tagged values, in events, snapshots, masked objects and replies alike. A
+//! reader rejects an unknown tag, because it would otherwise use the key without that restriction.
 //!
 //! # Adding a property
 //!
-//! Add a field to [`KeyProperties`] and a variant to the end of `Tagged`. The compiler then asks for its conversions,
-//! its protocol version, and how two values are merged.
+//! Add a field to [`KeyProperties`] and a variant at the end of `Tagged`. The compiler then requires its
+//! conversions, its protocol version, and a rule for merging two values.
 
 use std::sync::Arc;
 
@@ -24,17 +24,20 @@ use super::release::{NINTH, SEVENTH, TENTH};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Vec<Tagged>", into = "Vec<Tagged>")]
 pub struct KeyProperties {
-    /// Its templates for the keys that it wraps and unwraps; never empty.
+    /// The key's wrap and unwrap templates. If present, they are not empty.
     pub templates: Option<Arc<KeyTemplates>>,
     /// Whether `CKA_MODIFIABLE` is false.
     pub unmodifiable: bool,
     /// The curve of an EC key.
     pub curve: Option<Curve>,
-    /// How many users approve its use, if that differs from its M value, which then applies to management only.
+    /// The number of users who must approve the key's use, if that differs from its M value, which then
+    /// applies to management only.
     pub use_quorum: Option<u8>,
 }
 
-/// One property. New ones go to the end: the order is the format.
+/// One encoded property.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Serialize, Deserialize)]
 enum Tagged {
     Templates(Arc<KeyTemplates>),
@@ -46,14 +49,15 @@ enum Tagged {
 /// Requests the properties of a key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ReadKeyProperties {
-    /// For a CU one that it may use; for a CO or the AU any token key.
+    /// The key: for a CU, one that it may use; for a CO or the AU, any token key.
     pub handle: KeyHandle,
 }
 
 impl About for ReadKeyProperties {}
 
 impl KeyProperties {
-    /// Returns the properties that follow from a key's attributes: all that a new key has, or one in the first format.
+    /// Returns the properties that follow from a key's attributes. A new key, or one in the original format,
+    /// has no others.
     #[must_use]
     pub fn implied_by(attributes: &Attributes) -> Self {
         Self { curve: attributes.curve(), ..Self::default() }
@@ -67,8 +71,8 @@ impl KeyProperties {
         self.use_quorum = self.use_quorum.max(*use_quorum);
     }
 
-    /// Returns the properties that only this list can carry, if there are any. The others must be hashed and masked as
-    /// releases without the list do it.
+    /// Returns the properties that only this list can carry, if there are any. The others must be hashed and
+    /// masked the way releases without the list do it.
     #[must_use]
     pub fn of_list_only(&self) -> Option<Self> {
         let rest = Self { templates: None, unmodifiable: false, curve: None, ..self.clone() };

@@ -1,4 +1,4 @@
-//! Listing many keys with their labels, page by page.
+//! Lists many keys with their labels, a page at a time.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,8 @@ use super::about::About;
 use super::key::{KeyClass, KeyHandle, KeyType};
 use super::user::UserId;
 
-/// Lists the token keys that the caller could inspect one by one: for a CU those that it may use, for a CO all.
+/// Lists the token keys that the caller could inspect individually: for a CU, those that it may use; for a
+/// CO, all.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SummarizeKeys {
     /// The last handle of the previous page.
@@ -18,7 +19,7 @@ impl About for SummarizeKeys {}
 /// A page of at most [`PAGE`](super::compare::PAGE) keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeySummaries {
-    /// In the order of their handles.
+    /// The keys, ordered by handle.
     pub keys: Vec<KeySummary>,
     /// Whether this is the last page.
     pub is_last: bool,
@@ -33,21 +34,21 @@ impl KeySummaries {
     }
 }
 
-/// One key of a list.
+/// The summary of one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeySummary {
-    /// The same on all HSMs.
+    /// The key's handle, which is the same on all HSMs.
     pub handle: KeyHandle,
-    /// Tells apart different keys under one handle, as in a [`KeyRef`](super::search::KeyRef).
+    /// Distinguishes different keys with the same handle, as in a [`KeyRef`](super::search::KeyRef).
     pub identity: [u8; 16],
-    /// Public, private or secret.
+    /// The key's class.
     pub class: KeyClass,
-    /// The algorithm.
+    /// The key's type.
     pub key_type: KeyType,
-    /// Text that the owner chose, which must not be trusted.
+    /// The label, which the owner chose and which is therefore untrusted text.
     pub label: String,
-    /// By the ID on the HSM that responds.
+    /// The owner's ID on the responding HSM.
     pub owner: UserId,
-    /// By the IDs on the HSM that responds.
+    /// The IDs, on the responding HSM, of the users that the key is shared with.
     pub shared_with: Vec<UserId>,
 }

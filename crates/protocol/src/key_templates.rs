@@ -1,4 +1,4 @@
-//! The templates that a key has for others: what it may wrap, and what it may unwrap.
+//! Wrap and unwrap templates, which limit the keys that a key may wrap or unwrap.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,15 +11,15 @@ use super::key_handle::KeyHandle;
 pub struct KeyTemplates {
     /// The key wraps only keys that have these values.
     pub wrap: Values,
-    /// The key unwraps a key only if that gets these values.
+    /// The key unwraps only keys that are created with these values.
     pub unwrap: Values,
 }
 
-/// Values of attributes, one for each.
+/// A list of attribute values, with at most one for each attribute.
 pub type Values = Vec<(Attribute, Value)>;
 
 impl KeyTemplates {
-    /// Whether it allows every key.
+    /// Returns whether both templates are empty, and so allow every key.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.wrap.is_empty() && self.unwrap.is_empty()
@@ -27,19 +27,19 @@ impl KeyTemplates {
 }
 
 impl Attributes {
-    /// Whether a key has all these values.
+    /// Returns whether the key has all these values.
     #[must_use]
     pub fn have(&self, values: &[(Attribute, Value)]) -> bool {
         values.iter().all(|(attribute, value)| self.value(*attribute).as_ref() == Some(value))
     }
 }
 
-/// Gives a key its templates, which then stay as they are.
+/// Sets a key's templates, which cannot be changed afterwards.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SetKeyTemplates {
-    /// The caller's own, without templates.
+    /// A key that the caller owns, and that has no templates yet.
     pub handle: KeyHandle,
-    /// Only for what the key can do: a public key wraps, a private one unwraps.
+    /// The templates. A public key can have only a wrap template, a private key only an unwrap template.
     pub templates: KeyTemplates,
 }
 
@@ -49,10 +49,10 @@ impl About for SetKeyTemplates {
     }
 }
 
-/// Asks for the templates of a key that the caller may use.
+/// Requests the templates of a key that the caller may use.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ReadKeyTemplates {
-    /// Own, shared or public.
+    /// The key, which must be the caller's own, shared with the caller, or public.
     pub handle: KeyHandle,
 }
 

@@ -1,20 +1,20 @@
-//! PKCS #11's classes and types of keys.
+//! The key classes and key types of PKCS #11.
 
 use serde::{Deserialize, Serialize};
 
-/// PKCS #11's object class.
+/// A PKCS #11 object class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KeyClass {
-    /// The public half of a pair.
+    /// The public key of a pair.
     Public,
-    /// The private half of a pair.
+    /// The private key of a pair.
     Private,
     /// A symmetric key.
     Secret,
 }
 
 impl KeyClass {
-    /// PKCS #11's number.
+    /// Returns the numeric value that PKCS #11 assigns.
     #[must_use]
     pub fn number(self) -> u32 {
         match self {
@@ -25,28 +25,30 @@ impl KeyClass {
     }
 }
 
-/// PKCS #11's key type. New ones go to the end: the order is the format of the wire and of the store.
+/// A PKCS #11 key type.
+///
+/// New variants must be appended: their order is the wire and storage format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "PKCS #11 has the names")]
+#[expect(missing_docs, reason = "named as in PKCS #11")]
 pub enum KeyType {
     Rsa,
     Ec,
-    /// Bytes for HMAC.
+    /// A generic secret, for HMAC.
     GenericSecret,
-    /// With three keys.
+    /// Three-key triple DES.
     TripleDes,
     Aes,
     Dsa,
-    /// Signatures that a quantum computer does not forge (FIPS 204).
+    /// Post-quantum signatures (FIPS 204).
     MlDsa,
 }
 
 impl KeyType {
-    /// All of them.
+    /// All variants.
     pub const ALL: [Self; 7] =
         [Self::Rsa, Self::Dsa, Self::Ec, Self::GenericSecret, Self::TripleDes, Self::Aes, Self::MlDsa];
 
-    /// PKCS #11's number.
+    /// Returns the numeric value that PKCS #11 assigns.
     #[must_use]
     pub fn number(self) -> u32 {
         match self {

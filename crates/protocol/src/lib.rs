@@ -1,11 +1,13 @@
 //! The protocol between clients and HSMs: types only, no I/O.
 //!
-//! [`operation`] is the table of everything that can be asked. The structs behind it are filed by noun: [`user`],
-//! [`session`], [`quorum`], [`second_factor`], [`key`], [`key_id`], [`key_templates`], [`attribute`], [`flags`], [`cipher`],
-//! [`derivation`], [`wrap`], [`wrapping`], [`wrapped_file`], [`masked`], [`compare`], [`attestation`], [`device`], [`certificate`],
-//! [`stored_certificate`], [`random`], [`creation`], [`search`], [`amendment`], [`key_properties`], [`fence`].
-//! [`message`] frames a question for the wire, [`refusal`] is the closed list of reasons to say no, and [`release`] says what
-//! older programs know. [`restriction`] lists what AWS's cluster types reject.
+//! * [`operation`] is the table of all requests and their replies.
+//! * [`message`] defines the frames that carry them.
+//! * [`refusal`] is the closed list of errors that an HSM returns.
+//! * [`release`] describes the protocol versions.
+//! * [`restriction`] lists what AWS's cluster types reject.
+//!
+//! The other modules define the request and reply types by subject, such as [`user`], [`session`],
+//! [`quorum`], [`key`], [`cipher`] and [`wrap`].
 
 mod about;
 pub mod amendment;

@@ -1,4 +1,4 @@
-//! Masked objects: a key or a user with all that belongs to it, for another HSM of the clone family.
+//! Masked objects: encrypted copies of keys and users, for other HSMs of the clone family.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +11,7 @@ use super::user::UserId;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MaskedObject(#[serde(with = "super::byte_string")] pub Vec<u8>);
 
-/// Copies a key: a CU its own, a CO any.
+/// Exports a key as a masked object. A CU may export its own keys, a CO any.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ExtractKey {
     /// A token key.
@@ -24,10 +24,10 @@ impl About for ExtractKey {
     }
 }
 
-/// Copies a user.
+/// Exports a user as a masked object.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ExtractUser {
-    /// On the HSM that is asked.
+    /// The user's ID on the HSM that receives the request.
     pub id: UserId,
 }
 
@@ -38,9 +38,9 @@ impl About for ExtractUser {}
 pub struct InsertKey {
     /// The result of an [`ExtractKey`].
     pub object: MaskedObject,
-    /// Under which handle.
+    /// The handle that the key gets.
     pub place: Place,
-    /// The choice if the handle is in use.
+    /// What to do if the handle is in use.
     pub existing: Existing,
 }
 
@@ -49,85 +49,86 @@ impl About for InsertKey {}
 /// The handle that an inserted key gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Place {
-    /// The original's: it is the same key.
+    /// Keeps the source's handle, as the same key.
     SameHandle,
-    /// The next free one: it is a key of its own.
+    /// Takes the next free handle, as a separate key.
     NewHandle,
 }
 
 /// The result for each object of a batch, in order.
 pub type Rows<R> = Vec<Result<R, Refusal>>;
 
-/// Copies several keys, as [`ExtractKey`] does each of them.
+/// Exports several keys, each as [`ExtractKey`] does.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ExtractKeys {
-    /// At most [`MAX_BATCH`], of token keys.
+    /// At most [`MAX_BATCH`] token keys.
     pub handles: Vec<KeyHandle>,
 }
 
 impl About for ExtractKeys {}
 
-/// Keys of one batch: even the masked objects of the longest fit in a frame.
+/// The maximum number of keys in a batch. Even the largest masked objects then fit in a frame.
 pub const MAX_BATCH: usize = 768;
 
-/// Bytes of masked objects in one call at most: it leaves room for the rest of the call.
+/// The maximum total size of the masked objects in one request, which leaves space for the rest of it.
 pub const MAX_BATCH_BYTES: usize = 180_000;
 
-/// Inserts several copied keys in one commit, as [`InsertKey`] does each of them, under the same handle.
+/// Inserts several keys in one commit, each as [`InsertKey`] does, under their own handles.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct InsertKeys {
-    /// In the order in which they are inserted.
+    /// The keys, in the order of insertion.
     pub copies: Vec<KeyCopy>,
 }
 
 impl About for InsertKeys {}
 
-/// A key of a batch.
+/// One key of an [`InsertKeys`] batch.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct KeyCopy {
     /// The result of an [`ExtractKeys`].
     pub object: MaskedObject,
-    /// The choice if the handle is in use.
+    /// What to do if the handle is in use.
     pub existing: Existing,
 }
 
-/// Inserts a copied user, who gets the next free id if the HSM has none of that type and name.
+/// Inserts a copied user. If the HSM has no user of that type and name, the user gets the next free ID.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct InsertUser {
     /// The result of an [`ExtractUser`].
     pub object: MaskedObject,
-    /// The choice if a user of that type and name is there already.
+    /// What to do if a user of that type and name exists.
     pub existing: Existing,
 }
 
 impl About for InsertUser {}
 
-/// The choice for an object that is there and differs.
+/// What to do if the object already exists and differs from the copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Existing {
-    /// Leave it and say what differs.
+    /// Leaves the object unchanged, and reports the differences.
     Compare,
-    /// Make it like the copy.
+    /// Overwrites the object with the copy.
     Replace,
-    /// As `Compare`, for the commit of a new key. Unlike the others, it never restores a key that was deleted meanwhile.
+    /// Like `Compare`, for the commit of a new key. Unlike the others, it never restores a key that was
+    /// deleted meanwhile.
     Commit,
 }
 
 /// The result of inserting a copy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Inserted<I> {
-    /// It was not there.
+    /// The object did not exist, and was created.
     Created(I),
-    /// It was there, the same in everything.
+    /// The object exists, and equals the copy.
     Equal(I),
-    /// It is there and differs in this; nothing was changed.
+    /// The object exists and has these differences. Nothing was changed.
     Differs(I, Vec<Difference>),
-    /// It was there, and is now like the copy.
+    /// The object existed, and was overwritten.
     Replaced(I),
 }
 
 impl<I> Inserted<I> {
-    /// The handle or number of the object on the HSM that answered.
+    /// Returns the object's handle or ID on the responding HSM.
     #[must_use]
     pub fn id(&self) -> &I {
         let (Self::Created(id) | Self::Equal(id) | Self::Differs(id, _) | Self::Replaced(id)) = self;
@@ -135,7 +136,7 @@ impl<I> Inserted<I> {
     }
 }
 
-/// A respect in which an object differs from its copy.
+/// An aspect in which an object differs from its copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Difference {
     /// A user's password.
@@ -146,7 +147,7 @@ pub enum Difference {
     Sharing,
     /// A key's attributes.
     Attributes,
-    /// How many users have to approve a key's use, or how often they have.
+    /// A key's M value, or its number of approved changes.
     MValue,
     /// A user's key for approvals, or as a second factor.
     QuorumKey,

@@ -1,4 +1,4 @@
-//! The content of frames.
+//! The messages that frames carry.
 //!
 //! The client's first frame is a [`Hello`], the HSM's a [`Welcome`]. From then on each [`Call`] gets one
 //! [`Response`], in order.
@@ -12,17 +12,17 @@ use super::search::KeyRef;
 use super::stored_certificate::CertificateId;
 use super::{Refusal, Reply, Request};
 
-/// The version of everything below, of the operations and of the refusals. A release that adds to them raises it, and
-/// marks each addition with it: see [`release`](super::release).
+/// The current protocol version, which covers the messages, the operations and the refusals. A release that
+/// adds to them raises it, and marks each addition with it: see [`release`](super::release).
 pub const VERSION: u16 = super::release::ELEVENTH;
 
-/// The flag that an HSM adds to the version in its hello when it calls another HSM.
+/// The flag that an HSM adds to the version in its hello when it connects to another HSM.
 pub const MEMBER: u16 = 0x8000;
 
 /// The port that an HSM listens on by default.
 pub const PORT: u16 = 2225;
 
-/// The port that the original's client daemon and Client SDK 5 use. In a configuration it stands for [`PORT`].
+/// The port that AWS's client daemon and Client SDK 5 use. In a configuration it stands for [`PORT`].
 pub const CLIENT_PORT: u16 = 2223;
 
 /// The client's first frame.
@@ -36,53 +36,59 @@ pub struct Hello {
 /// Since version 10 the type always follows, and after it the [`ClusterId`].
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Welcome {
-    /// The client's version, which both speak from now on; or the HSM's, if that is older: then the HSM hangs up.
+    /// The negotiated version, which is the client's. If the HSM is older, this is the HSM's version, and the
+    /// HSM closes the connection.
     pub version: u16,
-    /// Such as `hsm-udw0tkfg1ab`; also the name of its partition.
+    /// The HSM's ID, such as `hsm-udw0tkfg1ab`, which is also the name of its partition.
     pub hsm_id: String,
 }
 
-/// Tells a cluster from every other one, including its clones, which have the same key and certificate.
+/// Distinguishes a cluster from every other, including its clones, which have the same key and certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterId(pub [u8; 32]);
 
-/// One question. Whoever asks it may keep the request, and send it by reference.
+/// A request and its round. It is generic so that a client can keep the request and send a reference.
 #[derive(Serialize, Deserialize)]
 pub struct Call<R = Request> {
-    /// Whether to do it, or only to say whether it would be done.
+    /// Whether this is a dry run or the commit.
     pub round: Round,
-    /// The question.
+    /// The request.
     pub request: R,
 }
 
-/// Conditions of a call. Since version 8 they follow it in the same frame, unless they are the default.
+/// The preconditions of a call. Since version 8 they follow it in the same frame, unless they are the
+/// default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Terms {
-    /// The call is refused as of an invalid handle unless each of these handles names this key.
+    /// The call fails with an invalid handle unless each of these handles still refers to the same key.
     pub keys: Vec<KeyRef>,
-    /// For a rehearsal of a change that has a [`Resource`].
+    /// The reservation to take or release, in the dry run of a change that has a [`Resource`].
     pub reservation: Option<Reservation>,
 }
 
-/// While one connection has reserved a resource, no other can. So conflicting changes have one order on all HSMs.
+/// An action on a reservation.
+///
+/// Only one connection at a time can reserve a resource, so conflicting changes have the same order on all
+/// HSMs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reservation {
-    /// Reserves it until the connection's next call ends, or for [`LEASE`].
+    /// Reserves the resource until the connection's next call ends, or for [`LEASE`].
     Take,
-    /// The same, for a change that was rehearsed before.
+    /// Like `Take`, for a change whose dry run is being repeated.
     Retake,
-    /// Gives it up; nothing is rehearsed.
+    /// Releases the reservation, without a dry run.
     Release,
 }
 
-/// After this time, a reservation is no longer honoured, and another connection may take it away.
+/// The time after which a reservation expires, and another connection may take it over.
 pub const LEASE: core::time::Duration = core::time::Duration::from_secs(5);
 
-/// Changes of the same resource conflict.
+/// Something that changes conflict on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Resource {
-    /// Users, M values and mutual TLS, as one: new users take the next id, and M values depend on users.
+    /// All users, M values and mutual TLS settings together: new users take the next ID, and M values depend
+    /// on users.
     Administration,
     /// One key.
     Key(KeyHandle),
@@ -91,7 +97,8 @@ pub enum Resource {
 }
 
 impl Resource {
-    /// The one that a request changes; `None` if its order among others does not matter.
+    /// Returns the resource that a request changes, or `None` if its order among other requests does not
+    /// matter.
     #[must_use]
     pub fn of(request: &Request) -> Option<Self> {
         match (request, request.service()) {
@@ -110,19 +117,21 @@ impl Resource {
 /// The two rounds of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Round {
-    /// Decide and change nothing.
+    /// The dry run: decides the request, and changes nothing.
+    #[doc(alias("DryRun", "Prepare"))]
     Rehearse,
-    /// Do it. An HSM that has already done it under this id answers as it did then and does nothing.
+    /// The commit. An HSM that has already committed this ID repeats its response, and changes nothing.
+    #[doc(alias = "Commit")]
     Perform(OperationId),
 }
 
-/// An idempotency key: it names one intended change. The client draws it at random.
+/// An idempotency key, which identifies one intended change. The client chooses it at random.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct OperationId(pub u128);
 
-/// The HSM's answer to a [`Call`]. A rehearsal that would succeed is `Ok(None)`.
+/// The HSM's response to a [`Call`]. A successful dry run is `Ok(None)`.
 pub type Response = Result<Option<Reply>, Refusal>;
 
-/// The name that programs were written with.
+/// The earlier name of [`Response`].
 #[deprecated(note = "use `Response`")]
 pub type Answer = Response;

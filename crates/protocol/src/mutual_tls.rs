@@ -1,55 +1,55 @@
-//! Mutual TLS: the CAs whose clients an HSM knows, and whether it serves only those.
+//! Mutual TLS: the client CAs that an HSM trusts, and whether it requires client certificates.
 
 use serde::{Deserialize, Serialize};
 
 use super::about::About;
 use super::certificate::Certificate;
 
-/// Most trust anchors of an HSM.
+/// The maximum number of trust anchors on an HSM.
 pub const MAX_TRUST_ANCHORS: usize = 2;
 
-/// The greatest length of a trust anchor with its chain, in DER.
+/// The maximum length of a trust anchor with its chain, in bytes of DER.
 pub const MAX_CHAIN: usize = 6980;
 
-/// A CA that vouches for clients.
+/// A CA that issues client certificates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrustAnchor {
-    /// The number by which commands name it.
+    /// The number by which commands refer to the anchor.
     pub reference: u32,
-    /// The CA's certificate, and those of the CAs above it, in order.
+    /// The CA's certificate, followed by each issuer in turn.
     pub chain: Vec<Certificate>,
 }
 
-/// An HSM's trust anchors, and what it does with them.
+/// An HSM's mutual TLS configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MutualTls {
-    /// In the order of their references.
+    /// The trust anchors, ordered by reference.
     pub trust_anchors: Vec<TrustAnchor>,
-    /// Whether clients without a certificate are turned away.
+    /// Whether clients without a certificate are rejected.
     pub is_enforced: bool,
-    /// How many COs have to approve a change of this; 0 and 1 mean no approval.
+    /// The number of COs who must approve a change to this configuration; 0 and 1 mean no approval.
     pub m_value: u8,
 }
 
-/// Asks for the trust anchors, and whether client certificates are required.
+/// Requests the trust anchors, and whether client certificates are required.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct DescribeMutualTls;
 
-/// Has a CA vouch for clients, under a reference that the client chooses, so that all HSMs have the same.
+/// Registers a trust anchor. The client chooses the reference, so that it is the same on all HSMs.
 #[derive(Clone, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the type says it")]
+#[expect(missing_docs, reason = "the type is self-explanatory")]
 pub struct RegisterTrustAnchor {
     pub anchor: TrustAnchor,
 }
 
-/// Forgets a CA.
+/// Removes a trust anchor.
 #[derive(Clone, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "as in `TrustAnchor`")]
 pub struct DeregisterTrustAnchor {
     pub reference: u32,
 }
 
-/// Requires client certificates, or no longer. Connections that are open stay.
+/// Sets whether client certificates are required. Open connections are not affected.
 #[derive(Clone, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "as in `MutualTls`")]
 pub struct SetMutualTls {

@@ -1,15 +1,16 @@
-//! The table of operations: the protocol version that added each, what it replies, who may ask for it, what it leaves
-//! behind, its number in the audit log, and what others may have to approve it for.
+//! The table of operations. Each row gives the protocol version that added an operation, its reply, who may
+//! request it, its effect, its audit opcode, and the quorum service that approves it.
 //!
 //! # Adding an operation
 //!
-//! 1. `<noun>.rs`: its struct, and an [`About`] for it, empty unless the operation names a user or a key.
-//! 2. The table: a line at its end. `since.rs`: the fields of its struct and its reply that hold enums.
-//! 3. `<noun>.rs` of the crate `hsm`: its rule, a `Decide`.
-//! 4. `src/cmu/data.rs`: a `Data` for its reply, unless another operation has a reply of the same type.
+//! 1. In `<noun>.rs`, define its struct and implement [`About`], which is empty unless it names a user or a
+//! key.
+//! 2. Append a row to the table. In `since.rs`, list the fields of its struct and its reply that hold enums.
+//! 3. In `<noun>.rs` of the `hsm` crate, implement `Decide`.
+//! 4. In `src/cmu/data.rs`, implement `Data` for its reply, unless another operation has the same reply type.
 //!
-//! The compiler asks for each of them. An audited operation whose number is new gets a name in the crate `hsm`, too, in
-//! `audit/text.rs`; a test asks for that.
+//! The compiler reports any step that is missing. A new audit opcode also needs a name in `audit/text.rs` of
+//! the `hsm` crate, which a test checks.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -60,77 +61,81 @@ use super::user::{
 };
 use super::wrap::{Sealed, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes};
 
-/// Something a client may ask an HSM: a line of the table.
+/// A request that a client can send to an HSM: one row of the table.
 pub trait Operation: About + Serialize + DeserializeOwned + Send {
-    /// The HSM's reply if it does not refuse.
+    /// The type of a successful reply.
     type Reply: Clone + Send;
 
-    /// The users who may ask.
+    /// The users who may request the operation.
     const ACCESS: Access;
 
     /// The operation's lasting effect.
     const EFFECT: Effect;
 
-    /// Its number in the audit log, which records management commands only.
+    /// The opcode in the audit log, which records management commands only.
     const OPCODE: Option<u16>;
 
-    /// The service whose approvals it may need: if an M value is set for that, or the key has one.
+    /// The quorum service whose approvals the operation needs, if the service or the key has an M value.
     const SERVICE: Option<Service>;
 
-    /// The operation as one of all.
+    /// Wraps the operation in a [`Request`].
     fn into_request(self) -> Request;
 
-    /// The operation's own reply as one of all.
+    /// Wraps the operation's reply in a [`Reply`].
     fn wrap(reply: Self::Reply) -> Reply;
 
-    /// The operation's own reply out of all; `None` if the HSM answered another question.
+    /// Extracts the operation's reply. Returns `None` if it is the reply to another operation.
     fn reply(reply: Reply) -> Option<Self::Reply>;
 }
 
-/// Does something with an operation, or with a reply, by its own type. A visitor of requests has an implementation for
-/// each operation of the table; without one of them [`Request::visit`] does not compile.
+/// A visitor for the concrete types inside a [`Request`] or [`Reply`].
+///
+/// [`Request::visit`] compiles only if the visitor implements this trait for every operation.
 pub trait Visit<T> {
-    /// The same for all types.
+    /// The visitor's result, which must be the same for all types.
     type Output;
 
-    /// Does it with this one.
+    /// Visits one value.
     fn visit(&self, visited: &T) -> Self::Output;
 }
 
 /// The lasting effect of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Nothing.
+    /// The operation changes nothing.
     None,
-    /// Something that ends with the connection: a login, a token, a digest, or that a token is used up. Such an
-    /// operation is never answered from memory.
+    /// The operation changes only session state: a login, a token or a digest. Its response is never replayed
+    /// from the idempotency cache.
     Session,
-    /// A durable change: rehearsed first, audited, and done once however often it is asked.
+    /// The operation makes a durable change. It has a dry run, is audited, and is executed once however often
+    /// it is sent.
     Change,
 }
 
-/// Ties each request to its reply and its properties by one name. It is a macro because the two enums, the
-/// [`Operation`] of each struct and every forwarding `match` repeat the same list: written out, they would disagree.
+/// Defines [`Request`], [`Reply`] and each [`Operation`] from one table. Written out, the two enums, the
+/// implementations and every forwarding `match` would repeat the same list, and could disagree.
 macro_rules! operations {
     ($($since:literal: $operation:ident -> $reply:ty, $access:ident, $effect:ident, $opcode:tt, $service:tt;)*) => {
-        /// Everything that can be asked. New ones go to the end: the order is the wire format.
+        /// A request for any operation.
+        ///
+        /// New variants must be appended: their order is the wire format.
         #[derive(Clone, Serialize, Deserialize)]
-        #[expect(missing_docs, reason = "each variant is documented where its struct is")]
+        #[expect(missing_docs, reason = "each variant is documented at its struct")]
         pub enum Request { $($operation($operation),)* }
 
-        /// Everything that can be answered, by the name of the question.
+        /// The reply to any operation. Each variant is named after its request.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-        #[expect(missing_docs, reason = "each variant is documented where its struct is")]
+        #[expect(missing_docs, reason = "each variant is documented at its struct")]
         pub enum Reply { $($operation($reply),)* }
 
         impl Request {
             /// The names of all operations, in the order of the table.
             pub const NAMES: &[&str] = &[$(stringify!($operation),)*];
 
-            /// Their numbers in the audit log; some operations are not recorded.
+            /// The audit opcodes of all operations, in the same order. Some operations have none.
             pub const OPCODES: &[Option<u16>] = &[$($operation::OPCODE,)*];
 
-            /// The operation's name, as it stands in the table.
+            /// Returns the operation's name in the table.
             #[must_use]
             pub fn name(&self) -> &'static str {
                 match self { $(Self::$operation(_) => stringify!($operation),)* }
@@ -141,61 +146,61 @@ macro_rules! operations {
                 match self { $(Self::$operation(_) => $since,)* }
             }
 
-            /// The operation's lasting effect.
+            /// Returns the operation's lasting effect.
             #[must_use]
             pub fn effect(&self) -> Effect {
                 match self { $(Self::$operation(_) => $operation::EFFECT,)* }
             }
 
-            /// [`About::access`]
+            /// Forwards to [`About::access`].
             #[must_use]
             pub fn access(&self) -> Access {
                 match self { $(Self::$operation(op) => op.access($operation::ACCESS),)* }
             }
 
-            /// [`About::service`]
+            /// Forwards to [`About::service`].
             #[must_use]
             pub fn service(&self) -> Option<Service> {
                 match self { $(Self::$operation(op) => op.service($operation::SERVICE),)* }
             }
 
-            /// [`About::opcode`]
+            /// Forwards to [`About::opcode`].
             #[must_use]
             pub fn opcode(&self) -> Option<u16> {
                 match self { $(Self::$operation(op) => op.opcode($operation::OPCODE),)* }
             }
 
-            /// [`About::subject`]
+            /// Forwards to [`About::subject`].
             #[must_use]
             pub fn subject(&self) -> Option<(UserType, &str)> {
                 match self { $(Self::$operation(op) => op.subject(),)* }
             }
 
-            /// [`About::key`]
+            /// Forwards to [`About::key`].
             #[must_use]
             pub fn key(&self) -> Option<KeyHandle> {
                 match self { $(Self::$operation(op) => op.key(),)* }
             }
 
-            /// [`About::other_key`]
+            /// Forwards to [`About::other_key`].
             #[must_use]
             pub fn other_key(&self) -> Option<KeyHandle> {
                 match self { $(Self::$operation(op) => op.other_key(),)* }
             }
 
-            /// [`About::password`]
+            /// Forwards to [`About::password`].
             #[must_use]
             pub fn password(&self) -> Option<&Secret> {
                 match self { $(Self::$operation(op) => op.password(),)* }
             }
 
-            /// [`About::is_signed`]
+            /// Forwards to [`About::is_signed`].
             #[must_use]
             pub fn is_signed(&self) -> bool {
                 match self { $(Self::$operation(op) => op.is_signed(),)* }
             }
 
-            /// Has the operation visited by its own type.
+            /// Calls the visitor with the concrete operation.
             pub fn visit<V, T>(&self, visitor: &V) -> T
             where
                 $(V: Visit<$operation, Output = T>,)*
@@ -205,7 +210,7 @@ macro_rules! operations {
         }
 
         impl Reply {
-            /// The name of the operation that it answers.
+            /// Returns the name of the operation that this is the reply to.
             #[must_use]
             pub fn name(&self) -> &'static str {
                 match self { $(Self::$operation(_) => stringify!($operation),)* }
@@ -216,7 +221,7 @@ macro_rules! operations {
                 match self { $(Self::$operation(_) => $since,)* }
             }
 
-            /// Has the reply visited by its own type.
+            /// Calls the visitor with the concrete reply.
             pub fn visit<V, T>(&self, visitor: &V) -> T
             where
                 $(V: Visit<$reply, Output = T>,)*
@@ -249,7 +254,7 @@ macro_rules! operations {
     (@optional $value:expr) => { Some($value) };
 }
 
-// Opcodes from 0x1000 are this project's: the original's are unknown.
+// Opcodes from 0x1000 are this project's own, because AWS's are unknown.
 operations! {
     // since, operation      reply                who may ask    effect   opcode  approved for
     1:  DescribeHsm       -> HsmDescription,      Public,        None,    -,      -;

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// A parameter set of FIPS 204, named after its matrix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "FIPS 204 has the names")]
+#[expect(missing_docs, reason = "named as in FIPS 204")]
 pub enum ParameterSet {
     MlDsa44,
     MlDsa65,
@@ -12,10 +12,10 @@ pub enum ParameterSet {
 }
 
 impl ParameterSet {
-    /// All of them.
+    /// All variants.
     pub const ALL: [Self; 3] = [Self::MlDsa44, Self::MlDsa65, Self::MlDsa87];
 
-    /// The length of a public key in bytes.
+    /// Returns the length of a public key in bytes.
     #[must_use]
     pub fn public_key_bytes(self) -> u32 {
         match self {
@@ -25,7 +25,7 @@ impl ParameterSet {
         }
     }
 
-    /// The length of a private key in bytes, as FIPS 204 writes it.
+    /// Returns the length of a private key in bytes, in the encoding of FIPS 204.
     #[must_use]
     pub fn private_key_bytes(self) -> u32 {
         match self {
@@ -35,7 +35,7 @@ impl ParameterSet {
         }
     }
 
-    /// The set of a key, public or private, of this length.
+    /// Returns the parameter set whose public or private keys have this length.
     #[must_use]
     pub fn of_length(bytes: u32) -> Option<Self> {
         Self::ALL.into_iter().find(|set| [set.public_key_bytes(), set.private_key_bytes()].contains(&bytes))

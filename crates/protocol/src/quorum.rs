@@ -1,9 +1,9 @@
-//! Quorum: operations that M of N users have to approve, by signing a token outside the HSM.
+//! Quorum authentication: operations that M of N users must approve, by signing a token outside the HSM.
 //!
-//! A user who wants something approved gets a [`Token`] from every HSM and writes them to one file, one after the
-//! other. The approvers sign that file (RSA-2048, PKCS #1 v1.5, SHA-256), so that one signature does for all HSMs, and
-//! each HSM takes the signatures with the whole file ([`ApproveToken`]). The token is used up by the one operation
-//! that succeeds.
+//! The requester gets a [`Token`] from every HSM, and concatenates them in one file. The approvers sign that
+//! file (RSA-2048, PKCS #1 v1.5, SHA-256), so that one signature is valid for all HSMs. Each HSM receives the
+//! signatures together with the whole file ([`ApproveToken`]). The first operation that succeeds consumes the
+//! token.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,27 +12,27 @@ use super::key_handle::KeyHandle;
 pub use super::service::Service;
 use super::user_type::UserType;
 
-/// The longest registration token, in bytes.
+/// The maximum length of a registration token, in bytes.
 pub const MAX_REGISTRATION_TOKEN: usize = 245;
 
-/// The most tokens in a file: one for each HSM.
+/// The maximum number of tokens in a file: one for each HSM.
 pub const MAX_TOKENS: usize = 32;
 
-/// Bytes of a signature.
+/// The length of a signature, in bytes.
 pub const SIGNATURE: usize = 256;
 
-/// Registers the caller's public key, by which its approvals are verified, in place of an earlier one.
+/// Registers the public key that verifies the caller's approvals, replacing any earlier one.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RegisterQuorumKey {
     /// The caller's type.
     pub user_type: UserType,
     /// The caller's name.
     pub name: String,
-    /// Any bytes, at most [`MAX_REGISTRATION_TOKEN`].
+    /// Arbitrary bytes, at most [`MAX_REGISTRATION_TOKEN`].
     pub token: Vec<u8>,
-    /// The signature of the token: it proves that the caller has the private key.
+    /// The signature of the token, which proves possession of the private key.
     pub signature: Vec<u8>,
-    /// An RSA key of 2048 bits, as SubjectPublicKeyInfo in DER.
+    /// A 2048-bit RSA key, as SubjectPublicKeyInfo in DER.
     pub public_key: Vec<u8>,
 }
 
@@ -45,41 +45,42 @@ impl About for RegisterQuorumKey {
 /// Sets how many COs have to approve the operations of a service.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct SetMValue {
-    /// [`Service::UserManagement`] or [`Service::MiscCo`]; a key gets its M value when it is made.
+    /// The service: [`Service::UserManagement`] or [`Service::MiscCo`]. A key gets its M value when it is
+    /// created.
     pub service: Service,
-    /// 2 to 8, and no more than there are COs.
+    /// The number of approvals: 2 to 8, and no more than there are COs.
     pub m: u8,
 }
 
 impl About for SetMValue {}
 
-/// Asks how many have to approve the operations of a service; 1 means no approval.
+/// Requests the number of approvals that a service needs; 1 means none.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct GetMValue {
-    /// Any.
+    /// The service.
     pub service: Service,
 }
 
 impl About for GetMValue {}
 
-/// Gets a token for one operation, to be approved. It ends with the login, or after ten minutes.
+/// Requests a token for one operation. The token expires with the login, or after ten minutes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct GetToken {
-    /// The one that the operation belongs to.
+    /// The quorum service of the operation.
     pub service: Service,
     /// The caller's name.
     pub name: String,
-    /// The key of the operation; `KeyHandle(0)` if it is not about one.
+    /// The key of the operation, or `KeyHandle(0)` if it has none.
     pub key: KeyHandle,
 }
 
-// It names a key, but neither uses nor changes it.
+// The request names a key, but neither uses nor changes it.
 impl About for GetToken {}
 
-/// One user's approval of a token that the caller got in this session.
+/// Submits one user's approval of a token that the caller got in this session.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ApproveToken {
-    /// The whole file that was signed: tokens of one or several HSMs, one of them this HSM's.
+    /// The whole file that was signed: the tokens of one or more HSMs, including this one.
     pub tokens: Vec<u8>,
     /// The approver's type.
     pub user_type: UserType,
@@ -106,22 +107,22 @@ impl About for ListTokens {}
 pub struct TokenRow {
     /// The token's purpose and owner.
     pub about: TokenAbout,
-    /// Seconds until it expires.
+    /// The number of seconds until the token expires.
     pub validity: u32,
-    /// How many approvals it needs.
+    /// The number of approvals that the token needs.
     pub required: u8,
-    /// Names of those who have approved it and still may.
+    /// The names of the users who have approved the token, and are still allowed to.
     pub approvers: Vec<String>,
 }
 
-/// Deletes tokens of the caller.
+/// Deletes quorum tokens.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum DeleteTokens {
-    /// The one of this HSM in a file of tokens.
+    /// Deletes this HSM's token in a file of tokens.
     OfFile(Vec<u8>),
-    /// All, whatever session they were got in.
+    /// Deletes all of the caller's tokens, from any session.
     All,
-    /// Those of all users. It takes a CO.
+    /// Deletes the tokens of all users. Requires a CO.
     OfEverybody,
 }
 
@@ -130,15 +131,15 @@ impl About for DeleteTokens {}
 /// The purpose and the owner of a token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TokenAbout {
-    /// Counts from 1 on each HSM, anew after each start.
+    /// The token's ID, which counts from 1 on each HSM and restarts with it.
     pub id: u32,
-    /// The one that its operation belongs to.
+    /// The quorum service of the operation.
     pub service: Service,
     /// The HSM's node id.
     pub node: u32,
-    /// The key that it is good for; 0 if it is not about one.
+    /// The key that the token is valid for, or 0 if it has none.
     pub key: KeyHandle,
-    /// Name of the user who got it.
+    /// The name of the user who requested the token.
     pub user: String,
 }
 
@@ -147,23 +148,24 @@ pub struct TokenAbout {
 pub struct Token {
     /// The token's purpose and owner.
     pub about: TokenAbout,
-    /// At most 16 bytes.
+    /// The ID of the issuing HSM, at most 16 bytes.
     pub hsm_id: String,
-    /// Random: no two tokens are alike.
+    /// A random value that makes the token unique.
     pub nonce: [u8; 32],
 }
 
-/// The first bytes of a token; the digit is its version.
+/// The prefix of a token. The digit is the format version.
 const MAGIC: &[u8; 8] = b"CHSMTOK1";
 
 const NAME: usize = 32;
 const HSM_ID: usize = 16;
 
 impl Token {
-    /// Bytes of a token: the magic, four numbers in big endian, two texts filled up with zeros, and the nonce.
+    /// The size of a token in bytes: the prefix, four big-endian numbers, two zero-padded strings, and the
+    /// nonce.
     pub const SIZE: usize = MAGIC.len() + 4 * 4 + NAME + HSM_ID + 32;
 
-    /// The bytes that are signed.
+    /// Returns the bytes that are signed.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let TokenAbout { id, service, node, key, user } = &self.about;
@@ -177,7 +179,8 @@ impl Token {
         bytes
     }
 
-    /// Whether it is what was asked of this HSM: whoever signs it approves this and nothing else.
+    /// Returns whether the token matches the request and the HSM. Whoever signs it approves exactly what it
+    /// says.
     #[must_use]
     pub fn is_for(&self, asked: &GetToken, hsm_id: &str) -> bool {
         let TokenAbout { service, key, user, id: _, node: _ } = &self.about;
@@ -186,17 +189,17 @@ impl Token {
             && self.hsm_id == hsm_id
     }
 
-    /// Whether bytes begin like a token, whole or not.
+    /// Returns whether bytes begin with the prefix of a token.
     #[must_use]
     pub fn begins(bytes: &[u8]) -> bool {
         bytes.starts_with(MAGIC)
     }
 
-    /// Reads a file of one or several tokens.
+    /// Parses a file of one or more tokens.
     ///
     /// # Errors
     ///
-    /// If it is anything else; the first fault is reported.
+    /// Returns the first problem found.
     pub fn parse_file(bytes: &[u8]) -> Result<Vec<Self>, NotTokens> {
         if bytes.is_empty() || !bytes.len().is_multiple_of(Self::SIZE) {
             return Err(NotTokens::Size(bytes.len()));
@@ -207,7 +210,8 @@ impl Token {
         bytes.chunks(Self::SIZE).map(|token| Self::parse(token).ok_or(NotTokens::Content)).collect()
     }
 
-    /// Takes only what [`to_bytes`](Self::to_bytes) can have written, so that no two files read as the same tokens.
+    /// Parses one token. Accepts only the output of [`to_bytes`](Self::to_bytes), so that no two files parse
+    /// as the same tokens.
     fn parse(bytes: &[u8]) -> Option<Self> {
         let rest = bytes.strip_prefix(MAGIC)?;
         let (id, rest) = number(rest)?;
@@ -222,16 +226,16 @@ impl Token {
     }
 }
 
-/// Why a file does not hold tokens.
+/// An error from parsing a file of tokens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotTokens {
-    /// Truncated, or something else.
+    /// The size is not a multiple of the token size.
     #[error("Invalid Token Size: {0} (a token has {size} bytes)", size = Token::SIZE)]
     Size(usize),
-    /// More than any cluster has HSMs.
+    /// The file has more tokens than a cluster can have HSMs.
     #[error("number of tokens in the file is more than {MAX_TOKENS}")]
     TooMany,
-    /// The right size, but not tokens.
+    /// The size is right, but the contents are not tokens.
     #[error("not a token")]
     Content,
 }
@@ -265,7 +269,7 @@ mod tests {
         let bytes = token().to_bytes();
         assert_eq!(bytes.len(), Token::SIZE);
         assert_eq!(Token::parse_file(&bytes.repeat(2)), Ok(vec![token(), token()]));
-        // The magic, the padding of the name, and that of the HSM's id.
+        // Corrupt the prefix, the padding of the name, and the padding of the HSM's ID.
         for at in [0, 8 + 16 + 20, 8 + 16 + 32 + 15] {
             let mut altered = bytes.clone();
             altered[at] ^= 1;

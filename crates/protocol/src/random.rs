@@ -1,4 +1,4 @@
-//! Random numbers for programs.
+//! Random number generation.
 
 use std::fmt;
 
@@ -7,19 +7,19 @@ use serde::{Deserialize, Serialize};
 use super::SecretBytes;
 use super::about::About;
 
-/// An HSM gives no more bytes than this at once.
+/// The maximum number of random bytes in one request.
 pub const MAX_RANDOM: u32 = 16 * 1024;
 
-/// Draws random bytes.
+/// Generates random bytes.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct GenerateRandom {
-    /// At most [`MAX_RANDOM`].
+    /// The number of bytes, at most [`MAX_RANDOM`].
     pub bytes: u32,
 }
 
 impl About for GenerateRandom {}
 
-/// Bytes that nobody else knows.
+/// Random bytes, which are treated as a secret.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RandomBytes(pub SecretBytes);
 

@@ -1,22 +1,24 @@
-//! The closed table of reasons why an HSM says no.
+//! The closed table of errors that an HSM returns.
 
 use serde::{Deserialize, Serialize};
 
-/// A line of the table gives the protocol version that added a reason, its name, the substitute that older clients get,
-/// its code and its text, and, where the text was improved later, the one that the audit log keeps.
+/// Defines [`Refusal`]. Each row has the protocol version that added it, its name, the substitute that older
+/// clients get, its code and its text. If the text was improved later, the row also has the original, which
+/// the audit log keeps.
 macro_rules! refusals {
     ($(
         $(#[$doc:meta])*
         $since:literal: $name:ident $(or $substitute:ident)? = $code:literal, $text:literal $(, logged as $logged:literal)?;
     )*) => {
-        /// Why an HSM did not do what it was asked. Nothing has changed there but counted failures.
+        /// The reason why an HSM rejected a request. Nothing has changed on the HSM, except for failure
+        /// counts.
         ///
-        /// New ones go to the end: the order is the wire format.
+        /// New variants must be appended: their order is the wire format.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
         pub enum Refusal { $($(#[$doc])* $name,)* }
 
         impl Refusal {
-            /// All of them.
+            /// All variants.
             pub const ALL: &[Self] = &[$(Self::$name,)*];
 
             /// Returns the first protocol version that has this refusal.
@@ -25,8 +27,8 @@ macro_rules! refusals {
                 match self { $(Self::$name => $since,)* }
             }
 
-            /// Returns the refusal that clients of a version know for this one. A response that they cannot read would
-            /// cost them the connection, and the login with it.
+            /// Returns this refusal, or its substitute if clients of `version` do not know it. A response
+            /// that they cannot decode would cost them the connection, and with it the login.
             #[must_use]
             pub fn as_known_to(self, version: u16) -> Self {
                 match self {
@@ -35,20 +37,21 @@ macro_rules! refusals {
                 }
             }
 
-            /// The number in the audit log. Numbers from 0x10000 are this project's: the original's are unknown.
+            /// Returns the code in the audit log. Codes from 0x10000 are this project's own, because AWS's
+            /// are unknown.
             #[must_use]
             pub fn code(self) -> u32 {
                 match self { $(Self::$name => $code,)* }
             }
 
-            /// The words that a console prints after `failed:`.
+            /// Returns the text that the tools print after `failed:`.
             #[must_use]
             pub fn text(self) -> &'static str {
                 match self { $(Self::$name => $text,)* }
             }
 
-            /// The words in the audit log. Each record hashes its text, so these never change: older logs would no
-            /// longer verify.
+            /// Returns the text in the audit log. Records hash this text, so it can never change: older logs
+            /// would no longer verify.
             #[must_use]
             pub fn logged(self) -> &'static str {
                 match self { $(Self::$name => refusals!(@logged $text $(, $logged)?),)* }
@@ -64,32 +67,32 @@ refusals! {
     1: LoginFailure = 0xa3, "HSM Error: RET_USER_LOGIN_FAILURE";
     /// No user has this type and name.
     1: NoSuchUser = 0xce, "HSM Error: This user doesn't exist";
-    /// The operation does not take users of this type.
+    /// The operation does not apply to users of this type.
     1: InvalidUserType = 0xdb, "invalid user type";
     /// Another user has this type and name.
     1: UserExists = 0x10001, "HSM Error: This user is already created";
-    /// The operation does not take this name or another of its values.
+    /// A name or another argument is invalid.
     1: InvalidInput = 0x10002, "HSM Error: Invalid input data/params";
     /// The password is too short or too long.
     1: PasswordLength = 0x10003, "min pswd len 7 and max pswd len 32";
     /// The operation needs a login.
     1: NotLoggedIn = 0x10004, "HSM Error: No user is logged in to do this operation";
-    /// The operation is for other users.
+    /// The logged-in user may not request this operation.
     1: NotAuthorized = 0x10005, "HSM Error: The current logged in user is not authorized to do this operation";
     /// The user has a session open.
     1: UserIsLoggedIn = 0x10006, "HSM Error: Deletion or Changing password of a logged in User is denied";
-    /// Too many wrong passwords; only a CO's changePswd unlocks.
+    /// Too many wrong passwords were given. Only a CO's `changePswd` unlocks the user.
     1: UserLockedOut = 0x10007, "HSM Error: This user is locked out after too many login failures";
     /// The HSM holds 1,024 users.
     1: TooManyUsers = 0x10008, "HSM Error: The maximum number of users is reached";
-    /// The change may not be durable; the HSM tries its store again before the next one.
+    /// The change may not be durable. The HSM retries its store before the next change.
     1: StoreFailure = 0x10009, "HSM Error: The change could not be stored, try again when the HSM's disk has space",
         logged as "HSM Error: The change could not be stored, no more changes until the HSM is restarted";
-    /// The HSM did another operation under the same id.
+    /// The HSM executed a different operation under the same ID.
     1: OperationIdReused = 0x1000a, "HSM Error: Operation id is already used for another operation";
     /// The HSM is stopping.
     1: ShuttingDown = 0x1000b, "HSM Error: The HSM is shutting down";
-    /// No memory or no random numbers were to be had; the HSM's log may say more.
+    /// Memory or random numbers were unavailable. The HSM's log may have details.
     1: OutOfResources = 0x1000c, "HSM Error: The HSM is out of resources";
     /// No key has this handle.
     1: InvalidHandle = 0xa8, "HSM Error: Invalid object handle is passed to this operation";
@@ -99,132 +102,134 @@ refusals! {
     1: KeyAccessDenied = 0xc6, "HSM Error: Key Access is denied";
     /// The HSM holds 16,666 keys.
     1: TooManyKeys = 0x1000d, "HSM Error: The maximum number of keys is reached";
-    /// A user's keys cannot outlive the user.
+    /// The user still owns keys, which cannot outlive their owner.
     1: UserOwnsKeys = 0x1000e, "HSM Error: This user owns keys and cannot be deleted";
     /// OBJ_ATTR_DESTROYABLE is 0.
     1: KeyNotDestroyable = 0x1000f, "HSM Error: This key is not destroyable";
-    /// Nobody may set the attribute.
+    /// The attribute is read-only.
     1: AttributeReadOnly = 0x10010, "HSM Error: This attribute is not modifiable";
-    /// It was altered, or it is a key where a user is wanted, or the other way round.
+    /// The object was altered, or is a key where a user is expected, or the reverse.
     1: MaskedObjectInvalid = 0x10011, "HSM Error: The masked object is damaged or of another kind";
-    /// This HSM shares no origin, and so no masking key, with the one that made the object.
+    /// The object was created by an HSM with another masking key.
     1: MaskedObjectForeign = 0x10012, "HSM Error: The masked object belongs to another clone family",
         logged as "HSM Error: The masked object is of another clone family";
-    /// Users are found by type and name.
+    /// No user with the type and name of the key's owner, or of a user that it is shared with, exists.
     1: MaskedOwnerMissing = 0x10013, "HSM Error: The owner of the key, or a user it is shared with, doesn't exist on this HSM";
-    /// A copy replaces the same key only.
+    /// A different key has the handle. A copy can replace only the same key.
     1: HandleTaken = 0x10014, "HSM Error: Another key has this handle on this HSM";
-    /// Nobody owns the cluster yet; the HSM answers public questions only.
+    /// The cluster has no owner yet, so the HSM serves only public requests.
     1: NotInitialized = 0x10015, "HSM Error: The cluster is not initialized";
-    /// Others have to approve it, and no token has enough approvals.
+    /// The operation needs a quorum, and no token has enough approvals.
     1: MxnAuthFailed = 0x10016, "RET_MXN_AUTH_FAILED";
-    /// It is another kind of key, or not a key.
+    /// The bytes are another type of key, or not a key.
     1: PublicKeyInvalid = 0x10017, "HSM Error: The public key is not an RSA key of 2048 bits";
-    /// One person could approve twice.
+    /// Another user has registered the key, so one person could approve twice.
     1: PublicKeyTaken = 0x10018, "HSM Error: The public key is registered for another user";
-    /// registerQuorumPubKey would end the second factor.
+    /// `registerQuorumPubKey` would replace the user's second factor.
     1: PublicKeyIsSecondFactor = 0x10019, "HSM Error: The key is the second factor of this user, changePswd -2fa changes it";
-    /// It signs something else, another key made it, or it is damaged.
+    /// The signature is over other data, by another key, or damaged.
     1: SignatureInvalid = 0x1001a, "HSM Error: The signature does not verify";
-    /// With more, nothing could ever be approved.
+    /// M is out of range. If it exceeded the number of COs, nothing could be approved.
     1: MValueInvalid = 0x1001b, "HSM Error: M must be 2 to 8 and no more than the number of COs",
         logged as "HSM Error: M is to be 2 to 8, and at most the number of COs with a registered key";
-    /// Service 4 approves changes of M values: fewer COs than service 3 needs must not be able to lower that number.
+    /// Service 4 approves changes of M values, so its M must not be lower: fewer COs could then lower that of
+    /// service 3.
     1: MValueOrder = 0x1001c, "HSM Error: M of service 4 must be set first and must not be less than that of service 3",
         logged as "HSM Error: M of service 4 is to be set first, and never below that of service 3";
-    /// Its operations need no approval, or the keys have M values of their own.
+    /// The service's operations need no approval, or each key has its own M value.
     1: NoMValue = 0x1001d, "HSM Error: This service has no M value that could be set";
-    /// A token would be good for nothing.
+    /// No approvals are required, so a token would be useless.
     1: NoQuorum = 0x1001e, "HSM Error: No approvals are needed for this, M is not set";
     /// The HSM holds 1,024 tokens, and none of them has expired.
     1: TooManyTokens = 0x1001f, "HSM Error: The maximum number of tokens is reached";
-    /// The name is another user's.
+    /// The request names another user.
     1: TokenForAnother = 0x10020, "HSM Error: A token is given only to the user who is logged in",
         logged as "HSM Error: A token is given to the user who is logged in only";
-    /// None in the file is this HSM's.
+    /// No token in the file was issued by this HSM.
     1: TokenForeign = 0x10021, "HSM Error: The token belongs to another HSM",
         logged as "HSM Error: The token is of another HSM";
-    /// The HSM no longer has it.
+    /// The HSM no longer has the token.
     1: TokenGone = 0x10022, "HSM Error: The token was used or deleted, or its login has ended";
-    /// Another user got it.
+    /// The token was issued to another user.
     1: TokenOfAnother = 0x10023, "HSM Error: The token belongs to another user",
         logged as "HSM Error: The token is of another user";
-    /// The same user got it on another connection.
+    /// The token was issued to the same user on another connection.
     1: TokenOfAnotherSession = 0x10024, "HSM Error: The token belongs to another session",
         logged as "HSM Error: The token is of another session";
-    /// It is older than ten minutes.
+    /// The token is older than ten minutes.
     1: TokenExpired = 0x10025, "HSM Error: The token has expired";
-    /// One approval counts once.
+    /// Each approver counts only once.
     1: AlreadyApproved = 0x10026, "HSM Error: This approver has already approved the token",
         logged as "HSM Error: This approver has approved the token already";
-    /// No key would verify a signature.
+    /// The approver has no key to verify the signature with.
     1: ApproverNotRegistered = 0x10027, "HSM Error: This approver has no registered public key";
-    /// COs approve what officers do; who may use a key approves its use.
+    /// COs approve administrative operations, and a key's users approve its use. This user is neither.
     1: NotAnApprover = 0x10028, "HSM Error: This user may not approve this",
         logged as "HSM Error: This user is none of those who may approve this";
-    /// Nothing could ever be approved again.
+    /// Without this CO, nothing could be approved any more.
     1: OfficerNeeded = 0x10029, "HSM Error: Without this CO fewer than M approvers would be left",
         logged as "HSM Error: The quorum needs this CO, fewer than M would be left to approve";
-    /// The user has one, and the login brings no signature.
+    /// The user has a second factor, and the login carries no signature.
     1: SecondFactorMissing = 0x1002a, "HSM Error: This user logs in with a second factor, use -2fa and sign the digests";
-    /// This session has no digest for this user and this purpose, or has used it.
+    /// This session has no unused digest for this user and purpose.
     1: DigestUnknown = 0x1002b, "HSM Error: No digest was given for this, or it was used already";
     /// CUs and the AU log in by password alone.
     1: SecondFactorForOfficers = 0x1002c, "HSM Error: Only a CO can have a second factor";
-    /// Its attributes forbid it, or it is of another kind.
+    /// The key's attributes forbid the operation, or its type does not match the mechanism.
     1: KeyUnfit = 0x1002d, "HSM Error: The key does not allow this, or the mechanism does not fit it";
-    /// The signature, if any, is of another digest, such as an earlier one.
+    /// The request has no signature of the latest digest.
     1: DigestUnsigned = 0x1002e, "HSM Error: The latest digest is not signed",
         logged as "HSM Error: The digest that was given last is not signed";
-    /// The original has it, this HSM does not.
+    /// AWS offers the service, but this HSM does not.
     1: ServiceNotOffered = 0x1002f, "HSM Error: This HSM does not offer this service";
-    /// It would undo a change that others have approved since.
+    /// Inserting the copy would undo a change that was approved since.
     1: CopyIsOlder = 0x10030, "HSM Error: The copy is older than an approved change of this key",
         logged as "HSM Error: The copy is older than what was approved for this key since";
-    /// The signature is not one of this hash by this key.
+    /// The signature does not match the hash and the key.
     2: BadSignature or SignatureInvalid = 0x1b, "CSP Error: ERR_BAD_PKCS_DATA";
     /// OBJ_ATTR_EXTRACTABLE is 0.
     2: KeyNotExtractable or KeyUnfit = 0x10031, "HSM Error: This key is not extractable";
     /// OBJ_ATTR_WRAP_WITH_TRUSTED is 1, and the wrapping key's OBJ_ATTR_TRUSTED is 0.
     2: TrustedKeyNeeded or KeyUnfit = 0x10032, "HSM Error: Only a trusted key may wrap this key";
-    /// It could be a key that only trusted keys may wrap.
+    /// The plaintext could be a key that only trusted keys may wrap.
     2: TrustedKeyDecrypts or KeyUnfit = 0x10033, "HSM Error: A trusted key, or one that only trusted keys may wrap, does not decrypt data";
-    /// It was altered, cut, or wrapped otherwise: by another key or mechanism, or the value is of another kind. Which of
-    /// them stays unsaid, as it could help to find the value.
+    /// The wrapped key was altered or truncated, was wrapped with another key or mechanism, or is of another
+    /// type. The cause is not disclosed, because it could help to recover the value.
     2: WrappedKeyInvalid or InvalidInput = 0x10034, "HSM Error: The wrapped key cannot be unwrapped";
-    /// The same command of the same CO created the user with the same password, which is still the user's.
+    /// The same command by the same CO already created the user, who still has that password.
     2: CreatedAlready or UserExists = 0x10035, "HSM Error: This user is already created, by this command";
-    /// The same command deleted the user.
+    /// The same command already deleted the user.
     2: DeletedAlready or NoSuchUser = 0x10036, "HSM Error: This user is already deleted, by this command";
-    /// As [`CreatedAlready`](Self::CreatedAlready), for a command that gave the user a second factor, too.
+    /// Like [`CreatedAlready`](Self::CreatedAlready), for a command that also set a second factor.
     2: CreatedWithSecondFactor or UserExists = 0x10037, "HSM Error: This user is already created with a second factor, by this command";
-    /// The client says so for the HSM, which would hang up.
+    /// The client reports this on behalf of an older HSM, which would close the connection.
     3: OlderRelease or ServiceNotOffered = 0x10038, "HSM Error: This HSM is of an older release, which cannot do this";
     /// The HSM holds 60 certificates.
     4: TooManyCertificates or OutOfResources = 0x10039, "HSM Error: The maximum number of certificates is reached";
-    /// Not a CA's certificate, or with a key that is not allowed, or its chain is not whole and in order.
+    /// The certificate is not a CA's, its key type is not allowed, or its chain is incomplete or out of
+    /// order.
     5: TrustAnchorInvalid or InvalidInput = 0x1003a, "HSM Error: This certificate cannot be a trust anchor";
-    /// The HSM has two.
+    /// The HSM already has two trust anchors.
     5: TooManyTrustAnchors or OutOfResources = 0x1003b, "HSM Error: The maximum number of trust anchors is reached";
-    /// No client could connect any more.
+    /// Without a trust anchor, no client could connect.
     5: TrustAnchorNeeded or InvalidInput = 0x1003c, "HSM Error: Client certificates can be required only with a trust anchor";
-    /// Whoever requires client certificates has to have one.
+    /// Only a client that has a certificate may change whether one is required.
     5: ClientCertificateNeeded or NotAuthorized = 0x1003d, "HSM Error: Only a connection with a client certificate can do this";
-    /// The key that wraps or unwraps has a template for keys, and this one has other values.
+    /// The key does not match the wrap or unwrap template of the wrapping key.
     7: TemplateExcludesKey or KeyUnfit = 0x1003e, "HSM Error: The wrapping key's template does not allow this key";
-    /// Another client has reserved the same thing for a change.
+    /// Another client has reserved the same resource for a change.
     8: Reserved or OutOfResources = 0x1003f, "HSM Error: Another client is changing this, try again";
-    /// The user's password is not the one with which the ticket was got.
+    /// The user's password has changed since the ticket was issued.
     8: PasswordChanged or LoginFailure = 0x10040, "HSM Error: The password has changed since this login";
-    /// The login that the ticket proves was ended, as by closeSessions.
+    /// The login behind the ticket was ended, for example by `closeSessions`.
     8: LoginEnded or LoginFailure = 0x10041, "HSM Error: This login was ended";
     /// The HSM is throttling. The request can be sent again.
     9: Busy or OutOfResources = 0xbb, "HSM Error: HSM is already busy generating the keys(or random bytes) for another request.";
-    /// The cluster's type forbids it, as it does the next five.
+    /// The cluster's FIPS mode forbids the algorithm.
     9: NotInFipsMode or PolicyViolation = 0x10050, "HSM Error: FIPS mode does not allow Ed25519, 3DES key generation or 3DES encryption";
-    /// Signatures with this padding are allowed.
+    /// FIPS mode forbids encryption with this padding, but allows signatures.
     9: RsaPkcs1InFipsMode or PolicyViolation = 0x10051, "HSM Error: FIPS mode does not allow RSA PKCS #1 v1.5 encryption, use OAEP";
-    /// An ECDSA signature of a hash that is weaker than the curve.
+    /// The hash of an ECDSA signature is weaker than the curve.
     9: WeakHash or PolicyViolation = 0x10052, "HSM Error: Digest security strength is weaker than the key security strength";
     /// hsm1.medium lacks the feature.
     9: NeedsHsm2m or PolicyViolation = 0x10053, "HSM Error: This operation needs HSM type hsm2m.medium";
@@ -234,12 +239,13 @@ refusals! {
     9: DuplicateKeyId or InvalidInput = 0x10055, "HSM Error: Another key has this id";
     /// The key of a creation was deleted or changed before the commit arrived.
     11: KeySuperseded or HandleTaken = 0x10056, "HSM Error: The key was deleted or changed while it was being created";
-    /// The commit came after its reservation had expired. Nobody has had the resource since, so it may be sent again.
+    /// The commit arrived after its reservation had expired. No other client has taken the resource since, so
+    /// it may be sent again.
     11: ReservationExpired or Reserved = 0x10057, "HSM Error: The change arrived too late, try again";
 }
 
 impl Refusal {
-    /// Whether it is for a request that was done already, by the command that is repeated.
+    /// Returns whether the refusal means that an earlier attempt of the same command already succeeded.
     #[must_use]
     pub fn is_of_repetition(self) -> bool {
         matches!(self, Self::CreatedAlready | Self::CreatedWithSecondFactor | Self::DeletedAlready)

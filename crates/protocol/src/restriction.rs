@@ -1,19 +1,21 @@
-//! What AWS's HSM types and cluster modes reject: one table for enforcement, for the report of `hsmd exec` and for the
-//! manual. The crate `hsm` has the conditions of the rules that HSMs check; clients check the others where they apply.
+//! The restrictions of AWS's HSM types and cluster modes.
+//!
+//! One table serves enforcement, the report of `hsmd exec`, and the manual. The `hsm` crate has the
+//! conditions of the rules that HSMs check; clients check the others.
 
 use super::ClusterType::{self, Hsm1, Hsm2mFips, Hsm2mNonFips};
 use super::Refusal;
 use Checker::{Client, Hsm};
 
-/// Something that clusters of some types reject.
+/// An operation that clusters of some types reject.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Restriction {
-    /// The name by which code refers to it.
+    /// The identifier of the restriction.
     pub rule: Rule,
-    /// The types that reject it.
+    /// The cluster types that enforce it.
     pub types: &'static [ClusterType],
-    /// Who detects a violation.
+    /// The component that detects a violation.
     pub checker: Checker,
     /// The rejected operation.
     pub operation: &'static str,
@@ -23,17 +25,18 @@ pub struct Restriction {
     pub evidence: &'static str,
 }
 
-/// Who detects the violation of a rule.
+/// The component that detects the violation of a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Checker {
-    /// The HSMs, for every client, with this response.
+    /// The HSM checks the rule for every client, and responds with this refusal.
     Hsm(Refusal),
-    /// `cloudhsm-cli` or the PKCS #11 library, which stand for Client SDK 5.
+    /// `cloudhsm-cli` or the PKCS #11 library checks the rule, as Client SDK 5 does.
     Client,
 }
 
 impl Restriction {
-    /// Whether only hsm1.medium rejects it. AWS no longer creates clusters of that type.
+    /// Returns whether only hsm1.medium enforces the restriction. AWS no longer creates clusters of that
+    /// type.
     #[must_use]
     pub fn is_hsm1_only(&self) -> bool {
         self.types == HSM1
@@ -45,7 +48,7 @@ const FIPS: &[ClusterType] = &[Hsm1, Hsm2mFips];
 const HSM1: &[ClusterType] = &[Hsm1];
 const HSM2M: &[ClusterType] = &[Hsm2mFips, Hsm2mNonFips];
 
-/// Makes each row a variant of [`Rule`] and an entry of [`RESTRICTIONS`].
+/// Defines a variant of [`Rule`] and an entry of [`RESTRICTIONS`] for each row.
 macro_rules! restrictions {
     ($($rule:ident: $types:expr, $checker:expr, $operation:literal, $remedy:literal, $evidence:literal;)*) => {
         /// The name of a [`Restriction`].
@@ -56,7 +59,7 @@ macro_rules! restrictions {
         pub static RESTRICTIONS: &[Restriction] = &[$(Rule::$rule.restriction(),)*];
 
         impl Rule {
-            /// Returns its row of the table.
+            /// Returns the rule's row of the table.
             #[must_use]
             pub const fn restriction(self) -> Restriction {
                 match self {$(

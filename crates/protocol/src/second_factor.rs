@@ -1,4 +1,4 @@
-//! The second factor of a login: a digest that the HSM hands out, signed with the user's private key.
+//! Two-factor authentication: the user signs a digest that the HSM issues.
 
 use std::fmt;
 
@@ -7,19 +7,19 @@ use serde::{Deserialize, Serialize};
 use super::about::About;
 use super::user_type::UserType;
 
-/// A digest that an HSM issues to be signed: the SHA-256 of bytes that it keeps to itself, good for one use in one
-/// session.
+/// A challenge that an HSM issues for signing: the SHA-256 of bytes that it keeps secret. It is valid for one
+/// use in one session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Digest(pub [u8; 32]);
 
-/// Asks for a digest; an earlier one of this session becomes void.
+/// Requests a digest, which invalidates the session's previous one.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct GetDigest {
     /// The purpose of the signature.
     pub purpose: Purpose,
-    /// The type of the user who is to sign.
+    /// The type of the user who will sign.
     pub user_type: UserType,
-    /// The name of the user who is to sign.
+    /// The name of the user who will sign.
     pub name: String,
 }
 
@@ -29,31 +29,31 @@ impl About for GetDigest {
     }
 }
 
-/// The one thing that a signature is good for.
+/// The only operation that a signature is valid for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Purpose {
-    /// To create a user with this second factor.
+    /// Creating a user with this second factor.
     CreateUser,
-    /// To change a password, and set this second factor.
+    /// Changing a password and setting this second factor.
     ChangePassword,
-    /// To log in.
+    /// Logging in.
     Login,
 }
 
-/// Signatures of digests, one for each HSM that gave one; an HSM looks for its own.
+/// Signatures of the digests of several HSMs. Each HSM looks for its own.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedDigests(pub Vec<(Digest, Vec<u8>)>);
 
 /// A second factor to be set.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewSecondFactor {
-    /// An RSA key of 2048 bits, as SubjectPublicKeyInfo in DER.
+    /// A 2048-bit RSA key, as SubjectPublicKeyInfo in DER.
     pub public_key: Vec<u8>,
-    /// Proves that the user has the private key.
+    /// Signatures that prove possession of the private key.
     pub signed: SignedDigests,
 }
 
-// A signature is half of a login: it must not reach a log.
+// A signature is a login credential, so it must not reach a log.
 impl fmt::Debug for SignedDigests {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "SignedDigests({})", self.0.len())

@@ -1,45 +1,45 @@
-//! Text and bytes that must not be seen.
+//! Containers for secrets, which are wiped on drop and cannot be printed.
 
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-/// A password: wiped from memory when dropped, without `Debug` or `Display`.
+/// A password. It is wiped on drop, and implements neither `Debug` nor `Display`.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Secret(Zeroizing<String>);
 
 impl Secret {
-    /// Takes over the text. If the caller has copies, the caller wipes them.
+    /// Takes ownership of the text. The caller must wipe any copies.
     #[must_use]
     pub fn new(text: String) -> Self {
         Self(Zeroizing::new(text))
     }
 
-    /// The text itself. A review looks at every place that calls this.
+    /// Returns the text. Every call of this method deserves review.
     #[must_use]
     pub fn expose(&self) -> &str {
         &self.0
     }
 }
 
-/// A key's value on its way into an HSM, or what came out: wiped from memory when dropped, without `Debug`.
+/// Secret bytes, such as a key's value or a plaintext. They are wiped on drop, and do not implement `Debug`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SecretBytes(Wiped);
 
 impl SecretBytes {
-    /// Takes over the bytes. If the caller has copies, the caller wipes them.
+    /// Takes ownership of the bytes. The caller must wipe any copies.
     #[must_use]
     pub fn new(mut bytes: Zeroizing<Vec<u8>>) -> Self {
         Self(Wiped(std::mem::take(&mut bytes)))
     }
 
-    /// The bytes themselves. A review looks at every place that calls this.
+    /// Returns the bytes. Every call of this method deserves review.
     #[must_use]
     pub fn expose(&self) -> &[u8] {
         self.0.as_ref()
     }
 }
 
-/// Bytes that are wiped when dropped, all at once: [`Zeroizing`] writes one at a time, which takes longer than
+/// Bytes that are wiped in bulk on drop. [`Zeroizing`] writes one byte at a time, which is slower than
 /// encrypting them.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wiped(#[serde(with = "super::byte_string")] Vec<u8>);
@@ -79,7 +79,7 @@ mod tests {
     use crate::session::Login;
     use crate::wrap::WrapHost;
 
-    /// A type, of which one asks whether `{:?}` formats it.
+    /// A probe for whether `T` implements `Debug`.
     struct Of<T>(PhantomData<T>);
 
     trait NotShown {
@@ -88,12 +88,12 @@ mod tests {
 
     impl<T> NotShown for Of<T> {}
 
-    /// Inherent, so that it is found before the trait's.
+    /// An inherent constant takes precedence over the trait's, if the bound holds.
     impl<T: Debug> Of<T> {
         const IS_SHOWN: bool = true;
     }
 
-    /// Hides the text, so that no panic message, log or error can contain it.
+    /// Secrets must not implement `Debug`, so that no panic message, log or error can contain them.
     const _: () = {
         assert!(Of::<String>::IS_SHOWN);
         assert!(!Of::<Secret>::IS_SHOWN);

@@ -2,29 +2,31 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The kinds of operations that need approvals. New ones go to the end: the order is the wire format.
+/// A class of operations that can require approvals.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Service {
-    /// Not offered by this HSM.
+    /// A service of AWS's HSMs that this HSM does not offer.
     BackupByCu,
-    /// Not offered by this HSM.
+    /// A service of AWS's HSMs that this HSM does not offer.
     BackupByCo,
-    /// Not offered by this HSM.
+    /// A service of AWS's HSMs that this HSM does not offer.
     Cloning,
-    /// Creating, copying and deleting users, and changing another one's password: approved by COs.
+    /// Creating, copying and deleting users, and changing another user's password. Approved by COs.
     UserManagement,
-    /// Setting M values: approved by COs.
+    /// Setting M values. Approved by COs.
     MiscCo,
-    /// Using a key: approved by those who may use it.
+    /// Using a key. Approved by the key's users.
     UseKey,
-    /// Sharing a key and changing its attributes: approved by those who may use it.
+    /// Sharing a key and changing its attributes. Approved by the key's users.
     ManageKey,
-    /// Trust anchors and client certificates: approved by COs. The original's old tools do not know it.
+    /// Configuring mutual TLS. Approved by COs. AWS's older tools do not know this service.
     Cluster,
 }
 
 impl Service {
-    /// Those of the original's old tools, in the order of their numbers.
+    /// The services of AWS's older tools, ordered by number.
     pub const ALL: [Self; 7] = [
         Self::BackupByCu,
         Self::BackupByCo,
@@ -35,7 +37,7 @@ impl Service {
         Self::ManageKey,
     ];
 
-    /// The number by which commands name it.
+    /// Returns the number by which commands refer to the service.
     #[must_use]
     pub fn number(self) -> u8 {
         match self {
@@ -50,24 +52,24 @@ impl Service {
         }
     }
 
-    /// The service of that number, if the original's old tools have one.
+    /// Returns the service with this number, if AWS's older tools have one.
     #[must_use]
     pub fn numbered(number: u8) -> Option<Self> {
         Self::ALL.into_iter().find(|service| service.number() == number)
     }
 
-    /// The service with that number in a token.
+    /// Returns the service that this number denotes in a token.
     pub(super) fn in_token(number: u8) -> Option<Self> {
         Self::numbered(number).or((number == Self::Cluster.number()).then_some(Self::Cluster))
     }
 
-    /// Whether its tokens are about one key.
+    /// Returns whether the service's tokens apply to one key.
     #[must_use]
     pub fn is_of_key(self) -> bool {
         matches!(self, Self::UseKey | Self::ManageKey)
     }
 
-    /// As `getMValue` shows it.
+    /// Returns the name that `getMValue` shows.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

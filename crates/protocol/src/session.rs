@@ -9,16 +9,16 @@ use super::second_factor::SignedDigests;
 use super::user::UserType;
 use super::{Secret, SecretBytes};
 
-/// Logs the connection in; whoever was logged in on it before no longer is.
+/// Logs the connection in, replacing any previous login.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Login {
-    /// With the name, it says which user.
+    /// The user's type.
     pub user_type: UserType,
-    /// Case does not count.
+    /// The user's name, which is case-insensitive.
     pub name: String,
-    /// Case counts.
+    /// The password, which is case-sensitive.
     pub password: Secret,
-    /// Needed for users who have one, ignored for others.
+    /// The signed digests. Required for users with a second factor, and ignored for others.
     pub second_factor: Option<SignedDigests>,
 }
 
@@ -36,13 +36,15 @@ impl About for Login {
     }
 }
 
-/// Repeats a login with a password that the client has kept. It is refused as [ended](super::Refusal::LoginEnded), without
-/// counting a failure, if the user's sessions were closed since the original login.
+/// Repeats a login with a password that the client has kept.
+///
+/// If the user's sessions were closed since the original login, it fails with
+/// [`LoginEnded`](super::Refusal::LoginEnded), and no failure is counted.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ResumeLogin {
     /// The original login.
     pub login: Login,
-    /// Milliseconds since then. A duration needs no common clock.
+    /// The milliseconds since the original login. A duration needs no common clock.
     pub age_ms: u64,
 }
 
@@ -60,45 +62,46 @@ impl About for ResumeLogin {
     }
 }
 
-/// Ends the connection's login; the connection stays.
+/// Ends the connection's login. The connection stays open.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Logout;
 
 impl About for Logout {}
 
-/// Asks for a ticket, by which other connections of the same program [join](JoinLogin) the caller's login. An earlier
-/// ticket of the connection becomes void.
+/// Requests a ticket with which the client's other connections can [join](JoinLogin) this login. Invalidates
+/// the connection's previous ticket.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct GetTicket;
 
 impl About for GetTicket {}
 
-/// Proves a login on another connection, for as long as that lasts.
+/// Proof of a login on another connection, valid for as long as that login lasts.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ticket {
-    /// The session that got it.
+    /// The session that requested the ticket.
     pub session: u32,
-    /// Random bytes. Since version 8 a stamp of the password's hash follows, by which any HSM of the cluster tells whether
-    /// that password would still be accepted. Since version 10 the first 16 bytes tell the HSM that gave the ticket whether
-    /// the user's sessions were closed since.
+    /// Random bytes. Since version 8 a stamp of the password's hash follows, from which any HSM of the
+    /// cluster can tell whether that password is still valid. Since version 10 the first 16 bytes tell the
+    /// issuing HSM whether the user's sessions were closed since.
     pub proof: SecretBytes,
 }
 
-/// Without the proof.
+/// Omits the proof.
 impl fmt::Debug for Ticket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Ticket").field("session", &self.session).finish_non_exhaustive()
     }
 }
 
-/// Logs the connection in as the user who got a ticket. No password is compared, which takes an HSM a tenth of a second.
+/// Logs the connection in with a ticket. This avoids hashing the password, which takes an HSM a tenth of a
+/// second.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct JoinLogin {
-    /// With the name, it says which user.
+    /// The user's type.
     pub user_type: UserType,
-    /// Case does not count.
+    /// The user's name, which is case-insensitive.
     pub name: String,
-    /// Got by the same user, from the same HSM.
+    /// A ticket that the same HSM issued to the same user.
     pub ticket: Ticket,
 }
 

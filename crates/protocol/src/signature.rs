@@ -1,4 +1,4 @@
-//! Signatures: made with private keys, checked with public ones.
+//! Signing and verification.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,15 +11,17 @@ use super::key_type::KeyType;
 pub struct Sign {
     /// A private key with OBJ_ATTR_SIGN.
     pub handle: KeyHandle,
-    /// It must fit the key.
+    /// The mechanism, which must match the key's type.
     pub mechanism: SignMechanism,
-    /// The hash of what is signed, as long as the mechanism's hash is, unless the scheme takes other bytes.
+    /// The hash to sign, of the length of the mechanism's hash. Some schemes take other data instead.
     pub hash: Vec<u8>,
 }
 
 impl Sign {
-    /// The same ECDSA signature, requested without naming a hash function that is weaker than the curve, whose order has
-    /// this many bytes. ECDSA reads the hash as a number, which leading zeros do not change.
+    /// Rewrites an ECDSA request so that it does not name a hash function weaker than the curve, whose order
+    /// has `order` bytes.
+    ///
+    /// The signature is the same: ECDSA reads the hash as an integer, which leading zeros do not change.
     #[must_use]
     pub fn into_raw_ecdsa(mut self, order: usize) -> Self {
         let widest = [Hash::Sha512, Hash::Sha384, Hash::Sha256, Hash::Sha224]
@@ -41,68 +43,70 @@ impl About for Sign {
     }
 }
 
-/// Checks a signature with a public key.
+/// Verifies a signature with a public key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Verify {
     /// A public key with OBJ_ATTR_VERIFY.
     pub handle: KeyHandle,
-    /// It must fit the key.
+    /// The mechanism, which must match the key's type.
     pub mechanism: SignMechanism,
-    /// The hash of what was signed, or other bytes, as for [`Sign`].
+    /// The hash that was signed, or other data, as for [`Sign`].
     pub hash: Vec<u8>,
-    /// Encoded as the mechanism's scheme has it.
+    /// The signature, in the encoding of the scheme.
     pub signature: Vec<u8>,
 }
 
 impl About for Verify {}
 
-/// How to sign.
+/// A signature scheme and its hash function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignMechanism {
-    /// It decides which kind of key is needed.
+    /// The scheme, which determines the key type.
     pub scheme: SignScheme,
-    /// It hashed what is signed.
+    /// The hash function that was applied to the message.
     pub hash: Hash,
 }
 
-/// How a hash is signed. New ones go to the end: the order is the wire format.
+/// A signature scheme.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SignScheme {
-    /// RSA, PKCS #1 v1.5.
+    /// RSA with PKCS #1 v1.5 padding.
     RsaPkcs,
-    /// RSA, PSS; signs with a salt as long as the hash, and verifies any.
+    /// RSA-PSS. Signs with a salt as long as the hash, and verifies any salt length.
     RsaPss,
-    /// Elliptic curves; the signature is in DER.
+    /// ECDSA. The signature is in DER.
     Ecdsa,
-    /// DSA; the signature is in DER.
+    /// DSA. The signature is in DER.
     Dsa,
-    /// RSA, PKCS #1 v1.5, of any bytes that the modulus has room for, in place of a hash and its name.
+    /// RSA with PKCS #1 v1.5 padding, over any data that fits the modulus instead of a DigestInfo.
     RsaPkcsAny,
-    /// RSA without padding, of as many bytes as the modulus has.
+    /// Raw RSA, over data as long as the modulus.
     RsaRaw,
-    /// RSA, PSS, with a salt of so many bytes.
+    /// RSA-PSS with a salt of this many bytes.
     RsaPssWithSalt(u16),
-    /// Ed25519, of the message itself.
+    /// Ed25519, over the message itself.
     Ed25519,
-    /// Ed25519ph, of a SHA-512 hash.
+    /// Ed25519ph, over a SHA-512 hash.
     Ed25519ph,
-    /// ML-DSA, of the message itself.
+    /// ML-DSA, over the message itself.
     MlDsa,
-    /// ML-DSA, of 64 bytes that somebody else made of the message and the public key: FIPS 204 calls them µ.
+    /// ML-DSA, over the 64-byte µ of FIPS 204, which the caller computes from the message and the public key.
     MlDsaMu,
 }
 
-/// The longest message that an HSM takes whole, in bytes. What is longer is hashed before it is sent.
+/// The maximum length of an unhashed message, in bytes. Longer messages must be hashed before they are sent.
 pub const MAX_MESSAGE: usize = 16_000;
 
 impl SignScheme {
-    /// Whether it is for keys on the curve Ed25519, which take no other.
+    /// Returns whether the scheme is for Ed25519 keys, which support no other.
     #[must_use]
     pub fn is_ed25519(self) -> bool {
         matches!(self, Self::Ed25519 | Self::Ed25519ph)
     }
 
-    /// The type of key that it needs.
+    /// Returns the key type that the mechanism requires.
     #[must_use]
     pub fn key_type(self) -> KeyType {
         match self {
@@ -116,9 +120,11 @@ impl SignScheme {
     }
 }
 
-/// A hash function. New ones go to the end: the order is the wire format.
+/// A hash function.
+///
+/// New variants must be appended: their order is the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "FIPS 180-4 has the names")]
+#[expect(missing_docs, reason = "named as in FIPS 180-4")]
 pub enum Hash {
     Sha256,
     Sha384,
@@ -128,7 +134,7 @@ pub enum Hash {
 }
 
 impl Hash {
-    /// The length of a hash.
+    /// Returns the length of a hash in bytes.
     #[must_use]
     pub fn bytes(self) -> usize {
         match self {

@@ -1,7 +1,7 @@
-//! The first protocol version that can read a value. A program of an older version hangs up on it.
+//! The first protocol version that can decode a value. An older program closes the connection on it.
 //!
-//! Every match here is exhaustive, and every request and reply must implement [`Since`], so an addition does not compile
-//! until it has a version. Structs cannot grow on the wire; only the enums inside them can.
+//! Every match here is exhaustive, and every request and reply must implement [`Since`], so an addition does
+//! not compile until it has a version. Structs cannot grow on the wire; only the enums inside them can.
 
 use super::amendment::{self, Amendment};
 use super::attribute::{self, Attribute, Value};
@@ -24,9 +24,10 @@ use super::{
     session, stored_certificate, wrap,
 };
 
-/// A part of a request or a reply.
+/// A part of a request or reply that has a minimum protocol version.
 pub trait Since {
-    /// Returns the first protocol version that can read this value, given that it has the operation around it.
+    /// Returns the first protocol version that can decode this value, given that it supports the enclosing
+    /// operation.
     fn since(&self) -> u16;
 }
 
@@ -226,7 +227,7 @@ structs! {
 
 impl Since for cipher::Decrypt {
     fn since(&self) -> u16 {
-        // Older HSMs can decode a one-time key, but take it for a public key.
+        // Older HSMs can decode a one-time key, but mistake it for a public key.
         self.mechanism.since().max(if self.recipient.len() == ONE_TIME_KEY { 9 } else { 1 })
     }
 }

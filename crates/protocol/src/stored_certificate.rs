@@ -1,49 +1,49 @@
-//! Certificates that programs keep beside their keys. An HSM gives them back as they are, to everybody: it neither reads
-//! nor trusts them.
+//! Certificates that applications store beside their keys. An HSM returns them unchanged to anyone, and
+//! neither parses nor trusts them.
 
 use serde::{Deserialize, Serialize};
 
 use super::about::About;
 use super::byte_string;
 
-/// Most certificates of an HSM.
+/// The maximum number of certificates on an HSM.
 pub const MAX_CERTIFICATES: usize = 60;
 
-/// The greatest length of a certificate in DER.
+/// The maximum length of a certificate, in bytes of DER.
 pub const MAX_VALUE: usize = 32 * 1024;
 
-/// The greatest length of each other part.
+/// The maximum length of each other field, in bytes.
 pub const MAX_PART: usize = 16 * 1024;
 
-/// Names a stored certificate. The program that stores it draws the number, so that all HSMs have the same.
+/// Identifies a stored certificate. The client chooses it at random, so that it is the same on all HSMs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct CertificateId(pub [u8; 16]);
 
-/// A certificate, and what programs find it by. What is not known is empty.
+/// A certificate, and the attributes by which applications find it. Unknown attributes are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "PKCS #11 has the names")]
+#[expect(missing_docs, reason = "named as in PKCS #11")]
 pub struct StoredCertificate {
     pub label: String,
-    /// That of the key that it is for.
+    /// The ID of the certificate's key.
     pub id: Vec<u8>,
     #[serde(with = "byte_string")]
     pub subject: Vec<u8>,
     #[serde(with = "byte_string")]
     pub issuer: Vec<u8>,
     pub serial_number: Vec<u8>,
-    /// As `20261223`.
+    /// The start date, in the form `20261223`.
     pub start_date: Vec<u8>,
     pub end_date: Vec<u8>,
     #[serde(with = "byte_string")]
     pub public_key_info: Vec<u8>,
-    /// In DER.
+    /// The certificate in DER.
     #[serde(with = "byte_string")]
     pub value: Vec<u8>,
 }
 
-/// Stores a certificate, or replaces the one of this id.
+/// Stores a certificate, replacing any with the same ID.
 #[derive(Clone, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the types say it")]
+#[expect(missing_docs, reason = "the types are self-explanatory")]
 pub struct StoreCertificate {
     pub id: CertificateId,
     pub certificate: Box<StoredCertificate>,
@@ -51,7 +51,7 @@ pub struct StoreCertificate {
 
 /// Removes a certificate.
 #[derive(Clone, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the type says it")]
+#[expect(missing_docs, reason = "the type is self-explanatory")]
 pub struct RemoveCertificate {
     pub id: CertificateId,
 }
@@ -62,7 +62,7 @@ pub struct ListCertificates;
 
 /// Reads a certificate.
 #[derive(Clone, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the type says it")]
+#[expect(missing_docs, reason = "the type is self-explanatory")]
 pub struct ReadCertificate {
     pub id: CertificateId,
 }

@@ -1,32 +1,33 @@
-//! The choices of a key's maker.
+//! Templates for creating keys.
 
 use serde::{Deserialize, Serialize};
 
 use super::flags::Flags;
 use super::user::UserId;
 
-/// The longest label or id of a key, in bytes.
+/// The maximum length of a key's label or ID, in bytes.
 pub const MAX_TEXT: usize = 128;
 
-/// The choices of a key's maker, whatever the key's kind and wherever its value comes from.
+/// The attributes of a new key or key pair, for any key type and source.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Template {
-    /// Need not be unique; both halves get it.
+    /// The label, which need not be unique. Both keys of a pair get it.
     pub label: String,
-    /// Both halves get it, and no other key of the same class may have it on the HSM. An empty one is no id.
+    /// The ID, or an empty string. Both keys of a pair get it, and no other key of the same class on the HSM
+    /// may have it.
     pub id: String,
     /// Whether the secret or private key may be wrapped out of the HSM.
     pub extractable: bool,
-    /// Token or session.
+    /// Whether the key is a token key or a session key.
     pub lifetime: Lifetime,
     /// Other CUs who may use the secret or private key.
     pub shared_with: Vec<UserId>,
-    /// How many users have to approve its use; 0 and 1 mean no approval.
+    /// The number of users who must approve the key's use; 0 and 1 mean no approval.
     pub m_value: u8,
 }
 
 impl Default for Template {
-    /// The maker's own extractable token key, without label and id.
+    /// Returns the template of an unshared, extractable token key without label or ID.
     fn default() -> Self {
         Self {
             label: String::new(),
@@ -39,37 +40,37 @@ impl Default for Template {
     }
 }
 
-/// The choices of a key's maker for one key, as PKCS #11 has them: each half of a pair gets its own.
+/// The attributes of one new key. As in PKCS #11, each key of a pair has its own template.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct KeyTemplate {
-    /// Need not be unique.
+    /// The label, which need not be unique.
     pub label: String,
-    /// Need not be unique. [`key_id`](super::key_id) says how bytes become this text.
+    /// The ID, which need not be unique, in the text form of [`key_id`](super::key_id).
     pub id: String,
     /// The permitted uses.
     pub flags: Flags,
     /// Whether the secret or private key may be wrapped out of the HSM.
     pub extractable: bool,
-    /// Token or session.
+    /// Whether the key is a token key or a session key.
     pub lifetime: Lifetime,
 }
 
 impl From<KeyTemplate> for Template {
-    /// Without the flags.
+    /// Drops the flags.
     fn from(template: KeyTemplate) -> Self {
         let KeyTemplate { label, id, flags: _, extractable, lifetime } = template;
         Self { label, id, extractable, lifetime, ..Self::default() }
     }
 }
 
-/// The longest id of a [`KeyTemplate`]: 128 bytes, written in hexadecimal.
+/// The maximum length of the ID in a [`KeyTemplate`]: 128 bytes, written in hexadecimal.
 pub const MAX_ID: usize = 2 + 2 * 128;
 
 /// How long a key lives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Lifetime {
-    /// Until it is deleted.
+    /// The key lasts until it is deleted.
     Token,
-    /// Until the session that made it ends; on one HSM only.
+    /// The key exists on one HSM only, and ends with the session that created it.
     Session,
 }

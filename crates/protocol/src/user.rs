@@ -1,4 +1,4 @@
-//! Users of an HSM, and the operations on them.
+//! Users, and the operations on them.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -10,22 +10,22 @@ use super::about::About;
 use super::second_factor::NewSecondFactor;
 pub use super::user_type::UserType;
 
-/// How many characters a password has.
+/// The allowed lengths of a password, in characters.
 pub const PASSWORD_LENGTHS: RangeInclusive<usize> = 7..=32;
 
-/// The longest name, in characters.
+/// The maximum length of a user name, in characters.
 pub const MAX_NAME: usize = 31;
 
-/// Whether a new user can have this name: 1 to 31 ASCII letters, digits and `_`.
+/// Returns whether a new user can have this name: 1 to 31 ASCII letters, digits and `_`.
 #[must_use]
 pub fn is_name(text: &str) -> bool {
     let is_word = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
     is_word && (1..=MAX_NAME).contains(&text.len())
 }
 
-/// The number that an HSM gives a user; it counts from 1 and is never reused on that HSM.
+/// The ID that an HSM assigns to a user. It counts from 1, and is never reused on that HSM.
 ///
-/// The same user can have different numbers on different HSMs.
+/// The same user can have different IDs on different HSMs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct UserId(pub u32);
 
@@ -41,13 +41,13 @@ pub const LOCKOUT: u32 = 5;
 /// Creates a CO or CU.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct CreateUser {
-    /// CO or CU.
+    /// The user's type: CO or CU.
     pub user_type: UserType,
-    /// 1 to 31 letters, digits and `_`.
+    /// The name: 1 to 31 letters, digits and `_`.
     pub name: String,
-    /// 7 to 32 characters.
+    /// The new password, of 7 to 32 characters.
     pub password: Secret,
-    /// For a CO only; its key is also registered for quorum approvals.
+    /// A second factor, for a CO only. Its key is also registered for quorum approvals.
     pub second_factor: Option<NewSecondFactor>,
 }
 
@@ -64,7 +64,7 @@ impl About for CreateUser {
         self.second_factor.is_some()
     }
 
-    /// The original creates a CO by a command of its own.
+    /// AWS has a separate command for creating a CO.
     fn opcode(&self, listed: Option<u16>) -> Option<u16> {
         if self.user_type == UserType::Co { Some(0x04) } else { listed }
     }
@@ -73,9 +73,9 @@ impl About for CreateUser {
 /// Deletes a CO or CU that has no session open.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct DeleteUser {
-    /// CO or CU.
+    /// The user's type: CO or CU.
     pub user_type: UserType,
-    /// Case does not count.
+    /// The user's name, which is case-insensitive.
     pub name: String,
 }
 
@@ -85,13 +85,14 @@ impl About for DeleteUser {
     }
 }
 
-/// Logs a user out of every session but the one that asks: the password of a user who is logged in cannot be changed,
-/// and somebody who has stolen it could stay logged in for ever.
+/// Logs a user out of every session except the caller's.
+///
+/// A logged-in user's password cannot be changed, so without this a thief could stay logged in forever.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct EndSessions {
-    /// Any type.
+    /// The user's type.
     pub user_type: UserType,
-    /// Case does not count.
+    /// The user's name, which is case-insensitive.
     pub name: String,
 }
 
@@ -104,13 +105,13 @@ impl About for EndSessions {
 /// Replaces a user's password, sets its failure count to zero, and makes a PRECO a CO.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ChangePassword {
-    /// CO, CU or PRECO.
+    /// The user's type: CO, CU or PRECO.
     pub user_type: UserType,
-    /// Case does not count.
+    /// The user's name, which is case-insensitive.
     pub name: String,
-    /// 7 to 32 characters.
+    /// The new password, of 7 to 32 characters.
     pub password: Secret,
-    /// Set or replaced; `None` removes the second factor that a user has, and with it the key for quorum approvals.
+    /// The new second factor. `None` removes an existing one, and with it the key for quorum approvals.
     pub second_factor: Option<NewSecondFactor>,
 }
 
@@ -128,7 +129,7 @@ impl About for ChangePassword {
     }
 }
 
-/// Lists all users, in the order of their numbers.
+/// Lists all users, ordered by ID.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ListUsers;
 
@@ -137,15 +138,16 @@ impl About for ListUsers {}
 /// One user as [`ListUsers`] shows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UserRow {
-    /// On the HSM that answered.
+    /// The user's ID on the responding HSM.
     pub id: UserId,
-    /// Never [`UserType::Unknown`].
+    /// The user's type, which is never [`UserType::Unknown`].
     pub user_type: UserType,
-    /// As typed when the user was created.
+    /// The name, as it was typed when the user was created.
     pub name: String,
     /// Whether a public key for quorum approvals is registered.
     pub quorum_key: bool,
-    /// Wrong passwords and second factors since the last login; [`LOCKOUT`] of them lock the user out.
+    /// The number of wrong passwords and second factors since the last login. [`LOCKOUT`] of them lock the
+    /// user out.
     pub login_failures: u32,
     /// Whether a second factor is needed to log in.
     pub second_factor: bool,

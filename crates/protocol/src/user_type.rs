@@ -1,26 +1,26 @@
-//! The kinds of users.
+//! User types.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The role of a user. A user is known by type and name together.
+/// The role of a user. A user is identified by type and name together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum UserType {
-    /// A word that names no type. It is sent like the others: refusing it is up to the HSM.
+    /// An unrecognized type. It is sent like the others, and the HSM rejects it.
     Unknown,
     /// Crypto user: owns and uses keys.
     Cu,
     /// Crypto officer: manages users.
     Co,
-    /// Appliance user: `app_user`, by which a cluster's owner synchronises.
+    /// Appliance user: `app_user`, which synchronizes the HSMs of a cluster.
     Au,
     /// Precrypto officer: becomes a CO when its password is changed, as the `admin` of a new HSM does.
     PreCo,
 }
 
 impl UserType {
-    /// Reads a type as it is typed; case counts. `PCO` is what early HSMs called their first CO.
+    /// Parses a type, case-sensitively. `PCO` is what early HSMs called their first CO.
     #[must_use]
     pub fn parse(word: &str) -> Self {
         match word {
@@ -32,7 +32,7 @@ impl UserType {
         }
     }
 
-    /// The type's number and name in the audit log.
+    /// Returns the type's number and name in the audit log.
     #[must_use]
     pub fn audit_name(self) -> &'static str {
         match self {

@@ -1,4 +1,5 @@
-//! Keys in and out of an HSM, always encrypted: by another of its keys, or for the caller alone.
+//! Key wrapping and unwrapping. Key values always leave an HSM encrypted, either with another of its keys or
+//! for the caller alone.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,14 +10,14 @@ use super::key_handle::KeyHandle;
 use super::secret::SecretBytes;
 use super::wrapping::WrapMechanism;
 
-/// Encrypts a key's value inside the HSM.
+/// Wraps a key with another key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct WrapKey {
-    /// Owned by the caller, secret or private, with OBJ_ATTR_EXTRACTABLE.
+    /// The key to wrap: a secret or private key that the caller owns, with `OBJ_ATTR_EXTRACTABLE`.
     pub handle: KeyHandle,
-    /// With OBJ_ATTR_WRAP, and trusted if the key demands that.
+    /// The wrapping key, with `OBJ_ATTR_WRAP`. It must be trusted if the wrapped key requires that.
     pub wrapping: KeyHandle,
-    /// It must fit the wrapping key.
+    /// The mechanism, which must match the wrapping key's type.
     pub mechanism: WrapMechanism,
 }
 
@@ -30,22 +31,22 @@ impl About for WrapKey {
     }
 }
 
-/// Makes a key of a value that is decrypted inside the HSM.
+/// Creates a key by unwrapping its value inside the HSM.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct UnwrapKey {
-    /// With OBJ_ATTR_UNWRAP: the key that encrypted it, or the private half of the pair.
+    /// The unwrapping key: a secret or private key with `OBJ_ATTR_UNWRAP`.
     pub wrapping: KeyHandle,
-    /// The one by which it was encrypted.
+    /// The mechanism that was used for encryption.
     pub mechanism: WrapMechanism,
     /// The encrypted value.
     pub wrapped: WrappedBytes,
-    /// Secret or private.
+    /// The key's class: secret or private.
     pub class: KeyClass,
-    /// It must fit class and value.
+    /// The key type, which must match the class and the value.
     pub key_type: KeyType,
-    /// Its uses; without them it gets those of a new key of its kind.
+    /// The permitted uses. The default is that of a new key of this type.
     pub flags: Option<Flags>,
-    /// All else that its maker says of it.
+    /// The remaining attributes of the new key.
     pub template: Template,
 }
 
@@ -55,20 +56,20 @@ impl About for UnwrapKey {
     }
 }
 
-/// Makes a key as [`UnwrapKey`] does, with another template.
+/// Like [`UnwrapKey`], with a PKCS #11 template.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct UnwrapByTemplate {
-    /// With OBJ_ATTR_UNWRAP: the key that encrypted it, or the private half of the pair.
+    /// The unwrapping key: a secret or private key with `OBJ_ATTR_UNWRAP`.
     pub wrapping: KeyHandle,
-    /// The one by which it was encrypted.
+    /// The mechanism that was used for encryption.
     pub mechanism: WrapMechanism,
     /// The encrypted value.
     pub wrapped: WrappedBytes,
-    /// Secret or private.
+    /// The key's class: secret or private.
     pub class: KeyClass,
-    /// It must fit class and value.
+    /// The key type, which must match the class and the value.
     pub key_type: KeyType,
-    /// All else that its maker says of it.
+    /// The remaining attributes of the new key.
     pub template: KeyTemplate,
 }
 
@@ -78,14 +79,14 @@ impl About for UnwrapByTemplate {
     }
 }
 
-/// Encrypts data of the caller.
+/// Encrypts the caller's data with a wrapping mechanism.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct WrapHost {
-    /// With OBJ_ATTR_ENCRYPT.
+    /// The key, with `OBJ_ATTR_ENCRYPT`.
     pub wrapping: KeyHandle,
-    /// It must fit the wrapping key.
+    /// The mechanism, which must match the wrapping key's type.
     pub mechanism: WrapMechanism,
-    /// Fewer than [`MAX_HOST_DATA`] bytes.
+    /// The data, fewer than [`MAX_HOST_DATA`] bytes.
     pub data: SecretBytes,
 }
 
@@ -95,16 +96,17 @@ impl About for WrapHost {
     }
 }
 
-/// Decrypts for the caller alone: what comes out is encrypted to a key that only the caller has.
+/// Decrypts data with a wrapping mechanism. The plaintext is returned encrypted to a key that only the caller
+/// has.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct UnwrapHost {
-    /// With OBJ_ATTR_DECRYPT, and never trusted.
+    /// The key, with `OBJ_ATTR_DECRYPT`. It must not be trusted.
     pub wrapping: KeyHandle,
-    /// The one by which it was encrypted.
+    /// The mechanism that was used for encryption.
     pub mechanism: WrapMechanism,
     /// The encrypted bytes.
     pub wrapped: WrappedBytes,
-    /// The caller's public key for this answer: an uncompressed point on P-256.
+    /// The caller's ephemeral public key for the response: an uncompressed point on P-256.
     pub recipient: Vec<u8>,
 }
 
@@ -114,7 +116,7 @@ impl About for UnwrapHost {
     }
 }
 
-/// [`WrapHost`] encrypts less than this.
+/// The exclusive upper limit on the data of [`WrapHost`], in bytes.
 pub const MAX_HOST_DATA: usize = 4096;
 
 /// The result of a wrapping mechanism.
@@ -123,16 +125,16 @@ pub struct WrappedBytes {
     /// The encrypted value.
     #[serde(with = "super::byte_string")]
     pub bytes: Vec<u8>,
-    /// The IV that the HSM drew, if the mechanism keeps it apart; else empty.
+    /// The IV that the HSM generated, if the mechanism returns it separately. Otherwise empty.
     pub iv: Vec<u8>,
 }
 
-/// Bytes that only the holder of a private key can read.
+/// Bytes encrypted to the caller's ephemeral key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sealed {
-    /// The HSM's public key for this answer: an uncompressed point on P-256.
+    /// The HSM's ephemeral public key: an uncompressed point on P-256.
     pub sender: Vec<u8>,
-    /// The bytes, by AES-256-GCM under the key that both sides agree on.
+    /// The bytes, encrypted with AES-256-GCM under the agreed key.
     #[serde(with = "super::byte_string")]
     pub sealed: Vec<u8>,
 }

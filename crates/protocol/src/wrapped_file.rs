@@ -1,7 +1,8 @@
-//! The file of a wrapped key: a header that says how to unwrap it and what it is, then the wrapped bytes.
+//! The file format of a wrapped key: a header that describes the key and its mechanism, then the wrapped
+//! bytes.
 //!
-//! Nothing protects the header: it is what the file's writer says. So it holds nothing that an HSM must believe, such
-//! as whether a key is trusted, and an HSM checks all of it against the rules as it does a request.
+//! The header is not authenticated. It therefore holds nothing that an HSM must rely on, such as whether a
+//! key is trusted, and an HSM validates all of it like any request.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,61 +10,62 @@ use super::flags::Flags;
 use super::key::{KeyClass, KeyType};
 use super::wrapping::WrapMechanism;
 
-/// The content of such a file.
+/// The contents of a wrapped key's file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WrappedFile {
-    /// The part before the wrapped bytes.
+    /// The header.
     pub header: Header,
-    /// The result of the mechanism.
+    /// The wrapped key.
     pub wrapped: Vec<u8>,
 }
 
-/// How to unwrap a key, and what it is then. The additional data of AES-GCM is not written: whoever unwraps has to
-/// know it.
+/// The mechanism and attributes for unwrapping a key. The additional data of AES-GCM is not stored: whoever
+/// unwraps the key must know it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
-    /// How it was wrapped.
+    /// The wrapping mechanism.
     pub mechanism: WrapMechanism,
-    /// The IV, if the mechanism keeps it apart; else empty.
+    /// The IV, if the mechanism has it separately. Otherwise empty.
     pub iv: Vec<u8>,
-    /// Secret or private.
+    /// The key's class: secret or private.
     pub class: KeyClass,
     /// The type of the wrapped key.
     pub key_type: KeyType,
     /// The label of the wrapped key.
     pub label: String,
-    /// The id of the wrapped key; empty is none.
+    /// The ID of the wrapped key, or an empty string.
     pub id: String,
     /// The permitted uses of the wrapped key.
     pub flags: Flags,
 }
 
-/// The bytes are not the file of a wrapped key.
+/// An error from encoding or decoding a wrapped key's file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotAWrappedFile {
-    /// Another kind of file, or wrapped bytes alone.
+    /// The file is of another kind, or has only the wrapped bytes.
     #[error("the file does not begin with the header of a wrapped key")]
     NoHeader,
-    /// This version writes only version 1.
+    /// The header has this unsupported version.
     #[error("the header of the wrapped key is of version {0}; this program reads version 1")]
     Version(u8),
-    /// Cut or altered.
+    /// The header is truncated or altered.
     #[error("the header of the wrapped key is damaged")]
     Damaged,
 }
 
-/// The first bytes of such a file; a byte with the version and two with the length of the header follow.
+/// The prefix of the file. A version byte and a two-byte header length follow.
 const MAGIC: &[u8; 8] = b"CHSMWRAP";
 
-/// How [`Header`] is encoded: by postcard, in the order of its fields.
+/// The format version. In version 1, [`Header`] is encoded with postcard.
 const VERSION: u8 = 1;
 
 impl WrappedFile {
-    /// The whole content of the file.
+    /// Encodes the file.
     ///
     /// # Errors
     ///
-    /// [`NotAWrappedFile::Damaged`] if the header has more than 65535 bytes: no key of an HSM has such a label.
+    /// Returns [`NotAWrappedFile::Damaged`] if the header exceeds 65535 bytes, which no key of an HSM can
+    /// cause.
     pub fn encode(&self) -> Result<Vec<u8>, NotAWrappedFile> {
         let header = self.header.without_additional_data();
         let header = postcard::to_stdvec(&header).map_err(|_| NotAWrappedFile::Damaged)?;
@@ -71,11 +73,11 @@ impl WrappedFile {
         Ok([MAGIC.as_slice(), &[VERSION], &length.to_be_bytes(), &header, &self.wrapped].concat())
     }
 
-    /// Reads what [`encode`](Self::encode) wrote.
+    /// Decodes the output of [`encode`](Self::encode).
     ///
     /// # Errors
     ///
-    /// If the bytes are anything else. What follows the header is not looked at.
+    /// Fails if the header is missing or invalid. The wrapped bytes are not checked.
     pub fn decode(bytes: &[u8]) -> Result<Self, NotAWrappedFile> {
         let rest = bytes.strip_prefix(MAGIC).ok_or(NotAWrappedFile::NoHeader)?;
         let (version, rest) = rest.split_first().ok_or(NotAWrappedFile::Damaged)?;
@@ -127,7 +129,7 @@ mod tests {
         WrappedFile { header, wrapped: vec![9; 40] }
     }
 
-    /// Files are kept for years.
+    /// Users keep these files for years.
     #[test]
     fn the_layout_stays_as_it_is() {
         let expected = [
@@ -149,7 +151,7 @@ mod tests {
         assert!(!bytes.windows(5).any(|part| part == b"known"));
         let mechanism = WrapMechanism::AesGcm(Gcm { aad: Vec::new(), tag });
         assert_eq!(WrappedFile::decode(&bytes).unwrap(), file(mechanism));
-        // The length of the data stands after the mechanism's number.
+        // The length of the additional data follows the mechanism's number.
         let mut with = bytes.clone();
         with.splice(12..13, [1, b'x']);
         with[10] += 1;
@@ -176,7 +178,7 @@ mod tests {
             let length = u16::try_from(rest.len() / 2).unwrap();
             let bytes = [b"CHSMWRAP\x01", length.to_be_bytes().as_slice(), &rest].concat();
             if let Ok(file) = WrappedFile::decode(&bytes) {
-                // A number has several encodings in postcard, so the bytes may differ, but not what they say.
+                // Postcard accepts several encodings of a number, so compare the values, not the bytes.
                 prop_assert_eq!(WrappedFile::decode(&file.encode().unwrap()).unwrap(), file);
             }
             let _ = WrappedFile::decode(&rest);

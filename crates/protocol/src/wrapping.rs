@@ -1,34 +1,35 @@
-//! How keys are wrapped.
+//! Key wrapping mechanisms.
 
 use serde::{Deserialize, Serialize};
 
 use super::key::{Hash, KeyType};
 
-/// How a key's value is encrypted under another key. New ones go to the end: the order is the wire format, and the
-/// format of the files that hold wrapped keys.
+/// A key wrapping mechanism.
+///
+/// New variants must be appended: their order is the wire format, and the format of wrapped key files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WrapMechanism {
-    /// 4: PKCS #5 padding, then AES key wrap (RFC 3394).
+    /// Mechanism 4: PKCS #5 padding, then AES key wrap (RFC 3394).
     AesWrapPkcs5,
-    /// 5: AES key wrap (RFC 3394), without padding.
+    /// Mechanism 5: AES key wrap (RFC 3394), without padding.
     AesWrap,
-    /// 6: AES key wrap with padding (RFC 5649).
+    /// Mechanism 6: AES key wrap with padding (RFC 5649).
     AesWrapPad,
-    /// 7: a random AES key by RSA-OAEP, and under it the value by AES key wrap with padding
-    /// (PKCS #11's `CKM_RSA_AES_KEY_WRAP`).
+    /// Mechanism 7, `CKM_RSA_AES_KEY_WRAP`: RSA-OAEP encrypts a random AES key, which wraps the value with
+    /// padding.
     RsaAes(Hash),
-    /// 8: RSA-OAEP, with this hash for the mask too.
+    /// Mechanism 8: RSA-OAEP with this hash, also for MGF1.
     RsaOaep(Hash),
-    /// 10: AES-GCM; the IV is apart.
+    /// Mechanism 10: AES-GCM, with a separate IV.
     AesGcm(Gcm),
-    /// 11: AES-GCM; the IV comes first.
+    /// Mechanism 11: AES-GCM, with the IV before the ciphertext.
     CloudHsmAesGcm(Gcm),
-    /// 12: RSA, PKCS #1 v1.5.
+    /// Mechanism 12: RSA with PKCS #1 v1.5 padding.
     RsaPkcs,
 }
 
 impl WrapMechanism {
-    /// The type of the key that wraps, or of the pair whose public key wraps.
+    /// Returns the type of the wrapping key.
     #[must_use]
     pub fn key_type(&self) -> KeyType {
         match self {
@@ -42,12 +43,12 @@ impl WrapMechanism {
     }
 }
 
-/// The parameters that both sides of AES-GCM must know, beside the key and the IV.
+/// The AES-GCM parameters that both sides must know, besides the key and the IV.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gcm {
-    /// Authenticated with the value, and no part of the wrapped bytes.
+    /// The additional authenticated data, which is not part of the wrapped bytes.
     pub aad: Vec<u8>,
-    /// How much of the tag follows the encrypted value.
+    /// The length of the tag that follows the ciphertext.
     pub tag: TagLength,
 }
 
@@ -56,16 +57,16 @@ pub struct Gcm {
 #[serde(try_from = "u8", into = "u8")]
 pub struct TagLength(u8);
 
-/// A tag is not as long as this.
+/// The error for a tag length that is out of range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("an AES-GCM tag has 8 to 16 bytes")]
 pub struct NoSuchTagLength;
 
 impl TagLength {
-    /// All lengths.
+    /// The valid lengths, in bytes.
     pub const RANGE: std::ops::RangeInclusive<u8> = 8..=16;
 
-    /// In bytes.
+    /// Returns the length in bytes.
     #[must_use]
     pub fn bytes(self) -> usize {
         usize::from(self.0)

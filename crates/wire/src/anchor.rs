@@ -8,32 +8,33 @@ use super::certificate::{self, Distrust};
 use super::path::{check_issuers, is_self_issued};
 use super::pem_file::{self, PemError};
 
-/// A self-signed root CA, perhaps after intermediate CAs that lead to it. All signatures are verified.
+/// A self-signed root CA, optionally preceded by intermediate CAs that chain to it. All signatures are
+/// verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anchor(Vec<Vec<u8>>);
 
-/// The most certificates in an anchor, as at AWS.
+/// The maximum number of certificates in an anchor, as at AWS.
 const MAX_CHAIN: usize = 4;
 
-/// Why a file cannot be the trust anchor.
+/// An error from loading the trust anchor.
 #[derive(Debug, thiserror::Error)]
 pub enum AnchorError {
-    /// The original's words.
+    /// The file does not exist. The message is AWS's.
     #[error("partition owner certificate not exist at given path")]
     Missing(PathBuf),
-    /// It holds no certificate, or one that is unusable.
+    /// The file holds no certificate, or an unusable one.
     #[error(transparent)]
     File(#[from] PemError),
-    /// For instance, the cluster's own certificate instead of the CA's.
+    /// The certificate is not a root CA; for example, it is the cluster's own.
     #[error("{}: not a self-signed CA certificate", .0.display())]
     NotSelfSigned(PathBuf),
-    /// The certificates are unrelated, in another order, or lack the root.
+    /// The certificates are unrelated, out of order, or lack the root.
     #[error(
         "{path}: not a chain from the issuing CA to a self-signed root, each certificate followed by its issuer: {1}",
         path = .0.display()
     )]
     NotAChain(PathBuf, Distrust),
-    /// With their number.
+    /// The file has too many certificates; the field is their number.
     #[error("{path}: {1} certificates in the file, at most {MAX_CHAIN} are allowed", path = .0.display())]
     TooLong(PathBuf, usize),
 }
@@ -43,7 +44,7 @@ impl Anchor {
     ///
     /// # Errors
     ///
-    /// If the file holds neither one self-signed certificate nor a chain that ends with one.
+    /// Fails if the file holds neither one self-signed certificate nor a chain that ends with one.
     pub fn load(path: &Path) -> Result<Self, AnchorError> {
         match pem_file::load_chain(path) {
             Ok(chain) => Self::from_chain(&chain, path),
@@ -54,20 +55,21 @@ impl Anchor {
         }
     }
 
-    /// Takes a root certificate; `path` is only for errors.
+    /// Creates an anchor from a root certificate. `path` is used only in errors.
     ///
     /// # Errors
     ///
-    /// If it is not self-signed.
+    /// Fails if the certificate is not self-signed.
     pub fn from_der(der: &[u8], path: &Path) -> Result<Self, AnchorError> {
         Self::from_chain(&[der], path)
     }
 
-    /// Takes the CA that signs for the cluster, then each issuer in turn; `path` is only for errors.
+    /// Creates an anchor from the cluster's issuing CA, followed by each issuer in turn. `path` is used only
+    /// in errors.
     ///
     /// # Errors
     ///
-    /// If that is no chain, or the last is not self-signed.
+    /// Fails if the certificates do not form a chain, or the last is not self-signed.
     pub fn from_chain(chain: &[impl AsRef<[u8]>], path: &Path) -> Result<Self, AnchorError> {
         if chain.len() > MAX_CHAIN {
             return Err(AnchorError::TooLong(path.to_owned(), chain.len()));
@@ -91,26 +93,26 @@ impl Anchor {
         self.0.last().map(Vec::as_slice).unwrap_or_default()
     }
 
-    /// Returns all its certificates in DER, the root last.
+    /// Returns all certificates in DER, the root last.
     #[must_use]
     pub fn chain(&self) -> &[Vec<u8>] {
         &self.0
     }
 
-    /// Whether this CA vouches, at `now` (seconds since 1970), for the key of a cluster certificate.
+    /// Verifies a cluster certificate against this CA at `now` (Unix time in seconds).
     ///
     /// # Errors
     ///
-    /// The first check that failed.
+    /// Returns the first check that failed.
     pub fn check(&self, certificate: &[u8], now: i64) -> Result<(), Distrust> {
         self.check_through(certificate, &[] as &[&[u8]], now)
     }
 
-    /// Whether the holder of a key that this CA vouches for, at `now`, has signed a message.
+    /// Verifies a cluster certificate at `now`, and a signature made with its key.
     ///
     /// # Errors
     ///
-    /// The first check that failed.
+    /// Returns the first check that failed.
     pub fn check_message(
         &self,
         certificate: &[u8],
@@ -122,11 +124,12 @@ impl Anchor {
         certificate::check_message(&certificate::parse(certificate)?, message, signature)
     }
 
-    /// As [`check`](Self::check), with the issuers that an HSM presents. An anchor with intermediate CAs trusts only those.
+    /// Like [`check`](Self::check), with the issuers that an HSM presents. An anchor that has intermediate
+    /// CAs trusts only its own.
     ///
     /// # Errors
     ///
-    /// The first check that failed.
+    /// Returns the first check that failed.
     pub fn check_through(
         &self,
         certificate: &[u8],
@@ -136,7 +139,8 @@ impl Anchor {
         let mut path = vec![certificate::parse(certificate)?];
         if self.0.len() == 1 && issuers.len() <= MAX_CHAIN {
             let mut issuers = parse_all(issuers)?;
-            // Only an owner's chain ends with its root. That of an uninitialized HSM must not pass for one.
+            // Only an owner's chain ends with its root. The chain of an uninitialized HSM must not be
+            // accepted as one.
             if issuers.pop().is_some_and(|root| is_self_issued(&root)) {
                 path.extend(issuers);
             }

@@ -1,8 +1,8 @@
-//! Whether the owner's CA vouches for a cluster's key.
+//! Verifies a cluster certificate against the owner's CA.
 //!
-//! The cluster certificate is what `openssl x509 -req` makes from the cluster's CSR: X.509 version 1, without a
-//! name that a host could be checked against. webpki, rustls's own verifier, refuses version 1, so all checks are
-//! our own: strict DER, the path to the root, signatures (SHA-2 only), dates, and a subject that only an HSM has.
+//! `openssl x509 -req` creates the cluster certificate from the cluster's CSR: X.509 version 1, without a
+//! host name. webpki, rustls's verifier, rejects version 1, so all checks are implemented here: strict DER,
+//! the path to the root, signatures (SHA-2 only), validity dates, and a subject that only an HSM has.
 
 use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_ASN1, ECDSA_P384_SHA384_ASN1, ECDSA_P521_SHA512_ASN1, ED25519,
@@ -22,16 +22,17 @@ pub use super::x509::{check_dates, is_version_1, parse};
 /// CA, a client's for instance, could pose as an HSM.
 pub const SUBJECT: &str = "HSM:";
 
-/// Whether `ca` vouches, at `now` (seconds since 1970), that the key in `certificate` is a cluster's.
+/// Verifies that `ca` issued `certificate` to a cluster, and that both are valid at `now` (Unix time in
+/// seconds).
 ///
 /// # Errors
 ///
-/// The first check that failed.
+/// Returns the first check that failed.
 pub fn check(ca: &X509Certificate<'_>, certificate: &X509Certificate<'_>, now: i64) -> Result<(), Distrust> {
     check_path(&[certificate.clone(), ca.clone()], now)
 }
 
-/// As [`check`], for a cluster's certificate followed by each issuer in turn.
+/// Like [`check`], for a cluster's certificate followed by each issuer in turn.
 pub(crate) fn check_path(path: &[X509Certificate<'_>], now: i64) -> Result<(), Distrust> {
     let [certificate, _, ..] = path else { return Err(Distrust::Issuer) };
     path::check(path, now)?;
@@ -44,11 +45,11 @@ pub(crate) fn check_path(path: &[X509Certificate<'_>], now: i64) -> Result<(), D
     }
 }
 
-/// Verifies an HSM's signature of a message with the key of its certificate: the kind of key says how it signs.
+/// Verifies an HSM's signature on a message. The type of the certificate's key determines the algorithm.
 ///
 /// # Errors
 ///
-/// [`Distrust::Signature`] or [`Distrust::Algorithm`].
+/// Returns [`Distrust::Signature`] or [`Distrust::Algorithm`].
 pub fn check_message(
     certificate: &X509Certificate<'_>,
     message: &[u8],
@@ -68,7 +69,7 @@ pub fn check_message(
         .map_err(|_| Distrust::Signature)
 }
 
-/// Whether a certificate's public key belongs to a private key.
+/// Returns whether a certificate's public key belongs to a private key.
 #[must_use]
 pub fn is_about(certificate: &[u8], key: &PrivateKeyDer<'_>) -> bool {
     let key = any_supported_type(key).ok().and_then(|key| Some(key.public_key()?.to_vec()));

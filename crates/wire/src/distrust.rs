@@ -1,18 +1,19 @@
-//! The reasons why a certificate is not trusted.
+//! Certificate verification errors.
 
-/// Why a certificate does not prove that the other end belongs to the owner's cluster. The first four messages
-/// are OpenSSL's, as in the only line of this kind that is known of the original.
+/// An error from verifying that the peer belongs to the owner's cluster.
+///
+/// The first four messages are OpenSSL's, like the only such message known from AWS's tool.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum Distrust {
-    /// The CA's key did not make the signature: another cluster's CA, or a forgery.
+    /// The CA's key did not make the signature: the certificate is another cluster's, or forged.
     #[error("Certificate signature failure")]
     Signature,
     #[error("unable to get local issuer certificate")]
     Issuer,
     #[error("certificate has expired")]
     Expired,
-    /// Or the clock is wrong.
+    /// The validity period has not begun, or the clock is wrong.
     #[error("certificate is not yet valid")]
     NotYetValid,
     /// An issuer lacks the extensions of a CA, or they forbid it to sign certificates.
@@ -20,16 +21,16 @@ pub enum Distrust {
     NotACa,
     #[error("path length constraint exceeded")]
     PathLength,
-    /// A critical extension, or constraints on names, that cannot be evaluated.
+    /// A critical extension or a name constraint cannot be evaluated.
     #[error("a CA certificate has the unsupported extension {0}")]
     Extension(String),
-    /// The CA signed it for something other than an HSM.
+    /// The CA issued the certificate to something other than an HSM.
     #[error("subject is not an HSM's")]
     Subject,
-    /// SHA-1, MD5, or a combination of key and hash that is not supported.
+    /// The signature uses SHA-1, MD5, or an unsupported combination of key and hash.
     #[error("unsupported signature algorithm {0}")]
     Algorithm(String),
-    /// Not strict DER, not X.509, or with bytes that the signature does not cover.
+    /// The certificate is not strict DER, not X.509, or has bytes that the signature does not cover.
     #[error("malformed certificate")]
     Malformed,
     /// The certificate is valid, but the handshake was not signed with its key.

@@ -1,6 +1,6 @@
-//! A frame is a length (four bytes, big-endian) and that many bytes of postcard.
+//! Message framing: a four-byte big-endian length, followed by that many bytes of postcard.
 //!
-//! Frames carry passwords. Each is in memory of its own, which never moves and is wiped when it is dropped.
+//! Frames carry passwords, so each has its own buffer, which is never reallocated and is wiped on drop.
 
 use std::io;
 
@@ -12,17 +12,17 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use protocol::Wiped;
 use protocol::message::{Call, Terms};
 
-/// The largest first frame from either side: neither has authenticated yet.
+/// The maximum size of the first frame in either direction, when neither side has authenticated.
 pub const MAX_HELLO: usize = 1024;
 
-/// The largest frame that an HSM accepts.
+/// The maximum size of a request.
 pub const MAX_CALL: usize = 64 * 1024;
 
-/// The largest frame that an HSM accepts of somebody who is logged in: a batch of copies. Larger batches are fewer
-/// commits and fewer round trips.
+/// The maximum size of a request from a logged-in client, which may be a batch of copies. Larger batches need
+/// fewer commits and round trips.
 pub const MAX_BATCH_CALL: usize = 192 * 1024;
 
-/// The largest frame that a client accepts.
+/// The maximum size of a response.
 pub const MAX_ANSWER: usize = 4 * 1024 * 1024;
 
 /// A stream split into frames.
@@ -34,14 +34,14 @@ pub struct Frames<S> {
     content: Option<Part<Wiped>>,
 }
 
-/// Bytes of a known number, some of which have been read.
+/// A fixed-size buffer that may be partly filled.
 #[derive(Default)]
 struct Part<B> {
     bytes: B,
     read: usize,
 }
 
-/// Bytes that are not the message they should be.
+/// The error for a message that cannot be encoded or decoded.
 #[derive(Debug, thiserror::Error)]
 #[error("not a message of this protocol")]
 pub struct Garbage;
@@ -52,18 +52,19 @@ pub fn frames<S: AsyncRead + AsyncWrite + Unpin>(stream: S, limit: usize) -> Fra
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Frames<S> {
-    /// The next frame; `None` if the stream has ended. If this is not awaited to its end, the next call goes on with the
-    /// same frame.
+    /// Returns the next frame, or `None` at the end of the stream.
+    ///
+    /// This method is cancel safe: the next call resumes the same frame.
     pub async fn next(&mut self) -> Option<io::Result<Bytes>> {
         self.read().await.transpose()
     }
 
-    /// Whether a part of a frame has been read.
+    /// Returns whether a part of a frame has been read.
     pub fn has_begun(&self) -> bool {
         self.length.read > 0
     }
 
-    /// Changes the limit for the frames to come.
+    /// Sets the size limit for subsequent frames.
     pub fn set_limit(&mut self, limit: usize) {
         self.limit = limit;
     }
@@ -72,26 +73,26 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Frames<S> {
     ///
     /// # Errors
     ///
-    /// If the stream is broken.
+    /// Fails if the stream is broken.
     pub async fn send(&mut self, frame: Bytes) -> io::Result<()> {
         let length = u32::try_from(frame.len()).map_err(|_| io::ErrorKind::InvalidInput)?;
-        // Together: two writes would be two records of TLS.
+        // Write both parts at once: two writes would be two TLS records.
         let length = length.to_be_bytes();
         let mut written = Buf::chain(length.as_slice(), frame);
         self.stream.write_all_buf(&mut written).await?;
         self.stream.flush().await
     }
 
-    /// Says goodbye.
+    /// Shuts down the stream.
     ///
     /// # Errors
     ///
-    /// If the stream is broken.
+    /// Fails if the stream is broken.
     pub async fn close(&mut self) -> io::Result<()> {
         self.stream.shutdown().await
     }
 
-    /// The stream, to write to it what is not a frame.
+    /// Returns the underlying stream, for writing raw bytes.
     pub fn get_mut(&mut self) -> &mut S {
         &mut self.stream
     }
@@ -118,7 +119,7 @@ fn half_a_frame() -> io::Error {
 }
 
 impl<B: AsMut<[u8]>> Part<B> {
-    /// Reads what is missing; whether it all came before the end of the stream.
+    /// Fills the rest of the buffer. Returns `false` if the stream ends first.
     async fn fill(&mut self, stream: &mut (impl AsyncRead + Unpin)) -> io::Result<bool> {
         while let Some(missing @ [_, ..]) = self.bytes.as_mut().get_mut(self.read..) {
             match stream.read(missing).await? {
@@ -134,20 +135,20 @@ impl<B: AsMut<[u8]>> Part<B> {
 ///
 /// # Errors
 ///
-/// [`Garbage`] if postcard cannot encode the type; it can encode every message.
+/// Returns [`Garbage`] if postcard cannot encode the type; it can encode every message.
 pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, Garbage> {
-    // A vector that grows would leave copies of its beginning in freed memory.
+    // Allocate the exact size: a growing vector would leave copies in freed memory.
     let length = postcard::experimental::serialized_size(message).map_err(|_| Garbage)?;
     let mut bytes = Wiped::from(vec![0; length]);
     postcard::to_slice(message, bytes.as_mut()).map_err(|_| Garbage)?;
     Ok(Bytes::from_owner(bytes))
 }
 
-/// Reads a message that fills the whole frame.
+/// Decodes a message that fills the whole frame.
 ///
 /// # Errors
 ///
-/// [`Garbage`] if the frame is anything else.
+/// Returns [`Garbage`] if the frame is anything else.
 pub fn decode<T: DeserializeOwned>(frame: &[u8]) -> Result<T, Garbage> {
     match postcard::take_from_bytes(frame) {
         Ok((message, [])) => Ok(message),
@@ -155,11 +156,11 @@ pub fn decode<T: DeserializeOwned>(frame: &[u8]) -> Result<T, Garbage> {
     }
 }
 
-/// Appends its terms to an encoded call.
+/// Appends terms to an encoded call.
 ///
 /// # Errors
 ///
-/// [`Garbage`] if the frame would be too long.
+/// Returns [`Garbage`] if the frame would be too long.
 pub fn with_terms(call: Bytes, terms: &Terms) -> Result<Bytes, Garbage> {
     if *terms == Terms::default() {
         return Ok(call);
@@ -168,20 +169,20 @@ pub fn with_terms(call: Bytes, terms: &Terms) -> Result<Bytes, Garbage> {
     if frame.as_ref().len() <= MAX_CALL { Ok(Bytes::from_owner(frame)) } else { Err(Garbage) }
 }
 
-/// Reads a call and its terms.
+/// Decodes a call and its terms.
 ///
 /// # Errors
 ///
-/// [`Garbage`] if the frame is anything else.
+/// Returns [`Garbage`] if the frame is anything else.
 pub fn decode_call(frame: &[u8]) -> Result<(Call, Terms), Garbage> {
     decode_with_trailer(frame)
 }
 
-/// Reads a message and the trailer that later protocol versions may append to it.
+/// Decodes a message and the optional trailer that later protocol versions append to it.
 ///
 /// # Errors
 ///
-/// [`Garbage`] if the frame is anything else.
+/// Returns [`Garbage`] if the frame is anything else.
 pub fn decode_with_trailer<M: DeserializeOwned, T: DeserializeOwned + Default>(
     frame: &[u8],
 ) -> Result<(M, T), Garbage> {

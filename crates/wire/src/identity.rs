@@ -9,18 +9,18 @@ use super::pem_file::{PemError, load_chain, load_key};
 /// A certificate chain and its private key.
 #[derive(Debug)]
 pub struct TlsIdentity {
-    /// The end's own certificate first.
+    /// The certificate chain, leaf first.
     pub chain: Vec<CertificateDer<'static>>,
     /// The private key of the first certificate.
     pub key: PrivateKeyDer<'static>,
 }
 
 impl TlsIdentity {
-    /// Reads both files.
+    /// Loads a certificate chain and a private key from PEM files.
     ///
     /// # Errors
     ///
-    /// If the certificates or the key cannot be read. Whether they belong together is not checked here.
+    /// Fails if either cannot be read. Does not check that they match.
     pub fn load(certificate: &Path, key: &Path) -> Result<Self, PemError> {
         Ok(Self { chain: load_chain(certificate)?, key: load_key(key)? })
     }

@@ -1,7 +1,7 @@
-//! Frames on TLS connections, and whom to trust on them.
+//! Framed TLS connections to HSMs, and certificate verification.
 //!
-//! An HSM proves that it belongs to the owner's cluster by the cluster's private key. A certificate signed by the
-//! owner's `customerCA.crt` vouches for that key ([`certificate`]). It identifies a cluster, not a host.
+//! An HSM proves that it belongs to the owner's cluster with the cluster's private key. The [`certificate`]
+//! for that key is issued by the owner's `customerCA.crt`, and identifies a cluster, not a host.
 
 pub mod anchor;
 pub mod certificate;
@@ -22,28 +22,28 @@ use std::time::Duration;
 
 use tokio::time::{Sleep, sleep, timeout};
 
-/// How long each phase may take, on either side.
+/// The timeout for each phase of a connection, on either side.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Until TCP is connected.
+    /// The timeout for the TCP connection.
     pub connect: Duration,
-    /// Until the TLS handshake is done.
+    /// The timeout for the TLS handshake.
     pub handshake: Duration,
-    /// Until the other side's first frame has arrived.
+    /// The timeout for the peer's first frame.
     pub hello: Duration,
-    /// Until the answer to a call has arrived.
+    /// The timeout for the response to a request.
     pub call: Duration,
 }
 
 impl Default for Limits {
     fn default() -> Self {
         let seconds = Duration::from_secs;
-        // A call may have the HSM make an RSA key pair, which can take seconds, and wait for others that do.
+        // A request may generate an RSA key pair, which takes seconds, and may queue behind others that do.
         Self { connect: seconds(5), handshake: seconds(5), hello: seconds(5), call: seconds(30) }
     }
 }
 
-/// A phase of a connection that took too long.
+/// The error for a phase of a connection that timed out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{phase} not done within {limit:?}")]
 pub struct TimedOut {
@@ -51,7 +51,7 @@ pub struct TimedOut {
     limit: Duration,
 }
 
-/// Waits for a phase, and names it if it takes too long.
+/// Runs one phase of a connection with a timeout.
 async fn within<T>(
     phase: &'static str,
     limit: Duration,
@@ -60,7 +60,8 @@ async fn within<T>(
     timeout(limit, work).await.map_err(|_| TimedOut { phase, limit })
 }
 
-/// The timer of phases that come one after another. It stays set between them, as to put it off is quicker than to set one.
+/// A timer for consecutive phases. It stays registered between them, because resetting a timer is cheaper
+/// than creating one.
 struct Timer(Pin<Box<Sleep>>);
 
 impl Timer {
@@ -68,14 +69,14 @@ impl Timer {
         Self(Box::pin(sleep(limits.call)))
     }
 
-    /// As [`within`].
+    /// Like [`within`].
     async fn within<T>(
         &mut self,
         phase: &'static str,
         limit: Duration,
         work: impl Future<Output = T>,
     ) -> Result<T, TimedOut> {
-        // A limit can be longer than the clock goes; `sleep` copes with that.
+        // A timeout may overflow `Instant`; `sleep` handles that.
         self.0.as_mut().reset(sleep(limit).deadline());
         tokio::select! {
             biased;

@@ -1,4 +1,4 @@
-//! A connection with no call under way.
+//! A client's connection to one HSM.
 
 use std::io;
 use std::net::SocketAddr;
@@ -24,19 +24,19 @@ use protocol::message::{Call, ClusterId, Hello, MEMBER, Response, Round, VERSION
 use protocol::release::{FIRST, SECOND, TENTH};
 use protocol::{ClusterType, Operation, Request};
 
-/// Where an HSM listens.
+/// The address of an HSM.
 #[derive(Clone, Debug)]
 pub enum Address {
-    /// By host name or IP address; a name is looked up at each connection.
+    /// A host name or IP address, and a port. A name is resolved for each connection.
     Named(String, u16),
-    /// By socket address, whatever the HSM is called.
+    /// A resolved socket address.
     Socket(SocketAddr),
 }
 
-/// One HSM's TLS connection.
+/// An idle TLS connection to one HSM.
 ///
-/// A call consumes it and gives it back only after a whole answer, so that a late answer is never taken for the
-/// answer to the next call.
+/// A call consumes the link and returns it only after a complete response, so a late response can never be
+/// mistaken for the response to the next call.
 pub struct Link {
     /// Boxed, because it is kilobytes large and every call moves the link.
     frames: Box<Frames<TlsStream<Quiet>>>,
@@ -47,26 +47,26 @@ pub struct Link {
     version: u16,
 }
 
-/// Why no link was opened. Nothing happened on the HSM.
+/// An error from opening a link. Nothing has changed on the HSM.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum OpenError {
-    /// Connection refused, no route, unknown host, and the like.
+    /// The TCP connection failed: refused, no route, unknown host, and so on.
     #[error("{}", without_number(.0))]
     Connect(io::Error),
-    /// A phase took too long.
+    /// A phase timed out.
     #[error("Connection timed out ({0})")]
     TimedOut(#[from] TimedOut),
-    /// The other end does not speak TLS 1.3.
+    /// The peer does not speak TLS 1.3.
     #[error("the TLS handshake failed ({0})")]
     Tls(String),
-    /// The other end is not an HSM of the owner's cluster. The original's words.
+    /// The peer is not an HSM of the owner's cluster. The message is AWS's.
     #[error("Certificate ERROR: [{0}]")]
     Distrust(Distrust),
-    /// The HSM requires a client certificate, or another one.
+    /// The HSM requires a client certificate, or a different one.
     #[error("the server refused the client certificate ({0})")]
     ClientCertificate(String),
-    /// No connection was tried.
+    /// The client's own certificate is unusable, so no connection was attempted.
     #[error("the configured client certificate cannot be used: {0}")]
     OwnCertificate(#[from] Unusable),
     #[error("the server closed the connection before it answered")]
@@ -77,9 +77,9 @@ pub enum OpenError {
     Version(u16),
 }
 
-/// Why a call has no answer. Whether the HSM carried it out is unknown.
+/// An error from a call that got no response. The HSM may or may not have executed it.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum CallError {
     #[error(transparent)]
     TimedOut(#[from] TimedOut),
@@ -94,7 +94,7 @@ impl Link {
     ///
     /// # Errors
     ///
-    /// Which phase failed, and how.
+    /// Returns the phase that failed, and the cause.
     pub async fn open(address: &Address, tls: Arc<ClientConfig>, limits: &Limits) -> Result<Self, OpenError> {
         match Self::open_as(VERSION, address, Arc::clone(&tls), limits).await {
             Err(OpenError::Version(older @ FIRST..VERSION)) => {
@@ -104,8 +104,10 @@ impl Link {
         }
     }
 
-    /// Connects to an HSM of an earlier release. The first two give the same version, but only the second of them knows
-    /// this question; the other hangs up.
+    /// Connects to an HSM of an earlier release.
+    ///
+    /// The first two releases announce the same version. Only the second supports `DescribePartition`; the
+    /// first closes the connection.
     async fn open_older(
         version: u16,
         address: &Address,
@@ -124,11 +126,11 @@ impl Link {
         }
     }
 
-    /// As [`open`](Self::open), with another version in the hello.
+    /// Like [`open`](Self::open), but announces the given protocol version.
     ///
     /// # Errors
     ///
-    /// As there.
+    /// See [`open`](Self::open).
     pub async fn open_as(
         version: u16,
         address: &Address,
@@ -136,7 +138,7 @@ impl Link {
         limits: &Limits,
     ) -> Result<Self, OpenError> {
         let tcp = within("connect", limits.connect, connect(address)).await?.map_err(OpenError::Connect)?;
-        // A call is one small frame that waits for an answer: Nagle's algorithm would only delay it.
+        // A call is one small frame that waits for a response: Nagle's algorithm would only delay it.
         tcp.set_nodelay(true).map_err(OpenError::Connect)?;
         // rustls requires a name; the verifier ignores it, as a certificate names a cluster and not a host.
         let name = ServerName::IpAddress(IpAddr::V4(Ipv4Addr::from([127, 0, 0, 1])));
@@ -150,13 +152,13 @@ impl Link {
         Ok(Self { frames, timer: Timer::new(limits), hsm_id, cluster_type, cluster_id, version })
     }
 
-    /// The id that the HSM gave, such as `hsm-udw0tkfg1ab`.
+    /// Returns the ID that the HSM announced, such as `hsm-udw0tkfg1ab`.
     #[must_use]
     pub fn hsm_id(&self) -> &str {
         &self.hsm_id
     }
 
-    /// The type that the HSM announced.
+    /// Returns the cluster type that the HSM announced.
     #[must_use]
     pub fn cluster_type(&self) -> ClusterType {
         self.cluster_type
@@ -168,31 +170,31 @@ impl Link {
         self.cluster_id
     }
 
-    /// The version of the protocol that the HSM knows.
+    /// Returns the protocol version that the HSM supports.
     #[must_use]
     pub fn version(&self) -> u16 {
         self.version
     }
 
-    /// Whether the HSM has neither closed the connection nor sent anything unasked.
+    /// Returns whether the HSM has neither closed the connection nor sent unsolicited data.
     pub fn is_idle(&mut self) -> bool {
         self.frames.next().now_or_never().is_none()
     }
 
-    /// Sends an encoded [`Call`] and waits for its answer.
+    /// Sends an encoded [`Call`] and waits for its response.
     ///
     /// # Errors
     ///
-    /// Why there is no answer.
+    /// Fails on a timeout, a lost connection or an invalid response.
     pub async fn call(self, call: Bytes, limits: &Limits) -> Result<(Self, Response), CallError> {
         self.ask(call, limits).await
     }
 
-    /// As [`call`](Self::call), with another kind of question and answer.
+    /// Like [`call`](Self::call), for other request and response types.
     ///
     /// # Errors
     ///
-    /// As there.
+    /// See [`call`](Self::call).
     pub async fn ask<T: DeserializeOwned>(
         mut self,
         question: Bytes,
@@ -202,19 +204,20 @@ impl Link {
         Ok((self, answer))
     }
 
-    /// The certificate that the HSM presented, in DER.
+    /// Returns the certificate that the HSM presented, in DER.
     pub fn certificate(&mut self) -> Option<Vec<u8>> {
         let (_, tls) = self.frames.get_mut().get_ref();
         tls.peer_certificates()?.first().map(|certificate| certificate.to_vec())
     }
 
-    /// Bytes that only the two ends of this connection can compute; `None` if rustls does not have them.
+    /// Exports TLS keying material, which only the two ends of this connection can compute. Returns `None` if
+    /// rustls cannot.
     pub fn exported(&mut self, label: &[u8]) -> Option<[u8; 32]> {
         let (_, tls) = self.frames.get_mut().get_ref();
         tls.export_keying_material([0; 32], label, None).ok()
     }
 
-    /// Closes the connection, and does not wait long for an HSM that does not read.
+    /// Closes the connection, with a short timeout in case the HSM is not reading.
     pub async fn close(mut self, limits: &Limits) {
         let goodbye = self.frames.close();
         let _ = within("close", limits.hello, goodbye).await;
@@ -233,7 +236,8 @@ async fn greet(
     version: u16,
 ) -> Result<(String, ClusterType, Option<ClusterId>), OpenError> {
     let sent = frames.send(frame::encode(&Hello { version })?).await;
-    // A write that failed says only that the connection is broken; the TLS alert that says why is still to be read.
+    // A failed write shows only that the connection is broken. The TLS alert with the reason can still be
+    // read.
     let (welcome, (cluster_type, cluster_id)): (Welcome, _) = match (frames.next().await, sent) {
         (Some(Ok(frame)), _) if (TENTH..MEMBER).contains(&version) => frame::decode_with_trailer(&frame)?,
         (Some(Ok(frame)), _) => {
@@ -266,7 +270,7 @@ async fn exchange<T: DeserializeOwned>(
     }
 }
 
-/// Sorts what rustls reports: distrust of the server comes from our verifier, an alert from the server.
+/// Classifies a TLS error. Trust errors come from our verifier, alerts from the server.
 fn tls_error(error: &io::Error) -> OpenError {
     let Some(tls) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) else {
         return match error.kind() {

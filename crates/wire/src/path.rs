@@ -1,7 +1,7 @@
 //! Certification paths through intermediate CAs.
 //!
-//! webpki takes neither a certificate of X.509 version 1 nor SHA-224, both of which AWS's guide leads to. A path is never
-//! searched for here: its certificates come in order.
+//! webpki accepts neither X.509 version 1 nor SHA-224, and AWS's guide produces both. There is no path
+//! building here: the certificates must be in order.
 
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::{GeneralName, NameConstraints, ParsedExtension};
@@ -14,13 +14,13 @@ use super::x509::{check_dates, is_version_1, parse};
 pub(crate) fn check(path: &[X509Certificate<'_>], now: i64) -> Result<(), Distrust> {
     check_issuers(path)?;
     path.iter().rev().try_for_each(|certificate| check_dates(certificate, now))?;
-    // A root that signs the leaf itself is trusted as it is.
+    // A root that signs the leaf directly is trusted without checking its extensions.
     if path.len() <= 2 {
         return Ok(());
     }
     for (index, issuer) in path.iter().enumerate().skip(1) {
         let is_root = index.saturating_add(1) == path.len();
-        // Without extensions it is a CA only as a root: anybody's certificate of version 1 would be one otherwise.
+        // Only a root may be a CA without extensions. Otherwise any version 1 certificate would be one.
         if !(is_root && issuer.extensions().is_empty()) {
             check_constraints(issuer, path.get(..index).unwrap_or_default())?;
         }
@@ -33,17 +33,18 @@ pub(crate) fn check_issuers(path: &[X509Certificate<'_>]) -> Result<(), Distrust
     path.iter().zip(path.iter().skip(1)).try_for_each(|(subject, issuer)| check_issuer(issuer, subject))
 }
 
-/// Whether a certificate names itself as its issuer.
+/// Returns whether a certificate names itself as its issuer.
 pub(crate) fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
     certificate.issuer().as_raw() == certificate.subject().as_raw()
 }
 
-/// Whether a client's certificate of version 1 leads to a trusted CA, through the first few of `intermediates` in order.
+/// Returns whether a version 1 client certificate chains to `ca`, through the first few `intermediates` in
+/// order.
 #[must_use]
 pub fn vouches_for_version_1(ca: &[u8], leaf: &[u8], intermediates: &[impl AsRef<[u8]>], now: i64) -> bool {
     let (true, Ok(ca), Ok(leaf)) = (is_version_1(leaf), parse(ca), parse(leaf)) else { return false };
     let issues = |issuer: &X509Certificate<'_>, subject: &X509Certificate<'_>| {
-        // A CA with constraints on names vouches only for what webpki can check.
+        // A CA with name constraints is accepted only for certificates that webpki can check.
         matches!(issuer.name_constraints(), Ok(None))
             && check_dates(subject, now).and_then(|()| check_issuer(issuer, subject)).is_ok()
     };
@@ -106,7 +107,8 @@ fn check_constraints(issuer: &X509Certificate<'_>, below: &[X509Certificate<'_>]
     Ok(())
 }
 
-/// Whether a certificate has no name of a kind that is constrained. Names are not matched against the constraints.
+/// Returns whether a certificate has no name of a constrained type. Names are not matched against the
+/// constraints.
 fn is_unaffected(certificate: &X509Certificate<'_>, constraints: &NameConstraints<'_>) -> bool {
     let mut subtrees = constraints.permitted_subtrees.iter().chain(&constraints.excluded_subtrees).flatten();
     matches!(certificate.subject_alternative_name(), Ok(None))

@@ -9,50 +9,50 @@ use zeroize::Zeroizing;
 use super::certificate::Distrust;
 use files::{self, UnreadableFile, limit, pem_lines, unreadable};
 
-/// Why a file does not yield a certificate or key.
+/// An error from loading a certificate or key.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum PemError {
-    /// It is missing, not a file, or not readable.
+    /// The file is missing, not a regular file, or not readable.
     #[error(transparent)]
     Unreadable(#[from] UnreadableFile),
     #[error("{}: no PEM certificate in the file", .0.display())]
     NoCertificate(PathBuf),
-    /// More than one, and none is marked as the right one.
+    /// The file has several certificates where one is expected.
     #[error("{path}: {1} certificates in the file, one expected", path = .0.display())]
     Several(PathBuf, usize),
     #[error("{path}: {1}", path = .0.display())]
     Unusable(PathBuf, Distrust),
     #[error("{}: no PEM private key in the file", .0.display())]
     NoKey(PathBuf),
-    /// No program here asks for a pass phrase: HSMs and scripts start unattended.
+    /// The key is encrypted. HSMs and scripts start unattended, so they cannot prompt for a pass phrase.
     #[error("{}: the private key is encrypted; store it without a pass phrase", .0.display())]
     EncryptedKey(PathBuf),
 }
 
-/// Reads the certificates in a file, at least one.
+/// Loads all certificates in a file.
 ///
 /// # Errors
 ///
-/// If there is none.
+/// Fails if the file has no certificate.
 pub fn load_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, PemError> {
     chain(path, &files::read(path, limit::CONFIG).map_err(unreadable(path))?)
 }
 
-/// Reads the one certificate in a file.
+/// Loads the only certificate in a file.
 ///
 /// # Errors
 ///
-/// If there is none, or more than one.
+/// Fails unless the file has exactly one certificate.
 pub fn load_only(path: &Path) -> Result<CertificateDer<'static>, PemError> {
     only(path, &files::read(path, limit::CONFIG).map_err(unreadable(path))?)
 }
 
-/// As [`load_chain`], from a file's content.
+/// Like [`load_chain`], for content that was already read.
 ///
 /// # Errors
 ///
-/// As there.
+/// Fails if there is no certificate.
 pub fn chain(path: &Path, content: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemError> {
     match CertificateDer::pem_slice_iter(pem_lines(content).as_bytes()).collect::<Result<Vec<_>, _>>() {
         Ok(chain) if !chain.is_empty() => Ok(chain),
@@ -60,11 +60,11 @@ pub fn chain(path: &Path, content: &[u8]) -> Result<Vec<CertificateDer<'static>>
     }
 }
 
-/// As [`load_only`], from a file's content.
+/// Like [`load_only`], for content that was already read.
 ///
 /// # Errors
 ///
-/// As there.
+/// Fails unless there is exactly one certificate.
 pub fn only(path: &Path, content: &[u8]) -> Result<CertificateDer<'static>, PemError> {
     match <[_; 1]>::try_from(chain(path, content)?) {
         Ok([only]) => Ok(only),
@@ -72,11 +72,11 @@ pub fn only(path: &Path, content: &[u8]) -> Result<CertificateDer<'static>, PemE
     }
 }
 
-/// Reads the private key in a file.
+/// Loads the private key in a file.
 ///
 /// # Errors
 ///
-/// If there is none, or it is encrypted.
+/// Fails if the file has no key, or an encrypted one.
 pub fn load_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
     let text = pem_lines(&Zeroizing::new(files::read(path, limit::CONFIG).map_err(unreadable(path))?));
     PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| {

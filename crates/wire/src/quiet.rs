@@ -7,9 +7,10 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
-/// A connection for a program that may not ignore SIGPIPE, as one in C: writing to an HSM that is gone would end it.
+/// A TCP stream that is safe in a host program that does not ignore SIGPIPE, such as one written in C.
 ///
-/// A plain write asks the system for no signal. A vectored one cannot, so this stream offers none.
+/// A plain write passes `MSG_NOSIGNAL`. A vectored write cannot, and would kill the program if the HSM is
+/// gone, so this stream does not support vectored writes.
 pub(crate) struct Quiet(pub(crate) TcpStream);
 
 impl AsyncRead for Quiet {

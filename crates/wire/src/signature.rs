@@ -1,4 +1,4 @@
-//! The signatures on certificates: every algorithm that AWS allows for a trust anchor, and Ed25519.
+//! Verifies certificate signatures: every algorithm that AWS allows for a trust anchor, and Ed25519.
 
 use aws_lc_rs::digest::{self, Algorithm, Digest, SHA224, SHA256, SHA384, SHA512};
 use aws_lc_rs::signature::{
@@ -21,9 +21,9 @@ use super::distrust::Distrust;
 
 /// The type of a certificate's public key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum KeyAlgorithm {
-    /// With the size of the modulus in bits.
+    /// An RSA key, with the modulus size in bits.
     #[error("RSA-{0}")]
     Rsa(usize),
     #[error("P-256")]
@@ -34,7 +34,7 @@ pub enum KeyAlgorithm {
     P521,
     #[error("Ed25519")]
     Ed25519,
-    /// With the OID of its curve or algorithm.
+    /// Any other key, with the OID of its curve or algorithm.
     #[error("of type {0}")]
     Other(String),
 }
@@ -49,7 +49,7 @@ enum Hash {
 
 enum Scheme {
     Pkcs1(Hash),
-    /// With the length of the salt.
+    /// RSASSA-PSS, with the salt length.
     Pss(Hash, usize),
     Ecdsa(Hash),
     Ed25519,
@@ -84,7 +84,7 @@ impl KeyAlgorithm {
 ///
 /// # Errors
 ///
-/// [`Distrust::Signature`] or [`Distrust::Algorithm`].
+/// Returns [`Distrust::Signature`] or [`Distrust::Algorithm`].
 pub fn check_signature(
     key: &SubjectPublicKeyInfo<'_>,
     certificate: &X509Certificate<'_>,
@@ -125,7 +125,7 @@ fn scheme(identifier: &AlgorithmIdentifier<'_>) -> Option<Scheme> {
     })
 }
 
-/// The mask must be made by MGF1 with the hash of the message, as RFC 4055 recommends.
+/// Parses PSS parameters. The mask function must be MGF1 with the message's hash, as RFC 4055 recommends.
 fn pss(parameters: &RsaSsaPssParams<'_>) -> Option<Scheme> {
     let hash = match parameters.hash_algorithm_oid().to_id_string().as_str() {
         "2.16.840.1.101.3.4.2.4" => Hash::Sha224,
@@ -148,7 +148,8 @@ fn modulus_bits(key: &[u8]) -> usize {
     digits.count().saturating_mul(8).saturating_add(bits_of_first)
 }
 
-/// A signature to verify. AWS-LC lacks RSA with SHA-224, and PSS with OpenSSL's default salt: the crate `rsa` has those.
+/// A signature to verify. The `rsa` crate covers what AWS-LC lacks: RSA with SHA-224, and PSS with OpenSSL's
+/// default salt length.
 struct Signed<'a> {
     key: &'a [u8],
     message: &'a [u8],
@@ -174,8 +175,10 @@ impl Signed<'_> {
         }
     }
 
-    /// AWS-LC pairs a curve with only some hashes. ECDSA reads a hash as a number, cut to the size of the curve, so the
-    /// same number is given in the size of the curve's `usual` hash.
+    /// Verifies an ECDSA signature with any hash.
+    ///
+    /// AWS-LC pairs each curve with only some hashes. ECDSA treats the digest as an integer truncated to the
+    /// curve's size, so the digest is padded or truncated to the size of `curve_hash`.
     fn by_ecdsa(
         &self,
         hash: Hash,

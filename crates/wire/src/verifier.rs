@@ -1,4 +1,4 @@
-//! The client's end of TLS: rustls with a certificate verifier of our own.
+//! rustls configurations with our own certificate verifiers.
 
 use std::sync::Arc;
 
@@ -20,20 +20,20 @@ use super::anchor::Anchor;
 use super::certificate::{self, Distrust};
 use super::identity::TlsIdentity;
 
-/// The HSMs that a connection accepts as the cluster's.
+/// The servers that a client accepts.
 #[derive(Clone, Debug)]
 pub enum Trust {
-    /// A server that holds a key for which this CA vouches.
+    /// Accepts a server whose certificate this CA issued.
     Owner(Anchor),
-    /// Any server: nothing it sends is trusted, and nothing secret may be sent to it.
+    /// Accepts any server. Nothing it sends may be trusted, and no secret may be sent to it.
     Nobody,
 }
 
-/// TLS 1.3 with our verifier.
+/// Returns a TLS 1.3 client configuration with our verifier.
 ///
 /// # Errors
 ///
-/// If rustls does not accept the client certificate and its key, or they do not belong together.
+/// Fails if rustls rejects the client certificate or its key, or if they do not match.
 pub fn client_config(trust: Trust, identity: Option<&TlsIdentity>) -> Result<ClientConfig, Unusable> {
     let config = trusting(trust)?;
     Ok(finished(match identity {
@@ -44,18 +44,18 @@ pub fn client_config(trust: Trust, identity: Option<&TlsIdentity>) -> Result<Cli
     }))
 }
 
-/// As [`client_config`], for an HSM that connects to another one of its cluster. If that requires client certificates,
-/// it presents the cluster's, which need not be of X.509 version 3.
+/// Like [`client_config`], for an HSM that connects to another member of its cluster. If the peer requires a
+/// client certificate, the HSM presents the cluster's, which need not be X.509 version 3.
 ///
 /// # Errors
 ///
-/// If rustls has no TLS 1.3.
+/// Fails if rustls does not support TLS 1.3.
 pub fn member_config(anchor: Anchor, cluster: CertifiedKey) -> Result<ClientConfig, Error> {
     let resolver = Arc::new(SingleCertAndKey::from(cluster));
     Ok(finished(trusting(Trust::Owner(anchor))?.with_client_cert_resolver(resolver)))
 }
 
-/// rustls's own check of the pair cannot parse a certificate of version 1.
+/// Checks that a certificate and key match. rustls's own check cannot parse a version 1 certificate.
 fn certified(TlsIdentity { chain, key }: &TlsIdentity) -> Result<CertifiedKey, Unusable> {
     let signer = aws_lc_rs::sign::any_supported_type(key)?;
     let leaf = chain.first().ok_or(Error::NoCertificatesPresented)?;
@@ -75,21 +75,21 @@ fn trusting(trust: Trust) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>
 }
 
 fn finished(mut config: ClientConfig) -> ClientConfig {
-    // A resumed handshake sends no certificate, so the verifier would not run: a certificate that has expired, or
-    // another customerCA.crt since, would go unnoticed.
+    // A resumed handshake sends no certificate, so the verifier would not run: an expired certificate or a
+    // changed customerCA.crt would go unnoticed.
     config.resumption = Resumption::disabled();
     // The server name is a placeholder, and a cluster's certificate names no host.
     config.enable_sni = false;
     config
 }
 
-/// Why a client certificate and its key cannot be used for connections.
+/// An error in a client certificate or its key.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum Unusable {
     #[error("the private key is not the certificate's")]
     OtherKey,
-    /// The kind of key is unknown, or the certificate is not X.509 version 3.
+    /// The key type is unknown, or the certificate is not X.509 version 3.
     #[error("no usable client certificate and key ({0})")]
     Unsupported(Error),
 }
@@ -103,16 +103,16 @@ impl From<Error> for Unusable {
     }
 }
 
-/// Checks a client certificate before a configuration file names it.
+/// Checks a client certificate before it is written to a configuration file.
 ///
 /// # Errors
 ///
-/// If no connection could be made with it.
+/// Fails if it cannot be used for connections.
 pub fn check(identity: &TlsIdentity) -> Result<(), Unusable> {
     client_config(Trust::Nobody, Some(identity)).map(|_| ())
 }
 
-/// Why the verifier distrusted the server, if that is what the error is about.
+/// Extracts our verifier's error from a rustls error, if the error is about the certificate.
 pub(super) fn distrust(error: &Error) -> Option<Distrust> {
     let Error::InvalidCertificate(error) = error else { return None };
     match error {
@@ -153,9 +153,9 @@ impl ServerCertVerifier for Verifier {
         Err(invalid(Distrust::KeyNotProved))
     }
 
-    // The certificate alone proves nothing, as anyone can send a copy of it: this signature over the handshake
-    // proves that the server holds its key. rustls's own function cannot parse a certificate of version 1, so the
-    // public key is taken out here.
+    // The certificate alone proves nothing, as anyone can send a copy. This signature over the handshake
+    // proves that the server holds the key. rustls's own function cannot parse a version 1 certificate, so
+    // the public key is extracted here.
     fn verify_tls13_signature(
         &self,
         message: &[u8],
@@ -186,13 +186,13 @@ fn verify_raw(
         .map_err(|_| invalid(Distrust::KeyNotProved))
 }
 
-/// The callers that an HSM accepts if it requires client certificates: those who have one, and the other HSMs of its
-/// cluster, which have the cluster's.
+/// The client verifier of an HSM that requires client certificates. It also accepts the other HSMs of the
+/// cluster, which present the cluster's certificate.
 #[derive(Debug)]
 pub struct ClientsAndMembers {
-    /// The certificates of clients.
+    /// The verifier for ordinary clients.
     pub clients: Arc<dyn ClientCertVerifier>,
-    /// The cluster's certificate. Its key is proved by the handshake.
+    /// The cluster's certificate. The handshake proves possession of its key.
     pub cluster: CertificateDer<'static>,
 }
 

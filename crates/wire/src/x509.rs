@@ -1,4 +1,4 @@
-//! One X.509 certificate by itself: its encoding, version and dates.
+//! Checks on a single X.509 certificate: its encoding, version and dates.
 
 use der::asn1::{AnyRef, BitStringRef};
 use der::{Decode, Reader, SliceReader, Tag, TagNumber, Tagged};
@@ -11,7 +11,7 @@ use super::distrust::Distrust;
 ///
 /// # Errors
 ///
-/// [`Distrust::Malformed`].
+/// Returns [`Distrust::Malformed`].
 pub fn parse(der: &[u8]) -> Result<X509Certificate<'_>, Distrust> {
     match X509Certificate::from_der(der) {
         Ok(([], certificate)) if has_strict_frame(der) => Ok(certificate),
@@ -23,7 +23,7 @@ pub fn parse(der: &[u8]) -> Result<X509Certificate<'_>, Distrust> {
 ///
 /// # Errors
 ///
-/// [`Distrust::Expired`] or [`Distrust::NotYetValid`].
+/// Returns [`Distrust::Expired`] or [`Distrust::NotYetValid`].
 pub fn check_dates(certificate: &X509Certificate<'_>, now: i64) -> Result<(), Distrust> {
     if now > certificate.validity().not_after.timestamp() {
         Err(Distrust::Expired)
@@ -34,14 +34,16 @@ pub fn check_dates(certificate: &X509Certificate<'_>, now: i64) -> Result<(), Di
     }
 }
 
-/// Whether it is what `openssl x509 -req` of OpenSSL 3.0 makes, and webpki refuses.
+/// Returns whether a certificate is X.509 version 1, which `openssl x509 -req` of OpenSSL 3.0 creates and
+/// webpki rejects.
 #[must_use]
 pub fn is_version_1(der: &[u8]) -> bool {
     parse(der).is_ok_and(|certificate| certificate.version().0 == 0 && certificate.extensions().is_empty())
 }
 
-/// Whether the bytes around the signed part are canonical DER, and name the same algorithm as the signed part.
-/// x509-parser accepts other encodings: without this check a certificate could be altered and still verify.
+/// Returns whether the bytes around the signed part are canonical DER, and name the same algorithm as the
+/// signed part. x509-parser accepts other encodings: without this check a certificate could be altered and
+/// still verify.
 fn has_strict_frame(der: &[u8]) -> bool {
     let frame = AnyRef::from_der(der).and_then(|certificate| {
         certificate.sequence(|certificate| {
@@ -54,7 +56,8 @@ fn has_strict_frame(der: &[u8]) -> bool {
     frame.unwrap_or(false)
 }
 
-/// The second field, or the third if the first is the version (absent in version 1).
+/// Returns the signature algorithm of a `TBSCertificate`: the second field, or the third if there is a
+/// version field.
 fn algorithm_of_signed_part<'der>(signed: &mut SliceReader<'der>) -> Result<&'der [u8], der::Error> {
     const VERSION: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(0) };
     if Tag::peek(signed)? == VERSION {

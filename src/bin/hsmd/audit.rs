@@ -1,4 +1,4 @@
-//! `hsmd audit`.
+//! `hsmd audit`: prints, exports, prunes and verifies the audit log.
 
 use std::path::{Path, PathBuf};
 
@@ -41,7 +41,7 @@ pub(crate) fn print_log(dir: &Path, json: bool) -> Result<(), String> {
     Ok(())
 }
 
-/// Why the audit log is not printed.
+/// An error from printing the audit log.
 #[derive(Debug, thiserror::Error)]
 enum NotPrinted {
     #[error(transparent)]
@@ -70,7 +70,7 @@ pub(crate) fn carry_out(command: Audit) -> Result<(), String> {
 fn verify(pieces: &[PathBuf]) -> Result<(), String> {
     let mut end: Option<AuditHead> = None;
     for path in pieces {
-        // The hash of a record vouches for all before it, so that records in two pieces are the same in both.
+        // A record's hash covers all earlier records, so segments that share a head agree on their overlap.
         let mut goes_on = end.is_none();
         let pass = |head: &AuditHead| goes_on |= end.as_ref() == Some(head);
         let piece = if path.is_dir() { Piece::of(path, pass) } else { Piece::read(path, pass) };

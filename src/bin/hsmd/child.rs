@@ -1,4 +1,4 @@
-//! The program of `hsmd exec`: it gets the signals that `hsmd` gets, and its end decides the exit code.
+//! Supervises the child process of `hsmd exec`: forwards signals to it, and reports its exit code.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::Command;
@@ -11,19 +11,20 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 
-/// Catches the signals that would end this process before it has deleted its cluster.
+/// Catches the signals that would kill this process before it has deleted its cluster.
 pub(crate) struct Supervisor(SignalsInfo<WithRawSiginfo>);
 
-/// Linux's `SI_KERNEL`: the signal comes from a terminal, and not from a process.
+/// Linux's `SI_KERNEL`: the signal comes from a terminal, not from a process.
 const FROM_KERNEL: i32 = 0x80;
 
 impl Supervisor {
-    /// Starts to catch signals. Those that are ignored, as under `nohup`, stay so for the program too.
+    /// Starts catching signals. Ignored signals, as under `nohup`, stay ignored for the child too.
     pub(crate) fn start() -> io::Result<Self> {
         SignalsInfo::new(not_ignored(&[SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2])).map(Self)
     }
 
-    /// Runs a program to its end, unless a signal has arrived already. Returns the exit code as a shell reports it.
+    /// Runs a program to completion, unless a signal has already arrived. Returns the exit code as a shell
+    /// reports it.
     pub(crate) fn run(&mut self, program: &mut Command) -> io::Result<i32> {
         if let Some(info) = self.0.pending().next() {
             return Ok(killed_by(info.si_signo));
@@ -33,7 +34,7 @@ impl Supervisor {
         let handle = self.0.handle();
         thread::scope(|scope| {
             scope.spawn(|| self.forward(pid));
-            // Not reaped yet, so that no other process can have its id while signals are forwarded.
+            // Do not reap the child yet, so that its PID cannot be reused while signals are forwarded.
             let ended =
                 retry_on_intr(|| waitid(WaitId::Pid(pid), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT));
             handle.close();
@@ -45,11 +46,12 @@ impl Supervisor {
 
     fn forward(&mut self, pid: Pid) {
         for info in self.0.forever() {
-            // A terminal sends these to the whole process group, and test runners skip their clean-up at a second one.
+            // A terminal sends these to the whole process group, and test runners skip their cleanup on a
+            // second one.
             let is_typed = info.si_code == FROM_KERNEL && [SIGINT, SIGQUIT].contains(&info.si_signo);
             let has_arrived = is_typed && getpgid(Some(pid)) == Ok(getpgrp());
             if let Some(signal) = Signal::from_named_raw(info.si_signo).filter(|_| !has_arrived) {
-                // It fails only if the program has become another user's, as under sudo.
+                // This fails only if the child now runs as another user, as under sudo.
                 let _ = kill_process(pid, signal);
             }
         }

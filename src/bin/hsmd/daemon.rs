@@ -1,4 +1,4 @@
-//! `hsmd run`: serves every HSM of a folder until a signal.
+//! `hsmd run`: serves every HSM in a directory until a signal arrives.
 
 use std::io;
 use std::net::SocketAddr;
@@ -20,17 +20,17 @@ use monitoring::notify;
 /// The options of `hsmd run`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Options {
-    /// Where the one HSM listens, instead of the address in its settings.
+    /// The address for a single HSM, overriding its settings.
     pub(crate) listen: Option<SocketAddr>,
-    /// Where metrics are served, if at all.
+    /// The address of the metrics endpoint, if any.
     pub(crate) metrics: Option<SocketAddr>,
     /// The faults to inject.
     pub(crate) faults: Vec<Direction>,
-    /// The HSMs do not ask each other for keys.
+    /// Whether key replication is turned off.
     pub(crate) no_replication: bool,
 }
 
-/// Why the daemon ended early.
+/// An error that stops the daemon from starting.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DaemonError {
     #[error(transparent)]
@@ -59,7 +59,7 @@ pub(crate) enum DaemonError {
 ///
 /// # Errors
 ///
-/// If the folder, an address or one of the HSMs cannot be used. Then none is left running.
+/// Fails if the directory, an address or one of the HSMs cannot be used. No HSM is then left running.
 pub(crate) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError> {
     let folders = folder::hsm_folders(dir)?;
     if options.listen.is_some() && folders.len() > 1 {
@@ -67,7 +67,7 @@ pub(crate) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     }
     process::protect_memory();
     let max_connections = allow_files(&folders)?;
-    // Before anything is started, so that a signal during the start stops the HSMs in order, too.
+    // Install the handlers first, so that a signal during startup also stops the HSMs cleanly.
     let listen_to = |kind| signal(kind).map_err(DaemonError::Signals);
     let (mut terminate, mut interrupt) =
         (listen_to(SignalKind::terminate())?, listen_to(SignalKind::interrupt())?);
@@ -88,7 +88,8 @@ pub(crate) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     Ok(())
 }
 
-/// How many connections each HSM can have, if that is less than its settings say.
+/// Raises the limit on open files. Returns each HSM's connection limit, if that has to be lower than its
+/// setting.
 fn allow_files(folders: &[PathBuf]) -> Result<Option<u32>, DaemonError> {
     let settings = folders.iter().map(|folder| folder::read_settings(folder));
     let connections = settings.map(|settings| Ok(settings?.max_connections));
@@ -145,7 +146,7 @@ fn failed(folder: &Path, error: RunError) -> DaemonError {
     }
 }
 
-/// Starts the metrics endpoint and the watchdog, which watch the HSMs until `stop`.
+/// Starts the metrics endpoint and the watchdog, which monitor the HSMs until `stop`.
 fn observe(metrics: Option<MetricsServer>, running: &[Running], stop: &CancellationToken) {
     let hsms: Vec<Probe> = running.iter().map(Probe::of).collect();
     if let Some(endpoint) = metrics {
@@ -159,7 +160,7 @@ fn observe(metrics: Option<MetricsServer>, running: &[Running], stop: &Cancellat
 async fn stop_all(running: Vec<Running>) {
     let stopping: Vec<_> = running.into_iter().map(|hsm| tokio::spawn(hsm.stop())).collect();
     for stopped in stopping {
-        // A panic has been reported already.
+        // A panic has already been reported.
         let _ = stopped.await;
     }
 }

@@ -34,7 +34,7 @@ pub(crate) struct Fault {
     words: Vec<String>,
 }
 
-/// Returns once the fault is in effect.
+/// Injects a fault, and returns once it is in effect.
 pub(crate) fn inject(Fault { dir, words }: Fault) -> Result<(), String> {
     let words = words.join(" ");
     let fault: Direction = words.parse().map_err(|_| format!("{words}: not a fault\n{FAULTS}"))?;

@@ -1,4 +1,4 @@
-//! The software HSM.
+//! `hsmd`: the software HSM and its administration commands.
 
 mod audit;
 mod child;
@@ -43,7 +43,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use zeroizing_alloc::ZeroAlloc;
 
-/// Wipes what is freed: libraries, TLS among them, leave passwords and keys in buffers of theirs.
+/// Wipes freed memory, because libraries such as rustls leave passwords and keys in their buffers.
 #[global_allocator]
 static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 
@@ -106,7 +106,7 @@ enum Command {
         /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
         #[arg(long = "fault", value_name = "FAULT")]
         faults: Vec<Direction>,
-        /// Do not replicate keys, so that a difference between the HSMs stays
+        /// Do not replicate keys, so that differences between the HSMs persist
         #[arg(long)]
         no_replication: bool,
     },
@@ -175,7 +175,7 @@ enum Command {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    // The output of `exec` is its program's.
+    // `exec` leaves the output to its child process.
     let is_quiet = matches!(arguments.command, Some(Command::Exec(_)));
     start_log(arguments.log_format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO });
     let done = match (arguments.generate, arguments.command) {
@@ -240,7 +240,7 @@ fn start_log(format: LogFormat, level: LevelFilter) {
     }
 }
 
-/// Reports why the program failed; if standard error is closed, there is nowhere to report that.
+/// Reports why the program failed. If standard error is closed, the message is lost.
 fn report(error: &str, format: LogFormat) {
     match format {
         LogFormat::Text => drop(writeln!(stderr(), "hsmd: {error}")),
@@ -248,7 +248,8 @@ fn report(error: &str, format: LogFormat) {
     }
 }
 
-/// Ignores Ctrl-C and SIGTERM from here on: ended halfway, the command would leave a temporary folder with keys behind.
+/// Ignores Ctrl-C and SIGTERM from here on. An interrupted command would leave a temporary directory with
+/// keys behind.
 fn ignore_signals() -> Result<(), String> {
     for number in [SIGINT, SIGTERM] {
         signal_hook::flag::register(number, Arc::default()).map_err(text)?;
@@ -288,7 +289,8 @@ fn run(dir: &Path, options: Options) -> Result<(), String> {
     runtime()?.block_on(daemon::run(dir, options)).map_err(text)
 }
 
-/// With tokio's limit of 512 threads for slow work: each HSM may have one that waits for its disk, while the others answer.
+/// Creates the runtime. It keeps tokio's default of 512 blocking threads, so that each HSM can wait for its
+/// disk while the others respond.
 fn runtime() -> Result<Runtime, String> {
     Runtime::new().map_err(text)
 }

@@ -1,4 +1,4 @@
-//! Says what to do after a command, as most of them are only one step of several.
+//! Prints the next steps after a command, as most commands are one step of several.
 
 use std::path::Path;
 
@@ -10,10 +10,10 @@ use protocol::device::Member;
 
 use super::print;
 
-/// The users of new HSMs.
+/// The users that new HSMs start with.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Users {
-    /// `admin`, with the password that everybody knows.
+    /// Only `admin`, with the default password.
     New,
     /// The users of the HSM in a backup.
     OfBackup,
@@ -31,7 +31,7 @@ impl Users {
     }
 }
 
-/// The next steps to a session. `done` is what was done to the folder, such as `Made`.
+/// Prints how to run a cluster and log in. `action` is what was done to the directory, such as `Created`.
 pub(crate) fn run_and_log_in(done: &str, dir: &Path, users: Users) -> Result<(), String> {
     let (config, applications, dir) = (dir.join(CONFIG), dir.join(PKCS11_CONFIG), dir.display());
     let mut steps = format!("{done} {dir}\nNext: hsmd run {dir}\n");
@@ -86,7 +86,7 @@ pub(crate) fn dispose(Changed { member, directory, members, elsewhere, .. }: &Ch
     print(&lines.concat())
 }
 
-/// The way to the owner's certificate.
+/// Prints how to sign the CSR and initialize the cluster.
 pub(crate) fn sign(dir: &Path, csr: &Path) -> Result<(), String> {
     print(&format!(
         "Made {dir}\nSign {csr} with the owner's CA, then run\n\
@@ -96,7 +96,8 @@ pub(crate) fn sign(dir: &Path, csr: &Path) -> Result<(), String> {
     ))
 }
 
-/// A clone has the certificate of its source, so a client cannot tell which of them answers at an address.
+/// Warns if a clone shares addresses with its source. Both have the same certificate, so a client cannot tell
+/// them apart.
 pub(crate) fn warn_of_shared_addresses(clone: &Path, source: &[Member]) {
     let address = |member: &Member| format!("{}:{}", member.hostname, member.port);
     let members = read_settings(&clone.join("hsm0")).map(|settings| settings.members).unwrap_or_default();

@@ -22,12 +22,12 @@ pub(crate) enum Scope {
 pub(crate) struct ClientReport(File);
 
 impl ClientReport {
-    /// Creates it in a cluster's directory. It stays readable after the directory is deleted.
+    /// Creates the file in a cluster's directory. It stays readable after the directory is deleted.
     pub(crate) fn create(directory: &Path) -> io::Result<Self> {
         File::create_new(directory.join(REPORT_FILE)).map(Self)
     }
 
-    /// Prints these violations and those that the HSMs have counted.
+    /// Prints the violations that clients reported, together with those that the HSMs counted.
     pub(crate) fn print(mut self, violations: &Violations, scope: Scope) {
         let mut lines = String::new();
         if let Err(error) = self.0.read_to_string(&mut lines) {

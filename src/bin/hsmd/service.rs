@@ -1,4 +1,4 @@
-//! `hsmd service`.
+//! `hsmd service`: runs the emulated CloudHSM API.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! One management command, and how often it was given without a login.
+//! An audited command, and the counts of commands from unauthenticated clients.
 
 use core::net::IpAddr;
 use std::collections::BTreeSet;
@@ -23,18 +23,18 @@ pub struct AuditedCommand {
     pub key: Option<(KeyHandle, KeyField)>,
 }
 
-/// How often clients without a login gave a command, and from where.
+/// How often unauthenticated clients sent a command, and from where.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CommandCount {
-    /// Commands.
+    /// The number of commands.
     pub count: u64,
-    /// The first eight.
+    /// The first eight source addresses.
     pub addresses: BTreeSet<IpAddr>,
     /// Whether there were more addresses.
     pub others: bool,
 }
 
-/// Addresses that a record names.
+/// The maximum number of addresses in a record.
 pub(crate) const MAX_ADDRESSES: usize = 8;
 
 impl AuditedCommand {
@@ -42,7 +42,7 @@ impl AuditedCommand {
         (self.opcode, self.refusal.map(Refusal::code))
     }
 
-    /// Keeps what is said of both.
+    /// Clears the fields in which the two commands differ.
     pub(crate) fn keep_common(&mut self, other: &Self) {
         if self.session != other.session {
             self.session = SessionId(0);

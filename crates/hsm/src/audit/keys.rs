@@ -1,4 +1,5 @@
-//! The keys in audit records. The original has a field for a private or secret key, and one for a public key.
+//! The key handles in audit records. AWS's log has one field for a private or secret key, and one for a
+//! public key.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,20 +8,20 @@ use crate::{Case, Event, Hsm};
 use protocol::Request;
 use protocol::key::{KeyClass, KeyHandle};
 
-/// The field that the handle of a record's key belongs in.
+/// The field of an audit record that holds its key's handle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KeyField {
     /// `Priv/Secret Key Handle`
     Private,
     /// `Public Key Handle`
     Public,
-    /// `Public Key Handle`, of a new pair. The other field has this handle.
+    /// `Public Key Handle`, for a new pair. The private key's field has the given handle.
     PublicOf(KeyHandle),
 }
 
 impl KeyField {
-    /// The field for a key of this class. A question about a key that the HSM does not have is most often about a
-    /// private one.
+    /// Returns the field for a key of this class. A key that the HSM does not have is assumed to be private,
+    /// which is the common case.
     pub(crate) fn of(class: Option<KeyClass>) -> Self {
         match class {
             Some(KeyClass::Public) => Self::Public,
@@ -30,8 +31,9 @@ impl KeyField {
 }
 
 impl AuditRecord {
-    /// The handles of the private or secret key and of the public key, 0 where there is none. `None` in a record of no
-    /// key, or of an earlier release, which did not say what the key was.
+    /// Returns the handles of the private or secret key and of the public key, with 0 for a missing one.
+    /// Returns `None` if the record has no key, or is from an earlier release, which did not record the
+    /// class.
     #[must_use]
     pub fn handles(&self) -> Option<(KeyHandle, KeyHandle)> {
         const NONE: KeyHandle = KeyHandle(0);
@@ -45,16 +47,16 @@ impl AuditRecord {
 }
 
 impl Hsm {
-    /// The class of a key, if the HSM has it.
+    /// Returns the class of a key, if the HSM has it.
     pub(crate) fn class_of(&self, handle: KeyHandle) -> Option<KeyClass> {
         self.keys.get(handle).ok().map(|key| key.attributes.class)
     }
 }
 
 impl Case<'_> {
-    /// The field for a key that the request is about, or that one of its events makes.
+    /// Returns the field for a key that the request names, or that one of its events creates.
     pub(super) fn field(&self, key: KeyHandle, request: &Request, events: &[Event]) -> KeyField {
-        // As in the original's log, also for a public key.
+        // AWS's log uses this field even for a public key.
         if let Request::DeleteKey(_) = request {
             return KeyField::Private;
         }
@@ -63,7 +65,7 @@ impl Case<'_> {
             Some((*handle, key.attributes.class))
         };
         let made: Vec<_> = events.iter().filter_map(made).collect();
-        // Only these requests make two keys, the public half first, and record them together.
+        // Only these requests create two keys, the public one first, and record them together.
         if let (Request::GenerateKey(_) | Request::CreateKeys(_), [_, (private, _)]) =
             (request, made.as_slice())
         {

@@ -19,31 +19,33 @@ pub use command::{AuditedCommand, CommandCount};
 pub use keys::KeyField;
 pub use stored::{KeyRecord, Tallied};
 
-/// One record, in the fields of the original's log.
+/// One audit record, with the fields of AWS's log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditRecord {
-    /// Totals without a gap from 0, or from 1 in the logs of HSMs that an earlier release made.
+    /// The sequence number. It counts without gaps from 0, or from 1 on HSMs that an earlier release created.
     pub sequence: u64,
-    /// Microseconds since 1970.
+    /// The time, in microseconds since the Unix epoch.
     pub time: u64,
-    /// How often the HSM had been started.
+    /// The number of times that the HSM had been started.
     pub reboots: u32,
     /// The command.
     pub opcode: Opcode,
-    /// The connection that it came by.
+    /// The session that sent the command.
     pub session: SessionId,
-    /// `None` is success.
+    /// The reason for rejecting the command, or `None` for success.
     pub refusal: Option<Refusal>,
-    /// The user that the command was about, as it was typed.
+    /// The user that the command named, as it was typed.
     pub user: Option<(UserType, String)>,
-    /// The key that the command was about, or made; of a pair, the public half.
+    /// The key that the command named or created. For a pair, this is the public key.
     pub key: Option<KeyHandle>,
-    /// The [`AuditRecord::link`] of the record before; zeros in the first.
+    /// The [`AuditRecord::link`] of the previous record, or zeros in the first.
     pub previous: [u8; 32],
-    /// The field for the handle of `key`; `None` if there is no key, and in records of earlier releases.
+    /// The field for the handle of `key`. It is `None` if there is no key, and in records of earlier
+    /// releases.
     #[serde(skip)]
     pub field: Option<KeyField>,
-    /// How often strangers did this and from where; `None` for one command of somebody who is logged in.
+    /// How often unauthenticated clients sent the command, and from where. It is `None` for a single command
+    /// of a logged-in user.
     #[serde(skip)]
     pub tally: Option<CommandCount>,
 }
@@ -52,17 +54,17 @@ pub struct AuditRecord {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Opcode(pub u16);
 
-/// Where a log, or a piece of one, ends and the next one begins.
+/// The position after a record in the hash chain: the end of a log or segment, and the start of the next.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditHead {
-    /// The number of the last record, or 0.
+    /// The sequence number of the last record, or 0.
     pub sequence: u64,
     /// The last record's [`AuditRecord::link`], or zeros.
     pub link: [u8; 32],
 }
 
 impl AuditRecord {
-    /// The record with which the log of a new HSM begins.
+    /// Returns the first record of a new HSM's log.
     #[must_use]
     pub fn first(now: u64) -> Self {
         let opcode = Opcode(0x01);
@@ -70,20 +72,20 @@ impl AuditRecord {
         Self { sequence: 0, ..AuditHead::default().next(deed, now, 0) }
     }
 
-    /// The hash that the next record holds: of everything in this one, including the hash of the one before.
+    /// Returns the hash that the next record holds. It covers every field, including the previous hash.
     #[must_use]
     pub fn link(&self) -> [u8; 32] {
         sha256(self.hashed().as_bytes())
     }
 
-    /// Where a log ends with this record.
+    /// Returns the head of a log that ends with this record.
     #[must_use]
     pub fn head(&self) -> AuditHead {
         AuditHead { sequence: self.sequence, link: self.link() }
     }
 }
 
-/// Where an audit log is no longer what was written.
+/// A break in the hash chain of an audit log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Broken {
     /// A record was removed.
@@ -94,26 +96,28 @@ pub enum Broken {
     Unchained(u64),
 }
 
-/// Verifies that a log, from its first record on, has no gap and no altered record. Only someone who can also alter
-/// the HSM's state, which holds the last record's hash, can cut off its end unnoticed.
+/// Verifies that a log has no gap and no altered record, starting from its first.
+///
+/// Truncating the log goes unnoticed only if the HSM's state, which holds the last record's hash, is altered
+/// too.
 ///
 /// # Errors
 ///
-/// The first break.
+/// Returns the first break in the chain.
 pub fn verify(log: &[AuditRecord]) -> Result<(), Broken> {
     let mut head = AuditHead::default();
     log.iter().try_for_each(|record| head.follow(record))
 }
 
 impl AuditHead {
-    /// Moves on to the next record.
+    /// Advances the head past the next record.
     ///
     /// # Errors
     ///
-    /// If it is another one.
+    /// Fails if the record does not continue the chain.
     pub fn follow(&mut self, record: &AuditRecord) -> Result<(), Broken> {
         let next = self.next_sequence();
-        // The logs of HSMs that an earlier release made have no number 0.
+        // The log of an HSM that an earlier release created has no record 0.
         let is_first = *self == Self::default() && record.sequence == 1;
         if record.sequence != next && !is_first {
             return Err(Broken::Missing(next));
@@ -125,13 +129,13 @@ impl AuditHead {
         Ok(())
     }
 
-    /// The number of the record that follows.
+    /// Returns the sequence number of the next record.
     #[must_use]
     pub fn next_sequence(&self) -> u64 {
         if *self == Self::default() { 0 } else { self.sequence.saturating_add(1) }
     }
 
-    /// The record that follows, if the log has one already.
+    /// Creates the next record of a log that is not empty.
     pub(super) fn next(&self, deed: AuditedCommand, now: u64, reboots: u32) -> AuditRecord {
         let AuditedCommand { opcode, refusal, session, user, key } = deed;
         let (key, field) = key.unzip();
@@ -152,8 +156,8 @@ impl AuditHead {
 }
 
 impl Case<'_> {
-    /// Lists the audit records of a management command that is over, one for each of its parts. Other operations leave
-    /// none. `events` are what the command does.
+    /// Returns what to audit for a finished request: one command for each item, or none if it is not a
+    /// management command. `events` are the request's effects.
     pub(super) fn deeds(&self, request: &Request, parts: &[Part], events: &[Event]) -> Vec<AuditedCommand> {
         let Some(opcode) = request.opcode() else { return Vec::new() };
         let user = request.subject().map(|(user_type, name)| (user_type, shortened(name)));
@@ -168,14 +172,14 @@ impl Case<'_> {
         parts.iter().map(deed).collect()
     }
 
-    /// Finds the user whose login ends: the request does not name them.
+    /// Returns the user who is logging out, whom the request does not name.
     fn logged_out(&self, request: &Request) -> Option<(UserType, String)> {
         let Request::Logout(_) = request else { return None };
         self.user().ok().map(|(_, user)| (user.user_type, user.name.as_str().to_owned()))
     }
 }
 
-/// A name that a client makes up may have any length; the log keeps the beginning.
+/// Truncates a name for the log: a client can send one of any length.
 fn shortened(name: &str) -> String {
     name.chars().take(64).collect()
 }
@@ -185,7 +189,7 @@ mod tests {
     use super::{AuditRecord, AuditedCommand, Broken, KeyField, Opcode, SessionId, verify};
     use protocol::key::KeyHandle;
 
-    /// One that made keys, whose records had no field for each kind of key then.
+    /// Builds a log of key generations. A `None` field is a record as earlier releases wrote it.
     fn log(first: Option<AuditRecord>, fields: &[Option<KeyField>]) -> Vec<AuditRecord> {
         let mut head = first.as_ref().map(AuditRecord::head).unwrap_or_default();
         let key = Some((KeyHandle(6), KeyField::Private));

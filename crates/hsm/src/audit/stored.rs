@@ -1,18 +1,18 @@
-//! Records as events and the store keep them: each in the oldest format that holds all of it.
+//! The stored forms of audit records. Each record uses the oldest format that can hold it.
 
 use serde::{Deserialize, Serialize};
 
 use super::{AuditRecord, KeyField};
 use crate::{CommandCount, Event};
 
-/// A record of what strangers did.
+/// The stored form of a record that counts the commands of unauthenticated clients.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tallied {
     record: AuditRecord,
     tally: CommandCount,
 }
 
-/// A record of a command about a key.
+/// The stored form of a record about a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyRecord {
     record: AuditRecord,
@@ -21,13 +21,13 @@ pub struct KeyRecord {
 }
 
 impl Tallied {
-    /// The record's number.
+    /// Returns the record's sequence number.
     #[must_use]
     pub fn sequence(&self) -> u64 {
         self.record.sequence
     }
 
-    /// The record with its tally.
+    /// Returns the complete record, including its count.
     #[must_use]
     pub fn whole(&self) -> AuditRecord {
         AuditRecord { tally: Some(self.tally.clone()), ..self.record.clone() }
@@ -35,13 +35,13 @@ impl Tallied {
 }
 
 impl KeyRecord {
-    /// The record's number.
+    /// Returns the record's sequence number.
     #[must_use]
     pub fn sequence(&self) -> u64 {
         self.record.sequence
     }
 
-    /// The record with all that belongs to it.
+    /// Returns the complete record, including its key field and count.
     #[must_use]
     pub fn whole(&self) -> AuditRecord {
         AuditRecord { field: Some(self.field), tally: self.tally.clone(), ..self.record.clone() }
@@ -61,7 +61,7 @@ impl From<AuditRecord> for Event {
 }
 
 impl Event {
-    /// The record that it adds to the audit log.
+    /// Returns the record that the event adds to the audit log, if any.
     #[must_use]
     pub fn record(&self) -> Option<AuditRecord> {
         if let Self::Recorded(record) = self {

@@ -1,4 +1,4 @@
-//! A record as text: as the original's log has it, and as it is hashed.
+//! The text of an audit record, both as AWS's log shows it and as it is hashed.
 
 use std::fmt::{self, Write};
 
@@ -9,7 +9,7 @@ use super::{AuditRecord, Opcode};
 use protocol::Operation;
 use protocol::key::ShareKey;
 
-/// As many bytes has the text of a record at most, if no strangers are in it.
+/// The maximum length of a record's text, unless it has a count.
 const FIELDS: usize = 512;
 
 const SUCCESS: (u32, &str) = (0, "HSM Return: SUCCESS");
@@ -17,25 +17,26 @@ const SUCCESS: (u32, &str) = (0, "HSM Return: SUCCESS");
 impl fmt::Display for AuditRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write(f)?;
-        // The original has a record for each command.
+        // AWS has one record for each command, so show the count only if it exceeds one.
         let several = self.tally.as_ref().filter(|tally| tally.count > 1);
         several.map_or(Ok(()), |tally| tally.fmt(f))
     }
 }
 
 impl AuditRecord {
-    /// When it was made, as in the original's log.
+    /// Returns the record's time, formatted as in AWS's log.
     #[must_use]
     pub fn clock(&self) -> String {
         clock(self.time)
     }
 
-    /// All fields as text, never twice the same: it includes the sequence number and the hash before. These words never
-    /// change: older logs would no longer verify.
+    /// Returns the text that is hashed: all fields, including the sequence number and the previous hash.
+    ///
+    /// This wording can never change, or older logs would no longer verify.
     pub(super) fn hashed(&self) -> String {
-        // With room for all of it: a text that grows is copied, and what it leaves is wiped.
+        // Allocate once: a growing string is copied, and the old buffer has to be wiped.
         let mut fields = String::with_capacity(FIELDS);
-        // A text takes whatever is written to it.
+        // Writing to a string cannot fail.
         let _ = self.write(&mut fields);
         if let Some(tally) = &self.tally {
             let _ = write!(fields, "{tally}");
@@ -61,11 +62,11 @@ impl AuditRecord {
         writeln!(to, "Session Handle : {}", self.session)?;
         writeln!(to, "Response : {code}:{meaning}")?;
         match (&self.user, self.key) {
-            // The original's own words for a shared key, which it does not name.
+            // AWS logs the sharing of a key like this, without naming the key.
             (None, Some(_)) if self.is_share() => writeln!(to, "Log type : UNKNOWN_LOG_TYPE (5)"),
             (None, Some(key)) => {
                 writeln!(to, "Log type : MGMT_KEY_DETAILS_LOG (1)")?;
-                // The record of an earlier release does not say what kind of key it is.
+                // A record of an earlier release does not have the key's class.
                 let Some((private, public)) = self.handles() else {
                     return writeln!(to, "Key Handle : {key}");
                 };
@@ -83,7 +84,7 @@ impl AuditRecord {
 }
 
 impl Opcode {
-    /// The command's name.
+    /// Returns the command's name.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self.0 {
@@ -134,13 +135,13 @@ impl fmt::Display for Opcode {
     }
 }
 
-/// `11/14/23 22:13:20.000000`; the year 10000 has no text of this form.
+/// Formats a time like `11/14/23 22:13:20.000000`. Returns an empty string from the year 10000 on.
 fn clock(micros: u64) -> String {
     let nanos = i128::from(micros).saturating_mul(1000);
     let Ok(time) = OffsetDateTime::from_unix_timestamp_nanos(nanos) else { return String::new() };
     let (year, month, day) = (time.year() % 100, u8::from(time.month()), time.day());
     let (hour, minute, second, micro) = time.to_hms_micro();
-    // By the standard library's words: the crate's own take longer, and a log has many records.
+    // `format!` is faster than the `time` crate's formatting, and a log has many records.
     format!("{month:02}/{day:02}/{year:02} {hour:02}:{minute:02}:{second:02}.{micro:06}")
 }
 
@@ -157,14 +158,14 @@ mod tests {
 
     #[test]
     fn every_recorded_operation_has_a_name() {
-        // Those of a CO's creation, of a pair and of the owner's unlocking: other than the table's.
+        // Creating a CO, generating a pair and unlocking a user have opcodes that are not in the table.
         let by_a_field = [0x04, 0x19, 0x1008].map(Some);
         for code in Request::OPCODES.iter().chain(&by_a_field).copied().flatten() {
             assert_ne!(Opcode(code).name(), "UNKNOWN", "{code:#x}");
         }
     }
 
-    /// A record of the original's, as text, with its time, sequence number and reboot counter.
+    /// A record of AWS's as text, and its time, sequence number and reboot counter.
     type Sample = (&'static str, AuditRecord, (u64, u64, u32));
 
     fn come_out_as_they_stand(samples: impl IntoIterator<Item = Sample>) {
@@ -173,7 +174,8 @@ mod tests {
         }
     }
 
-    /// The samples of the guide's page on audit logs, with the response to an unknown name that logs have since 2019.
+    /// The samples from the audit log page of AWS's guide, with the response to an unknown name that logs
+    /// have had since 2019.
     #[test]
     fn the_originals_logins_come_out_as_they_stand() {
         let user = |name: &str| Some((UserType::Cu, name.to_owned()));
@@ -217,7 +219,7 @@ mod tests {
         ]);
     }
 
-    /// The first is the guide's; in the other one, which is from a real log, tabs are blanks here.
+    /// The first sample is from AWS's guide. The second is from a real log, with tabs replaced by spaces.
     #[test]
     fn the_originals_other_records_come_out_as_they_stand() {
         come_out_as_they_stand([
@@ -265,7 +267,7 @@ mod tests {
             );
             let record = record(0x19, None, key);
             assert!(record.to_string().ends_with(&end), "{record}");
-            // An earlier release wrote it so, and hashed it.
+            // An earlier release wrote and hashed the record in this form.
             let old = AuditRecord { field: None, ..record };
             assert!(
                 old.to_string().ends_with("Log type : MGMT_KEY_DETAILS_LOG (1)\nKey Handle : 6\n"),

@@ -1,5 +1,5 @@
-//! The conditions of the policy table. Those about keys look at the keys that a request would create, so that they cover
-//! every way to create one.
+//! The conditions of the restrictions. Those about keys examine the keys that a request would create, so that
+//! they cover every way of creating one.
 
 use std::collections::BTreeSet;
 
@@ -18,11 +18,11 @@ use protocol::wrapping::WrapMechanism;
 pub(super) const HSM1_USERS: usize = 250;
 pub(super) const HSM1_KEYS: usize = 3_300;
 
-/// A request that is otherwise allowed.
+/// A request that has passed all other checks.
 pub(super) struct Facts<'a> {
     pub(super) hsm: &'a Hsm,
     pub(super) request: &'a Request,
-    /// Its effects, not applied yet. Empty while they depend on work that is still to be done.
+    /// The request's events, not applied yet. Empty while they depend on pending work.
     pub(super) events: &'a [Event],
 }
 
@@ -138,7 +138,7 @@ impl Facts<'_> {
     fn exceeds_asymmetric_keys(&self, quota: usize) -> bool {
         let is_private = |key: &&Attributes| key.class == KeyClass::Private;
         let new = self.new_keys().filter(is_private).count();
-        // The first two conditions spare most requests a pass over all keys.
+        // The first two conditions save most requests a scan of all keys.
         new > 0 && self.exceeds_keys(quota) && self.old_keys().filter(is_private).count() + new > quota
     }
 
@@ -183,7 +183,7 @@ impl Facts<'_> {
         !self.is_copy() && self.new_keys().any(|new| !new.id.is_empty() && is_taken(new))
     }
 
-    /// The mechanism, and the length of the plaintext.
+    /// Returns the cipher mechanism of the request, and the length of the plaintext.
     fn cipher(&self) -> Option<(&CipherMechanism, usize)> {
         match self.request {
             Request::Encrypt(Encrypt { mechanism, data, .. }) => Some((mechanism, data.expose().len())),

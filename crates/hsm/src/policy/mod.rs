@@ -8,20 +8,20 @@ use protocol::restriction::{Checker, RESTRICTIONS, Restriction};
 use protocol::{ClusterType, Refusal, Request};
 
 impl Hsm {
-    /// The type whose restrictions it enforces.
+    /// Returns the cluster type whose restrictions the HSM enforces.
     #[must_use]
     pub fn cluster_type(&self) -> ClusterType {
         self.cluster_type
     }
 
-    /// The restrictions of any type that a request with these events violates.
+    /// Returns the restrictions, of any cluster type, that a request with these events violates.
     #[must_use]
     pub fn violations(&self, request: &Request, events: &[Event]) -> Vec<&'static Restriction> {
         let facts = Facts { hsm: self, request, events };
         RESTRICTIONS.iter().filter(|row| facts.violate(row.rule)).collect()
     }
 
-    /// Refuses a request that its own type does not allow.
+    /// Rejects a request that the HSM's cluster type does not allow.
     pub(super) fn enforce_policy(&self, request: &Request, events: &[Event]) -> Result<(), Refusal> {
         let facts = Facts { hsm: self, request, events };
         for row in RESTRICTIONS.iter().filter(|row| row.types.contains(&self.cluster_type)) {
@@ -34,7 +34,7 @@ impl Hsm {
         Ok(())
     }
 
-    /// How many users and keys it can hold.
+    /// Returns the maximum number of users and of keys.
     pub(super) fn quotas(&self) -> (usize, usize) {
         if self.cluster_type == ClusterType::Hsm1 { (HSM1_USERS, HSM1_KEYS) } else { (MAX_USERS, MAX_KEYS) }
     }

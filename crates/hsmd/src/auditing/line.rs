@@ -1,4 +1,4 @@
-//! An audit record as a line of JSON.
+//! The JSON Lines form of an audit record.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -22,18 +22,19 @@ struct Line {
     opcode: u16,
     command: String,
     session: u32,
-    /// 0 is success.
+    /// The response code; 0 means success.
     response: u32,
     result: String,
     user_type: Option<String>,
     user: Option<String>,
     key: Option<u32>,
-    /// With the next one only in records of keys, and 0 where there is none. Earlier releases did not have them.
+    /// Present, like `public_key`, only in records about keys; 0 means no handle. Earlier releases wrote
+    /// neither field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     private_key: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     public_key: Option<u32>,
-    /// Only of what strangers did.
+    /// Present only in records that summarize the commands of unauthenticated clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     strangers: Option<Strangers>,
     previous: String,
@@ -44,11 +45,11 @@ struct Line {
 struct Strangers {
     count: u64,
     from: BTreeSet<IpAddr>,
-    /// Whether there were more addresses.
+    /// Whether there were more source addresses than `from` lists.
     others: bool,
 }
 
-/// Writes a record. The line is ASCII, whatever a client called a user.
+/// Serializes a record. The line is ASCII, whatever characters a client put in a user name.
 #[must_use]
 pub fn write(record: &AuditRecord) -> String {
     let user = record.user.as_ref();
@@ -80,7 +81,7 @@ pub fn write(record: &AuditRecord) -> String {
 
 const SUCCESS: &str = "HSM Return: SUCCESS";
 
-/// Reads a line that [`write()`] wrote; `None` unless the line is exactly what it writes.
+/// Parses a line. Returns `None` unless [`write()`] produces exactly this text for the record.
 #[must_use]
 pub fn read(text: &str) -> Option<AuditRecord> {
     let line: Line = serde_json::from_str(text).ok()?;
@@ -115,7 +116,7 @@ pub fn read(text: &str) -> Option<AuditRecord> {
     (write(&record) == text).then_some(record)
 }
 
-/// As JSON that a terminal does not interpret.
+/// Serializes a value as ASCII-only JSON, so that a terminal finds no control characters in it.
 pub(super) fn ascii(value: &impl Serialize) -> String {
     let text = serde_json::to_string(value).unwrap_or_default();
     let escaped = |symbol: char| match symbol {
@@ -125,7 +126,7 @@ pub(super) fn ascii(value: &impl Serialize) -> String {
     text.chars().map(escaped).collect()
 }
 
-/// Reads the hash of a record.
+/// Parses the hexadecimal hash of a record.
 pub(super) fn link(text: &str) -> Option<[u8; 32]> {
     HEXLOWER.decode(text.as_bytes()).ok()?.try_into().ok()
 }

@@ -1,4 +1,4 @@
-//! An HSM's audit log.
+//! Reads and prunes the audit log of a running or stopped HSM.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,23 +10,23 @@ use crate::storage::store::{Store, StoreError};
 use files::without_number;
 use hsm::audit::{AuditHead, AuditRecord, Broken};
 
-/// An HSM's audit log, to be read.
+/// An HSM's audit log, opened for reading.
 pub struct Log {
     folder: PathBuf,
     source: Source,
-    /// The head that its first record follows.
+    /// The head of the pruned prefix, which the first remaining record follows.
     pub pruned: AuditHead,
 }
 
 enum Source {
     Running,
-    /// With the end of the log, as the HSM's state knows it.
+    /// The store, and the end of the log according to the HSM's state.
     Stopped(Box<Store>, AuditHead),
 }
 
-/// Why an audit log cannot be read, or was not pruned.
+/// An error from reading or pruning an audit log.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum LogError {
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -43,11 +43,11 @@ pub enum LogError {
 }
 
 impl Log {
-    /// Opens the log of an HSM, running or stopped.
+    /// Opens the log of a running or stopped HSM.
     ///
     /// # Errors
     ///
-    /// If the HSM is running and does not answer, or its folder cannot be read.
+    /// Fails if a running HSM does not respond, or if the data directory cannot be read.
     pub fn open(folder: &Path) -> Result<Self, LogError> {
         if hsm_folders(folder)?.as_slice() != [folder] {
             return Err(FolderError::Cluster(folder.to_owned()).into());
@@ -62,11 +62,12 @@ impl Log {
         Ok(Self { folder, source, pruned: part.pruned })
     }
 
-    /// Gives every record to `take`, oldest first, even if the chain is broken, and returns where the log ends.
+    /// Passes every record to `visit`, oldest first, even if the hash chain is broken. Returns the head of
+    /// the log.
     ///
     /// # Errors
     ///
-    /// The first of `take`, or else the first break of the chain.
+    /// Returns the first error of `visit`, or else the first break in the chain.
     pub fn read<E: From<LogError>>(
         &self,
         mut take: impl FnMut(&AuditRecord) -> Result<(), E>,
@@ -74,7 +75,8 @@ impl Log {
         let (mut head, mut broken) = (self.pruned.clone(), None);
         loop {
             let mut records = self.part(head.sequence)?;
-            // After number 0 comes number 0 again: an HSM cannot tell that it was read.
+            // An HSM returns record 0 again when asked for the records after 0, so drop what was already
+            // read.
             records.retain(|record| record.sequence >= head.next_sequence());
             for record in &records {
                 take(record)?;
@@ -104,7 +106,8 @@ impl Log {
         part.records().map_err(|error| LogError::Store(self.folder.clone(), error))
     }
 
-    /// Whether records are missing at its end. The log of a running HSM grows while it is read.
+    /// Checks a stopped HSM's log for truncation. A running HSM's log grows while it is read, so it is not
+    /// checked.
     fn cut(&self, end: &AuditHead) -> Option<Broken> {
         match &self.source {
             Source::Stopped(_, known) if known.next_sequence() > end.next_sequence() => {
@@ -116,11 +119,12 @@ impl Log {
     }
 }
 
-/// Drops the records of an HSM's log up to the second head, as a piece from the first one on has them.
+/// Deletes the records up to `to`, given the bounds of an exported segment.
 ///
 /// # Errors
 ///
-/// If the piece is not of this log or records before it were neither exported nor dropped, or the log cannot be written.
+/// Fails if the segment is from another log, if earlier records were neither exported nor pruned, or if the
+/// log cannot be written.
 pub fn prune(folder: &Path, from: &AuditHead, to: &AuditHead) -> Result<(), LogError> {
     let running = control::ask::<Result<(), String>>(folder, &Ask::Prune(from.clone(), to.clone()));
     let folder = folder.to_owned();
@@ -133,7 +137,7 @@ pub fn prune(folder: &Path, from: &AuditHead, to: &AuditHead) -> Result<(), LogE
     }
 }
 
-/// Asks a running HSM; `None` if none is running.
+/// Requests records from a running HSM. Returns `None` if the HSM is not running.
 fn ask(folder: &Path, after: u64) -> Result<Option<AuditPart>, LogError> {
     let asked = control::ask::<Result<AuditPart, String>>(folder, &Ask::AuditPart(after));
     match asked.map_err(|error| LogError::Running(folder.to_owned(), error))? {

@@ -1,7 +1,8 @@
-//! The audit log as the owner of an HSM's folder sees it.
+//! Offline access to the audit log, for the owner of an HSM's data directory.
 //!
-//! A [`log`] is an HSM's, which is running, stopped, or on a disk that cannot be written. A [`piece`] of it is a file
-//! that verifies by itself, one [`line`](mod@line) of JSON for each record. What is exported can be pruned.
+//! [`log`] reads the log of an HSM that is running, stopped, or on a read-only disk. A [`piece`] is an
+//! exported segment that can be verified on its own, with one JSON [`line`](mod@line) for each record.
+//! Exported records can be pruned.
 
 pub mod line;
 pub mod log;

@@ -1,5 +1,7 @@
-//! A closed piece of an audit log in a file: a line that says what the first record follows, the records, and a line that
-//! says where they end. Only in one with both ends is nothing missing.
+//! An exported segment of an audit log.
+//!
+//! The file has a header line with the preceding head, one line for each record, and a trailer line with the
+//! final head. A file without both is incomplete.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -14,19 +16,19 @@ use crate::storage::private_files::{NewFile, WriteError};
 use files::{Text, Unreadable, UnreadableFile, unreadable, without_number};
 use hsm::audit::{AuditHead, Broken};
 
-/// Where a piece begins and ends in the log.
+/// The bounds of a segment of the audit log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub struct Piece {
     pub from: AuditHead,
-    /// The number of its first record, or of the next one if it has none.
+    /// The sequence number of the first record or, if the segment is empty, of the next one.
     pub first: u64,
     pub to: AuditHead,
 }
 
-/// Why a piece cannot be written, read or joined.
+/// An error from exporting or verifying a segment.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum PieceError {
     #[error(transparent)]
     Log(#[from] LogError),
@@ -58,11 +60,11 @@ enum End {
 }
 
 impl Piece {
-    /// Writes the whole log, as far as it is not pruned, to a new file.
+    /// Writes all records that are not pruned to a new file.
     ///
     /// # Errors
     ///
-    /// If the log is empty or broken, or the file exists or cannot be written.
+    /// Fails if the log is empty or broken, or the file exists or cannot be written.
     pub fn export(folder: &Path, path: &Path) -> Result<Self, PieceError> {
         let log = Log::open(folder)?;
         let unwritable = |error| PieceError::Unwritable(path.to_owned(), error);
@@ -84,12 +86,12 @@ impl Piece {
         Ok(Self::new(from, first, to))
     }
 
-    /// Reads and verifies a log, as far as it is not pruned. `pass` gets its beginning and where it stands after each
+    /// Reads and verifies an HSM's log. Calls `on_head` with the initial head, and with the head after each
     /// record.
     ///
     /// # Errors
     ///
-    /// If it is broken.
+    /// Fails if the hash chain is broken.
     pub fn of(folder: &Path, mut pass: impl FnMut(&AuditHead)) -> Result<Self, PieceError> {
         let log = Log::open(folder)?;
         let mut first = None;
@@ -102,11 +104,11 @@ impl Piece {
         Ok(Self::new(log.pruned, first, to))
     }
 
-    /// Reads and verifies a piece, as [`of`](Self::of) does a log.
+    /// Reads and verifies an exported segment, as [`of`](Self::of) does for a log.
     ///
     /// # Errors
     ///
-    /// If it is not one, or anything in it was altered.
+    /// Fails if the file is not a segment, or has been altered.
     pub fn read(path: &Path, mut pass: impl FnMut(&AuditHead)) -> Result<Self, PieceError> {
         let mut file = BufReader::new(File::open(path).map_err(unreadable(path))?);
         let mut number = 0_usize;
@@ -150,7 +152,8 @@ impl Piece {
     }
 }
 
-/// Reads a line without its end. A log may have any number of lines, so the size limit applies to each.
+/// Reads a line without its terminator. A log may have any number of lines, so the size limit applies to each
+/// line.
 fn read_line(file: &mut impl BufRead) -> Result<Option<String>, Unreadable> {
     const MAX_LINE: u64 = 1024 * 1024;
     let mut line = Vec::new();

@@ -1,6 +1,6 @@
-//! Data of programs: ciphers and authentication codes.
+//! Encryption, decryption and MACs of application data.
 
-#[expect(deprecated, reason = "the original has it, for old data")]
+#[expect(deprecated, reason = "AWS supports 3DES for old data")]
 use aws_lc_rs::cipher::DES_EDE3_FOR_LEGACY_USE_ONLY;
 use aws_lc_rs::cipher::{
     AES_128, AES_192, AES_256, DecryptingKey, DecryptionContext, EncryptingKey, EncryptionContext,
@@ -18,7 +18,8 @@ use protocol::key::{Hash, KeyType};
 use protocol::wrap::WrappedBytes;
 use protocol::wrapping::WrapMechanism;
 
-/// The key, the mechanism and the data do not go together, or the data was altered. Which of them stays unsaid.
+/// The error for a key, mechanism and data that do not match, or for altered data. It deliberately does not
+/// say which.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the data does not fit the key and the mechanism")]
 pub struct Unfit;
@@ -29,11 +30,11 @@ impl From<Unspecified> for Unfit {
     }
 }
 
-/// Encrypts with a secret key, or with a public key as SubjectPublicKeyInfo.
+/// Encrypts with a secret key, or with a public key in SubjectPublicKeyInfo form.
 ///
 /// # Errors
 ///
-/// If key, mechanism and data do not go together.
+/// Fails if the key, mechanism and data do not match.
 pub fn encrypt(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<WrappedBytes, Unfit> {
     let unbound = || unbound(mechanism.key_type(), key);
     let (cipher, context) = match mechanism {
@@ -64,11 +65,11 @@ pub fn encrypt(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<W
     Ok(WrappedBytes { bytes, iv: Vec::new() })
 }
 
-/// Reverses [`encrypt`], with the secret key or the private key in PKCS #8.
+/// Decrypts with a secret key, or with a private key in PKCS #8.
 ///
 /// # Errors
 ///
-/// If anything is wrong.
+/// Returns the same error for every cause.
 pub fn decrypt(
     mechanism: &CipherMechanism,
     key: &[u8],
@@ -112,11 +113,11 @@ pub fn decrypt(
     Ok(data)
 }
 
-/// Makes an authentication code.
+/// Computes a MAC.
 ///
 /// # Errors
 ///
-/// If the key does not fit the mechanism.
+/// Fails if the key is not valid for the mechanism.
 pub fn authenticate(mechanism: MacMechanism, key: &[u8], data: &[u8]) -> Result<Vec<u8>, Unfit> {
     match mechanism {
         MacMechanism::Hmac(hash) => Ok(hmac::sign(&hmac_key(hash, key), data).as_ref().to_vec()),
@@ -124,11 +125,11 @@ pub fn authenticate(mechanism: MacMechanism, key: &[u8], data: &[u8]) -> Result<
     }
 }
 
-/// Checks an authentication code, in the same time wherever it differs.
+/// Verifies a MAC in constant time.
 ///
 /// # Errors
 ///
-/// If it is another one.
+/// Fails if the MAC is wrong, or the key is not valid for the mechanism.
 pub fn verify(mechanism: MacMechanism, key: &[u8], data: &[u8], code: &[u8]) -> Result<(), Unfit> {
     match mechanism {
         MacMechanism::Hmac(hash) => Ok(hmac::verify(&hmac_key(hash, key), data, code)?),
@@ -161,7 +162,7 @@ fn unbound(key_type: KeyType, key: &[u8]) -> Result<UnboundCipherKey, Unfit> {
         (KeyType::Aes, 16) => &AES_128,
         (KeyType::Aes, 24) => &AES_192,
         (KeyType::Aes, 32) => &AES_256,
-        #[expect(deprecated, reason = "the original has it, for old data")]
+        #[expect(deprecated, reason = "AWS supports 3DES for old data")]
         (KeyType::TripleDes, _) => &DES_EDE3_FOR_LEGACY_USE_ONLY,
         _ => return Err(Unfit),
     };

@@ -1,7 +1,7 @@
-//! Keys that are computed from other keys.
+//! Key derivation: ECDH, with or without the X9.63 KDF, and the SP 800-108 counter-mode KDF.
 //!
-//! aws-lc-rs agrees on secrets. It has neither the key derivation function of X9.63 nor SP 800-108 with a counter at any
-//! place, but the hashes and codes that both are made of.
+//! aws-lc-rs provides ECDH. It has neither the X9.63 KDF nor SP 800-108 with a counter at an arbitrary
+//! position, so both are built here from its hashes and MACs.
 
 use aws_lc_rs::agreement::{PrivateKey, UnparsedPublicKey, agree};
 use aws_lc_rs::digest::Context;
@@ -15,17 +15,17 @@ use protocol::cipher::MacMechanism;
 use protocol::derivation::{Derivation, X963};
 use protocol::key::{Curve, KeyType};
 
-/// Makes a secret key of `bytes` bytes: of a private key in PKCS #8, or of a secret one.
+/// Derives a secret key of `bytes` bytes from a private key in PKCS #8, or from a secret key.
 ///
 /// # Errors
 ///
-/// If the parts of the derivation do not go together, or the type has no key of this length.
+/// Fails if the parameters do not match the base key, or the length is not valid for the key type.
 pub fn derive(
     derivation: &Derivation,
     base: &[u8],
     (key_type, bytes): (KeyType, u32),
 ) -> Result<Fresh, NotAKey> {
-    // Before the work is done.
+    // Check the length before doing any work.
     let length = usize::try_from(bytes).ok().filter(|length| *length <= LONGEST).ok_or(NotAKey)?;
     let value = match derivation {
         Derivation::Agreement { public, kdf } => agree_with(base, public, kdf.as_ref(), length),
@@ -36,10 +36,10 @@ pub fn derive(
     Ok(secret(key_type, &value.map_err(|_| NotAKey)?)?.made_here())
 }
 
-/// The longest secret key.
+/// The maximum length of a secret key, in bytes.
 const LONGEST: usize = 3584;
 
-/// Computes the secret of a private key and somebody's public key, and stretches it by the key derivation function.
+/// Computes the ECDH shared secret, and applies the KDF if there is one.
 fn agree_with(
     pkcs8: &[u8],
     public: &[u8],
@@ -48,7 +48,7 @@ fn agree_with(
 ) -> Result<Zeroizing<Vec<u8>>, Unfit> {
     let derive = |common: &[u8]| match kdf {
         Some(kdf) => stretch(kdf, common, length),
-        // PKCS #11 leaves out the first bytes of a secret that is too long.
+        // PKCS #11 drops the leading bytes of a secret that is too long.
         None => {
             let end = common.len().checked_sub(length).and_then(|start| common.get(start..));
             Ok(Zeroizing::new(end.ok_or(Unfit)?.to_vec()))
@@ -64,7 +64,7 @@ fn agree_with(
     agree(&private, UnparsedPublicKey::new(algorithm, public), Unfit, derive)
 }
 
-/// Hashes of the common secret, a counter, and what both sides say (SEC 1, 3.6.1).
+/// Applies the X9.63 KDF (SEC 1, 3.6.1).
 fn stretch(
     X963 { hash, shared_info }: &X963,
     common: &[u8],
@@ -77,14 +77,14 @@ fn stretch(
     })
 }
 
-/// Codes of a message that has a counter in it (SP 800-108, 4.1).
+/// Applies the counter-mode KDF (SP 800-108, 4.1).
 fn count_codes(
     mechanism: MacMechanism,
     key: &[u8],
     (before, counter_bytes, after): (&[u8], u8, &[u8]),
     length: usize,
 ) -> Result<Zeroizing<Vec<u8>>, Unfit> {
-    // One byte counts far enough for the longest key.
+    // Even a one-byte counter is enough for the longest key.
     let left_out = size_of::<u32>().checked_sub(usize::from(counter_bytes)).filter(|left_out| *left_out < 4);
     let left_out = left_out.ok_or(Unfit)?;
     join_blocks(length, |counter| {
@@ -93,7 +93,7 @@ fn count_codes(
     })
 }
 
-/// The first `length` bytes of all blocks, which are counted from 1.
+/// Concatenates the blocks numbered from 1, and returns the first `length` bytes.
 fn join_blocks<B: AsRef<[u8]>>(
     length: usize,
     block: impl Fn(u32) -> Result<B, Unfit>,

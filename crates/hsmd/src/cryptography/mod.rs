@@ -1,13 +1,13 @@
-//! Cryptography with keys in plaintext.
+//! Cryptographic operations on plaintext keys.
 //!
-//! Bytes in, bytes out: nothing here knows of handles, rules, the store or the network. aws-lc-rs does the work. Where
-//! it lacks something, a crate of RustCrypto does it, and the file says what is lacking.
+//! These are pure functions on bytes: they know nothing of handles, permissions, the store or the network.
+//! They use aws-lc-rs. Where it lacks an algorithm, a RustCrypto crate is used, and the file says why.
 //!
-//! * [`keys`]: new keys and values from outside become keys with attributes.
-//! * [`signing`]: signatures of hashes.
-//! * [`wrapping`]: values encrypted under other keys.
-//! * [`derivation`]: keys computed from other keys.
-//! * [`data`]: the data of programs.
+//! * [`keys`]: key generation and import.
+//! * [`signing`]: signing and verification.
+//! * [`wrapping`]: key wrapping and unwrapping.
+//! * [`derivation`]: key derivation.
+//! * [`data`]: encryption and MACs of application data.
 
 pub mod data;
 pub mod derivation;

@@ -1,10 +1,10 @@
-//! Random numbers for the crates of RustCrypto.
+//! A random number generator for the RustCrypto crates.
 
 use aws_lc_rs::error::Unspecified;
 use aws_lc_rs::rand;
 use rsa::rand_core::{TryCryptoRng, TryRng};
 
-/// The generator that all keys come from.
+/// Adapts the aws-lc-rs generator to `rand_core`, so that all keys come from one source.
 pub(super) struct Random;
 
 impl TryRng for Random {

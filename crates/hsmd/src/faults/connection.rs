@@ -1,4 +1,4 @@
-//! One connection through a relay, and what goes wrong in it: named after what the client sees.
+//! Relays one connection, and injects the planned fault into it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,7 +15,7 @@ use super::plan::Plan;
 use wire::frame::{self, Frames, MAX_ANSWER, MAX_BATCH_CALL, frames};
 use wire::verifier::{Trust, client_config};
 
-/// Relays frames; what goes wrong ends this connection and nothing else.
+/// Relays frames until either side closes. An error ends only this connection.
 pub(super) async fn serve(tcp: TcpStream, tls: TlsAcceptor, plan: &Plan) -> Option<()> {
     let _open = Open::count(&plan.open);
     tcp.set_nodelay(true).ok()?;
@@ -23,7 +23,7 @@ pub(super) async fn serve(tcp: TcpStream, tls: TlsAcceptor, plan: &Plan) -> Opti
     let hsm = plan.state().hsm;
     let tcp = TcpStream::connect(hsm).await.ok()?;
     tcp.set_nodelay(true).ok()?;
-    // The HSM is in this program.
+    // The HSM is local and under test, so its certificate is not verified.
     let tls = TlsConnector::from(Arc::new(client_config(Trust::Nobody, None).ok()?));
     let mut hsm = frames(tls.connect(ServerName::from(hsm.ip()), tcp).await.ok()?, MAX_ANSWER);
     let hello = client.next().await?.ok()?;
@@ -33,7 +33,7 @@ pub(super) async fn serve(tcp: TcpStream, tls: TlsAcceptor, plan: &Plan) -> Opti
     Some(())
 }
 
-/// One connection of those that are open.
+/// A guard that counts a connection as open until it is dropped.
 struct Open<'a>(&'a AtomicUsize);
 
 impl<'a> Open<'a> {
@@ -49,7 +49,7 @@ impl Drop for Open<'_> {
     }
 }
 
-/// Relays one call and its answer; `None` ends the connection.
+/// Relays one request and its response. Returns `None` to close the connection.
 async fn relay_one<C, H>(client: &mut Frames<C>, hsm: &mut Frames<H>, plan: &Plan) -> Option<()>
 where
     C: AsyncRead + AsyncWrite + Unpin,
@@ -58,7 +58,7 @@ where
     if plan.due(|fault| fault == Fault::ClosesBefore).is_some() {
         return None;
     }
-    // The HSM may hang up while nobody asks it anything.
+    // The HSM may close the connection while it is idle.
     let call = tokio::select! { call = client.next() => call?.ok()?, _ = hsm.next() => return None };
     if frame::decode_call(&call).is_ok_and(|(_, terms)| !is_counted(&terms)) {
         return client.send(ask(hsm, call).await?).await.ok();

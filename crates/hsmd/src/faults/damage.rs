@@ -1,4 +1,4 @@
-//! What a fault does to a connection. An HSM and a relay do the same.
+//! The effect of each fault on a connection, shared by the HSM and the relay.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,27 +19,28 @@ use protocol::Reply;
 use protocol::message::{Reservation, Response, Terms};
 use wire::frame::{self, Frames};
 
-/// How long a stall lasts: longer than a client waits.
+/// The duration of a stall, which exceeds the clients' timeouts.
 pub(crate) const STALL: Duration = Duration::from_secs(60);
 
-/// Returns whether a request counts toward `after N`. Some depend on timing, and N must always mean the same request.
+/// Returns whether a request counts toward `after N`. Requests that depend on timing do not, because N must
+/// always denote the same request.
 pub(crate) fn is_counted(terms: &Terms) -> bool {
     !matches!(terms.reservation, Some(Reservation::Retake | Reservation::Release))
 }
 
-/// Returns whether the fault ends the connection before the request is performed. A stall waits first.
+/// Returns whether the fault closes the connection before the request is executed. A stall waits first.
 pub(crate) async fn loses_request<C>(fault: Fault, client: &mut Frames<C>) -> bool
 where
     C: AsyncRead + AsyncWrite + Unpin,
 {
     if fault == Fault::Stalls {
-        // Until the client gives up.
+        // Wait until the client gives up.
         let _ = timeout(STALL, client.next()).await;
     }
     matches!(fault, Fault::ClosesBefore | Fault::ClosesWithin | Fault::Dies | Fault::Stalls)
 }
 
-/// Sends what the fault leaves of a response; `None` ends the connection.
+/// Sends a response as the fault alters it. Returns `None` to close the connection.
 pub(crate) async fn respond<C>(fault: Fault, client: &mut Frames<C>, response: &[u8]) -> Option<()>
 where
     C: AsyncRead + AsyncWrite + Unpin,
@@ -54,7 +55,7 @@ where
     None
 }
 
-/// The bytes that are sent instead of an answer.
+/// Returns the bytes that replace a response.
 fn instead(fault: Fault, answer: &[u8]) -> Option<Vec<u8>> {
     match fault {
         Fault::HalfFrame => {
@@ -64,7 +65,7 @@ fn instead(fault: Fault, answer: &[u8]) -> Option<Vec<u8>> {
         }
         Fault::Garbage => framed(&[0xff; 40]),
         Fault::Oversized => Some(vec![0x7f, 0xff, 0xff, 0xff, 1, 2, 3]),
-        // A success, with a list of no members.
+        // A successful response with an empty member list.
         Fault::WrongReply => framed(&[0, 1, 1, 0]),
         Fault::ClosesAfter
         | Fault::ClosesBefore
@@ -76,7 +77,7 @@ fn instead(fault: Fault, answer: &[u8]) -> Option<Vec<u8>> {
     }
 }
 
-/// Bytes of a frame's length.
+/// The size of a frame's length prefix.
 const LENGTH: usize = 4;
 
 fn framed(content: &[u8]) -> Option<Vec<u8>> {
@@ -85,7 +86,7 @@ fn framed(content: &[u8]) -> Option<Vec<u8>> {
 }
 
 async fn send_instead<C: AsyncRead + AsyncWrite + Unpin>(client: &mut Frames<C>, bytes: &[u8]) {
-    // A client that has gone misses nothing.
+    // Write errors do not matter: the connection is closed next.
     let _ = client.get_mut().write_all(bytes).await;
     let _ = client.get_mut().flush().await;
 }
@@ -99,7 +100,7 @@ async fn trickle<C: AsyncRead + AsyncWrite + Unpin>(client: &mut Frames<C>, byte
     Some(())
 }
 
-/// The answer to a call for a token, with somebody else's; any other answer as it is.
+/// Changes the user in a response that carries a quorum token. Other responses are unchanged.
 fn anothers(answer: &[u8]) -> Option<Bytes> {
     let mut answer: Response = frame::decode(answer).ok()?;
     if let Ok(Some(Reply::GetToken(token))) = &mut answer {
@@ -108,14 +109,14 @@ fn anothers(answer: &[u8]) -> Option<Bytes> {
     frame::encode(&answer).ok()
 }
 
-/// Greets a client as a server of another protocol does.
+/// Sends an SSH banner, to imitate a server of another protocol.
 pub(crate) async fn speak_ssh(mut tcp: TcpStream) {
-    // Whoever has gone misses nothing.
+    // A write error does not matter: the connection is closed next.
     let _ = tcp.write_all(b"SSH-2.0-OpenSSH_9.2p1\r\n").await;
     sleep(Duration::from_secs(1)).await;
 }
 
-/// Returns TLS with a key that nobody vouches for.
+/// Returns a TLS acceptor with a self-signed certificate.
 pub(crate) fn untrusted_tls() -> Result<TlsAcceptor, rustls::Error> {
     let failed = |error: rcgen::Error| rustls::Error::General(error.to_string());
     let key = rcgen::KeyPair::generate().map_err(failed)?;

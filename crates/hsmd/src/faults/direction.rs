@@ -1,4 +1,4 @@
-//! Faults in words: `server 1 dies after 2`.
+//! Parses fault specifications such as `server 1 dies after 2`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,34 +10,36 @@ use hsm::Lost;
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
 
-/// A fault for one server. It is shown as it was read.
+/// A fault and the server that it applies to. `Display` prints the text that was parsed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Direction {
     text: String,
-    /// Its number in the configuration; `None` for all servers.
+    /// The server's number in the configuration, or `None` for all servers.
     pub server: Option<usize>,
-    /// The fault.
+    /// The fault to inject.
     pub what: What,
 }
 
 /// A fault that a server can have.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
-    /// `server 1 refuses`, `stalls`, `is no HSM`, `has another key`, `is back`: how connections begin from now on.
+    /// Changes how new connections are handled: `server 1 refuses`, `stalls`, `is no HSM`, `has another key`,
+    /// `is back`.
     Door(Door),
-    /// `server 1 dies after 2`, and what else is in [`Fault`]: so many calls are answered before it.
+    /// Serves this many requests, then injects the [`Fault`]: `server 1 dies after 2`.
     Fault(usize, Fault),
-    /// `server 1 restarts`: its connections are gone.
+    /// Closes all connections: `server 1 restarts`.
     Restarts,
-    /// `server 1 lacks CU alice`, `server 1 lacks key 7`
+    /// Removes a user or key: `server 1 lacks CU alice`, `server 1 lacks key 7`.
     Lacks(Lost),
-    /// `clock +10 minutes`, `server 1 clock +1 day`
+    /// Advances the clock: `clock +10 minutes`, `server 1 clock +1 day`.
     ClockAhead(Duration),
-    /// `server 1 is down`, `hangs`, `is slow by 200 ms`, `is busy`, `is busy for 3`
+    /// Sets a lasting condition: `server 1 is down`, `hangs`, `is slow by 200 ms`, `is busy`, `is busy for
+    /// 3`.
     Condition(Condition),
 }
 
-/// Words that are no direction.
+/// The error for text that is not a fault specification.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{0}: not a fault; they are: server N refuses | stalls | is no HSM | has another key | is back | restarts | \
@@ -102,7 +104,7 @@ fn what(words: &[&str]) -> Option<What> {
     })
 }
 
-/// `+10` and `minutes`.
+/// Parses a duration such as `+10` `minutes`.
 fn duration(amount: &str, unit: &str) -> Option<Duration> {
     let amount: u64 = amount.strip_prefix('+')?.parse().ok()?;
     let seconds = match unit.strip_suffix('s').unwrap_or(unit) {

@@ -1,56 +1,56 @@
-//! The faults that can be injected: when a client connects, or when it calls.
+//! The faults that can be injected into new connections and into requests.
 
 use serde::{Deserialize, Serialize};
 
-/// The number by which a test asks whether its fault has fired.
+/// Identifies an injected fault, so that a test can check whether it has fired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultId(pub u64);
 
-/// A fault at a connection.
+/// The way a server handles new connections.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Door {
-    /// The HSM.
+    /// Serves connections normally.
     #[default]
     Open,
-    /// Nobody listens.
+    /// Refuses connections.
     Refuses,
-    /// Accepts and never says a word.
+    /// Accepts connections and never responds.
     StallsInHandshake,
-    /// Holds a certificate that the owner's CA does not know.
+    /// Presents a certificate that the owner's CA did not issue.
     WrongCertificate,
-    /// Is something else than an HSM.
+    /// Speaks a protocol other than TLS.
     SpeaksNoTls,
 }
 
-/// A fault at a call.
+/// A fault that affects one request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// Hangs up after the answer before.
+    /// Closes the connection after the previous response.
     ClosesBefore,
-    /// Hangs up on the call, which the HSM never sees.
+    /// Closes the connection on the request, which is not executed.
     ClosesWithin,
-    /// Hangs up on the call, which the HSM has done.
+    /// Executes the request, and closes the connection without a response.
     ClosesAfter,
-    /// As [`ClosesWithin`](Self::ClosesWithin), and nobody listens from then on.
+    /// Like [`ClosesWithin`](Self::ClosesWithin), and refuses connections afterwards.
     Dies,
-    /// Sends half of the answer and hangs up.
+    /// Sends half of the response and closes the connection.
     HalfFrame,
-    /// Sends a frame that is no answer.
+    /// Sends a frame that is not a valid response.
     Garbage,
     /// Announces a frame of 2 GiB.
     Oversized,
-    /// Sends the answer to another question.
+    /// Sends the response to a different request.
     WrongReply,
-    /// Gives a token for something else.
+    /// Returns a quorum token of another user.
     OtherToken,
     /// Sends nothing.
     Stalls,
-    /// Sends the answer a byte at a time.
+    /// Sends the response one byte at a time.
     Trickles,
 }
 
 impl Fault {
-    /// The faults that any call can meet.
+    /// The faults that apply to every kind of request.
     pub const ANY_CALL: [Self; 10] = [
         Self::ClosesBefore,
         Self::ClosesWithin,

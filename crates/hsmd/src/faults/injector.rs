@@ -1,4 +1,4 @@
-//! Hands faults to running HSMs, in this program or in another.
+//! Injects faults into running HSMs, in this process or in another.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -28,19 +28,19 @@ pub struct Injector(Route);
 
 #[derive(Clone)]
 enum Route {
-    /// The HSM runs in this program, on this runtime.
+    /// The HSM runs in this process, on this runtime.
     Local(Weak<Shared>, Handle),
-    /// The control socket in this directory leads to the HSM.
+    /// The HSM is reached through the control socket in this directory.
     Socket(PathBuf),
 }
 
-/// Why a fault was not injected.
+/// An error from injecting a fault.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DirectError {
-    /// The servers are numbered from 0.
+    /// The server number is out of range. Servers are numbered from 0.
     #[error("there is no server {number}; the last is {last}")]
-    #[expect(missing_docs, reason = "the names say it")]
+    #[expect(missing_docs, reason = "the names are self-explanatory")]
     NoServer { number: usize, last: usize },
     /// Nothing listens on the control socket in this directory.
     #[error("{}: the HSM is not running", .0.display())]
@@ -48,16 +48,17 @@ pub enum DirectError {
     /// The control socket in this directory failed.
     #[error("{directory}: {error}", directory = .0.display(), error = without_number(.1))]
     Control(PathBuf, io::Error),
-    /// The HSM's reason, such as a user whom it does not have.
+    /// The HSM rejected the fault, for example because the user does not exist.
     #[error("{0}")]
     Refused(String),
 }
 
-/// Injects a fault into one of the servers, or into all. Returns their number once the fault is in effect.
+/// Injects a fault into one server or into all. Returns the number of servers affected, once the fault is in
+/// effect.
 ///
 /// # Errors
 ///
-/// If there is no such server, or it cannot have the fault.
+/// Fails if the server does not exist, or rejects the fault.
 pub fn inject(servers: &[Injector], fault: &Direction, id: Option<FaultId>) -> Result<usize, DirectError> {
     let last = servers.len().saturating_sub(1);
     let chosen = match fault.server {
@@ -69,7 +70,7 @@ pub fn inject(servers: &[Injector], fault: &Direction, id: Option<FaultId>) -> R
 }
 
 impl Injector {
-    /// Returns the injector for an HSM of this program. `runtime` must have worker threads.
+    /// Returns the injector for an HSM in this process. `runtime` must have worker threads.
     #[must_use]
     pub fn of(hsm: &Running, runtime: &Handle) -> Self {
         Self(Route::Local(Weak::clone(&hsm.shared), runtime.clone()))
@@ -79,24 +80,24 @@ impl Injector {
     ///
     /// # Errors
     ///
-    /// If the directory holds neither a cluster nor an HSM.
+    /// Fails if the directory holds neither a cluster nor an HSM.
     pub fn all_in(directory: &Path) -> Result<Vec<Self>, FolderError> {
         let clone = hsm_folders(&directory.join(CLONE_DIRECTORY)).unwrap_or_default();
         Ok(hsm_folders(directory)?.into_iter().chain(clone).map(|hsm| Self(Route::Socket(hsm))).collect())
     }
 
-    /// Returns the faults that have been waiting in vain for a request or a connection.
+    /// Returns the faults that no request or connection has triggered yet.
     ///
     /// # Errors
     ///
-    /// If the HSM does not respond.
+    /// Fails if the HSM does not respond.
     pub fn unfired(&self) -> Result<Vec<FaultId>, DirectError> {
         self.send(Order::Report)
     }
 
     fn inject(&self, fault: &Direction, id: Option<FaultId>) -> Result<(), DirectError> {
         match (self.send(Order::Inject(fault.to_string(), id)), fault.what.condition()) {
-            // A daemon of an earlier release knows only these.
+            // A daemon of an earlier release supports only conditions.
             (Err(DirectError::Control(directory, error)), Some(condition))
                 if error.kind() == io::ErrorKind::InvalidData =>
             {
@@ -109,7 +110,7 @@ impl Injector {
     fn send(&self, order: Order) -> Result<Vec<FaultId>, DirectError> {
         let response = match &self.0 {
             Route::Socket(directory) => ask(directory, &Ask::Fault(order))?,
-            // The caller may be inside a runtime, where no other can be waited for.
+            // The caller may be inside a runtime, where `block_on` would panic.
             Route::Local(hsm, runtime) => {
                 thread::scope(|scope| scope.spawn(|| runtime.block_on(obey(hsm, order))).join())
                     .unwrap_or_else(|_| Err(STOPPED.to_owned()))

@@ -1,7 +1,8 @@
-//! Faults on purpose: what a runbook does when a server refuses, stalls, dies or differs can be tried.
+//! Fault injection, for testing what a runbook does when a server refuses, stalls, dies or diverges.
 //!
-//! A [`Direction`] is a fault in words. An [`Injector`] hands it to a running HSM, which then fails itself, however it was
-//! started. A [`Relay`] damages the frames of an HSM that stays healthy, or is killed, behind it: tests use it.
+//! A [`Direction`] is a parsed fault specification. An [`Injector`] passes it to a running HSM, which then
+//! produces the fault itself, however it was started. A [`Relay`] is a proxy for tests: it corrupts the
+//! frames of an HSM that stays healthy, or is killed, behind it.
 
 mod connection;
 pub(crate) mod damage;

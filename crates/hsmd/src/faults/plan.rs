@@ -1,4 +1,4 @@
-//! The relay's plan, which its connections ask.
+//! The state that a relay shares with its connections.
 
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicUsize;
@@ -9,28 +9,29 @@ use tokio_util::sync::CancellationToken;
 
 use super::fault::{Door, Fault};
 
-/// The plan of a relay.
+/// The faults that a relay is to inject, and the state of its listener.
 pub(super) struct Plan {
     state: Mutex<State>,
-    /// How many connections are relayed.
+    /// The number of open connections.
     pub(super) open: AtomicUsize,
-    /// Held by the task that stops listening or begins again: an address is free only when the last listener is gone.
+    /// Serializes stopping and restarting the listener: the address is free only once the previous listener
+    /// is gone.
     pub(super) turn: tokio::sync::Mutex<()>,
 }
 
 pub(super) struct State {
     pub(super) hsm: SocketAddr,
     pub(super) door: Door,
-    /// Calls to answer before the fault.
+    /// The pending fault, and the number of requests to serve before it.
     pub(super) fault: Option<(usize, Fault)>,
-    /// Ends the listening and the task that listens, while somebody listens.
+    /// The accept task and the token that stops it, while the relay is listening.
     pub(super) listening: Option<(CancellationToken, JoinHandle<()>)>,
-    /// Ends all connections.
+    /// Closes all connections when cancelled.
     pub(super) hang_up: CancellationToken,
 }
 
 impl Plan {
-    /// Nothing goes wrong, and nobody listens yet.
+    /// Creates a plan with no fault and no listener.
     pub(super) fn new(hsm: SocketAddr) -> Self {
         let state =
             State { hsm, door: Door::Open, fault: None, listening: None, hang_up: CancellationToken::new() };
@@ -41,7 +42,7 @@ impl Plan {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// From here on nobody listens.
+    /// Stops listening, so that new connections are refused.
     pub(super) async fn close(&self) {
         let _turn = self.turn.lock().await;
         let listening = {
@@ -51,12 +52,12 @@ impl Plan {
         };
         if let Some((stop, listening)) = listening {
             stop.cancel();
-            // It cannot have panicked.
+            // The accept task does not panic.
             let _ = listening.await;
         }
     }
 
-    /// Takes the fault if no call is to be answered before it.
+    /// Takes the pending fault if it is due now and matches `wanted`.
     pub(super) fn due(&self, wanted: impl Fn(Fault) -> bool) -> Option<Fault> {
         let mut state = self.state();
         let (0, fault) = state.fault? else { return None };

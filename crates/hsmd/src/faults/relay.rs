@@ -1,4 +1,4 @@
-//! Stands between clients and an HSM, with the cluster's key, and fails when it is told to.
+//! A TLS proxy that holds the cluster's key and injects faults between clients and an HSM.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -24,21 +24,21 @@ use files::without_number;
 use wire::identity::TlsIdentity;
 use wire::pem_file::PemError;
 
-/// A relay, until it is dropped.
+/// A fault-injecting proxy for one HSM. Dropping it stops it.
 pub struct Relay {
-    /// Where it listens.
+    /// The address that the relay listens on.
     pub address: SocketAddr,
     plan: Arc<Plan>,
     tls: TlsAcceptor,
     wrong_tls: TlsAcceptor,
-    /// Keeps the port while nobody listens on it.
+    /// Reserves the port while the relay is not listening.
     _port: TcpSocket,
 }
 
-/// Why there is no relay.
+/// An error from starting a relay.
 #[derive(Debug, thiserror::Error)]
 pub enum RelayError {
-    /// The address is taken, or the system does not allow it.
+    /// The address is in use, or not permitted.
     #[error("cannot listen on {0}: {error}", error = without_number(.1))]
     Listen(SocketAddr, io::Error),
     /// The HSM has stopped.
@@ -47,27 +47,28 @@ pub enum RelayError {
     /// The cluster's certificate or key cannot be read.
     #[error(transparent)]
     Identity(#[from] PemError),
-    /// rustls does not accept it.
+    /// rustls rejects the certificate or key.
     #[error("TLS: {0}")]
     Tls(#[from] rustls::Error),
 }
 
 impl Relay {
-    /// Listens on an address for an HSM that listens elsewhere.
+    /// Starts a relay on `listen` for an HSM in this process.
     ///
     /// # Errors
     ///
-    /// If the address is taken, or the HSM has stopped.
+    /// Fails if the address is taken, or the HSM has stopped.
     pub fn start(hsm: &Running, listen: SocketAddr) -> Result<Self, RelayError> {
         let tls = hsm.shared.upgrade().ok_or(RelayError::Stopped)?.tls.tls.clone();
         Self::with(tls, hsm.address, listen)
     }
 
-    /// As [`start`](Self::start), for an HSM that another program runs.
+    /// Like [`start`](Self::start), for an HSM in another process.
     ///
     /// # Errors
     ///
-    /// If the address is taken, or the cluster's certificate or key in the HSM's folder cannot be used.
+    /// Fails if the address is in use, or if the cluster's certificate or key in the HSM's directory cannot
+    /// be used.
     pub fn start_for(folder: &Path, hsm: SocketAddr, listen: SocketAddr) -> Result<Self, RelayError> {
         let TlsIdentity { chain, key } = TlsIdentity::load(&folder.join(CERTIFICATE), &folder.join(KEY))?;
         Self::with(acceptor(chain, key)?, hsm, listen)
@@ -83,16 +84,16 @@ impl Relay {
         Ok(relay)
     }
 
-    /// Answers this many calls, then fails once.
+    /// Serves this many requests, then injects the fault once.
     pub fn fail_after(&self, calls: usize, fault: Fault) {
         self.plan.state().fault = Some((calls, fault));
     }
 
-    /// How later connections begin.
+    /// Sets how new connections are handled.
     ///
     /// # Errors
     ///
-    /// If it cannot listen again.
+    /// Fails if the relay cannot resume listening.
     pub async fn set_door(&self, door: Door) -> Result<(), RelayError> {
         if door == Door::Refuses {
             self.plan.close().await;
@@ -103,35 +104,35 @@ impl Relay {
         self.listen()
     }
 
-    /// Ends all connections, and waits until the HSM and its clients can have noticed.
+    /// Closes all connections, and waits until the HSM and its clients can have noticed.
     pub async fn hang_up(&self) {
         let hang_up = std::mem::take(&mut self.plan.state().hang_up);
         hang_up.cancel();
         self.emptied().await;
     }
 
-    /// Waits until all that was relayed has ended, and the clients' runtime has noticed.
+    /// Waits until all relayed connections are closed, and the clients' runtime has noticed.
     pub async fn emptied(&self) {
         while self.plan.open.load(Ordering::SeqCst) > 0 {
             sleep(Duration::from_millis(5)).await;
         }
-        // It notices closed connections in their order, and this one is closed last.
+        // The runtime notices closed connections in order, so wait for one that is closed last.
         let last = async {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
             let mut last = TcpStream::connect(listener.local_addr()?).await?;
             drop(listener.accept().await?);
             last.read(&mut [0]).await
         };
-        // Without it, a client notices a little later.
+        // If this fails, a client only notices a little later.
         let _ = last.await;
     }
 
-    /// Where the HSM listens from now on.
+    /// Sets the HSM's address for new connections.
     pub fn lead_to(&self, hsm: SocketAddr) {
         self.plan.state().hsm = hsm;
     }
 
-    /// Does nothing if it listens.
+    /// Starts the accept task, unless it is already running.
     fn listen(&self) -> Result<(), RelayError> {
         let mut state = self.plan.state();
         if state.listening.is_some() {
@@ -189,7 +190,7 @@ async fn connection(
         Door::WrongCertificate => drop(serve(tcp, wrong_tls, &plan).await),
         Door::StallsInHandshake => sleep(STALL).await,
         Door::SpeaksNoTls => speak_ssh(tcp).await,
-        // It came just before nobody listened any more.
+        // The connection was accepted just before the listener closed.
         Door::Refuses => {}
     }
 }

@@ -12,10 +12,10 @@ use files::{unreadable, without_number};
 use protocol::device::Member;
 use wire::pem_file::load_chain;
 
-/// Why no client bundle was written.
+/// An error from writing a client bundle.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum BundleError {
     #[error(transparent)]
     Cluster(#[from] FolderError),
@@ -31,32 +31,33 @@ pub enum BundleError {
     Io(PathBuf, io::Error),
 }
 
-/// What happens to the bundle of another cluster in the output directory.
+/// What to do if the output directory holds another cluster's bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OtherBundle {
-    /// It stays, and nothing is written.
+    /// Keeps the existing bundle, and writes nothing.
     Keep,
-    /// Its clients lose their cluster.
+    /// Overwrites the bundle, so that its clients no longer reach their cluster.
     Replace,
 }
 
 const CLI_CONFIG: &str = "cloudhsm-cli.cfg";
 const CLIENT_CONFIG: &str = "cloudhsm_client.cfg";
 
-/// Writes the CA certificate and the configurations of all clients, readable by everyone and valid at any path.
+/// Writes the CA certificate and the configurations of all clients, readable by everyone and valid at any
+/// path.
 ///
 /// # Errors
 ///
-/// If the cluster cannot be read, a file cannot be written, or `out` has the bundle of another cluster.
+/// Fails if the cluster cannot be read, a file cannot be written, or `out` has the bundle of another cluster.
 pub fn write_bundle(cluster: &Path, out: &Path) -> Result<(), BundleError> {
     write_bundle_over(cluster, out, OtherBundle::Keep)
 }
 
-/// As [`write_bundle`], with a choice about the bundle of another cluster.
+/// Like [`write_bundle`], but `other` decides what happens to another cluster's bundle.
 ///
 /// # Errors
 ///
-/// As there.
+/// See [`write_bundle`].
 pub fn write_bundle_over(cluster: &Path, out: &Path, other: OtherBundle) -> Result<(), BundleError> {
     let hsm = hsm_folders(cluster)?.into_iter().next().unwrap_or_default();
     if hsm.join(CSR).exists() {
@@ -82,7 +83,8 @@ pub fn write_bundle_over(cluster: &Path, out: &Path, other: OtherBundle) -> Resu
     [CA, CONFIG, CLIENT_CONFIG, PKCS11_CONFIG, CLI_CONFIG].into_iter().try_for_each(publish).map_err(failed)
 }
 
-/// The configurations of the consoles and of the PKCS #11 library, for a directory that also has the CA certificate.
+/// Returns the configurations of the console and of the PKCS #11 library, for a directory that also holds the
+/// CA certificate.
 #[must_use]
 pub fn configs(members: &[Member], directory: &Path) -> (Config, Pkcs11Config) {
     let ca = directory.join(CA);
@@ -91,15 +93,15 @@ pub fn configs(members: &[Member], directory: &Path) -> (Config, Pkcs11Config) {
     (Config::of(servers).created_in(directory), Pkcs11Config::of(&addresses, &ca).created_in(directory))
 }
 
-/// Writes them into a new cluster's directory. `place` is where that will be.
+/// Writes the client configurations into `staging`, for a cluster directory that will be at `destination`.
 pub(super) fn write_configs(work: &Path, members: &[Member], place: &Path) -> Result<(), WriteError> {
     let (console, applications) = configs(members, place);
     write_json(&work.join(CONFIG), &console)?;
     write_json(&work.join(PKCS11_CONFIG), &applications)
 }
 
-/// Returns the file which shows that `out` serves the clients of another cluster: one with another CA, or else with the same
-/// CA and none of these members.
+/// Returns the file that shows that `out` belongs to another cluster: either a different CA, or a
+/// configuration that lists none of these members.
 fn foreign_file(out: &Path, hsm: &Path, members: &[Member]) -> Option<PathBuf> {
     if !out.join(CA).exists() {
         return None;

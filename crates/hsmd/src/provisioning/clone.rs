@@ -1,4 +1,4 @@
-//! Makes a cluster from a backup: the same users, keys, handles and CA, on new HSMs.
+//! Creates a cluster from a backup: new HSMs with the same users, keys, handles and CA.
 
 use std::path::Path;
 
@@ -21,14 +21,17 @@ use protocol::key::HANDLES_PER_NODE;
 /// The highest node id after which the key handles of a whole cluster still fit in 32 bits.
 pub(super) const MAX_FIRST_NODE: u32 = u32::MAX / HANDLES_PER_NODE - MAX_NODES;
 
-/// Makes the folder of a cloned cluster. Its HSMs have ids of their own, and node ids from `first_node` on, by default
-/// those after the original's. No two HSMs of a clone family should have the same node id: they would give the same
-/// handle to different keys, which could then not be copied from one to the other. Those of the original are refused;
-/// those of its other clones are not known here.
+/// Creates the directory of a cloned cluster.
+///
+/// The new HSMs get their own IDs, and node IDs from `first_node` on; by default, those after the source
+/// cluster's. Two HSMs of a clone family must not share a node ID: they would give the same handle to
+/// different keys, which could then not be copied between them. The source's node IDs are rejected, but those
+/// of its other clones are not known here.
 ///
 /// # Errors
 ///
-/// If a file cannot be written, or the backup's keys cannot be decrypted. Then nothing is left at `dir`.
+/// Fails if a file cannot be written, or the backup's keys cannot be decrypted. Nothing is then left at
+/// `dir`.
 pub fn clone_cluster(
     dir: &Path,
     new: &NewCluster,
@@ -38,11 +41,11 @@ pub fn clone_cluster(
     create_clone(dir, new, backup, first_node, &Options::default())
 }
 
-/// As [`clone_cluster`], with options.
+/// Like [`clone_cluster`], with options.
 ///
 /// # Errors
 ///
-/// As there, and if the backup cannot be restored to the type.
+/// Fails like [`clone_cluster`], or if the backup cannot be restored to the requested cluster type.
 pub fn clone_cluster_with(
     dir: &Path,
     new: &NewCluster,
@@ -100,14 +103,14 @@ fn create_clone(
     })
 }
 
-/// The certificates of new HSMs that get the backup's cluster key.
+/// Issues the manufacturer's certificates for new HSMs that share the backup's cluster key.
 fn certify(hsms: &[Identity], backup: &Backup) -> Result<Maker, InitError> {
     let key = backup.files.get(KEY).and_then(|pem| std::str::from_utf8(pem).ok());
     let key = key.ok_or_else(|| InitError::Key("the backup has no cluster key".to_owned()))?;
     Maker::certify(hsms, key).map_err(|error| InitError::Key(error.to_string()))
 }
 
-/// Fills the folder of one clone.
+/// Populates the directory of one cloned HSM.
 pub(super) fn fill_clone(
     folder: &Path,
     identity: &Identity,
@@ -119,7 +122,7 @@ pub(super) fn fill_clone(
     fill(folder, identity, settings, backup, &maker, hardware)
 }
 
-/// Writes the files that all clones share, a master key of the HSM's own, and a store with the keys under that.
+/// Writes the shared files, a new master key, and a store with the keys encrypted under it.
 fn fill(
     folder: &Path,
     identity: &Identity,

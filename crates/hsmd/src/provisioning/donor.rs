@@ -1,6 +1,6 @@
-//! Choosing the member from which a joining HSM gets its users and keys.
+//! Chooses the member from which a joining HSM copies its users and keys.
 //!
-//! Users are not replicated, so whatever the joining HSM gets is what it keeps.
+//! Users are not replicated, so the joining HSM keeps whatever it copies.
 
 use std::path::{Path, PathBuf};
 
@@ -8,10 +8,10 @@ use super::backup::{Backup, BackupError};
 use crate::serving::socket::is_served;
 use crate::storage::folder::{CSR, FolderError, read_cluster_name};
 
-/// Why there is no member to copy from.
+/// An error from choosing a member to copy.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum DonorError {
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -23,7 +23,7 @@ pub enum DonorError {
     UsersDiffer(PathBuf, PathBuf),
 }
 
-/// Reads the member that the operator has named, which must be of the same cluster as the HSM in `own`.
+/// Backs up the member that the operator named, which must be in the same cluster as the HSM in `own`.
 pub(super) fn named(member: &Path, own: &Path) -> Result<Backup, DonorError> {
     let backup = Backup::of(member)?;
     if read_cluster_name(member)? != read_cluster_name(own)? {
@@ -32,9 +32,9 @@ pub(super) fn named(member: &Path, own: &Path) -> Result<Backup, DonorError> {
     Ok(backup)
 }
 
-/// Reads one of these members, if they agree about the users. Returns `None` if none is initialized.
+/// Backs up one of these members, if they all have the same users. Returns `None` if none is initialized.
 ///
-/// While some run, the stopped ones do not count: they may have missed changes.
+/// If any are running, the stopped ones are ignored, because they may have missed changes.
 pub(super) fn any(members: &[PathBuf]) -> Result<Option<Backup>, DonorError> {
     let initialized = members.iter().filter(|member| !member.join(CSR).exists());
     let (running, stopped): (Vec<_>, Vec<_>) =

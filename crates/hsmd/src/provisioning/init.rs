@@ -1,4 +1,4 @@
-//! Makes new clusters, and single HSMs that are clusters of their own.
+//! Creates new clusters, and standalone HSMs.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -23,20 +23,21 @@ use protocol::device::Member;
 use protocol::user::{UserId, UserType};
 use protocol::{ClusterType, Refusal, Secret};
 
-/// The most HSMs of a cluster.
+/// The maximum number of HSMs in a cluster.
 pub const MAX_NODES: u32 = 32;
 
-/// In a cluster's folder: where the CA's private key is, apart from the files that the HSMs and the console need.
+/// The subdirectory of a cluster's directory that holds the CA's private key, apart from the files that HSMs
+/// and clients need.
 const CA_KEY_FOLDER: &str = "owner";
 
 /// The parameters of a new cluster.
-#[expect(missing_docs, reason = "the types say it")]
+#[expect(missing_docs, reason = "the types are self-explanatory")]
 pub struct NewCluster {
-    /// 1 to [`MAX_NODES`].
+    /// The number of HSMs, from 1 to [`MAX_NODES`].
     pub nodes: u32,
-    /// The HSMs get the addresses after this one.
+    /// The network address. The HSMs get the addresses that follow it.
     pub net: Ipv4Addr,
-    /// The same for all HSMs.
+    /// The port of every HSM.
     pub port: u16,
     pub names: Names,
     pub password_hash: HashCost,
@@ -47,14 +48,15 @@ pub struct NewCluster {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Options {
-    /// By default it is unrestricted, or as the backup that it is cloned from.
+    /// The cluster type. The default is unrestricted or, for a clone, the backup's type.
     pub cluster_type: Option<ClusterType>,
-    /// The one host name or address of all HSMs, which then have consecutive ports.
+    /// A host name or address shared by all HSMs, which then have consecutive ports.
     pub host: Option<String>,
 }
 
 impl Options {
-    /// A host that is not the loopback may be a container's name or a mapped address, to which nobody can bind.
+    /// Returns the address that a member binds to. A host other than loopback may be a container's name or a
+    /// mapped address, which cannot be bound, so the wildcard address is used.
     pub(super) fn listen_address(&self, member: &Member) -> Result<SocketAddr, InitError> {
         let Some(host) = &self.host else { return listen_address(member) };
         let address = match host.parse::<IpAddr>() {
@@ -70,15 +72,16 @@ impl Options {
 /// How HSMs get their ids and serial numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Names {
-    /// Unlike any other HSM's.
+    /// Random IDs, unique to each HSM.
     Random,
-    /// From their node ids: the same in every development cluster, so that transcripts are the same.
+    /// IDs derived from the node ID. They are the same in every development cluster, so transcripts are
+    /// reproducible.
     Numbered,
 }
 
-/// Why no HSM was made.
+/// An error from creating an HSM or a cluster.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum InitError {
     #[error(transparent)]
     File(#[from] WriteError),
@@ -106,21 +109,21 @@ pub enum InitError {
     OtherType(ClusterType, ClusterType),
 }
 
-/// Makes a cluster's folder: a folder for each HSM, the console's configuration, and the owner's CA or the CSR for
-/// the owner to sign. Returns the path of the CSR, if there is one.
+/// Creates a cluster's directory: one directory for each HSM, the client configurations, and either the
+/// owner's CA or a CSR for the owner to sign. Returns the path of the CSR, if there is one.
 ///
 /// # Errors
 ///
-/// If a file cannot be written or a key made. Then nothing is left at `dir`.
+/// Fails if a file cannot be written or a key cannot be generated. Nothing is then left at `dir`.
 pub fn cluster(dir: &Path, new: &NewCluster) -> Result<Option<PathBuf>, InitError> {
     cluster_with(dir, new, &Options::default())
 }
 
-/// As [`cluster`], with options.
+/// Like [`cluster`], with options.
 ///
 /// # Errors
 ///
-/// As there.
+/// See [`cluster`].
 pub fn cluster_with(dir: &Path, new: &NewCluster, options: &Options) -> Result<Option<PathBuf>, InitError> {
     if !(1..=MAX_NODES).contains(&new.nodes) {
         return Err(InitError::Nodes(new.nodes));
@@ -157,12 +160,11 @@ pub fn cluster_with(dir: &Path, new: &NewCluster, options: &Options) -> Result<O
     })
 }
 
-/// Makes the folder of an HSM that is a cluster of its own: the HSM, its CA and the console's configuration in one
-/// folder.
+/// Creates a standalone HSM, with its CA and the client configurations in the same directory.
 ///
 /// # Errors
 ///
-/// As [`cluster`].
+/// See [`cluster`].
 pub fn hsm(dir: &Path, listen: SocketAddr, node_id: u32, password_hash: HashCost) -> Result<(), InitError> {
     let members = [Member { node_id, hostname: listen.ip().to_string(), port: listen.port() }];
     let new = NewCluster {
@@ -219,7 +221,7 @@ pub(super) fn listen_address(member: &Member) -> Result<SocketAddr, InitError> {
     Ok(SocketAddr::new(IpAddr::V4(address), member.port))
 }
 
-/// Fills an HSM's folder.
+/// Populates a new HSM's directory.
 pub(super) fn fill(
     folder: &Path,
     hsm: &NewHsm<'_>,
@@ -253,8 +255,10 @@ pub(super) fn fill(
     Ok(make_private(&store)?)
 }
 
-/// A new HSM has a PRECO `admin`, whose password is publicly known, so that its hash protects nothing, and an AU
-/// `app_user`, who cannot log in.
+/// Returns the events that create an HSM and its default users.
+///
+/// The password of the PRECO `admin` is publicly known, so it is hashed at the minimum cost. The AU
+/// `app_user` cannot log in.
 pub(super) fn first_history(identity: Identity, vault: &Vault) -> Result<Vec<Event>, InitError> {
     let password = Hasher::new(HashCost::LEAST)?
         .hash(
@@ -282,11 +286,11 @@ pub(super) fn make_pki(hsms: &[Identity], vouching: Vouching) -> Result<ClusterP
     ClusterPki::make(hsms, vouching).map_err(|error| InitError::Key(error.to_string()))
 }
 
-/// A new HSM's id, serial number and place.
+/// Returns a new HSM's ID, serial number and node ID.
 ///
 /// # Errors
 ///
-/// If the system has no random numbers.
+/// Fails if the random number generator fails.
 pub fn identity(names_: Names, node_id: u32) -> Result<Identity, InitError> {
     let (letters, serial) = names(names_, node_id)?;
     Ok(Identity {
@@ -296,7 +300,7 @@ pub fn identity(names_: Names, node_id: u32) -> Result<Identity, InitError> {
     })
 }
 
-/// Eleven letters and digits for the id, and six digits for the serial number.
+/// Returns eleven letters and digits for the ID, and six digits for the serial number.
 fn names(names: Names, node_id: u32) -> Result<(String, u32), InitError> {
     const LETTERS: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
     let mut seed = [0; 16];
@@ -321,10 +325,10 @@ fn keep_ca_key(folder: &Path, ca_key: &str) -> Result<(), InitError> {
     Ok(write(&folder.join("customerCA.key"), ca_key.as_bytes())?)
 }
 
-/// The end of the CSR's file name.
+/// The suffix of the CSR's file name.
 const OWNERS_CSR: &str = "ClusterCsr.csr";
 
-/// Writes the CSR, and the first HSM's certificates, by which the owner can check where the CSR comes from.
+/// Writes the CSR, and the first HSM's certificates, with which the owner can verify the CSR's origin.
 fn write_for_owner(work: &Path, hsms: &[Identity], csr: &str, pki: &ClusterPki) -> Result<(), InitError> {
     let file = |name| work.join(file_for_owner(hsms, name));
     write(&file(OWNERS_CSR), csr.as_bytes())?;
@@ -336,7 +340,8 @@ fn write_for_owner(work: &Path, hsms: &[Identity], csr: &str, pki: &ClusterPki) 
     Ok(())
 }
 
-/// As the original's, the file names begin with the cluster's id: here, the first HSM's id with another prefix.
+/// Returns the name of a file for the owner. As at AWS, it begins with the cluster's ID, which here is the
+/// first HSM's ID with another prefix.
 fn file_for_owner(hsms: &[Identity], name: &str) -> String {
     let letters = hsms.first().map_or("", |hsm| hsm.hsm_id.trim_start_matches("hsm-"));
     format!("cluster-{letters}_{name}")

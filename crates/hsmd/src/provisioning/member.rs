@@ -1,4 +1,4 @@
-//! Single HSMs of a cluster that grows: its first one, and those that join.
+//! Creates the HSMs of a cluster one at a time: the first, and those that join later.
 
 use std::path::Path;
 
@@ -12,11 +12,11 @@ use crate::storage::settings::{HashCost, Settings};
 use hsm::Identity;
 use protocol::device::Member;
 
-/// Makes the folder of a cluster's first HSM, with a CSR for the owner to sign.
+/// Creates the directory of a cluster's first HSM, with a CSR for the owner to sign.
 ///
 /// # Errors
 ///
-/// If a file cannot be written or a key made. Then nothing is left at `dir`.
+/// Fails if a file cannot be written or a key cannot be generated. Nothing is then left at `dir`.
 pub fn first(
     dir: &Path,
     identity: &Identity,
@@ -35,12 +35,13 @@ pub fn first(
     })
 }
 
-/// Makes the folder of an HSM that joins a cluster, with the users and keys of a backup. `members` are all HSMs of the
-/// cluster, this one included.
+/// Creates the directory of an HSM that joins a cluster, with the users and keys of a backup. `members` lists
+/// all HSMs of the cluster, including this one.
 ///
 /// # Errors
 ///
-/// If a file cannot be written, or the backup's keys cannot be decrypted. Then nothing is left at `dir`.
+/// Fails if a file cannot be written, or the backup's keys cannot be decrypted. Nothing is then left at
+/// `dir`.
 pub fn joining(
     dir: &Path,
     identity: &Identity,
@@ -54,11 +55,11 @@ pub fn joining(
     new_folder(dir, |work, _| fill_clone(work, identity, &settings, backup))
 }
 
-/// Says in a stopped or running HSM's settings who the HSMs of its cluster are. A running one reads that at its next start.
+/// Writes the list of members to an HSM's settings. A running HSM reads it at its next start.
 ///
 /// # Errors
 ///
-/// If the settings cannot be read or written.
+/// Fails if the settings cannot be read or written.
 pub fn set_members(folder: &Path, members: &[Member]) -> Result<(), MembersError> {
     let settings = read_settings(folder)?;
     if settings.members == members {
@@ -68,20 +69,20 @@ pub fn set_members(folder: &Path, members: &[Member]) -> Result<(), MembersError
     Ok(replace_json(&folder.join(SETTINGS), &settings)?)
 }
 
-/// Makes an HSM a member of the cluster with this name, from its next start on.
+/// Assigns an HSM to the cluster with this name, effective from its next start.
 ///
 /// # Errors
 ///
-/// If the file cannot be written.
+/// Fails if the file cannot be written.
 pub fn set_cluster_name(folder: &Path, name: &[u8]) -> Result<(), WriteError> {
     let path = folder.join(CLUSTER_NAME);
     let before = files::read(&path, files::limit::CONFIG);
     if before.is_ok_and(|before| before == name) { Ok(()) } else { replace(&path, name) }
 }
 
-/// Why an HSM's settings are as they were.
+/// An error from updating the list of members. The settings are unchanged.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum MembersError {
     #[error(transparent)]
     Folder(#[from] FolderError),

@@ -1,10 +1,13 @@
-//! Making HSMs.
+//! Creates and administers HSM directories.
 //!
-//! [`init`] makes new ones, with the keys and certificates of [`pki`]. [`initialize`](mod@initialize) installs what
-//! the owner's CA signed, where that was not done at once. A [`backup`] holds all of one HSM, and
-//! [`clone`](mod@clone) makes a cluster from it. [`member`] makes the HSMs of a cluster that grows, and [`roster`] adds and
-//! removes those of a cluster directory. A zeroized HSM must [`rejoin`] with the users of a [`donor`].
-//! [`unlock`](mod@unlock) lets a user in again. [`client_files`] writes what clients need.
+//! * [`init`] creates clusters, with the keys and certificates of [`pki`].
+//! * [`initialize`](mod@initialize) installs the certificate that the owner's CA issued from a CSR.
+//! * [`backup`] saves a whole HSM, and [`clone`](mod@clone) creates a cluster from a backup.
+//! * [`member`] creates HSMs one at a time, and [`roster`] adds and removes the members of a cluster
+//!   directory.
+//! * [`rejoin`] gives a zeroized HSM the users of a [`donor`].
+//! * [`unlock`](mod@unlock) unlocks a user.
+//! * [`client_files`] writes the files that clients need.
 
 pub mod backup;
 pub mod client_files;

@@ -1,9 +1,10 @@
 //! The key and the certificates of a new cluster.
 //!
-//! Two chains vouch for the cluster's key. One begins with the owner's CA and exists once the owner has signed; it is
-//! the one that consoles trust. The other begins with the maker's CA, which is new for each cluster: it signs each
-//! HSM's hardware certificate, and the hardware signs the cluster's key. It stands for the original's manufacturer,
-//! and proves only that these files were made together, as the maker's private keys are dropped after signing.
+//! Two chains certify the cluster's key. The owner's chain exists once the owner has signed, and is the one
+//! that clients trust. The manufacturer's chain starts with a CA that is new for each cluster: it issues each
+//! HSM's hardware certificate, and the hardware certifies the cluster's key. This chain stands in for that of
+//! AWS's manufacturer. It proves only that the files were created together, because its private keys are
+//! discarded after signing.
 
 use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXUPPER;
@@ -21,48 +22,49 @@ pub(super) struct ClusterPki {
     /// The private key that all HSMs of the cluster share.
     pub(super) key: String,
     pub(super) manufacturer_root: String,
-    /// One for each HSM, in order.
+    /// The certificates of each HSM, in order.
     pub(super) hardware: Vec<Hardware>,
     pub(super) owner: OwnerPki,
 }
 
 /// One HSM's certificates.
 pub(super) struct Hardware {
-    /// The hardware's certificate, signed by the maker's CA.
+    /// The hardware certificate, issued by the manufacturer's CA.
     pub(super) certificate: String,
-    /// The cluster's certificate, signed by the hardware.
+    /// The cluster's certificate, issued by the hardware.
     pub(super) cluster: String,
 }
 
-/// The owner's part.
+/// The owner's chain, or the CSR from which the owner will create it.
 pub(super) enum OwnerPki {
-    /// A CA made here.
+    /// A CA generated with the cluster.
     Ca {
-        /// `customerCA.crt`.
+        /// The CA certificate, `customerCA.crt`.
         ca: String,
         /// The CA's private key; no HSM needs it.
         ca_key: String,
         /// The cluster certificate, signed by the CA.
         certificate: String,
     },
-    /// A request for the owner to sign.
+    /// A CSR for the owner to sign.
     Csr(String),
 }
 
-/// The CA that vouches for a cluster's key.
+/// Which CA certifies a new cluster's key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Vouching {
-    /// A CA made together with the cluster; its private key is in the cluster's folder, in `owner`.
+    /// A CA generated with the cluster. Its private key is in `owner`, in the cluster's directory.
     MadeHere,
-    /// The CA that will sign the cluster's CSR. The cluster is not initialized until the signed certificate is installed.
+    /// The owner's own CA, which signs a CSR. The cluster is uninitialized until the certificate is
+    /// installed.
     SignsCsr,
 }
 
-/// As long as that of the customer CA's certificate in the guide's example.
+/// The validity period, which is that of the customer CA in the example in AWS's guide.
 const VALIDITY: Duration = Duration::days(3652);
 
 impl ClusterPki {
-    /// Makes the key and all certificates, named after the cluster's first HSM.
+    /// Generates the key and all certificates, named after the cluster's first HSM.
     pub(super) fn make(hsms: &[Identity], vouching: Vouching) -> Result<Self, Error> {
         let hsm_id = hsms.first().map_or("", |first| &first.hsm_id);
         let key = cluster_key(vouching)?;
@@ -76,16 +78,16 @@ impl ClusterPki {
     }
 }
 
-/// The maker of the HSMs, who signs their certificates.
+/// The manufacturer's chain for a set of HSMs.
 pub(super) struct Maker {
-    /// The maker's CA, in PEM.
+    /// The manufacturer's CA certificate, in PEM.
     pub(super) root: String,
-    /// One for each HSM, in order.
+    /// The certificates of each HSM, in order.
     pub(super) hardware: Vec<Hardware>,
 }
 
 impl Maker {
-    /// Makes the certificates of new HSMs that get an existing cluster key, given in PEM.
+    /// Issues the certificates of new HSMs for an existing cluster key, given in PEM.
     pub(super) fn certify(hsms: &[Identity], cluster_key: &str) -> Result<Self, Error> {
         Self::sign(hsms, &KeyPair::from_pem(cluster_key)?)
     }
@@ -101,8 +103,11 @@ impl Maker {
 }
 
 impl Hardware {
-    /// The hardware's common name lacks the prefix of [`wire::certificate`]: otherwise a console that trusted
-    /// the maker's CA would accept the hardware's key, which signs certificates, as the cluster's.
+    /// Issues one HSM's certificates.
+    ///
+    /// The hardware's common name lacks the prefix that [`wire::certificate`] requires. Otherwise a client
+    /// that trusted the manufacturer's CA would accept the hardware's key, which signs certificates, as the
+    /// cluster's.
     fn make(
         hsm: &Identity,
         hsm_id: &str,
@@ -138,13 +143,14 @@ impl OwnerPki {
     }
 }
 
-/// The request for the certificate of an existing cluster key, given in PEM. `unit` is what its name had before.
+/// Creates a CSR for an existing cluster key, given in PEM. `unit` comes from the previous subject.
 pub(super) fn request(cluster_key: &str, unit: &str) -> Result<String, Error> {
     let key = KeyPair::from_pem(cluster_key)?;
     params(cluster_name(unit))?.serialize_request(&key)?.pem()
 }
 
-/// P-256 is fast to make and to sign with. A CSR has RSA-2048, as the original's.
+/// Generates the cluster's key. P-256 is fast to generate and to sign with, but a CSR uses RSA-2048, as at
+/// AWS.
 fn cluster_key(vouching: Vouching) -> Result<KeyPair, Error> {
     match vouching {
         Vouching::MadeHere => KeyPair::generate(),
@@ -152,14 +158,14 @@ fn cluster_key(vouching: Vouching) -> Result<KeyPair, Error> {
     }
 }
 
-/// Thirty hexadecimal digits, as in the original's subject. They follow from the HSM's id.
+/// Derives thirty hexadecimal digits from the HSM's ID, for a subject like AWS's.
 fn unit(hsm_id: &str) -> String {
     let mut digits = HEXUPPER.encode(digest(&SHA256, hsm_id.as_bytes()).as_ref());
     digits.truncate(30);
     digits
 }
 
-/// The subject of the original's CSR.
+/// Returns a subject in the form of AWS's CSR.
 fn cluster_name(unit: &str) -> DistinguishedName {
     let common_name = format!("{SUBJECT}{unit}:PARTN:4, for FIPS mode");
     let mut name = DistinguishedName::new();
@@ -188,7 +194,7 @@ fn ca_params(common_name: &str, constraints: BasicConstraints) -> Result<Certifi
 fn params(name: DistinguishedName) -> Result<CertificateParams, Error> {
     let mut params = CertificateParams::new(Vec::new())?;
     params.distinguished_name = name;
-    // A day back, for consoles whose clock is behind.
+    // Backdate by a day, for clients whose clock is behind.
     params.not_before = OffsetDateTime::now_utc() - Duration::DAY;
     params.not_after = params.not_before + VALIDITY;
     Ok(params)

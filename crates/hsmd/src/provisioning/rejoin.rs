@@ -1,7 +1,8 @@
-//! Giving an uninitialized HSM the users and keys of its cluster, before it gets the certificates with which it serves.
+//! Gives an uninitialized HSM the users and keys of its cluster, before it gets the certificates that let it
+//! serve.
 //!
-//! An HSM that joined with the default password would let anybody create a user with the name of a key's owner, and
-//! replication would hand that user the key.
+//! An HSM that joined with the default password would let anyone create a user with the name of a key's
+//! owner, and replication would then hand that user the key.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,10 +14,10 @@ use crate::storage::folder::{Folder, FolderError, STORE, ZEROIZED, numbered_dire
 use crate::storage::next_store::{NextStoreError, create_next_store};
 use files::{UnreadableFile, unreadable};
 
-/// Why an HSM has not got the users and keys of its cluster.
+/// An error from copying a cluster's users and keys into an HSM.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum RejoinError {
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -36,8 +37,8 @@ pub enum RejoinError {
     Rename(#[from] UnreadableFile),
 }
 
-/// Copies the users and keys of `member`, or else of the HSMs beside it, into the stopped HSM in `path`. Does nothing while
-/// the cluster is not activated.
+/// Copies the users and keys of `member`, or else of a sibling directory, into the stopped HSM in `path`.
+/// Does nothing if the cluster is not activated.
 pub(super) fn rejoin(path: &Path, own: &Folder, member: Option<&Path>) -> Result<(), RejoinError> {
     let donor = match member {
         Some(member) => Some(donor::named(member, path)?),
@@ -49,7 +50,7 @@ pub(super) fn rejoin(path: &Path, own: &Folder, member: Option<&Path>) -> Result
     Ok(fs::rename(new, path.join(STORE)).map_err(unreadable(&path.join(STORE)))?)
 }
 
-/// Reads a member in the same cluster directory.
+/// Backs up another member in the same cluster directory.
 fn sibling(path: &Path, own: &Folder) -> Result<Option<Backup>, RejoinError> {
     let name = read_cluster_name(path)?;
     let mut siblings = numbered_directories(&path.join("..")).unwrap_or_default();

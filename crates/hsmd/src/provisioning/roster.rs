@@ -1,7 +1,8 @@
-//! Adding a member to a cluster directory, and removing one, while the other HSMs run or not.
+//! Adds members to a cluster directory and removes them, whether or not the other HSMs are running.
 //!
-//! Both change the `members` of every HSM, tell those that run, and update the clients' configuration files in the directory.
-//! After an interruption, removing the member completes a removal, or undoes an addition.
+//! Both operations update `members` in every HSM's settings, notify the running HSMs, and update the client
+//! configurations in the directory. After an interruption, removing the member completes a removal or undoes
+//! an addition.
 
 use std::fs::{self, File};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -28,13 +29,14 @@ use protocol::device::Member;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct NewMember {
-    /// By default, the address after the last member's; or the same host, if the members share one.
+    /// The host. The default is the address after the last member's, or the same host if the members share
+    /// one.
     pub host: Option<String>,
-    /// By default, the last member's port; or the next one, on a host that has members.
+    /// The port. The default is the last member's, or the next one on a host that already has members.
     pub port: Option<u16>,
-    /// By default, the one after the highest that the cluster has had.
+    /// The node ID. The default is one more than the highest that the cluster has had.
     pub node_id: Option<u32>,
-    /// The directory of the member to copy. By default any, if they agree about the users.
+    /// The directory of the member to copy. The default is any member, if all have the same users.
     pub donor: Option<PathBuf>,
 }
 
@@ -44,18 +46,18 @@ pub struct NewMember {
 pub struct Changed {
     /// The HSM that was added or removed.
     pub member: Member,
-    /// Where its directory is now; `None` if it was lost before.
+    /// The member's directory after the change, or `None` if it was already lost.
     pub directory: Option<PathBuf>,
-    /// The number of members now.
+    /// The number of members after the change.
     pub members: usize,
-    /// The directories of other members that are not here, and so were not changed.
+    /// The directories of members that are not on this machine, and so were not updated.
     pub elsewhere: Vec<PathBuf>,
 }
 
-/// Why a member was not added or removed.
+/// An error from adding or removing a member.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum RosterError {
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -89,11 +91,12 @@ pub enum RosterError {
     NotTold(PathBuf, String),
 }
 
-/// Creates a member with the users and keys of another one. It is not started.
+/// Creates a member with the users and keys of an existing one, without starting it.
 ///
 /// # Errors
 ///
-/// If the cluster is incomplete or full, its members disagree about the users, or a file cannot be written.
+/// Fails if the cluster is incomplete or full, its members disagree about the users, or a file cannot be
+/// written.
 pub fn add(cluster: &Path, new: &NewMember) -> Result<Changed, RosterError> {
     let roster = Roster::open(cluster)?;
     let others = hsm_folders(cluster)?;
@@ -104,12 +107,13 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<Changed, RosterError> {
     };
     let (seat, listen) = roster.next_seat(new, &read_donor()?.settings)?;
     let directory = cluster.join(&seat.directory);
-    // The copy comes second: once the HSMs list the new member, clients change no user until it runs.
+    // Copy only after updating the lists: once the HSMs list the new member, clients change no user until it
+    // runs.
     let listed = roster.write_lists(&seat.member, Change::Add);
     let told = roster.reload();
     if let Err(error) = listed.and_then(|()| create(&directory, &seat.member, listen, &read_donor()?, first))
     {
-        // The first error is the one to report.
+        // Roll back, and report the original error.
         drop(roster.write_lists(&seat.member, Change::Remove).and(roster.reload()));
         return Err(error);
     }
@@ -119,11 +123,12 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<Changed, RosterError> {
     Ok(Changed { member: seat.member, directory: Some(directory), members, elsewhere: Vec::new() })
 }
 
-/// Removes the member whose directory has this name, also if that is damaged or lost. The directory is renamed, not deleted.
+/// Removes the member whose directory has this name, even if the directory is damaged or lost. The directory
+/// is renamed, not deleted.
 ///
 /// # Errors
 ///
-/// If it is not a member, the last one, or running; or a file cannot be written.
+/// Fails if the HSM is not a member, is the last one or is running, or if a file cannot be written.
 pub fn remove(cluster: &Path, name: &str) -> Result<Changed, RosterError> {
     let mut roster = Roster::open(cluster)?;
     let directory = cluster.join(name);
@@ -132,7 +137,7 @@ pub fn remove(cluster: &Path, name: &str) -> Result<Changed, RosterError> {
         None => roster.unseat(name)?,
     };
     roster.write_lists(&member, Change::Remove)?;
-    // If this is a repetition, a newer member may have the address by now.
+    // If the removal is being repeated, a newer member may have the address by now.
     if !roster
         .seats
         .iter()
@@ -142,9 +147,10 @@ pub fn remove(cluster: &Path, name: &str) -> Result<Changed, RosterError> {
     }
     let kept = cluster.join(format!("{name}.removed"));
     if directory.is_dir() {
-        // If somebody starts it, it is a cluster of its own: it may have users and keys that are deleted later.
+        // Make it a separate cluster in case it is started again: it may hold users and keys that are deleted
+        // later.
         set_cluster_name(&directory, identity(Names::Random, member.node_id)?.hsm_id.as_bytes())?;
-        // Settings that are damaged keep it from starting at all.
+        // If the settings are damaged, the HSM cannot start anyway.
         drop(set_members(&directory, std::slice::from_ref(&member)));
         fs::rename(&directory, &kept).map_err(|error| WriteError::Unwritable(kept.clone(), error))?;
     }
@@ -153,7 +159,7 @@ pub fn remove(cluster: &Path, name: &str) -> Result<Changed, RosterError> {
     Ok(Changed { member, directory: kept.is_dir().then_some(kept), members: roster.seats.len(), elsewhere })
 }
 
-/// The members of a cluster directory, which no other process changes while this exists.
+/// The members of a cluster directory, locked against changes by other processes.
 struct Roster {
     cluster: PathBuf,
     seats: Vec<Seat>,
@@ -162,7 +168,8 @@ struct Roster {
 }
 
 impl Roster {
-    /// Needs the settings of one HSM only: the member to remove may have lost its own.
+    /// Locks and reads the list of members. One HSM's settings suffice, because the member to remove may have
+    /// lost its own.
     fn open(cluster: &Path) -> Result<Self, RosterError> {
         if cluster.join(SETTINGS).exists() {
             return Err(RosterError::SingleHsm(cluster.to_owned()));
@@ -184,7 +191,7 @@ impl Roster {
         self.seats.iter().map(|seat| self.cluster.join(&seat.directory))
     }
 
-    /// Returns the place of a new member, and where it listens. `like` are the settings of an existing one.
+    /// Returns the entry and listen address of a new member. `template` is an existing member's settings.
     fn next_seat(&self, new: &NewMember, like: &Settings) -> Result<(Seat, SocketAddr), RosterError> {
         let count = u32::try_from(self.seats.len()).unwrap_or(u32::MAX);
         let directory = self.removed.directories().nth(self.seats.len()).filter(|_| count < MAX_NODES);
@@ -200,7 +207,7 @@ impl Roster {
         Ok((Seat { directory, member }, listen))
     }
 
-    /// Records that a member is removed. This is the commit: the other steps can be repeated.
+    /// Records that a member is removed. This is the commit point: all later steps can be repeated.
     fn unseat(&mut self, name: &str) -> Result<Member, RosterError> {
         let Some(position) = self.seats.iter().position(|seat| seat.directory == name) else {
             let names: Vec<_> = self.seats.iter().map(|seat| seat.directory.as_str()).collect();
@@ -219,7 +226,7 @@ impl Roster {
         Ok(seat.member)
     }
 
-    /// Changes the list in the settings of every member that is here.
+    /// Updates the list in the settings of every member whose directory is present.
     fn write_lists(&self, member: &Member, change: Change) -> Result<(), RosterError> {
         for directory in self.directories().filter(|directory| directory.is_dir()) {
             let mut members = read_settings(&directory)?.members;
@@ -230,7 +237,7 @@ impl Roster {
         Ok(())
     }
 
-    /// Has every running member read its list again, also after one has failed to.
+    /// Makes every running member reload its list, even if one of them fails.
     fn reload(&self) -> Result<(), RosterError> {
         let reload = |directory: PathBuf| {
             let answer = control::ask::<Result<(), String>>(&directory, &Ask::ReloadMembers);
@@ -259,7 +266,8 @@ fn create(
     })
 }
 
-/// Returns a new member's address, and where it listens. An existing member listens on `bound`.
+/// Returns a new member's public address and listen address. `bound` is the address that an existing member
+/// listens on.
 fn place(
     node_id: u32,
     new: &NewMember,

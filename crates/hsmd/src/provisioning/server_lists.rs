@@ -1,4 +1,4 @@
-//! Editing the lists of servers in the client configuration files of a cluster's directory.
+//! Edits the server lists in the client configuration files of a cluster's directory.
 
 use std::path::{Path, PathBuf};
 
@@ -10,16 +10,16 @@ use files::{UnreadableFile, config, unreadable};
 use protocol::device::Member;
 use protocol::message::PORT;
 
-/// What happens to a member in a list.
+/// A change to a list of members.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Change {
     Add,
     Remove,
 }
 
-/// Why a configuration file in a cluster's directory does not list the current members.
+/// An error from updating a client configuration file after the members have changed.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum EditError {
     #[error("the members are changed, but not {0}")]
     Unreadable(#[from] UnreadableFile),
@@ -29,7 +29,8 @@ pub enum EditError {
     Write(#[from] WriteError),
 }
 
-/// Adds a member to the configuration files in a cluster's directory, or removes it. All other settings stay.
+/// Adds a member to the configuration files in a cluster's directory, or removes it. All other settings are
+/// preserved.
 pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> Result<(), EditError> {
     for (name, list) in [(CONFIG, "/servers"), (PKCS11_CONFIG, "/clusters/0/cluster/servers")] {
         let path = cluster.join(name);
@@ -46,7 +47,7 @@ pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> R
     Ok(())
 }
 
-/// A new entry is a copy of the last one, so that it has the same certificates.
+/// Adds or removes one entry. A new entry is a copy of the last one, so that it uses the same certificates.
 fn edit_servers(servers: &mut Vec<Value>, member: &Member, change: Change) {
     let mut entry = servers.last().and_then(Value::as_object).cloned().unwrap_or_default();
     servers.retain(|server| {

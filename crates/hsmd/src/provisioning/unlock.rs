@@ -1,4 +1,4 @@
-//! Unlocks a user for the owner of an HSM's folder.
+//! Unlocks a user, for the owner of an HSM's directory.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -11,9 +11,9 @@ use files::without_number;
 use hsm::Unlock;
 use protocol::Refusal;
 
-/// Why a user is not unlocked.
+/// An error from unlocking a user.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum UnlockError {
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -25,11 +25,11 @@ pub enum UnlockError {
     Store(PathBuf, StoreError),
 }
 
-/// Unlocks a user of an HSM, running or stopped.
+/// Unlocks a user of a running or stopped HSM.
 ///
 /// # Errors
 ///
-/// If there is no such user, or the HSM cannot be reached or written.
+/// Fails if there is no such user, or the HSM cannot be reached or written.
 pub fn unlock(folder: &Path, user: &Unlock) -> Result<(), UnlockError> {
     if hsm_folders(folder)?.as_slice() != [folder] {
         return Err(FolderError::Cluster(folder.to_owned()).into());

@@ -1,8 +1,8 @@
-//! Zeroizes an HSM: its users, its keys and the owner's certificates are gone, and it waits for an owner again.
+//! Zeroizes an HSM: erases its users, its keys and the owner's certificates, and leaves it uninitialized.
 //!
-//! It keeps its name, its audit log, and what the cluster's maker gave it: hardware certificates, the cluster's key and
-//! that of the clone family, as a cluster's HSMs have them before it is initialized. If this is interrupted, doing it
-//! again completes it.
+//! The HSM keeps its identity, its audit log, and what it had before it was first initialized: the hardware
+//! certificates, the cluster's key and the clone family's key. Repeating an interrupted zeroization completes
+//! it.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -22,9 +22,9 @@ use files::{UnreadableFile, unreadable};
 use wire::certificate::{SUBJECT, parse};
 use wire::pem_file::{PemError, load_only};
 
-/// Why an HSM is not zeroized.
+/// An error from zeroizing an HSM.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum ZeroizeError {
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -46,18 +46,18 @@ pub enum ZeroizeError {
     Store(#[from] NextStoreError),
 }
 
-/// An HSM that does not run, and cannot be started as long as this is here.
+/// A stopped HSM that is about to be zeroized. It cannot be started while this value exists.
 pub struct Doomed {
     path: PathBuf,
     folder: Folder,
 }
 
 impl Doomed {
-    /// Opens a folder.
+    /// Opens and locks an HSM's directory.
     ///
     /// # Errors
     ///
-    /// If it is not an HSM's, or the HSM is running.
+    /// Fails if the directory is not an HSM's, or the HSM is running.
     pub fn open(path: &Path) -> Result<Self, ZeroizeError> {
         match Folder::open(path) {
             Ok(folder) => Ok(Self { path: path.to_owned(), folder }),
@@ -66,17 +66,17 @@ impl Doomed {
         }
     }
 
-    /// The id, which the owner types to confirm.
+    /// Returns the HSM's ID, which the owner types to confirm.
     #[must_use]
     pub fn hsm_id(&self) -> &str {
         &self.folder.hsm.identity().hsm_id
     }
 
-    /// Zeroizes it.
+    /// Zeroizes the HSM.
     ///
     /// # Errors
     ///
-    /// If a file cannot be read or written.
+    /// Fails if a file cannot be read or written.
     pub fn zeroize(self) -> Result<(), ZeroizeError> {
         let Self { path, folder: Folder { store, hsm, vault, .. } } = self;
         let file = |name| path.join(name);
@@ -85,9 +85,9 @@ impl Doomed {
         let (hsm, record) = hsm.zeroized(&first, Clock::default().now());
         let new = create_next_store(&path, &store, &hsm, &record)?;
         replace(&file(ZEROIZED), &[])?;
-        // From here on it counts as not initialized: it serves nobody, whatever is still there.
+        // From here on the HSM counts as uninitialized and serves no client, whatever files remain.
         replace(&file(CSR), csr.as_bytes())?;
-        // Without the old key, nobody can decrypt what the file system keeps of the old store.
+        // Without the old key, whatever the file system retains of the old store cannot be decrypted.
         overwrite(&file(MASTER)).map_err(unreadable(&file(MASTER)))?;
         replace(&file(MASTER), random_key()?.as_slice())?;
         fs::rename(&new, file(STORE)).map_err(unreadable(&file(STORE)))?;
@@ -101,7 +101,7 @@ impl Doomed {
     }
 }
 
-/// The request for the cluster's certificate, as the cluster's maker makes it.
+/// Recreates the CSR that the cluster had when it was new.
 fn request(key: &Path, certificate: &Path) -> Result<String, ZeroizeError> {
     let der = load_only(certificate)?;
     let parsed = parse(&der).map_err(|distrust| PemError::Unusable(certificate.to_owned(), distrust))?;

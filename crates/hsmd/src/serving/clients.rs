@@ -1,4 +1,4 @@
-//! The clients that an HSM lets connect.
+//! Verification of client certificates.
 
 use std::fmt::{self, Debug, Formatter};
 use std::sync::Arc;
@@ -16,11 +16,11 @@ use crate::engine::TrustedClients;
 use protocol::certificate::Certificate;
 use wire::certificate::{is_version_1, vouches_for_version_1};
 
-/// Accepts certificates by the CA of the settings, and by the trust anchors that officers have registered. Those change while
-/// the HSM runs, so each handshake looks at them anew.
+/// Accepts certificates issued by the CA in the settings, or by a trust anchor that a CO has registered.
+/// Registered anchors can change while the HSM runs, so each handshake reads them again.
 pub(super) struct Clients {
     registered: TrustedClients,
-    /// The CA of the settings, which requires a certificate.
+    /// The CAs in the settings. If there are any, a client certificate is required.
     of_settings: Option<ClientCas>,
     provider: Arc<CryptoProvider>,
 }
@@ -44,7 +44,7 @@ impl Clients {
         let mut roots = RootCertStore::empty();
         for anchor in self.registered.now().trust_anchors {
             if let Some(Certificate(ca)) = anchor.chain.into_iter().next() {
-                // A CA that rustls cannot read vouches for nobody, and costs no others their access.
+                // Skip a CA that rustls cannot parse, so that it does not lock out the clients of other CAs.
                 let _ = roots.add(CertificateDer::from(ca));
             }
         }
@@ -53,7 +53,7 @@ impl Clients {
         verifier.build().map_err(|error| Error::General(error.to_string()))
     }
 
-    /// Whether a CA vouches for a client that has proved its key.
+    /// Returns whether a trusted CA issued the certificate of a client that has completed the handshake.
     pub(super) fn know(&self, chain: &[CertificateDer<'_>]) -> bool {
         let Some((end_entity, intermediates)) = chain.split_first() else { return false };
         self.verify(end_entity, intermediates, UnixTime::now()).is_ok()
@@ -80,7 +80,7 @@ impl Clients {
         }
         match of_settings.map(|cas| cas.verifier.verify_client_cert(end_entity, intermediates, now)) {
             Some(Ok(verified)) => Ok(verified),
-            // The registered CAs are asked, too, if there are any.
+            // Otherwise fall back to the registered CAs.
             Some(Err(error)) if self.registered.now().trust_anchors.is_empty() => Err(error),
             Some(Err(_)) | None => {
                 self.by_registered_cas()?.verify_client_cert(end_entity, intermediates, now)
@@ -104,13 +104,14 @@ impl ClientCertVerifier for Clients {
         self.of_settings.is_some() || self.registered.now().is_enforced
     }
 
-    /// Hints for clients with several certificates. Registered CAs may change at any time, and are not among them.
+    /// Returns hints for clients with several certificates. Registered CAs may change at any time, and are
+    /// not included.
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         self.of_settings.as_ref().map_or(&[], |cas| cas.verifier.root_hint_subjects())
     }
 
-    /// While no certificate is required, one of an unknown CA is as good as none: programs present what they are configured
-    /// with as soon as a CA is registered.
+    /// While certificates are optional, one from an unknown CA is treated like none. Clients present their
+    /// configured certificate as soon as any CA is registered.
     fn verify_client_cert(
         &self,
         end_entity: &CertificateDer<'_>,

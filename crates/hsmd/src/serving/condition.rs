@@ -1,5 +1,6 @@
-//! Faults that the owner injects into a running HSM: down, hung, slow or busy. They last until the next one, or until the
-//! HSM restarts, and no client can cause them.
+//! Lasting faults that the owner injects into a running HSM: down, hung, slow or busy.
+//!
+//! A condition lasts until the next one is set or the HSM restarts. No client can cause one.
 
 use std::time::Duration;
 
@@ -12,16 +13,16 @@ use protocol::quorum::Service;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Condition {
-    /// Normally.
+    /// The HSM responds normally.
     #[default]
     Up,
-    /// It closes all connections, which ends their logins and session keys, and closes new ones at once.
+    /// The HSM closes all connections, which ends their logins and session keys, and closes new ones at once.
     Down,
-    /// It keeps its connections, and responds only when it is back.
+    /// The HSM keeps its connections, and responds only once the condition is cleared.
     Hung,
-    /// It delays each response.
+    /// The HSM delays each response.
     Slow(Duration),
-    /// It throttles cryptographic requests: this many, or all.
+    /// The HSM throttles this many cryptographic requests, or all of them.
     Busy(Option<u32>),
 }
 

@@ -1,5 +1,7 @@
-//! How a program on the same machine asks a running HSM for what clients cannot ask: through a socket in the HSM's
-//! folder, which only the folder's owner can reach. The store of a running HSM is locked.
+//! The control socket: administrative requests to a running HSM from the same machine.
+//!
+//! A running HSM's store is locked, so other processes use a socket in its directory, which only the
+//! directory's owner can reach.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -21,38 +23,38 @@ use crate::storage::store;
 use hsm::Unlock;
 use hsm::audit::AuditHead;
 
-/// A question of the owner.
+/// A request on the control socket.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Ask {
-    /// For the [`Hsm`](hsm::Hsm) as of the last acknowledged change.
+    /// Returns a snapshot of the [`Hsm`](hsm::Hsm) as of the last acknowledged change.
     Snapshot,
-    /// For a `Result<(), Refusal>`.
+    /// Unlocks a user. The response is a `Result<(), Refusal>`.
     Unlock(Unlock),
-    /// For the audit log after a number: a `Result<AuditPart, String>`.
+    /// Reads the audit records after a sequence number. The response is a `Result<AuditPart, String>`.
     AuditPart(u64),
-    /// To drop the audit log's records up to the second head, as a piece from the first one on has them: for a
-    /// `Result<(), String>`.
+    /// Prunes the audit log, given the bounds of an exported segment. The response is a `Result<(), String>`.
     Prune(AuditHead, AuditHead),
-    /// How `hsmd fault` of earlier releases injects a fault: for `true`, once it is in effect.
+    /// Sets a condition, as `hsmd fault` of earlier releases does. The response is `true`, once it is in
+    /// effect.
     SetCondition(Condition),
-    /// About faults: for a `Result<Vec<FaultId>, String>`.
+    /// Injects or queries faults. The response is a `Result<Vec<FaultId>, String>`.
     Fault(Order),
-    /// To read the list of members in its settings again: for a `Result<(), String>`.
+    /// Reloads the list of members from the settings. The response is a `Result<(), String>`.
     ReloadMembers,
 }
 
-/// How long an asker waits.
+/// How long a client waits for a response.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// A listening socket; its file is removed when this is dropped.
+/// A listening control socket. Dropping it removes its file.
 pub struct Control(Socket, Weak<Shared>, PathBuf);
 
 impl Control {
-    /// Listens in the folder of an HSM whose store this process has open.
+    /// Listens in the directory of an HSM whose store this process has open.
     ///
     /// # Errors
     ///
-    /// If the socket cannot be created.
+    /// Fails if the socket cannot be created.
     pub fn listen(folder: &Path) -> io::Result<Self> {
         Socket::listen(folder).map(|socket| Self(socket, Weak::new(), folder.to_owned()))
     }
@@ -61,7 +63,7 @@ impl Control {
         Self(self.0, Arc::downgrade(hsm), self.2)
     }
 
-    /// Answers whoever connects.
+    /// Serves requests until `stop`.
     pub async fn serve(self, engine: Engine, stop: CancellationToken) {
         let answer = move |ask| {
             let engine = engine.clone();
@@ -73,7 +75,7 @@ impl Control {
     }
 }
 
-/// `None` if the HSM is stopping.
+/// Executes a request, and returns the encoded response. Returns `None` if the HSM is stopping.
 async fn answer(ask: Ask, engine: &Engine, hsm: &Weak<Shared>, folder: &Path) -> Option<Zeroizing<Vec<u8>>> {
     match ask {
         Ask::Snapshot => encode(&store::snapshot(&engine.snapshot().await?).ok()?),
@@ -111,7 +113,7 @@ async fn reload_members(hsm: &Shared, folder: &Path) -> Result<(), String> {
     tracing::info!(hsm_id = %hsm.hsm_id, members = members.len(), "the members have changed");
     hsm.part.set_members(&members);
     hsm.engine.set_members(members).await;
-    // The engine serves its jobs in order: after this one, clients get the new list.
+    // The engine runs its jobs in order, so after this one clients get the new list.
     hsm.engine.status().await.map(drop).ok_or_else(|| "it is stopping".to_owned())
 }
 
@@ -119,11 +121,11 @@ fn closed<T>() -> Result<T, String> {
     Err("the store failed, and cannot be read now".to_owned())
 }
 
-/// Asks the HSM that is running on a folder; `None` if none is.
+/// Sends a request to the HSM that is running in a directory. Returns `None` if none is.
 ///
 /// # Errors
 ///
-/// If one is running and does not answer.
+/// Fails if the HSM is running and does not respond.
 pub fn ask<T: DeserializeOwned>(folder: &Path, ask: &Ask) -> io::Result<Option<T>> {
     socket::ask(folder, ask, PATIENCE)
 }

@@ -1,5 +1,7 @@
-//! The faults that are in effect on one HSM. Its listeners, connections and requests consult the gate; only the HSM's
-//! owner changes it, and a restart clears it.
+//! The faults that are in effect on one HSM.
+//!
+//! Listeners, connections and requests consult the gate. Only the HSM's owner changes it, and a restart
+//! clears it.
 
 use std::mem;
 use std::time::Duration;
@@ -15,7 +17,7 @@ use crate::engine::clock::Clock;
 use crate::faults::fault::{Door, Fault, FaultId};
 use protocol::{Refusal, Request};
 
-/// The faults of one HSM. Clones share them.
+/// The faults of one HSM. Clones of a gate share its state.
 #[derive(Clone)]
 pub(crate) struct Gate {
     state: watch::Sender<State>,
@@ -26,20 +28,20 @@ pub(crate) struct Gate {
 struct State {
     condition: Condition,
     door: Door,
-    /// The HSM has died, and is out of service until its door changes.
+    /// Whether the HSM has died. It stays out of service until the next connection fault is set.
     is_dead: bool,
-    /// The fault that is due after this many more responses.
+    /// The pending fault, and the number of responses before it is due.
     scheduled: Option<(usize, Fault)>,
-    /// The addresses that the HSM serves, and how many of them have a listener now.
+    /// The number of addresses that the HSM serves. `listeners` counts those that are being listened on.
     addresses: usize,
     listeners: usize,
-    /// The connections since the last time that all were closed.
+    /// The connections opened since all were last closed.
     connections: TaskTracker,
     hang_up: CancellationToken,
     watched: Watched,
 }
 
-/// The faults of which a test will ask whether they fired.
+/// The faults for which a test will check that they fired.
 #[derive(Default)]
 struct Watched {
     unfired: Vec<FaultId>,
@@ -50,7 +52,7 @@ struct Watched {
 
 /// One connection's registration with the gate.
 pub(super) struct Admission {
-    /// How the connection begins.
+    /// The fault that applies to this connection.
     pub(super) door: Door,
     /// Cancelled when a fault closes the connection.
     pub(super) hang_up: CancellationToken,
@@ -64,15 +66,15 @@ pub(super) struct Address {
     is_listening: bool,
 }
 
-/// Another program has taken the HSM's address while it refused connections.
+/// The error for an address that another process took while the HSM was refusing connections.
 #[derive(Debug, thiserror::Error)]
 #[error("the HSM cannot listen on its address again")]
 pub(crate) struct ListenError;
 
-/// How long a listener may take to close or to open. Less than a client of the control socket waits.
+/// How long a listener may take to close or reopen. This is less than the timeout of the control socket.
 const LISTEN_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// Changes to the gate. Each returns once it is in effect.
+/// Methods that change the gate. Each returns once the change is in effect.
 impl Gate {
     pub(super) fn new(clock: Clock) -> Self {
         Self { state: watch::Sender::default(), clock }
@@ -81,7 +83,7 @@ impl Gate {
     pub(crate) async fn set_condition(&self, condition: Condition, id: Option<FaultId>) {
         self.state.send_modify(|state| {
             state.condition = condition;
-            // Clients may give up on their connections now, unnoticed.
+            // Clients may now drop their connections unnoticed, so count the connection fault as fired.
             state.watched.fire(|watched| &mut watched.door);
             let is_counted = matches!(condition, Condition::Busy(Some(1..)));
             state.watched.watch(|watched| &mut watched.busy, id.filter(|_| is_counted));
@@ -91,14 +93,15 @@ impl Gate {
         }
     }
 
-    /// An open door ends all other faults, too.
+    /// Sets how new connections are handled. [`Door::Open`] also clears all other faults.
     pub(crate) async fn set_door(&self, door: Door, id: Option<FaultId>) -> Result<(), ListenError> {
         self.state.send_modify(|state| {
             if door == Door::Open {
                 state.condition = Condition::Up;
                 state.scheduled = None;
             }
-            // A client without a working connection meets the door with its next request.
+            // A client without a working connection hits the fault with its next request, so only others can
+            // miss it.
             let may_be_missed =
                 door != Door::Open && state.condition == Condition::Up && !state.connections.is_empty();
             state.watched.watch(|watched| &mut watched.door, id.filter(|_| may_be_missed));
@@ -125,7 +128,7 @@ impl Gate {
     /// Stops listening, and then closes all connections, so that no client can reconnect in between.
     pub(super) async fn die(&self) {
         self.state.send_modify(|state| state.door = Door::Refuses);
-        // A listener can always close.
+        // Closing a listener cannot fail.
         let _ = self.listeners_follow().await;
         self.state.send_modify(|state| state.is_dead = true);
         self.begin_hang_up();
@@ -151,7 +154,7 @@ impl Gate {
     }
 }
 
-/// What the server asks the gate.
+/// Methods with which the server consults the gate.
 impl Gate {
     /// Registers an address that has a listener.
     pub(super) fn serve_address(&self) -> Address {
@@ -188,7 +191,7 @@ impl Gate {
         self.until(|state| !state.is_online()).await;
     }
 
-    /// Holds a request back for as long as the condition demands.
+    /// Delays a request for as long as the condition requires.
     pub(super) async fn delay(&self) {
         let before = self.state.borrow().condition;
         match before {
@@ -201,7 +204,8 @@ impl Gate {
         self.online().await;
     }
 
-    /// Logins, searches and discovery are never throttled, so that a test can count the requests that are.
+    /// Rejects a cryptographic request while the HSM is busy. Logins, searches and discovery are never
+    /// throttled, so that a test can count the requests that are.
     pub(super) fn throttle(&self, request: &Request) -> Result<(), Refusal> {
         let is_busy = matches!(self.state.borrow().condition, Condition::Busy(_));
         let take_one = |state: &mut State| match &mut state.condition {
@@ -219,7 +223,7 @@ impl Gate {
         }
     }
 
-    /// Counts a request, and returns the fault that it meets.
+    /// Counts a request, and returns the fault that it triggers, if any.
     pub(super) fn count_request(&self) -> Option<Fault> {
         self.state.borrow().scheduled?;
         let mut met = None;
@@ -230,7 +234,7 @@ impl Gate {
         met
     }
 
-    /// Returns whether the connection that has just had a response is closed before its next request.
+    /// Returns whether to close a connection right after the current response.
     pub(super) fn closes_after_response(&self) -> bool {
         let is_due = |state: &State| state.scheduled == Some((0, Fault::ClosesBefore));
         let was_due = is_due(&self.state.borrow());
@@ -245,7 +249,7 @@ impl Gate {
     }
 
     async fn until(&self, holds: impl FnMut(&State) -> bool) {
-        // It fails only without a sender, and `self` has one.
+        // This fails only if there is no sender, and `self` holds one.
         let _ = self.state.subscribe().wait_for(holds).await;
     }
 }
@@ -263,7 +267,7 @@ impl State {
 }
 
 impl Watched {
-    /// The fault that had this place before can no longer fire.
+    /// Starts tracking a fault. The one that occupied `slot` before can no longer fire.
     fn watch(&mut self, place: fn(&mut Self) -> &mut Option<FaultId>, id: Option<FaultId>) {
         *place(self) = id;
         self.unfired.extend(id);
@@ -276,7 +280,8 @@ impl Watched {
 }
 
 impl Drop for Admission {
-    /// A refused connection is never seen here, but a client that has lost one will try to connect.
+    /// A refused connection never reaches the gate, but a client that loses its connection will try to
+    /// reconnect.
     fn drop(&mut self) {
         self.gate.meet_door();
     }

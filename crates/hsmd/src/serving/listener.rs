@@ -1,4 +1,4 @@
-//! A listener that closes while a fault makes the HSM refuse connections.
+//! A TCP listener that closes while a fault makes the HSM refuse connections.
 
 use std::io;
 use std::net::SocketAddr;
@@ -11,15 +11,15 @@ use tokio_util::sync::CancellationToken;
 
 use super::gate::{Address, Gate};
 
-/// Connections that are not accepted yet; a system has a limit of its own, by default 4096.
+/// The listen backlog. The kernel has its own limit, 4096 by default.
 const QUEUE: u32 = 4096;
 
-/// How long to wait before another attempt to listen.
+/// The delay between attempts to listen again.
 const RETRY: Duration = Duration::from_millis(100);
 
 /// The listener of one address.
 pub(super) struct Listener {
-    /// `None` if the HSM stopped while it refused connections.
+    /// The socket, or `None` if the HSM stopped while it was refusing connections.
     socket: Option<TcpListener>,
     gate: Gate,
     registration: Address,
@@ -30,7 +30,7 @@ impl Listener {
         Self { socket: Some(socket), gate: gate.clone(), registration: gate.serve_address() }
     }
 
-    /// Returns the next connection; `None` after `stop`.
+    /// Returns the next connection, or `None` after `stop`.
     pub(super) async fn accept(&mut self, stop: &CancellationToken) -> Option<(TcpStream, SocketAddr)> {
         loop {
             tokio::select! {
@@ -49,7 +49,7 @@ impl Listener {
     async fn refuse(&mut self) -> Option<()> {
         let address = self.socket.as_ref()?.local_addr().ok()?;
         self.close();
-        // Keeps the system from giving the port to another program.
+        // Stay bound, so that the kernel does not give the port to another process.
         let _reserved = bind(address);
         self.registration.set_listening(false);
         while self.socket.is_none() {
@@ -68,12 +68,12 @@ impl Listener {
 ///
 /// # Errors
 ///
-/// If the system does not allow that.
+/// Fails if the address is in use or not permitted.
 pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     bind(address)?.listen(QUEUE)
 }
 
-/// Takes an address without listening on it.
+/// Binds an address without listening on it.
 pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     socket.set_reuseaddr(true)?;
@@ -81,14 +81,14 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
     Ok(socket)
 }
 
-/// Stops listening, so that the address is free. To drop the listener is not enough: a program that is being started
-/// holds a copy of it until it runs.
+/// Stops listening, so that the address is free. Dropping the listener is not enough: a child process holds a
+/// copy of it between `fork` and `exec`.
 pub fn close(listener: TcpListener) {
-    // A socket that listens can be shut down.
+    // Shutting down a listening socket does not fail.
     let _ = shutdown(listener, Shutdown::Both);
 }
 
-/// The next connection; `None` after `stop`.
+/// Returns the next connection, or `None` after `stop`. Errors are logged and retried.
 pub async fn accept(listener: &TcpListener, stop: &CancellationToken) -> Option<(TcpStream, SocketAddr)> {
     loop {
         let accepted = tokio::select! {

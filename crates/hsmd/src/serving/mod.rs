@@ -1,10 +1,12 @@
-//! A request's way through a running HSM.
+//! The network side of a running HSM.
 //!
-//! [`run`] opens a folder. [`server`] accepts connections, [`unauthenticated`] limits those without a login, and `session`
-//! speaks frames on each. [`tls`] presents the
-//! HSM's certificate, and `clients` says whose certificates it accepts. The [`engine`](crate::engine) decides.
-//! [`requests`] counts what was done, a [`probe`] looks at the HSM from outside, and [`control`] serves the owner of the
-//! folder, who can inject faults, such as a [`condition`], which the `gate` then applies.
+//! * [`run`] opens an HSM's directory and starts it.
+//! * [`server`] accepts connections, and [`unauthenticated`] limits those without a login.
+//! * [`tls`] presents the HSM's certificate, and `clients` verifies the clients'.
+//! * `session` reads the requests of one connection, and passes them to the [`engine`](crate::engine).
+//! * [`requests`] counts requests, and a [`probe`] samples the HSM for monitoring.
+//! * [`control`] serves the owner of the directory, who can inject faults such as a [`condition`]. The `gate`
+//!   applies them.
 
 mod clients;
 pub mod condition;

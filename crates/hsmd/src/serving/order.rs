@@ -1,4 +1,4 @@
-//! The owner's requests about faults, and how an HSM carries them out.
+//! Fault injection requests, and their execution by the HSM.
 
 use std::sync::Weak;
 
@@ -8,18 +8,19 @@ use super::shared::Shared;
 use crate::faults::direction::{Direction, What};
 use crate::faults::fault::FaultId;
 
-/// A request about faults. The response lists the faults that have not fired, or says why the request failed.
+/// A request to inject or query faults. The response lists the faults that have not fired, or gives the
+/// error.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Order {
-    /// Injects the fault that has these words.
+    /// Injects the fault with this specification.
     Inject(String, Option<FaultId>),
-    /// Changes nothing.
+    /// Only reports the faults that have not fired.
     Report,
 }
 
 pub(crate) const STOPPED: &str = "the HSM has stopped";
 
-/// Carries out an order on the HSM's side.
+/// Executes a request on the HSM.
 pub(crate) async fn obey(hsm: &Weak<Shared>, order: Order) -> Result<Vec<FaultId>, String> {
     let hsm = hsm.upgrade().ok_or(STOPPED)?;
     let gate = &hsm.gate;

@@ -1,4 +1,4 @@
-//! Looks at a running HSM from outside.
+//! Samples a running HSM, for metrics and health checks.
 
 use std::sync::Weak;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use super::shared::Shared;
 use crate::engine::status::Status;
 use crate::replication::peers::Figures;
 
-/// Looks at one HSM. It holds only a weak reference, so that an HSM can stop while it is being watched.
+/// A handle for sampling one HSM. It holds a weak reference, so it does not keep the HSM from stopping.
 #[derive(Clone)]
 pub struct Probe {
     hsm_id: String,
@@ -21,34 +21,36 @@ pub struct Probe {
 
 /// The result of a probe.
 #[derive(Debug, Default)]
-#[expect(missing_docs, reason = "the names say it")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub struct Sight {
     pub hsm_id: String,
-    /// Open connections, including those still in the handshake.
+    /// The number of open connections, including those still in the handshake.
     pub connections: usize,
-    /// The connections among them that have no login.
+    /// The number of those connections that have no login.
     pub without_login: usize,
-    /// Connections without a login that were closed so far: to make room for others, and for want of a login in time.
+    /// The number of unauthenticated connections evicted so far to admit others.
     pub pushed_out: u64,
+    /// The number of connections closed so far because they did not log in in time.
     pub timed_out: u64,
+    /// The statistics of key replication.
     pub following: Figures,
-    /// Requests answered so far; empty once the HSM has stopped.
+    /// The requests served so far. Empty once the HSM has stopped.
     pub requests: Vec<Count>,
-    /// `None` if the HSM does not answer.
+    /// The engine's status, or `None` if it does not respond.
     pub status: Option<Status>,
 }
 
-/// How long an HSM may take to answer: its engine may be waiting for the disk, and answers in order.
+/// How long the engine may take to respond. It runs jobs in order, and may be waiting for the disk.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 impl Probe {
-    /// Watches an HSM.
+    /// Creates a probe for an HSM.
     #[must_use]
     pub fn of(hsm: &Running) -> Self {
         Self { hsm_id: hsm.hsm_id.clone(), shared: Weak::clone(&hsm.shared) }
     }
 
-    /// Looks, for two seconds at most.
+    /// Samples the HSM, taking two seconds at most.
     pub async fn look(&self) -> Sight {
         let hsm_id = self.hsm_id.clone();
         let Some(shared) = self.shared.upgrade() else {
@@ -72,7 +74,7 @@ impl Probe {
     }
 }
 
-/// Looks at several HSMs at once; the order stays the same.
+/// Samples several HSMs concurrently. The results are in the same order.
 pub async fn look_at(hsms: &[Probe]) -> Vec<Sight> {
     join_all(hsms.iter().map(Probe::look)).await
 }

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use protocol::Request;
 use protocol::message::Response;
 
-/// Answered requests by operation, since the program started. The counters are atomic: counting takes no lock.
+/// Counts the requests served since the process started. The counters are atomic, so counting takes no lock.
 pub struct Requests(BTreeMap<&'static str, Outcomes>);
 
-/// How the requests for one operation ended.
+/// The counters for one operation.
 #[derive(Default)]
 struct Outcomes {
     ok: AtomicU64,
@@ -19,24 +19,24 @@ struct Outcomes {
 
 /// The number of requests for one operation with one outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub struct Count {
-    /// As [`Request::name`].
+    /// The operation, as [`Request::name`] returns it.
     pub operation: &'static str,
-    /// `ok`, `refused`, or `rehearsed`, which is a request that would have succeeded and was not carried out.
+    /// The outcome: `ok`, `refused`, or `rehearsed` for a successful dry run.
     pub outcome: &'static str,
     pub times: u64,
 }
 
 impl Default for Requests {
-    /// All operations, at zero.
+    /// Returns counters at zero for all operations.
     fn default() -> Self {
         Self(Request::NAMES.iter().map(|name| (*name, Outcomes::default())).collect())
     }
 }
 
 impl Requests {
-    /// Counts an answered request under its operation's name.
+    /// Counts a request under its operation's name and its outcome.
     pub fn count(&self, operation: &str, answer: &Response) {
         let Some(outcomes) = self.0.get(operation) else { return };
         let counter = match answer {
@@ -47,7 +47,8 @@ impl Requests {
         counter.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Every operation with every outcome, even at zero: monitoring can see a first increase only from zero.
+    /// Returns every combination of operation and outcome, even at zero: monitoring cannot see a first
+    /// increase otherwise.
     #[must_use]
     pub fn counts(&self) -> Vec<Count> {
         let of = |(operation, outcomes): (&&'static str, &Outcomes)| {

@@ -1,4 +1,4 @@
-//! Runs the HSM of a folder.
+//! Starts and stops one HSM.
 
 use std::io;
 use std::net::SocketAddr;
@@ -34,37 +34,37 @@ use protocol::device::Member;
 use protocol::message::{CLIENT_PORT, PORT};
 use wire::Limits;
 
-/// An HSM that serves until it is stopped.
-#[expect(missing_docs, reason = "the names say it")]
+/// A handle to a running HSM.
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub struct Running {
     pub hsm_id: String,
-    /// Where it listens; with the port that the system chose, if that was left open.
+    /// The address that it listens on, with the actual port if port 0 was requested.
     pub address: SocketAddr,
-    /// Weak, because an HSM stops when the last strong reference is dropped.
+    /// A weak reference, because an HSM stops when the last strong reference is dropped.
     pub(crate) shared: Weak<Shared>,
     stop: CancellationToken,
     serving: task::JoinHandle<()>,
-    /// On other addresses.
+    /// The tasks that serve additional addresses.
     serving_elsewhere: Vec<task::JoinHandle<()>>,
     engine: task::JoinHandle<()>,
-    /// Without it, if no control socket could be made.
+    /// The task of the control socket, unless the socket could not be created.
     control: Option<task::JoinHandle<()>>,
 }
 
-/// How an HSM is started, besides what its settings say.
+/// Options for starting an HSM, in addition to its settings.
 #[derive(Default)]
 pub struct Start {
-    /// Where it listens, instead of the address in its settings.
+    /// The address to listen on, overriding the settings.
     pub listen: Option<SocketAddr>,
     /// The clock of the HSM.
     pub clock: Clock,
-    /// The most connections that this process has open files for.
+    /// An upper limit on connections, if the process is short of file descriptors.
     pub max_connections: Option<u32>,
 }
 
-/// Why an HSM does not run.
+/// An error from starting an HSM.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum RunError {
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -79,29 +79,29 @@ pub enum RunError {
 }
 
 impl Running {
-    /// Opens a folder and serves its HSM, on the address in its settings or on another.
+    /// Opens an HSM's directory and serves it, on `listen` or else on the address in its settings.
     ///
     /// # Errors
     ///
-    /// If the folder, the certificate or the address cannot be used.
+    /// Fails if the directory, the certificate or the address cannot be used.
     pub async fn start(folder: &Path, listen: Option<SocketAddr>) -> Result<Self, RunError> {
         Self::start_with(folder, Start { listen, ..Start::default() }).await
     }
 
-    /// As [`start`](Self::start), with another clock.
+    /// Like [`start`](Self::start), with the given clock.
     ///
     /// # Errors
     ///
-    /// As there.
+    /// See [`start`](Self::start).
     pub async fn start_at(folder: &Path, listen: Option<SocketAddr>, clock: Clock) -> Result<Self, RunError> {
         Self::start_with(folder, Start { listen, clock, ..Start::default() }).await
     }
 
-    /// As [`start`](Self::start), with more to say.
+    /// Like [`start`](Self::start), with options.
     ///
     /// # Errors
     ///
-    /// As there.
+    /// See [`start`](Self::start).
     pub async fn start_with(folder: &Path, start: Start) -> Result<Self, RunError> {
         let Start { listen, clock, max_connections: places } = start;
         let Folder { settings, store, hsm, key, certificates, vault } = Folder::open(folder)?;
@@ -154,11 +154,11 @@ impl Running {
         Ok(running)
     }
 
-    /// Serves on another address, too.
+    /// Serves on an additional address.
     ///
     /// # Errors
     ///
-    /// If the address cannot be used.
+    /// Fails if the address cannot be used.
     pub fn listen_also(&mut self, address: SocketAddr) -> Result<(), RunError> {
         let listener = server::listen(address).map_err(|error| RunError::Listen(address, error))?;
         if let Some(shared) = self.shared.upgrade() {
@@ -168,19 +168,20 @@ impl Running {
         Ok(())
     }
 
-    /// Whether it still serves: neither of its tasks has ended, as by a panic.
+    /// Returns whether the HSM is still serving: neither of its tasks has ended, for example by a panic.
     #[must_use]
     pub fn is_alive(&self) -> bool {
         !self.serving.is_finished() && !self.engine.is_finished()
     }
 
-    /// Its engine; `None` if it is stopping.
+    /// Returns the HSM's engine, or `None` if it is stopping.
     #[must_use]
     pub fn engine(&self) -> Option<Engine> {
         self.shared.upgrade().map(|shared| shared.engine.clone())
     }
 
-    /// As [`follow_keys`](Self::follow_keys), for HSMs that were not made together: all with this name are of one cluster.
+    /// Like [`follow_keys`](Self::follow_keys), for HSMs that were created separately. All that use the same
+    /// name form one cluster.
     pub fn follow_keys_in(&self, cluster: &str) {
         if let Some(shared) = self.shared.upgrade() {
             shared.part.set_name(cluster);
@@ -188,14 +189,14 @@ impl Running {
         self.follow_keys();
     }
 
-    /// Other HSMs have joined its cluster, or left it: from now on it asks those for keys, and no others.
+    /// Replaces the list of members that the HSM replicates from.
     pub fn set_members(&self, members: &[Member]) {
         if let Some(shared) = self.shared.upgrade() {
             shared.part.set_members(members);
         }
     }
 
-    /// Ends it as a fault would, without finishing anything.
+    /// Stops the HSM abruptly, as a crash would.
     pub fn abort(&self) {
         self.serving.abort();
         self.serving_elsewhere.iter().for_each(task::JoinHandle::abort);
@@ -203,23 +204,24 @@ impl Running {
         self.stop.cancel();
     }
 
-    /// Loses a user or a key, durably, as if somebody had deleted it on this HSM alone.
+    /// Durably removes a user or a key, as if it had been deleted on this HSM alone.
     ///
     /// # Errors
     ///
-    /// If the HSM does not have it, or has stopped.
+    /// Fails if the HSM does not have it, or has stopped.
     pub async fn lose(&self, lost: Lost) -> Result<(), Refusal> {
         let shared = self.shared.upgrade().ok_or(Refusal::ShuttingDown)?;
         shared.engine.by_owner(move |hsm, _| hsm.lose(&lost)).await
     }
 
-    /// Asks the other HSMs of the cluster for keys that this one missed, until it stops. They are asked at the addresses in
-    /// its settings, so this is only for an HSM that its cluster's other HSMs reach where they say.
+    /// Starts pulling missed keys from the other members, until the HSM stops.
+    ///
+    /// Members are contacted at the addresses in the settings, so they must be reachable there.
     pub fn follow_keys(&self) {
         if let Some(shared) = self.shared.upgrade() {
             let (replica, gate) = (shared.replica(), shared.gate.clone());
             tokio::spawn(self.stop.clone().run_until_cancelled_owned(async move {
-                // An HSM that is back starts over, and so asks every member at once.
+                // An HSM that comes back online starts over, and so contacts every member at once.
                 loop {
                     gate.online().await;
                     tokio::select! { () = replicate(replica.clone()) => return, () = gate.offline() => {} }
@@ -228,16 +230,16 @@ impl Running {
         }
     }
 
-    /// Accepts no more connections, finishes the calls that have begun, and closes the store.
+    /// Stops accepting connections, finishes the requests in progress, and closes the store.
     pub async fn stop(self) {
         self.stop.cancel();
-        // First the connections, as they hold the engine open. A panic in either has been reported already.
+        // Wait for the connections first, as they keep the engine alive. Any panic has already been reported.
         let _ = self.serving.await;
         for serving in self.serving_elsewhere {
             let _ = serving.await;
         }
         let _ = self.engine.await;
-        // The control socket removes its file when it is dropped: before the next start makes another.
+        // Dropping the control socket removes its file. That must happen before a restart creates a new one.
         if let Some(control) = self.control {
             let _ = control.await;
         }
@@ -249,20 +251,21 @@ fn serve_owner(
     shared: &Arc<Shared>,
     stop: &CancellationToken,
 ) -> Option<task::JoinHandle<()>> {
-    // For one, a socket's path is limited to about 100 bytes. The HSM serves all the same.
+    // This can fail, for example because socket paths are limited to about 100 bytes. The HSM serves anyway.
     let control = Control::listen(folder).inspect_err(|error| {
         tracing::warn!(hsm_id = %shared.hsm_id, %error, "no backup, audit or unlock of this HSM while it runs");
     });
     Some(tokio::spawn(control.ok()?.with_faults(shared).serve(shared.engine.clone(), stop.clone())))
 }
 
-/// Returns the second address of an HSM on the default port, which start scripts probe; `None` if a member may need it.
+/// Returns the additional address of an HSM on the default port, which start scripts probe. Returns `None` if
+/// a member may need that port.
 fn client_address(address: SocketAddr, members: &[Member]) -> Option<SocketAddr> {
     let is_free = members.iter().all(|member| member.port != CLIENT_PORT);
     (address.port() == PORT && is_free).then(|| SocketAddr::new(address.ip(), CLIENT_PORT))
 }
 
-/// Logs the reasons why nobody can manage the HSM yet, or any more.
+/// Logs a warning if nobody can manage the HSM.
 fn warn_if_unmanageable(hsm: &hsm::Hsm, certificates: &hsm::Certificates) {
     let hsm_id = &hsm.identity().hsm_id;
     if certificates.owner.is_none() {

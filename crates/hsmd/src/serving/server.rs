@@ -28,37 +28,39 @@ use crate::faults::fault::Door;
 pub(crate) use super::listener::bind;
 pub use super::listener::{accept, close, listen};
 
-/// How long calls that have begun may take once the HSM is stopping. Less than service managers wait before they kill.
+/// How long requests in progress may take once the HSM is stopping. This is less than service managers wait
+/// before they kill.
 const DRAIN: Duration = Duration::from_secs(5);
 
 /// How long a client whose handshake failed may take to read the alert.
 const LINGER: Duration = Duration::from_millis(500);
 
-/// Connections that are accepted before other tasks get their turn. A flood fills the queue of those that are not
-/// accepted yet, and then the kernel drops everybody's packets, which are repeated only after a second: the queue has to
-/// be emptied in one go.
+/// The number of connections accepted before yielding to other tasks.
+///
+/// A flood fills the backlog, and then the kernel drops every client's packets, which are retransmitted only
+/// after a second. So the backlog has to be drained in one go.
 const IN_A_ROW: u32 = 1024;
 
-/// How long to wait for a connection to end, before another one without a login has to make room.
+/// How long to wait for a permit before evicting another unauthenticated connection.
 const ROOM: Duration = Duration::from_millis(100);
 
-/// How long a connection may be idle before TCP probes whether the client is still there. A client that vanished
-/// without closing would otherwise keep its user logged in, and its connection taken, for ever.
+/// How long a connection may be idle before TCP probes the client. Otherwise a client that vanished without
+/// closing would keep its login and its connection slot forever.
 const KEEPALIVE: Duration = Duration::from_secs(60);
 
-/// The interval of further probes, and how many may stay without an answer.
+/// The interval between further probes, of which `KEEPALIVE_COUNT` may go unanswered.
 const KEEPALIVE_AGAIN: Duration = Duration::from_secs(10);
 const KEEPALIVE_COUNT: u32 = 3;
 
-/// Serves until `stop`, then finishes the calls that have begun.
+/// Serves until `stop`, then finishes the requests in progress.
 pub fn serve(
     listener: TcpListener,
     shared: Arc<Shared>,
     stop: CancellationToken,
 ) -> impl Future<Output = ()> {
-    // Before the task first runs: a fault may be injected at once.
+    // Register with the gate before the task first runs: a fault may be injected immediately.
     let listener = Listener::new(listener, &shared.gate);
-    // Without tokio's budget: see `IN_A_ROW`.
+    // Opt out of tokio's cooperative budget: see `ACCEPT_BATCH`.
     unconstrained(accept_all(listener, shared, stop))
 }
 
@@ -71,7 +73,8 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
         if accepted.is_multiple_of(IN_A_ROW) {
             yield_now().await;
         }
-        // The permit is taken before TLS begins: a handshake is where a connection costs most.
+        // Take the permit before TLS begins, because the handshake is the most expensive part of a
+        // connection.
         let permit = tokio::select! { permit = permit(&shared) => permit, () = stop.cancelled() => break };
         let guest = shared.strangers.admit(client.ip());
         let admission = shared.gate.admit();
@@ -91,8 +94,8 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
     }
 }
 
-/// A permit for one more connection. If there is none, a connection without a login makes room; if all have one, this
-/// waits.
+/// Acquires a permit for one more connection. If none is free, evicts an unauthenticated connection, or waits
+/// if there is none.
 async fn permit(shared: &Shared) -> Option<OwnedSemaphorePermit> {
     loop {
         let permits = Arc::clone(&shared.connections);
@@ -101,7 +104,7 @@ async fn permit(shared: &Shared) -> Option<OwnedSemaphorePermit> {
             Err(TryAcquireError::NoPermits) => shared.strangers.make_room(),
             Err(TryAcquireError::Closed) => return None,
         }
-        // Not for longer: somebody may log out.
+        // Retry periodically: a client that logs out becomes evictable.
         if let Ok(permit) = timeout(ROOM, Arc::clone(&shared.connections).acquire_owned()).await {
             return permit.ok();
         }
@@ -151,10 +154,10 @@ async fn connection(
     }
 }
 
-/// A TLS connection, or the error with the connection that is left.
+/// The result of a TLS handshake. On failure, it includes the TCP stream.
 type Handshake = Result<TlsStream<TcpStream>, (io::Error, TcpStream)>;
 
-/// Begins a connection as the door says; `None` if a fault has ended it.
+/// Runs the TLS handshake, subject to the connection fault. Returns `None` if the fault ends the connection.
 async fn begin(
     tcp: TcpStream,
     guest: &Guest,
@@ -172,7 +175,7 @@ async fn begin(
             damage::speak_ssh(tcp).await;
             return None;
         }
-        // It came just before the listener was closed.
+        // The connection was accepted just before the listener closed.
         Door::Refuses => return None,
     };
     Some(timeout(shared.limits.handshake, handshake(tcp, guest, &tls)).await)
@@ -186,7 +189,8 @@ async fn handshake(tcp: TcpStream, guest: &Guest, tls: &TlsAcceptor) -> Handshak
     tls.accept(tcp).into_fallible().await
 }
 
-/// Logs what a client did wrong, unless too many do: then `more` says later how many lines are missing.
+/// Logs a client's error, subject to rate limiting. `log` receives the number of lines suppressed before this
+/// one.
 fn report(shared: &Shared, log: impl FnOnce(Option<u64>)) {
     if let Some(unsaid) = shared.troubles.take() {
         log(unsaid.get());
@@ -194,7 +198,7 @@ fn report(shared: &Shared, log: impl FnOnce(Option<u64>)) {
 }
 
 fn set_options(tcp: &TcpStream) -> io::Result<()> {
-    // An answer is one small frame that the client waits for: Nagle's algorithm would only delay it.
+    // A response is one small frame that the client waits for: Nagle's algorithm would only delay it.
     tcp.set_nodelay(true)?;
     sockopt::set_socket_keepalive(tcp, true)?;
     sockopt::set_tcp_keepidle(tcp, KEEPALIVE)?;
@@ -210,6 +214,6 @@ async fn linger(mut tcp: TcpStream) {
         while tcp.read(&mut unread).await? > 0 {}
         io::Result::Ok(())
     };
-    // A client that takes longer goes without.
+    // A slower client misses the alert.
     let _ = timeout(LINGER, rest).await;
 }

@@ -1,4 +1,4 @@
-//! One client's connection, from its first frame to its last.
+//! Serves one client's connection, from its first frame to its last.
 
 use std::io;
 use std::net::IpAddr;
@@ -26,7 +26,7 @@ use protocol::search::KeyRef;
 use protocol::{ClusterType, Effect, Refusal, Reply, Request};
 use wire::frame::{self, Frames, MAX_BATCH_CALL, MAX_CALL, MAX_HELLO, frames};
 
-/// Why the HSM ended a connection.
+/// The reason why the HSM closed a connection.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SessionError {
     #[error("no hello in time")]
@@ -56,26 +56,27 @@ pub(super) enum SessionError {
 /// The sender of a hello.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Caller {
-    /// With the version that it speaks.
+    /// A client, with its protocol version.
     Client(u16),
-    /// Another HSM that claims to be of the same cluster.
+    /// Another HSM that claims to be a member of the cluster.
     Member,
 }
 
-/// A client, once it is greeted.
+/// A client that has completed the hello exchange.
 #[derive(Clone, Copy)]
 struct Client {
     session: SessionId,
-    /// The version that it speaks.
+    /// The client's protocol version.
     version: u16,
-    /// Whether it has proved who it is in the handshake.
+    /// Whether the client presented a trusted certificate in the handshake.
     has_certificate: bool,
 }
 
-/// Attempts at one call: work is repeated if what it was based on has changed meanwhile, such as a password's hash.
+/// The maximum number of attempts at one request. Slow work is repeated if its input, such as a password
+/// hash, changed meanwhile.
 const MAX_WORK: usize = 8;
 
-/// Serves a connection until either side closes it or the HSM stops. A call that has begun is answered.
+/// Serves a connection until either side closes it or the HSM stops. A request in progress gets its response.
 pub(super) async fn serve(
     stream: TlsStream<TcpStream>,
     client: IpAddr,
@@ -106,11 +107,11 @@ pub(super) async fn serve(
         served = serve_calls(&mut frames, guest, shared, Client { session, version, has_certificate }, stop) => served,
     };
     shared.engine.close(session).await;
-    // A server that fails says no goodbye.
+    // A failing server sends no `close_notify`.
     if hang_up.is_cancelled() || matches!(served, Err(SessionError::Fault)) {
         return Ok(());
     }
-    // The client may be gone already, or may not read.
+    // The client may already be gone, or may not be reading.
     let goodbye = timeout(shared.limits.hello, frames.close());
     tokio::select! { _ = goodbye => {}, () = pushed_out.cancelled() => {} }
     served
@@ -179,7 +180,7 @@ async fn serve_calls(
         let Some(frame) = frame else { return Ok(()) };
         let (call, mut terms) = frame::decode_call(&frame)?;
         let fault = meet_fault(frames, &terms, shared).await?;
-        // Strangers must not hold others up.
+        // Unauthenticated clients must not be able to block others with reservations.
         if guest.time_left(shared.without_login).is_none() {
             shared.engine.reservations.announce(&call.request);
         } else {
@@ -189,7 +190,7 @@ async fn serve_calls(
             return Err(frame::Garbage.into());
         }
         let name = call.request.name();
-        // Clients of the second version call it 1; their requests show what they know.
+        // Clients of the second version announce version 1. Their requests show what they support.
         let version = version.max(call.request.since());
         guest.is_at(Stage::Calling);
         let mut answer = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
@@ -221,7 +222,8 @@ async fn serve_calls(
     }
 }
 
-/// Counts a request toward an injected fault. Returns the fault that will damage its response, or fails if the request is lost.
+/// Counts a request toward an injected fault. Returns the fault that will corrupt its response, or fails if
+/// the fault drops the request.
 async fn meet_fault(
     frames: &mut Frames<TlsStream<TcpStream>>,
     terms: &Terms,
@@ -245,19 +247,22 @@ async fn respond(
     if let Some(fault) = fault {
         return damage::respond(fault, frames, &frame).await.ok_or(SessionError::Fault);
     }
-    // Decided before the client can act on the response, for instance by injecting the next fault.
+    // Decide this before the client can act on the response, for example by injecting the next fault.
     let closes = shared.gate.closes_after_response();
     #[cfg(target_os = "linux")]
     if closes {
-        // The response and the end then arrive together, and every run of a test sees the same.
+        // Cork the socket so that the response and the close arrive together, which keeps tests
+        // deterministic.
         rustix::net::sockopt::set_tcp_cork(frames.get_mut().get_ref().0, true).map_err(io::Error::from)?;
     }
     frames.send(frame).await?;
     if closes { Err(SessionError::Fault) } else { Ok(()) }
 }
 
-/// Waits for the next call. A session with a login may stay idle unless `max_idle_seconds` is set, as operators leave
-/// their consoles open. A session without a login, or a call that arrives only in part, times out.
+/// Waits for the next request.
+///
+/// A logged-in session may stay idle unless `max_idle_seconds` is set, as operators leave their consoles
+/// open. An unauthenticated session, or a partly received request, times out.
 async fn next_call(
     frames: &mut Frames<TlsStream<TcpStream>>,
     shared: &Shared,
@@ -289,7 +294,7 @@ async fn next_call(
     }
 }
 
-/// A client may close TCP without a TLS `close_notify`: that is not an error.
+/// Treats a TCP close without a TLS `close_notify` as a normal end of the stream.
 fn closed_is_none(frame: io::Result<Bytes>) -> Result<Option<Bytes>, SessionError> {
     match frame {
         Ok(frame) => Ok(Some(frame)),
@@ -298,7 +303,8 @@ fn closed_is_none(frame: io::Result<Bytes>) -> Result<Option<Bytes>, SessionErro
     }
 }
 
-/// Takes, redeems or releases the connection's reservation around a call. Any call ends the one before it.
+/// Executes a request, taking, redeeming or releasing the connection's reservation. Any request ends the
+/// previous reservation.
 async fn answer_in_order<'a>(
     (call, terms): (Call, Terms),
     shared: &'a Shared,
@@ -327,8 +333,8 @@ async fn answer_in_order<'a>(
     answer
 }
 
-/// Decides a call; where that needs slow work, does the work and decides again with its result. The engine does not
-/// wait meanwhile.
+/// Executes a request. If the decision needs slow work, does that outside the engine, and decides again with
+/// its result.
 async fn answer(
     call: Call,
     keys: &[KeyRef],
@@ -354,12 +360,12 @@ async fn answer(
             }
         }
     }
-    // The password changed each time, while it was being compared.
+    // The password changed during every comparison.
     Err(Refusal::LoginFailure)
 }
 
-/// Whether the work only finds out how a change is refused, so that a rehearsal needs it, too. A rehearsed login compares
-/// no passwords: nothing would count the wrong ones.
+/// Returns whether a dry run needs this work too, because the work determines whether a change is rejected. A
+/// dry run of a login compares no passwords, because wrong ones would not be counted.
 fn refuses(work: &Work, request: &Request) -> bool {
     matches!(work, Work::CheckPassword(_)) && request.effect() == Effect::Change
 }

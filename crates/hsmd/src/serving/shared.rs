@@ -16,10 +16,10 @@ use crate::replication::{Replica, Replication};
 use wire::Limits;
 
 /// The parts of an HSM that all its connections share.
-#[expect(missing_docs, reason = "the types say it")]
+#[expect(missing_docs, reason = "the types are self-explanatory")]
 pub struct Shared {
     pub hsm_id: String,
-    /// Has the cluster's certificate and key.
+    /// The TLS acceptor, with the cluster's certificate and key.
     pub tls: Acceptor,
     pub engine: Engine,
     pub worker: Worker,
@@ -27,20 +27,25 @@ pub struct Shared {
     /// One permit for each connection.
     pub connections: Arc<Semaphore>,
     pub max_connections: usize,
+    /// The connections that have no login.
+    #[doc(alias = "unauthenticated")]
     pub strangers: Arc<Strangers>,
     /// How long a connection may go without a login.
     pub without_login: Duration,
     /// How long a session with a login may be idle.
     pub max_idle: Option<Duration>,
-    /// For what clients do wrong, as anyone can.
+    /// The rate limit for logging client errors, which anyone can cause.
+    #[doc(alias = "error_log_throttle")]
     pub troubles: Throttle,
     pub requests: Requests,
     pub(crate) gate: Gate,
+    /// The state of key replication.
+    #[doc(alias = "replication")]
     pub part: Arc<Replication>,
 }
 
 impl Shared {
-    /// The HSM as replication sees it.
+    /// Returns the parts of the HSM that replication needs.
     pub(crate) fn replica(&self) -> Replica {
         Replica {
             hsm_id: self.hsm_id.clone(),

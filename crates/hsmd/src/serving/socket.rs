@@ -1,5 +1,6 @@
-//! A socket in a folder, which only the folder's owner can reach: one question in a connection, to the end of what the
-//! asker sends.
+//! A Unix socket in a directory that only its owner can reach.
+//!
+//! Each connection carries one request, which ends when the client shuts down its side, and one response.
 
 use std::fs::File;
 use std::future::Future;
@@ -18,37 +19,39 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use zeroize::Zeroizing;
 
-/// The name of the socket in its folder.
+/// The file name of the socket.
 const NAME: &str = "control.sock";
 
-/// Bytes of the longest path that the system takes for a socket.
+/// The maximum length of a socket's path, in bytes.
 const MAX_PATH: usize = 107;
 
-/// How long an asker may take to ask, and to read the answer.
+/// How long a client may take to send its request, and to read the response.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Bytes of a question.
+/// The maximum size of a request, in bytes.
 const MAX_ASK: u64 = 4096;
 
-/// A listening socket; its file is removed when this is dropped.
+/// A listening socket. Dropping it removes its file.
 pub struct Socket {
     listener: UnixListener,
     path: PathBuf,
 }
 
 impl Socket {
-    /// Listens in a folder that this process has locked, which makes it safe to replace the socket of a killed predecessor.
+    /// Listens in a directory that this process has locked. The lock makes it safe to replace the socket of a
+    /// killed predecessor.
     pub fn listen(folder: &Path) -> io::Result<Self> {
         let path = folder.join(NAME);
         match std::fs::remove_file(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             Ok(()) | Err(_) => {}
         }
-        // The umask decides on the socket's own mode; the folder's mode, 0700, is what protects it.
+        // The socket's own mode depends on the umask. The directory's mode, 0700, is what protects it.
         Ok(Self { listener: reach(folder, UnixListener::bind)?, path })
     }
 
-    /// Answers whoever connects; without an answer, it hangs up.
+    /// Serves requests until `stop`. If `handler` returns `None`, the connection is closed without a
+    /// response.
     pub async fn serve<Q, A>(self, answer: impl Fn(Q) -> A + Clone + Send + 'static, stop: CancellationToken)
     where
         Q: DeserializeOwned + Send,
@@ -64,10 +67,10 @@ impl Socket {
                 sleep(Duration::from_millis(100)).await;
                 continue;
             };
-            // One that is slow delays no other.
+            // Use a task for each client, so that a slow one delays no other.
             let answer = answer.clone();
             tokio::spawn(stop.clone().run_until_cancelled_owned(async move {
-                // An asker that is slow or gone notices by itself that the answer is not whole.
+                // A client that is slow or gone will notice the incomplete response itself.
                 let _ = converse(stream, answer).await;
             }));
         }
@@ -90,28 +93,28 @@ where
     .await?
 }
 
-/// An answer as it is sent.
+/// Encodes a response.
 pub fn encode(answer: &impl Serialize) -> Option<Zeroizing<Vec<u8>>> {
     postcard::to_stdvec(answer).ok().map(Zeroizing::new)
 }
 
 impl Drop for Socket {
     fn drop(&mut self) {
-        // The next start replaces it.
+        // If this fails, the next start replaces the file.
         let _ = std::fs::remove_file(&self.path);
     }
 }
 
-/// Whether a program listens in the folder.
+/// Returns whether a process is listening in the directory.
 pub fn is_served(folder: &Path) -> io::Result<bool> {
     Ok(connect(folder)?.is_some())
 }
 
-/// Asks the program that has the folder; `None` if there is none.
+/// Sends a request to the process that is listening in the directory. Returns `None` if there is none.
 ///
 /// # Errors
 ///
-/// If there is one, and it does not answer in time.
+/// Fails if the process does not respond in time.
 pub fn ask<T: DeserializeOwned>(
     folder: &Path,
     question: &impl Serialize,
@@ -132,13 +135,13 @@ pub fn ask<T: DeserializeOwned>(
     }
 }
 
-/// Whoever upgrades the programs may leave the one that runs as it is. It hangs up on a question that it does not know, or
-/// answers another one.
+/// Returns the error for a peer of another release, which is common after an upgrade without a restart. Such
+/// a peer closes the connection on an unknown request, or misreads it.
 fn of_another_release() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "it is stopping, or of another release; restart hsmd")
 }
 
-/// `None` if nobody listens.
+/// Connects to the socket. Returns `None` if no process is listening.
 fn connect(folder: &Path) -> io::Result<Option<net::UnixStream>> {
     match reach(folder, net::UnixStream::connect) {
         Ok(stream) => Ok(Some(stream)),
@@ -149,7 +152,8 @@ fn connect(folder: &Path) -> io::Result<Option<net::UnixStream>> {
     }
 }
 
-/// Binds or connects the socket of a folder. On Linux, a path that is too long leads through the open folder.
+/// Calls `open_socket` with the socket's path. On Linux, a path that is too long is replaced by one through
+/// `/proc/self/fd`.
 fn reach<T>(folder: &Path, act: impl FnOnce(PathBuf) -> io::Result<T>) -> io::Result<T> {
     let path = folder.join(NAME);
     if path.as_os_str().len() <= MAX_PATH || !cfg!(target_os = "linux") {

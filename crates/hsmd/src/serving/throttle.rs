@@ -1,31 +1,31 @@
-//! Keeps what anybody can cause from filling the log.
+//! Rate limiting for log lines that any client can cause.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Lets a few lines a minute through.
+/// A rate limiter that allows a few log lines a minute.
 #[derive(Default)]
 pub struct Throttle(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    /// When the first line of this period was let through.
+    /// The start of the current period.
     began: Option<Instant>,
     lines: u32,
     unsaid: u64,
 }
 
-/// How many lines were left out before this one.
+/// The number of lines suppressed before this one.
 #[derive(Clone, Copy)]
 pub(super) struct Unsaid(u64);
 
 const PERIOD: Duration = Duration::from_secs(60);
 
-/// Lines in a period.
+/// The maximum number of lines in a period.
 const MAX: u32 = 10;
 
 impl Throttle {
-    /// `None` if the line is to be left out.
+    /// Accounts for one line. Returns `None` if it must be suppressed.
     pub(super) fn take(&self) -> Option<Unsaid> {
         self.take_at(Instant::now())
     }
@@ -46,7 +46,7 @@ impl Throttle {
 }
 
 impl Unsaid {
-    /// `None`, and no field in the log, if none was left out.
+    /// Returns the count, or `None` for zero, so that the log line omits the field.
     pub(super) fn get(self) -> Option<u64> {
         (self.0 > 0).then_some(self.0)
     }

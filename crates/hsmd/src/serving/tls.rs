@@ -1,4 +1,4 @@
-//! An HSM's end of TLS.
+//! The TLS configuration of an HSM.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -22,9 +22,9 @@ use wire::certificate::{self, Distrust};
 use wire::pem_file::{self, PemError};
 use wire::verifier::ClientsAndMembers;
 
-/// Why an HSM has no TLS.
+/// An error from configuring TLS.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum TlsError {
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -36,29 +36,30 @@ pub enum TlsError {
     ClientCa(String),
     #[error("client_ca: {0}")]
     ClientCaFile(#[from] PemError),
-    /// rustls does not accept the key or a CA certificate.
+    /// rustls rejects the key or a CA certificate.
     #[error("TLS: {0}")]
     Library(#[from] rustls::Error),
 }
 
-/// The certificate that an HSM presents, with its key, and the CA of clients from the settings.
+/// The HSM's certificate and key, and the client CAs from its settings.
 pub(super) struct Tls {
     provider: Arc<CryptoProvider>,
     presented: CertifiedKey,
-    /// The cluster's certificate, by which its other HSMs are known.
+    /// The cluster's certificate, which identifies its other members.
     cluster: Option<CertificateDer<'static>>,
     client_ca: Option<ClientCas>,
 }
 
-/// TLS that is ready for connections, and whose certificates it accepts.
+/// A TLS acceptor, and its verifier for client certificates.
 pub struct Acceptor {
-    /// With the cluster's certificate and key.
+    /// The acceptor, with the cluster's certificate and key.
     pub(crate) tls: TlsAcceptor,
     pub(super) clients: Arc<Clients>,
 }
 
 impl Tls {
-    /// rustls cannot parse a certificate of X.509 version 1, and does not check that it belongs to the key. That is done here.
+    /// Loads the certificates. rustls cannot parse X.509 version 1 and so does not check that the certificate
+    /// matches the key; that is done here.
     pub(super) fn new(
         directory: &Path,
         key: &PrivateKeyDer<'_>,
@@ -77,7 +78,7 @@ impl Tls {
         Ok(Self { provider, presented: CertifiedKey::new(chain, key), cluster, client_ca })
     }
 
-    /// TLS 1.3, with the clients that the HSM's officers allow at the moment.
+    /// Builds a TLS 1.3 acceptor that also trusts the currently registered client CAs.
     pub(super) fn acceptor(self, registered: TrustedClients) -> Result<Acceptor, TlsError> {
         let Self { provider, presented, cluster, client_ca } = self;
         let clients = Arc::new(Clients::new(registered, client_ca, Arc::clone(&provider)));
@@ -88,7 +89,7 @@ impl Tls {
         let config = ServerConfig::builder_with_provider(provider).with_protocol_versions(&[&TLS13])?;
         let resolver = Arc::new(SingleCertAndKey::from(presented));
         let mut config = config.with_client_cert_verifier(verifier).with_cert_resolver(resolver);
-        // Without tickets there is no resumption, in which the console would see no certificate to check.
+        // Disable tickets: a resumed session would give the client no certificate to check.
         config.send_tls13_tickets = 0;
         Ok(Acceptor { tls: TlsAcceptor::from(Arc::new(config)), clients })
     }
@@ -104,7 +105,8 @@ fn load_clients(ca: &Path, provider: Arc<CryptoProvider>) -> Result<ClientCas, T
     Ok(ClientCas { certificates, verifier: verifier.map_err(|error| TlsError::ClientCa(error.to_string()))? })
 }
 
-/// The certificates that the HSM presents: the owner's for the cluster's key, or the maker's chain before that.
+/// Returns the chain that the HSM presents: the owner's, or the manufacturer's until the cluster is
+/// initialized.
 fn chain(directory: &Path, certificates: &Certificates) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let der = |certificate: &Certificate| CertificateDer::from(certificate.0.clone());
     let Some(owner) = &certificates.owner else {

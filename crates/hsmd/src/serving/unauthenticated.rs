@@ -1,9 +1,11 @@
-//! Connections without a login: how many there may be, and which one is evicted when there are too many.
+//! Limits the number of connections without a login, and chooses which to evict.
 //!
-//! To be a stranger costs nothing, so a newcomer is always let in, and pushes another one out if there is no room: one
-//! from a crowded address, if there is such an address, so that a flood from there costs only those who share it. It is
-//! the oldest in the stage that most are in: connections that say nothing do not push out one that is being logged in,
-//! even if all come from behind the same router. A session with a login is never pushed out.
+//! An unauthenticated connection costs an attacker nothing, so a new one is always admitted, and evicts
+//! another if a limit is reached. A logged-in session is never evicted.
+//!
+//! The victim comes from a crowded address if there is one, so that a flood affects only the clients that
+//! share its address. It is the oldest connection in the most populated stage, so that silent connections do
+//! not evict one that is logging in, even if all are behind the same router.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::mem;
@@ -25,30 +27,30 @@ pub struct Strangers {
     warnings: Throttle,
 }
 
-/// How strangers ended, since the program started.
+/// Counters since the process started.
 #[derive(Default)]
 struct Counts {
     pushed_out: AtomicU64,
     timed_out: AtomicU64,
 }
 
-/// An address is crowded if it has more than this part of all connections that strangers may have.
+/// An address is crowded if it has more than one in this many of the allowed connections.
 const CROWDED: u32 = 4;
 
-/// Where a connection is on its way to a login.
+/// The progress of a connection toward a login.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
     /// TCP is connected, and nothing was received.
     Silent,
-    /// From the client's first byte to the end of the TLS handshake.
+    /// The TLS handshake is in progress.
     Handshake,
-    /// Between two calls.
+    /// The connection is idle between requests.
     Waiting,
-    /// A call is being answered.
+    /// A request is being served.
     Calling,
 }
 
-/// All strangers. A newcomer must cost little, however many there are: nothing here goes through all of them.
+/// All unauthenticated connections. Admission must stay cheap under a flood, so no operation scans the table.
 #[derive(Default)]
 struct Table {
     strangers: HashMap<u64, Stranger>,
@@ -66,23 +68,23 @@ struct Stranger {
     pushed_out: CancellationToken,
 }
 
-/// The numbers of strangers by stage. The oldest has the lowest.
+/// Connection IDs by stage. A lower ID is an older connection.
 #[derive(Default)]
 struct Stages(BTreeMap<Stage, BTreeSet<u64>>);
 
-/// One connection. While it has no login, it is in the table.
+/// A handle for one connection, which is in the table while it has no login.
 pub(super) struct Guest {
     strangers: Arc<Strangers>,
     address: IpAddr,
-    /// Its place in the table; `None` while it has a login.
+    /// The connection's ID in the table, or `None` while it is logged in.
     number: Option<u64>,
-    /// When it connected, or logged out.
+    /// The time of connecting or of the last logout.
     since: Instant,
     pushed_out: CancellationToken,
 }
 
 impl Strangers {
-    /// No stranger yet.
+    /// Creates an empty table with these limits.
     #[must_use]
     pub fn new(limits: WithoutLogin) -> Self {
         let max = size(limits.max_connections / CROWDED);
@@ -90,31 +92,31 @@ impl Strangers {
         Self { limits, table, counts: Counts::default(), warnings: Throttle::default() }
     }
 
-    /// How many there are.
+    /// Returns the number of unauthenticated connections.
     #[must_use]
     pub fn len(&self) -> usize {
         self.table().strangers.len()
     }
 
-    /// Whether there is none.
+    /// Returns whether there are no unauthenticated connections.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// How many had to go for others since the program started.
+    /// Returns the number of connections evicted since the process started.
     #[must_use]
     pub fn pushed_out(&self) -> u64 {
         self.counts.pushed_out.load(Ordering::Relaxed)
     }
 
-    /// How many had no login in time since the program started.
+    /// Returns the number of connections that did not log in in time, since the process started.
     #[must_use]
     pub fn timed_out(&self) -> u64 {
         self.counts.timed_out.load(Ordering::Relaxed)
     }
 
-    /// Lets a connection in, which may cost another one its place.
+    /// Admits a connection, evicting another if a limit is reached.
     pub(super) fn admit(self: &Arc<Self>, address: IpAddr) -> Guest {
         let address = network(address);
         let pushed_out = CancellationToken::new();
@@ -122,7 +124,7 @@ impl Strangers {
         Guest { strangers: Arc::clone(self), address, number, since: Instant::now(), pushed_out }
     }
 
-    /// Ends one connection, if there is any without a login.
+    /// Evicts one unauthenticated connection, if there is any.
     pub(super) fn make_room(&self) {
         self.push_out_any(&mut self.table());
     }
@@ -230,7 +232,8 @@ impl Stages {
     }
 }
 
-/// The oldest in the stage that most are in; of equals the first stage, as those who say nothing are in it.
+/// Returns the oldest connection in the most populated stage. Ties go to the earliest stage, where silent
+/// connections are.
 fn victim(among: &[&Stages]) -> Option<u64> {
     let at = |stage: &Stage| among.iter().map(|stages| stages.at(*stage)).sum::<usize>();
     let stage = Stage::ALL.into_iter().rev().max_by_key(at)?;
@@ -238,17 +241,17 @@ fn victim(among: &[&Stages]) -> Option<u64> {
 }
 
 impl Guest {
-    /// Cancelled when this connection has to make room for another one.
+    /// Returns a token that is cancelled when this connection is evicted.
     pub(super) fn pushed_out(&self) -> CancellationToken {
         self.pushed_out.clone()
     }
 
-    /// How much is left of the time that a connection may go without a login; `None` if it has one.
+    /// Returns the time left to log in, or `None` if the connection is logged in.
     pub(super) fn time_left(&self, limit: Duration) -> Option<Duration> {
         self.number.map(|_| limit.saturating_sub(self.since.elapsed()))
     }
 
-    /// Notes what the connection does; that of a session with a login is of no interest.
+    /// Records the connection's stage. Does nothing while it is logged in.
     pub(super) fn is_at(&self, stage: Stage) {
         let Some(number) = self.number else { return };
         self.strangers.table().advance(number, stage);
@@ -278,7 +281,8 @@ impl Drop for Guest {
     }
 }
 
-/// Whoever has one IPv6 address has 2⁶⁴ of them: what counts is the network.
+/// Returns the key that limits are counted by: an IPv4 address, or an IPv6 /64 network, since one host can
+/// use all of its addresses.
 fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V4(address) => IpAddr::V4(address),

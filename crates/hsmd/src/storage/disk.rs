@@ -1,18 +1,18 @@
-//! Whether the disk takes writes, and that it has what the page cache shows.
+//! Checks that the disk accepts writes, and restores durability after a failed sync.
 
 use std::fs;
 use std::io::{self, Seek, SeekFrom, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-/// Bytes that must fit: more than a few changes take.
+/// The number of bytes that must fit, which is more than a few commits need.
 const ROOM: usize = 256 * 1024;
 
-/// Writes after the end of a file that is as long as the store and is gone afterwards.
+/// Checks that the store could grow, by writing past its length in a temporary file.
 ///
 /// # Errors
 ///
-/// If the store could not grow.
+/// Fails if the write or the sync fails.
 pub fn must_take_writes(store: &Path) -> io::Result<()> {
     let length = fs::metadata(store)?.len();
     let mut file = tempfile::tempfile_in(store.parent().unwrap_or(Path::new(".")))?;
@@ -21,15 +21,17 @@ pub fn must_take_writes(store: &Path) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Writes a file over itself, durably. After a failed sync Linux keeps the unwritten pages in its cache and marks them
-/// clean: reads return them, and no later sync writes them.
+/// Rewrites a file in place and syncs it.
+///
+/// After a failed sync, Linux keeps the unwritten pages in its cache and marks them clean: reads return them,
+/// but no later sync writes them.
 pub(super) fn rewrite(file: &fs::File) -> io::Result<()> {
     let (mut buffer, zeros, mut offset) = (vec![0; CHUNK], vec![0; CHUNK], 0);
     loop {
         let length = file.read_at(&mut buffer, offset)?;
         match buffer.get(..length).unwrap_or_default() {
             [] => return file.sync_data(),
-            // A hole stays one: the disk may have little space.
+            // Keep holes sparse: the disk may be nearly full.
             chunk if chunk == zeros => {}
             chunk => file.write_all_at(chunk, offset)?,
         }
@@ -37,5 +39,5 @@ pub(super) fn rewrite(file: &fs::File) -> io::Result<()> {
     }
 }
 
-/// Longer than any run of zeros in a stored value.
+/// The chunk size, which is longer than any run of zeros in a stored value.
 const CHUNK: usize = 64 * 1024;

@@ -1,4 +1,4 @@
-//! The files in an HSM's folder and in a cluster's, and opening an HSM's folder.
+//! The layout of HSM and cluster directories, and opening an HSM's directory.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -20,44 +20,44 @@ use wire::anchor::{Anchor, AnchorError};
 use wire::certificate;
 use wire::pem_file::{self, PemError};
 
-/// In an HSM's folder: [`Settings`].
+/// The file in an HSM's directory that holds the [`Settings`].
 pub const SETTINGS: &str = "hsmd.json";
-/// In an HSM's folder: the [`Store`].
+/// The file in an HSM's directory that holds the [`Store`].
 pub const STORE: &str = "hsm.redb";
-/// In an HSM's folder: the cluster's private key.
+/// The file in an HSM's directory that holds the cluster's private key.
 pub const KEY: &str = "cluster.key";
-/// In an HSM's folder: the cluster's certificate, signed by the owner's CA.
+/// The file in an HSM's directory that holds the cluster's certificate, issued by the owner's CA.
 pub const CERTIFICATE: &str = "cluster.crt";
-/// In an HSM's folder: its own master key, which encrypts the keys in the store.
+/// The file in an HSM's directory that holds its master key, which encrypts the keys in the store.
 pub const MASTER: &str = "master.key";
-/// In an HSM's folder: the id and the masking key of its clone family.
+/// The file in an HSM's directory that holds the ID and masking key of its clone family.
 pub const FAMILY: &str = "family.key";
-/// In an HSM's folder, only until the cluster is initialized: the request for [`CERTIFICATE`].
+/// The signing request for [`CERTIFICATE`]. An HSM's directory has it only until the cluster is initialized.
 pub const CSR: &str = "cluster.csr";
-/// In an HSM's folder: the CA of the cluster's maker.
+/// The file in an HSM's directory that holds the manufacturer's CA certificate.
 pub const MANUFACTURER_ROOT: &str = "manufacturerRoot.crt";
-/// In an HSM's folder: the certificate of its hardware, signed by [`MANUFACTURER_ROOT`].
+/// The file in an HSM's directory that holds its hardware certificate, issued by [`MANUFACTURER_ROOT`].
 pub const HARDWARE: &str = "hardware.crt";
-/// In an HSM's folder: the cluster's certificate, signed by [`HARDWARE`].
+/// The file in an HSM's directory that holds the cluster's certificate, issued by [`HARDWARE`].
 pub const HARDWARE_SIGNED: &str = "cluster.hardware.crt";
-/// In the directory of an HSM that was not created together with its cluster: see [`read_cluster_name`].
+/// The file that names the cluster of an HSM that was added later. See [`read_cluster_name`].
 pub const CLUSTER_NAME: &str = "cluster.name";
-/// In an HSM's directory, from its zeroization until it is initialized again: an empty file.
+/// An empty file that marks an HSM as zeroized until it is initialized again.
 pub const ZEROIZED: &str = "zeroized";
-/// In an HSM's and in a cluster's folder: the owner's CA certificate.
+/// The owner's CA certificate, in both HSM and cluster directories.
 pub const CA: &str = "customerCA.crt";
-/// In a cluster's folder: the console's configuration.
+/// The configuration of `cloudhsm_mgmt_util`, in a cluster's directory.
 pub const CONFIG: &str = "cloudhsm_mgmt_util.cfg";
-/// In a cluster's folder: the configuration of the PKCS #11 library.
+/// The configuration of the PKCS #11 library, in a cluster's directory.
 pub const PKCS11_CONFIG: &str = "cloudhsm-pkcs11.cfg";
 
-/// An HSM's folder, opened: no other process has it open.
-#[expect(missing_docs, reason = "the types say it")]
+/// An HSM's open data directory. The store's lock keeps other processes out.
+#[expect(missing_docs, reason = "the types are self-explanatory")]
 pub struct Folder {
     pub settings: Settings,
-    /// Its history.
+    /// The HSM's event history.
     pub store: Store,
-    /// Its state, as the history gives it.
+    /// The state that results from replaying the history.
     pub hsm: Hsm,
     /// The cluster's private key.
     pub key: PrivateKeyDer<'static>,
@@ -65,13 +65,13 @@ pub struct Folder {
     pub vault: Vault,
 }
 
-/// Why a folder is not an HSM's or a cluster's. Nothing in it was changed.
+/// An error from reading an HSM's or a cluster's directory. Nothing in it was changed.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum FolderError {
     #[error("{}: no such folder; make one with `hsmd init` or `hsmd cluster init`", .0.display())]
     Missing(PathBuf),
-    /// It is not a folder, or it or a file in it is not readable.
+    /// The path is not a directory, or it or a file in it is not readable.
     #[error(transparent)]
     Unreadable(#[from] UnreadableFile),
     #[error("{}: neither an HSM's folder (no {SETTINGS}) nor a cluster's (no hsm0)", .0.display())]
@@ -82,12 +82,12 @@ pub enum FolderError {
     HalfMade(PathBuf, String),
     #[error("{path}: accessible by other users (mode {1:03o}); run `chmod go= {path}`, or `chmod -R go=` on the directory of a cluster that was copied or checked out", path = .0.display())]
     Open(PathBuf, u32),
-    /// `hsmd.json` is wrong; the message has the path of the key.
+    /// `hsmd.json` is invalid. The message names the setting.
     #[error("{path}: {1}", path = .0.display())]
     Settings(PathBuf, String),
     #[error("{path}: {1}", path = .0.display())]
     Store(PathBuf, StoreError),
-    /// A file of secrets has the wrong size.
+    /// A key file has the wrong size.
     #[error("{}: not a key file of this program; copy back the one that the folder had", .0.display())]
     BadKey(PathBuf),
     #[error(transparent)]
@@ -96,11 +96,12 @@ pub enum FolderError {
     Anchor(#[from] AnchorError),
 }
 
-/// The HSM folders in a folder: itself if it is one, or a cluster's in the order of their numbers.
+/// Returns the HSM directories at `path`: the path itself for an HSM, or a cluster's members in numerical
+/// order.
 ///
 /// # Errors
 ///
-/// If it is neither, or one of a cluster's folders is missing.
+/// Fails if the path is neither, or a member's directory is missing.
 pub fn hsm_folders(path: &Path) -> Result<Vec<PathBuf>, FolderError> {
     let present = numbered_directories(path)?;
     if path.join(SETTINGS).exists() {
@@ -125,7 +126,7 @@ pub fn hsm_folders(path: &Path) -> Result<Vec<PathBuf>, FolderError> {
     removed.directories().take(count.max(expected)).map(existing).collect()
 }
 
-/// Returns the entries of a directory that are named like a cluster's HSMs, in the order of their numbers.
+/// Returns the entries of a directory that are named `hsmN`, in numerical order.
 pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, FolderError> {
     let entries = fs::read_dir(path).map_err(|source| match source.kind() {
         io::ErrorKind::NotFound => FolderError::Missing(path.to_owned()),
@@ -150,12 +151,14 @@ pub(crate) fn read_removed(cluster: &Path) -> Result<Removed, FolderError> {
     }
 }
 
-/// Reads the bytes that tell an HSM's cluster from every other, clones included. HSMs that were created together have their
-/// maker's certificate in common; any other has a file with the name.
+/// Reads the bytes that distinguish an HSM's cluster from every other, clones included.
+///
+/// HSMs that were created together share their manufacturer certificate. Any other HSM has a file with the
+/// name.
 ///
 /// # Errors
 ///
-/// If the file cannot be read.
+/// Fails if the file cannot be read.
 pub fn read_cluster_name(folder: &Path) -> Result<Vec<u8>, FolderError> {
     let path = folder.join(CLUSTER_NAME);
     match files::read(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
@@ -165,20 +168,20 @@ pub fn read_cluster_name(folder: &Path) -> Result<Vec<u8>, FolderError> {
 }
 
 impl Folder {
-    /// Opens an HSM's folder.
+    /// Opens an HSM's directory.
     ///
     /// # Errors
     ///
-    /// If a file in it is missing, unreadable or not private, or another process has the store open.
+    /// Fails if a file in it is missing, unreadable or not private, or another process has the store open.
     pub fn open(path: &Path) -> Result<Self, FolderError> {
         Self::open_with(path, Store::open)
     }
 
-    /// As [`open`](Self::open), but no file is created, changed or removed.
+    /// Like [`open`](Self::open), but creates, changes and removes no file.
     ///
     /// # Errors
     ///
-    /// As there.
+    /// See [`open`](Self::open).
     pub fn open_to_read(path: &Path) -> Result<Self, FolderError> {
         Self::open_with(path, Store::open_to_read)
     }
@@ -243,7 +246,7 @@ fn read_certificate(path: &Path) -> Result<Certificate, FolderError> {
 ///
 /// # Errors
 ///
-/// If it is missing, not a file, or wrong.
+/// Fails if the file is missing, not a regular file, or invalid.
 pub fn read_settings(folder: &Path) -> Result<Settings, FolderError> {
     let path = folder.join(SETTINGS);
     let text = files::read_text(&path, files::limit::CONFIG).map_err(unreadable(&path)).map_err(|error| {
@@ -271,6 +274,6 @@ fn must_hold(folder: &Path, names: &[&str]) -> Result<(), FolderError> {
 fn must_be_private(path: &Path) -> Result<(), FolderError> {
     let metadata = fs::metadata(path).map_err(unreadable(path))?;
     let mode = metadata.permissions().mode() & 0o777;
-    // A folder restored or copied with the wrong mode would hand out every key without anybody noticing.
+    // A directory restored or copied with the wrong mode would silently expose every key.
     if mode & 0o077 == 0 { Ok(()) } else { Err(FolderError::Open(path.to_owned(), mode)) }
 }

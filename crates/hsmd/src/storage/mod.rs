@@ -1,7 +1,7 @@
 //! Storage on disk, and the cryptography that protects it.
 //!
-//! A [`folder`] holds the HSM's [`settings`], its history in a [`store`], and the secrets of its [`vault`].
-//! [`private_files`] writes such files; [`password`] hashes passwords. `ready_keys` spares the vault to read a key again.
+//! An HSM's [`directory`] holds its [`settings`], its history in a [`store`], and the secrets of its
+//! [`vault`]. [`private_files`] writes those files, and [`password`] hashes passwords.
 
 pub mod disk;
 pub mod folder;

@@ -1,4 +1,4 @@
-//! Preparing the store that replaces an HSM's, with another state and the same audit log.
+//! Prepares a replacement store with a new state and the same audit log.
 
 use std::fs;
 use std::io;
@@ -8,9 +8,9 @@ use super::private_files::{WriteError, make_private};
 use super::store::{Store, StoreError};
 use hsm::{Event, Hsm};
 
-/// Why the new store is not there. The old one is as it was.
+/// An error from preparing a replacement store. The old store is unchanged.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum NextStoreError {
     #[error(transparent)]
     Write(#[from] WriteError),
@@ -18,7 +18,8 @@ pub enum NextStoreError {
     Store(#[from] StoreError),
 }
 
-/// Writes the new store beside the old one, and returns its path. Renaming it puts it into effect.
+/// Writes the new store beside the old one, and returns its path. The caller renames it to put it into
+/// effect.
 pub(crate) fn create_next_store(
     directory: &Path,
     store: &Store,
@@ -26,7 +27,7 @@ pub(crate) fn create_next_store(
     record: &Event,
 ) -> Result<PathBuf, NextStoreError> {
     let new = directory.join("hsm.redb.new");
-    // An earlier attempt may have left one.
+    // An interrupted attempt may have left the file behind.
     match fs::remove_file(&new) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             return Err(WriteError::Unwritable(new, error).into());

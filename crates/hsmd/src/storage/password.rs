@@ -12,28 +12,29 @@ use protocol::Secret;
 #[derive(Clone)]
 pub struct Hasher(Params);
 
-/// The memory that one hash takes, to be used again. An allocator that had to find it each time would keep some of it
-/// with every thread.
+/// Reusable working memory for hashing. If it were allocated for each hash, the allocator would retain some
+/// of it for every thread.
 #[derive(Default)]
 pub struct Memory(Vec<Block>);
 
-/// Argon2 does not accept the parameters.
+/// The error for parameters that Argon2 rejects.
 #[derive(Debug, thiserror::Error)]
 #[error("password_hash: not a set of Argon2 parameters")]
 pub struct BadCost;
 
 impl Hasher {
-    /// Hashes new passwords at this cost; to verify one, the cost its hash was made with counts.
+    /// Creates a hasher that hashes new passwords at this cost. Verification uses the cost recorded in the
+    /// hash.
     ///
     /// # Errors
     ///
-    /// If Argon2 does not accept the parameters.
+    /// Fails if Argon2 does not accept the parameters.
     pub fn new(cost: HashCost) -> Result<Self, BadCost> {
         let HashCost { memory_kib, iterations, parallelism } = cost;
         Params::new(memory_kib, iterations, parallelism, None).map(Self).map_err(|_| BadCost)
     }
 
-    /// Hashes a password; `None` if there is not enough memory.
+    /// Hashes a password. Returns `None` if there is not enough memory.
     #[must_use]
     pub fn hash(&self, password: &Secret, salt: &[u8; 16], memory: &mut Memory) -> Option<PasswordHash> {
         let salt = Salt::new(salt).ok()?;
@@ -47,14 +48,14 @@ impl Hasher {
         Some(PasswordHash(hash.to_string()))
     }
 
-    /// Whether the hash is this password's.
+    /// Returns whether a password matches a hash.
     #[must_use]
     pub fn matches(&self, hash: &PasswordHash, password: &Secret, memory: &mut Memory) -> bool {
         again(hash, password, memory).unwrap_or(false)
     }
 }
 
-/// Hashes a password as the one of this hash was; `None` if that is not possible.
+/// Hashes a password with the parameters of `hash`, and compares the two. Returns `None` if hashing fails.
 fn again(hash: &PasswordHash, password: &Secret, memory: &mut Memory) -> Option<bool> {
     let hash = phc::PasswordHash::new(&hash.0).ok()?;
     let algorithm = Algorithm::try_from(hash.algorithm.as_str()).ok()?;

@@ -1,7 +1,7 @@
-//! Writes files and folders that only their owner may read: all or nothing, and durably.
+//! Writes files and directories that only their owner may read, atomically and durably.
 //!
-//! A mode is given when a file is created, not afterwards, so that no other user can open it in between. The umask
-//! can only take away from it.
+//! The mode is set at creation, not afterwards, so that no other user can open the file in between. The umask
+//! can only restrict it further.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, BufWriter, Write};
@@ -13,9 +13,9 @@ use tempfile::NamedTempFile;
 
 use files::without_number;
 
-/// Why a file or folder was not written.
+/// An error from writing a file or directory.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum WriteError {
     #[error("{}: exists and is not empty; an HSM is only made in a new folder", .0.display())]
     NotEmpty(PathBuf),
@@ -25,8 +25,10 @@ pub enum WriteError {
     Unwritable(PathBuf, io::Error),
 }
 
-/// Makes a folder. `make` fills a temporary one beside it, and gets the path it will have; if that succeeds, the
-/// folder is renamed to `dir`. So `dir` never holds half an HSM, whatever interrupts this.
+/// Creates the directory `dir` atomically, so that an interruption never leaves a partial HSM.
+///
+/// `populate` receives a temporary directory to fill, and the final path. If it succeeds, the temporary
+/// directory is renamed to `dir`.
 pub fn new_folder<E: From<WriteError>>(
     dir: &Path,
     make: impl FnOnce(&Path, &Path) -> Result<(), E>,
@@ -43,21 +45,22 @@ pub fn new_folder<E: From<WriteError>>(
     let work = tempfile::Builder::new().prefix(".hsmd-init-").permissions(private).tempdir_in(parent);
     let work = work.map_err(unwritable)?;
     make(work.path(), &place)?;
-    // First the names in the folder, then its own: after a crash `dir` is absent, or there with all its files.
+    // Sync the entries first, then the directory's own name: after a crash `dir` is either absent or
+    // complete.
     sync(work.path()).map_err(unwritable)?;
     fs::rename(work.path(), &place).map_err(unwritable)?;
     sync(parent).map_err(unwritable)?;
-    // It has moved: there is nothing left to remove.
+    // The directory was renamed, so there is nothing to clean up.
     let _ = work.keep();
     Ok(())
 }
 
-/// Makes a folder within [`new_folder`].
+/// Creates a subdirectory while [`new_folder`] is populating a directory.
 pub fn make_folder(path: &Path) -> Result<(), WriteError> {
     DirBuilder::new().mode(0o700).create(path).map_err(unwritable(path))
 }
 
-/// Writes a file within [`new_folder`], which syncs its name.
+/// Writes a file while [`new_folder`] is populating a directory. That function syncs the directory entry.
 pub fn write(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
     let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
     let written = file.and_then(|mut file| {
@@ -67,12 +70,12 @@ pub fn write(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
     written.map_err(unwritable(path))
 }
 
-/// As [`write`](write()), as JSON.
+/// Like [`write`](write()), for a value in JSON.
 pub fn write_json(path: &Path, value: &impl Serialize) -> Result<(), WriteError> {
     write(path, &json(value).map_err(unwritable(path))?)
 }
 
-/// As [`replace`], as JSON.
+/// Like [`replace`], for a value in JSON.
 pub fn replace_json(path: &Path, value: &impl Serialize) -> Result<(), WriteError> {
     replace(path, &json(value).map_err(unwritable(path))?)
 }
@@ -86,24 +89,24 @@ fn json(value: &impl Serialize) -> io::Result<Vec<u8>> {
     Ok(text)
 }
 
-/// Takes the permissions of others from a file that a library created; so far the mode of [`new_folder`] protected it.
+/// Sets mode 0600 on a file that a library created. Until then, the mode of its directory protects it.
 pub fn make_private(path: &Path) -> Result<(), WriteError> {
     fs::set_permissions(path, Permissions::from_mode(0o600)).map_err(unwritable(path))
 }
 
-/// Writes a new file; no reader ever sees a part of it.
+/// Writes a new file atomically. Fails if it exists.
 pub fn write_new(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
     persist(temporary(path, bytes).map_err(unwritable(path))?, path)
 }
 
-/// A new file, under a temporary name until it is whole.
+/// A new file that has a temporary name until it is complete.
 pub struct NewFile {
     path: PathBuf,
     file: BufWriter<NamedTempFile>,
 }
 
 impl NewFile {
-    /// Begins a file where there is none yet.
+    /// Starts a new file. Fails if `path` exists.
     pub fn create(path: &Path) -> Result<Self, WriteError> {
         if path.exists() {
             return Err(WriteError::Exists(path.to_owned()));
@@ -112,7 +115,7 @@ impl NewFile {
         Ok(Self { path: path.to_owned(), file: BufWriter::new(file) })
     }
 
-    /// Gives it its name, durably.
+    /// Syncs the file and gives it its final name.
     pub fn persist(self) -> Result<(), WriteError> {
         let path = &self.path;
         let file = self.file.into_inner().map_err(|error| unwritable(path)(error.into_error()))?;
@@ -139,18 +142,18 @@ fn persist(file: NamedTempFile, path: &Path) -> Result<(), WriteError> {
     sync(parent(path)).map_err(unwritable(path))
 }
 
-/// Writes a file or replaces it; no reader ever sees a part of it.
+/// Creates or replaces a file atomically.
 pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
     let replaced = temporary(path, bytes).and_then(|file| Ok(file.persist(path)?));
     replaced.and_then(|_| sync(parent(path))).map_err(unwritable(path))
 }
 
-/// Removes a file, durably.
+/// Removes a file, and syncs its directory.
 pub fn remove(path: &Path) -> Result<(), WriteError> {
     fs::remove_file(path).and_then(|()| sync(parent(path))).map_err(unwritable(path))
 }
 
-/// A file in the same folder, so that it can be renamed to `path` in one step. Temporary files have mode 0600.
+/// Writes a temporary file (mode 0600) in the directory of `path`, so that it can be renamed atomically.
 fn temporary(path: &Path, bytes: &[u8]) -> io::Result<NamedTempFile> {
     let mut file = NamedTempFile::new_in(parent(path))?;
     file.write_all(bytes)?;
@@ -162,7 +165,7 @@ fn parent(path: &Path) -> &Path {
     path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
 }
 
-/// Makes the names in a folder durable: syncing a file does not do that.
+/// Makes a directory's entries durable, which syncing a file does not do.
 fn sync(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }

@@ -1,26 +1,27 @@
-//! The private keys that were used last, ready to sign.
+//! A least-recently-used cache of parsed signing keys.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::cryptography::signing::SigningKey;
 
-/// As many as an application uses at a time; each takes some kilobytes.
+/// The capacity: enough for an application's working set, at a few kilobytes a key.
 const MOST: usize = 256;
 
-/// Private keys by the fingerprints of their values.
+/// Parsed private keys, indexed by the fingerprints of their values.
 #[derive(Default)]
 pub(super) struct ReadyKeys(Mutex<Table>);
 
 #[derive(Default)]
 struct Table {
-    /// With the number of the last use.
+    /// Each key, with the value of `uses` at its last use.
     keys: BTreeMap<[u8; 32], (u64, Arc<SigningKey>)>,
     uses: u64,
 }
 
 impl ReadyKeys {
-    /// The key with this fingerprint, which is made ready if it is not. The key that was not used for longest makes room.
+    /// Returns the key with this fingerprint, calling `parse` on a miss. Evicts the least recently used key
+    /// if the cache is full.
     pub(super) fn get<E>(
         &self,
         fingerprint: [u8; 32],
@@ -29,7 +30,7 @@ impl ReadyKeys {
         if let Some(key) = self.used(fingerprint, None) {
             return Ok(key);
         }
-        // Without the lock: others sign meanwhile.
+        // Parse without the lock, so that other threads can sign meanwhile.
         let key = Arc::new(read()?);
         self.used(fingerprint, Some(Arc::clone(&key)));
         Ok(key)

@@ -1,7 +1,7 @@
 //! `removed.json`: the members that were removed from a cluster's directory.
 //!
-//! The other HSMs' directories keep their names, so this file tells a gap from a directory that was lost. It also keeps node
-//! ids from being used twice: a node id is part of the handle of every key that its HSM has generated.
+//! The other HSMs' directories keep their names, so this file distinguishes a gap from a lost directory. It
+//! also prevents the reuse of node IDs: a node ID is part of the handle of every key that its HSM generated.
 
 use std::path::Path;
 
@@ -37,8 +37,8 @@ impl Removed {
         (0..u32::MAX).map(|number| format!("hsm{number}")).filter(|name| self.find(name).is_none())
     }
 
-    /// Returns the members of an HSM's list that were not removed, in the order of their directories. The list has others
-    /// only after a removal was interrupted.
+    /// Returns the members that were not removed, in the order of their directories. An HSM's list has
+    /// removed members only after an interrupted removal.
     pub(crate) fn remaining(&self, mut members: Vec<Member>) -> Vec<Member> {
         members.retain(|member| self.0.iter().all(|seat| seat.member.node_id != member.node_id));
         members.sort_by_key(|member| member.node_id);

@@ -9,46 +9,48 @@ use serde::{Deserialize, Deserializer, Serialize};
 use files::config::{self, Warning};
 use protocol::device::Member;
 
-/// The whole file. An unknown key is an error, and so is a missing one, but for those of later releases.
+/// The contents of `hsmd.json`. Unknown keys are errors, and so are missing ones, except those added by later
+/// releases.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
     /// The address this HSM listens on.
     pub listen: SocketAddr,
-    /// All HSMs of the cluster, this one included, as clients reach them.
+    /// All HSMs of the cluster, including this one, at the addresses that clients use.
     pub members: Vec<Member>,
-    /// The CA (PEM, X.509 version 3) that client certificates must come from; `null` requires none.
+    /// The CA (PEM, X.509 version 3) that must have issued client certificates. With `null`, none is
+    /// required.
     pub client_ca: Option<PathBuf>,
-    /// Connections at a time; more wait until one ends.
+    /// The maximum number of concurrent connections. Further clients wait until one closes.
     #[serde(deserialize_with = "at_most::<10_000, _>")]
     pub max_connections: u32,
     /// Limits for connections without a login.
     #[serde(default)]
     pub without_login: WithoutLogin,
-    /// After so long without a call a session ends, and with it the login; `null` lets operators leave consoles open.
+    /// The idle time after which a session and its login end. With `null`, operators can leave consoles open.
     #[serde(default, deserialize_with = "at_most_or_none::<86_400, _>")]
     pub max_idle_seconds: Option<u32>,
-    /// How often an HSM asks another member for keys that it missed; `null` turns replication off.
+    /// The interval at which an HSM pulls missed keys from another member. `null` turns replication off.
     #[serde(default = "follow_keys", deserialize_with = "at_most_or_none::<86_400, _>")]
     pub follow_keys_seconds: Option<u32>,
-    /// How new passwords are hashed.
+    /// The cost of hashing new passwords.
     pub password_hash: HashCost,
-    /// Things that the file should not have.
+    /// Problems in the file that did not prevent reading it.
     #[serde(skip)]
     pub warnings: Vec<Warning>,
 }
 
-/// Limits for connections without a login.
+/// Limits for unauthenticated connections.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct WithoutLogin {
-    /// How many at a time; for one more, the oldest has to go.
+    /// The maximum number of such connections. A further one evicts the oldest.
     #[serde(deserialize_with = "at_most::<10_000, _>")]
     pub max_connections: u32,
-    /// How many of them from one IPv4 address or one IPv6 network (/64).
+    /// The maximum number from one IPv4 address or one IPv6 /64 network.
     #[serde(deserialize_with = "at_most::<10_000, _>")]
     pub max_connections_per_address: u32,
-    /// The time from connecting, or from a logout, to a login. Then the HSM closes the connection.
+    /// The time allowed for a login after connecting or logging out. Then the HSM closes the connection.
     #[serde(deserialize_with = "at_most::<86_400, _>")]
     pub seconds: u32,
 }
@@ -60,25 +62,25 @@ pub struct HashCost {
     /// Memory for one hash, in KiB, at most 1 GiB.
     #[serde(deserialize_with = "at_most::<1_048_576, _>")]
     pub memory_kib: u32,
-    /// Passes over that memory.
+    /// The number of passes over the memory.
     #[serde(deserialize_with = "at_most::<100, _>")]
     pub iterations: u32,
-    /// Lanes.
+    /// The number of lanes.
     pub parallelism: u32,
 }
 
 impl Settings {
-    /// Reads a file's text; `path` is for the warnings.
+    /// Parses the text of a settings file. `path` is used only in warnings.
     ///
     /// # Errors
     ///
-    /// Which key is missing or wrong.
+    /// Returns a message that names the missing or invalid key.
     pub fn read(path: &Path, text: &str) -> Result<Self, String> {
         let (settings, warnings) = config::read::<Self>(path, text)?;
         Ok(Self { warnings, ..settings })
     }
 
-    /// The settings that `hsmd init` writes.
+    /// Returns the settings that `hsmd init` writes.
     #[must_use]
     pub fn new(listen: SocketAddr, members: Vec<Member>, password_hash: HashCost) -> Self {
         Self {
@@ -95,19 +97,20 @@ impl Settings {
     }
 }
 
-/// Each member asks all others within a quarter of an hour, even in a cluster of 32.
+/// Returns the default replication interval. Each member contacts all others within a quarter of an hour,
+/// even in a cluster of 32.
 #[expect(clippy::unnecessary_wraps, reason = "serde wants the field's type")]
 fn follow_keys() -> Option<u32> {
     Some(30)
 }
 
-/// A number from 1 to `MAX`.
+/// Deserializes a number from 1 to `MAX`.
 fn at_most<'de, const MAX: u32, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
     let number = u64::deserialize(deserializer)?;
     in_range::<MAX, D>(number)
 }
 
-/// As [`at_most`], or `null`.
+/// Like [`at_most`], but also accepts `null`.
 fn at_most_or_none<'de, const MAX: u32, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Option<u32>, D::Error> {
@@ -122,19 +125,19 @@ fn in_range<'de, const MAX: u32, D: Deserializer<'de>>(number: u64) -> Result<u3
 }
 
 impl Default for WithoutLogin {
-    /// Hundreds of clients on one machine may connect at once, before the first of them logs in.
+    /// The defaults allow hundreds of clients on one machine to connect before the first of them logs in.
     fn default() -> Self {
         Self { max_connections: 600, max_connections_per_address: 450, seconds: 600 }
     }
 }
 
 impl HashCost {
-    /// As little as Argon2 accepts: for passwords that are no secret, and for stores that are gone with their program.
+    /// The minimum cost that Argon2 accepts, for publicly known passwords and for temporary clusters.
     pub const LEAST: Self = Self { memory_kib: 8, iterations: 1, parallelism: 1 };
 }
 
 impl Default for HashCost {
-    /// OWASP's recommendation for Argon2id.
+    /// Returns oWASP's recommendation for Argon2id.
     fn default() -> Self {
         Self { memory_kib: 19 * 1024, iterations: 2, parallelism: 1 }
     }

@@ -1,7 +1,8 @@
-//! The HSM's cryptography: makes keys, keeps their values encrypted, and masks them for its clone family.
+//! An HSM's key protection: generates keys, keeps their values encrypted, and masks them for the clone
+//! family.
 //!
-//! It has two secrets, each in a file of its own: this HSM's master key encrypts the key values in the store, and
-//! the masking key of its clone family encrypts masked objects.
+//! The vault has two secrets, each in its own file. The HSM's master key encrypts the key values in the
+//! store, and the clone family's masking key encrypts masked objects.
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, Nonce, RandomizedNonceKey};
 use aws_lc_rs::{hmac, rand};
@@ -17,62 +18,62 @@ use protocol::compare::Print;
 use protocol::key::{KeyHandle, KeySpec, SignMechanism, SignScheme};
 use protocol::user::UserType;
 
-/// The clone family's name and secret, shared by all HSMs made from one cluster or its backups.
+/// The ID and secret of a clone family, shared by all HSMs created from one cluster or its backups.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Family {
-    /// Distinguishes another family's masked object from a damaged one.
+    /// The family's ID, which distinguishes another family's masked object from a damaged one.
     pub id: [u8; 16],
-    /// AES-256.
+    /// The AES-256 key that encrypts masked objects.
     pub masking_key: Zeroizing<[u8; 32]>,
 }
 
-/// The key that encrypts an HSM's key values: AES-256.
+/// The AES-256 key that encrypts an HSM's key values.
 pub type MasterKey = Zeroizing<[u8; 32]>;
 
-/// The cryptography of one HSM.
+/// The secrets of one HSM, and the operations that use them.
 pub struct Vault {
     master: RandomizedNonceKey,
     masking: RandomizedNonceKey,
     fingerprint: hmac::Key,
-    /// Salts and prints of passwords.
+    /// The key for password salts and password fingerprints.
     passwords: hmac::Key,
     family: [u8; 16],
     ready: ReadyKeys,
 }
 
-/// The library could not make a random number or use a key.
+/// The error for a failure of the cryptographic library, or a value that cannot be decrypted.
 #[derive(Debug, thiserror::Error)]
 #[error("the cryptographic library failed")]
 pub struct CryptoFailed;
 
-/// The first bytes of a masked object; the digit is the version of the format.
+/// The first bytes of a masked object. The digit is the format version.
 const MAGIC: &[u8; 8] = b"CHSMOBJ1";
 
-/// Bytes of an AES-GCM nonce.
+/// The length of an AES-GCM nonce.
 const NONCE: usize = 12;
 
-/// Bytes of an AES-GCM tag.
+/// The length of an AES-GCM tag.
 const TAG: usize = 16;
 
 impl Family {
-    /// Makes a new family.
+    /// Generates a new family.
     ///
     /// # Errors
     ///
-    /// If there are no random numbers.
+    /// Fails if the random number generator fails.
     pub fn new() -> Result<Self, CryptoFailed> {
         let mut id = [0; 16];
         rand::fill(&mut id).map_err(|_| CryptoFailed)?;
         Ok(Self { id, masking_key: random_key()? })
     }
 
-    /// The content of the file: the id, then the key.
+    /// Returns the contents of the family's file: the ID, then the key.
     #[must_use]
     pub fn to_bytes(&self) -> Zeroizing<Vec<u8>> {
         Zeroizing::new([self.id.as_slice(), self.masking_key.as_slice()].concat())
     }
 
-    /// Reads what [`to_bytes`](Self::to_bytes) wrote.
+    /// Parses the output of [`to_bytes`](Self::to_bytes).
     #[must_use]
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let (id, key) = bytes.split_first_chunk::<16>()?;
@@ -80,11 +81,11 @@ impl Family {
     }
 }
 
-/// Makes an AES-256 key.
+/// Generates an AES-256 key.
 ///
 /// # Errors
 ///
-/// If there are no random numbers.
+/// Fails if the random number generator fails.
 pub fn random_key() -> Result<Zeroizing<[u8; 32]>, CryptoFailed> {
     let mut key = Zeroizing::new([0; 32]);
     rand::fill(key.as_mut_slice()).map_err(|_| CryptoFailed)?;
@@ -92,11 +93,11 @@ pub fn random_key() -> Result<Zeroizing<[u8; 32]>, CryptoFailed> {
 }
 
 impl Vault {
-    /// The cryptography of an HSM with these secrets.
+    /// Creates a vault from an HSM's secrets.
     ///
     /// # Errors
     ///
-    /// If the library does not accept them.
+    /// Fails if the library rejects a key.
     pub fn new(master: &MasterKey, family: &Family) -> Result<Self, CryptoFailed> {
         let key = |bytes: &[u8; 32]| RandomizedNonceKey::new(&AES_256_GCM, bytes).map_err(|_| CryptoFailed);
         Ok(Self {
@@ -109,11 +110,11 @@ impl Vault {
         })
     }
 
-    /// Makes a key or a key pair.
+    /// Generates a key or a key pair, encrypted under the master key.
     ///
     /// # Errors
     ///
-    /// If the library cannot.
+    /// Fails if the specification is unsupported, or the library fails.
     pub fn generate(&self, spec: KeySpec) -> Result<Vec<NewKey>, CryptoFailed> {
         let fresh = keys::generate(spec).map_err(|_| CryptoFailed)?;
         let keep =
@@ -125,24 +126,25 @@ impl Vault {
     ///
     /// # Errors
     ///
-    /// [`Refusal::KeyUnfit`] if the mechanism does not fit the key, [`Refusal::InvalidInput`] if the data does not.
+    /// Returns [`Refusal::KeyUnfit`] if the mechanism does not match the key, and [`Refusal::InvalidInput`]
+    /// if the data does not.
     pub fn sign(&self, key: &Material, mechanism: SignMechanism, hash: &[u8]) -> Result<Vec<u8>, Refusal> {
         let ready = self.ready.get(key.fingerprint, || {
             let value = self.value(key).map_err(|_| Refusal::OutOfResources)?;
             SigningKey::new(value, mechanism.scheme.key_type()).map_err(|_| Refusal::KeyUnfit)
         })?;
         ready.sign(mechanism, hash).map_err(|_| match mechanism.scheme {
-            // Any key takes these: it is the number or the salt that is too great.
+            // Every RSA key supports these schemes, so the input or the salt must be too large.
             SignScheme::RsaRaw | SignScheme::RsaPssWithSalt(_) => Refusal::InvalidInput,
             _ => Refusal::KeyUnfit,
         })
     }
 
-    /// Makes a masked object: encrypts a user or a key for the clone family.
+    /// Creates a masked object: a user or a key, encrypted for the clone family.
     ///
     /// # Errors
     ///
-    /// If a key's value cannot be decrypted, or the library fails.
+    /// Fails if a key's value cannot be decrypted, or the library fails.
     pub fn mask(&self, copied: Copied) -> Result<Vec<u8>, CryptoFailed> {
         let copied = match copied {
             user @ Copied::User(_) => user,
@@ -154,24 +156,24 @@ impl Vault {
             }
         };
         let header = [MAGIC.as_slice(), &self.family].concat();
-        // With room for all of it: a vector that grows is copied, and what it leaves is wiped.
+        // Allocate the exact size: a growing vector is copied, and the old buffer has to be wiped.
         let size = postcard::experimental::serialized_size(&copied).map_err(|_| CryptoFailed)?;
         let plain = postcard::to_extend(&copied, Vec::with_capacity(size)).map_err(|_| CryptoFailed)?;
         let sealed = seal(&self.masking, &header, &Zeroizing::new(plain))?;
         Ok([header, sealed].concat())
     }
 
-    /// Makes the masked objects of several keys; `None` for one whose value cannot be decrypted.
+    /// Masks several keys. A key whose value cannot be decrypted yields `None`.
     #[must_use]
     pub fn mask_all(&self, keys: Vec<CopiedKey>) -> Vec<(KeyHandle, Option<Vec<u8>>)> {
         keys.into_iter().map(|key| (key.handle, self.mask(Copied::Key(key)).ok())).collect()
     }
 
-    /// Decrypts a masked object, and re-encrypts a key's value in it under this HSM's master key.
+    /// Decrypts a masked object. A key's value is re-encrypted under this HSM's master key.
     ///
     /// # Errors
     ///
-    /// If it is not a masked object, was altered, or belongs to another family.
+    /// Fails if the input is not a masked object, was altered, or belongs to another family.
     pub fn unmask(&self, object: &[u8]) -> Result<Copied, Refusal> {
         let damaged = Refusal::MaskedObjectInvalid;
         let (header, sealed) = object.split_at_checked(MAGIC.len() + self.family.len()).ok_or(damaged)?;
@@ -190,22 +192,24 @@ impl Vault {
         }
     }
 
-    /// The name of the clone family.
+    /// Returns the ID of the clone family.
     #[must_use]
     pub fn family(&self) -> [u8; 16] {
         self.family
     }
 
-    /// The salt for a user's password: the same on all HSMs of the family, so that they can compare the hashes, and
-    /// unknown to everybody else. Once a PRECO has a password, it is a CO.
+    /// Returns the salt for a user's password.
+    ///
+    /// The salt is the same on all HSMs of the family, so that they can compare hashes, and is unknown
+    /// outside it. A PRECO uses the salt of a CO, because setting its password makes it one.
     #[must_use]
     pub fn salt(&self, user_type: UserType, name: &str) -> [u8; 16] {
         let user_type = if user_type == UserType::PreCo { UserType::Co } else { user_type };
         self.print(format!("salt {user_type} {}", name.to_ascii_lowercase()).as_bytes())
     }
 
-    /// The prints of a password's hash: of how it was made, and of all of it. Without the family's key they say
-    /// nothing, not even to somebody who tries passwords.
+    /// Returns two fingerprints of a password hash: one of its parameters, and one of the whole hash. Without
+    /// the family's key they reveal nothing, even under a dictionary attack.
     #[must_use]
     pub fn prints(&self, PasswordHash(hash): &PasswordHash) -> (Print, Print) {
         let method = hash.rsplit_once('$').map_or("", |(method, _)| method);
@@ -216,11 +220,11 @@ impl Vault {
         hmac::sign(&self.passwords, bytes).as_ref().first_chunk().copied().unwrap_or_default()
     }
 
-    /// Decrypts a key's value: raw bytes, PKCS #8 of a private key, SubjectPublicKeyInfo of a public key.
+    /// Decrypts a key's value: raw bytes, PKCS #8 of a private key, or SubjectPublicKeyInfo of a public key.
     ///
     /// # Errors
     ///
-    /// If another HSM encrypted it.
+    /// Fails if another HSM encrypted the value.
     pub fn value(&self, material: &Material) -> Result<Zeroizing<Vec<u8>>, CryptoFailed> {
         open(&self.master, b"value", &material.wrapped.0).ok_or(CryptoFailed)
     }
@@ -229,7 +233,7 @@ impl Vault {
     ///
     /// # Errors
     ///
-    /// If the library fails.
+    /// Fails if the library fails.
     pub fn keep(&self, value: &Zeroizing<Vec<u8>>) -> Result<Material, CryptoFailed> {
         let tag = hmac::sign(&self.fingerprint, value);
         Ok(Material {
@@ -239,31 +243,31 @@ impl Vault {
     }
 }
 
-/// Each purpose has a key of its own, derived from the masking key: one key should not serve two algorithms. It is
-/// the same in the whole family, so that HSMs can compare keys and passwords without seeing them.
+/// Derives the key for one purpose from the masking key, because one key should not serve two algorithms. The
+/// result is the same in the whole family, so that HSMs can compare keys and passwords without seeing them.
 fn derived_key(family: &Family, purpose: &[u8]) -> hmac::Key {
     let masking = hmac::Key::new(hmac::HMAC_SHA256, family.masking_key.as_slice());
     hmac::Key::new(hmac::HMAC_SHA256, hmac::sign(&masking, purpose).as_ref())
 }
 
-/// Encrypts with a key that serves only this purpose.
+/// Encrypts with a key that is used for nothing else.
 ///
 /// # Errors
 ///
-/// If the library fails.
+/// Fails if the library fails.
 pub(crate) fn seal_with(key: &MasterKey, about: &[u8], plain: &[u8]) -> Result<Vec<u8>, CryptoFailed> {
     let key = RandomizedNonceKey::new(&AES_256_GCM, key.as_slice()).map_err(|_| CryptoFailed)?;
     seal(&key, about, plain)
 }
 
-/// Decrypts what [`seal_with`] made; `None` if it was altered, or made with another key.
+/// Decrypts the output of [`seal_with`]. Returns `None` if it was altered, or encrypted with another key.
 pub(crate) fn open_with(key: &MasterKey, about: &[u8], sealed: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
     open(&RandomizedNonceKey::new(&AES_256_GCM, key.as_slice()).ok()?, about, sealed)
 }
 
-/// AES-256-GCM with a random nonce, which comes first.
+/// Encrypts with AES-256-GCM. The output begins with the random nonce.
 fn seal(key: &RandomizedNonceKey, about: &[u8], plain: &[u8]) -> Result<Vec<u8>, CryptoFailed> {
-    // With room for the tag, the vector never grows: growing would leave a copy of the plaintext in freed memory.
+    // Reserve space for the tag: a reallocation would leave a copy of the plaintext in freed memory.
     let mut sealed = Vec::with_capacity(plain.len().saturating_add(TAG));
     sealed.extend_from_slice(plain);
     let nonce = key.seal_in_place_append_tag(Aad::from(about), &mut sealed).map_err(|_| CryptoFailed)?;

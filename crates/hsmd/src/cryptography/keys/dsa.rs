@@ -1,4 +1,4 @@
-//! DSA pairs, by the crate `dsa`: aws-lc-rs has no DSA.
+//! DSA key pairs. These use the `dsa` crate, because aws-lc-rs has no DSA.
 
 use crypto_primes::{Flavor, is_prime};
 use der::asn1::UintRef;
@@ -13,7 +13,7 @@ use crate::cryptography::random::Random;
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType};
 
-/// A new pair, the public key first.
+/// Generates a key pair, the public key first.
 pub(super) fn pair(bits: u32) -> Result<[Fresh; 2], NotAKey> {
     if bits != 2048 {
         return Err(NotAKey);
@@ -23,22 +23,22 @@ pub(super) fn pair(bits: u32) -> Result<[Fresh; 2], NotAKey> {
     Ok([public_half(key.verifying_key())?.made_here(), private_half(&key)?.made_here()])
 }
 
-/// The private key of a bare PKCS #8.
+/// Imports a private key from PKCS #8 without attributes.
 pub(super) fn private(pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
     let info = PrivateKeyInfoRef::from_der(pkcs8)?;
     check(info.algorithm.parameters, None)?;
     private_half(&SigningKey::try_from(info).map_err(|_| NotAKey)?)
 }
 
-/// The public key of a SubjectPublicKeyInfo.
+/// Imports a public key from a SubjectPublicKeyInfo.
 pub(super) fn public(spki: &SubjectPublicKeyInfoRef<'_>) -> Result<Fresh, NotAKey> {
     let y = spki.subject_public_key.as_bytes().ok_or(NotAKey)?;
     check(spki.algorithm.parameters, Some(UintRef::from_der(y)?))?;
     public_half(&VerifyingKey::try_from(spki.clone()).map_err(|_| NotAKey)?)
 }
 
-/// Domain parameters and public number as FIPS 186-4 has them. The library checks sizes and y only, and signing with
-/// a q that is not prime might never end.
+/// Validates the domain parameters and the public value as FIPS 186-4 requires. The library checks only sizes
+/// and y, and signing with a composite q might never terminate.
 fn check(parameters: Option<AnyRef<'_>>, y: Option<UintRef<'_>>) -> Result<(), NotAKey> {
     let parameters = parameters.ok_or(NotAKey)?;
     let [p, q, g] = parameters.sequence(|reader| -> der::Result<[UintRef<'_>; 3]> {
@@ -54,10 +54,10 @@ fn check(parameters: Option<AnyRef<'_>>, y: Option<UintRef<'_>>) -> Result<(), N
     if y.is_some_and(|y| number(y) >= p) {
         return Err(NotAKey);
     }
-    // The library checks that a public number is in the subgroup; the generator has to be in it as well.
+    // The library checks that a public value is in the subgroup. Reuse that check for the generator.
     let components = Components::from_components(p.clone(), q.clone(), g.clone()).map_err(|_| NotAKey)?;
     let is_generator = VerifyingKey::from_components(components, g).is_ok();
-    // To look for factors takes longest.
+    // The primality tests are slowest, so they come last.
     let is_group = is_generator && is_prime(Flavor::Any, &q) && is_prime(Flavor::Any, &p);
     if is_group { Ok(()) } else { Err(NotAKey) }
 }
@@ -82,8 +82,8 @@ fn public_half(key: &VerifyingKey) -> Result<Fresh, NotAKey> {
     Ok(Fresh::new(Attributes { verify: true, ..common(KeyClass::Public, key)? }, spki.as_bytes()))
 }
 
-/// The attributes that both halves have. The original's size and numbers of a DSA key are not public. As for an EC key,
-/// the public number is the modulus here.
+/// Returns the attributes that both keys of a pair share. AWS does not document them for DSA; as for an EC
+/// key, the public value is reported as the modulus.
 fn common(class: KeyClass, key: &VerifyingKey) -> Result<Attributes, NotAKey> {
     let spki = key.to_public_key_der().map_err(|_| NotAKey)?;
     let bits = key.components().p().bit_width();

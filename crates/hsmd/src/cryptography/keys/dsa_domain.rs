@@ -1,7 +1,7 @@
-//! The domain parameters of new DSA pairs.
+//! The domain parameters of generated DSA keys.
 //!
-//! They are public, and any number of pairs may share them. `openssl genpkey -genparam` made these, with a prime of 2048 bits
-//! and a subgroup of 256: to find new ones takes seconds.
+//! Domain parameters are public and may be shared by any number of keys. Generating them takes seconds, so
+//! these are fixed: a 2048-bit prime and a 256-bit subgroup, from `openssl genpkey -genparam`.
 
 use data_encoding::HEXLOWER;
 use dsa::{BoxedUint, Components};

@@ -1,4 +1,4 @@
-//! Elliptic curve pairs for ECDSA and ECDH.
+//! Elliptic curve key pairs for ECDSA and ECDH.
 
 use aws_lc_rs::agreement::{self, ECDH_P256, ECDH_P384, ECDH_P521};
 use aws_lc_rs::digest::{self, SHA256, SHA384, SHA512};
@@ -22,9 +22,9 @@ use protocol::key::{Curve, KeyClass, KeyType};
 pub(in crate::cryptography) struct Group {
     pub(in crate::cryptography) signing: &'static EcdsaSigningAlgorithm,
     pub(in crate::cryptography) verification: &'static EcdsaVerificationAlgorithm,
-    /// The hash that these two expect.
+    /// The hash that `signing` and `verification` expect.
     pub(in crate::cryptography) hash: &'static digest::Algorithm,
-    /// aws-lc-rs agrees on secrets on three curves.
+    /// The ECDH algorithm, which aws-lc-rs has for only three curves.
     pub(in crate::cryptography) agreement: Option<&'static agreement::Algorithm>,
 }
 
@@ -79,7 +79,7 @@ pub(in crate::cryptography) fn curve_of_public(spki: &[u8]) -> Result<Curve, Not
     curve_of(&SubjectPublicKeyInfoRef::from_der(spki)?.algorithm)
 }
 
-/// A new pair, the public key first.
+/// Generates a key pair, the public key first.
 pub(super) fn pair(curve: Curve) -> Result<[Fresh; 2], NotAKey> {
     let halves = if curve == Curve::P224 {
         p224_halves(&p224::Private::generate()?)?
@@ -89,7 +89,7 @@ pub(super) fn pair(curve: Curve) -> Result<[Fresh; 2], NotAKey> {
     Ok(halves.map(Fresh::made_here))
 }
 
-/// The private key of a bare PKCS #8.
+/// Imports a private key from PKCS #8 without attributes.
 pub(super) fn private(pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
     let curve = curve_of_private(pkcs8)?;
     if curve == Curve::P224 {
@@ -97,18 +97,19 @@ pub(super) fn private(pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
     }
     let group = Group::of(curve)?;
     let pair = EcdsaKeyPair::from_pkcs8(group.signing, pkcs8)?;
-    // A key that came with a compressed point would be written so again. The numbers alone have one form.
+    // Rebuild the key from its components. Otherwise one imported with a compressed point would be re-encoded
+    // that way.
     let number = AsBigEndian::<EcPrivateKeyBin<'_>>::as_be_bytes(&pair.private_key())?;
     let point = pair.public_key().as_ref();
     let pair = EcdsaKeyPair::from_private_key_and_public_key(group.signing, number.as_ref(), point)?;
     halves(curve, &pair).map(|[_, private]| private)
 }
 
-/// The public key of a SubjectPublicKeyInfo.
+/// Imports a public key from a SubjectPublicKeyInfo.
 pub(super) fn public(spki: &[u8], parsed: &SubjectPublicKeyInfoRef<'_>) -> Result<Fresh, NotAKey> {
     let curve = curve_of(&parsed.algorithm)?;
     let point = parsed.subject_public_key.as_bytes().ok_or(NotAKey)?;
-    // With the point uncompressed, there is one encoding in DER, and this is it.
+    // With an uncompressed point the DER encoding is unique, so the input can be stored as it is.
     if point.first() != Some(&UNCOMPRESSED) {
         return Err(NotAKey);
     }
@@ -120,7 +121,7 @@ pub(super) fn public(spki: &[u8], parsed: &SubjectPublicKeyInfoRef<'_>) -> Resul
     Ok(half(KeyClass::Public, (curve, spki, point), spki))
 }
 
-/// The first byte of a point with both coordinates.
+/// The first byte of an uncompressed point.
 const UNCOMPRESSED: u8 = 4;
 
 fn curve_of(algorithm: &AlgorithmIdentifierRef<'_>) -> Result<Curve, NotAKey> {
@@ -143,7 +144,7 @@ fn p224_halves(key: &p224::Private) -> Result<[Fresh; 2], NotAKey> {
     Ok([half(KeyClass::Public, public, &spki), half(KeyClass::Private, public, &key.pkcs8()?)])
 }
 
-/// Returns one half of a pair, with this value. Its attributes follow from the public key.
+/// Returns one key of a pair, with the given value. Its attributes are derived from the public key.
 fn half(class: KeyClass, (curve, spki, point): (Curve, &[u8], &[u8]), value: &[u8]) -> Fresh {
     let attributes = Attributes {
         sign: class == KeyClass::Private,

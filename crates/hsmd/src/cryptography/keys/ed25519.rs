@@ -1,4 +1,4 @@
-//! Ed25519 pairs, by the crate `ed25519-dalek`: aws-lc-rs has no Ed25519ph, and one library for a curve is enough.
+//! Ed25519 key pairs. These use `ed25519-dalek` throughout, because aws-lc-rs has no Ed25519ph.
 
 use aws_lc_rs::rand;
 use der::asn1::{BitStringRef, OctetStringRef};
@@ -13,12 +13,12 @@ use super::{Fresh, NotAKey};
 use protocol::attribute::{Attributes, ED25519_BITS};
 use protocol::key::{Curve, KeyClass, KeyType};
 
-/// RFC 8410.
+/// The algorithm identifier of RFC 8410.
 pub(super) const OID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.101.112");
 
 const ALGORITHM: AlgorithmIdentifierRef<'static> = AlgorithmIdentifierRef { oid: OID, parameters: None };
 
-/// A new pair, the public key first.
+/// Generates a key pair, the public key first.
 pub(super) fn pair() -> Result<[Fresh; 2], NotAKey> {
     let mut seed = Zeroizing::new([0; 32]);
     rand::fill(seed.as_mut_slice())?;
@@ -26,12 +26,12 @@ pub(super) fn pair() -> Result<[Fresh; 2], NotAKey> {
     Ok([public_half(&key.verifying_key())?.made_here(), private_half(&key)?.made_here()])
 }
 
-/// The private key of a bare PKCS #8.
+/// Imports a private key from PKCS #8 without attributes.
 pub(super) fn private(pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
     private_half(&signing_key(pkcs8)?)
 }
 
-/// Reads a private key.
+/// Parses a private key in PKCS #8.
 pub(in crate::cryptography) fn signing_key(pkcs8: &[u8]) -> Result<SigningKey, NotAKey> {
     let info = PrivateKeyInfoRef::from_der(pkcs8)?;
     let seed = <&OctetStringRef>::from_der(info.private_key.as_bytes())?;
@@ -41,7 +41,7 @@ pub(in crate::cryptography) fn signing_key(pkcs8: &[u8]) -> Result<SigningKey, N
     Ok(SigningKey::from_bytes(seed.as_bytes().try_into().map_err(|_| NotAKey)?))
 }
 
-/// Reads a public key.
+/// Parses a public key in SubjectPublicKeyInfo form.
 pub(in crate::cryptography) fn verifying_key(spki: &[u8]) -> Result<VerifyingKey, NotAKey> {
     let spki = SubjectPublicKeyInfoRef::from_der(spki)?;
     let point = spki.subject_public_key.as_bytes().and_then(|point| point.try_into().ok());

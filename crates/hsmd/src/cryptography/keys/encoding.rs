@@ -1,4 +1,4 @@
-//! DER, before the libraries see it.
+//! Parses and normalizes DER before it is passed to the cryptographic libraries.
 
 use crypto::oid::{DSA, EC, RSA};
 use der::{Decode, Encode};
@@ -9,7 +9,7 @@ use zeroize::Zeroizing;
 use super::{NotAKey, ed25519};
 use protocol::key::KeyType;
 
-/// The kind of pair that an algorithm identifier names.
+/// Returns the key type that an algorithm identifier denotes.
 pub(super) fn kind(oid: ObjectIdentifier) -> Result<KeyType, NotAKey> {
     match oid {
         RSA => Ok(KeyType::Rsa),
@@ -19,14 +19,14 @@ pub(super) fn kind(oid: ObjectIdentifier) -> Result<KeyType, NotAKey> {
     }
 }
 
-/// PKCS #8 and nothing beside it: no attributes, no second copy of the public key that might be another's.
+/// Strips PKCS #8 of its attributes and of the optional public key, which might belong to another key.
 pub(super) fn bare_private_key(pkcs8: &[u8]) -> Result<(KeyType, Zeroizing<Vec<u8>>), NotAKey> {
     let key = PrivateKeyInfoRef::from_der(pkcs8)?;
     let bare = PrivateKeyInfoRef::new(key.algorithm, key.private_key).to_der()?;
     Ok((kind(key.algorithm.oid)?, Zeroizing::new(bare)))
 }
 
-/// Reads a SubjectPublicKeyInfo; nothing may follow it.
+/// Parses a SubjectPublicKeyInfo. Trailing bytes are an error.
 pub(super) fn public_key(spki: &[u8]) -> Result<SubjectPublicKeyInfoRef<'_>, NotAKey> {
     Ok(SubjectPublicKeyInfoRef::from_der(spki)?)
 }

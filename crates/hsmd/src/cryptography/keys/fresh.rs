@@ -1,4 +1,4 @@
-//! Keys that no HSM holds yet.
+//! Plaintext keys that are not yet stored in an HSM.
 
 use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use zeroize::Zeroizing;
@@ -6,11 +6,11 @@ use zeroize::Zeroizing;
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType};
 
-/// A key in plaintext.
+/// A key's value in plaintext, and its default attributes.
 pub struct Fresh {
-    /// The defaults for its kind: a token key, extractable, without label and id.
+    /// The defaults for the key type: an extractable token key without label or ID.
     pub attributes: Attributes,
-    /// Raw bytes, PKCS #8 of a private key, SubjectPublicKeyInfo of a public key.
+    /// The raw bytes of a secret key, PKCS #8 of a private key, or SubjectPublicKeyInfo of a public key.
     pub value: Zeroizing<Vec<u8>>,
 }
 
@@ -19,7 +19,7 @@ impl Fresh {
         Self { attributes, value: Zeroizing::new(value.to_vec()) }
     }
 
-    /// A key that was never outside. Whether it may go there is up to its maker.
+    /// Marks the key as generated in the HSM. The creation template decides later whether it is extractable.
     pub(in crate::cryptography) fn made_here(self) -> Self {
         let is_secret = self.attributes.sensitive;
         let attributes = Attributes {
@@ -32,7 +32,7 @@ impl Fresh {
     }
 }
 
-/// A key that may be used for nothing yet.
+/// Returns default attributes with no permitted uses.
 pub(super) fn blank(class: KeyClass, key_type: KeyType) -> Attributes {
     Attributes {
         class,
@@ -64,8 +64,8 @@ pub(super) fn blank(class: KeyClass, key_type: KeyType) -> Attributes {
     }
 }
 
-/// The check value of both halves of a pair: the first three bytes of the SHA-1 of the public key in DER, as
-/// `openssl pkey -pubout -outform DER` writes it.
+/// Returns the check value of both keys of a pair: the first three bytes of the SHA-1 of the public key in
+/// DER, as `openssl pkey -pubout -outform DER` writes it.
 pub(super) fn pair_kcv(spki: &[u8]) -> Option<[u8; 3]> {
     digest(&SHA1_FOR_LEGACY_USE_ONLY, spki).as_ref().first_chunk::<3>().copied()
 }

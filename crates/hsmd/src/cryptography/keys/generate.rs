@@ -1,9 +1,9 @@
-//! New keys.
+//! Key generation.
 
 use super::{Fresh, NotAKey, dsa, ec, ed25519, ml_dsa, rsa, symmetric};
 use protocol::key::{Curve, KeySpec, KeyType};
 
-/// The size is none that keys are made in, or the library failed.
+/// The error for an unsupported key size, or a failure of the library.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the key could not be made")]
 pub struct NotGenerated;
@@ -14,11 +14,12 @@ impl From<NotAKey> for NotGenerated {
     }
 }
 
-/// Makes a key, or a key pair with the public key first. An RSA pair of 4096 bits or a DSA pair can take seconds.
+/// Generates a key, or a key pair with the public key first. A 4096-bit RSA pair or a DSA pair can take
+/// seconds.
 ///
 /// # Errors
 ///
-/// If there is no such size or exponent, or the library cannot.
+/// Fails if the size or exponent is unsupported, or the library fails.
 pub fn generate(spec: KeySpec) -> Result<Vec<Fresh>, NotGenerated> {
     Ok(match spec {
         KeySpec::Aes { bytes } => vec![symmetric::random(KeyType::Aes, bytes)?],

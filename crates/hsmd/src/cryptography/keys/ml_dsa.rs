@@ -1,5 +1,5 @@
-//! ML-DSA pairs, by the crate `ml-dsa`: aws-lc-rs signs whole messages only. They are made here, and never come from
-//! outside.
+//! ML-DSA key pairs, which can be generated but not imported. These use the `ml-dsa` crate, because aws-lc-rs
+//! signs only whole messages.
 
 use aws_lc_rs::rand;
 use ml_dsa::pkcs8::spki::AssociatedAlgorithmIdentifier;
@@ -13,7 +13,7 @@ use super::{Fresh, NotAKey};
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType, ParameterSet};
 
-/// A new pair, the public key first.
+/// Generates a key pair, the public key first.
 pub(super) fn pair(set: ParameterSet) -> Result<[Fresh; 2], NotAKey> {
     match set {
         ParameterSet::MlDsa44 => pair_of::<MlDsa44>(set),

@@ -1,8 +1,8 @@
-//! Keys and their attributes.
+//! Key generation and import, with one file for each key type.
 //!
-//! [`generate`](fn@generate) makes keys; [`secret`], [`private`] and [`public`] take over values from outside. All
-//! return [`Fresh`] keys: values in the one form in which [`signing`](super::signing) and [`wrapping`](super::wrapping)
-//! take them, with the attributes that follow from kind and value. There is a file for each kind.
+//! [`generate`](fn@generate) generates keys; [`secret`], [`private`] and [`public`] import them. All return a
+//! [`Fresh`]: the value in the canonical form that [`signing`](super::signing) and
+//! [`wrapping`](super::wrapping) expect, with the attributes that follow from its type and value.
 
 mod dsa;
 mod dsa_domain;

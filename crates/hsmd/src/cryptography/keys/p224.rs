@@ -1,4 +1,4 @@
-//! P-224, by the crate `p224`: aws-lc-rs offers no algorithm for it.
+//! P-224 keys. These use the `p224` crate, because aws-lc-rs does not support the curve.
 
 use aws_lc_rs::rand;
 use der::asn1::{BitStringRef, OctetStringRef};
@@ -19,24 +19,24 @@ use protocol::key::Curve;
 /// The length of a scalar or a coordinate in bytes.
 pub(in crate::cryptography) const BYTES: usize = 28;
 
-/// A private key.
+/// A P-224 private key.
 pub(in crate::cryptography) struct Private(SecretKey);
 
-/// A point of the curve.
+/// A P-224 public key.
 pub(in crate::cryptography) struct Public(PublicKey);
 
 impl Private {
     pub(super) fn generate() -> Result<Self, NotAKey> {
         let mut scalar = Zeroizing::new([0; BYTES]);
         rand::fill(scalar.as_mut_slice())?;
-        // One draw in 2^112 is outside the group's order.
+        // A random scalar exceeds the group order with a probability of 2^-112.
         SecretKey::from_slice(scalar.as_slice()).map(Self).map_err(|_| NotAKey)
     }
 
-    /// Reads PKCS #8 that names this curve. A curve or a point inside it must be the key's own.
+    /// Parses a P-224 key in PKCS #8. If it embeds a curve or a public point, these must match the key.
     pub(in crate::cryptography) fn parse(pkcs8: &[u8]) -> Result<Self, NotAKey> {
         let inner = EcPrivateKey::from_der(PrivateKeyInfoRef::from_der(pkcs8)?.private_key.as_bytes())?;
-        // Programs may leave out zeros in front, or add one.
+        // Some encoders omit leading zeros, or add one.
         let digits = der::asn1::UintRef::new(inner.private_key)?.as_bytes();
         let zeros = vec![0; BYTES.checked_sub(digits.len()).ok_or(NotAKey)?];
         let scalar = Zeroizing::new([&zeros, digits].concat());
@@ -63,13 +63,13 @@ impl Private {
         Public(self.0.public_key())
     }
 
-    /// Returns the ECDSA signature, in DER, of a hash of [`BYTES`] bytes.
+    /// Signs a hash of [`BYTES`] bytes, and returns the ECDSA signature in DER.
     pub(in crate::cryptography) fn sign(&self, hash: &[u8]) -> Option<Vec<u8>> {
         let signature: Signature = SigningKey::from(&self.0).sign_prehash(hash).ok()?;
         ecdsa::sequence(&signature.to_bytes())
     }
 
-    /// Returns the ECDH secret.
+    /// Returns the ECDH shared secret.
     pub(in crate::cryptography) fn agree(&self, other: &Public) -> Zeroizing<Vec<u8>> {
         let scalar = Zeroizing::new(self.0.to_nonzero_scalar());
         Zeroizing::new(p224::ecdh::diffie_hellman(&*scalar, other.0.as_affine()).raw_secret_bytes().to_vec())
@@ -81,7 +81,7 @@ impl Public {
         PublicKey::from_sec1_bytes(point).map(Self).map_err(|_| NotAKey)
     }
 
-    /// Reads a SubjectPublicKeyInfo that names this curve.
+    /// Parses a P-224 key in SubjectPublicKeyInfo form.
     pub(in crate::cryptography) fn parse(spki: &[u8]) -> Result<Self, NotAKey> {
         Self::from_point(SubjectPublicKeyInfoRef::from_der(spki)?.subject_public_key.raw_bytes())
     }
@@ -99,7 +99,7 @@ impl Public {
             .to_der()?)
     }
 
-    /// Whether this is the ECDSA signature, in DER, of a hash of [`BYTES`] bytes.
+    /// Returns whether `signature`, in DER, is valid for a hash of [`BYTES`] bytes.
     pub(in crate::cryptography) fn verifies(&self, hash: &[u8], signature: &[u8]) -> bool {
         let numbers = ecdsa::numbers(signature, 2 * BYTES);
         let signature = numbers.and_then(|numbers| Signature::from_slice(&numbers).ok());

@@ -1,4 +1,4 @@
-//! RSA pairs.
+//! RSA key pairs.
 
 use std::ops::RangeInclusive;
 
@@ -14,16 +14,17 @@ use crate::cryptography::random::Random;
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType};
 
-/// 2¹⁶ + 1.
+/// The default public exponent, 2¹⁶ + 1.
 pub(super) const USUAL_EXPONENT: u32 = 65537;
 
-/// The public exponents of the original, of which the odd ones are valid.
+/// The range of public exponents that AWS allows. Only the odd ones are valid.
 const EXPONENTS: RangeInclusive<u32> = USUAL_EXPONENT..=i32::MAX as u32;
 
-/// The sizes of a modulus. Pairs are made in steps of 256 bits; those from outside may have any size between.
+/// The range of modulus sizes. Generated keys use multiples of 256 bits; imported keys may have any size in
+/// the range.
 const BITS: RangeInclusive<u32> = 2048..=4096;
 
-/// A new pair, the public key first.
+/// Generates a key pair, the public key first.
 pub(super) fn pair(bits: u32, exponent: u32) -> Result<[Fresh; 2], NotAKey> {
     let pair = match (bits, exponent) {
         (2048, USUAL_EXPONENT) => KeyPair::generate(KeySize::Rsa2048)?,
@@ -37,8 +38,9 @@ pub(super) fn pair(bits: u32, exponent: u32) -> Result<[Fresh; 2], NotAKey> {
     Ok([public_half(pair.public_key())?.made_here(), private_half(&pair)?.made_here()])
 }
 
-/// The crate `rsa` makes what aws-lc-rs does not offer: other sizes and other public exponents. aws-lc-rs checks the
-/// result when it reads it. RUSTSEC-2023-0071 (timing of private operations) is not about making keys.
+/// Generates a pair with a size or exponent that aws-lc-rs does not offer, using the `rsa` crate. aws-lc-rs
+/// validates the result when it parses it. RUSTSEC-2023-0071 (timing of private operations) does not affect
+/// key generation.
 fn unusual_pair(bits: u32, exponent: u32) -> Result<KeyPair, NotAKey> {
     let bits = usize::try_from(bits).map_err(|_| NotAKey)?;
     let key = PrivateKey::new_with_exp(&mut Random, bits, exponent.into()).map_err(|_| NotAKey)?;
@@ -46,12 +48,12 @@ fn unusual_pair(bits: u32, exponent: u32) -> Result<KeyPair, NotAKey> {
     Ok(KeyPair::from_pkcs8(pkcs8.as_bytes())?)
 }
 
-/// The private key of a bare PKCS #8.
+/// Imports a private key from PKCS #8 without attributes.
 pub(super) fn private(pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
     private_half(&KeyPair::from_pkcs8(pkcs8)?)
 }
 
-/// The public key of a SubjectPublicKeyInfo.
+/// Imports a public key from a SubjectPublicKeyInfo.
 pub(super) fn public(spki: &[u8]) -> Result<Fresh, NotAKey> {
     public_half(&PublicKey::from_der(spki)?)
 }
@@ -68,7 +70,7 @@ fn public_half(key: &PublicKey) -> Result<Fresh, NotAKey> {
     Ok(Fresh::new(Attributes { encrypt: true, wrap: true, verify: true, ..common }, spki.as_ref()))
 }
 
-/// The attributes that both halves have. Fails if the numbers are of sizes that an HSM does not hold.
+/// Returns the attributes that both keys of a pair share. Fails if the modulus or exponent is out of range.
 fn common(class: KeyClass, key: &PublicKey) -> Result<Attributes, NotAKey> {
     let spki = AsDer::<PublicKeyX509Der<'_>>::as_der(key)?;
     let (modulus, exponent) = (key.modulus(), key.exponent());
@@ -79,7 +81,7 @@ fn common(class: KeyClass, key: &PublicKey) -> Result<Attributes, NotAKey> {
         return Err(NotAKey);
     }
     Ok(Attributes {
-        // The original reports 512 for a key of 2048 bits.
+        // AWS reports 512 for a 2048-bit key.
         value_len: bits / 4,
         kcv: pair_kcv(spki.as_ref()),
         modulus: Some(modulus.to_vec()),
@@ -93,7 +95,7 @@ fn is_exponent(exponent: u32) -> bool {
     EXPONENTS.contains(&exponent) && !exponent.is_multiple_of(2)
 }
 
-/// The bits of a number that begins with its first byte that is not 0.
+/// Returns the bit length of a big-endian integer without leading zero bytes.
 fn bits(number: &[u8]) -> Result<u32, NotAKey> {
     let first = number.first().ok_or(NotAKey)?;
     let bytes = u32::try_from(number.len()).map_err(|_| NotAKey)?;

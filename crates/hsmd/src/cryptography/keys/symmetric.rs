@@ -9,10 +9,10 @@ use super::{Fresh, NotAKey};
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType};
 
-/// A random key of `bytes` bytes.
+/// Generates a random key of `bytes` bytes.
 pub(super) fn random(key_type: KeyType, bytes: u32) -> Result<Fresh, NotAKey> {
     let length = usize::try_from(bytes).map_err(|_| NotAKey)?;
-    // Before the memory is taken.
+    // Check the length before allocating.
     if !has_length(key_type, length) {
         return Err(NotAKey);
     }
@@ -24,13 +24,13 @@ pub(super) fn random(key_type: KeyType, bytes: u32) -> Result<Fresh, NotAKey> {
     key(key_type, &value).map(Fresh::made_here)
 }
 
-/// The key with this value.
+/// Creates a key with the given value.
 pub(super) fn key(key_type: KeyType, value: &[u8]) -> Result<Fresh, NotAKey> {
     if !has_length(key_type, value.len()) {
         return Err(NotAKey);
     }
     let is_cipher = key_type != KeyType::GenericSecret;
-    // As in the original, a 3DES key does not wrap by default, and a generic secret has no uses until it is given some.
+    // As at AWS, a 3DES key cannot wrap by default, and a generic secret has no uses by default.
     let wraps = key_type == KeyType::Aes;
     let attributes = Attributes {
         encrypt: is_cipher,
@@ -44,7 +44,7 @@ pub(super) fn key(key_type: KeyType, value: &[u8]) -> Result<Fresh, NotAKey> {
     Ok(Fresh::new(attributes, value))
 }
 
-/// The lowest bit of each byte of a DES key is a parity bit: it makes the number of ones odd.
+/// Sets the lowest bit of a DES key byte so that the number of ones is odd.
 fn set_odd_parity(byte: &mut u8) {
     let high = *byte & 0xfe;
     *byte = high | u8::from(high.count_ones().is_multiple_of(2));
@@ -59,13 +59,14 @@ fn has_length(key_type: KeyType, bytes: usize) -> bool {
     }
 }
 
-/// The first three bytes of an encrypted block of zeros. A generic secret encrypts nothing.
+/// Returns the key check value: the first three bytes of an encrypted block of zeros. A generic secret has
+/// none.
 fn kcv(key_type: KeyType, value: &[u8]) -> Result<Option<[u8; 3]>, NotAKey> {
     let algorithm = match (key_type, value.len()) {
         (KeyType::Aes, 16) => &AES_128,
         (KeyType::Aes, 24) => &AES_192,
         (KeyType::Aes, _) => &AES_256,
-        #[expect(deprecated, reason = "the original makes 3DES keys, and their check value is defined so")]
+        #[expect(deprecated, reason = "the check value of a 3DES key is defined with 3DES")]
         (KeyType::TripleDes, _) => &cipher::DES_EDE3_FOR_LEGACY_USE_ONLY,
         (KeyType::GenericSecret | KeyType::Rsa | KeyType::Ec | KeyType::Dsa | KeyType::MlDsa, _) => {
             return Ok(None);

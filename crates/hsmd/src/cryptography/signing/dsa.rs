@@ -1,5 +1,5 @@
-//! DSA signatures, by the crate `dsa`: aws-lc-rs has no DSA. The crate was never audited, and does not promise constant
-//! time.
+//! DSA signatures. These use the `dsa` crate, because aws-lc-rs has no DSA. That crate has not been audited,
+//! and does not promise constant time.
 
 use dsa::signature::SignatureEncoding;
 use dsa::signature::hazmat::{PrehashVerifier, RandomizedPrehashSigner};

@@ -1,4 +1,4 @@
-//! ECDSA signatures, on every curve with every hash.
+//! ECDSA signatures, for every combination of curve and hash.
 
 use aws_lc_rs::digest::Digest;
 use aws_lc_rs::signature::{EcdsaKeyPair, ParsedPublicKey};
@@ -8,7 +8,7 @@ use crate::cryptography::keys::ec::{Group, curve_of_private, curve_of_public};
 use crate::cryptography::keys::p224;
 use protocol::key::Curve;
 
-/// A private key on its curve.
+/// A parsed private key, in the library that supports its curve.
 pub(super) enum Pair {
     AwsLc(&'static Group, EcdsaKeyPair),
     P224(p224::Private),
@@ -50,10 +50,11 @@ fn digest(group: &Group, hash: &[u8]) -> Result<Digest, Unfit> {
     Digest::import_less_safe(&resized(hash, group.hash.output_len()), group.hash).map_err(|_| Unfit)
 }
 
-/// aws-lc-rs ties one length of hash to each curve, but ECDSA knows no lengths: it takes the leftmost bits of the hash,
-/// as many as the order of the curve has, as a number (FIPS 186-5, 6.4.1). Zeros before a shorter hash do not change
-/// this number, nor does what is cut from a longer one: the expected length is the order's, or on P-521 that of the
-/// longest hash.
+/// Pads or truncates a hash to the length that the library expects for the curve.
+///
+/// ECDSA accepts a hash of any length: it reads the leftmost bits, as many as the curve's order has, as an
+/// integer (FIPS 186-5, 6.4.1). Neither leading zeros on a shorter hash nor truncating a longer one changes
+/// that integer, because the expected length is the order's or, on P-521, that of the longest hash.
 fn resized(hash: &[u8], length: usize) -> Vec<u8> {
     let left = hash.get(..length).unwrap_or(hash);
     let mut number = vec![0; length.saturating_sub(left.len())];

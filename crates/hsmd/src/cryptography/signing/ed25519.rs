@@ -29,7 +29,7 @@ fn parse(signature: &[u8]) -> Result<Signature, NotVerified> {
     Signature::from_slice(signature).map_err(|_| NotVerified::Wrong)
 }
 
-/// A SHA-512 hash that is known already. The library asks for a hash function that has read the message.
+/// A precomputed SHA-512 hash, presented as the hasher that the library expects.
 #[derive(Default)]
 struct Hashed(Output<Self>);
 

@@ -1,4 +1,4 @@
-//! ML-DSA signatures (FIPS 204), of messages with an empty context, or of what stands for a message: µ.
+//! ML-DSA signatures (FIPS 204), over a message with an empty context or over an external µ.
 
 use der::Decode;
 use ml_dsa::pkcs8::spki::AssociatedAlgorithmIdentifier;
@@ -10,7 +10,7 @@ use pkcs8::spki::SubjectPublicKeyInfoRef;
 use super::{NotVerified, Unfit};
 use crate::cryptography::random::Random;
 
-/// The message to sign.
+/// The input to a signature: the message, or its representative µ.
 #[derive(Clone, Copy)]
 pub(super) enum Signed<'a> {
     Message(&'a [u8]),

@@ -1,4 +1,4 @@
-//! Signatures of hashes.
+//! Signing and verification of hashes.
 
 mod dsa;
 mod ecdsa;
@@ -13,45 +13,45 @@ use zeroize::Zeroizing;
 use crate::cryptography::keys::ed25519::signing_key;
 use protocol::key::{KeyType, SignMechanism, SignScheme};
 
-/// The key, the mechanism and the length of the hash do not go together.
+/// The error for a key, mechanism and hash length that do not match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the key does not fit the mechanism")]
 pub struct Unfit;
 
-/// Why a signature is not accepted.
+/// An error from verifying a signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotVerified {
-    /// Nothing was checked.
+    /// The signature could not be checked with this key and mechanism.
     #[error(transparent)]
     Unfit(#[from] Unfit),
-    /// Not made with this key of this hash, or not a signature at all.
+    /// The signature is malformed, or does not match the key and hash.
     #[error("the signature is wrong")]
     Wrong,
 }
 
-/// A private key that is ready to sign: to read one takes longer than most signatures.
+/// A parsed private key. Parsing takes longer than most signatures, so it is worth caching.
 pub struct SigningKey {
     pkcs8: Zeroizing<Vec<u8>>,
     read: Read,
 }
 
-/// The form in which aws-lc-rs signs.
+/// A private key in the form that its library signs with.
 enum Read {
     Rsa(Box<RsaKeyPair>),
     Ec(ecdsa::Pair),
     Ed25519(Box<ed25519_dalek::SigningKey>),
-    /// Read for each signature, as few are made.
+    /// DSA keys are rarely used, and are parsed for each signature.
     Dsa,
-    /// So is this.
+    /// ML-DSA keys are also parsed for each signature.
     MlDsa,
 }
 
 impl SigningKey {
-    /// Reads a private key of this type.
+    /// Parses a private key in PKCS #8.
     ///
     /// # Errors
     ///
-    /// If it is another type of key.
+    /// Fails if the key is not of `key_type`.
     pub fn new(pkcs8: Zeroizing<Vec<u8>>, key_type: KeyType) -> Result<Self, Unfit> {
         let read = match key_type {
             KeyType::Rsa => Read::Rsa(Box::new(RsaKeyPair::from_pkcs8(&pkcs8).map_err(|_| Unfit)?)),
@@ -66,11 +66,11 @@ impl SigningKey {
         Ok(Self { pkcs8, read })
     }
 
-    /// Signs a hash. An RSA signature is as long as the modulus; the others are DER.
+    /// Signs a hash. An RSA signature is as long as the modulus; ECDSA and DSA signatures are DER.
     ///
     /// # Errors
     ///
-    /// If the key, the mechanism and the hash do not go together, or the library fails.
+    /// Fails if the key, mechanism and hash do not match, or the library fails.
     pub fn sign(&self, mechanism: SignMechanism, hash: &[u8]) -> Result<Vec<u8>, Unfit> {
         must_fit(mechanism, hash)?;
         match (mechanism.scheme, &self.read) {
@@ -98,16 +98,16 @@ impl SigningKey {
 ///
 /// # Errors
 ///
-/// As [`SigningKey::new`] and [`SigningKey::sign`].
+/// See [`SigningKey::new`] and [`SigningKey::sign`].
 pub fn sign(pkcs8: &[u8], mechanism: SignMechanism, hash: &[u8]) -> Result<Vec<u8>, Unfit> {
     SigningKey::new(Zeroizing::new(pkcs8.to_vec()), mechanism.scheme.key_type())?.sign(mechanism, hash)
 }
 
-/// Checks a signature of a hash with a public key as SubjectPublicKeyInfo.
+/// Verifies the signature of a hash with a public key in SubjectPublicKeyInfo form.
 ///
 /// # Errors
 ///
-/// If the signature is wrong, or could not be checked.
+/// Fails if the signature is wrong, or could not be checked.
 pub fn verify(
     spki: &[u8],
     mechanism: SignMechanism,
@@ -138,7 +138,7 @@ pub fn verify(
     }
 }
 
-/// Whether a hash is as long as one. Other bytes are signed only if they fit the key.
+/// Checks the length of the hash, unless the scheme signs arbitrary data.
 fn must_fit(mechanism: SignMechanism, hash: &[u8]) -> Result<(), Unfit> {
     let is_any = matches!(
         mechanism.scheme,

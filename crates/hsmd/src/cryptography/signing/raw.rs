@@ -1,4 +1,5 @@
-//! RSA without padding, which some programs bring themselves. By the crate `rsa`, as aws-lc-rs does not offer it.
+//! Raw RSA, for applications that do their own padding. This uses the `rsa` crate, because aws-lc-rs does not
+//! offer it.
 
 use ::rsa::hazmat::{rsa_decrypt_and_check, rsa_encrypt};
 use ::rsa::pkcs8::{DecodePrivateKey, DecodePublicKey};
@@ -9,14 +10,14 @@ use crypto_bigint::BoxedUint;
 use super::Unfit;
 use crate::cryptography::random::Random;
 
-/// Applies the public key, a SubjectPublicKeyInfo, to a number as long as the modulus.
+/// Applies a public key in SubjectPublicKeyInfo form to an integer as long as the modulus.
 pub(in crate::cryptography) fn encrypt(spki: &[u8], number: &[u8]) -> Result<Vec<u8>, Unfit> {
     let key = PublicKey::from_public_key_der(spki).map_err(|_| Unfit)?;
     let result = rsa_encrypt(&key, &read(&key, number)?).map_err(|_| Unfit)?;
     write(&key, &result)
 }
 
-/// Applies the private key, in PKCS #8, to a number as long as the modulus.
+/// Applies a private key in PKCS #8 to an integer as long as the modulus.
 pub(in crate::cryptography) fn decrypt(pkcs8: &[u8], number: &[u8]) -> Result<Vec<u8>, Unfit> {
     let key = PrivateKey::from_pkcs8_der(pkcs8).map_err(|_| Unfit)?;
     let result = rsa_decrypt_and_check(&key, Some(&mut Random), &read(&key, number)?).map_err(|_| Unfit)?;

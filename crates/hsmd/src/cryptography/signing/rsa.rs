@@ -1,9 +1,11 @@
 //! RSA signatures.
 //!
-//! aws-lc-rs signs with SHA-256, 384 and 512 only, and verifies PKCS #1 v1.5 with those and SHA-1. The crate `rsa` does
-//! the rest: SHA-1 and SHA-224, and it verifies PSS with any salt. RUSTSEC-2023-0071 is about the time that its private
-//! operations take; since 0.10 they run in constant time, and blinded by random numbers, which it is given here. That
-//! matters, because with raw RSA a user of the key chooses the whole input.
+//! aws-lc-rs signs only with SHA-256, SHA-384 and SHA-512, and verifies PKCS #1 v1.5 with those and SHA-1.
+//! The `rsa` crate does the rest: SHA-1, SHA-224, and PSS with any salt length.
+//!
+//! RUSTSEC-2023-0071 concerns the timing of that crate's private operations. Since 0.10 they run in constant
+//! time, and they are blinded with the generator passed here. That matters, because with raw RSA the caller
+//! chooses the whole input.
 
 use ::rsa::pkcs8::{DecodePrivateKey, DecodePublicKey};
 use ::rsa::sha2::{Digest, Sha224, Sha256, Sha384, Sha512};
@@ -22,7 +24,7 @@ use crate::cryptography::random::Random;
 use crypto::digest::algorithm;
 use protocol::key::Hash;
 
-/// A private key in PKCS #8, and as aws-lc-rs reads it.
+/// A private key in PKCS #8, and the same key parsed by aws-lc-rs.
 type Key<'a> = (&'a [u8], &'a RsaKeyPair);
 
 pub(super) fn sign_pkcs1((pkcs8, pair): Key<'_>, function: Hash, hash: &[u8]) -> Result<Vec<u8>, Unfit> {
@@ -45,12 +47,12 @@ pub(super) fn sign_pss((pkcs8, pair): Key<'_>, function: Hash, hash: &[u8]) -> R
     }
 }
 
-/// PKCS #1 v1.5 without the name of a hash.
+/// Signs data with PKCS #1 v1.5 padding and no DigestInfo.
 pub(super) fn sign_any(pkcs8: &[u8], data: &[u8]) -> Result<Vec<u8>, Unfit> {
     sign_by_crate(pkcs8, Pkcs1v15Sign::new_unprefixed(), data)
 }
 
-/// Reverses [`sign_any`].
+/// Verifies a signature made by [`sign_any`].
 pub(super) fn verify_any(spki: &[u8], data: &[u8], signature: &[u8]) -> Result<(), NotVerified> {
     verify_by_crate(spki, Pkcs1v15Sign::new_unprefixed(), data, signature)
 }
@@ -103,7 +105,8 @@ pub(super) fn verify_pss(
     }
 }
 
-/// Without a length, any salt: openssl makes it as long as the key allows, HSMs as long as the hash.
+/// Returns PSS parameters. `None` accepts any salt length: OpenSSL uses the maximum, HSMs the length of the
+/// hash.
 fn pss<D: Digest>(salt: Option<u16>) -> Pss<D> {
     Pss { salt_len: salt.map(usize::from), ..Pss::new() }
 }

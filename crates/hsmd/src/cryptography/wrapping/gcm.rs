@@ -9,10 +9,10 @@ use zeroize::Zeroizing;
 use super::{KeyUnfit, NotUnwrapped, NotWrapped};
 use protocol::wrapping::{Gcm, TagLength};
 
-/// The length of an IV. GCM takes others, which are less safe.
+/// The IV length in bytes. GCM allows other lengths, which are less safe.
 pub(super) const IV: usize = 12;
 
-/// Encrypts under a random IV, and returns that first.
+/// Encrypts with a random IV. Returns the IV, and the ciphertext with its tag.
 pub(super) fn seal(key: &[u8], gcm: &Gcm, value: &[u8]) -> Result<([u8; IV], Vec<u8>), NotWrapped> {
     let key = aes(key)?;
     let mut iv = [0; IV];
@@ -23,7 +23,7 @@ pub(super) fn seal(key: &[u8], gcm: &Gcm, value: &[u8]) -> Result<([u8; IV], Vec
     Ok((iv, bytes))
 }
 
-/// Reverses [`seal`].
+/// Decrypts and authenticates the output of [`seal`].
 pub(super) fn open(
     key: &[u8],
     gcm: &Gcm,
@@ -39,8 +39,9 @@ pub(super) fn open(
         key.open_in_place_separate_tag(nonce(iv), Aad::from(&gcm.aad), tag, &mut value).map(|_| ())?;
         return Ok(value);
     }
-    // aws-lc-rs checks whole tags only. In counter mode encrypting is decrypting; so encrypting once gives the value,
-    // and encrypting that gives the whole tag, of which as much as there is must be equal.
+    // aws-lc-rs verifies only full-length tags. In counter mode encryption and decryption are the same, so
+    // encrypting the ciphertext gives the plaintext. Encrypting that again gives the full tag, whose prefix
+    // must match.
     let _tag_of_the_reverse = encrypt(&key, iv, &gcm.aad, &mut value)?;
     let whole = encrypt(&key, iv, &gcm.aad, &mut Zeroizing::new(value.to_vec()))?;
     let expected = whole.as_ref().get(..tag.len()).ok_or(NotUnwrapped)?;
@@ -80,8 +81,8 @@ mod tests {
     const VALUE: &str = "d9313225f88406e5a55909c5aff5269a86a7a9531534f7da2e4c303d8a318a72\
                          1c3c0c95956809532fcf0e2449a6b525b16aedf5aa0de657ba637b39";
 
-    /// Test cases 4, 10 and 16 of McGrew and Viega, "The Galois/Counter Mode of Operation (GCM)", appendix B: the
-    /// length of the key, the encrypted value and the tag.
+    /// Test cases 4, 10 and 16 of McGrew and Viega, "The Galois/Counter Mode of Operation (GCM)", appendix B:
+    /// key length, ciphertext and tag.
     const CASES: [(usize, &str, &str); 3] = [
         (
             16,

@@ -1,4 +1,4 @@
-//! Values encrypted under other keys.
+//! Key wrapping and unwrapping.
 
 mod gcm;
 mod rsa;
@@ -12,14 +12,14 @@ use protocol::key::{KeyClass, KeyType};
 use protocol::wrap::WrappedBytes;
 use protocol::wrapping::WrapMechanism;
 
-/// The key that wraps or unwraps, as an HSM keeps its value.
+/// The value of a wrapping or unwrapping key.
 #[derive(Clone, Copy)]
 pub enum WrappingKey<'a> {
-    /// Wraps and unwraps: 16, 24 or 32 bytes.
+    /// An AES key of 16, 24 or 32 bytes, for both directions.
     Aes(&'a [u8]),
-    /// Wraps: SubjectPublicKeyInfo.
+    /// An RSA public key in SubjectPublicKeyInfo form, for wrapping.
     RsaPublic(&'a [u8]),
-    /// Unwraps: PKCS #8.
+    /// An RSA private key in PKCS #8, for unwrapping.
     RsaPrivate(&'a [u8]),
 }
 
@@ -37,12 +37,12 @@ impl<'a> WrappingKey<'a> {
     }
 }
 
-/// Encrypts a value. The IV of AES-GCM is always random: the same IV twice would reveal what is wrapped, so no caller
-/// chooses it.
+/// Wraps a value. The AES-GCM IV is always random: a repeated IV would reveal the value, so callers cannot
+/// choose it.
 ///
 /// # Errors
 ///
-/// If key, mechanism and value do not go together.
+/// Fails if the key, mechanism and value do not match.
 pub fn wrap(
     mechanism: &WrapMechanism,
     key: WrappingKey<'_>,
@@ -66,18 +66,20 @@ pub fn wrap(
     Ok(WrappedBytes { bytes: bytes?, iv: Vec::new() })
 }
 
-/// Decrypts a value.
+/// Unwraps a value.
 ///
-/// There is one error, and no work is left out that would show how far decryption came. For every mechanism but
-/// [`RsaPkcs`](WrapMechanism::RsaPkcs) that is enough. PKCS #1 v1.5 is weak in itself: some altered bytes decrypt to
-/// something, and that they do is the answer that Bleichenbacher's attack asks for. Whoever may unwrap by it can, with
-/// some ten thousand or a million calls, decrypt what others wrapped for this key. [`unwrap_key`] makes that harder,
-/// as success needs a key of the kind asked for; but any bytes are a generic secret. So rules must keep the mechanism
-/// away from keys whose users may not know what is wrapped for them.
+/// Every failure gives the same error, and no step is skipped that would reveal how far decryption got. That
+/// is enough for every mechanism except [`RsaPkcs`](WrapMechanism::RsaPkcs).
+///
+/// PKCS #1 v1.5 is inherently weak: whether an altered ciphertext decrypts is the oracle of Bleichenbacher's
+/// attack. A user who may unwrap with it can decrypt what others wrapped for the key, in ten thousand to a
+/// million calls. [`unwrap_key`] makes that harder, because success requires a key of the requested type, but
+/// any bytes are a valid generic secret. Policy must therefore deny the mechanism on keys whose users may not
+/// know what is wrapped for them.
 ///
 /// # Errors
 ///
-/// If anything is wrong.
+/// Returns the same error for every cause.
 pub fn unwrap(
     mechanism: &WrapMechanism,
     key: WrappingKey<'_>,
@@ -103,11 +105,11 @@ pub fn unwrap(
     }
 }
 
-/// Decrypts a value and makes a key of it, with the attributes of one that was outside.
+/// Unwraps a key, and gives it the attributes of an imported key.
 ///
 /// # Errors
 ///
-/// The same one if the value cannot be decrypted and if it is not a key of this class and type.
+/// Returns the same error whether decryption fails or the value is not a key of this class and type.
 pub fn unwrap_key(
     mechanism: &WrapMechanism,
     key: WrappingKey<'_>,

@@ -1,7 +1,7 @@
-//! Encryption by RSA, of a value or of an AES key that wraps it.
+//! RSA encryption, either of a value or of an AES key that wraps the value.
 //!
-//! aws-lc-rs has no OAEP with SHA-224: that is by the crate `rsa`. RUSTSEC-2023-0071 is about the time that its
-//! decryption takes; since 0.10 it runs in constant time, and blinded by random numbers, which it is given here.
+//! aws-lc-rs has no OAEP with SHA-224, so that uses the `rsa` crate. RUSTSEC-2023-0071 concerns the timing of
+//! its decryption. Since 0.10 it runs in constant time, and it is blinded with the generator passed here.
 
 use ::rsa::pkcs8::{DecodePrivateKey, DecodePublicKey};
 use ::rsa::sha2::Sha224;
@@ -18,10 +18,11 @@ use super::{KeyUnfit, NotUnwrapped, NotWrapped, key_wrap};
 use crate::cryptography::random::Random;
 use protocol::key::Hash;
 
-/// The length of the AES key between RSA and the value.
+/// The length of the ephemeral AES key, in bytes.
 const AES: usize = 32;
 
-/// Wraps by a random AES-256 key, and encrypts that by RSA-OAEP, which comes first.
+/// Wraps a value with a random AES-256 key. Returns that key encrypted with RSA-OAEP, followed by the wrapped
+/// value.
 pub(super) fn wrap_with_aes(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
     let mut key = Zeroizing::new([0; AES]);
     rand::fill(key.as_mut_slice())?;
@@ -29,8 +30,8 @@ pub(super) fn wrap_with_aes(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec
     Ok([encrypted, key_wrap::wrap_with_padding(key.as_slice(), value)?].concat())
 }
 
-/// Reverses [`wrap_with_aes`]. If the AES key cannot be decrypted, a random one fails in its place, so that both
-/// failures take the same way.
+/// Reverses [`wrap_with_aes`]. If the AES key cannot be decrypted, a random key is used instead, so that both
+/// failures take the same code path.
 pub(super) fn unwrap_with_aes(
     pkcs8: &[u8],
     hash: Hash,
@@ -48,7 +49,7 @@ pub(super) fn unwrap_with_aes(
     key_wrap::unwrap_with_padding(key.as_slice(), wrapped)
 }
 
-/// The hash is also the mask's; the label is empty.
+/// Encrypts with RSA-OAEP, using `hash` for MGF1 too, and an empty label.
 pub(super) fn encrypt_oaep(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
     let key = public_key(spki)?;
     must_have_room(&key, hash.bytes().saturating_mul(2).saturating_add(2), value)?;
@@ -80,7 +81,7 @@ pub(super) fn decrypt_oaep(
     Ok(value)
 }
 
-/// `None` is what aws-lc-rs lacks.
+/// Returns the OAEP algorithm for a hash, or `None` if aws-lc-rs lacks it.
 fn oaep(hash: Hash) -> Option<&'static OaepAlgorithm> {
     match hash {
         Hash::Sha1 => Some(&OAEP_SHA1_MGF1SHA1),
@@ -91,7 +92,7 @@ fn oaep(hash: Hash) -> Option<&'static OaepAlgorithm> {
     }
 }
 
-/// PKCS #1 v1.5.
+/// Encrypts with PKCS #1 v1.5 padding.
 pub(super) fn encrypt_pkcs1(spki: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
     let key = public_key(spki)?;
     must_have_room(&key, 11, value)?;

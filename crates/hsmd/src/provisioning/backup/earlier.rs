@@ -1,4 +1,5 @@
-//! Backups of earlier releases. Somebody may have nothing else: none of this ever goes.
+//! Reads the backups of earlier releases. A backup may be a user's only copy, so this support is never
+//! removed.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -13,10 +14,10 @@ use super::Backup;
 use hsm::{Hsm, HsmWithoutCredentials};
 use protocol::device::Member;
 
-/// The first bytes of these backups. Two releases wrote them, with different content.
+/// The magic bytes of these backups. Two releases used them, with different contents.
 pub(super) const MAGIC: &[u8; 8] = b"CHSMBAK1";
 
-/// The encrypted part.
+/// The encrypted part of a backup.
 #[derive(Deserialize)]
 struct Content<H, S> {
     hsm: H,
@@ -62,16 +63,16 @@ struct HashCost {
     parallelism: u32,
 }
 
-/// Reads the content of a backup; `None` if it is of neither release.
+/// Decodes the plaintext of a backup. Returns `None` if it matches neither release.
 pub(super) fn decode(plain: &[u8]) -> Option<Backup> {
     read::<Hsm, SecondSettings>(plain).or_else(|| read::<HsmWithoutCredentials, FirstSettings>(plain))
 }
 
-/// A content that takes all bytes: the other release's ends too early or too late.
+/// Decodes one release's layout. It must consume all bytes, which tells the two layouts apart.
 fn read<H: DeserializeOwned + Into<Hsm>, S: DeserializeOwned + Serialize>(plain: &[u8]) -> Option<Backup> {
     let (content, []) = take_from_bytes::<Content<H, S>>(plain).ok()? else { return None };
     let Content { hsm, settings, files, master } = content;
-    // As `hsmd.json`, where settings that were added since have their defaults.
+    // Convert through JSON, so that settings added since get their defaults.
     let settings = serde_json::from_value(serde_json::to_value(settings).ok()?).ok()?;
     Some(Backup { hsm: hsm.into(), settings, files, master })
 }

@@ -1,7 +1,8 @@
-//! Backups: all of one HSM in one encrypted file, from which a cloned cluster can be made.
+//! Backups: a whole HSM in one encrypted file, from which a cluster can be cloned.
 //!
-//! A backup is `CHSMBAK2`, then its content under AES-256-GCM. The key is in a file of its own, which is made with
-//! the first backup that names it. Whoever has both files can make an HSM with all keys and all passwords.
+//! A backup is `CHSMBAK2`, followed by its contents under AES-256-GCM. The key is in a separate file, which
+//! is created by the first backup that names it. Anyone with both files can create an HSM with all keys and
+//! passwords.
 
 mod earlier;
 
@@ -23,20 +24,21 @@ use crate::storage::vault::{self, CryptoFailed, Family, MasterKey, Vault, random
 use files::{UnreadableFile, limit, unreadable, without_number};
 use hsm::Hsm;
 
-/// The content of a backup.
-#[expect(missing_docs, reason = "the types say it")]
+/// The contents of a backup.
+#[expect(missing_docs, reason = "the types are self-explanatory")]
 pub struct Backup {
     /// The HSM as of its last acknowledged change.
     pub hsm: Hsm,
     pub settings: Settings,
-    /// Files in its folder that a clone shares, by name: the cluster's key and certificates, the family's key.
+    /// The files that a clone shares with its source, by name: the cluster's key and certificates, and the
+    /// family's key.
     pub files: BTreeMap<String, Zeroizing<Vec<u8>>>,
-    /// Encrypts the keys in `hsm`; a clone has a master key of its own.
+    /// The master key that encrypts the keys in `hsm`. A clone gets its own.
     master: Zeroizing<Vec<u8>>,
 }
 
-/// The encrypted part. The HSM is in it as a store's snapshot and the settings are as in `hsmd.json`. Both have formats
-/// of their own, so this one need not change with them.
+/// The encrypted part of a backup. The HSM is a store snapshot and the settings are JSON. Both are versioned
+/// separately, so this format need not change with them.
 #[derive(Serialize, Deserialize)]
 struct Content {
     snapshot: Zeroizing<Vec<u8>>,
@@ -45,9 +47,9 @@ struct Content {
     master: Zeroizing<Vec<u8>>,
 }
 
-/// Why a backup cannot be made or used.
+/// An error from creating or reading a backup.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum BackupError {
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -73,16 +75,16 @@ pub enum BackupError {
     Crypto(#[from] CryptoFailed),
 }
 
-/// The first bytes; the digit is the version of the format.
+/// The magic bytes of a backup. The digit is the format version.
 const MAGIC: &[u8; 8] = b"CHSMBAK2";
 
-/// The first bytes of the backups of all releases.
+/// The prefix of the magic bytes of all releases.
 const ANY_MAGIC: &[u8; 7] = b"CHSMBAK";
 
-/// The files that a clone shares with the original.
+/// The files that a clone shares with its source.
 const SHARED: [&str; 4] = [KEY, CERTIFICATE, CA, FAMILY];
 
-/// The default path of a backup's key.
+/// Returns the default path of a backup's key.
 #[must_use]
 pub fn key_file(backup: &Path) -> PathBuf {
     let mut name = backup.as_os_str().to_owned();
@@ -91,11 +93,11 @@ pub fn key_file(backup: &Path) -> PathBuf {
 }
 
 impl Backup {
-    /// Makes the backup of an HSM, running or stopped.
+    /// Backs up a running or stopped HSM.
     ///
     /// # Errors
     ///
-    /// If the HSM is running and does not answer, or its folder cannot be read.
+    /// Fails if a running HSM does not respond, or the directory cannot be read.
     pub fn of(folder: &Path) -> Result<Self, BackupError> {
         if hsm_folders(folder)?.as_slice() != [folder] {
             return Err(FolderError::Cluster(folder.to_owned()).into());
@@ -115,18 +117,18 @@ impl Backup {
         Self::with(folder, hsm)
     }
 
-    /// Makes the backup of an HSM that is in this state.
+    /// Creates a backup from an HSM's directory and its given state.
     ///
     /// # Errors
     ///
-    /// If the cluster is not initialized, or the folder cannot be read.
+    /// Fails if the cluster is not initialized, or the directory cannot be read.
     pub fn with(folder: &Path, hsm: Hsm) -> Result<Self, BackupError> {
         if folder.join(CSR).exists() {
             return Err(BackupError::NotInitialized(folder.to_owned()));
         }
         let settings = read_settings(folder)?;
         let read = |name: &str| read(&folder.join(name), limit::CONFIG);
-        // The CA for clients, if it is in the HSM's folder: a clone's settings name it, too.
+        // Include the client CA if it is in the HSM's directory, because a clone's settings refer to it too.
         let own =
             settings.client_ca.as_ref().filter(|file| file.is_relative()).and_then(|file| file.to_str());
         let names: BTreeSet<&str> = SHARED.into_iter().chain(own).collect();
@@ -135,11 +137,11 @@ impl Backup {
         Ok(Self { hsm, settings, files, master: read(MASTER)? })
     }
 
-    /// Encrypts the backup into a new file, under the key in the other file, which is made if it does not exist.
+    /// Encrypts the backup into a new file. The key file is created if it does not exist.
     ///
     /// # Errors
     ///
-    /// If the backup exists already, or a file cannot be written.
+    /// Fails if the backup already exists, or a file cannot be written.
     pub fn write(&self, backup: &Path, key: &Path) -> Result<(), BackupError> {
         if backup.exists() {
             return Err(WriteError::Exists(backup.to_owned()).into());
@@ -147,7 +149,7 @@ impl Backup {
         let secret = read_or_make_key(key)?;
         let plain = self.encode().ok_or(CryptoFailed)?;
         let sealed = vault::seal_with(&secret, MAGIC, &plain)?;
-        // If this fails, the key is kept: another process may just have made a backup with it.
+        // If this fails, keep the key: another process may just have made a backup with it.
         Ok(write_new(backup, &[MAGIC.as_slice(), &sealed].concat())?)
     }
 
@@ -155,7 +157,7 @@ impl Backup {
     ///
     /// # Errors
     ///
-    /// If it is not a backup, was altered, or a key in it cannot be decrypted.
+    /// Fails if the file is not a backup, was altered, or has a key that cannot be decrypted.
     pub fn read(backup: &Path, key: &Path) -> Result<Self, BackupError> {
         let file = read(backup, limit::STATE)?;
         let secret = read(key, limit::CONFIG)?;
@@ -170,7 +172,7 @@ impl Backup {
         let wrong = || BackupError::Sealed { backup: backup.to_owned(), key: key.to_owned() };
         let secret = master_key(&secret).ok_or_else(|| BackupError::NotAKey(key.to_owned()))?;
         let plain = vault::open_with(&secret, magic, sealed).ok_or_else(wrong)?;
-        // Nobody has altered it, so that only a later release can have written what is not read.
+        // The contents are authentic, so if they cannot be decoded, a later release wrote them.
         let content = decode(&plain).ok_or_else(|| of_another(BackupError::Newer))?;
         let unusable = || BackupError::Keys(backup.to_owned());
         let vault = content.vault().ok_or_else(unusable)?;
@@ -198,11 +200,11 @@ impl Backup {
         Some(Self { hsm, settings: serde_json::from_str(&settings).ok()?, files, master })
     }
 
-    /// The HSM with its keys encrypted under another master key.
+    /// Returns the HSM with its keys encrypted under another master key.
     ///
     /// # Errors
     ///
-    /// If a key cannot be decrypted.
+    /// Fails if a key cannot be decrypted.
     pub fn hsm_under(&self, master: &MasterKey) -> Result<Hsm, CryptoFailed> {
         let family = self.family().ok_or(CryptoFailed)?;
         let (from, to) = (self.vault().ok_or(CryptoFailed)?, Vault::new(master, &family)?);
@@ -225,7 +227,8 @@ impl Backup {
     }
 }
 
-/// The backup key. It is made on first use; if several backups race, all use the one that was made first.
+/// Reads the backup key, creating it on first use. If several backups race, all use the key that was written
+/// first.
 fn read_or_make_key(path: &Path) -> Result<MasterKey, BackupError> {
     if !path.exists() {
         match write_new(path, random_key()?.as_slice()) {
@@ -236,7 +239,7 @@ fn read_or_make_key(path: &Path) -> Result<MasterKey, BackupError> {
     master_key(&read(path, limit::CONFIG)?).ok_or_else(|| BackupError::NotAKey(path.to_owned()))
 }
 
-/// Reads from a pipe, too: a backup may come straight from another program.
+/// Reads a file or a pipe: a backup may come straight from another program.
 fn read(path: &Path, limit: u64) -> Result<Zeroizing<Vec<u8>>, UnreadableFile> {
     files::read_or_pipe(path, limit).map(Zeroizing::new).map_err(unreadable(path))
 }

@@ -1,8 +1,11 @@
-//! Initializes a cluster: installs the certificate that its owner's CA made from the CSR.
+//! Initializes a cluster: installs the certificate that the owner's CA issued from the CSR.
 //!
-//! First everything is checked, with every HSM's store open, so that none can run meanwhile. Then each folder gets
-//! the users and keys of the cluster's other HSMs if it has any, and both certificates, which do not count as long as its CSR is there, and last the CSRs are removed. If this is
-//! interrupted, doing it again completes it: a folder without a CSR is left alone if it has the same certificates.
+//! Everything is validated first, with every HSM's store open so that none can start meanwhile. Then each HSM
+//! gets the users and keys of the cluster's other members, if any, and both certificates. The CSRs are
+//! removed last; until then the certificates have no effect.
+//!
+//! Repeating an interrupted initialization completes it: an HSM without a CSR is skipped if it has the same
+//! certificates.
 
 mod signed;
 
@@ -19,33 +22,32 @@ use wire::pem_file::PemError;
 
 pub use signed::{Given, Signed, Source};
 
-/// Why a cluster was not initialized. Nothing was changed, except in the case of
-/// [`Unwritable`](Self::Unwritable).
+/// An error from initializing a cluster. Nothing was changed, except after [`Unwritable`](Self::Unwritable).
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum InitializeError {
     #[error(transparent)]
     Folder(#[from] FolderError),
-    /// An HSM reads its certificates only at its start.
+    /// The HSM is running, and reads its certificates only at startup.
     #[error("{}: this HSM is running; stop it before you initialize the cluster", .0.display())]
     Running(PathBuf),
     #[error("{}: the cluster is already initialized", .0.display())]
     Already(PathBuf),
-    /// Perhaps an earlier initialization was interrupted, and these are not the same files.
+    /// An earlier initialization, perhaps interrupted, used different certificates.
     #[error("{}: already initialized with other certificates; the rest of the cluster needs the same", .0.display())]
     AlreadyOtherwise(PathBuf),
-    /// Consoles would trust another CA.
+    /// The cluster's directory has another CA, which clients would trust.
     #[error("{}: exists and is not the trust anchor; the console's configuration refers to it", .0.display())]
     OtherConsoleCa(PathBuf),
     /// One of the two files does not hold valid certificates.
     #[error(transparent)]
     File(#[from] PemError),
-    /// The guide allows only these.
+    /// The anchor's key is not of a type that AWS's guide allows.
     #[error("{path}: the trust anchor's key is {1}; it must be RSA-2048, RSA-3072, RSA-4096, P-256, P-384 or P-521", path = .0.display())]
     AnchorKey(PathBuf, String),
     #[error("{}: the trust anchor is larger than {MAX_ANCHOR} bytes", .0.display())]
     AnchorSize(PathBuf),
-    /// The trust anchor does not lead to a self-signed root.
+    /// The trust anchor does not chain to a self-signed root.
     #[error(transparent)]
     Anchor(#[from] AnchorError),
     #[error("{}: not a CA certificate: its extensions do not allow it to sign certificates", .0.display())]
@@ -56,32 +58,32 @@ pub enum InitializeError {
     NotEndorsed { certificate: PathBuf, trust_anchor: PathBuf, source: Distrust },
     #[error(transparent)]
     Rejoin(#[from] RejoinError),
-    /// Some HSMs may be initialized.
+    /// A write failed. Some HSMs may already be initialized.
     #[error("{0}; initialize the cluster again to complete it")]
     Unwritable(#[from] WriteError),
 }
 
-/// An HSM that is not running, as its store is open here.
+/// A stopped HSM, which cannot start while its store is open here.
 struct StoppedHsm {
     path: PathBuf,
     folder: Folder,
 }
 
-/// Initializes a stopped cluster, or the one HSM of a folder.
+/// Initializes a stopped cluster, or a single HSM.
 ///
 /// # Errors
 ///
-/// If an HSM is running, or the files are not what the cluster's CSR asked for.
+/// Fails if an HSM is running, or the certificates do not match the cluster's CSR.
 pub fn initialize(dir: &Path, signed: &Signed) -> Result<(), InitializeError> {
     let hsms: Vec<StoppedHsm> = hsm_folders(dir)?.into_iter().map(hold).collect::<Result<_, _>>()?;
     let is_waiting = |hsm: &StoppedHsm| hsm.folder.certificates.owner.is_none();
-    // If the HSMs were initialized one by one, the console still lacks its CA.
+    // If the HSMs were initialized one by one, the cluster's directory still lacks the CA.
     if !hsms.iter().any(is_waiting) && dir.join(CA).exists() {
         return Err(InitializeError::Already(dir.to_owned()));
     }
     let (owner, anchor) = signed.check_all(&hsms)?;
     let consoles = consoles_ca(dir, &hsms, &anchor)?;
-    // This closes the stores of the others, which may be copied from.
+    // This closes the other HSMs' stores, so that they can be copied from.
     let waiting: Vec<StoppedHsm> = hsms.into_iter().filter(is_waiting).collect();
     for hsm in &waiting {
         rejoin(&hsm.path, &hsm.folder, signed.member())?;
@@ -91,7 +93,8 @@ pub fn initialize(dir: &Path, signed: &Signed) -> Result<(), InitializeError> {
     if let Some(folder) = consoles {
         replace(&folder.join(CA), anchor_pem(&anchor).as_bytes())?;
     }
-    // Last, as an HSM without its CSR counts as initialized: until then it ignores what was written above.
+    // Remove the CSRs last: an HSM counts as initialized once its CSR is gone, and ignores the files above
+    // until then.
     let files = waiting.iter().flat_map(|hsm| [CSR, ZEROIZED].map(|name| hsm.path.join(name)));
     Ok(files.filter(|file| file.exists()).try_for_each(|file| remove(&file))?)
 }
@@ -104,8 +107,8 @@ fn hold(path: PathBuf) -> Result<StoppedHsm, InitializeError> {
     }
 }
 
-/// The folder where the console's configuration expects the CA, if it has to be written there. If `dir` is an HSM's
-/// folder, it gets the CA with the HSM's files.
+/// Returns the directory in which the clients' CA still has to be written, if any. If `dir` is an HSM's
+/// directory, the CA is written with that HSM's files.
 fn consoles_ca<'a>(
     dir: &'a Path,
     hsms: &[StoppedHsm],

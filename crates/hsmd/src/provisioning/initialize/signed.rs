@@ -1,4 +1,4 @@
-//! The owner's two files, and whether they are what the CSR asked for.
+//! The owner's two certificate files, and their validation against the cluster's key.
 
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
@@ -16,40 +16,40 @@ use wire::anchor::Anchor;
 use wire::certificate::{self, KeyAlgorithm};
 use wire::pem_file::{self, PemError};
 
-/// The certificates from the cluster's owner.
+/// The certificates with which a cluster is initialized.
 pub struct Signed {
-    /// The cluster's certificate, made from the CSR.
+    /// The cluster's certificate, issued from the CSR.
     pub certificate: Given,
-    /// The CA that made it, perhaps followed by its issuers: `customerCA.crt`.
+    /// The issuing CA, optionally followed by its issuers: `customerCA.crt`.
     pub trust_anchor: Given,
-    /// The giver of the certificates.
+    /// Where the certificates come from.
     pub from: Source,
 }
 
-/// The giver of the certificates.
+/// The origin of a cluster's certificates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
     /// The cluster's owner, for a new cluster.
     Owner,
-    /// Another HSM of the cluster, which has them already.
+    /// Another HSM of the cluster, which is already initialized.
     Member,
 }
 
-/// A certificate in PEM, and what messages call it.
+/// Certificates in PEM, and the name that error messages use for them.
 pub struct Given {
     name: PathBuf,
-    /// `None` if it is in a file of this name, which is read when it is needed: other mistakes are reported first.
+    /// The contents, or `None` to read the file `name` on demand, so that other mistakes are reported first.
     pem: Option<Vec<u8>>,
 }
 
 impl Given {
-    /// A file named on the command line, which may be a pipe, as it is read once: `--signed-cert <(openssl x509 ...)`.
+    /// Refers to a file. It is read only once, so it may be a pipe: `--signed-cert <(openssl x509 ...)`.
     #[must_use]
     pub fn file(path: PathBuf) -> Self {
         Self { name: path, pem: None }
     }
 
-    /// As a member of a request gives it.
+    /// Wraps PEM text from the API request field called `name`.
     #[must_use]
     pub fn named(name: &str, pem: &str) -> Self {
         Self { name: name.into(), pem: Some(pem.as_bytes().to_vec()) }
@@ -79,16 +79,16 @@ impl Signed {
         Self { certificate, trust_anchor, from: Source::Member }
     }
 
-    /// Returns the directory of the HSM that gave the certificates, if one did.
+    /// Returns the directory of the HSM that supplied the certificates, if one did.
     pub(super) fn member(&self) -> Option<&Path> {
         self.certificate.name.parent().filter(|_| self.from == Source::Member)
     }
 
-    /// Checks both against each other and against every HSM's copy of the cluster's key.
+    /// Checks the two certificates against each other, and against every HSM's copy of the cluster's key.
     ///
     /// # Errors
     ///
-    /// If they are not what the cluster's CSR asked for.
+    /// Fails if they do not match the cluster's CSR.
     pub fn check(&self, keys: &[&PrivateKeyDer<'_>]) -> Result<OwnerCertificates, InitializeError> {
         self.check_with_anchor(keys).map(|(owner, _)| owner)
     }
@@ -114,7 +114,7 @@ impl Signed {
         Ok((owner, anchor))
     }
 
-    /// As [`check`](Self::check), and that no HSM has other certificates already.
+    /// Like [`check`](Self::check), and also checks that no HSM already has different certificates.
     pub(super) fn check_all(
         &self,
         hsms: &[StoppedHsm],
@@ -130,10 +130,11 @@ impl Signed {
     }
 }
 
-/// The largest trust anchor that AWS takes, in bytes of PEM.
+/// The maximum size of a trust anchor at AWS, in bytes of PEM.
 pub(super) const MAX_ANCHOR: usize = 16 * 1024;
 
-/// Checks that the CAs lead to a self-signed root, may sign certificates, and are of a kind that the guide allows.
+/// Checks that the CAs chain to a self-signed root, may sign certificates, and have key types that AWS's
+/// guide allows.
 fn check_anchor(
     path: &Path,
     chain: &[CertificateDer<'_>],
@@ -174,7 +175,7 @@ pub(super) fn anchor_pem(anchor: &Anchor) -> String {
     anchor.chain().iter().map(|der| Certificate(der.clone()).pem()).collect()
 }
 
-/// Without these extensions it may: so does OpenSSL treat a self-signed certificate.
+/// Returns whether a root may sign certificates. As in OpenSSL, one without these extensions may.
 fn may_sign_certificates(ca: &X509Certificate<'_>) -> bool {
     let is_ca = ca.basic_constraints().is_ok_and(|found| found.is_none_or(|found| found.value.ca));
     is_ca && ca.key_usage().is_ok_and(|found| found.is_none_or(|found| found.value.key_cert_sign()))

@@ -1,4 +1,4 @@
-//! The audit log in a store: read in parts, as it may be longer than memory is large, and pruned.
+//! Reads and prunes the audit log in a store. The log is read in parts, because it may not fit in memory.
 
 use redb::{TableDefinition, WriteTransaction};
 use serde::de::DeserializeOwned;
@@ -9,43 +9,43 @@ use super::{Store, StoreError, failed};
 use hsm::audit::{AuditHead, AuditRecord};
 use hsm::{Event, KeyRecord, Tallied};
 
-/// One row, number 0: where the log begins, once it was pruned.
+/// A table with one row, number 0, that holds the head of the pruned prefix.
 const PRUNED: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("pruned");
 
-/// The format of a record, and of where the log begins.
+/// The format byte of an ordinary record, and of the pruned head.
 const PLAIN: u8 = 1;
 
-/// The format of a record of strangers, which has a tally.
+/// The format byte of a record that counts the commands of unauthenticated clients.
 const TALLIED: u8 = 2;
 
-/// The version byte of a record of a command about a key.
+/// The format byte of a record of a command about a key.
 const OF_KEY: u8 = 3;
 
-/// Records of one part.
+/// The maximum number of records in one part.
 const PART: usize = 4096;
 
-/// Some records of a log, as the store has them.
+/// Consecutive audit records in their stored encoding.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct AuditPart {
-    /// The head that the log's first record follows.
+    /// The head of the pruned prefix, which the log's first record follows.
     pub pruned: AuditHead,
     rows: Vec<(u64, Vec<u8>)>,
 }
 
 impl AuditPart {
-    /// The records, oldest first; none after the last.
+    /// Decodes the records, oldest first. The list is empty at the end of the log.
     ///
     /// # Errors
     ///
-    /// If one is damaged, or was written by a later release.
+    /// Fails if a record is damaged, or was written by a later release.
     pub fn records(&self) -> Result<Vec<AuditRecord>, StoreError> {
         self.rows.iter().map(|(number, value)| record(*number, value)).collect()
     }
 }
 
-/// Why a log is not pruned.
+/// An error from pruning the audit log.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum NotPruned {
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -56,11 +56,11 @@ pub enum NotPruned {
 }
 
 impl Store {
-    /// The audit log's next records after a number, oldest first. After 0, number 0 is among them.
+    /// Returns the next records after a sequence number, oldest first. If `after` is 0, record 0 is included.
     ///
     /// # Errors
     ///
-    /// If they cannot be read.
+    /// Fails if the store cannot be read.
     pub fn audit_part(&self, after: u64) -> Result<AuditPart, StoreError> {
         let transaction = self.begin_read()?;
         let pruned = match read_table(&transaction, PRUNED)? {
@@ -81,7 +81,7 @@ impl Store {
         Ok(AuditPart { pruned, rows })
     }
 
-    /// Writes the log to another store.
+    /// Copies the audit log to another store.
     pub(super) fn copy_audit(&self, into: &WriteTransaction) -> Result<(), StoreError> {
         insert(into, PRUNED, 0, (PLAIN, &self.audit_part(u64::MAX)?.pruned))?;
         if let Some(table) = read_table(&self.begin_read()?, AUDIT)? {
@@ -94,12 +94,11 @@ impl Store {
         Ok(())
     }
 
-    /// Drops the records up to and including the one that `to` is the head of, as a piece with all that follow `from`
-    /// has them.
+    /// Deletes the records up to and including `to`, given an exported segment that spans `from` to `to`.
     ///
     /// # Errors
     ///
-    /// If that is not so, or the store cannot be written.
+    /// Fails if the segment is from another log or leaves a gap, or if the store cannot be written.
     pub fn prune(&mut self, from: &AuditHead, to: &AuditHead) -> Result<(), NotPruned> {
         let pruned = self.audit_part(u64::MAX)?.pruned;
         if from.next_sequence() > pruned.next_sequence() {
@@ -123,7 +122,7 @@ impl Store {
     }
 }
 
-/// Adds the records among these changes.
+/// Appends a row for each audit record among `events`.
 pub(super) fn add_rows(rows: &mut Vec<Row>, events: &[Event]) -> Result<(), StoreError> {
     for (number, value) in events.iter().filter_map(encoded) {
         let value = value.map_err(|_| StoreError::Record(number))?;
@@ -132,7 +131,7 @@ pub(super) fn add_rows(rows: &mut Vec<Row>, events: &[Event]) -> Result<(), Stor
     Ok(())
 }
 
-/// A record's number and value; `None` of other events.
+/// Returns the sequence number and encoding of an audit record, or `None` for any other event.
 fn encoded(event: &Event) -> Option<(u64, postcard::Result<Vec<u8>>)> {
     if let Event::Recorded(record) = event {
         return Some((record.sequence, encode(PLAIN, record)));

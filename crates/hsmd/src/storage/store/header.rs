@@ -1,7 +1,7 @@
-//! The one bit of redb's header that no checksum protects: which of its two commit slots is current.
+//! Guards the one bit of redb's header that no checksum protects: which of its two commit slots is current.
 //!
-//! After a two-phase commit redb trusts that bit, so damage to it would silently return to the commit before. The layout is
-//! that of redb's file format 3 (`docs/design.md` of redb).
+//! After a two-phase commit redb trusts that bit, so damage to it would silently roll back to the previous
+//! commit. The layout is that of redb's file format 3 (see `docs/design.md` in redb).
 
 use std::io;
 
@@ -11,14 +11,17 @@ const FLAGS: u8 = 9;
 const SECOND_SLOT_IS_CURRENT: u8 = 1;
 const TWO_PHASE: u8 = 4;
 
-/// Where each slot has its transaction id.
+/// The offset of each slot's transaction ID.
 const TRANSACTION_IDS: [u64; 2] = [168, 296];
 
-/// If the other slot is newer, makes redb choose by checksums, which prefers a newer commit that is whole. Either the bit is
-/// damaged, or a crash came between the two phases; such a commit was never acknowledged, and may count or not.
+/// If the other slot is newer, makes redb choose by checksums, which prefers the newer commit if it is
+/// intact.
+///
+/// Either the bit is damaged, or a crash came between the two phases. In the second case the commit was never
+/// acknowledged, so keeping it is as correct as dropping it.
 pub(super) fn prefer_newest_commit(storage: &impl StorageBackend) -> io::Result<()> {
     let [first, second] = TRANSACTION_IDS.map(|offset| read(storage, offset).map(u64::from_le_bytes));
-    // redb reports a file that is too short.
+    // If the file is too short, redb reports it.
     let (Some([flags]), Some(first), Some(second)) = (read(storage, FLAGS.into()), first, second) else {
         return Ok(());
     };

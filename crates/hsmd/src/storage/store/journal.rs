@@ -1,9 +1,11 @@
-//! Reads the `hsm.journal` that an earlier release left beside its store when it was killed. None is written any more.
+//! Migrates the `hsm.journal` that an earlier release left beside its store when it was killed. Current
+//! releases write no journal.
 //!
-//! The journal has a fixed size. A record is the length of its rows in four bytes, a hash, and the rows. Each hash covers
-//! the one before it, and the first covers a seed in the table `history`. At a checkpoint the tables got all rows and a
-//! new seed, and writing began at the front again. So after the last record come only zeros, rows that the tables have
-//! already, and at most one torn write. Anything else is damage.
+//! The journal has a fixed size. A record is the length of its rows in four bytes, a hash, and the rows. Each
+//! hash covers the previous one, and the first covers a seed in the `history` table. A checkpoint wrote all
+//! rows and a new seed to the tables, and the journal restarted at offset 0. The last record is therefore
+//! followed only by zeros, rows that are already in the tables, and at most one torn write. Anything else is
+//! corruption.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -18,35 +20,36 @@ use hsm::{Event, Hsm};
 
 /// A journal whose records were moved into a transaction.
 pub(super) struct Journal {
-    /// The bytes after the last sound record.
+    /// The bytes after the last valid record.
     rest: Vec<u8>,
-    /// The hash of that record; `None` if the tables have no seed, and expect no records.
+    /// The hash of the last valid record, or `None` if the tables have no seed and so expect no records.
     last: Option<Vec<u8>>,
-    /// It is all zeros, though not a hole as a journal is that was never written.
+    /// Whether the file is all zeros but not sparse. A journal that was never written is sparse.
     is_zeroed: bool,
 }
 
-/// Bytes that may be a record.
+/// A candidate record, not yet verified.
 struct Record<'a> {
     length: usize,
     hash: &'a [u8; 32],
-    /// Its rows, and the rest of the journal.
+    /// The record's rows, followed by the rest of the journal.
     body: &'a [u8],
 }
 
 const SIZE: u64 = 128 * 1024;
 
-/// The number of the row in `history` that has a format byte and the seed.
+/// The key of the `history` row that holds a format byte and the seed.
 const SEED: u64 = u64::MAX;
 
-/// The path of a store's journal.
+/// Returns the path of a store's journal.
 pub(super) fn path(store: &Path) -> PathBuf {
     store.with_file_name("hsm.journal")
 }
 
 impl Journal {
-    /// Writes the sound records into the tables; `None` if the store has no journal and needs none. Commit only after
-    /// [`verify`](Self::verify).
+    /// Writes the valid records into the tables. Returns `None` if the store has no journal and needs none.
+    ///
+    /// The caller must [`verify`](Self::verify) the journal before committing.
     pub(super) fn migrate(store: &Path, into: &WriteTransaction) -> Result<Option<Self>, StoreError> {
         let mut last = take_seed(into)?;
         let metadata = match fs::metadata(path(store)) {
@@ -69,16 +72,17 @@ impl Journal {
         Ok(Some(Self { rest: rest.to_vec(), last, is_zeroed }))
     }
 
-    /// Refuses a journal that shows a change which the migrated HSM lacks.
+    /// Rejects a journal that shows a change which the migrated HSM lacks.
     pub(super) fn verify(&self, tables: &WriteTransaction, hsm: &Hsm) -> Result<(), StoreError> {
         let head = hsm.audit_head();
-        // Zeros are also a copy of the journal of an HSM that did nothing since its start. They are refused only where
-        // they would bring back the factory password.
+        // A copy of the journal of an HSM that has been idle since it started is also all zeros. So zeros are
+        // rejected only if they would bring back the default password.
         if self.is_zeroed && head.sequence == 0 {
             return Err(StoreError::Journal("it is all zeros, and the HSM would be factory-new"));
         }
         let is_torn = self.is_torn();
-        // The next audit record has this link, and a journal record has that twice: one outlasts a flipped bit.
+        // The next audit record contains this hash, and a journal record contains that record twice, so one
+        // copy survives a flipped bit.
         let is_continued = !is_zero(&head.link) && self.rest.array_windows().any(|bytes| *bytes == head.link);
         if is_continued && !is_torn {
             return Err(StoreError::Journal("a record does not follow from those before it"));
@@ -94,7 +98,7 @@ impl Journal {
         Ok(())
     }
 
-    /// Whether the rest is a record whose end was never written, so that it was never acknowledged.
+    /// Returns whether the rest is a partly written record, which was therefore never acknowledged.
     fn is_torn(&self) -> bool {
         let Some((record, last)) = Record::at(&self.rest).zip(self.last.as_ref()) else { return false };
         let end = record.length.checked_sub(size_of::<u64>()).and_then(|end| record.body.get(end..));
@@ -109,7 +113,7 @@ impl<'a> Record<'a> {
         Some(Self { length: usize::try_from(u32::from_le_bytes(*length)).ok()?, hash, body })
     }
 
-    /// The rows and the bytes behind them, if they are as long as the record says.
+    /// Returns the rows and the bytes after them, if the rows have the length that the record states.
     fn rows(&self) -> Option<(Vec<Row>, &'a [u8])> {
         let (rows, behind) = self.body.split_at_checked(self.length)?;
         let (rows, []) = postcard::take_from_bytes::<Vec<Row>>(rows).ok()? else { return None };
@@ -117,7 +121,7 @@ impl<'a> Record<'a> {
         Event::read_stored(&first.value).is_ok().then_some((rows, behind))
     }
 
-    /// Whether the rows were written after this hash, whatever the length says.
+    /// Returns whether the record's hash chains to `previous`, regardless of its length field.
     fn follows(&self, before: &[u8]) -> bool {
         let rows = postcard::take_from_bytes::<Vec<Row>>(self.body).ok();
         let rows = rows.and_then(|(_, behind)| self.body.get(..self.body.len().saturating_sub(behind.len())));
@@ -131,7 +135,7 @@ fn take_seed(tables: &WriteTransaction) -> Result<Option<Vec<u8>>, StoreError> {
     Ok(row.and_then(|row| row.value().get(1..).map(<[u8]>::to_vec)))
 }
 
-/// Whether the tables have a row, or had it before a snapshot or pruning.
+/// Returns whether the tables contain a row, or did before a snapshot or pruning.
 fn is_checkpointed(tables: &WriteTransaction, row: &Row) -> Result<bool, StoreError> {
     let table =
         tables.open_table(if row.table == Table::History { HISTORY } else { AUDIT }).map_err(failed)?;
@@ -140,7 +144,7 @@ fn is_checkpointed(tables: &WriteTransaction, row: &Row) -> Result<bool, StoreEr
     }
     let snapshots = tables.open_table(SNAPSHOTS).map_err(failed)?;
     let snapshot = snapshots.last().map_err(failed)?.map(|(number, _)| number.value());
-    // An audit row is never without its history row, which decides.
+    // An audit row always comes with a history row, so checking that one is enough.
     Ok(row.table == Table::Audit || Some(row.number) <= snapshot)
 }
 

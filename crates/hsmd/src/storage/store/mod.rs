@@ -1,10 +1,15 @@
 //! An HSM's history on disk: an event log with snapshots.
 //!
-//! One redb file with the tables `history` (number → the changes of one decision), `snapshots` (number of the last
-//! decision in it → the whole HSM), `audit` (sequence number → record) and, once the audit log was pruned, `pruned`
-//! (where it begins). Replaying the history on top of the newest snapshot gives the HSM. Each value is a byte with the
-//! number of its format, and postcard. [`Event::read_stored`] and [`Hsm::read_snapshot`] know the formats of the first two
-//! tables, [`audit`] those of the others.
+//! The store is one redb file with these tables:
+//!
+//! * `history`: decision number → the events of that decision.
+//! * `snapshots`: number of the last decision included → the whole HSM.
+//! * `audit`: sequence number → audit record.
+//! * `pruned`: the head of the audit log's pruned prefix, if any.
+//!
+//! Replaying the history on top of the newest snapshot gives the HSM. Each value is a format byte followed by
+//! postcard. [`Event::read_stored`] and [`Hsm::read_snapshot`] decode the first two tables, and [`audit`] the
+//! others.
 
 pub mod audit;
 mod header;
@@ -24,38 +29,38 @@ use tables::{HISTORY, Row, SNAPSHOTS, Table, encode, write_rows, write_snapshot}
 
 pub(crate) use tables::snapshot;
 
-/// An open store; no other process writes to it.
+/// An open store. A lock keeps other processes from writing to it.
 pub struct Store {
     database: Database,
     mode: Mode,
-    /// `None` if it is not a file.
+    /// The file's path, or `None` for other backends.
     path: Option<PathBuf>,
     last: u64,
     since_snapshot: u64,
 }
 
-/// Whether commits reach the disk.
+/// How commits are written.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Mode {
     ReadOnly,
     ReadWrite,
-    /// As `ReadWrite`, for a store that is not opened again after a crash.
+    /// Like `ReadWrite`, but with single-phase commits, for a store that is not reopened after a crash.
     Temporary,
 }
 
-/// Why a store cannot be opened, read or written.
+/// An error from opening, reading or writing a store.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum StoreError {
     #[error("a store already exists")]
     Exists,
-    /// Another process has it open.
+    /// Another process has the store open.
     #[error("in use by another hsmd; stop that one first")]
     InUse,
-    /// The system does not let it be opened.
+    /// The operating system reported an error.
     #[error("{}", without_number(.0))]
     System(#[from] io::Error),
-    /// There is a file, but not a store. It is never taken for an empty HSM.
+    /// The file exists, but is not a valid store. It is never treated as an empty HSM.
     #[error("not an HSM's store, or damaged ({0}); {RESTORE}")]
     Unreadable(String),
     #[error("record {0} of the store is damaged; {RESTORE}")]
@@ -64,7 +69,7 @@ pub enum StoreError {
     Newer(u64),
     #[error("the store holds no HSM; {RESTORE}")]
     Empty,
-    /// The store was copied without it, from an HSM of an earlier release that ran or had crashed.
+    /// The store was copied without its journal, from a running or crashed HSM of an earlier release.
     #[error("hsm.journal is missing, which has the latest changes; {RESTORE}")]
     NoJournal,
     #[error("hsm.journal is damaged, or belongs to another copy of the store ({0}); {RESTORE}")]
@@ -75,32 +80,32 @@ pub enum StoreError {
     Failed(#[from] Box<redb::Error>),
 }
 
-/// The advice for a store that is lost.
+/// The advice for a store that cannot be recovered.
 const RESTORE: &str =
     "copy the whole folder back, or make new HSMs from a backup with `hsmd cluster init --from-backup`";
 
-/// Decisions between two snapshots. Replaying this many takes some tens of milliseconds at the start.
+/// The number of decisions between snapshots. Replaying this many at startup takes tens of milliseconds.
 const SNAPSHOT_EVERY: u64 = 4096;
 
 impl Store {
-    /// Its file.
+    /// Returns the path of the store's file, if it has one.
     #[must_use]
     pub fn path(&self) -> Option<&Path> {
         self.path.as_deref()
     }
 
-    /// Saves the second sync of each commit, for a store that is removed when the program ends.
+    /// Skips the second sync of each commit, for a store that is deleted when the process exits.
     pub fn set_temporary(&mut self) {
         if self.mode == Mode::ReadWrite {
             self.mode = Mode::Temporary;
         }
     }
 
-    /// Makes decisions durable, all or none.
+    /// Commits decisions atomically and durably.
     ///
     /// # Errors
     ///
-    /// If they may not be durable. The store should not be written again until it is reopened.
+    /// Fails if the decisions may not be durable. Do not write to the store again until it is reopened.
     pub fn commit(&mut self, decisions: &[&[Event]]) -> Result<(), StoreError> {
         let (mut rows, mut last) = (Vec::new(), self.last);
         for events in decisions {
@@ -115,16 +120,16 @@ impl Store {
         Ok(())
     }
 
-    /// Writes a snapshot and drops the history before it, once that is long enough.
+    /// Writes a snapshot and deletes the history before it, if enough decisions have accumulated.
     ///
     /// # Errors
     ///
-    /// As [`commit`](Self::commit).
+    /// See [`commit`](Self::commit).
     pub fn compact(&mut self, hsm: &Hsm) -> Result<(), StoreError> {
         if self.since_snapshot < SNAPSHOT_EVERY {
             return Ok(());
         }
-        // In one transaction: a crash leaves either the old history or the snapshot.
+        // Use one transaction, so that a crash leaves either the old history or the snapshot.
         let transaction = self.begin_write()?;
         write_snapshot(&transaction, self.last, hsm)?;
         transaction
@@ -142,7 +147,7 @@ impl Store {
         Ok(())
     }
 
-    /// Makes the file shorter, if much of it is free.
+    /// Shrinks the file if much of it is free.
     fn give_back_space(&mut self) -> Result<(), StoreError> {
         self.database.compact().map(drop).map_err(failed)
     }
@@ -160,8 +165,10 @@ impl Store {
     }
 }
 
-/// After a crash, redb drops a last commit whose checksums are wrong, as one that never finished. With two phases, which
-/// cost a second sync, it knows that the commit had finished, and reports the damage.
+/// Begins a two-phase transaction.
+///
+/// After a crash, redb treats a last commit with wrong checksums as unfinished, and drops it. With two
+/// phases, which cost a second sync, it knows that the commit had finished, and reports the corruption.
 fn begin_two_phase(database: &Database) -> Result<WriteTransaction, StoreError> {
     let mut transaction = database.begin_write().map_err(failed)?;
     transaction.set_two_phase_commit(true);
@@ -172,9 +179,9 @@ fn failed(error: impl Into<redb::Error>) -> StoreError {
     StoreError::Failed(Box::new(error.into()))
 }
 
-/// The rows of one decision.
+/// Appends the rows of one decision.
 fn add_rows(rows: &mut Vec<Row>, number: u64, events: &[Event]) -> Result<(), StoreError> {
-    // A session's own state, such as a login or a session key, ends with it.
+    // Session state, such as a login or a session key, ends with the session and is not stored.
     let lasting: Vec<&Event> = events.iter().filter(|event| event.is_lasting()).collect();
     let value = encode(EVENTS, &lasting).map_err(|_| StoreError::Record(number))?;
     rows.push(Row { table: Table::History, number, value: value.into() });

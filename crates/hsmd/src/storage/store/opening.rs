@@ -1,6 +1,6 @@
-//! Making a store and opening it: the newest snapshot and the history after it give the HSM.
+//! Creates and opens stores. The newest snapshot and the history after it give the HSM.
 //!
-//! Every store is first verified through an overlay, so one that is refused stays as it was, byte for byte.
+//! Every store is first verified through an overlay, so a rejected store stays unchanged, byte for byte.
 
 use std::cell::Cell;
 use std::fs::{self, File, TryLockError};
@@ -22,28 +22,28 @@ use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, failed};
 use crate::storage::disk;
 use hsm::{Event, Hsm, NotRead};
 
-/// Bytes of redb's page cache. Its default is a gibibyte, for each HSM.
+/// The size of redb's page cache, in bytes. Its default is 1 GiB, for each HSM.
 const CACHE: usize = 16 * 1024 * 1024;
 
-/// How long to wait for the lock. The kernel releases that of a killed hsmd only when its last thread is gone, and a
-/// service manager may start the next one before that.
+/// How long to wait for the lock. The kernel releases a killed hsmd's lock only when its last thread has
+/// exited, and a service manager may start the next hsmd before that.
 const LOCK_PATIENCE: Duration = Duration::from_secs(2);
 
 impl Store {
-    /// Makes the store of a new HSM, whose history begins with these changes.
+    /// Creates the store of a new HSM, whose history begins with these events.
     ///
     /// # Errors
     ///
-    /// If the file exists, which is not touched, or cannot be written.
+    /// Fails if the file cannot be written, or already exists. An existing file is not touched.
     pub fn create(path: &Path, history: &[Event]) -> Result<(), StoreError> {
         write_history(&create_file(path)?, history)
     }
 
-    /// Makes the store of an HSM that begins with another one's state, and the first record of its audit log.
+    /// Creates a store from another HSM's state and the first record of a new audit log.
     ///
     /// # Errors
     ///
-    /// As [`create`](Self::create).
+    /// See [`create`](Self::create).
     pub fn create_from(path: &Path, hsm: &Hsm, record: &Event) -> Result<(), StoreError> {
         let database = create_file(path)?;
         let transaction = begin_two_phase(&database)?;
@@ -51,11 +51,11 @@ impl Store {
         transaction.commit().map_err(failed)
     }
 
-    /// Makes the store of an HSM that was zeroized: nothing but its new state, and the audit log with one more record.
+    /// Creates the successor of this store: only the new state, and this audit log with one more record.
     ///
     /// # Errors
     ///
-    /// As [`create`](Self::create), or if this one cannot be read.
+    /// Fails like [`create`](Self::create), or if this store cannot be read.
     pub fn create_next(&self, path: &Path, hsm: &Hsm, record: &Event) -> Result<(), StoreError> {
         let database = create_file(path)?;
         let transaction = begin_two_phase(&database)?;
@@ -68,7 +68,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// If it does not exist, is in use, or cannot be read.
+    /// Fails if it does not exist, is in use, or cannot be read.
     pub fn open(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::options().read(true).write(true).open(path)?;
         lock(|| file.try_lock())?;
@@ -77,7 +77,7 @@ impl Store {
         verifier.set_repair_callback(move |_| note.set(true));
         Self::verify(&verifier, file.try_clone()?, path)?;
         if was_repaired.get() {
-            // It was not closed, perhaps because a sync failed.
+            // The store was not closed cleanly, perhaps because a sync failed.
             disk::rewrite(&file)?;
         }
         let file = FileBackend::new(file).map_err(unreadable)?;
@@ -90,22 +90,23 @@ impl Store {
         }
     }
 
-    /// As [`open`](Self::open), but no file is created, changed or removed, and commits are refused.
+    /// Like [`open`](Self::open), but creates, changes and removes no file, and rejects commits.
     ///
     /// # Errors
     ///
-    /// As there.
+    /// See [`open`](Self::open).
     pub fn open_to_read(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::open(path)?;
         lock(|| file.try_lock_shared())?;
         Self::verify(&builder(), file, path)
     }
 
-    /// Opens a store on storage other than a file, or makes it there with `history`.
+    /// Opens a store on a backend other than a file. If the backend is empty, creates the store with
+    /// `history`.
     ///
     /// # Errors
     ///
-    /// As [`open`](Self::open).
+    /// See [`open`](Self::open).
     pub fn on(storage: impl StorageBackend, history: &[Event]) -> Result<(Self, Hsm), StoreError> {
         let database = builder().create_with_backend(storage).map_err(failed)?;
         let is_new = read_table(&database.begin_read().map_err(failed)?, HISTORY)?.is_none();
@@ -127,7 +128,7 @@ impl Store {
             let is_sound = database.check_integrity().map_err(unreadable)?;
             if is_sound { Self::load(database, Some(path), Mode::ReadOnly) } else { Err(damaged()) }
         }));
-        // redb panics on pages that make no sense, and a damaged store must be reported, not crash all HSMs.
+        // redb panics on corrupt pages. A damaged store must be reported, not crash all HSMs.
         match opened.unwrap_or_else(|_| Err(damaged()))? {
             (store, hsm) if store.last > 0 => Ok((store, hsm)),
             _ => Err(StoreError::Empty),
@@ -135,7 +136,7 @@ impl Store {
     }
 
     fn load(database: Database, path: Option<&Path>, mode: Mode) -> Result<(Self, Hsm), StoreError> {
-        // A write transaction makes the tables that are missing, so that there is one way to read them.
+        // A write transaction creates missing tables, so the code below need not handle their absence.
         let transaction = begin_two_phase(&database)?;
         let journal = path.map_or(Ok(None), |path| Journal::migrate(path, &transaction))?;
         let (snapshot, mut hsm) = newest_snapshot(&transaction)?;
@@ -151,14 +152,14 @@ impl Store {
     }
 }
 
-/// With the number of the last decision in it.
+/// Returns the newest snapshot, and the number of the last decision that it includes.
 fn newest_snapshot(tables: &WriteTransaction) -> Result<(u64, Hsm), StoreError> {
     let snapshots = tables.open_table(SNAPSHOTS).map_err(failed)?;
     let Some((number, value)) = snapshots.last().map_err(failed)? else { return Ok((0, Hsm::default())) };
     Ok((number.value(), Hsm::read_snapshot(value.value()).map_err(not_read(number.value()))?))
 }
 
-/// Applies the decisions after `last`, and returns the number of the last of them.
+/// Applies the decisions after `last`, and returns the number of the last one applied.
 fn replay(tables: &WriteTransaction, mut last: u64, hsm: &mut Hsm) -> Result<u64, StoreError> {
     for row in tables.open_table(HISTORY).map_err(failed)?.range(last.saturating_add(1)..).map_err(failed)? {
         let (number, events) = row.map_err(failed)?;
@@ -177,7 +178,7 @@ fn write_history(database: &Database, events: &[Event]) -> Result<(), StoreError
     transaction.commit().map_err(failed)
 }
 
-/// Writes the state that a new store begins with, and the record of how it came about.
+/// Writes a new store's initial state, and the audit record of its creation.
 fn write_first(transaction: &WriteTransaction, hsm: &Hsm, record: &Event) -> Result<(), StoreError> {
     let mut rows = Vec::new();
     audit::add_rows(&mut rows, std::slice::from_ref(record))?;
@@ -199,7 +200,7 @@ fn builder() -> Builder {
     builder
 }
 
-/// Locks a store's file, and waits a little if it is in use.
+/// Locks a store's file, waiting briefly if it is in use.
 fn lock(attempt: impl Fn() -> Result<(), TryLockError>) -> Result<(), StoreError> {
     let deadline = Instant::now() + LOCK_PATIENCE;
     loop {
@@ -214,7 +215,8 @@ fn lock(attempt: impl Fn() -> Result<(), TryLockError>) -> Result<(), StoreError
     }
 }
 
-/// Names the system's reason, as the store need not be damaged.
+/// Converts an error from opening. System errors are kept apart, because they do not mean that the store is
+/// damaged.
 fn unreadable(error: DatabaseError) -> StoreError {
     match redb::Error::from(error) {
         redb::Error::Io(error) if error.raw_os_error().is_some() => StoreError::System(error),

@@ -1,4 +1,5 @@
-//! A copy-on-write view of a file: redb writes to every database that it opens, and here those writes stay in memory.
+//! A copy-on-write view of a file. redb writes to every database that it opens; here those writes stay in
+//! memory.
 
 use std::fs::File;
 use std::io;
@@ -7,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use redb::StorageBackend;
 
-/// A file that is only read, and the writes that it was spared.
+/// A read-only file, and the writes made on top of it.
 #[derive(Debug)]
 pub(super) struct Overlay {
     file: File,
@@ -17,9 +18,9 @@ pub(super) struct Overlay {
 #[derive(Debug)]
 struct State {
     length: u64,
-    /// How much of the file was never truncated away.
+    /// The length of the file's prefix that was never truncated.
     visible: u64,
-    /// Offsets and bytes, oldest first. They are few: a repair, and at most one migration.
+    /// The offsets and bytes written, oldest first. There are few: a repair, and at most one migration.
     writes: Vec<(u64, Vec<u8>)>,
 }
 
@@ -71,7 +72,7 @@ impl StorageBackend for Overlay {
     }
 }
 
-/// Zero if `to` is not after `from`.
+/// Returns `to - from`, or 0 if `to` is not after `from`.
 fn distance(from: u64, to: u64) -> usize {
     usize::try_from(to.saturating_sub(from)).unwrap_or(usize::MAX)
 }

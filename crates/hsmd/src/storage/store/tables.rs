@@ -27,7 +27,7 @@ pub(super) enum Table {
 }
 
 pub(super) fn write_rows(transaction: &WriteTransaction, rows: &[Row]) -> Result<(), StoreError> {
-    // Once for all: it takes longer than to write a row.
+    // Open each table once: opening takes longer than writing a row.
     let mut history = transaction.open_table(HISTORY).map_err(failed)?;
     let mut audit = transaction.open_table(AUDIT).map_err(failed)?;
     for Row { table, number, value } in rows {
@@ -48,12 +48,12 @@ pub(super) fn write_snapshot(
     insert(transaction, SNAPSHOTS, number, (SNAPSHOT, &hsm.snapshot()))
 }
 
-/// An HSM as a snapshot has it, with the format.
+/// Encodes an HSM as a snapshot, including the format byte.
 pub(crate) fn snapshot(hsm: &Hsm) -> postcard::Result<Vec<u8>> {
     encode(SNAPSHOT, &hsm.snapshot())
 }
 
-/// Writes a value in this format.
+/// Inserts a value with its format byte.
 pub(super) fn insert<T: Serialize + ?Sized>(
     transaction: &WriteTransaction,
     table: TableDefinition<'_, u64, &[u8]>,
@@ -66,14 +66,14 @@ pub(super) fn insert<T: Serialize + ?Sized>(
 }
 
 pub(super) fn encode<T: Serialize + ?Sized>(format: u8, value: &T) -> postcard::Result<Vec<u8>> {
-    // With room for all of it: a vector that grows is copied, and what it leaves is wiped.
+    // Allocate the exact size: a growing vector is copied, and the old buffer has to be wiped.
     let size = postcard::experimental::serialized_size(value)?;
     let mut bytes = Vec::with_capacity(size.saturating_add(1));
     bytes.push(format);
     postcard::to_extend(value, bytes)
 }
 
-/// `None` if nothing was ever written to it.
+/// Opens a table for reading. Returns `None` if it was never written.
 pub(super) fn read_table(
     transaction: &ReadTransaction,
     table: TableDefinition<'static, u64, &'static [u8]>,
