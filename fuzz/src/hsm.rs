@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 
 use hsm::{
     Certificates, Decision, Env, Event, Hsm, Identity, MAX_USERS, OwnerCertificates, PasswordHash, SessionId,
-    User, UserName, Verdict, Work, Worked,
+    User, UserName, Verdict, Work, WorkOutput,
 };
 use hsmd::engine::compute::compute;
 use hsmd::storage::vault::Vault;
@@ -99,36 +99,36 @@ impl World {
     }
 
     /// Passwords are their own hashes, and random numbers are predictable.
-    fn work(&self, work: &Work, request: &Request) -> Worked {
+    fn work(&self, work: &Work, request: &Request) -> WorkOutput {
         let given = || request.password().unwrap().expose().to_owned();
         match work {
-            Work::HashPassword => Worked::Hashed(PasswordHash(given())),
-            Work::CheckPassword(hash) => Worked::Checked { hash: hash.clone(), right: hash.0 == given() },
+            Work::HashPassword => WorkOutput::Hashed(PasswordHash(given())),
+            Work::CheckPassword(hash) => WorkOutput::Checked { hash: hash.clone(), right: hash.0 == given() },
             // An RSA or a DSA pair takes too long.
             Work::Generate(KeySpec::Rsa { .. } | KeySpec::RsaWithExponent { .. } | KeySpec::Dsa { .. }) => {
                 self.generated(KeySpec::Ec(Curve::P256))
             }
             Work::Generate(spec) => self.generated(*spec),
-            Work::Random => Worked::Random([self.asked; 32]),
-            Work::Compute(of) => Worked::Computed { of: of.clone(), result: compute(&self.vault, of) },
+            Work::Random => WorkOutput::Random([self.asked; 32]),
+            Work::Compute(of) => WorkOutput::Computed { of: of.clone(), result: compute(&self.vault, of) },
             Work::Attest(statement) => {
-                Worked::Attested { statement: statement.clone(), signature: Vec::new() }
+                WorkOutput::Attested { statement: statement.clone(), signature: Vec::new() }
             }
-            Work::Mask(copied) => Worked::Masked(self.vault.mask((**copied).clone()).unwrap()),
-            Work::Unmask(object) => Worked::Unmasked(self.vault.unmask(object).map(Box::new)),
-            Work::MaskAll(keys) => Worked::MaskedAll(self.vault.mask_all(keys.clone())),
+            Work::Mask(copied) => WorkOutput::Masked(self.vault.mask((**copied).clone()).unwrap()),
+            Work::Unmask(object) => WorkOutput::Unmasked(self.vault.unmask(object).map(Box::new)),
+            Work::MaskAll(keys) => WorkOutput::MaskedAll(self.vault.mask_all(keys.clone())),
             Work::UnmaskAll(objects) => {
-                Worked::UnmaskedAll(objects.iter().map(|object| self.vault.unmask(object)).collect())
+                WorkOutput::UnmaskedAll(objects.iter().map(|object| self.vault.unmask(object)).collect())
             }
             Work::Print(of) => {
-                let prints = of.iter().map(|hash| self.vault.prints(hash)).collect();
-                Worked::Printed { of: of.clone(), family: self.vault.family(), prints }
+                let prints = of.iter().map(|hash| self.vault.password_fingerprints(hash)).collect();
+                WorkOutput::Printed { of: of.clone(), family: self.vault.family(), prints }
             }
         }
     }
 
-    fn generated(&self, spec: KeySpec) -> Worked {
-        Worked::Generated(self.vault.generate(spec).unwrap())
+    fn generated(&self, spec: KeySpec) -> WorkOutput {
+        WorkOutput::Generated(self.vault.generate(spec).unwrap())
     }
 
     fn apply(&mut self, events: Vec<Event>) {
@@ -160,7 +160,7 @@ fn same(one: &protocol::user::UserRow, other: &protocol::user::UserRow) -> bool 
     one.user_type == other.user_type && one.name.eq_ignore_ascii_case(&other.name)
 }
 
-fn env(now: u64, worked: Option<&Worked>) -> Env<'_> {
+fn env(now: u64, worked: Option<&WorkOutput>) -> Env<'_> {
     Env { now, members: &[], max_connections: 1, certificates: certificates(), worked, keys: &[] }
 }
 

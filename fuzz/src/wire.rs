@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use protocol::message::{Call, Hello, Response, Welcome};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use wire::frame::{MAX_ANSWER, MAX_CALL, MAX_HELLO, decode, encode, frames};
+use wire::frame::{MAX_CALL, MAX_HELLO, MAX_RESPONSE, decode, encode, frames};
 
 /// The first byte says which message the rest of the stream is read as.
 pub fn run(bytes: &[u8]) {
@@ -14,7 +14,7 @@ pub fn run(bytes: &[u8]) {
         Some((b'h', stream)) => read::<Hello>(stream, MAX_HELLO),
         Some((b'w', stream)) => read::<Welcome>(stream, MAX_HELLO),
         Some((b'c', stream)) => read::<Call>(stream, MAX_CALL),
-        Some((b'a', stream)) => read::<Response>(stream, MAX_ANSWER),
+        Some((b'a', stream)) => read::<Response>(stream, MAX_RESPONSE),
         _ => {}
     }
 }

@@ -10,7 +10,7 @@ use files::without_number;
 use hsmd::provisioning::backup::BackupError;
 use hsmd::provisioning::init::InitError;
 use hsmd::serving::run::RunError;
-use hsmd::storage::folder::FolderError;
+use hsmd::storage::directory::DirectoryError;
 use protocol::ClusterType;
 use wire::anchor::AnchorError;
 use wire::pem_file::PemError;
@@ -23,7 +23,7 @@ pub enum DevError {
     Init(#[from] InitError),
     /// The folder does not hold a cluster.
     #[error(transparent)]
-    Folder(#[from] FolderError),
+    Folder(#[from] DirectoryError),
     /// The HSM in this folder does not start.
     #[error("{folder}: {1}", folder = .0.display())]
     Run(PathBuf, RunError),

@@ -25,11 +25,11 @@ use tokio::runtime::{Builder, Runtime};
 
 use client::cluster::{Dial, OpenOutcome, Owner};
 use files::config::{Config, ServerConfig};
-use hsmd::faults::{self, DirectError, Direction, Injector};
+use hsmd::faults::{self, FaultSpec, InjectError, Injector};
 use hsmd::provisioning::init::{self, InitError, Names, NewCluster};
-use hsmd::provisioning::pki::Vouching;
-use hsmd::serving::run::Running;
-use hsmd::storage::folder::{self, CONFIG};
+use hsmd::provisioning::pki::CaChoice;
+use hsmd::serving::run::RunningHsm;
+use hsmd::storage::directory::{CONFIG, hsm_directories};
 use hsmd::storage::settings::HashCost;
 use protocol::ClusterType;
 use protocol::message::PORT;
@@ -58,7 +58,7 @@ enum Role {
 /// HSMs with threads of their own: they answer other programs while this one waits at its prompt.
 struct Hsms {
     threads: Runtime,
-    running: Vec<Running>,
+    running: Vec<RunningHsm>,
 }
 
 impl Hsms {
@@ -127,7 +127,7 @@ impl Dev {
         if let Some(joined) = Self::join(folder, nodes, &sockets)? {
             return Ok(joined);
         }
-        for hsm in folder::hsm_folders(folder)? {
+        for hsm in hsm_directories(folder)? {
             sharing::make_private(&hsm).map_err(failed)?;
         }
         // On the same sockets as before, if they are free: programs that used the HSMs of a killed one find them again.
@@ -175,7 +175,7 @@ impl Dev {
     /// # Errors
     ///
     /// If there is no such server, or it cannot have the fault.
-    pub fn direct(&self, direction: &Direction) -> Result<(), DirectError> {
+    pub fn direct(&self, direction: &FaultSpec) -> Result<(), InjectError> {
         faults::inject(&self.injectors(), direction, None).map(drop)
     }
 
@@ -230,14 +230,14 @@ impl Dev {
 
     /// Runs the HSMs of a folder, on these sockets as far as they are free.
     fn run(folder: &Path, nodes: Option<u32>, sockets: &[SocketAddr]) -> Result<Self, DevError> {
-        let hsms = folder::hsm_folders(folder)?;
+        let hsms = hsm_directories(folder)?;
         must_have(folder, nodes, hsms.len())?;
         let config = Config::load(&folder.join(CONFIG))?;
         let threads = Runtime::new().map_err(DevError::Threads)?;
         let mut started = Hsms { threads, running: Vec::new() };
         let mut dials = Vec::new();
         for (number, (hsm, server)) in hsms.iter().zip(config.servers()).enumerate() {
-            let running = started.block_on(Running::start(hsm, Some(free(sockets.get(number)))));
+            let running = started.block_on(RunningHsm::start(hsm, Some(free(sockets.get(number)))));
             let running =
                 running.ok_or(DevError::NotRunning)?.map_err(|error| DevError::Run(hsm.clone(), error))?;
             dials.push(dial(running.address, server)?);
@@ -246,7 +246,7 @@ impl Dev {
         let cluster_type = started
             .running
             .iter()
-            .find_map(Running::engine)
+            .find_map(RunningHsm::engine)
             .map(|hsm| hsm.cluster_type())
             .unwrap_or_default();
         Ok(Self { config, dials, cluster_type, role: Role::Runs(started, None) })
@@ -307,7 +307,7 @@ fn init_if_absent(
 }
 
 fn new_cluster(nodes: u32, net: Ipv4Addr, password_hash: HashCost) -> NewCluster {
-    NewCluster { nodes, net, port: PORT, names: Names::Numbered, password_hash, vouching: Vouching::MadeHere }
+    NewCluster { nodes, net, port: PORT, names: Names::Numbered, password_hash, vouching: CaChoice::MadeHere }
 }
 
 fn is_absent_or_empty(folder: &Path) -> bool {

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use hsmd::storage::folder::CONFIG;
+use hsmd::storage::directory::CONFIG;
 
 const SOCKETS: &str = "dev.json";
 

@@ -42,7 +42,7 @@ impl Dev {
 
     fn set_temporary(&self) {
         let Role::Runs(hsms, _) = &self.role else { return };
-        for engine in hsms.running.iter().filter_map(super::Running::engine) {
+        for engine in hsms.running.iter().filter_map(super::RunningHsm::engine) {
             hsms.block_on(engine.with_store(Store::set_temporary));
         }
     }
@@ -70,14 +70,14 @@ impl Dev {
                 engine.set_members(members.clone()).await;
                 hsm.set_members(&members);
             }
-            hsms.running.iter().for_each(super::Running::follow_keys);
+            hsms.running.iter().for_each(super::RunningHsm::start_replication);
         });
     }
 
     /// The state of each HSM that this program runs.
     pub(crate) fn snapshots(&self) -> Vec<Hsm> {
         let Role::Runs(hsms, _) = &self.role else { return Vec::new() };
-        let engines = hsms.running.iter().filter_map(super::Running::engine);
+        let engines = hsms.running.iter().filter_map(super::RunningHsm::engine);
         engines.filter_map(|engine| hsms.block_on(engine.snapshot())?).collect()
     }
 

@@ -36,7 +36,7 @@ fn pieces_join_with_each_other_and_with_what_is_left() {
         let before = numbers(&audit(&[utf8(&hsm)]).with_code(0).stdout);
         assert_eq!(before[0], next);
         let shown = audit(&["prune", utf8(&hsm), utf8(&piece(number))]).with_code(0).stdout;
-        assert!(shown.starts_with(&format!("Dropped audit records {:#x} to ", before[0])), "{shown}");
+        assert!(shown.starts_with(&format!("Pruned audit records {:#x} to ", before[0])), "{shown}");
         assert_eq!(audit(&[utf8(&hsm)]).with_code(0).stdout, "");
         next = before.last().unwrap() + 1;
     }
@@ -50,7 +50,7 @@ fn pieces_join_with_each_other_and_with_what_is_left() {
     audit(&["verify", utf8(&piece(1)), utf8(&piece(2))]).with_code(0);
     let gap = audit(&["verify", utf8(&piece(0)), utf8(&piece(2))]).with_code(1).stderr;
     assert!(
-        gap.contains(&format!("{}: does not go on where the one before it ends", utf8(&piece(2)))),
+        gap.contains(&format!("{}: does not start where the previous file ends", utf8(&piece(2)))),
         "{gap}"
     );
     let last = numbers(&audit(&[utf8(&hsm)]).with_code(0).stdout);
@@ -75,7 +75,7 @@ fn pieces_may_overlap() {
     audit(&["verify", utf8(&early), utf8(&late), utf8(&hsm)]).with_code(0);
     for wrong in [[&late, &early], [&early, &cluster.path("hsm1")]] {
         let refused = audit(&["verify", utf8(wrong[0]), utf8(wrong[1])]).with_code(1).stderr;
-        assert!(refused.contains("does not go on where the one before it ends"), "{refused}");
+        assert!(refused.contains("does not start where the previous file ends"), "{refused}");
     }
 }
 
@@ -113,7 +113,7 @@ fn an_altered_piece_and_anothers_are_refused() {
     assert!(refused.contains("records 0x0 to 0x0 were neither pruned nor exported to it"), "{refused}");
     let other = cluster.path("hsm1");
     let refused = audit(&["prune", utf8(&other), utf8(&piece)]).with_code(1).stderr;
-    assert!(refused.contains("not pruned: it is not a piece of this HSM's audit log"), "{refused}");
+    assert!(refused.contains("not pruned: it is not a segment of this HSM's audit log"), "{refused}");
     audit(&["verify", utf8(&piece)]).with_code(0);
 }
 

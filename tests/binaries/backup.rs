@@ -70,7 +70,7 @@ fn a_stopped_hsm_is_backed_up_and_a_spoilt_backup_is_refused() {
     assert!(!key.exists());
     fs::rename(&aside, &key).unwrap();
     let whole_cluster = run(&mut hsmd(&["backup", utf8(&cluster.path("")), "--out", "x"]), "").with_code(1);
-    assert!(whole_cluster.stderr.contains("name an HSM's folder in it"), "{}", whole_cluster.stderr);
+    assert!(whole_cluster.stderr.contains("name an HSM's directory in it"), "{}", whole_cluster.stderr);
     let refused = || {
         let checked = run(&mut hsmd(&["check-backup", utf8(&file)]), "").with_code(1).stderr;
         assert!(checked.contains(utf8(&file)), "{checked}");

@@ -93,7 +93,7 @@ fn a_script_goes_on_when_all_hsms_listen() {
     first.kill();
     too_early("hsm0");
     let missing = wait(utf8(&cluster.path("nowhere")), "0").with_code(1).stderr;
-    assert!(missing.contains("nowhere: no such folder"), "{missing}");
+    assert!(missing.contains("nowhere: no such directory"), "{missing}");
 }
 
 #[test]

@@ -134,10 +134,10 @@ fn other_folders_files_and_nothing_are_refused_by_name() {
     fs::write(path("foreign/notes.txt"), "mine").unwrap();
     fs::write(path("file"), "mine").unwrap();
     for (name, reason) in [
-        ("empty", "neither an HSM's folder"),
-        ("foreign", "neither an HSM's folder"),
+        ("empty", "neither an HSM's directory"),
+        ("foreign", "neither an HSM's directory"),
         ("file", "Not a directory"),
-        ("absent", "no such folder"),
+        ("absent", "no such directory"),
     ] {
         let before = contents(home.path());
         let refused = failure(&["run", utf8(&path(name))]);

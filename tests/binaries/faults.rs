@@ -58,7 +58,7 @@ fn a_cluster_of_processes_fails_as_it_is_told() {
     let faults = ["--fault", "server 1 dies after 0", "--fault", "server 0 clock +1 day"];
     let daemon = Process::start(&mut hsmd(&[&["run", utf8(&folder)][..], &faults].concat()));
     daemon.wait_for_log("ready");
-    assert!(daemon.log().contains("FAULT ON PURPOSE: server 1 dies after 0"), "{}", daemon.log());
+    assert!(daemon.log().contains("Injected fault: server 1 dies after 0"), "{}", daemon.log());
     let ended = cluster.play("listUsers\n").with_code(4);
     assert_eq!(listed_users(&ended.stdout), [["1 CO admin", "2 AU app_user"]]);
     cluster.play("listUsers\n").with_code(3);

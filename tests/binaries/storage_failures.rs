@@ -143,7 +143,7 @@ fn a_suspended_hsmd_is_not_waited_for() {
     for one in asking {
         let failed = one.end().with_code(1).stderr;
         let line = format!(
-            "hsmd: {}: the running HSM does not answer: no answer for 10 s; is it suspended?\n",
+            "hsmd: {}: the running HSM does not respond: no response for 10 s; is it suspended?\n",
             utf8(&hsm)
         );
         assert_eq!(failed, line);

@@ -58,7 +58,7 @@ fn only_a_stopped_hsm_is_zeroized_and_only_if_its_id_is_typed() {
         assert!(refused.stderr.contains(&format!("not zeroized: that is not {id}")), "{}", refused.stderr);
     }
     let whole = run(&mut hsmd(&["zeroize", utf8(&cluster.path(""))]), "").with_code(1);
-    assert!(whole.stderr.contains("a cluster's folder"), "{}", whole.stderr);
+    assert!(whole.stderr.contains("a cluster's directory"), "{}", whole.stderr);
     // The store notes that it was opened, and nothing else.
     let but_store = |mut files: Vec<(String, Vec<u8>)>| {
         files.retain(|(name, _)| name != "hsm.redb");

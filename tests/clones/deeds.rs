@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use client::cluster::ServerError;
 use protocol::attribute::{Attribute, SetAttribute, Value};
-use protocol::compare::{KeyPrint, PrintKeys, PrintUsers, UserDetails};
+use protocol::compare::{KeyFingerprint, PrintKeys, PrintUsers, UserDetails};
 use protocol::key::{DeleteKey, FindKeys, GenerateKey, KeyHandle, ShareKey, Sharing, Template};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, UserId, UserType};
 
@@ -15,7 +15,7 @@ use crate::region::{AES, Dice, Region, secret};
 pub(crate) struct Contents {
     pub(crate) users: BTreeMap<(UserType, String), Option<UserDetails>>,
     /// With the names of the owner and of those who share it.
-    pub(crate) keys: BTreeMap<KeyHandle, (String, Vec<String>, KeyPrint)>,
+    pub(crate) keys: BTreeMap<KeyHandle, (String, Vec<String>, KeyFingerprint)>,
 }
 
 /// A change that one call makes.
@@ -45,10 +45,10 @@ impl Contents {
         let name = |id: &UserId| users.iter().find(|user| user.id == *id).unwrap().name.clone();
         let page = region.ask(server, PrintKeys { after: None }).await.unwrap();
         assert!(page.is_last);
-        let key = |key: &KeyPrint| {
+        let key = |key: &KeyFingerprint| {
             let mut sharers: Vec<_> = key.shared_with.iter().map(name).collect();
             sharers.sort();
-            let print = KeyPrint { owner: UserId(0), shared_with: Vec::new(), size: 0, ..key.clone() };
+            let print = KeyFingerprint { owner: UserId(0), shared_with: Vec::new(), size: 0, ..key.clone() };
             (key.handle, (name(&key.owner), sharers, print))
         };
         let keys = page.keys.iter().map(key).collect();

@@ -16,7 +16,7 @@ use hsmd::provisioning::init::{self, Names, NewCluster, identity};
 use hsmd::provisioning::member;
 use hsmd::provisioning::pki::Vouching;
 use hsmd::serving::run::Running;
-use hsmd::storage::folder::{CONFIG, SETTINGS};
+use hsmd::storage::directory::{CONFIG, SETTINGS};
 use protocol::device::Member;
 use protocol::key::KeyHandle;
 use serde_json::Value;

@@ -8,7 +8,7 @@ use protocol::key::{
     Template,
 };
 use protocol::masked::{
-    Existing, ExtractKey, ExtractUser, InsertKey, InsertUser, Inserted, MaskedObject, Place,
+    ExtractKey, ExtractUser, HandleChoice, InsertKey, InsertOutcome, InsertUser, MaskedObject, OnConflict,
 };
 use protocol::session::{Login, Logout};
 use protocol::user::{ChangePassword, CreateUser, ListUsers, UserId, UserRow, UserType};
@@ -148,15 +148,15 @@ impl Region {
         handle: KeyHandle,
         from: usize,
         to: usize,
-        existing: Existing,
-    ) -> Result<Inserted<KeyHandle>, ServerError> {
+        existing: OnConflict,
+    ) -> Result<InsertOutcome<KeyHandle>, ServerError> {
         let object = self.ask(from, ExtractKey { handle }).await?;
-        self.ask(to, InsertKey { object, place: Place::SameHandle, existing }).await
+        self.ask(to, InsertKey { object, place: HandleChoice::SameHandle, existing }).await
     }
 
     pub(crate) async fn sync_user(&mut self, name: &str, from: usize, to: usize) -> Result<(), ServerError> {
         let object = self.extract_user(name, from).await;
-        self.insert_user(&object, to, Existing::Replace).await.map(drop)
+        self.insert_user(&object, to, OnConflict::Replace).await.map(drop)
     }
 
     pub(crate) async fn extract_user(&mut self, name: &str, from: usize) -> MaskedObject {
@@ -168,8 +168,8 @@ impl Region {
         &mut self,
         object: &MaskedObject,
         to: usize,
-        existing: Existing,
-    ) -> Result<Inserted<UserId>, ServerError> {
+        existing: OnConflict,
+    ) -> Result<InsertOutcome<UserId>, ServerError> {
         self.ask(to, InsertUser { object: object.clone(), existing }).await
     }
 
@@ -185,7 +185,7 @@ impl Region {
         for (from, to) in self.ways() {
             let keys = self.ask(from, ListKeys { user: None, hash: false }).await.unwrap().keys;
             for (handle, _) in keys {
-                self.sync_key(handle, from, to, Existing::Compare).await.unwrap();
+                self.sync_key(handle, from, to, OnConflict::Compare).await.unwrap();
             }
         }
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use hsm::{CopiedKey, History, Offered, Performed, State, Version};
+use hsm::{CommittedOperation, CopiedKey, History, KeyState, OfferedKey, Version};
 use protocol::cipher::ONE_TIME_KEY;
 use protocol::key::KeyHandle;
 use protocol::message::{OperationId, VERSION};
@@ -74,11 +74,11 @@ fn every_version_can_read_what_is_replicated_after_any_operation() {
     for reply in samples::<Reply>().into_iter().step_by(5) {
         let first = first_version(&reply);
         let mark = postcard::from_bytes(&[0; 32]).unwrap();
-        let offered = Offered::<CopiedKey> {
+        let offered = OfferedKey::<CopiedKey> {
             handle: KeyHandle(6),
-            version: Version { changes: 1, state: State::DELETED },
+            version: Version { changes: 1, state: KeyState::DELETED },
             past: History::default(),
-            performed: Some(Performed { id: OperationId(1), mark, reply, gave: None }),
+            performed: Some(CommittedOperation { id: OperationId(1), mark, reply, gave: None }),
             key: None,
         };
         assert_eq!(offered.since(), first);

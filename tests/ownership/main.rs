@@ -198,21 +198,13 @@ const UNSUITABLE: &[(&str, &str, &str)] = &[
         "customerCA.crt",
         "customerCA.crt: not for the cluster's key; it must be made from this cluster's CSR",
     ),
-    (
-        "expired.crt",
-        "customerCA.crt",
-        "expired.crt: not vouched for by customerCA.crt: certificate has expired",
-    ),
+    ("expired.crt", "customerCA.crt", "expired.crt: not issued by customerCA.crt: certificate has expired"),
     (
         "sha1.crt",
         "customerCA.crt",
-        "sha1.crt: not vouched for by customerCA.crt: unsupported signature algorithm 1.2.840.113549.1.1.5",
+        "sha1.crt: not issued by customerCA.crt: unsupported signature algorithm 1.2.840.113549.1.1.5",
     ),
-    (
-        "renamed.crt",
-        "customerCA.crt",
-        "renamed.crt: not vouched for by customerCA.crt: subject is not an HSM's",
-    ),
+    ("renamed.crt", "customerCA.crt", "renamed.crt: not issued by customerCA.crt: subject is not an HSM's"),
     ("garbage", "customerCA.crt", "garbage: no PEM certificate in the file"),
     ("nothing", "customerCA.crt", "nothing: No such file or directory"),
     ("two.crt", "customerCA.crt", "two.crt: 2 certificates in the file, one expected"),
@@ -220,13 +212,9 @@ const UNSUITABLE: &[(&str, &str, &str)] = &[
     (
         "good.crt",
         "other_ca.crt",
-        "good.crt: not vouched for by other_ca.crt: unable to get local issuer certificate",
+        "good.crt: not issued by other_ca.crt: unable to get local issuer certificate",
     ),
-    (
-        "good.crt",
-        "same_name.crt",
-        "good.crt: not vouched for by same_name.crt: Certificate signature failure",
-    ),
+    ("good.crt", "same_name.crt", "good.crt: not issued by same_name.crt: Certificate signature failure"),
     ("good.crt", "good.crt", "good.crt: not a self-signed CA certificate"),
     ("below.crt", "intermediate.crt", "intermediate.crt: not a self-signed CA certificate"),
     (

@@ -78,7 +78,10 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("fuzz/run wire -max_total_time=240", "takes minutes"),
     ("cargo install cargo-mutants --locked", "changes the machine"),
     ("cargo mutants --re crates/hsm/src/quorum.rs", "takes an hour"),
-    ("cargo mutants --re cmu/change.rs -- --test binaries --test unauthenticated --test terminal", "takes an hour"),
+    (
+        "cargo mutants --re cmu/change.rs -- --test binaries --test unauthenticated --test terminal",
+        "takes an hour",
+    ),
     ("git diff main >target/change.diff", "a clone for tests has no main"),
     ("cargo mutants --in-diff target/change.diff", "takes minutes"),
 ];

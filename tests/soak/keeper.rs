@@ -92,7 +92,7 @@ impl Keeper {
             return true;
         }
         // On a busy machine that may be too short.
-        let is_late = ended.stderr.contains("no answer for 10 s");
+        let is_late = ended.stderr.contains("no response for 10 s");
         // It was pruned, and the HSM was down or its disk full since. If a record is lost, the next piece does not join.
         let is_empty = ended.stderr.contains("the audit log is empty");
         if before.is_some() && node.calm() == before && !is_late && !is_empty {

@@ -38,7 +38,7 @@ fn ctrl_c_ends_the_prompt_of_zeroize() {
     let dir = home.path().join("hsm").display().to_string();
     assert!(Command::new(hsmd).args(["init", &dir]).output().unwrap().status.success());
     let mut session = Session::start(&[hsmd, "zeroize", &dir].map(str::to_owned), "xterm");
-    session.wait_for("Type its id");
+    session.wait_for("Type its ID");
     session.send("\x03");
     assert!(!session.wait_for_end().success());
     assert!(

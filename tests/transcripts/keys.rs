@@ -2,7 +2,7 @@
 
 use client::cluster::{Cluster, PreparedRequest};
 use protocol::key::{GenerateKey, KeySpec, Lifetime, Template};
-use protocol::masked::{Existing, ExtractKey, InsertKey, Place};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, OnConflict};
 use protocol::session::Login;
 use protocol::user::{UserId, UserType};
 use protocol::{Operation, Secret};
@@ -56,7 +56,7 @@ pub(crate) async fn make(cluster: &mut Cluster, name: &str, new: &GenerateKey, e
     }
     for handle in handles {
         let object = ask(cluster, &everywhere[..1], ExtractKey { handle }).await.remove(0);
-        let (place, existing) = (Place::SameHandle, Existing::Compare);
+        let (place, existing) = (HandleChoice::SameHandle, OnConflict::Compare);
         ask(cluster, &everywhere[1..], InsertKey { object, place, existing }).await;
     }
 }

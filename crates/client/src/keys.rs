@@ -18,7 +18,7 @@ use crate::cluster::{Cluster, PrepareError, ServerError, ServerResult};
 use crate::copying::{AfterFailure, Control, Destination, Key, NotCopied, copy};
 use protocol::fence::{FenceKey, Fenced};
 use protocol::key::{DeleteKey, DescribeKey, FindKeys, KeyDescription, KeyHandle, Lifetime};
-use protocol::masked::Existing;
+use protocol::masked::OnConflict;
 use protocol::search::{KeyRef, SearchKeys};
 use protocol::{Operation, Refusal};
 
@@ -210,11 +210,11 @@ async fn fill(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: 
     let holders = copies.holders();
     let others: Vec<_> =
         cluster.server_numbers().into_iter().filter(|number| !holders.contains(number)).collect();
-    fill_as(cluster, copies, (from, &others), handles, Existing::Commit).await;
+    fill_as(cluster, copies, (from, &others), handles, OnConflict::Commit).await;
     let older = copies.iter().filter(|(_, copied)| is_refusal(copied, Refusal::OlderRelease));
     let older: Vec<_> = older.map(|(number, _)| number).collect();
     if !older.is_empty() {
-        fill_as(cluster, copies, (from, &older), handles, Existing::Compare).await;
+        fill_as(cluster, copies, (from, &older), handles, OnConflict::Compare).await;
     }
 }
 
@@ -227,7 +227,7 @@ async fn fill_as(
     copies: &mut Copies,
     (from, to): (usize, &[usize]),
     handles: &[KeyHandle],
-    existing: Existing,
+    existing: OnConflict,
 ) {
     let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, existing)).collect();
     let mut others: Vec<_> = to.iter().map(|number| Destination::new(*number, wanted.clone())).collect();

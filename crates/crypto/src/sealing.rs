@@ -16,7 +16,7 @@ use zeroize::Zeroizing;
 
 use protocol::SecretBytes;
 use protocol::cipher::ONE_TIME_KEY;
-use protocol::wrap::Sealed;
+use protocol::wrap::SealedBytes;
 
 /// One who waits for an answer.
 pub struct Recipient {
@@ -59,7 +59,7 @@ impl Recipient {
     /// # Errors
     ///
     /// If they were altered, or are for somebody else.
-    pub fn open(&self, sealed: &Sealed) -> Result<SecretBytes, SealFailed> {
+    pub fn open(&self, sealed: &SealedBytes) -> Result<SecretBytes, SealFailed> {
         open(&agree(&self.private, &sealed.sender, [&sealed.sender, &self.public])?, sealed.sealed.clone())
             .map(|bytes| SecretBytes::new(bytes.into()))
     }
@@ -91,7 +91,7 @@ impl OneTimeKey {
     /// # Errors
     ///
     /// If it was altered, or sealed with a different key.
-    pub fn open(self, sealed: Sealed) -> Result<Vec<u8>, SealFailed> {
+    pub fn open(self, sealed: SealedBytes) -> Result<Vec<u8>, SealFailed> {
         open(&aes(self.expose())?, sealed.sealed)
     }
 }
@@ -101,7 +101,7 @@ impl OneTimeKey {
 /// # Errors
 ///
 /// If the recipient is neither.
-pub fn seal_data(recipient: &[u8], bytes: &[u8]) -> Result<Sealed, SealFailed> {
+pub fn seal_data(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealFailed> {
     if recipient.len() == ONE_TIME_KEY {
         seal_with(&aes(recipient)?, Vec::new(), bytes)
     } else {
@@ -114,7 +114,7 @@ pub fn seal_data(recipient: &[u8], bytes: &[u8]) -> Result<Sealed, SealFailed> {
 /// # Errors
 ///
 /// If it is not a point on P-256, or the library fails.
-pub fn seal(recipient: &[u8], bytes: &[u8]) -> Result<Sealed, SealFailed> {
+pub fn seal(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealFailed> {
     let Recipient { private, public } = Recipient::new()?;
     seal_with(&agree(&private, recipient, [&public, recipient])?, public, bytes)
 }
@@ -129,12 +129,12 @@ fn open(key: &LessSafeKey, mut bytes: Vec<u8>) -> Result<Vec<u8>, SealFailed> {
     Ok(bytes)
 }
 
-fn seal_with(key: &LessSafeKey, sender: Vec<u8>, bytes: &[u8]) -> Result<Sealed, SealFailed> {
+fn seal_with(key: &LessSafeKey, sender: Vec<u8>, bytes: &[u8]) -> Result<SealedBytes, SealFailed> {
     // With room for the tag, the vector never grows: growing would leave a copy of the plaintext in freed memory.
     let mut sealed = Vec::with_capacity(bytes.len().saturating_add(AES_256_GCM.tag_len()));
     sealed.extend_from_slice(bytes);
     key.seal_in_place_append_tag(nonce(), Aad::empty(), &mut sealed)?;
-    Ok(Sealed { sender, sealed })
+    Ok(SealedBytes { sender, sealed })
 }
 
 /// Both public keys go into the derived key: an answer opens only as what it was sealed as.

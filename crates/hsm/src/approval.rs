@@ -1,7 +1,7 @@
 //! Checks that a request has the quorum approvals that it needs.
 
-use super::Case;
-use super::permission::is_about;
+use super::Context;
+use super::permission::names_user;
 use protocol::creation::{CreateKeys, KeySource};
 use protocol::key::KeyHandle;
 use protocol::quorum::Service;
@@ -9,7 +9,7 @@ use protocol::{Access, Refusal, Request};
 
 /// One approval that a request needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Needed {
+pub(super) struct RequiredApproval {
     pub(super) service: Service,
     /// The key, or 0 if the approval is not about one.
     pub(super) key: KeyHandle,
@@ -17,29 +17,31 @@ pub(super) struct Needed {
     pub(super) m: u8,
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Returns the tokens that approve a request, one for each approval that it needs.
     pub(super) fn approvals(&self, request: &Request) -> Result<Vec<u32>, Refusal> {
-        let approved = |needed: Needed| {
-            if wrapping_key(request) != Some(needed.key) {
-                return self.approved_token(needed).ok_or(Refusal::MxnAuthFailed);
+        let approved = |required: RequiredApproval| {
+            if wrapping_key(request) != Some(required.key) {
+                return self.approved_token(required).ok_or(Refusal::MxnAuthFailed);
             }
             // AWS counts wrapping as management of both keys. A token for using the wrapping key is also
             // accepted, if it has enough approvals for both services.
             let token = |service| {
-                let m =
-                    self.hsm.m_of(service, needed.key).max(self.hsm.m_of(Service::ManageKey, needed.key))?;
-                self.approved_token(Needed { service, m, ..needed })
+                let m = self
+                    .hsm
+                    .required_m(service, required.key)
+                    .max(self.hsm.required_m(Service::ManageKey, required.key))?;
+                self.approved_token(RequiredApproval { service, m, ..required })
             };
             token(Service::ManageKey).or_else(|| token(Service::UseKey)).ok_or(Refusal::MxnAuthFailed)
         };
-        self.needed(request).into_iter().map(approved).collect()
+        self.required_approvals(request).into_iter().map(approved).collect()
     }
 
-    pub(super) fn needed(&self, request: &Request) -> Vec<Needed> {
+    pub(super) fn required_approvals(&self, request: &Request) -> Vec<RequiredApproval> {
         let Some(service) = request.service() else { return Vec::new() };
         // Changing one's own password needs no approval.
-        let is_own = self.user().is_ok_and(|(_, user)| is_about(request, user));
+        let is_own = self.user().is_ok_and(|(_, user)| names_user(request, user));
         if is_own && request.access() == Access::OfficerOrSelf {
             return Vec::new();
         }
@@ -54,10 +56,10 @@ impl Case<'_> {
         };
         if keys == [None, None] {
             // A key operation that names no key cannot be approved.
-            return vec![Needed { service, key: KeyHandle(0), m: u8::MAX }];
+            return vec![RequiredApproval { service, key: KeyHandle(0), m: u8::MAX }];
         }
-        let needed = |key| self.hsm.m_of(service, key).map(|m| Needed { service, key, m });
-        keys.into_iter().flatten().filter_map(needed).collect()
+        let required = |key| self.hsm.required_m(service, key).map(|m| RequiredApproval { service, key, m });
+        keys.into_iter().flatten().filter_map(required).collect()
     }
 }
 

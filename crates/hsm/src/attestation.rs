@@ -1,23 +1,23 @@
 //! The rule for attestation.
 
-use super::{Case, Decide, Decided, No, Ruling, Work, Worked};
+use super::{Accepted, Context, Decide, RuleError, RuleResult, Work, WorkOutput};
 use protocol::Refusal;
 use protocol::attestation::{Attest, Attestation, MAX_ATTESTED, Statement};
 
 impl Decide for Attest {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Attestation> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Attestation> {
         if !(1..=MAX_ATTESTED).contains(&self.handles.len()) {
             return Err(Refusal::InvalidInput.into());
         }
-        let attributes = |handle| Ok((handle, case.usable_key(handle)?.attributes.clone()));
+        let attributes = |handle| Ok((handle, context.usable_key(handle)?.attributes.clone()));
         let keys = self.handles.iter().copied().map(attributes).collect::<Result<_, Refusal>>()?;
-        let hsm_id = case.hsm.identity.hsm_id.clone();
+        let hsm_id = context.hsm.identity.hsm_id.clone();
         let statement = Statement { nonce: self.nonce, hsm_id, keys }.encode();
-        match case.env.worked {
-            Some(Worked::Attested { statement: signed, signature }) if *signed == statement => {
-                Ok(Decided::read(Attestation { statement, signature: signature.clone() }))
+        match context.env.worked {
+            Some(WorkOutput::Attested { statement: signed, signature }) if *signed == statement => {
+                Ok(Accepted::read(Attestation { statement, signature: signature.clone() }))
             }
-            _ => Err(No::Needs(Work::Attest(statement))),
+            _ => Err(RuleError::Needs(Work::Attest(statement))),
         }
     }
 }

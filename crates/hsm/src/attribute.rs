@@ -1,6 +1,6 @@
 //! The rules for the attributes of keys.
 
-use super::{Case, Decide, Decided, Event, Key, Ruling};
+use super::{Accepted, Context, Decide, Event, Key, RuleResult};
 use protocol::Refusal;
 use protocol::amendment::{AmendKey, Amendment, InspectKey, KeyDetails};
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, SetBy, Value};
@@ -8,25 +8,25 @@ use protocol::key::{KeyClass, KeyHandle, MAX_ID, MAX_TEXT};
 use protocol::key_properties::KeyProperties;
 
 impl Decide for ReadAttributes {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Attributes> {
-        Ok(Decided::read(case.usable_key(self.handle)?.attributes.clone()))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Attributes> {
+        Ok(Accepted::read(context.usable_key(self.handle)?.attributes.clone()))
     }
 }
 
 impl Decide for InspectKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<KeyDetails> {
-        let key = case.inspectable_key(self.handle)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<KeyDetails> {
+        let key = context.inspectable_key(self.handle)?;
         let attributes = Attributes { unmodifiable: key.properties.unmodifiable, ..key.attributes.clone() };
-        Ok(Decided::read(KeyDetails::new(key.description(), attributes)))
+        Ok(Accepted::read(KeyDetails::new(key.description(), attributes)))
     }
 }
 
 impl Decide for AmendKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let handle = self.handle;
-        let key = case.own_key(handle)?;
+        let key = context.own_key(handle)?;
         let set = |attribute, value| Event::AttributeSet { handle, attribute, value };
-        Ok(Decided::done(match &self.amendment {
+        Ok(Accepted::with_event(match &self.amendment {
             Amendment::Unmodifiable => {
                 let properties = KeyProperties { unmodifiable: true, ..key.properties.clone() };
                 Event::KeyPropertiesSet { handle, properties }
@@ -42,10 +42,10 @@ impl Decide for AmendKey {
 }
 
 impl Decide for SetAttribute {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let key = match self.attribute.set_by() {
-            SetBy::Officer => case.hsm.keys.get(self.handle)?,
-            SetBy::Owner => case.own_key(self.handle)?,
+            SetBy::Officer => context.hsm.keys.get(self.handle)?,
+            SetBy::Owner => context.own_key(self.handle)?,
             SetBy::Nobody => return Err(Refusal::AttributeReadOnly.into()),
         };
         // A CO can still withdraw trust, and a client that closes a session can still delete its session
@@ -56,7 +56,9 @@ impl Decide for SetAttribute {
             return Err(Refusal::AttributeReadOnly.into());
         }
         let after = apply(self, &key.attributes).ok_or(Refusal::InvalidInput)?;
-        let (handle, attribute, value) = (self.handle, self.attribute, self.value.clone());
+        let handle = self.handle;
+        let attribute = self.attribute;
+        let value = self.value.clone();
         let becomes_token = after.token && !key.attributes.token;
         let is_about_trust = attribute == Attribute::Trusted && (key.attributes.trusted || after.trusted);
         let set = if becomes_token {
@@ -65,17 +67,17 @@ impl Decide for SetAttribute {
         } else {
             Event::AttributeSet { handle, attribute, value }
         };
-        let guards = if is_about_trust { case.guards(key) } else { Vec::new() };
-        Ok(Decided::new((), [set].into_iter().chain(guards).collect()))
+        let guards = if is_about_trust { context.guard_related_keys(key) } else { Vec::new() };
+        Ok(Accepted::new((), [set].into_iter().chain(guards).collect()))
     }
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Returns the events that set `wrap_with_trusted` on every key that can decrypt what `trusted` encrypts,
     /// so that none of them can leak it. This also applies when trust is withdrawn.
-    fn guards(&self, trusted: &Key) -> Vec<Event> {
+    fn guard_related_keys(&self, trusted: &Key) -> Vec<Event> {
         let unguarded =
-            |(_, key): &(KeyHandle, &Key)| key.is_twin_of(trusted) && !key.attributes.wrap_with_trusted;
+            |(_, key): &(KeyHandle, &Key)| key.is_related_to(trusted) && !key.attributes.wrap_with_trusted;
         let guard = |(handle, _)| Event::AttributeSet {
             handle,
             attribute: Attribute::WrapWithTrusted,

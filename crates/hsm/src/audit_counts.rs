@@ -11,7 +11,7 @@ use super::audit::{AuditRecord, AuditedCommand, CommandCount, Opcode};
 use super::{Event, Hsm};
 
 /// The minimum interval between two records of one kind.
-const PAUSE: Duration = Duration::from_secs(60);
+const RECORD_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The unauthenticated commands that are not recorded yet, by opcode and refusal. Both sets are finite, so
 /// the map is bounded.
@@ -23,34 +23,34 @@ pub struct AuditCounts(BTreeMap<(Opcode, Option<u32>), Kind>);
 struct Kind {
     /// The time of the last record, in microseconds since the Unix epoch.
     recorded: Option<u64>,
-    pending: Option<AlikeCommands>,
+    pending: Option<CommandGroup>,
 }
 
 /// Commands that share one audit record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AlikeCommands {
-    deed: AuditedCommand,
+pub struct CommandGroup {
+    command: AuditedCommand,
     tally: CommandCount,
 }
 
 impl AuditCounts {
     /// Counts one command.
-    pub fn note(&mut self, deed: AuditedCommand, address: IpAddr) {
+    pub fn count(&mut self, command: AuditedCommand, address: IpAddr) {
         let tally = CommandCount { count: 1, addresses: BTreeSet::from([address]), others: false };
-        self.add(AlikeCommands { deed, tally });
+        self.add(CommandGroup { command, tally });
     }
 
-    fn add(&mut self, deeds: AlikeCommands) {
-        let kind = self.0.entry(deeds.deed.kind()).or_default();
+    fn add(&mut self, group: CommandGroup) {
+        let kind = self.0.entry(group.command.kind()).or_default();
         match &mut kind.pending {
-            Some(pending) => pending.add(deeds),
-            pending @ None => *pending = Some(deeds),
+            Some(pending) => pending.add(group),
+            pending @ None => *pending = Some(group),
         }
     }
 
     /// Takes the commands that are due for a record: the first of a kind at once, and later ones after a
     /// minute.
-    pub fn due(&mut self, now: u64) -> Vec<AlikeCommands> {
+    pub fn take_due(&mut self, now: u64) -> Vec<CommandGroup> {
         let mut due = Vec::new();
         for kind in self.0.values_mut().filter(|kind| kind.wait(now).is_some_and(|wait| wait.is_zero())) {
             due.extend(kind.pending.take());
@@ -60,17 +60,17 @@ impl AuditCounts {
     }
 
     /// Takes all pending commands.
-    pub fn rest(&mut self) -> Vec<AlikeCommands> {
+    pub fn take_all(&mut self) -> Vec<CommandGroup> {
         self.0.values_mut().filter_map(|kind| kind.pending.take()).collect()
     }
 
     /// Returns commands that could not be recorded to the pending ones.
-    pub fn put_back(&mut self, due: Vec<AlikeCommands>) {
-        for deeds in due {
-            if let Some(kind) = self.0.get_mut(&deeds.deed.kind()) {
+    pub fn put_back(&mut self, due: Vec<CommandGroup>) {
+        for group in due {
+            if let Some(kind) = self.0.get_mut(&group.command.kind()) {
                 kind.recorded = None;
             }
-            self.add(deeds);
+            self.add(group);
         }
     }
 
@@ -86,13 +86,13 @@ impl Kind {
         self.pending.as_ref()?;
         // Setting the clock back must not extend the interval.
         let since = self.recorded.map(|recorded| Duration::from_micros(now.abs_diff(recorded)));
-        Some(since.map_or(Duration::ZERO, |since| PAUSE.saturating_sub(since)))
+        Some(since.map_or(Duration::ZERO, |since| RECORD_INTERVAL.saturating_sub(since)))
     }
 }
 
-impl AlikeCommands {
+impl CommandGroup {
     fn add(&mut self, other: Self) {
-        self.deed.keep_common(&other.deed);
+        self.command.keep_common(&other.command);
         self.tally.add(other.tally);
     }
 }
@@ -100,11 +100,11 @@ impl AlikeCommands {
 impl Hsm {
     /// Returns consecutive audit records for groups of unauthenticated commands.
     #[must_use]
-    pub fn tallied(&self, due: &[AlikeCommands], now: u64) -> Vec<Event> {
+    pub fn tallied(&self, due: &[CommandGroup], now: u64) -> Vec<Event> {
         let mut head = self.audit.clone();
-        let record = |AlikeCommands { deed, tally }: &AlikeCommands| {
+        let record = |CommandGroup { command, tally }: &CommandGroup| {
             let tally = Some(tally.clone());
-            let record = AuditRecord { tally, ..head.next(deed.clone(), now, self.reboots) };
+            let record = AuditRecord { tally, ..head.next(command.clone(), now, self.reboots) };
             head = record.head();
             record.into()
         };
@@ -117,7 +117,7 @@ mod tests {
     use core::net::IpAddr;
     use core::time::Duration;
 
-    use super::{AuditCounts, PAUSE};
+    use super::{AuditCounts, RECORD_INTERVAL};
     use crate::SessionId;
     use crate::audit::{AuditedCommand, CommandCount, KeyField, MAX_ADDRESSES, Opcode};
     use protocol::Refusal;
@@ -126,7 +126,7 @@ mod tests {
 
     const MINUTE: u64 = 60_000_000;
 
-    fn deed(session: u32, name: &str) -> AuditedCommand {
+    fn command(session: u32, name: &str) -> AuditedCommand {
         AuditedCommand {
             opcode: Opcode(0x0d),
             refusal: Some(Refusal::NoSuchUser),
@@ -142,56 +142,56 @@ mod tests {
 
     #[test]
     fn the_first_is_due_at_once_and_the_others_together_after_a_minute() {
-        let mut strangers = AuditCounts::default();
-        strangers.note(deed(1, "bill"), address(1));
-        let first = strangers.due(MINUTE);
-        assert_eq!((first[0].tally.count, &first[0].deed), (1, &deed(1, "bill")));
+        let mut counts = AuditCounts::default();
+        counts.count(command(1, "bill"), address(1));
+        let first = counts.take_due(MINUTE);
+        assert_eq!((first[0].tally.count, &first[0].command), (1, &command(1, "bill")));
         for session in 2..102 {
-            strangers.note(deed(session, "bill"), address(1));
-            assert!(strangers.due(2 * MINUTE - 1).is_empty());
+            counts.count(command(session, "bill"), address(1));
+            assert!(counts.take_due(2 * MINUTE - 1).is_empty());
         }
-        let others = strangers.due(2 * MINUTE);
+        let others = counts.take_due(2 * MINUTE);
         assert_eq!((others[0].tally.count, others.len()), (100, 1));
-        assert_eq!(others[0].deed, deed(0, "bill"), "no session did all of it");
-        assert_eq!(strangers.wait(2 * MINUTE), None);
-        strangers.note(deed(1, "bill"), address(1));
-        assert_eq!(strangers.wait(2 * MINUTE + 1), Some(PAUSE - Duration::from_micros(1)));
+        assert_eq!(others[0].command, command(0, "bill"), "no session did all of it");
+        assert_eq!(counts.wait(2 * MINUTE), None);
+        counts.count(command(1, "bill"), address(1));
+        assert_eq!(counts.wait(2 * MINUTE + 1), Some(RECORD_INTERVAL - Duration::from_micros(1)));
     }
 
     #[test]
-    fn a_record_says_what_all_that_it_counts_have_in_common() {
+    fn a_record_keeps_only_the_fields_that_its_commands_share() {
         let key = |number| Some((KeyHandle(number), KeyField::Private));
-        let of_key = |number| AuditedCommand { user: None, key: key(number), ..deed(7, "") };
+        let of_key = |number| AuditedCommand { user: None, key: key(number), ..command(7, "") };
         for (second, expected) in [(6, key(6)), (8, None)] {
-            let mut strangers = AuditCounts::default();
-            strangers.note(of_key(6), address(1));
-            strangers.note(of_key(second), address(1));
-            let deed = strangers.rest().remove(0).deed;
-            assert_eq!((deed.session, deed.key), (SessionId(7), expected));
+            let mut counts = AuditCounts::default();
+            counts.count(of_key(6), address(1));
+            counts.count(of_key(second), address(1));
+            let command = counts.take_all().remove(0).command;
+            assert_eq!((command.session, command.key), (SessionId(7), expected));
         }
     }
 
     #[test]
-    fn what_could_not_be_recorded_is_not_lost() {
-        let mut strangers = AuditCounts::default();
-        strangers.note(deed(1, "bill"), address(1));
-        let due = strangers.due(MINUTE);
-        strangers.note(deed(1, "joe"), address(2));
-        strangers.put_back(due);
-        let due = strangers.due(MINUTE + 1);
+    fn commands_that_could_not_be_recorded_are_kept() {
+        let mut counts = AuditCounts::default();
+        counts.count(command(1, "bill"), address(1));
+        let due = counts.take_due(MINUTE);
+        counts.count(command(1, "joe"), address(2));
+        counts.put_back(due);
+        let due = counts.take_due(MINUTE + 1);
         assert_eq!((due[0].tally.count, due[0].tally.addresses.len()), (2, 2));
-        assert_eq!(due[0].deed.user, None, "two names were tried");
+        assert_eq!(due[0].command.user, None, "two names were tried");
     }
 
     #[test]
-    fn a_record_names_only_so_many_addresses() {
-        let mut strangers = AuditCounts::default();
-        (0..200).for_each(|last| strangers.note(deed(1, "bill"), address(last)));
-        let tally = strangers.rest().remove(0).tally;
+    fn the_addresses_in_a_record_are_limited() {
+        let mut counts = AuditCounts::default();
+        (0..200).for_each(|last| counts.count(command(1, "bill"), address(last)));
+        let tally = counts.take_all().remove(0).tally;
         assert_eq!((tally.count, tally.addresses.len(), tally.others), (200, MAX_ADDRESSES, true));
         // Commands that could not be recorded are merged with later ones.
-        let (mut few, many) =
-            (CommandCount::default(), CommandCount { others: true, ..CommandCount::default() });
+        let mut few = CommandCount::default();
+        let many = CommandCount { others: true, ..CommandCount::default() };
         few.add(CommandCount::default());
         assert!(!few.others);
         few.add(many);

@@ -1,6 +1,6 @@
 //! The HSM's certificates, and the restrictions on an HSM that has no owner yet.
 
-use super::{Case, Decide, Decided, Ruling};
+use super::{Accepted, Context, Decide, RuleResult};
 use protocol::certificate::{Certificate, CertificateKind, GetCertificate};
 use protocol::{Access, Refusal, Request};
 
@@ -38,9 +38,9 @@ impl Certificates {
     }
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Rejects all but public requests until the cluster is initialized.
-    pub(super) fn must_have_owner(&self, request: &Request) -> Result<(), Refusal> {
+    pub(super) fn check_initialized(&self, request: &Request) -> Result<(), Refusal> {
         match (request.access(), &self.env.certificates.owner) {
             (Access::Public, _) | (_, Some(_)) => Ok(()),
             (_, None) => Err(Refusal::NotInitialized),
@@ -49,8 +49,8 @@ impl Case<'_> {
 }
 
 impl Decide for GetCertificate {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Certificate> {
-        let certificate = case.env.certificates.of(self.kind).ok_or(Refusal::NotInitialized)?;
-        Ok(Decided::read(certificate.clone()))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Certificate> {
+        let certificate = context.env.certificates.of(self.kind).ok_or(Refusal::NotInitialized)?;
+        Ok(Accepted::read(certificate.clone()))
     }
 }

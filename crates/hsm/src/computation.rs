@@ -1,10 +1,10 @@
 //! Computations with key values, which rules never see in plaintext.
 
-use super::{Case, Material, NewKey, No, Work, Worked};
+use super::{Context, Material, NewKey, RuleError, Work, WorkOutput};
 use protocol::cipher::{CipherMechanism, MacMechanism};
 use protocol::derivation::Derivation;
 use protocol::key::{KeyClass, KeyType, PublicKeyInfo, SignMechanism};
-use protocol::wrap::{Sealed, WrappedBytes};
+use protocol::wrap::{SealedBytes, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 use protocol::{Refusal, SecretBytes};
 
@@ -51,18 +51,18 @@ pub enum Computation {
 
 /// The result of a [`Computation`].
 #[derive(Clone)]
-pub enum Computed {
+pub enum ComputationOutput {
     /// The result of [`Computation::Wrap`], [`Computation::WrapHost`] and [`Computation::Encrypt`].
     Wrapped(WrappedBytes),
     /// The result of [`Computation::Unwrap`], [`Computation::TakeInPublic`] and [`Computation::Derive`].
     Key(Box<NewKey>),
     /// The result of [`Computation::UnwrapHost`] and [`Computation::Decrypt`].
-    Sealed(Sealed),
+    Sealed(SealedBytes),
     /// The result of all others: a SubjectPublicKeyInfo in DER, a signature, or nothing.
     Bytes(Vec<u8>),
 }
 
-impl Computed {
+impl ComputationOutput {
     pub(super) fn wrapped(&self) -> Option<&WrappedBytes> {
         if let Self::Wrapped(wrapped) = self { Some(wrapped) } else { None }
     }
@@ -71,7 +71,7 @@ impl Computed {
         if let Self::Key(key) = self { Some(key) } else { None }
     }
 
-    pub(super) fn sealed(&self) -> Option<&Sealed> {
+    pub(super) fn sealed(&self) -> Option<&SealedBytes> {
         if let Self::Sealed(sealed) = self { Some(sealed) } else { None }
     }
 
@@ -80,20 +80,22 @@ impl Computed {
     }
 }
 
-impl<'a> Case<'a> {
+impl<'a> Context<'a> {
     /// Returns the result of a computation, or requests it. The result of a different computation is ignored,
     /// because a handle may refer to another key by now.
     pub(super) fn computed<T>(
         &self,
-        what: Computation,
-        kind: fn(&'a Computed) -> Option<&'a T>,
-    ) -> Result<&'a T, No> {
+        computation: Computation,
+        extract: fn(&'a ComputationOutput) -> Option<&'a T>,
+    ) -> Result<&'a T, RuleError> {
         match self.env.worked {
-            Some(Worked::Computed { of, result: Ok(result) }) if **of == what => {
-                kind(result).ok_or_else(|| Refusal::OutOfResources.into())
+            Some(WorkOutput::Computed { of, result: Ok(result) }) if **of == computation => {
+                extract(result).ok_or_else(|| Refusal::OutOfResources.into())
             }
-            Some(Worked::Computed { of, result: Err(refusal) }) if **of == what => Err((*refusal).into()),
-            _ => Err(No::Needs(Work::Compute(Box::new(what)))),
+            Some(WorkOutput::Computed { of, result: Err(refusal) }) if **of == computation => {
+                Err((*refusal).into())
+            }
+            _ => Err(RuleError::Needs(Work::Compute(Box::new(computation)))),
         }
     }
 }

@@ -15,8 +15,8 @@ use protocol::user::UserType;
 
 /// The plaintext of a masked object. Users are given by name, because their IDs differ between HSMs.
 #[derive(Clone, Deserialize)]
-#[serde(from = "Read")]
-pub enum Copied {
+#[serde(from = "Encoded")]
+pub enum CopiedObject {
     /// A key with its owner, sharing and quorum.
     Key(CopiedKey),
     /// A user with credentials.
@@ -52,7 +52,7 @@ pub struct CopiedUser {
 /// The serialized form. A key is written as the oldest variant that holds its properties, so that HSMs of
 /// earlier releases can read exactly the keys whose restrictions they can enforce.
 #[derive(Serialize)]
-enum Written<'a> {
+enum EncodedRef<'a> {
     Key(&'a CopiedKey),
     User(&'a CopiedUser),
     KeyWithTemplates(&'a CopiedKey, &'a KeyTemplates),
@@ -60,9 +60,9 @@ enum Written<'a> {
     KeyWithProperties(&'a CopiedKey, &'a KeyProperties),
 }
 
-/// The owned counterpart of [`Written`], for deserializing.
+/// The owned counterpart of [`EncodedRef`], for deserializing.
 #[derive(Deserialize)]
-enum Read {
+enum Encoded {
     Key(CopiedKey),
     User(CopiedUser),
     KeyWithTemplates(CopiedKey, Arc<KeyTemplates>),
@@ -70,31 +70,31 @@ enum Read {
     KeyWithProperties(CopiedKey, KeyProperties),
 }
 
-impl Serialize for Copied {
+impl Serialize for CopiedObject {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let written = match self {
+        let encoded = match self {
             Self::Key(key) if key.properties.since() >= TENTH => {
-                Written::KeyWithProperties(key, &key.properties)
+                EncodedRef::KeyWithProperties(key, &key.properties)
             }
             Self::Key(key) => match key.properties.templates.as_deref() {
-                templates if key.properties.unmodifiable => Written::UnmodifiableKey(key, templates),
-                Some(templates) => Written::KeyWithTemplates(key, templates),
-                None => Written::Key(key),
+                templates if key.properties.unmodifiable => EncodedRef::UnmodifiableKey(key, templates),
+                Some(templates) => EncodedRef::KeyWithTemplates(key, templates),
+                None => EncodedRef::Key(key),
             },
-            Self::User(user) => Written::User(user),
+            Self::User(user) => EncodedRef::User(user),
         };
-        written.serialize(serializer)
+        encoded.serialize(serializer)
     }
 }
 
-impl From<Read> for Copied {
-    fn from(read: Read) -> Self {
-        let (key, templates, unmodifiable) = match read {
-            Read::User(user) => return Self::User(user),
-            Read::KeyWithProperties(key, properties) => return Self::Key(CopiedKey { properties, ..key }),
-            Read::Key(key) => (key, None, false),
-            Read::KeyWithTemplates(key, templates) => (key, Some(templates), false),
-            Read::UnmodifiableKey(key, templates) => (key, templates, true),
+impl From<Encoded> for CopiedObject {
+    fn from(encoded: Encoded) -> Self {
+        let (key, templates, unmodifiable) = match encoded {
+            Encoded::User(user) => return Self::User(user),
+            Encoded::KeyWithProperties(key, properties) => return Self::Key(CopiedKey { properties, ..key }),
+            Encoded::Key(key) => (key, None, false),
+            Encoded::KeyWithTemplates(key, templates) => (key, Some(templates), false),
+            Encoded::UnmodifiableKey(key, templates) => (key, templates, true),
         };
         let properties =
             KeyProperties { templates, unmodifiable, ..KeyProperties::implied_by(&key.attributes) };

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::key_templates::must_suit;
-use super::{Case, Decide, Decided, Event, Hsm, Key, MAX_SHARED, Ruling};
+use super::key_templates::check_templates;
+use super::{Accepted, Context, Decide, Event, Hsm, Key, MAX_SHARED, RuleResult};
 use protocol::Refusal;
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::KeyClass;
@@ -11,33 +11,34 @@ use protocol::search::KeyRef;
 use protocol::user::UserType;
 
 impl Decide for CreateKeys {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<KeyRef>> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyRef>> {
         let templates = self.source.templates();
         let is_mixed = templates.array_windows().any(|[one, other]| one.lifetime != other.lifetime);
         if is_mixed || self.properties.len() > templates.len() {
             return Err(Refusal::InvalidInput.into());
         }
         let plain = match &self.source {
-            KeySource::Generate(generate) => generate.decide(case)?.events,
-            KeySource::Unwrap(unwrap) => unwrap.decide(case)?.events,
-            KeySource::Public(public) => public.decide(case)?.events,
-            KeySource::Derive(derive) => derive.decide(case)?.events,
+            KeySource::Generate(generate) => generate.decide(context)?.events,
+            KeySource::Unwrap(unwrap) => unwrap.decide(context)?.events,
+            KeySource::Public(public) => public.decide(context)?.events,
+            KeySource::Derive(derive) => derive.decide(context)?.events,
         };
-        let (mut created, mut events) = (Vec::new(), Vec::new());
+        let mut created = Vec::new();
+        let mut events = Vec::new();
         for (number, event) in plain.into_iter().enumerate() {
             let Event::KeyCreated { handle, mut key, .. } = event else { continue };
             for property in self.properties.get(number).into_iter().flatten() {
-                case.hsm.give(&mut key, property)?;
+                context.hsm.add_property(&mut key, property)?;
             }
-            created.push(KeyRef { handle, identity: case.hsm.identity_of(handle, &key) });
-            events.push(Event::KeyCreated { handle, key, session: Some(case.caller) });
+            created.push(KeyRef { handle, identity: context.hsm.identity_of(handle, &key) });
+            events.push(Event::KeyCreated { handle, key, session: Some(context.caller) });
         }
-        Ok(Decided { key: created.first().map(|key| key.handle), ..Decided::new(created, events) })
+        Ok(Accepted { key: created.first().map(|key| key.handle), ..Accepted::new(created, events) })
     }
 }
 
 impl Hsm {
-    fn give(&self, key: &mut Key, property: &Property) -> Result<(), Refusal> {
+    fn add_property(&self, key: &mut Key, property: &Property) -> Result<(), Refusal> {
         match property {
             Property::SharedWith(names) => {
                 for name in names {
@@ -49,13 +50,13 @@ impl Hsm {
                     return Err(Refusal::InvalidInput);
                 }
             }
-            Property::Quorum(m) if key.takes_quorum(*m) => key.m_value = *m,
+            Property::Quorum(m) if key.can_take_quorum(*m) => key.m_value = *m,
             Property::UseQuorum(m) if key.m_value > 1 && key.has_users_for(*m) => {
                 key.properties.use_quorum = Some(*m).filter(|m| *m != key.m_value);
             }
             Property::Quorum(_) | Property::UseQuorum(_) => return Err(Refusal::MValueInvalid),
             Property::Templates(templates) => {
-                must_suit(templates, key)?;
+                check_templates(templates, key)?;
                 key.properties.templates = Some(Arc::new(templates.clone()));
             }
             Property::Unmodifiable => key.properties.unmodifiable = true,

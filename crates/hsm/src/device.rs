@@ -1,6 +1,6 @@
 //! The rules for requests about the HSM itself and its cluster.
 
-use super::{Case, Decide, Decided, Ruling};
+use super::{Accepted, Context, Decide, RuleResult};
 use protocol::device::{
     DescribeHsm, DescribePartition, HsmDescription, ListMembers, Member, PartitionDescription,
 };
@@ -13,10 +13,10 @@ const PUBLIC_MEMORY: u32 = 560_596;
 const USER_MEMORY: u32 = 256;
 
 impl Decide for DescribeHsm {
-    fn decide(&self, case: &Case<'_>) -> Ruling<HsmDescription> {
-        let users = number(case.hsm.users.len());
-        Ok(Decided::read(HsmDescription {
-            serial_number: case.hsm.identity.serial_number.clone(),
+    fn decide(&self, context: &Context<'_>) -> RuleResult<HsmDescription> {
+        let users = to_u32(context.hsm.users.len());
+        Ok(Accepted::read(HsmDescription {
+            serial_number: context.hsm.identity.serial_number.clone(),
             total_public_memory: PUBLIC_MEMORY,
             free_public_memory: PUBLIC_MEMORY.saturating_sub(users.saturating_mul(USER_MEMORY)),
             firmware: (version(env!("CARGO_PKG_VERSION_MAJOR")), version(env!("CARGO_PKG_VERSION_MINOR"))),
@@ -26,39 +26,39 @@ impl Decide for DescribeHsm {
 }
 
 impl Decide for ListMembers {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<Member>> {
-        Ok(Decided::read(case.env.members.to_vec()))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<Member>> {
+        Ok(Accepted::read(context.env.members.to_vec()))
     }
 }
 
 impl Decide for DescribePartition {
-    fn decide(&self, case: &Case<'_>) -> Ruling<PartitionDescription> {
-        let hsm = case.hsm;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<PartitionDescription> {
+        let hsm = context.hsm;
         let (max_users, max_keys) = hsm.quotas();
         let token_keys = hsm.keys.tokens().count();
-        Ok(Decided::read(PartitionDescription {
+        Ok(Accepted::read(PartitionDescription {
             name: hsm.identity.hsm_id.clone(),
             node_id: hsm.identity.node_id,
-            max_users: number(max_users),
-            available_users: number(max_users.saturating_sub(hsm.users.len())),
-            max_keys: number(max_keys),
-            token_keys: number(token_keys),
-            session_keys: number(hsm.keys.len().saturating_sub(token_keys)),
-            sessions: number(hsm.sessions.len()),
-            max_connections: case.env.max_connections,
-            password_lengths: (number(*PASSWORD_LENGTHS.start()), number(*PASSWORD_LENGTHS.end())),
+            max_users: to_u32(max_users),
+            available_users: to_u32(max_users.saturating_sub(hsm.users.len())),
+            max_keys: to_u32(max_keys),
+            token_keys: to_u32(token_keys),
+            session_keys: to_u32(hsm.keys.len().saturating_sub(token_keys)),
+            sessions: to_u32(hsm.sessions.len()),
+            max_connections: context.env.max_connections,
+            password_lengths: (to_u32(*PASSWORD_LENGTHS.start()), to_u32(*PASSWORD_LENGTHS.end())),
             block_delete_user_with_keys: true,
-            cert_auth: case.env.certificates.owner.is_some(),
+            cert_auth: context.env.certificates.owner.is_some(),
             two_key_backup: false,
             cloning_method: 0,
             kek_method: 0,
-            approvers: number(hsm.approvers()),
+            approvers: to_u32(hsm.approvers()),
             m_values: hsm.all_m_values(),
         }))
     }
 }
 
-fn number(count: usize) -> u32 {
+fn to_u32(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::OfferedCertificate;
-use super::audit::{AuditRecord, KeyRecord, Tallied};
-use super::done::Performed;
+use super::audit::{AuditRecord, CountedRecord, KeyRecord};
+use super::idempotency::CommittedOperation;
 use super::key_format;
 use super::mutual_tls::MutualTlsChange;
 use super::{Challenge, History, Identity, Key, PasswordHash, PublicKey, QuorumKey, SessionId, User};
@@ -20,7 +20,7 @@ use protocol::user::{UserId, UserType};
 ///
 /// New variants must be appended: their order is the storage format.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "fields whose names say it all")]
+#[expect(missing_docs, reason = "the field names are self-explanatory")]
 pub enum Event {
     /// The HSM was created. This is always the first event.
     Made(Identity),
@@ -44,7 +44,7 @@ pub enum Event {
     /// A session's login ended.
     LoggedOut(SessionId),
     /// An operation was committed under an idempotency key.
-    Performed(Performed),
+    Performed(CommittedOperation),
     /// A record was appended to the audit log.
     Recorded(AuditRecord),
     /// [`KeyCreated`](Self::KeyCreated) of earlier releases, without the key's properties.
@@ -77,7 +77,7 @@ pub enum Event {
     /// A session's digest was used, whether or not the signature was valid.
     ChallengeUsed(SessionId),
     /// A record that counts unauthenticated commands was appended to the audit log.
-    Tallied(Tallied),
+    Tallied(CountedRecord),
     /// The owner of the HSM's directory unlocked a user.
     Unlocked(UserId),
     /// [`KeyFollowed`](Self::KeyFollowed) of earlier releases, without the key's properties.

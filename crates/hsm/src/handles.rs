@@ -38,11 +38,11 @@ mod tests {
     #[test]
     fn a_freed_handle_is_not_assigned_again_at_once_after_all_were_used() {
         let mut keys = Keys::default();
-        keys.use_up(0, KeyHandle(HANDLES_PER_NODE - 2));
+        keys.mark_assigned(0, KeyHandle(HANDLES_PER_NODE - 2));
         for expected in [HANDLES_PER_NODE - 1, 6, 7, 8] {
             assert_eq!(keys.handles(0, 1), Ok(vec![KeyHandle(expected)]));
-            keys.use_up(0, KeyHandle(expected));
-            keys.use_up(0, KeyHandle(500));
+            keys.mark_assigned(0, KeyHandle(expected));
+            keys.mark_assigned(0, KeyHandle(500));
         }
     }
 }

@@ -10,15 +10,15 @@ use super::hash::sha256;
 use super::key_format::BareKey;
 use super::template::with_template;
 use super::{
-    Case, Computation, Computed, Decide, Decided, Event, Hsm, Material, No, Prints, Ruling, SessionId, Work,
-    Worked,
+    Accepted, Computation, ComputationOutput, Context, Decide, Event, FingerprintCache, Hsm, Material,
+    RuleError, RuleResult, SessionId, Work, WorkOutput,
 };
 use protocol::Refusal;
 use protocol::attribute::Attributes;
 use protocol::key::{
     CreatePublicByTemplate, CreatePublicKey, DeleteKey, DescribeKey, FindHeldKeys, FindKeys,
-    GenerateByTemplate, GenerateKey, Hold, KeyClass, KeyDescription, KeyHandle, KeyList, KeySpec, Lifetime,
-    ListKeys, PublicKeyInfo, ReadPublicKey, SetKeyQuorum, ShareKey, Sharing, Template,
+    GenerateByTemplate, GenerateKey, KeyClass, KeyDescription, KeyHandle, KeyList, KeyRelation, KeySpec,
+    Lifetime, ListKeys, PublicKeyInfo, ReadPublicKey, SetKeyQuorum, ShareKey, Sharing, Template,
 };
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
@@ -64,7 +64,7 @@ pub struct Key {
     pub properties: KeyProperties,
     /// The cached fingerprints of this version of the key.
     #[serde(skip)]
-    pub prints: Prints,
+    pub prints: FingerprintCache,
 }
 
 impl Key {
@@ -79,10 +79,11 @@ impl Key {
 
     /// Returns whether either key can decrypt what the other encrypts: they have the same value, or form a
     /// pair.
-    pub(super) fn is_twin_of(&self, other: &Self) -> bool {
-        let (own, of_other) = (&self.attributes, &other.attributes);
+    pub(super) fn is_related_to(&self, other: &Self) -> bool {
+        let own = &self.attributes;
+        let theirs = &other.attributes;
         self.has_value_of(other)
-            || (own.key_type == of_other.key_type && own.modulus.is_some() && own.modulus == of_other.modulus)
+            || (own.key_type == theirs.key_type && own.modulus.is_some() && own.modulus == theirs.modulus)
     }
 
     pub(super) fn has_value_of(&self, other: &Self) -> bool {
@@ -90,9 +91,10 @@ impl Key {
     }
 
     /// Returns whether the key can be given this M value, which can be set only once.
-    pub(super) fn takes_quorum(&self, m: u8) -> bool {
-        let is_fit = self.attributes.token && self.attributes.class != KeyClass::Public && self.m_value < 2;
-        is_fit && self.has_users_for(m)
+    pub(super) fn can_take_quorum(&self, m: u8) -> bool {
+        let is_eligible =
+            self.attributes.token && self.attributes.class != KeyClass::Public && self.m_value < 2;
+        is_eligible && self.has_users_for(m)
     }
 
     /// Returns whether `m` is a valid quorum for the number of the key's users.
@@ -115,99 +117,104 @@ impl Key {
 }
 
 impl Decide for GenerateKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<KeyHandle>> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyHandle>> {
         let classes = classes_of(self.spec)?;
-        case.check(&self.template, classes)?;
-        match case.env.worked {
-            Some(Worked::Generated(new)) if new.len() == classes.len() => case.create(&self.template, new),
-            _ => Err(No::Needs(Work::Generate(self.spec))),
+        context.check_template(&self.template, classes)?;
+        match context.env.worked {
+            Some(WorkOutput::Generated(new)) if new.len() == classes.len() => {
+                context.create(&self.template, new)
+            }
+            _ => Err(RuleError::Needs(Work::Generate(self.spec))),
         }
     }
 }
 
 impl Decide for GenerateByTemplate {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<KeyHandle>> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyHandle>> {
         let classes = classes_of(self.spec)?;
         if self.templates.len() != classes.len() {
             return Err(Refusal::InvalidInput.into());
         }
-        case.check_each(&self.templates)?;
-        match case.env.worked {
-            Some(Worked::Generated(new)) if new.len() == classes.len() => case.create_each(
-                new.iter().zip(&self.templates).map(|(new, by)| with_template(new, by)).collect(),
+        context.check_key_templates(&self.templates)?;
+        match context.env.worked {
+            Some(WorkOutput::Generated(new)) if new.len() == classes.len() => context.create_each(
+                new.iter().zip(&self.templates).map(|(new, template)| with_template(new, template)).collect(),
             ),
-            _ => Err(No::Needs(Work::Generate(self.spec))),
+            _ => Err(RuleError::Needs(Work::Generate(self.spec))),
         }
     }
 }
 
 impl Decide for CreatePublicKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<KeyHandle> {
-        let (label, id) = (self.label.clone(), self.id.clone());
+    fn decide(&self, context: &Context<'_>) -> RuleResult<KeyHandle> {
+        let label = self.label.clone();
+        let id = self.id.clone();
         let template = Template { label, id, lifetime: self.lifetime, ..Template::default() };
-        case.check(&template, &[KeyClass::Public])?;
-        let key = case.computed(Computation::TakeInPublic(self.key.clone()), Computed::key)?;
-        case.take_in(&template, key.clone())
+        context.check_template(&template, &[KeyClass::Public])?;
+        let key = context.computed(Computation::TakeInPublic(self.key.clone()), ComputationOutput::key)?;
+        context.import_key(&template, key.clone())
     }
 }
 
 impl Decide for CreatePublicByTemplate {
-    fn decide(&self, case: &Case<'_>) -> Ruling<KeyHandle> {
-        case.check_each(slice::from_ref(&self.template))?;
-        let key = case.computed(Computation::TakeInPublic(self.key.clone()), Computed::key)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<KeyHandle> {
+        context.check_key_templates(slice::from_ref(&self.template))?;
+        let key = context.computed(Computation::TakeInPublic(self.key.clone()), ComputationOutput::key)?;
         let (key, template) = with_template(key, &self.template);
-        case.take_in(&template, key)
+        context.import_key(&template, key)
     }
 }
 
 impl Decide for ReadPublicKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<PublicKeyInfo> {
-        let key = case.usable_key(self.handle)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<PublicKeyInfo> {
+        let key = context.usable_key(self.handle)?;
         if key.attributes.class != KeyClass::Public {
             return Err(Refusal::KeyUnfit.into());
         }
-        let value = case.computed(Computation::ReadPublic(key.material.clone()), Computed::bytes)?;
-        Ok(Decided::read(PublicKeyInfo(value.clone())))
+        let value =
+            context.computed(Computation::ReadPublic(key.material.clone()), ComputationOutput::bytes)?;
+        Ok(Accepted::read(PublicKeyInfo(value.clone())))
     }
 }
 
 impl Decide for DeleteKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        if !case.own_key(self.handle)?.attributes.destroyable {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        if !context.own_key(self.handle)?.attributes.destroyable {
             return Err(Refusal::KeyNotDestroyable.into());
         }
-        Ok(Decided::done(Event::KeyDeleted(self.handle)))
+        Ok(Accepted::with_event(Event::KeyDeleted(self.handle)))
     }
 }
 
 impl Decide for FindKeys {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<KeyHandle>> {
-        let (user, _) = case.user()?;
-        let usable = case.hsm.keys.all().filter(|(_, key)| key.is_usable_by(user));
-        Ok(Decided::read(usable.filter(|(_, key)| matches(self, key)).map(|(handle, _)| handle).collect()))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyHandle>> {
+        let (user, _) = context.user()?;
+        let usable = context.hsm.keys.all().filter(|(_, key)| key.is_usable_by(user));
+        Ok(Accepted::read(usable.filter(|(_, key)| matches(self, key)).map(|(handle, _)| handle).collect()))
     }
 }
 
 impl Decide for FindHeldKeys {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<KeyHandle>> {
-        let (user, _) = case.user()?;
-        let keys = &case.hsm.keys;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyHandle>> {
+        let (user, _) = context.user()?;
+        let keys = &context.hsm.keys;
         let found = keys.all().filter(|(_, key)| key.is_usable_by(user) && matches(&self.find, key));
-        let held = found
-            .filter(|(_, key)| key.is_held_by(user) || keys.twins_of(key).any(|twin| twin.is_held_by(user)));
-        Ok(Decided::read(held.map(|(handle, _)| handle).collect()))
+        let held = found.filter(|(_, key)| {
+            key.is_held_by(user) || keys.related_to(key).any(|related| related.is_held_by(user))
+        });
+        Ok(Accepted::read(held.map(|(handle, _)| handle).collect()))
     }
 }
 
 impl Decide for DescribeKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<KeyDescription> {
-        Ok(Decided::read(case.usable_key(self.handle)?.description()))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<KeyDescription> {
+        Ok(Accepted::read(context.usable_key(self.handle)?.description()))
     }
 }
 
 impl Decide for ShareKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let key = case.own_key(self.handle)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let key = context.own_key(self.handle)?;
         let is_public = key.attributes.class == KeyClass::Public;
         let after = match self.sharing {
             Sharing::Share => key.shared_with.iter().chain(&self.users).collect::<BTreeSet<_>>().len(),
@@ -217,44 +224,47 @@ impl Decide for ShareKey {
         if is_public || !key.attributes.token || self.users.is_empty() || after > MAX_SHARED {
             return Err(Refusal::InvalidInput.into());
         }
-        case.hsm.must_be_others(&self.users, key.owner)?;
-        let (handle, users, sharing) = (self.handle, self.users.clone(), self.sharing);
-        Ok(Decided::done(Event::KeyShared { handle, users, sharing }))
+        context.hsm.check_shareable_with(&self.users, key.owner)?;
+        let handle = self.handle;
+        let users = self.users.clone();
+        let sharing = self.sharing;
+        Ok(Accepted::with_event(Event::KeyShared { handle, users, sharing }))
     }
 }
 
 impl Decide for SetKeyQuorum {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let (handle, key) = (self.handle, case.own_key(self.handle)?);
-        if !key.takes_quorum(self.m) {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let handle = self.handle;
+        let key = context.own_key(self.handle)?;
+        if !key.can_take_quorum(self.m) {
             return Err(Refusal::InvalidInput.into());
         }
         let key = Key { m_value: self.m, ..Key::clone(key) };
-        Ok(Decided::done(Event::KeyCreated { handle, key, session: None }))
+        Ok(Accepted::with_event(Event::KeyCreated { handle, key, session: None }))
     }
 }
 
 impl Decide for ListKeys {
-    fn decide(&self, case: &Case<'_>) -> Ruling<KeyList> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<KeyList> {
         if let Some(user) = self.user
-            && !case.hsm.users.contains_key(&user)
+            && !context.hsm.users.contains_key(&user)
         {
             return Err(Refusal::NoSuchUser.into());
         }
-        let hold = |key: &Key| match self.user {
+        let relation = |key: &Key| match self.user {
             None => Some(None),
-            Some(user) if key.owner == user => Some(Some(Hold::Owned)),
-            Some(user) if key.shared_with.contains(&user) => Some(Some(Hold::Shared)),
+            Some(user) if key.owner == user => Some(Some(KeyRelation::Owned)),
+            Some(user) if key.shared_with.contains(&user) => Some(Some(KeyRelation::Shared)),
             Some(_) => None,
         };
         let keys: Vec<_> =
-            case.hsm.keys.tokens().filter_map(|(handle, key)| Some((*handle, hold(key)?))).collect();
-        let hash = (self.hash && !keys.is_empty()).then(|| case.hsm.key_hash());
-        Ok(Decided::read(KeyList { keys, hash }))
+            context.hsm.keys.tokens().filter_map(|(handle, key)| Some((*handle, relation(key)?))).collect();
+        let hash = (self.hash && !keys.is_empty()).then(|| context.hsm.key_hash());
+        Ok(Accepted::read(KeyList { keys, hash }))
     }
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Returns the key, if the caller may use it.
     pub(super) fn usable_key(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
         let (user, _) = self.user()?;
@@ -272,13 +282,13 @@ impl Case<'_> {
 
 impl Hsm {
     pub(super) fn insert_key(&mut self, handle: KeyHandle, key: &Key, session: Option<SessionId>) {
-        self.tokens.end_key(handle);
-        self.keys.use_up(self.identity.node_id, handle);
+        self.tokens.remove_for_key(handle);
+        self.keys.mark_assigned(self.identity.node_id, handle);
         self.keys.insert(handle, key.clone(), session);
     }
 
     pub(super) fn delete_key(&mut self, handle: KeyHandle) {
-        self.tokens.end_key(handle);
+        self.tokens.remove_for_key(handle);
         self.keys.remove(handle);
     }
 
@@ -291,11 +301,13 @@ impl Hsm {
         };
         let mut hashed = Vec::new();
         for (handle, key) in self.keys.tokens() {
-            let mut sharers: Vec<String> = key.shared_with.iter().map(name).collect();
-            sharers.sort();
+            let mut shared_with_names: Vec<String> = key.shared_with.iter().map(name).collect();
+            shared_with_names.sort();
             hashed.extend(handle.0.to_be_bytes());
             hashed.extend(key.material.fingerprint);
-            hashed.extend(format!("{};{};{}\n", name(&key.owner), sharers.join(","), key.m_value).as_bytes());
+            hashed.extend(
+                format!("{};{};{}\n", name(&key.owner), shared_with_names.join(","), key.m_value).as_bytes(),
+            );
         }
         sha256(&hashed)
     }

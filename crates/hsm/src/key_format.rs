@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Key, Material, Prints};
+use super::{FingerprintCache, Key, Material};
 use protocol::attribute::Attributes;
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
@@ -32,7 +32,7 @@ impl From<BareKey> for Key {
             m_value,
             approved,
             properties,
-            prints: Prints::default(),
+            prints: FingerprintCache::default(),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Case, Decide, Decided, Event, Key, Ruling};
+use super::{Accepted, Context, Decide, Event, Key, RuleResult};
 use protocol::Refusal;
 use protocol::attribute::{Attribute, Value};
 use protocol::key::{KeyClass, MAX_ID};
@@ -13,36 +13,36 @@ use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 const MAX_BYTES: usize = 512;
 
 impl Decide for SetKeyTemplates {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let key = case.own_key(self.handle)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let key = context.own_key(self.handle)?;
         if key.properties.unmodifiable {
             return Err(Refusal::AttributeReadOnly.into());
         }
-        must_suit(&self.templates, key)?;
+        check_templates(&self.templates, key)?;
         let templates = Some(Arc::new(self.templates.clone()));
         let properties = KeyProperties { templates, ..key.properties.clone() };
-        Ok(Decided::done(Event::KeyPropertiesSet { handle: self.handle, properties }))
+        Ok(Accepted::with_event(Event::KeyPropertiesSet { handle: self.handle, properties }))
     }
 }
 
 impl Decide for ReadKeyTemplates {
-    fn decide(&self, case: &Case<'_>) -> Ruling<KeyTemplates> {
-        Ok(Decided::read(owned(case.usable_key(self.handle)?)))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<KeyTemplates> {
+        Ok(Accepted::read(templates_of(context.usable_key(self.handle)?)))
     }
 }
 
-pub(super) fn must_suit(templates: &KeyTemplates, key: &Key) -> Result<(), Refusal> {
+pub(super) fn check_templates(templates: &KeyTemplates, key: &Key) -> Result<(), Refusal> {
     let KeyTemplates { wrap, unwrap } = templates;
     let is_for_class = match key.attributes.class {
         KeyClass::Public => unwrap.is_empty(),
         KeyClass::Private => wrap.is_empty(),
         KeyClass::Secret => true,
     };
-    let is_fit = is_for_class && !templates.is_empty() && is_template(wrap) && is_template(unwrap);
-    if is_fit && key.properties.templates.is_none() { Ok(()) } else { Err(Refusal::InvalidInput) }
+    let is_valid = is_for_class && !templates.is_empty() && is_template(wrap) && is_template(unwrap);
+    if is_valid && key.properties.templates.is_none() { Ok(()) } else { Err(Refusal::InvalidInput) }
 }
 
-fn owned(key: &Key) -> KeyTemplates {
+fn templates_of(key: &Key) -> KeyTemplates {
     key.properties.templates.as_deref().cloned().unwrap_or_default()
 }
 
@@ -53,7 +53,7 @@ fn is_template(values: &[(Attribute, Value)]) -> bool {
         Value::Text(text) => text.len() <= MAX_ID,
         Value::Bytes(bytes) => bytes.len() <= MAX_BYTES,
     };
-    values.iter().enumerate().all(|(at, (attribute, value))| {
-        is_short(value) && !values.iter().take(at).any(|(earlier, _)| earlier == attribute)
+    values.iter().enumerate().all(|(index, (attribute, value))| {
+        is_short(value) && !values.iter().take(index).any(|(earlier, _)| earlier == attribute)
     })
 }

@@ -18,7 +18,7 @@ use protocol::user::UserId;
 
 /// All keys of an HSM. The maps are persistent, so a clone costs only what changes in it.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "Stored")]
+#[serde(from = "StoredKeys")]
 pub(super) struct Keys {
     token: OrdMap<KeyHandle, Arc<Key>>,
     next_index: NextIndex,
@@ -34,14 +34,14 @@ pub(super) struct Keys {
 
 /// The keys as a snapshot stores them.
 #[derive(Deserialize)]
-struct Stored {
+struct StoredKeys {
     token: OrdMap<KeyHandle, Arc<Key>>,
     next_index: NextIndex,
     marks: OrdMap<[u8; 32], KeyMark>,
 }
 
-impl From<Stored> for Keys {
-    fn from(Stored { token, next_index, marks }: Stored) -> Self {
+impl From<StoredKeys> for Keys {
+    fn from(StoredKeys { token, next_index, marks }: StoredKeys) -> Self {
         let mut related = RelatedKeys::default();
         token.iter().for_each(|(handle, key)| related.add(*handle, key));
         Self { token, next_index, marks, session: OrdMap::new(), related }
@@ -129,7 +129,7 @@ impl Keys {
     }
 
     /// Marks the handles up to this one as assigned, unless it is another node's, as a copy's may be.
-    pub(super) fn use_up(&mut self, node_id: u32, handle: KeyHandle) {
+    pub(super) fn mark_assigned(&mut self, node_id: u32, handle: KeyHandle) {
         if handle.0.checked_div(HANDLES_PER_NODE) == Some(node_id) {
             self.next_index = self.next_index.after(handle, || self.handles(node_id, 1) == Ok(vec![handle]));
         }
@@ -163,7 +163,7 @@ impl Keys {
     pub(super) fn is_guarded(&self, key: &Key) -> bool {
         key.attributes.trusted
             || key.attributes.wrap_with_trusted
-            || self.twins_of(key).any(|twin| twin.attributes.trusted)
+            || self.related_to(key).any(|related| related.attributes.trusted)
     }
 
     /// Returns whether a copy, which may be older, must be guarded because the key is, or was before it was
@@ -178,8 +178,8 @@ impl Keys {
     /// Records that a key is trusted. Only token keys need this: session keys are neither copied nor stored.
     fn remember_trust(&mut self, handle: KeyHandle) {
         let Some(trusted) = self.token.get(&handle).filter(|key| key.attributes.trusted) else { return };
-        for twin in self.related.of(trusted).filter_map(|handle| self.token.get(&handle)) {
-            self.marks.entry(twin.material.fingerprint).or_default().set_trusted();
+        for related in self.related.of(trusted).filter_map(|handle| self.token.get(&handle)) {
+            self.marks.entry(related.material.fingerprint).or_default().set_trusted();
         }
     }
 
@@ -260,7 +260,7 @@ impl Keys {
             let material = rewrap(&key.material)?;
             token.insert(*handle, Arc::new(Key { material, ..key.as_ref().clone() }));
         }
-        Ok(Stored { token, next_index: self.next_index, marks: self.marks.clone() }.into())
+        Ok(StoredKeys { token, next_index: self.next_index, marks: self.marks.clone() }.into())
     }
 
     /// Moves the keys to another node. Some may be copies from an earlier node with that ID, so the next
@@ -269,15 +269,15 @@ impl Keys {
         self.end_session(None);
         self.next_index = NextIndex::default();
         for handle in self.token.keys().copied().collect::<Vec<_>>() {
-            self.use_up(node_id, handle);
+            self.mark_assigned(node_id, handle);
         }
     }
 
-    pub(super) fn change(&mut self, handle: KeyHandle, how: impl FnOnce(&mut Key)) {
+    pub(super) fn change(&mut self, handle: KeyHandle, modify: impl FnOnce(&mut Key)) {
         let session = self.session.get_mut(&handle).map(|(_, key)| key);
         let Some(key) = self.token.get_mut(&handle).or(session) else { return };
         self.related.remove(handle, key);
-        change(key, how);
+        change(key, modify);
         self.related.add(handle, key);
     }
 
@@ -286,7 +286,7 @@ impl Keys {
         self.related.decided(*fingerprint).filter_map(|handle| self.get(handle).ok()).map(Arc::as_ref)
     }
 
-    pub(super) fn twins_of(&self, key: &Key) -> impl Iterator<Item = &Key> {
+    pub(super) fn related_to(&self, key: &Key) -> impl Iterator<Item = &Key> {
         self.related.of(key).filter_map(|handle| self.get(handle).ok()).map(Arc::as_ref)
     }
 
@@ -298,9 +298,9 @@ impl Keys {
 }
 
 /// Modifies a key. It is always cloned, even if unshared, because cloning clears the cached fingerprints.
-fn change(key: &mut Arc<Key>, how: impl FnOnce(&mut Key)) {
+fn change(key: &mut Arc<Key>, modify: impl FnOnce(&mut Key)) {
     let mut changed = Key::clone(key);
-    how(&mut changed);
+    modify(&mut changed);
     *key = Arc::new(changed);
 }
 
@@ -317,7 +317,7 @@ mod tests {
     use std::iter::successors;
 
     use super::{Attribute, Key, KeyHandle, Keys, Material, SessionId, Sharing, UserId, Value};
-    use crate::{Prints, Wrapped};
+    use crate::{FingerprintCache, Wrapped};
     use protocol::attribute::Attributes;
 
     /// Returns a key with one of a few values and moduli. `pick(n)` must return a number below `n`.
@@ -328,8 +328,11 @@ mod tests {
         attributes.wrap_with_trusted = pick(9) == 0;
         let fingerprint = [u8::try_from(pick(9)).unwrap(); 32];
         let material = Material { wrapped: Wrapped(Vec::new()), fingerprint };
-        let (m_value, approved) = (2, 2_u32.saturating_sub(pick(9)));
-        let (owner, shared_with, prints) = (UserId(3), BTreeSet::new(), Prints::default());
+        let m_value = 2;
+        let approved = 2_u32.saturating_sub(pick(9));
+        let owner = UserId(3);
+        let shared_with = BTreeSet::new();
+        let prints = FingerprintCache::default();
         Key {
             attributes,
             material,
@@ -343,7 +346,7 @@ mod tests {
     }
 
     /// Computes what the index should say about a copy, by scanning all keys.
-    fn by_all(keys: &Keys, copy: &Key) -> (u32, bool, bool) {
+    fn by_scanning(keys: &Keys, copy: &Key) -> (u32, bool, bool) {
         let fingerprint = &copy.material.fingerprint;
         let all = || keys.all().map(|(_, key)| key);
         let same = || all().filter(|key| key.material.fingerprint == *fingerprint);
@@ -351,19 +354,21 @@ mod tests {
         let approved = same().map(|key| key.approved).max().unwrap_or_default().max(mark.approved());
         let is_guarded = copy.attributes.trusted
             || copy.attributes.wrap_with_trusted
-            || all().any(|key| key.attributes.trusted && key.is_twin_of(copy));
+            || all().any(|key| key.attributes.trusted && key.is_related_to(copy));
         let must_guard =
             is_guarded || mark.was_trusted() || same().any(|key| key.attributes.wrap_with_trusted);
         (approved, is_guarded, must_guard)
     }
 
     #[test]
-    fn what_bears_upon_a_copy_is_found_as_by_a_look_at_all_keys() {
+    fn the_index_agrees_with_a_scan_of_all_keys() {
         let mut numbers = successors(Some(1_u32), |last| Some(last.wrapping_mul(1_664_525).wrapping_add(1)));
         let mut pick = |count| numbers.next().unwrap().rotate_right(16) % count;
         let mut keys = Keys::default();
         for _ in 0..5000 {
-            let (handle, key, session) = (KeyHandle(pick(40)), key(&mut pick), SessionId(pick(3)));
+            let handle = KeyHandle(pick(40));
+            let key = key(&mut pick);
+            let session = SessionId(pick(3));
             match pick(10) {
                 0 => keys.remove(handle),
                 1 => keys.end_session(Some(session)),
@@ -376,7 +381,7 @@ mod tests {
             }
             let found =
                 (keys.approved(&key.material.fingerprint), keys.is_guarded(&key), keys.must_guard(&key));
-            assert_eq!(found, by_all(&keys, &key));
+            assert_eq!(found, by_scanning(&keys, &key));
             // Clear the marks now and then, or they would soon mask every lookup.
             if pick(50) == 0 {
                 keys.marks = Default::default();

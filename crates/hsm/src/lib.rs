@@ -11,20 +11,20 @@ mod attestation;
 mod attribute;
 pub mod audit;
 mod audit_counts;
-mod case;
 mod certificate;
 mod cipher;
 mod compare;
 mod computation;
+mod context;
 mod copied;
 mod creation;
+mod deprecated;
 mod derivation;
 mod device;
-mod done;
 mod event;
-mod follow;
 mod handles;
 mod hash;
+mod idempotency;
 mod inventory;
 mod key;
 mod key_format;
@@ -42,6 +42,7 @@ mod public_key;
 mod quorum;
 mod random;
 mod related_keys;
+mod replication;
 mod search;
 mod second_factor;
 mod session;
@@ -70,35 +71,40 @@ use protocol::search::KeyRef;
 use protocol::user::UserId;
 use protocol::{ClusterType, Refusal, Reply, Request};
 
-pub use audit_counts::{AlikeCommands, AuditCounts};
+pub use audit_counts::{AuditCounts, CommandGroup};
 pub use certificate::{Certificates, OwnerCertificates};
-pub use compare::Prints;
-pub use computation::{Computation, Computed};
-pub use copied::{Copied, CopiedKey, CopiedUser};
-pub use done::{Credentials, Done, Mark, Performed};
+pub use compare::FingerprintCache;
+pub use computation::{Computation, ComputationOutput};
+pub use copied::{CopiedKey, CopiedObject, CopiedUser};
 pub use event::Event;
-pub use follow::{Followed, Offered};
+pub use idempotency::{CommittedOperation, Credentials, IdempotencyCache, RequestHash};
 pub use key::{FIRST_INDEX, Key, MAX_KEYS, Wrapped};
-pub use lost::Lost;
+pub use lost::LostObject;
 pub use mutual_tls::MutualTlsChange;
 pub use protocol::restriction::{RESTRICTIONS, Restriction};
 pub use public_key::PublicKey;
 pub use quorum::QuorumKey;
+pub use replication::{OfferedKey, ReplicationOutcome};
 pub use second_factor::Challenge;
 pub use session::SessionId;
-pub use stored::{EVENTS, HsmWithoutCredentials, NotRead, SNAPSHOT};
+pub use stored::{EVENTS, HsmWithoutCredentials, SNAPSHOT, StoredFormatError};
 pub use stored_certificate::{CertificateVersion, OfferedCertificate};
 pub use token::MAX_TOKENS;
 pub use tombstones::MAX_TOMBSTONES;
 pub use totals::Totals;
 pub use unlock::Unlock;
 pub use user::{FIRST_PASSWORD, MAX_USERS, PasswordHash, User, UserName};
-pub use version::{History, Order, State, Version};
-pub use work::{Material, NewKey, Work, Worked};
+pub use version::{History, KeyState, Version, VersionOrder};
+pub use work::{Material, NewKey, Work, WorkOutput};
 
 use audit::{AuditHead, AuditRecord};
-pub use audit::{AuditedCommand, CommandCount, KeyRecord, Tallied};
-use case::{Case, Decide, Decided, No, Part, Ruling};
+pub use audit::{AuditedCommand, CommandCount, CountedRecord, KeyRecord};
+use context::{Accepted, BatchItem, Context, Decide, RuleError, RuleResult};
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use deprecated::{
+    AlikeCommands, Computed, Copied, Done, Followed, Lost, Mark, NotRead, Offered, Order, Performed, Prints,
+    State, Tallied, Worked,
+};
 use key::MAX_SHARED;
 use keys::Keys;
 use quorum::MValues;
@@ -117,13 +123,13 @@ pub struct Hsm {
     users: OrdMap<UserId, User>,
     next_user: u32,
     keys: Keys,
-    done: Done,
+    committed: IdempotencyCache,
     audit: AuditHead,
     m_values: MValues,
     /// The version history of each key. A snapshot stores it separately, as the format of this struct
     /// predates it.
     #[serde(skip)]
-    pasts: Histories,
+    histories: Histories,
     /// The applications' certificates. A snapshot also stores these, and the next fields, separately.
     #[serde(skip)]
     certificates: StoredCertificates,
@@ -169,7 +175,7 @@ pub struct Env<'a> {
     /// This HSM's certificates.
     pub certificates: &'a Certificates,
     /// The result of the work that the previous attempt at this request asked for.
-    pub worked: Option<&'a Worked>,
+    pub worked: Option<&'a WorkOutput>,
     /// The keys that the client expects the request's handles to refer to.
     pub keys: &'a [KeyRef],
 }
@@ -201,10 +207,10 @@ impl Hsm {
     /// Decides a request without changing the HSM.
     #[must_use]
     pub fn decide(&self, request: &Request, round: Round, caller: SessionId, env: &Env<'_>) -> Decision {
-        let case = Case { hsm: self, caller, env };
+        let context = Context { hsm: self, caller, env };
         match round {
-            Round::Rehearse => case.rehearse(request),
-            Round::Perform(id) => case.perform(id, request),
+            Round::Rehearse => context.dry_run(request),
+            Round::Perform(id) => context.commit(id, request),
         }
     }
 
@@ -215,7 +221,7 @@ impl Hsm {
         let last = events.iter().rposition(is_record);
         for (at, event) in events.iter().enumerate() {
             match event {
-                event if is_record(event) && Some(at) != last => self.pasts.name_nothing(),
+                event if is_record(event) && Some(at) != last => self.histories.clear_touched(),
                 event => self.apply(event),
             }
         }
@@ -240,24 +246,24 @@ impl Hsm {
             Event::LoggedOut(session) => self.log_out(*session),
             Event::SessionsClosed { user, at } => drop(self.sessions_closed.insert(*user, *at)),
             Event::Performed(performed) => {
-                self.pasts.name(performed.id);
-                self.done.remember(performed.clone());
+                self.histories.attribute_to(performed.id);
+                self.committed.remember(performed.clone());
             }
             Event::Recorded(record) => self.end_log(record),
-            Event::KeyRecorded(record) => self.end_log(&record.whole()),
+            Event::KeyRecorded(record) => self.end_log(&record.to_record()),
             Event::Unlocked(id) => self.forget_failures(*id),
-            Event::Tallied(tallied) => self.audit = tallied.whole().head(),
+            Event::Tallied(tallied) => self.audit = tallied.to_record().head(),
             Event::KeyCreated { handle, key, session } => self.apply_creation(*handle, key, *session),
             Event::KeyDeleted(handle) => self.apply_deletion(*handle),
             Event::KeyFenced(key) => self.fence(*key),
             Event::KeyShared { handle, users, sharing } => {
-                self.changing(&[*handle], |hsm| hsm.keys.share(*handle, users, *sharing));
+                self.track_changes(&[*handle], |hsm| hsm.keys.share(*handle, users, *sharing));
             }
             Event::AttributeSet { handle, attribute, value } => {
-                self.changing(&[*handle], |hsm| hsm.keys.set(*handle, *attribute, value));
+                self.track_changes(&[*handle], |hsm| hsm.keys.set(*handle, *attribute, value));
             }
             Event::KeyFollowed { handle, key, past } => self.apply_replicated(*handle, key.as_ref(), past),
-            Event::DeletionsForgotten(all) => all.iter().for_each(|handle| self.pasts.forget(*handle)),
+            Event::DeletionsForgotten(all) => all.iter().for_each(|handle| self.histories.forget(*handle)),
             Event::QuorumKeySet { id, key } => self.set_quorum_key(*id, key.as_ref()),
             Event::MValueSet { service: Service::Cluster, m } => self.mutual_tls.m_value = *m,
             Event::MValueSet { service, m } => self.m_values.set(*service, *m),
@@ -272,7 +278,7 @@ impl Hsm {
             Event::ChallengeUsed(session) => self.challenges.remove(*session),
             Event::CertificateStored { id, certificate } => self.certificates.store(*id, certificate),
             Event::CertificateRemoved(id) => self.certificates.remove(*id),
-            Event::CertificateFollowed(offered) => self.certificates.follow(offered),
+            Event::CertificateFollowed(offered) => self.certificates.set_version(offered),
             Event::MutualTlsChanged(change) => self.change_mutual_tls(change),
             Event::KeyPropertiesSet { handle, properties } => self.set_properties(*handle, properties),
             Event::BareKeyCreated { .. }
@@ -319,11 +325,11 @@ impl Hsm {
             users: self.users.clone(),
             next_user: self.next_user,
             reboots: 0,
-            done: Done::default(),
+            committed: IdempotencyCache::default(),
             audit: AuditHead::default(),
             m_values: self.m_values,
             // The clone is another cluster, so no member has older versions of its keys.
-            pasts: Histories::default(),
+            histories: Histories::default(),
             certificates: self.certificates.clone(),
             mutual_tls: self.mutual_tls.clone(),
             cluster_type: self.cluster_type,
@@ -356,7 +362,7 @@ impl Hsm {
 
     /// Makes this record the head of the audit log.
     fn end_log(&mut self, last: &AuditRecord) {
-        self.pasts.name_nothing();
+        self.histories.clear_touched();
         self.audit = last.head();
     }
 

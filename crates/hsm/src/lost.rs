@@ -7,7 +7,7 @@ use protocol::user::UserType;
 
 /// An object to remove from one HSM.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Lost {
+pub enum LostObject {
     /// A user, by type and name.
     User(UserType, String),
     /// A key, by handle.
@@ -20,9 +20,9 @@ impl Hsm {
     /// # Errors
     ///
     /// Fails if the object does not exist, or is a user who owns keys.
-    pub fn lose(&self, lost: &Lost) -> Result<Vec<Event>, Refusal> {
+    pub fn lose(&self, lost: &LostObject) -> Result<Vec<Event>, Refusal> {
         match lost {
-            Lost::User(user_type, name) => {
+            LostObject::User(user_type, name) => {
                 let (id, _) = self.find_user(*user_type, name)?;
                 if self.keys.owns_any(id) {
                     Err(Refusal::UserOwnsKeys)
@@ -31,7 +31,7 @@ impl Hsm {
                 }
             }
             // Leave no tombstone, which would spread the deletion to the other HSMs.
-            Lost::Key(handle) => {
+            LostObject::Key(handle) => {
                 self.keys.get(*handle)?;
                 Ok(vec![Event::KeyFollowed { handle: *handle, key: None, past: History::default() }])
             }

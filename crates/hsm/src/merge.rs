@@ -2,12 +2,12 @@
 //!
 //! The result is the same on either HSM, and newer than both versions, so all HSMs converge.
 
-use super::{CopiedKey, History, Hsm, Offered, State, Version};
+use super::{CopiedKey, History, Hsm, KeyState, OfferedKey, Version};
 
 impl Hsm {
     /// Merges an offered version with this HSM's. Returns `None` if they are different keys with the same
     /// handle.
-    pub(super) fn merged(&self, theirs: Offered<CopiedKey>) -> Option<Offered<CopiedKey>> {
+    pub(super) fn merged(&self, theirs: OfferedKey<CopiedKey>) -> Option<OfferedKey<CopiedKey>> {
         let handle = theirs.handle;
         let own = self.offer(&[handle]).pop()?;
         let (later, earlier) = if own.version > theirs.version { (own, theirs) } else { (theirs, own) };
@@ -16,21 +16,27 @@ impl Hsm {
             _ if deletes(&later, &earlier) || deletes(&earlier, &later) => None,
             _ => return None,
         };
-        let state =
-            key.as_ref().map_or(Some(State::DELETED), |key| Some(self.state_of(&self.resolve(key).ok()?)))?;
+        let state = key
+            .as_ref()
+            .map_or(Some(KeyState::DELETED), |key| Some(self.state_of(&self.resolve(key).ok()?)))?;
         let changes = later.version.changes.saturating_add(1);
         let mut past = History { changes, operation: None, ..later.past.joined(&earlier.past) };
         past.add(earlier.version);
         past.add(later.version);
-        Some(Offered { handle, version: Version { changes, state }, past, performed: None, key })
+        Some(OfferedKey { handle, version: Version { changes, state }, past, performed: None, key })
     }
 }
 
 /// Returns whether a tombstone belongs to this key, and is not older than a deletion after which the key was
 /// restored.
-fn deletes(tombstone: &Offered<CopiedKey>, key: &Offered<CopiedKey>) -> bool {
-    let restored =
-        key.past.versions.iter().filter(|past| past.state == State::DELETED).map(|past| past.changes).max();
+fn deletes(tombstone: &OfferedKey<CopiedKey>, key: &OfferedKey<CopiedKey>) -> bool {
+    let restored = key
+        .past
+        .versions
+        .iter()
+        .filter(|past| past.state == KeyState::DELETED)
+        .map(|past| past.changes)
+        .max();
     let is_since = |version: &&Version| Some(version.changes) > restored;
     let is_common =
         |version: &Version| tombstone.past.versions.iter().any(|past| past.state == version.state);
@@ -51,7 +57,8 @@ fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
     key.m_value = key.m_value.max(other.m_value);
     key.approved = key.approved.max(other.approved);
     key.properties.restrict(&other.properties);
-    let (own, other) = (&mut key.attributes, &other.attributes);
+    let own = &mut key.attributes;
+    let other = &other.attributes;
     own.encrypt &= other.encrypt;
     own.decrypt &= other.decrypt;
     own.wrap &= other.wrap;

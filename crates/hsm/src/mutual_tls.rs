@@ -5,7 +5,7 @@ use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 use x509_parser::public_key::PublicKey;
 
-use super::{Case, Decide, Decided, Event, Hsm, Ruling};
+use super::{Accepted, Context, Decide, Event, Hsm, RuleResult};
 use protocol::Refusal;
 use protocol::certificate::Certificate;
 use protocol::mutual_tls::{
@@ -18,7 +18,7 @@ const FIRST_OFFICER: &str = "admin";
 
 /// A change to an HSM's mutual TLS configuration.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the operations of these names say it")]
+#[expect(missing_docs, reason = "named after the operations")]
 pub enum MutualTlsChange {
     Registered(TrustAnchor),
     Deregistered { reference: u32 },
@@ -48,18 +48,18 @@ impl Hsm {
 }
 
 impl Decide for DescribeMutualTls {
-    fn decide(&self, case: &Case<'_>) -> Ruling<MutualTls> {
-        Ok(Decided::read(case.hsm.mutual_tls.clone()))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<MutualTls> {
+        Ok(Accepted::read(context.hsm.mutual_tls.clone()))
     }
 }
 
 impl Decide for RegisterTrustAnchor {
     /// Registering the same anchor again succeeds, so that a command that reached only part of the cluster
     /// can be repeated.
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let anchors = &case.hsm.mutual_tls.trust_anchors;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let anchors = &context.hsm.mutual_tls.trust_anchors;
         if anchors.contains(&self.anchor) {
-            return Ok(Decided::read(()));
+            return Ok(Accepted::read(()));
         }
         if !is_chain(&self.anchor.chain) {
             return Err(Refusal::TrustAnchorInvalid.into());
@@ -68,13 +68,13 @@ impl Decide for RegisterTrustAnchor {
         if is_taken || anchors.len() >= MAX_TRUST_ANCHORS {
             return Err(Refusal::TooManyTrustAnchors.into());
         }
-        Ok(Decided::done(Event::MutualTlsChanged(MutualTlsChange::Registered(self.anchor.clone()))))
+        Ok(Accepted::with_event(Event::MutualTlsChanged(MutualTlsChange::Registered(self.anchor.clone()))))
     }
 }
 
 impl Decide for DeregisterTrustAnchor {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let MutualTls { trust_anchors, is_enforced, m_value: _ } = &case.hsm.mutual_tls;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let MutualTls { trust_anchors, is_enforced, m_value: _ } = &context.hsm.mutual_tls;
         let reference = self.reference;
         if trust_anchors.iter().all(|anchor| anchor.reference != reference) {
             return Err(Refusal::InvalidHandle.into());
@@ -82,20 +82,20 @@ impl Decide for DeregisterTrustAnchor {
         if *is_enforced && trust_anchors.len() == 1 {
             return Err(Refusal::TrustAnchorNeeded.into());
         }
-        Ok(Decided::done(Event::MutualTlsChanged(MutualTlsChange::Deregistered { reference })))
+        Ok(Accepted::with_event(Event::MutualTlsChanged(MutualTlsChange::Deregistered { reference })))
     }
 }
 
 impl Decide for SetMutualTls {
     /// The server checks that the caller has a client certificate, because only the connection knows.
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        if case.user()?.1.name.folded() != FIRST_OFFICER {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        if context.user()?.1.name.folded() != FIRST_OFFICER {
             return Err(Refusal::NotAuthorized.into());
         }
-        if self.is_enforced && case.hsm.mutual_tls.trust_anchors.is_empty() {
+        if self.is_enforced && context.hsm.mutual_tls.trust_anchors.is_empty() {
             return Err(Refusal::TrustAnchorNeeded.into());
         }
-        Ok(Decided::done(Event::MutualTlsChanged(MutualTlsChange::Enforced(self.is_enforced))))
+        Ok(Accepted::with_event(Event::MutualTlsChanged(MutualTlsChange::Enforced(self.is_enforced))))
     }
 }
 

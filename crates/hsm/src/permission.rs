@@ -1,14 +1,14 @@
 //! Checks permissions, in one place for all requests, from each request's metadata.
 
-use super::{Case, User};
+use super::{Context, User};
 use protocol::user::UserType;
 use protocol::{Access, Refusal, Request};
 
-impl Case<'_> {
+impl Context<'_> {
     /// Rejects a request that the session's user may not make.
-    pub(super) fn permit(&self, request: &Request) -> Result<(), Refusal> {
+    pub(super) fn check_permission(&self, request: &Request) -> Result<(), Refusal> {
         let user = self.user().map(|(_, user)| user);
-        let is_own = user.is_ok_and(|user| is_about(request, user));
+        let is_own = user.is_ok_and(|user| names_user(request, user));
         let allowed: &[UserType] = match request.access() {
             Access::Public | Access::Anyone => return Ok(()),
             Access::OfficerOrSelf if is_own => return Ok(()),
@@ -26,6 +26,6 @@ impl Case<'_> {
 }
 
 /// Returns whether the request names this user.
-pub(super) fn is_about(request: &Request, user: &User) -> bool {
-    request.subject().is_some_and(|(user_type, name)| user.is_called(user_type, name))
+pub(super) fn names_user(request: &Request, user: &User) -> bool {
+    request.subject().is_some_and(|(user_type, name)| user.has_name(user_type, name))
 }

@@ -15,7 +15,7 @@ pub struct PublicKey {
     exponent: Vec<u8>,
 }
 
-const BYTES: usize = 2048 / 8;
+const MODULUS_LEN: usize = 2048 / 8;
 
 impl PublicKey {
     /// Parses a SubjectPublicKeyInfo in DER.
@@ -27,8 +27,9 @@ impl PublicKey {
         let parse = || {
             let (rest, info) = SubjectPublicKeyInfo::from_der(der).ok()?;
             let Ok(Parsed::RSA(key)) = info.parsed() else { return None };
-            let (modulus, exponent) = (significant(key.modulus), significant(key.exponent));
-            let is_full = modulus.len() == BYTES && modulus.first().is_some_and(|byte| *byte >= 0x80);
+            let modulus = strip_leading_zeros(key.modulus);
+            let exponent = strip_leading_zeros(key.exponent);
+            let is_full = modulus.len() == MODULUS_LEN && modulus.first().is_some_and(|byte| *byte >= 0x80);
             let key = Self { modulus, exponent };
             (rest.is_empty() && is_full && key.is_odd()).then_some(key)
         };
@@ -52,7 +53,7 @@ impl PublicKey {
     }
 }
 
-fn significant(number: &[u8]) -> Vec<u8> {
+fn strip_leading_zeros(number: &[u8]) -> Vec<u8> {
     number.iter().copied().skip_while(|byte| *byte == 0).collect()
 }
 
@@ -66,8 +67,9 @@ mod tests {
     use super::PublicKey;
 
     #[test]
-    fn a_signature_is_of_one_message_by_one_key() {
-        let (pair, other) = (pair(KeySize::Rsa2048), pair(KeySize::Rsa2048));
+    fn a_signature_verifies_only_for_its_message_and_key() {
+        let other = pair(KeySize::Rsa2048);
+        let pair = pair(KeySize::Rsa2048);
         let key = PublicKey::parse(&der(&pair)).unwrap();
         let mut signature = vec![0; 256];
         pair.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), b"message", &mut signature).unwrap();
@@ -79,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn only_rsa_keys_of_2048_bits_are_taken_and_no_trailing_bytes() {
+    fn only_2048_bit_rsa_keys_without_trailing_bytes_are_accepted() {
         let good = der(&pair(KeySize::Rsa2048));
         assert!(PublicKey::parse(&good).is_ok());
         assert!(PublicKey::parse(&[good.as_slice(), &[0]].concat()).is_err());
@@ -89,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn an_even_modulus_or_exponent_is_not_a_keys() {
+    fn an_even_modulus_or_exponent_is_rejected() {
         let good = der(&pair(KeySize::Rsa2048));
         // The exponent is the last three bytes, after its tag and length.
         for last in [good.len() - 1, good.len() - 6] {

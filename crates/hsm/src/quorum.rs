@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::public_key::PublicKey;
-use super::{Case, Decide, Decided, Event, Hsm, Ruling, User};
+use super::{Accepted, Context, Decide, Event, Hsm, RuleResult, User};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::quorum::{GetMValue, MAX_REGISTRATION_TOKEN, RegisterQuorumKey, Service, SetMValue, Token};
@@ -26,7 +26,7 @@ pub(super) struct MValues {
 }
 
 /// The range of valid M values.
-const M: std::ops::RangeInclusive<u8> = 2..=8;
+const M_RANGE: std::ops::RangeInclusive<u8> = 2..=8;
 
 impl MValues {
     fn of(&self, service: Service) -> u8 {
@@ -63,15 +63,15 @@ impl MValues {
 }
 
 impl Decide for GetMValue {
-    fn decide(&self, case: &Case<'_>) -> Ruling<u8> {
-        Ok(Decided::read(case.hsm.m_value(self.service).max(1)))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<u8> {
+        Ok(Accepted::read(context.hsm.m_value(self.service).max(1)))
     }
 }
 
 impl Decide for SetMValue {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let MValues { user_management, misc_co } = case.hsm.m_values;
-        let cluster = case.hsm.mutual_tls.m_value;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let MValues { user_management, misc_co } = context.hsm.m_values;
+        let cluster = context.hsm.mutual_tls.m_value;
         // Once a value is set, changing it needs the approvers of service 4, who must be at least as many.
         let breaks = |now: u8| (now > 0 && misc_co == 0) || (misc_co > 0 && self.m > misc_co);
         let breaks_order = match self.service {
@@ -84,19 +84,19 @@ impl Decide for SetMValue {
             | Service::UseKey
             | Service::ManageKey => return Err(Refusal::NoMValue.into()),
         };
-        if !M.contains(&self.m) || usize::from(self.m) > case.hsm.count(is_officer) {
+        if !M_RANGE.contains(&self.m) || usize::from(self.m) > context.hsm.count(is_officer) {
             return Err(Refusal::MValueInvalid.into());
         }
         if breaks_order {
             return Err(Refusal::MValueOrder.into());
         }
-        Ok(Decided::done(Event::MValueSet { service: self.service, m: self.m }))
+        Ok(Accepted::with_event(Event::MValueSet { service: self.service, m: self.m }))
     }
 }
 
 impl Decide for RegisterQuorumKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let (id, user) = case.hsm.find_user(self.user_type, &self.name)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let (id, user) = context.hsm.find_user(self.user_type, &self.name)?;
         if user.has_second_factor() {
             return Err(Refusal::PublicKeyIsSecondFactor.into());
         }
@@ -104,12 +104,12 @@ impl Decide for RegisterQuorumKey {
         if !(1..=MAX_REGISTRATION_TOKEN).contains(&self.token.len()) || Token::begins(&self.token) {
             return Err(Refusal::InvalidInput.into());
         }
-        let public_key = case.hsm.key_for((user.user_type, Some(id)), &self.public_key)?;
+        let public_key = context.hsm.key_for((user.user_type, Some(id)), &self.public_key)?;
         if !public_key.verifies(&self.token, &self.signature) {
             return Err(Refusal::SignatureInvalid.into());
         }
         let key = Some(QuorumKey { public_key, is_second_factor: false });
-        Ok(Decided::done(Event::QuorumKeySet { id, key }))
+        Ok(Accepted::with_event(Event::QuorumKeySet { id, key }))
     }
 }
 
@@ -127,7 +127,7 @@ impl Hsm {
     }
 
     /// Returns the number of approvals that the service needs for this key, or `None` if it needs none.
-    pub(super) fn m_of(&self, service: Service, key: KeyHandle) -> Option<u8> {
+    pub(super) fn required_m(&self, service: Service, key: KeyHandle) -> Option<u8> {
         let m = match service {
             Service::UseKey => {
                 self.keys.get(key).map_or(0, |key| key.properties.use_quorum.unwrap_or(key.m_value))
@@ -163,10 +163,14 @@ impl Hsm {
     /// crypto-user accounts may share it, because they never approve the same token.
     pub(super) fn key_for(&self, user: Account, der: &[u8]) -> Result<PublicKey, Refusal> {
         let public_key = PublicKey::parse(der)?;
-        if self.is_anothers(user, &public_key) { Err(Refusal::PublicKeyTaken) } else { Ok(public_key) }
+        if self.belongs_to_another_user(user, &public_key) {
+            Err(Refusal::PublicKeyTaken)
+        } else {
+            Ok(public_key)
+        }
     }
 
-    fn is_anothers(&self, (user_type, user): Account, public_key: &PublicKey) -> bool {
+    fn belongs_to_another_user(&self, (user_type, user): Account, public_key: &PublicKey) -> bool {
         let is_cu = |user_type| user_type == UserType::Cu;
         self.users.iter().any(|(id, other)| {
             Some(*id) != user
@@ -176,20 +180,20 @@ impl Hsm {
     }
 
     /// Rejects a copied user whose key another user has on this HSM.
-    pub(super) fn must_have_no_others_key(
+    pub(super) fn check_quorum_key_unique(
         &self,
         user: Account,
         key: Option<&QuorumKey>,
     ) -> Result<(), Refusal> {
         match key {
-            Some(key) if self.is_anothers(user, &key.public_key) => Err(Refusal::PublicKeyTaken),
+            Some(key) if self.belongs_to_another_user(user, &key.public_key) => Err(Refusal::PublicKeyTaken),
             Some(_) | None => Ok(()),
         }
     }
 
     /// Rejects the deletion of a CO without whom nothing could be approved again. This counts both the COs
     /// with a registered key and all COs, since only a CO can register their own key.
-    pub(super) fn must_be_dispensable(&self, user: &User) -> Result<(), Refusal> {
+    pub(super) fn check_dispensable(&self, user: &User) -> Result<(), Refusal> {
         let m = usize::from(self.m_values.highest().max(self.mutual_tls.m_value));
         let is_needed = |kind: fn(&User) -> bool| kind(user) && self.count(kind).saturating_sub(1) < m;
         if is_needed(is_officer) || is_needed(is_approver) { Err(Refusal::OfficerNeeded) } else { Ok(()) }
@@ -223,7 +227,7 @@ fn is_approver(user: &User) -> bool {
 mod tests {
     use super::Service::{Cloning, MiscCo, UserManagement};
     use super::{MValues, QuorumKey, Service, SetMValue, is_approver, is_officer};
-    use crate::case::{Case, Decide, No};
+    use crate::context::{Context, Decide, RuleError};
     use crate::{Certificates, Env, Hsm, PasswordHash, PublicKey, SessionId, User, UserName};
     use protocol::Refusal;
     use protocol::certificate::Certificate;
@@ -232,7 +236,7 @@ mod tests {
 
     /// Service 4 approves changes to both values, so its M value is set second and is never the lower one.
     #[test]
-    fn m_values_are_set_in_order_and_for_no_more_than_there_are() {
+    fn m_values_are_set_in_order_and_within_the_number_of_officers() {
         const ORDER: Result<(), Refusal> = Err(Refusal::MValueOrder);
         const INVALID: Result<(), Refusal> = Err(Refusal::MValueInvalid);
         for (set, service, m, expected) in [
@@ -253,7 +257,7 @@ mod tests {
             ((3, 4), MiscCo, 1, INVALID),
             ((0, 0), Cloning, 2, Err(Refusal::NoMValue)),
         ] {
-            assert_eq!(ask(&hsm(4, 0, set), service, m), expected, "{set:?} {service:?} {m}");
+            assert_eq!(set_m_value(&hsm(4, 0, set), service, m), expected, "{set:?} {service:?} {m}");
         }
     }
 
@@ -267,9 +271,12 @@ mod tests {
         let set: Vec<_> = hsm.all_m_values().into_iter().filter(|(_, m)| *m != 1).collect();
         assert_eq!(set, [(UserManagement, 2), (MiscCo, 3)]);
         let none = KeyHandle(0);
-        assert_eq!([UserManagement, MiscCo, Cloning].map(|of| hsm.m_of(of, none)), [Some(2), Some(3), None]);
+        assert_eq!(
+            [UserManagement, MiscCo, Cloning].map(|of| hsm.required_m(of, none)),
+            [Some(2), Some(3), None]
+        );
         hsm.m_values.set(MiscCo, 1);
-        assert_eq!(hsm.m_of(MiscCo, none), None, "1 is nobody else");
+        assert_eq!(hsm.required_m(MiscCo, none), None, "1 is nobody else");
     }
 
     /// At least M COs must remain, and at least M with a key.
@@ -284,7 +291,7 @@ mod tests {
             (4, 4, (2, 3), true),
         ] {
             let hsm = hsm(officers, registered, set);
-            let is_dispensable = |user| hsm.must_be_dispensable(user) == Ok(());
+            let is_dispensable = |user| hsm.check_dispensable(user) == Ok(());
             let officer = hsm.users.get(&UserId(1)).unwrap();
             assert_eq!(is_dispensable(officer), expected, "{officers} {registered} {set:?}");
             assert!(is_dispensable(&user(UserType::Cu, None)), "no CU approves for services");
@@ -297,20 +304,20 @@ mod tests {
         let hsm = hsm(4, 2, (2, 0));
         assert_eq!((hsm.count(is_officer), hsm.approvers()), (4, 2));
         assert!(!is_approver(&user(UserType::Cu, Some(key(1)))));
-        assert_eq!(hsm.must_be_dispensable(hsm.users.get(&UserId(4)).unwrap()), Ok(()));
-        assert_eq!(hsm.must_be_dispensable(hsm.users.get(&UserId(1)).unwrap()), Err(Refusal::OfficerNeeded));
+        assert_eq!(hsm.check_dispensable(hsm.users.get(&UserId(4)).unwrap()), Ok(()));
+        assert_eq!(hsm.check_dispensable(hsm.users.get(&UserId(1)).unwrap()), Err(Refusal::OfficerNeeded));
     }
 
     #[test]
-    fn one_key_is_one_users() {
+    fn a_key_belongs_to_one_user() {
         let hsm = hsm(2, 2, (0, 0));
-        let of = |user, n| hsm.must_have_no_others_key((UserType::Co, user), Some(&key(n)));
+        let of = |user, n| hsm.check_quorum_key_unique((UserType::Co, user), Some(&key(n)));
         assert_eq!(of(Some(UserId(1)), 1), Ok(()), "the own one");
         assert_eq!(of(Some(UserId(1)), 2), Err(Refusal::PublicKeyTaken));
         assert_eq!(of(None, 2), Err(Refusal::PublicKeyTaken));
         assert_eq!(of(None, 3), Ok(()));
-        assert_eq!(hsm.must_have_no_others_key((UserType::Co, None), None), Ok(()));
-        assert_eq!(hsm.must_have_no_others_key((UserType::Cu, None), Some(&key(2))), Ok(()), "another role");
+        assert_eq!(hsm.check_quorum_key_unique((UserType::Co, None), None), Ok(()));
+        assert_eq!(hsm.check_quorum_key_unique((UserType::Cu, None), Some(&key(2))), Ok(()), "another role");
     }
 
     #[test]
@@ -340,7 +347,7 @@ mod tests {
         QuorumKey { public_key, is_second_factor: false }
     }
 
-    fn ask(hsm: &Hsm, service: Service, m: u8) -> Result<(), Refusal> {
+    fn set_m_value(hsm: &Hsm, service: Service, m: u8) -> Result<(), Refusal> {
         let certificate = || Certificate(Vec::new());
         let certificates = &Certificates {
             manufacturer_root: certificate(),
@@ -349,9 +356,9 @@ mod tests {
             owner: None,
         };
         let env = &Env { now: 0, members: &[], max_connections: 1, certificates, worked: None, keys: &[] };
-        match (SetMValue { service, m }).decide(&Case { hsm, caller: SessionId(1), env }) {
+        match (SetMValue { service, m }).decide(&Context { hsm, caller: SessionId(1), env }) {
             Ok(_) => Ok(()),
-            Err(No::Refused(refusal)) => Err(refusal),
+            Err(RuleError::Refused(refusal)) => Err(refusal),
             Err(_) => panic!("it needs no work"),
         }
     }

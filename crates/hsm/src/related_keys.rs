@@ -10,11 +10,11 @@ use protocol::key::KeyHandle;
 ///
 /// A key is indexed by value only if it has a restriction that a copy could undo, which most keys do not.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(super) struct RelatedKeys(OrdSet<(Bond, KeyHandle)>);
+pub(super) struct RelatedKeys(OrdSet<(Relation, KeyHandle)>);
 
 /// A property that keys have in common.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Bond {
+enum Relation {
     /// The fingerprint of the value.
     Value([u8; 32]),
     /// A hash of the key type and modulus.
@@ -23,38 +23,40 @@ enum Bond {
 
 impl RelatedKeys {
     pub(super) fn add(&mut self, handle: KeyHandle, key: &Key) {
-        for bond in Bond::all(key) {
-            self.0.insert((bond, handle));
+        for relation in Relation::all(key) {
+            self.0.insert((relation, handle));
         }
     }
 
     pub(super) fn remove(&mut self, handle: KeyHandle, key: &Key) {
-        for bond in Bond::all(key) {
-            self.0.remove(&(bond, handle));
+        for relation in Relation::all(key) {
+            self.0.remove(&(relation, handle));
         }
     }
 
     /// Returns the keys with this value that are trusted, guarded or have approved changes.
     pub(super) fn decided(&self, fingerprint: [u8; 32]) -> impl Iterator<Item = KeyHandle> {
-        self.bound_by(Bond::Value(fingerprint))
+        self.related_by(Relation::Value(fingerprint))
     }
 
     /// Returns the related keys and all with the same modulus. The result may have duplicates, and includes
     /// the key itself if the HSM has it.
     pub(super) fn of(&self, key: &Key) -> impl Iterator<Item = KeyHandle> {
-        let modulus = Bond::modulus(key).into_iter().flat_map(|bond| self.bound_by(bond));
+        let modulus = Relation::modulus(key).into_iter().flat_map(|relation| self.related_by(relation));
         self.decided(key.material.fingerprint).chain(modulus)
     }
 
-    fn bound_by(&self, bond: Bond) -> impl Iterator<Item = KeyHandle> {
-        self.0.range((bond, KeyHandle(u32::MIN))..=(bond, KeyHandle(u32::MAX))).map(|(_, handle)| *handle)
+    fn related_by(&self, relation: Relation) -> impl Iterator<Item = KeyHandle> {
+        self.0
+            .range((relation, KeyHandle(u32::MIN))..=(relation, KeyHandle(u32::MAX)))
+            .map(|(_, handle)| *handle)
     }
 }
 
-impl Bond {
+impl Relation {
     fn all(key: &Key) -> impl Iterator<Item = Self> + use<> {
-        let is_decided = key.approved > 0 || key.attributes.trusted || key.attributes.wrap_with_trusted;
-        let value = is_decided.then_some(Self::Value(key.material.fingerprint));
+        let is_restricted = key.approved > 0 || key.attributes.trusted || key.attributes.wrap_with_trusted;
+        let value = is_restricted.then_some(Self::Value(key.material.fingerprint));
         value.into_iter().chain(Self::modulus(key))
     }
 

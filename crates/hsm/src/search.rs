@@ -4,7 +4,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use super::hash::sha256_of;
-use super::{Case, CopiedKey, Decide, Decided, Hsm, Key, Material, Ruling};
+use super::{Accepted, Context, CopiedKey, Decide, Hsm, Key, Material, RuleResult};
 use protocol::Refusal;
 use protocol::attribute::Attributes;
 use protocol::compare::PAGE;
@@ -13,27 +13,27 @@ use protocol::key_summary::{KeySummaries, KeySummary, SummarizeKeys};
 use protocol::search::{KeyRef, SearchKeys};
 
 impl Decide for SearchKeys {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<KeyRef>> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyRef>> {
         let handles = match self {
-            Self::Usable(find) => find.decide(case)?.reply,
-            Self::Held(find) => FindHeldKeys { find: find.clone() }.decide(case)?.reply,
-            Self::All => case.hsm.keys.tokens().map(|(handle, _)| *handle).collect(),
+            Self::Usable(find) => find.decide(context)?.reply,
+            Self::Held(find) => FindHeldKeys { find: find.clone() }.decide(context)?.reply,
+            Self::All => context.hsm.keys.tokens().map(|(handle, _)| *handle).collect(),
         };
-        let found = handles.into_iter().map(|handle| case.hsm.key_ref(handle));
-        Ok(Decided::read(found.collect::<Result<_, _>>()?))
+        let found = handles.into_iter().map(|handle| context.hsm.key_ref(handle));
+        Ok(Accepted::read(found.collect::<Result<_, _>>()?))
     }
 }
 
 impl Decide for SummarizeKeys {
-    fn decide(&self, case: &Case<'_>) -> Ruling<KeySummaries> {
-        let (caller, _) = case.user()?;
-        let sees_all = case.is_overseer();
+    fn decide(&self, context: &Context<'_>) -> RuleResult<KeySummaries> {
+        let (caller, _) = context.user()?;
+        let sees_all = context.is_co_or_au();
         let after = self.after.map_or(Bound::Unbounded, Bound::Excluded);
         let mut keys =
-            case.hsm.keys.tokens_after(after).filter(|(_, key)| sees_all || key.is_usable_by(caller));
+            context.hsm.keys.tokens_after(after).filter(|(_, key)| sees_all || key.is_usable_by(caller));
         let summary = |(handle, key): (&KeyHandle, &Arc<Key>)| KeySummary {
             handle: *handle,
-            identity: case.hsm.identity_of(*handle, key),
+            identity: context.hsm.identity_of(*handle, key),
             class: key.attributes.class,
             key_type: key.attributes.key_type,
             label: key.attributes.label.clone(),
@@ -41,16 +41,16 @@ impl Decide for SummarizeKeys {
             shared_with: key.shared_with.iter().copied().collect(),
         };
         let page = keys.by_ref().take(PAGE).map(summary).collect();
-        Ok(Decided::read(KeySummaries { keys: page, is_last: keys.next().is_none() }))
+        Ok(Accepted::read(KeySummaries { keys: page, is_last: keys.next().is_none() }))
     }
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Rejects a call whose handles no longer refer to the keys that the client expects. An unauthenticated
     /// client learns nothing about keys.
-    pub(super) fn must_mean_these_keys(&self) -> Result<(), Refusal> {
-        let is_meant = |key: &KeyRef| self.user().is_ok() && self.hsm.key_ref(key.handle) == Ok(*key);
-        if self.env.keys.iter().all(is_meant) { Ok(()) } else { Err(Refusal::InvalidHandle) }
+    pub(super) fn check_key_refs(&self) -> Result<(), Refusal> {
+        let is_expected = |key: &KeyRef| self.user().is_ok() && self.hsm.key_ref(key.handle) == Ok(*key);
+        if self.env.keys.iter().all(is_expected) { Ok(()) } else { Err(Refusal::InvalidHandle) }
     }
 }
 

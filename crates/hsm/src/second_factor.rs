@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 use super::hash::sha256;
 use super::public_key::PublicKey;
 use super::quorum::QuorumKey;
-use super::{Case, Decide, Decided, Event, Hsm, No, Ruling, SessionId, User, UserName, Work, Worked};
+use super::{
+    Accepted, Context, Decide, Event, Hsm, RuleError, RuleResult, SessionId, User, UserName, Work, WorkOutput,
+};
 use protocol::Refusal;
 use protocol::second_factor::{Digest, GetDigest, NewSecondFactor, Purpose, SignedDigests};
 use protocol::user::{UserId, UserType};
@@ -22,7 +24,7 @@ pub(super) struct Challenges {
 
 /// The capacity. It equals the connection limit, so unauthenticated clients cannot evict another session's
 /// challenge.
-const MAX: usize = 10_000;
+const CAPACITY: usize = 10_000;
 
 /// A challenge that a user signs as a second factor.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,7 +46,7 @@ impl Challenge {
     }
 
     /// Returns whether the challenge was issued for this user.
-    fn is_about(&self, hsm_id: &str, user_type: UserType, name: &str) -> bool {
+    fn is_for(&self, hsm_id: &str, user_type: UserType, name: &str) -> bool {
         let op = GetDigest { purpose: self.purpose, user_type, name: name.to_owned() };
         let random = self.message.get(MAGIC.len()..).and_then(<[u8]>::first_chunk::<32>);
         random.is_some_and(|random| Self::new(hsm_id, &op, random) == *self)
@@ -56,7 +58,7 @@ impl Challenges {
     /// full.
     pub(super) fn give(&mut self, session: SessionId, challenge: Challenge) {
         self.remove(session);
-        if self.given.len() >= MAX
+        if self.given.len() >= CAPACITY
             && let Some((_, oldest)) = self.order.get_min().copied()
         {
             self.remove(oldest);
@@ -80,55 +82,57 @@ impl Challenges {
 /// Anyone may request a digest, before the login and for any name: it reveals nothing, and is useless by
 /// itself.
 impl Decide for GetDigest {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Digest> {
-        must_allow(self.purpose, self.user_type)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Digest> {
+        check_user_type(self.purpose, self.user_type)?;
         if self.name.len() > UserName::MAX {
             return Err(Refusal::InvalidInput.into());
         }
-        let Some(Worked::Random(random)) = case.env.worked else { return Err(No::Needs(Work::Random)) };
-        let challenge = Challenge::new(&case.hsm.identity.hsm_id, self, random);
+        let Some(WorkOutput::Random(random)) = context.env.worked else {
+            return Err(RuleError::Needs(Work::Random));
+        };
+        let challenge = Challenge::new(&context.hsm.identity.hsm_id, self, random);
         let digest = challenge.digest;
-        Ok(Decided::new(digest, vec![Event::ChallengeGiven { session: case.caller, challenge }]))
+        Ok(Accepted::new(digest, vec![Event::ChallengeGiven { session: context.caller, challenge }]))
     }
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Returns the key of a new second factor, after checking proof of possession. Returns `None` if the
     /// request sets none.
     pub(super) fn new_second_factor(
         &self,
         new: Option<&NewSecondFactor>,
         purpose: Purpose,
-        about: (UserType, &str),
+        subject: (UserType, &str),
     ) -> Result<Option<QuorumKey>, Refusal> {
         let Some(new) = new else { return Ok(None) };
-        let (user_type, name) = about;
-        must_allow(purpose, user_type)?;
+        let (user_type, name) = subject;
+        check_user_type(purpose, user_type)?;
         let user = self.hsm.find_user(user_type, name).ok().map(|(id, _)| id);
         let public_key = self.hsm.key_for((user_type, user), &new.public_key)?;
-        self.must_be_signed(&new.signed, &public_key, purpose, about)?;
+        self.verify_signature(&new.signed, &public_key, purpose, subject)?;
         Ok(Some(QuorumKey { public_key, is_second_factor: true }))
     }
 
     /// Rejects a login that lacks the user's second factor. This precedes the password check, so that only
     /// the key's holder can learn whether a password is right.
-    pub(super) fn must_have_second_factor(
+    pub(super) fn check_second_factor(
         &self,
         (id, user): (UserId, &User),
         signed: Option<&SignedDigests>,
-    ) -> Result<(), No> {
+    ) -> Result<(), RuleError> {
         let Some(key) = user.second_factor() else { return Ok(()) };
         let signed = signed.ok_or(Refusal::SecondFactorMissing)?;
-        let about = (user.user_type, user.name.as_str());
-        match self.must_be_signed(signed, &key.public_key, Purpose::Login, about) {
+        let subject = (user.user_type, user.name.as_str());
+        match self.verify_signature(signed, &key.public_key, Purpose::Login, subject) {
             // A wrong signature counts as a failure, like a wrong password. The other refusals mean that none
             // was tried.
-            Err(refusal @ Refusal::SignatureInvalid) => Err(No::LoginFailed(id, refusal)),
+            Err(refusal @ Refusal::SignatureInvalid) => Err(RuleError::LoginFailed(id, refusal)),
             checked => Ok(checked?),
         }
     }
 
-    fn must_be_signed(
+    fn verify_signature(
         &self,
         signed: &SignedDigests,
         key: &PublicKey,
@@ -138,7 +142,7 @@ impl Case<'_> {
         let Hsm { identity, challenges, .. } = self.hsm;
         let given = challenges
             .get(self.caller)
-            .filter(|given| given.purpose == purpose && given.is_about(&identity.hsm_id, user_type, name));
+            .filter(|given| given.purpose == purpose && given.is_for(&identity.hsm_id, user_type, name));
         let given = given.ok_or(Refusal::DigestUnknown)?;
         let signature = signed.0.iter().find(|(digest, _)| *digest == given.digest);
         let (_, signature) = signature.ok_or(Refusal::DigestUnsigned)?;
@@ -148,7 +152,7 @@ impl Case<'_> {
 
 /// A CO may be created with a second factor. A CU can add one only later, with `cloudhsm-cli`: AWS's CMU has
 /// none for CUs.
-fn must_allow(purpose: Purpose, user_type: UserType) -> Result<(), Refusal> {
+fn check_user_type(purpose: Purpose, user_type: UserType) -> Result<(), Refusal> {
     match (purpose, user_type) {
         (Purpose::Login, _)
         | (_, UserType::Co | UserType::PreCo)
@@ -161,23 +165,23 @@ fn must_allow(purpose: Purpose, user_type: UserType) -> Result<(), Refusal> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Challenge, Challenges, GetDigest, MAX, Purpose};
+    use super::{CAPACITY, Challenge, Challenges, GetDigest, Purpose};
     use crate::SessionId;
     use protocol::user::UserType;
 
     #[test]
-    fn of_too_many_the_oldest_is_dropped() {
+    fn the_oldest_challenge_is_evicted_at_capacity() {
         let op = GetDigest { purpose: Purpose::Login, user_type: UserType::Co, name: "admin".to_owned() };
         let challenge = Challenge::new("hsm-1", &op, &[0; 32]);
         let mut challenges = Challenges::default();
-        let last = u32::try_from(MAX).unwrap();
+        let last = u32::try_from(CAPACITY).unwrap();
         (0..last).for_each(|session| challenges.give(SessionId(session), challenge.clone()));
         // A session's second challenge does not evict another session's.
         challenges.give(SessionId(0), challenge.clone());
         challenges.give(SessionId(last), challenge.clone());
-        assert_eq!(challenges.given.len(), MAX);
+        assert_eq!(challenges.given.len(), CAPACITY);
         assert!(challenges.get(SessionId(0)).is_some() && challenges.get(SessionId(1)).is_none());
         challenges.remove(SessionId(2));
-        assert_eq!((challenges.given.len(), challenges.order.len()), (MAX - 1, MAX - 1));
+        assert_eq!((challenges.given.len(), challenges.order.len()), (CAPACITY - 1, CAPACITY - 1));
     }
 }

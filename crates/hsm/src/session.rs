@@ -6,7 +6,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::hash::sha256;
-use super::{Case, Decide, Decided, Event, Hsm, No, Ruling, User, Work, Worked};
+use super::{Accepted, Context, Decide, Event, Hsm, RuleError, RuleResult, User, Work, WorkOutput};
 use protocol::session::{GetTicket, JoinLogin, Login, Logout, ResumeLogin, Ticket};
 use protocol::user::UserId;
 use protocol::{Refusal, SecretBytes};
@@ -46,62 +46,69 @@ impl Sessions {
 }
 
 impl Decide for Login {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let (id, user) = case.hsm.find_user(self.user_type, &self.name)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let (id, user) = context.hsm.find_user(self.user_type, &self.name)?;
         if user.is_locked_out() {
             return Err(Refusal::UserLockedOut.into());
         }
-        case.must_have_second_factor((id, user), self.second_factor.as_ref())?;
-        if case.checked(&user.password)? {
-            Ok(Decided::done(Event::LoggedIn { session: case.caller, user: id }))
+        context.check_second_factor((id, user), self.second_factor.as_ref())?;
+        if context.password_matches(&user.password)? {
+            Ok(Accepted::with_event(Event::LoggedIn { session: context.caller, user: id }))
         } else {
-            Err(No::LoginFailed(id, Refusal::LoginFailure))
+            Err(RuleError::LoginFailed(id, Refusal::LoginFailure))
         }
     }
 }
 
 impl Decide for ResumeLogin {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let (id, _) = case.hsm.find_user(self.login.user_type, &self.login.name)?;
-        let began = case.env.now.saturating_sub(self.age_ms.saturating_mul(1000));
-        if case.hsm.closed_at(id) > began { Err(Refusal::LoginEnded.into()) } else { self.login.decide(case) }
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let (id, _) = context.hsm.find_user(self.login.user_type, &self.login.name)?;
+        let began = context.env.now.saturating_sub(self.age_ms.saturating_mul(1000));
+        if context.hsm.closed_at(id) > began {
+            Err(Refusal::LoginEnded.into())
+        } else {
+            self.login.decide(context)
+        }
     }
 }
 
 impl Decide for Logout {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        Ok(Decided::done(Event::LoggedOut(case.caller)))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        Ok(Accepted::with_event(Event::LoggedOut(context.caller)))
     }
 }
 
 impl Decide for GetTicket {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Ticket> {
-        let Some(Worked::Random(random)) = case.env.worked else { return Err(No::Needs(Work::Random)) };
-        let (id, user) = case.user()?;
-        let generation = case.hsm.generation(id);
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Ticket> {
+        let Some(WorkOutput::Random(random)) = context.env.worked else {
+            return Err(RuleError::Needs(Work::Random));
+        };
+        let (id, user) = context.user()?;
+        let generation = context.hsm.generation(id);
         let random = random.get(..generation.as_flattened().len()).unwrap_or_default();
         let proof =
             SecretBytes::new([generation.as_flattened(), random, stamp(user).as_flattened()].concat().into());
-        let given = Event::TicketGiven { session: case.caller, hash: sha256(proof.expose()) };
-        Ok(Decided::new(Ticket { session: case.caller.0, proof }, vec![given]))
+        let given = Event::TicketGiven { session: context.caller, hash: sha256(proof.expose()) };
+        Ok(Accepted::new(Ticket { session: context.caller.0, proof }, vec![given]))
     }
 }
 
 /// A wrong ticket does not count as a failed login, because tickets cannot be guessed.
 impl Decide for JoinLogin {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let Ticket { session, proof } = &self.ticket;
-        let is_known = case.hsm.sessions.tickets.get(&SessionId(*session)) == Some(&sha256(proof.expose()));
+        let is_known =
+            context.hsm.sessions.tickets.get(&SessionId(*session)) == Some(&sha256(proof.expose()));
         let (named, user) =
-            case.hsm.find_user(self.user_type, &self.name).map_err(|_| Refusal::LoginFailure)?;
+            context.hsm.find_user(self.user_type, &self.name).map_err(|_| Refusal::LoginFailure)?;
         let [method, password] = stamp(user);
         let given = proof.expose().get(32..).and_then(|given| given.strip_prefix(&method));
         let is_stale = given.is_some_and(|given| sha256(given) != sha256(&password));
-        let [issuer, closed] = case.hsm.generation(named);
+        let [issuer, closed] = context.hsm.generation(named);
         let is_closed = proof.expose().strip_prefix(&issuer).is_some_and(|rest| !rest.starts_with(&closed));
-        match case.hsm.user_of(SessionId(*session)) {
+        match context.hsm.user_of(SessionId(*session)) {
             Some((user, _)) if is_known && user == named => {
-                Ok(Decided::done(Event::LoginJoined { session: case.caller, user }))
+                Ok(Accepted::with_event(Event::LoginJoined { session: context.caller, user }))
             }
             None if is_known => Err(Refusal::LoginEnded.into()),
             _ if is_closed => Err(Refusal::LoginEnded.into()),
@@ -157,8 +164,8 @@ impl Hsm {
     }
 
     /// Returns whether a user is logged in on any session other than `except`.
-    pub(super) fn has_session(&self, user: UserId, but: Option<SessionId>) -> bool {
-        self.sessions_of(user).any(|session| Some(session) != but)
+    pub(super) fn has_session(&self, user: UserId, except: Option<SessionId>) -> bool {
+        self.sessions_of(user).any(|session| Some(session) != except)
     }
 
     pub(super) fn log_in(&mut self, session: SessionId, user: UserId) {

@@ -1,42 +1,48 @@
 //! The rules for signatures.
 
-use super::{Case, Computation, Computed, Decide, Decided, Key, Ruling};
+use super::{Accepted, Computation, ComputationOutput, Context, Decide, Key, RuleResult};
 use protocol::Refusal;
 use protocol::key::{Hash, KeyClass, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify};
 
 impl Decide for Sign {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Signature> {
-        let key = case.usable_key(self.handle)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Signature> {
+        let key = context.usable_key(self.handle)?;
         if !key.attributes.sign {
             return Err(Refusal::KeyUnfit.into());
         }
-        must_fit(key, KeyClass::Private, self.mechanism, &self.hash)?;
+        check_input(key, KeyClass::Private, self.mechanism, &self.hash)?;
         // A raw RSA signature would decrypt what was encrypted to the key.
-        if self.mechanism.scheme == SignScheme::RsaRaw && case.hsm.keys.is_guarded(key) {
+        if self.mechanism.scheme == SignScheme::RsaRaw && context.hsm.keys.is_guarded(key) {
             return Err(Refusal::KeyUnfit.into());
         }
-        let (key, mechanism, hash) = (key.material.clone(), self.mechanism, self.hash.clone());
-        let signature = case.computed(Computation::Sign { key, mechanism, hash }, Computed::bytes)?;
-        Ok(Decided::read(Signature(signature.clone())))
+        let key = key.material.clone();
+        let mechanism = self.mechanism;
+        let hash = self.hash.clone();
+        let signature =
+            context.computed(Computation::Sign { key, mechanism, hash }, ComputationOutput::bytes)?;
+        Ok(Accepted::read(Signature(signature.clone())))
     }
 }
 
 impl Decide for Verify {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let key = case.usable_key(self.handle)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let key = context.usable_key(self.handle)?;
         if !key.attributes.verify {
             return Err(Refusal::KeyUnfit.into());
         }
-        must_fit(key, KeyClass::Public, self.mechanism, &self.hash)?;
-        let (key, mechanism, hash) = (key.material.clone(), self.mechanism, self.hash.clone());
+        check_input(key, KeyClass::Public, self.mechanism, &self.hash)?;
+        let key = key.material.clone();
+        let mechanism = self.mechanism;
+        let hash = self.hash.clone();
         let signature = self.signature.clone();
-        case.computed(Computation::Verify { key, mechanism, hash, signature }, Computed::bytes)?;
-        Ok(Decided::read(()))
+        context
+            .computed(Computation::Verify { key, mechanism, hash, signature }, ComputationOutput::bytes)?;
+        Ok(Accepted::read(()))
     }
 }
 
 /// Rejects a key that does not match the mechanism, and input that it cannot sign.
-fn must_fit(key: &Key, class: KeyClass, mechanism: SignMechanism, hash: &[u8]) -> Result<(), Refusal> {
+fn check_input(key: &Key, class: KeyClass, mechanism: SignMechanism, hash: &[u8]) -> Result<(), Refusal> {
     if (key.attributes.class, key.attributes.key_type) != (class, mechanism.scheme.key_type()) {
         return Err(Refusal::KeyUnfit);
     }

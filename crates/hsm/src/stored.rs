@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::audit::AuditHead;
-use super::done::{Done, Mark, Performed};
+use super::idempotency::{CommittedOperation, IdempotencyCache, RequestHash};
 use super::keys::Keys;
 use super::quorum::MValues;
 use super::stored_certificate::StoredCertificates;
@@ -49,7 +49,7 @@ enum Section {
 
 /// An error from decoding stored events or a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NotRead {
+pub enum StoredFormatError {
     /// A later release wrote the value.
     Newer,
     /// The value is corrupt.
@@ -62,14 +62,14 @@ impl Event {
     /// # Errors
     ///
     /// Fails if the value is corrupt, or in a later format.
-    pub fn read_stored(stored: &[u8]) -> Result<Vec<Self>, NotRead> {
+    pub fn read_stored(stored: &[u8]) -> Result<Vec<Self>, StoredFormatError> {
         match stored.split_first() {
-            Some((&EVENTS, events)) => whole(events),
-            Some((1, events)) => whole(events).or_else(|| events_without_credentials(events)),
+            Some((&EVENTS, events)) => decode_exact(events),
+            Some((1, events)) => decode_exact(events).or_else(|| events_without_credentials(events)),
             Some((0, _)) | None => None,
-            Some(_) => return Err(NotRead::Newer),
+            Some(_) => return Err(StoredFormatError::Newer),
         }
-        .ok_or(NotRead::Damaged)
+        .ok_or(StoredFormatError::Damaged)
     }
 }
 
@@ -85,7 +85,7 @@ impl Hsm {
         if self.tombstones != Tombstones::default() {
             sections.push(Section::Tombstones(self.tombstones.clone()));
         }
-        (self, &self.pasts, &self.certificates, &self.mutual_tls, &self.certificates.changes, sections)
+        (self, &self.histories, &self.certificates, &self.mutual_tls, &self.certificates.changes, sections)
     }
 
     /// Decodes a serialized [`snapshot`](Self::snapshot) without a format byte.
@@ -93,7 +93,7 @@ impl Hsm {
     pub fn from_snapshot(bytes: &[u8]) -> Option<Self> {
         let (mut hsm, rest) = Self::take_format_4(bytes)?;
         let sections: Vec<Section>;
-        (hsm.certificates.changes, sections) = whole(rest)?;
+        (hsm.certificates.changes, sections) = decode_exact(rest)?;
         for section in sections {
             match section {
                 Section::ClusterType(cluster_type) => hsm.cluster_type = cluster_type,
@@ -113,7 +113,7 @@ impl Hsm {
         let (mut hsm, rest) = Self::take_format_5(bytes)?;
         let frozen: Vec<KeyHandle>;
         (hsm.certificates.changes, (hsm.cluster_type, frozen)) =
-            whole(rest).or_else(|| Some((whole(rest)?, Default::default())))?;
+            decode_exact(rest).or_else(|| Some((decode_exact(rest)?, Default::default())))?;
         frozen.into_iter().for_each(|handle| hsm.freeze(handle));
         Some(hsm)
     }
@@ -126,9 +126,9 @@ impl Hsm {
     }
 
     fn take_format_4(bytes: &[u8]) -> Option<(Self, &[u8])> {
-        let ((hsm, pasts, certificates, mutual_tls), rest) =
+        let ((hsm, histories, certificates, mutual_tls), rest) =
             take_from_bytes::<(Self, _, _, _)>(bytes).ok()?;
-        Some((Self { pasts, certificates, mutual_tls, ..hsm }, rest))
+        Some((Self { histories, certificates, mutual_tls, ..hsm }, rest))
     }
 
     /// Decodes a snapshot, starting with the format byte.
@@ -136,30 +136,29 @@ impl Hsm {
     /// # Errors
     ///
     /// Fails if the value is corrupt, or in a later format.
-    pub fn read_snapshot(stored: &[u8]) -> Result<Self, NotRead> {
+    pub fn read_snapshot(stored: &[u8]) -> Result<Self, StoredFormatError> {
         match stored.split_first() {
             Some((&SNAPSHOT | 8, snapshot)) => Self::from_snapshot(snapshot),
             Some((6 | 7, snapshot)) => Self::from_format_6_or_7(snapshot),
             Some((5, snapshot)) => Self::take_format_5(snapshot).and_then(without_rest),
             Some((4, snapshot)) => Self::take_format_4(snapshot).and_then(without_rest),
-            Some((3, snapshot)) => whole::<(Self, Histories, StoredCertificates)>(snapshot)
-                .map(|(hsm, pasts, certificates)| Self { pasts, certificates, ..hsm }),
+            Some((3, snapshot)) => decode_exact::<(Self, Histories, StoredCertificates)>(snapshot)
+                .map(|(hsm, histories, certificates)| Self { histories, certificates, ..hsm }),
             Some((2, snapshot)) => {
-                whole::<(Self, Histories)>(snapshot).map(|(hsm, pasts)| Self { pasts, ..hsm })
+                decode_exact::<(Self, Histories)>(snapshot).map(|(hsm, histories)| Self { histories, ..hsm })
             }
-            Some((1, snapshot)) => {
-                whole(snapshot).or_else(|| whole::<HsmWithoutCredentials>(snapshot).map(Self::from))
-            }
+            Some((1, snapshot)) => decode_exact(snapshot)
+                .or_else(|| decode_exact::<HsmWithoutCredentials>(snapshot).map(Self::from)),
             Some((0, _)) | None => None,
-            Some(_) => return Err(NotRead::Newer),
+            Some(_) => return Err(StoredFormatError::Newer),
         }
-        .ok_or(NotRead::Damaged)
+        .ok_or(StoredFormatError::Damaged)
     }
 }
 
 /// Decodes a value that consumes all bytes. That tells apart two layouts with one format number: the wrong
 /// one ends too early or too late.
-fn whole<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+fn decode_exact<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
     take_from_bytes(bytes).ok().and_then(without_rest)
 }
 
@@ -167,18 +166,18 @@ fn without_rest<T>((value, rest): (T, &[u8])) -> Option<T> {
     rest.is_empty().then_some(value)
 }
 
-/// The layout of [`Performed`] before it had credentials.
+/// The layout of [`CommittedOperation`] before it had credentials.
 #[derive(Deserialize)]
 struct WithoutCredentials {
     id: OperationId,
-    mark: Mark,
+    mark: RequestHash,
     reply: Reply,
 }
 
 /// The index of [`Event::Performed`] among the variants.
 const PERFORMED: u8 = 8;
 
-/// Decodes events with the earlier layout of [`Performed`]. All other variants are unchanged.
+/// Decodes events with the earlier layout of [`CommittedOperation`]. All other variants are unchanged.
 fn events_without_credentials(bytes: &[u8]) -> Option<Vec<Event>> {
     let (count, mut rest) = take_from_bytes::<usize>(bytes).ok()?;
     let mut events = Vec::new();
@@ -196,7 +195,7 @@ fn events_without_credentials(bytes: &[u8]) -> Option<Vec<Event>> {
     rest.is_empty().then_some(events)
 }
 
-/// An [`Hsm`] with the earlier layout of [`Performed`].
+/// An [`Hsm`] with the earlier layout of [`CommittedOperation`].
 #[derive(Deserialize)]
 pub struct HsmWithoutCredentials {
     identity: Identity,
@@ -209,7 +208,7 @@ pub struct HsmWithoutCredentials {
     m_values: MValues,
 }
 
-impl From<WithoutCredentials> for Performed {
+impl From<WithoutCredentials> for CommittedOperation {
     fn from(WithoutCredentials { id, mark, reply }: WithoutCredentials) -> Self {
         Self { id, mark, reply, gave: None }
     }
@@ -219,7 +218,7 @@ impl From<HsmWithoutCredentials> for Hsm {
     fn from(earlier: HsmWithoutCredentials) -> Self {
         let HsmWithoutCredentials { identity, reboots, users, next_user, keys, done, audit, m_values } =
             earlier;
-        let mut remembered = Done::default();
+        let mut remembered = IdempotencyCache::default();
         done.into_iter().for_each(|performed| remembered.remember(performed.into()));
         Self {
             identity,
@@ -227,7 +226,7 @@ impl From<HsmWithoutCredentials> for Hsm {
             users,
             next_user,
             keys,
-            done: remembered,
+            committed: remembered,
             audit,
             m_values,
             ..Self::default()

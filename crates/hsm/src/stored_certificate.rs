@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::audit::Opcode;
 use super::hash::sha256_of;
-use super::{Case, Decide, Decided, Event, Hsm, Ruling};
+use super::{Accepted, Context, Decide, Event, Hsm, RuleResult};
 use protocol::Operation;
 use protocol::Refusal;
 use protocol::stored_certificate::{
@@ -63,8 +63,8 @@ impl Hsm {
     /// Returns a certificate for replication, or `None` if this HSM never had it.
     #[must_use]
     pub fn offer_certificate(&self, id: CertificateId) -> Option<OfferedCertificate> {
-        let (certificate, changes) =
-            (self.certificates.all.get(&id).cloned(), self.certificates.changes.get(&id).copied());
+        let certificate = self.certificates.all.get(&id).cloned();
+        let changes = self.certificates.changes.get(&id).copied();
         (certificate.is_some() || changes.is_some()).then(|| OfferedCertificate {
             id,
             changes: changes.unwrap_or_default(),
@@ -74,18 +74,18 @@ impl Hsm {
 
     /// Returns the events that accept another HSM's version of a certificate, if it is the greater one.
     #[must_use]
-    pub fn follow_certificate(&self, offered: OfferedCertificate, now: u64) -> Vec<Event> {
+    pub fn replicate_certificate(&self, offered: OfferedCertificate, now: u64) -> Vec<Event> {
         let own = self.offer_certificate(offered.id);
         if own.as_ref().is_some_and(|own| own.version() >= offered.version()) {
             return Vec::new();
         }
         let opcode =
             if offered.certificate.is_some() { StoreCertificate::OPCODE } else { RemoveCertificate::OPCODE };
-        let is_news = own.and_then(|own| own.certificate) != offered.certificate;
-        let deeds = opcode.filter(|_| is_news).map(|opcode| (Opcode(opcode), None));
+        let is_changed = own.and_then(|own| own.certificate) != offered.certificate;
+        let commands = opcode.filter(|_| is_changed).map(|opcode| (Opcode(opcode), None));
         [Event::CertificateFollowed(offered)]
             .into_iter()
-            .chain(self.recorded(deeds.into_iter().collect(), now))
+            .chain(self.replication_records(commands.into_iter().collect(), now))
             .collect()
     }
 }
@@ -93,14 +93,21 @@ impl Hsm {
 impl StoredCertificates {
     pub(super) fn store(&mut self, id: CertificateId, certificate: &StoredCertificate) {
         let changes = self.changes.get(&id).map_or(1, |changes| changes.saturating_add(1));
-        self.follow(&OfferedCertificate { id, changes, certificate: Some(Arc::new(certificate.clone())) });
+        self.set_version(&OfferedCertificate {
+            id,
+            changes,
+            certificate: Some(Arc::new(certificate.clone())),
+        });
     }
 
     pub(super) fn remove(&mut self, id: CertificateId) {
-        self.follow(&OfferedCertificate { id, changes: 0, certificate: None });
+        self.set_version(&OfferedCertificate { id, changes: 0, certificate: None });
     }
 
-    pub(super) fn follow(&mut self, OfferedCertificate { id, changes, certificate }: &OfferedCertificate) {
+    pub(super) fn set_version(
+        &mut self,
+        OfferedCertificate { id, changes, certificate }: &OfferedCertificate,
+    ) {
         self.changes.insert(*id, *changes);
         match certificate {
             Some(certificate) => self.all.insert(*id, Arc::clone(certificate)),
@@ -114,7 +121,7 @@ impl StoredCertificates {
 }
 
 impl Decide for StoreCertificate {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let StoredCertificate {
             label,
             id,
@@ -131,33 +138,33 @@ impl Decide for StoreCertificate {
         if value.is_empty() || !is_short || parts.iter().any(|part| part.len() > MAX_PART) {
             return Err(Refusal::InvalidInput.into());
         }
-        let all = &case.hsm.certificates.all;
-        if !all.contains_key(&self.id) && case.hsm.certificates.changes.contains_key(&self.id) {
+        let all = &context.hsm.certificates.all;
+        if !all.contains_key(&self.id) && context.hsm.certificates.changes.contains_key(&self.id) {
             return Err(Refusal::InvalidHandle.into());
         }
         if all.len() >= MAX_CERTIFICATES && !all.contains_key(&self.id) {
             return Err(Refusal::TooManyCertificates.into());
         }
         let certificate = self.certificate.clone();
-        Ok(Decided::done(Event::CertificateStored { id: self.id, certificate }))
+        Ok(Accepted::with_event(Event::CertificateStored { id: self.id, certificate }))
     }
 }
 
 impl Decide for RemoveCertificate {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        case.hsm.certificates.get(self.id)?;
-        Ok(Decided::done(Event::CertificateRemoved(self.id)))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        context.hsm.certificates.get(self.id)?;
+        Ok(Accepted::with_event(Event::CertificateRemoved(self.id)))
     }
 }
 
 impl Decide for ListCertificates {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<CertificateId>> {
-        Ok(Decided::read(case.hsm.certificates.all.keys().copied().collect()))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<CertificateId>> {
+        Ok(Accepted::read(context.hsm.certificates.all.keys().copied().collect()))
     }
 }
 
 impl Decide for ReadCertificate {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Box<StoredCertificate>> {
-        Ok(Decided::read(Box::new(case.hsm.certificates.get(self.id)?.clone())))
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Box<StoredCertificate>> {
+        Ok(Accepted::read(Box::new(context.hsm.certificates.get(self.id)?.clone())))
     }
 }

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 use std::slice;
 
-use super::{Case, Decided, Event, Hsm, Key, MAX_KEYS, MAX_SHARED, NewKey, Prints, Ruling};
+use super::{Accepted, Context, Event, FingerprintCache, Hsm, Key, MAX_KEYS, MAX_SHARED, NewKey, RuleResult};
 use protocol::Refusal;
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyHandle, KeyTemplate, Lifetime, MAX_ID, MAX_TEXT, Template};
 use protocol::key_properties::KeyProperties;
 use protocol::user::{UserId, UserType};
 
-impl Case<'_> {
+impl Context<'_> {
     /// Validates a template for new keys of the caller, one of each class.
-    pub(super) fn check(&self, template: &Template, classes: &[KeyClass]) -> Result<(), Refusal> {
+    pub(super) fn check_template(&self, template: &Template, classes: &[KeyClass]) -> Result<(), Refusal> {
         let (owner, _) = self.user()?;
         let users: BTreeSet<_> = template.shared_with.iter().collect();
         let is_session = template.lifetime == Lifetime::Session;
@@ -32,60 +32,60 @@ impl Case<'_> {
         if !template.id.is_empty() && self.hsm.keys.all().any(|(_, key)| is_taken(key)) {
             return Err(Refusal::InvalidInput);
         }
-        self.hsm.must_be_others(&template.shared_with, owner)?;
-        self.must_have_room(classes.len())
+        self.hsm.check_shareable_with(&template.shared_with, owner)?;
+        self.check_capacity(classes.len())
     }
 
     /// Validates PKCS #11 templates for new keys of the caller.
-    pub(super) fn check_each(&self, templates: &[KeyTemplate]) -> Result<(), Refusal> {
+    pub(super) fn check_key_templates(&self, templates: &[KeyTemplate]) -> Result<(), Refusal> {
         if templates.iter().any(|template| template.label.len() > MAX_TEXT || template.id.len() > MAX_ID) {
             return Err(Refusal::InvalidInput);
         }
-        self.must_have_room(templates.len())
+        self.check_capacity(templates.len())
     }
 
-    fn must_have_room(&self, keys: usize) -> Result<(), Refusal> {
+    fn check_capacity(&self, keys: usize) -> Result<(), Refusal> {
         let is_full = self.hsm.keys.len().saturating_add(keys) > MAX_KEYS;
         if is_full { Err(Refusal::TooManyKeys) } else { Ok(()) }
     }
 
     /// Creates keys that the caller owns. For a pair, the public key comes first.
-    pub(super) fn create(&self, template: &Template, new: &[NewKey]) -> Ruling<Vec<KeyHandle>> {
+    pub(super) fn create(&self, template: &Template, new: &[NewKey]) -> RuleResult<Vec<KeyHandle>> {
         self.create_each(new.iter().map(|new| (new.clone(), template.clone())).collect())
     }
 
     /// Like [`create`](Self::create), with a template for each key.
-    pub(super) fn create_each(&self, new: Vec<(NewKey, Template)>) -> Ruling<Vec<KeyHandle>> {
+    pub(super) fn create_each(&self, new: Vec<(NewKey, Template)>) -> RuleResult<Vec<KeyHandle>> {
         let (owner, _) = self.user()?;
         let handles = self.hsm.keys.handles(self.hsm.identity.node_id, new.len())?;
-        let made = |(handle, (new, template)): (&KeyHandle, (NewKey, Template))| Event::KeyCreated {
+        let created = |(handle, (new, template)): (&KeyHandle, (NewKey, Template))| Event::KeyCreated {
             handle: *handle,
             session: Some(self.caller).filter(|_| template.lifetime == Lifetime::Session),
-            key: finish(&new, &template, owner),
+            key: build_key(&new, &template, owner),
         };
-        let events = handles.iter().zip(new).map(made).collect();
+        let events = handles.iter().zip(new).map(created).collect();
         let first = handles.first().copied();
-        Ok(Decided { key: first, ..Decided::new(handles, events) })
+        Ok(Accepted { key: first, ..Accepted::new(handles, events) })
     }
 
     /// Creates a key from an imported value, which may be known outside the HSM.
-    pub(super) fn take_in(&self, template: &Template, new: NewKey) -> Ruling<KeyHandle> {
+    pub(super) fn import_key(&self, template: &Template, new: NewKey) -> RuleResult<KeyHandle> {
         let attributes =
             Attributes { local: false, always_sensitive: false, never_extractable: false, ..new.attributes };
         self.create_one(template, &NewKey { attributes, ..new })
     }
 
     /// Creates one key that the caller owns.
-    pub(super) fn create_one(&self, template: &Template, new: &NewKey) -> Ruling<KeyHandle> {
+    pub(super) fn create_one(&self, template: &Template, new: &NewKey) -> RuleResult<KeyHandle> {
         let created = self.create(template, slice::from_ref(new))?;
         let handle = created.key.ok_or(Refusal::TooManyKeys)?;
-        Ok(Decided { key: created.key, ..Decided::new(handle, created.events) })
+        Ok(Accepted { key: created.key, ..Accepted::new(handle, created.events) })
     }
 }
 
 impl Hsm {
     /// Rejects sharing a key with its owner, or with users other than CUs.
-    pub(super) fn must_be_others(&self, users: &[UserId], owner: UserId) -> Result<(), Refusal> {
+    pub(super) fn check_shareable_with(&self, users: &[UserId], owner: UserId) -> Result<(), Refusal> {
         let is_other = |user: &UserId| {
             *user != owner && self.users.get(user).is_some_and(|user| user.user_type == UserType::Cu)
         };
@@ -95,13 +95,13 @@ impl Hsm {
 
 /// Applies a PKCS #11 template's flags to a new key, and converts the rest of it.
 pub(super) fn with_template(new: &NewKey, template: &KeyTemplate) -> (NewKey, Template) {
-    let attributes = template.flags.given_to(new.attributes.clone());
+    let attributes = template.flags.apply_to(new.attributes.clone());
     (NewKey { attributes, material: new.material.clone() }, template.clone().into())
 }
 
 /// Builds a key from its template. A public key is usable by everyone, so it has neither sharing nor a
 /// quorum.
-fn finish(new: &NewKey, template: &Template, owner: UserId) -> Key {
+fn build_key(new: &NewKey, template: &Template, owner: UserId) -> Key {
     let is_public = new.attributes.class == KeyClass::Public;
     let attributes = Attributes {
         token: template.lifetime == Lifetime::Token,
@@ -116,7 +116,8 @@ fn finish(new: &NewKey, template: &Template, owner: UserId) -> Key {
     } else {
         (template.shared_with.iter().copied().collect(), template.m_value)
     };
-    let (material, prints) = (new.material.clone(), Prints::default());
+    let material = new.material.clone();
+    let prints = FingerprintCache::default();
     let properties = KeyProperties::implied_by(&attributes);
     Key { attributes, material, owner, shared_with, m_value, approved: 0, properties, prints }
 }

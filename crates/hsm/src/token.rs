@@ -4,12 +4,15 @@
 
 use std::collections::BTreeMap;
 
-use super::approval::Needed;
-use super::{Case, Decide, Decided, Event, Hsm, Identity, No, PublicKey, Ruling, SessionId, Work, Worked};
+use super::approval::RequiredApproval;
+use super::{
+    Accepted, Context, Decide, Event, Hsm, Identity, PublicKey, RuleError, RuleResult, SessionId, Work,
+    WorkOutput,
+};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::quorum::{
-    ApproveToken, DeleteTokens, GetToken, ListTokens, Service, Token, TokenAbout, TokenRow,
+    ApproveToken, DeleteTokens, GetToken, ListTokens, Service, Token, TokenInfo, TokenRow,
 };
 use protocol::user::{UserId, UserType};
 
@@ -43,7 +46,7 @@ struct HeldToken {
 
 impl HeldToken {
     /// Returns the remaining validity in microseconds. Setting the clock back never extends it.
-    fn left(&self, now: u64) -> u64 {
+    fn time_left(&self, now: u64) -> u64 {
         if now.saturating_add(CLOCK_STEP) < self.issued {
             return 0;
         }
@@ -51,7 +54,7 @@ impl HeldToken {
     }
 
     fn is_expired(&self, now: u64) -> bool {
-        self.left(now) == 0
+        self.time_left(now) == 0
     }
 }
 
@@ -69,7 +72,7 @@ impl Tokens {
     }
 
     /// Removes the tokens for a key whose handle may now refer to another.
-    pub(super) fn end_key(&mut self, handle: KeyHandle) {
+    pub(super) fn remove_for_key(&mut self, handle: KeyHandle) {
         self.held.retain(|_, held| held.token.about.key != handle);
     }
 
@@ -87,32 +90,35 @@ impl Tokens {
 }
 
 impl Decide for GetToken {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Token> {
-        let (user, name) = case.may_get(self)?;
-        if case.hsm.m_of(self.service, self.key).is_none() {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Token> {
+        let (user, name) = context.check_requester(self)?;
+        if context.hsm.required_m(self.service, self.key).is_none() {
             return Err(Refusal::NoQuorum.into());
         }
-        let in_the_way = case.in_the_way_of(self)?;
-        let Some(Worked::Random(nonce)) = case.env.worked else { return Err(No::Needs(Work::Random)) };
-        let Identity { hsm_id, node_id, .. } = &case.hsm.identity;
-        let id = case.hsm.tokens.last.saturating_add(1);
-        let about = TokenAbout { id, service: self.service, node: *node_id, key: self.key, user: name };
+        let evicted = context.token_to_evict(self)?;
+        let Some(WorkOutput::Random(nonce)) = context.env.worked else {
+            return Err(RuleError::Needs(Work::Random));
+        };
+        let Identity { hsm_id, node_id, .. } = &context.hsm.identity;
+        let id = context.hsm.tokens.last.saturating_add(1);
+        let about = TokenInfo { id, service: self.service, node: *node_id, key: self.key, user: name };
         let token = Token { about, hsm_id: hsm_id.clone(), nonce: *nonce };
-        let (session, issued) = (case.caller, case.env.now);
-        let got = Event::TokenIssued { token: token.clone(), session, user, issued };
-        Ok(Decided::new(token, in_the_way.map(Event::TokenRemoved).into_iter().chain([got]).collect()))
+        let session = context.caller;
+        let issued = context.env.now;
+        let event = Event::TokenIssued { token: token.clone(), session, user, issued };
+        Ok(Accepted::new(token, evicted.map(Event::TokenRemoved).into_iter().chain([event]).collect()))
     }
 }
 
 impl Decide for ApproveToken {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let (token, held) = case.own_token_in(&self.tokens)?;
-        if held.is_expired(case.env.now) {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let (token, held) = context.own_token_in(&self.tokens)?;
+        if held.is_expired(context.env.now) {
             return Err(Refusal::TokenExpired.into());
         }
-        let TokenAbout { service, key, .. } = held.token.about;
-        let (approver, user) = case.hsm.find_user(self.user_type, &self.name)?;
-        if !case.hsm.may_approve(approver, service, key) {
+        let TokenInfo { service, key, .. } = held.token.about;
+        let (approver, user) = context.hsm.find_user(self.user_type, &self.name)?;
+        if !context.hsm.may_approve(approver, service, key) {
             return Err(Refusal::NotAnApprover.into());
         }
         let registered = user.quorum_key.as_ref().ok_or(Refusal::ApproverNotRegistered)?;
@@ -123,67 +129,67 @@ impl Decide for ApproveToken {
             return Err(Refusal::AlreadyApproved.into());
         }
         let key = registered.public_key.clone();
-        Ok(Decided::done(Event::TokenApproved { token, approver, key }))
+        Ok(Accepted::with_event(Event::TokenApproved { token, approver, key }))
     }
 }
 
 impl Decide for ListTokens {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<TokenRow>> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<TokenRow>> {
         let row = |held: &HeldToken| {
             let about = held.token.about.clone();
             TokenRow {
-                validity: u32::try_from(held.left(case.env.now) / 1_000_000).unwrap_or_default(),
-                required: case.hsm.m_of(about.service, about.key).unwrap_or(1),
-                approvers: case.hsm.counted(held).map(str::to_owned).collect(),
+                validity: u32::try_from(held.time_left(context.env.now) / 1_000_000).unwrap_or_default(),
+                required: context.hsm.required_m(about.service, about.key).unwrap_or(1),
+                approvers: context.hsm.valid_approvers(held).map(str::to_owned).collect(),
                 about,
             }
         };
-        Ok(Decided::read(case.hsm.tokens.held.values().map(row).collect()))
+        Ok(Accepted::read(context.hsm.tokens.held.values().map(row).collect()))
     }
 }
 
 impl Decide for DeleteTokens {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let (user, &super::User { user_type, .. }) = case.user()?;
-        let held = &case.hsm.tokens.held;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let (user, &super::User { user_type, .. }) = context.user()?;
+        let held = &context.hsm.tokens.held;
         match self {
-            Self::OfFile(file) => match case.hsm.token_in(file)? {
+            Self::OfFile(file) => match context.hsm.token_in(file)? {
                 (_, held) if held.user != user => Err(Refusal::TokenOfAnother.into()),
-                (token, _) => Ok(Decided::done(Event::TokenRemoved(token))),
+                (token, _) => Ok(Accepted::with_event(Event::TokenRemoved(token))),
             },
             Self::All => {
                 let own = held.iter().filter(|(_, held)| held.user == user);
-                Ok(Decided::new((), own.map(|(token, _)| Event::TokenRemoved(*token)).collect()))
+                Ok(Accepted::new((), own.map(|(token, _)| Event::TokenRemoved(*token)).collect()))
             }
             Self::OfEverybody if user_type == UserType::Co => {
-                Ok(Decided::new((), held.keys().map(|token| Event::TokenRemoved(*token)).collect()))
+                Ok(Accepted::new((), held.keys().map(|token| Event::TokenRemoved(*token)).collect()))
             }
             Self::OfEverybody => Err(Refusal::NotAuthorized.into()),
         }
     }
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Returns a token of this session that has enough valid approvals for the requirement.
-    pub(super) fn approved_token(&self, needed: Needed) -> Option<u32> {
+    pub(super) fn approved_token(&self, required: RequiredApproval) -> Option<u32> {
         let is_approved = |held: &HeldToken| {
-            let Needed { service, key, m } = needed;
+            let RequiredApproval { service, key, m } = required;
             let about = &held.token.about;
             (held.session, about.service, about.key) == (self.caller, service, key)
                 && !held.is_expired(self.env.now)
-                && self.hsm.counted(held).count() >= usize::from(m)
+                && self.hsm.valid_approvers(held).count() >= usize::from(m)
         };
         self.hsm.tokens.held.iter().find(|(_, held)| is_approved(held)).map(|(id, _)| *id)
     }
 
     /// Returns an expired token to evict, if the HSM is full. Fails if it is full and none has expired.
-    fn in_the_way_of(&self, op: &GetToken) -> Result<Option<u32>, Refusal> {
+    fn token_to_evict(&self, op: &GetToken) -> Result<Option<u32>, Refusal> {
         let held = &self.hsm.tokens.held;
-        let of_keys = |held: &&HeldToken| held.token.about.key != KeyHandle(0);
+        let is_for_key = |held: &&HeldToken| held.token.about.key != KeyHandle(0);
         let is_full = held.len() >= MAX_TOKENS
             // Half of the capacity is reserved for COs, because any CU can create a key with an M value and
             // request tokens for it.
-            || (op.key != KeyHandle(0) && held.values().filter(of_keys).count() >= MAX_TOKENS / 2);
+            || (op.key != KeyHandle(0) && held.values().filter(is_for_key).count() >= MAX_TOKENS / 2);
         if !is_full {
             return Ok(None);
         }
@@ -192,7 +198,7 @@ impl Case<'_> {
     }
 
     /// Checks that the caller may request this token, and returns the caller's ID and name.
-    fn may_get(&self, op: &GetToken) -> Result<(UserId, String), Refusal> {
+    fn check_requester(&self, op: &GetToken) -> Result<(UserId, String), Refusal> {
         let (id, user) = self.user()?;
         let is_for_officers = match op.service {
             Service::UseKey => self.usable_key(op.key).map(|_| false)?,
@@ -208,7 +214,7 @@ impl Case<'_> {
         if is_for_officers && op.key != KeyHandle(0) {
             return Err(Refusal::InvalidInput);
         }
-        if !user.is_called(user.user_type, &op.name) {
+        if !user.has_name(user.user_type, &op.name) {
             return Err(Refusal::TokenForAnother);
         }
         Ok((id, user.name.as_str().to_owned()))
@@ -230,9 +236,9 @@ impl Hsm {
     fn token_in(&self, file: &[u8]) -> Result<(u32, &HeldToken), Refusal> {
         let tokens = Token::parse_file(file).map_err(|_| Refusal::InvalidInput)?;
         // With two, it would be ambiguous which one a signature approves.
-        let mut of_this = tokens.iter().filter(|token| token.hsm_id == self.identity.hsm_id);
-        let token = of_this.next().ok_or(Refusal::TokenForeign)?;
-        if of_this.next().is_some() {
+        let mut own_tokens = tokens.iter().filter(|token| token.hsm_id == self.identity.hsm_id);
+        let token = own_tokens.next().ok_or(Refusal::TokenForeign)?;
+        if own_tokens.next().is_some() {
             return Err(Refusal::InvalidInput);
         }
         let held = self.tokens.held.get(&token.about.id).filter(|held| held.token == *token);
@@ -241,8 +247,8 @@ impl Hsm {
 
     /// Returns the names of the approvers who still count: those who still have the permission, and the key
     /// that they signed with.
-    fn counted<'a>(&'a self, held: &'a HeldToken) -> impl Iterator<Item = &'a str> {
-        let TokenAbout { service, key, .. } = held.token.about;
+    fn valid_approvers<'a>(&'a self, held: &'a HeldToken) -> impl Iterator<Item = &'a str> {
+        let TokenInfo { service, key, .. } = held.token.about;
         held.approvals.iter().filter_map(move |(id, by)| {
             let user = self.users.get(id).filter(|_| self.may_approve(*id, service, key))?;
             let has_key_still = user.quorum_key.as_ref().is_some_and(|now| now.public_key == *by);
@@ -253,24 +259,28 @@ impl Hsm {
 
 #[cfg(test)]
 mod tests {
-    use super::{BTreeMap, HeldToken, Service, Token, TokenAbout};
+    use super::{BTreeMap, HeldToken, Service, Token, TokenInfo};
     use crate::SessionId;
     use protocol::key::KeyHandle;
     use protocol::user::UserId;
 
     #[test]
-    fn a_clock_that_is_set_back_a_little_ends_no_token_and_makes_none_last_longer() {
+    fn setting_the_clock_back_slightly_neither_expires_nor_extends_a_token() {
         const SECOND: u64 = 1_000_000;
         let issued = 1000 * SECOND;
-        let (service, user) = (Service::MiscCo, "ann".to_owned());
-        let about = TokenAbout { id: 1, service, node: 0, key: KeyHandle(0), user };
+        let service = Service::MiscCo;
+        let user = "ann".to_owned();
+        let about = TokenInfo { id: 1, service, node: 0, key: KeyHandle(0), user };
         let token = Token { about, hsm_id: "hsm-1".to_owned(), nonce: [0; 32] };
-        let (session, user, approvals) = (SessionId(1), UserId(1), BTreeMap::new());
+        let session = SessionId(1);
+        let user = UserId(1);
+        let approvals = BTreeMap::new();
         let held = HeldToken { token, session, user, issued, approvals };
-        let (whole, back) = (600 * SECOND, issued - 60 * SECOND);
-        assert_eq!([back - 1, back, issued].map(|now| held.left(now)), [0, whole, whole]);
+        let whole = 600 * SECOND;
+        let back = issued - 60 * SECOND;
+        assert_eq!([back - 1, back, issued].map(|now| held.time_left(now)), [0, whole, whole]);
         let end = issued + whole;
-        assert_eq!([end - 1, end, end + 1].map(|now| held.left(now)), [1, 0, 0]);
+        assert_eq!([end - 1, end, end + 1].map(|now| held.time_left(now)), [1, 0, 0]);
         assert_eq!([end - 1, end].map(|now| held.is_expired(now)), [false, true]);
     }
 }

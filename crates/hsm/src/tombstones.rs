@@ -8,7 +8,8 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Case, CopiedKey, Decide, Decided, Event, History, Hsm, Key, Offered, Ruling, SessionId, State, Version,
+    Accepted, Context, CopiedKey, Decide, Event, History, Hsm, Key, KeyState, OfferedKey, RuleResult,
+    SessionId, Version,
 };
 use protocol::fence::{FenceKey, Fenced};
 use protocol::key::KeyHandle;
@@ -72,13 +73,13 @@ impl From<Tombstones> for Stored {
     }
 }
 
-/// Whoever knows a key's identity may fence it: that only leaves the key to replication.
+/// Any user who knows a key's identity may fence it, because a fence only leaves the key to replication.
 impl Decide for FenceKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Fenced> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Fenced> {
         let handle = self.key.handle;
-        let has_key = case.hsm.keys.token(handle).is_ok() && case.hsm.key_ref(handle) == Ok(self.key);
+        let has_key = context.hsm.keys.token(handle).is_ok() && context.hsm.key_ref(handle) == Ok(self.key);
         let events = if has_key { Vec::new() } else { vec![Event::KeyFenced(self.key)] };
-        Ok(Decided::new(Fenced { has_key }, events))
+        Ok(Accepted::new(Fenced { has_key }, events))
     }
 }
 
@@ -90,17 +91,17 @@ impl Hsm {
     }
 
     /// Returns the deletion that succeeds an offered key, if the key was deleted here and not restored since.
-    pub(super) fn deleted_again(&self, offered: &Offered<CopiedKey>) -> Option<Offered<CopiedKey>> {
+    pub(super) fn deleted_again(&self, offered: &OfferedKey<CopiedKey>) -> Option<OfferedKey<CopiedKey>> {
         let deleted = self.tombstones.get(offered.key.as_ref()?.reference())?;
-        let is_restored = |past: &Version| past.state == State::DELETED && past.changes >= deleted;
+        let is_restored = |past: &Version| past.state == KeyState::DELETED && past.changes >= deleted;
         if offered.past.versions.iter().any(is_restored) || self.keys.token(offered.handle).is_ok() {
             return None;
         }
         let changes = deleted.max(offered.version.changes).saturating_add(1);
         let mut past = History { changes, operation: None, ..offered.past.clone() };
         past.add(offered.version);
-        let version = Version { changes, state: State::DELETED };
-        Some(Offered { handle: offered.handle, version, past, performed: None, key: None })
+        let version = Version { changes, state: KeyState::DELETED };
+        Some(OfferedKey { handle: offered.handle, version, past, performed: None, key: None })
     }
 
     /// Fences a key. A fence is not stored, because the messages that it stops end with their connections.
@@ -113,16 +114,16 @@ impl Hsm {
 
     pub(super) fn apply_creation(&mut self, handle: KeyHandle, key: &Key, session: Option<SessionId>) {
         self.with_tombstone(handle, |hsm| {
-            hsm.changing(&[handle], |hsm| hsm.insert_key(handle, key, session))
+            hsm.track_changes(&[handle], |hsm| hsm.insert_key(handle, key, session))
         });
     }
 
     pub(super) fn apply_deletion(&mut self, handle: KeyHandle) {
-        self.with_tombstone(handle, |hsm| hsm.changing(&[handle], |hsm| hsm.delete_key(handle)));
+        self.with_tombstone(handle, |hsm| hsm.track_changes(&[handle], |hsm| hsm.delete_key(handle)));
     }
 
     pub(super) fn apply_replicated(&mut self, handle: KeyHandle, key: Option<&Key>, past: &History) {
-        self.with_tombstone(handle, |hsm| hsm.follow_key(handle, key, past));
+        self.with_tombstone(handle, |hsm| hsm.apply_replicated_key(handle, key, past));
     }
 
     /// Applies an event that may create or delete the token key under a handle, and updates its tombstone.
@@ -130,7 +131,7 @@ impl Hsm {
         let before = self.keys.token(handle).ok().cloned();
         apply(self);
         // Without a history, the key was lost on purpose and not deleted.
-        let deleted = self.version(handle).filter(|version| version.state == State::DELETED);
+        let deleted = self.version(handle).filter(|version| version.state == KeyState::DELETED);
         if let Some(Version { changes, .. }) = deleted {
             self.tombstones.raise(handle, changes);
             if let Some(key) = before {
@@ -145,10 +146,10 @@ impl Hsm {
     /// an old copy.
     fn note_restored(&mut self, key: KeyRef) {
         if let Some(changes) = self.tombstones.remove(key)
-            && self.pasts.get(key.handle).is_none()
+            && self.histories.get(key.handle).is_none()
         {
-            let versions = vec![Version { changes, state: State::DELETED }];
-            self.pasts
+            let versions = vec![Version { changes, state: KeyState::DELETED }];
+            self.histories
                 .set(key.handle, History { changes: changes.saturating_add(1), versions, operation: None });
         }
     }

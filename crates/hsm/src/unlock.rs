@@ -27,14 +27,14 @@ impl Hsm {
     /// Fails if there is no such user.
     pub fn unlock(&self, Unlock { user_type, name }: &Unlock, now: u64) -> Result<Vec<Event>, Refusal> {
         let (id, user) = self.find_user(*user_type, name)?;
-        let deed = AuditedCommand {
+        let command = AuditedCommand {
             opcode: OPCODE,
             refusal: None,
             session: SessionId(0),
             user: Some((*user_type, user.name.as_str().to_owned())),
             key: None,
         };
-        let record = self.audit.next(deed, now, self.reboots);
+        let record = self.audit.next(command, now, self.reboots);
         Ok(vec![Event::Unlocked(id), Event::Recorded(record)])
     }
 

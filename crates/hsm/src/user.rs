@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Case, Decide, Decided, Env, Event, Hsm, No, QuorumKey, Ruling, Work, Worked};
+use super::{Accepted, Context, Decide, Env, Event, Hsm, QuorumKey, RuleError, RuleResult, Work, WorkOutput};
 use protocol::second_factor::Purpose;
 use protocol::user::{
     ChangePassword, CreateUser, DeleteUser, EndSessions, LOCKOUT, ListUsers, MAX_NAME, PASSWORD_LENGTHS,
@@ -50,7 +50,7 @@ impl User {
         self.quorum_key.as_ref().filter(|key| key.is_second_factor)
     }
 
-    pub(super) fn is_called(&self, user_type: UserType, name: &str) -> bool {
+    pub(super) fn has_name(&self, user_type: UserType, name: &str) -> bool {
         self.user_type == user_type && self.name.0.eq_ignore_ascii_case(name)
     }
 
@@ -94,7 +94,7 @@ impl UserName {
 pub struct PasswordHash(pub String);
 
 impl Decide for ListUsers {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Vec<UserRow>> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<UserRow>> {
         let row = |(id, user): (&UserId, &User)| UserRow {
             id: *id,
             user_type: user.user_type,
@@ -103,23 +103,24 @@ impl Decide for ListUsers {
             login_failures: user.failures,
             second_factor: user.has_second_factor(),
         };
-        Ok(Decided::read(case.hsm.users.iter().map(row).collect()))
+        Ok(Accepted::read(context.hsm.users.iter().map(row).collect()))
     }
 }
 
 impl Decide for CreateUser {
-    fn decide(&self, case: &Case<'_>) -> Ruling<UserId> {
-        must_be_manageable(self.user_type)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<UserId> {
+        check_manageable(self.user_type)?;
         let name = UserName::parse(&self.name)?;
-        must_have_allowed_length(&self.password)?;
-        if let Ok((_, user)) = case.hsm.find_user(self.user_type, &self.name) {
-            return Err(exists(self, case, user));
+        check_password_length(&self.password)?;
+        if let Ok((_, user)) = context.hsm.find_user(self.user_type, &self.name) {
+            return Err(already_exists_error(self, context, user));
         }
-        let id = case.hsm.free_user_id()?;
-        let (new, about) = (self.second_factor.as_ref(), (self.user_type, self.name.as_str()));
-        let quorum_key = case.new_second_factor(new, Purpose::CreateUser, about)?;
-        let user = User::new(self.user_type, name, new_password(case.env)?).with_quorum_key(quorum_key);
-        Ok(Decided::new(id, vec![Event::UserCreated { id, user }]))
+        let id = context.hsm.free_user_id()?;
+        let new = self.second_factor.as_ref();
+        let subject = (self.user_type, self.name.as_str());
+        let quorum_key = context.new_second_factor(new, Purpose::CreateUser, subject)?;
+        let user = User::new(self.user_type, name, new_password(context.env)?).with_quorum_key(quorum_key);
+        Ok(Accepted::new(id, vec![Event::UserCreated { id, user }]))
     }
 }
 
@@ -127,14 +128,15 @@ impl Decide for CreateUser {
 ///
 /// A caller who repeats a command after a lost response learns that it succeeded. The password is compared
 /// only for that caller, and only with the one that they set, so this is no oracle for guessing.
-fn exists(create: &CreateUser, case: &Case<'_>, user: &User) -> No {
-    let caller = case.user().ok().map(|(id, _)| id);
-    let given = case.hsm.done.last(&create.clone().into_request()).and_then(|created| created.gave.as_ref());
+fn already_exists_error(create: &CreateUser, context: &Context<'_>, user: &User) -> RuleError {
+    let caller = context.user().ok().map(|(id, _)| id);
+    let given =
+        context.hsm.committed.last(&create.clone().into_request()).and_then(|created| created.gave.as_ref());
     let is_callers = given.is_some_and(|given| Some(given.by) == caller && given.are_those_of(user));
     if !is_callers || create.second_factor.is_some() {
         return Refusal::UserExists.into();
     }
-    match case.checked(&user.password) {
+    match context.password_matches(&user.password) {
         Ok(true) if user.has_second_factor() => Refusal::CreatedWithSecondFactor.into(),
         Ok(true) => Refusal::CreatedAlready.into(),
         Ok(false) => Refusal::UserExists.into(),
@@ -143,24 +145,25 @@ fn exists(create: &CreateUser, case: &Case<'_>, user: &User) -> No {
 }
 
 impl Decide for DeleteUser {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        must_be_manageable(self.user_type)?;
-        let (id, user) = case.hsm.find_user(self.user_type, &self.name).map_err(|_| is_gone(self, case))?;
-        if case.hsm.has_session(id, None) {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        check_manageable(self.user_type)?;
+        let (id, user) =
+            context.hsm.find_user(self.user_type, &self.name).map_err(|_| not_found_error(self, context))?;
+        if context.hsm.has_session(id, None) {
             return Err(Refusal::UserIsLoggedIn.into());
         }
-        if case.hsm.keys.owns_any(id) {
+        if context.hsm.keys.owns_any(id) {
             return Err(Refusal::UserOwnsKeys.into());
         }
-        case.hsm.must_be_dispensable(user)?;
-        Ok(Decided::done(Event::UserDeleted(id)))
+        context.hsm.check_dispensable(user)?;
+        Ok(Accepted::with_event(Event::UserDeleted(id)))
     }
 }
 
 /// Returns the refusal for deleting a user who does not exist. A caller who repeats a command after a lost
 /// response learns that it succeeded.
-fn is_gone(delete: &DeleteUser, case: &Case<'_>) -> Refusal {
-    if case.hsm.done.last(&delete.clone().into_request()).is_some() {
+fn not_found_error(delete: &DeleteUser, context: &Context<'_>) -> Refusal {
+    if context.hsm.committed.last(&delete.clone().into_request()).is_some() {
         Refusal::DeletedAlready
     } else {
         Refusal::NoSuchUser
@@ -168,38 +171,39 @@ fn is_gone(delete: &DeleteUser, case: &Case<'_>) -> Refusal {
 }
 
 impl Decide for EndSessions {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
-        let (id, _) = case.hsm.find_user(self.user_type, &self.name)?;
-        let sessions = case.hsm.sessions_of(id).filter(|session| *session != case.caller);
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let (id, _) = context.hsm.find_user(self.user_type, &self.name)?;
+        let sessions = context.hsm.sessions_of(id).filter(|session| *session != context.caller);
         // Tickets must see a change even if the clock was set back.
-        let at = case.env.now.max(case.hsm.closed_at(id).saturating_add(1));
+        let at = context.env.now.max(context.hsm.closed_at(id).saturating_add(1));
         let closed = Event::SessionsClosed { user: id, at };
-        Ok(Decided::new((), sessions.map(Event::LoggedOut).chain([closed]).collect()))
+        Ok(Accepted::new((), sessions.map(Event::LoggedOut).chain([closed]).collect()))
     }
 }
 
 impl Decide for ChangePassword {
-    fn decide(&self, case: &Case<'_>) -> Ruling<()> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let user_type = after_password_change(self.user_type)?;
-        must_have_allowed_length(&self.password)?;
-        let (id, user) = case.hsm.find_user(self.user_type, &self.name)?;
+        check_password_length(&self.password)?;
+        let (id, user) = context.hsm.find_user(self.user_type, &self.name)?;
         // Users change their own password while logged in, so only the caller's session may be open.
-        let own = Some(case.caller).filter(|_| case.user().is_ok_and(|(caller, _)| caller == id));
-        if case.hsm.has_session(id, own) {
+        let own = Some(context.caller).filter(|_| context.user().is_ok_and(|(caller, _)| caller == id));
+        if context.hsm.has_session(id, own) {
             return Err(Refusal::UserIsLoggedIn.into());
         }
-        if user_type != self.user_type && case.hsm.find_user(user_type, &self.name).is_ok() {
+        if user_type != self.user_type && context.hsm.find_user(user_type, &self.name).is_ok() {
             return Err(Refusal::UserExists.into());
         }
-        let (new, about) = (self.second_factor.as_ref(), (self.user_type, self.name.as_str()));
-        let key = case.new_second_factor(new, Purpose::ChangePassword, about)?;
-        let mut events = vec![Event::PasswordChanged { id, user_type, password: new_password(case.env)? }];
+        let new = self.second_factor.as_ref();
+        let subject = (self.user_type, self.name.as_str());
+        let key = context.new_second_factor(new, Purpose::ChangePassword, subject)?;
+        let mut events = vec![Event::PasswordChanged { id, user_type, password: new_password(context.env)? }];
         // Without a new second factor, the old one is removed. A key that was only registered for approvals
         // stays.
         if key.is_some() || user.has_second_factor() {
             events.push(Event::QuorumKeySet { id, key });
         }
-        Ok(Decided::new((), events))
+        Ok(Accepted::new((), events))
     }
 }
 
@@ -207,7 +211,7 @@ impl Hsm {
     pub(super) fn find_user(&self, user_type: UserType, name: &str) -> Result<(UserId, &User), Refusal> {
         self.users
             .iter()
-            .find(|(_, user)| user.is_called(user_type, name))
+            .find(|(_, user)| user.has_name(user_type, name))
             .map(|(id, user)| (*id, user))
             .ok_or(Refusal::NoSuchUser)
     }
@@ -227,14 +231,14 @@ impl Hsm {
     }
 
     pub(super) fn remove_user(&mut self, id: UserId) {
-        self.changing(&self.keys.shared_with(id), |hsm| {
+        self.track_changes(&self.keys.shared_with(id), |hsm| {
             hsm.users.remove(&id);
             hsm.sessions_closed.remove(&id);
             hsm.keys.forget_user(id);
         });
         // Do not record these changes under the operation's ID: an HSM that receives the keys by replication
         // has not deleted the user yet.
-        self.pasts.name_nothing();
+        self.histories.clear_touched();
     }
 
     pub(super) fn replace_password(&mut self, id: UserId, user_type: UserType, password: &PasswordHash) {
@@ -259,7 +263,7 @@ impl Hsm {
 }
 
 /// Rejects user types that COs cannot create, copy or delete. The AU comes with the HSM.
-pub(super) fn must_be_manageable(user_type: UserType) -> Result<(), Refusal> {
+pub(super) fn check_manageable(user_type: UserType) -> Result<(), Refusal> {
     match user_type {
         UserType::Co | UserType::Cu | UserType::PreCo => Ok(()),
         UserType::Unknown | UserType::Au => Err(Refusal::InvalidUserType),
@@ -276,15 +280,15 @@ fn after_password_change(user_type: UserType) -> Result<UserType, Refusal> {
     }
 }
 
-fn must_have_allowed_length(password: &Secret) -> Result<(), Refusal> {
+fn check_password_length(password: &Secret) -> Result<(), Refusal> {
     let length = password.expose().chars().count();
     if PASSWORD_LENGTHS.contains(&length) { Ok(()) } else { Err(Refusal::PasswordLength) }
 }
 
-fn new_password(env: &Env<'_>) -> Result<PasswordHash, No> {
+fn new_password(env: &Env<'_>) -> Result<PasswordHash, RuleError> {
     match env.worked {
-        Some(Worked::Hashed(hash)) => Ok(hash.clone()),
-        _ => Err(No::Needs(Work::HashPassword)),
+        Some(WorkOutput::Hashed(hash)) => Ok(hash.clone()),
+        _ => Err(RuleError::Needs(Work::HashPassword)),
     }
 }
 

@@ -21,9 +21,9 @@ use protocol::user::UserId;
 
 /// A hash of a key with its attributes, owner, sharing and quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct State([u8; 16]);
+pub struct KeyState([u8; 16]);
 
-impl State {
+impl KeyState {
     /// The state of a deleted key.
     pub const DELETED: Self = Self([0; 16]);
 }
@@ -34,7 +34,7 @@ pub struct Version {
     /// The number of changes before this version.
     pub changes: u32,
     /// The key's state in this version.
-    pub state: State,
+    pub state: KeyState,
 }
 
 /// The earlier versions of a key.
@@ -50,7 +50,7 @@ pub struct History {
 
 /// How another HSM's version of a key compares with this HSM's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Order {
+pub enum VersionOrder {
     /// The other version is this HSM's current one, or an earlier one.
     Known,
     /// The other version is newer.
@@ -70,14 +70,14 @@ pub(super) struct Histories {
 
 /// The number of versions that a key remembers, including its first. HSMs that are further apart cannot be
 /// ordered.
-const REMEMBERED: usize = 256;
+const MAX_VERSIONS: usize = 256;
 
 impl History {
     pub(super) fn add(&mut self, version: Version) {
         self.versions.retain(|known| *known != version);
         self.versions.push(version);
         // Keep the first version, which identifies the key that a tombstone belongs to.
-        if self.versions.len() > REMEMBERED {
+        if self.versions.len() > MAX_VERSIONS {
             self.versions.remove(1);
         }
     }
@@ -117,7 +117,7 @@ impl Histories {
         self.of.ptr_eq(&other.of)
     }
 
-    fn changed(&mut self, handle: KeyHandle, before: State) {
+    fn changed(&mut self, handle: KeyHandle, before: KeyState) {
         let past = Arc::make_mut(self.of.entry(handle).or_default());
         past.add(Version { changes: past.changes, state: before });
         past.changes = past.changes.saturating_add(1);
@@ -127,7 +127,7 @@ impl Histories {
 
     /// Attributes the last change to a client's operation, unless that changed several keys. An HSM that
     /// receives the change by replication can then replay the reply to a retry.
-    pub(super) fn name(&mut self, operation: OperationId) {
+    pub(super) fn attribute_to(&mut self, operation: OperationId) {
         if let [handle] = *self.touched.as_slice()
             && let Some(past) = self.of.get_mut(&handle)
         {
@@ -136,21 +136,21 @@ impl Histories {
         self.touched.clear();
     }
 
-    pub(super) fn name_nothing(&mut self) {
+    pub(super) fn clear_touched(&mut self) {
         self.touched.clear();
     }
 }
 
 impl Hsm {
     /// Runs a function that may change these keys, and adds a version for each that it changed.
-    pub(super) fn changing(&mut self, handles: &[KeyHandle], apply: impl FnOnce(&mut Self)) {
+    pub(super) fn track_changes(&mut self, handles: &[KeyHandle], apply: impl FnOnce(&mut Self)) {
         let before: Vec<_> = handles.iter().map(|handle| (*handle, self.state(*handle))).collect();
         apply(self);
         for (handle, before) in before {
             if let Some(before) = before
                 && self.state(handle) != Some(before)
             {
-                self.pasts.changed(handle, before);
+                self.histories.changed(handle, before);
             }
         }
     }
@@ -158,7 +158,7 @@ impl Hsm {
     /// Returns the version of a token key or of its tombstone, or `None` if the HSM has neither.
     #[must_use]
     pub fn version(&self, handle: KeyHandle) -> Option<Version> {
-        let changes = self.pasts.get(handle).map(|past| past.changes).unwrap_or_default();
+        let changes = self.histories.get(handle).map(|past| past.changes).unwrap_or_default();
         self.state(handle).map(|state| Version { changes, state })
     }
 
@@ -170,16 +170,16 @@ impl Hsm {
 
     /// Returns the versions of all tombstones.
     pub fn deletions(&self) -> impl Iterator<Item = (KeyHandle, Version)> {
-        let deleted = self.pasts.handles().filter(|handle| self.keys.token(*handle).is_err());
+        let deleted = self.histories.handles().filter(|handle| self.keys.token(*handle).is_err());
         deleted.filter_map(|handle| Some((handle, self.version(handle)?)))
     }
 
     /// Compares another HSM's version of a key with this HSM's. `past` is the other's history, if it is known.
     #[must_use]
-    pub fn order(&self, handle: KeyHandle, theirs: Version, past: Option<&History>) -> Order {
-        let Some(own) = self.version(handle) else { return Order::Newer };
+    pub fn order(&self, handle: KeyHandle, theirs: Version, past: Option<&History>) -> VersionOrder {
+        let Some(own) = self.version(handle) else { return VersionOrder::Newer };
         if own.state == theirs.state {
-            return if own.changes >= theirs.changes { Order::Known } else { Order::Newer };
+            return if own.changes >= theirs.changes { VersionOrder::Known } else { VersionOrder::Newer };
         }
         // A copy from `syncKey` or a backup counts its changes from 0 again.
         let is = |known: &Version, version: Version| {
@@ -188,12 +188,12 @@ impl Hsm {
         let had = |past: Option<&History>, version| {
             past.is_some_and(|past| past.versions.iter().any(|known| is(known, version)))
         };
-        if had(self.pasts.get(handle), theirs) {
-            Order::Known
+        if had(self.histories.get(handle), theirs) {
+            VersionOrder::Known
         } else if had(past, own) {
-            Order::Newer
+            VersionOrder::Newer
         } else {
-            Order::Unordered
+            VersionOrder::Unordered
         }
     }
 
@@ -201,36 +201,42 @@ impl Hsm {
     /// takes constant time.
     #[must_use]
     pub fn has_keys_and_users_of(&self, other: &Self) -> bool {
-        self.pasts.is_same(&other.pasts)
+        self.histories.is_same(&other.histories)
             && self.keys.is_same(&other.keys)
             && self.users.ptr_eq(&other.users)
             && self.certificates.changes.ptr_eq(&other.certificates.changes)
     }
 
-    fn state(&self, handle: KeyHandle) -> Option<State> {
-        match (self.keys.token(handle), self.pasts.get(handle)) {
+    fn state(&self, handle: KeyHandle) -> Option<KeyState> {
+        match (self.keys.token(handle), self.histories.get(handle)) {
             (Ok(key), _) => Some(self.state_of(key)),
-            (Err(_), Some(_)) => Some(State::DELETED),
+            (Err(_), Some(_)) => Some(KeyState::DELETED),
             (Err(_), None) => None,
         }
     }
 
-    pub(super) fn state_of(&self, key: &Key) -> State {
+    pub(super) fn state_of(&self, key: &Key) -> KeyState {
         let name = |id: &UserId| self.users.get(id).map(|user| (user.user_type, user.name.folded()));
-        let mut sharers: Vec<_> = key.shared_with.iter().map(name).collect();
-        sharers.sort();
-        let told =
-            (&key.attributes, key.material.fingerprint, name(&key.owner), sharers, key.m_value, key.approved);
+        let mut shared_with_names: Vec<_> = key.shared_with.iter().map(name).collect();
+        shared_with_names.sort();
+        let fields = (
+            &key.attributes,
+            key.material.fingerprint,
+            name(&key.owner),
+            shared_with_names,
+            key.m_value,
+            key.approved,
+        );
         // Hash optional properties only if they are present, so that states still match those of earlier
         // releases. Encoding these types cannot fail.
         let properties = &key.properties;
         let hash = properties
             .templates
             .as_ref()
-            .map_or_else(|| sha256_of(&told), |templates| sha256_of(&(&told, templates)));
+            .map_or_else(|| sha256_of(&fields), |templates| sha256_of(&(&fields, templates)));
         let hash = if properties.unmodifiable { sha256_of(&hash) } else { hash };
         let hash =
             properties.of_list_only().map_or(hash, |rest| sha256_of(&(hash, rest))).unwrap_or_default();
-        State(hash.first_chunk().copied().unwrap_or_default())
+        KeyState(hash.first_chunk().copied().unwrap_or_default())
     }
 }

@@ -5,10 +5,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Computation, Computed, Copied, CopiedKey, PasswordHash, Wrapped};
+use super::{Computation, ComputationOutput, CopiedKey, CopiedObject, PasswordHash, Wrapped};
 use protocol::Refusal;
 use protocol::attribute::Attributes;
-use protocol::compare::Print;
+use protocol::compare::Fingerprint;
 use protocol::key::{KeyHandle, KeySpec};
 
 /// Work that must be done before the HSM can decide.
@@ -21,7 +21,7 @@ pub enum Work {
     /// Generates a key or a pair.
     Generate(KeySpec),
     /// Encrypts a copy for the clone family.
-    Mask(Box<Copied>),
+    Mask(Box<CopiedObject>),
     /// Decrypts a masked object.
     Unmask(Vec<u8>),
     /// Encrypts several keys for the clone family.
@@ -41,7 +41,7 @@ pub enum Work {
 
 /// The result of [`Work`].
 #[derive(Clone)]
-pub enum Worked {
+pub enum WorkOutput {
     /// The hash of the new password.
     Hashed(PasswordHash),
     /// The result of comparing the password with `hash`.
@@ -56,15 +56,15 @@ pub enum Worked {
     /// The masked object.
     Masked(Vec<u8>),
     /// The decrypted copy, if the object is valid and from this clone family.
-    Unmasked(Result<Box<Copied>, Refusal>),
+    Unmasked(Result<Box<CopiedObject>, Refusal>),
     /// The masked objects by key handle, with `None` for a key that cannot be decrypted.
     MaskedAll(Vec<(KeyHandle, Option<Vec<u8>>)>),
     /// The decrypted copies, in order.
-    UnmaskedAll(Vec<Result<Copied, Refusal>>),
+    UnmaskedAll(Vec<Result<CopiedObject, Refusal>>),
     /// For each of these hashes, the fingerprints of its parameters and of the whole hash, in this clone
     /// family.
     #[expect(missing_docs, reason = "the types are self-explanatory")]
-    Printed { of: Vec<PasswordHash>, family: [u8; 16], prints: Vec<(Print, Print)> },
+    Printed { of: Vec<PasswordHash>, family: [u8; 16], prints: Vec<(Fingerprint, Fingerprint)> },
     /// Random bytes.
     Random([u8; 32]),
     /// The result of a computation.
@@ -73,7 +73,7 @@ pub enum Worked {
         /// to another key by now.
         of: Box<Computation>,
         /// The result, or a refusal if the values do not allow the computation.
-        result: Result<Computed, Refusal>,
+        result: Result<ComputationOutput, Refusal>,
     },
     /// The signature of a statement.
     #[expect(missing_docs, reason = "the types are self-explanatory")]

@@ -8,83 +8,86 @@
 
 use std::slice;
 
-use super::{Case, Computation, Computed, Decide, Decided, Event, Key, NewKey, No, Ruling};
+use super::{
+    Accepted, Computation, ComputationOutput, Context, Decide, Event, Key, NewKey, RuleError, RuleResult,
+};
 use protocol::Refusal;
 use protocol::attribute::{Attribute, Attributes, SetBy, Value};
 use protocol::key::{KeyClass, KeyHandle, KeyType, Template};
 use protocol::wrap::{
-    MAX_HOST_DATA, Sealed, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes,
+    MAX_HOST_DATA, SealedBytes, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes,
 };
 use protocol::wrapping::WrapMechanism;
 
 impl Decide for WrapKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<WrappedBytes> {
-        let key = case.own_key(self.handle)?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
+        let key = context.own_key(self.handle)?;
         if key.attributes.class == KeyClass::Public || key.attributes.key_type == KeyType::MlDsa {
             return Err(Refusal::KeyUnfit.into());
         }
         if !key.attributes.extractable {
             return Err(Refusal::KeyNotExtractable.into());
         }
-        let wrapping = case.wrapping_key(self.wrapping, Way::Out, &self.mechanism)?;
+        let wrapping = context.wrapping_key(self.wrapping, Direction::Wrap, &self.mechanism)?;
         if !wrapping.attributes.wrap {
             return Err(Refusal::KeyUnfit.into());
         }
         // Wrapping a key with itself or its pair is useless, and would let a user that it is shared with
         // decrypt its value.
-        if key.is_twin_of(wrapping) {
+        if key.is_related_to(wrapping) {
             return Err(Refusal::KeyUnfit.into());
         }
-        if case.hsm.keys.is_guarded(key) && !wrapping.attributes.trusted {
+        if context.hsm.keys.is_guarded(key) && !wrapping.attributes.trusted {
             return Err(Refusal::TrustedKeyNeeded.into());
         }
         if let Some(templates) = &wrapping.properties.templates
-            && !key.attributes.have(&templates.wrap)
+            && !key.attributes.matches_template(&templates.wrap)
         {
             return Err(Refusal::TemplateExcludesKey.into());
         }
-        let (key, wrapping, mechanism) =
-            (key.material.clone(), wrapping.material.clone(), self.mechanism.clone());
-        let what = Computation::Wrap { key, wrapping, mechanism };
-        Ok(Decided::read(case.computed(what, Computed::wrapped)?.clone()))
+        let key = key.material.clone();
+        let wrapping = wrapping.material.clone();
+        let mechanism = self.mechanism.clone();
+        let computation = Computation::Wrap { key, wrapping, mechanism };
+        Ok(Accepted::read(context.computed(computation, ComputationOutput::wrapped)?.clone()))
     }
 }
 
 impl Decide for UnwrapKey {
-    fn decide(&self, case: &Case<'_>) -> Ruling<KeyHandle> {
-        must_have_value(self.class, self.key_type)?;
-        case.check(&self.template, &[self.class])?;
-        case.unwrap(self)
+    fn decide(&self, context: &Context<'_>) -> RuleResult<KeyHandle> {
+        check_unwrappable(self.class, self.key_type)?;
+        context.check_template(&self.template, &[self.class])?;
+        context.unwrap(self)
     }
 }
 
 impl Decide for UnwrapByTemplate {
-    fn decide(&self, case: &Case<'_>) -> Ruling<KeyHandle> {
-        must_have_value(self.class, self.key_type)?;
-        case.check_each(slice::from_ref(&self.template))?;
+    fn decide(&self, context: &Context<'_>) -> RuleResult<KeyHandle> {
+        check_unwrappable(self.class, self.key_type)?;
+        context.check_key_templates(slice::from_ref(&self.template))?;
         let Self { wrapping, mechanism, wrapped, class, key_type, template } = self.clone();
         let flags = Some(template.flags);
         let template = Template::from(template);
-        case.unwrap(&UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags, template })
+        context.unwrap(&UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags, template })
     }
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Unwraps a key for the caller, if the unwrapping key's template allows it.
-    fn unwrap(&self, operation: &UnwrapKey) -> Ruling<KeyHandle> {
-        let wrapping = self.wrapping_key(operation.wrapping, Way::In, &operation.mechanism)?;
+    fn unwrap(&self, operation: &UnwrapKey) -> RuleResult<KeyHandle> {
+        let wrapping = self.wrapping_key(operation.wrapping, Direction::Unwrap, &operation.mechanism)?;
         if !wrapping.attributes.unwrap {
             return Err(Refusal::KeyUnfit.into());
         }
-        let wanted =
+        let required =
             wrapping.properties.templates.as_ref().map_or(&[][..], |templates| templates.unwrap.as_slice());
-        let taken = self.take_in(&operation.template, self.unwrapped(operation, wrapping, wanted)?)?;
-        let is_excluded =
-            |event: &Event| matches!(event, Event::KeyCreated { key, .. } if !key.attributes.have(wanted));
-        if taken.events.iter().any(is_excluded) {
+        let imported =
+            self.import_key(&operation.template, self.unwrapped(operation, wrapping, required)?)?;
+        let is_excluded = |event: &Event| matches!(event, Event::KeyCreated { key, .. } if !key.attributes.matches_template(required));
+        if imported.events.iter().any(is_excluded) {
             Err(Refusal::TemplateExcludesKey.into())
         } else {
-            Ok(taken)
+            Ok(imported)
         }
     }
 
@@ -93,16 +96,16 @@ impl Case<'_> {
         &self,
         operation: &UnwrapKey,
         wrapping: &Key,
-        wanted: &[(Attribute, Value)],
-    ) -> Result<NewKey, No> {
-        let new = self.computed(unwrap_with(operation, wrapping), Computed::key)?;
+        required: &[(Attribute, Value)],
+    ) -> Result<NewKey, RuleError> {
+        let new = self.computed(unwrap_with(operation, wrapping), ComputationOutput::key)?;
         let mut attributes = new.attributes.clone();
         match operation.flags {
-            Some(flags) => attributes = flags.given_to(attributes),
+            Some(flags) => attributes = flags.apply_to(attributes),
             None => {
                 // A template cannot set what the key's owner could not.
                 for (attribute, value) in
-                    wanted.iter().filter(|(attribute, _)| attribute.set_by() == SetBy::Owner)
+                    required.iter().filter(|(attribute, _)| attribute.set_by() == SetBy::Owner)
                 {
                     // Values that cannot be set here are checked against the template afterwards.
                     let _ = attributes.set(*attribute, value);
@@ -127,59 +130,67 @@ fn unwrap_with(operation: &UnwrapKey, wrapping: &Key) -> Computation {
 }
 
 impl Decide for WrapHost {
-    fn decide(&self, case: &Case<'_>) -> Ruling<WrappedBytes> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
         if !(1..MAX_HOST_DATA).contains(&self.data.expose().len()) {
             return Err(Refusal::InvalidInput.into());
         }
-        let wrapping = case.wrapping_key(self.wrapping, Way::Out, &self.mechanism)?;
+        let wrapping = context.wrapping_key(self.wrapping, Direction::Wrap, &self.mechanism)?;
         if !wrapping.attributes.encrypt {
             return Err(Refusal::KeyUnfit.into());
         }
-        let (wrapping, mechanism, data) =
-            (wrapping.material.clone(), self.mechanism.clone(), self.data.clone());
-        let what = Computation::WrapHost { wrapping, mechanism, data };
-        Ok(Decided::read(case.computed(what, Computed::wrapped)?.clone()))
+        let wrapping = wrapping.material.clone();
+        let mechanism = self.mechanism.clone();
+        let data = self.data.clone();
+        let computation = Computation::WrapHost { wrapping, mechanism, data };
+        Ok(Accepted::read(context.computed(computation, ComputationOutput::wrapped)?.clone()))
     }
 }
 
 impl Decide for UnwrapHost {
-    fn decide(&self, case: &Case<'_>) -> Ruling<Sealed> {
-        let wrapping = case.wrapping_key(self.wrapping, Way::In, &self.mechanism)?;
-        if case.hsm.keys.is_guarded(wrapping) {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<SealedBytes> {
+        let wrapping = context.wrapping_key(self.wrapping, Direction::Unwrap, &self.mechanism)?;
+        if context.hsm.keys.is_guarded(wrapping) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
         if !wrapping.attributes.decrypt {
             return Err(Refusal::KeyUnfit.into());
         }
-        let (wrapping, mechanism) = (wrapping.material.clone(), self.mechanism.clone());
-        let (wrapped, recipient) = (self.wrapped.clone(), self.recipient.clone());
-        let what = Computation::UnwrapHost { wrapping, mechanism, wrapped, recipient };
-        Ok(Decided::read(case.computed(what, Computed::sealed)?.clone()))
+        let wrapping = wrapping.material.clone();
+        let mechanism = self.mechanism.clone();
+        let wrapped = self.wrapped.clone();
+        let recipient = self.recipient.clone();
+        let computation = Computation::UnwrapHost { wrapping, mechanism, wrapped, recipient };
+        Ok(Accepted::read(context.computed(computation, ComputationOutput::sealed)?.clone()))
     }
 }
 
 /// The direction of an operation, which selects the key of an RSA pair.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum Direction {
     /// Unwrapping, with the private key.
-    In,
+    Unwrap,
     /// Wrapping, with the public key.
-    Out,
+    Wrap,
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Returns a key that the caller may use and that matches the mechanism.
-    fn wrapping_key(&self, handle: KeyHandle, way: Way, mechanism: &WrapMechanism) -> Result<&Key, Refusal> {
+    fn wrapping_key(
+        &self,
+        handle: KeyHandle,
+        direction: Direction,
+        mechanism: &WrapMechanism,
+    ) -> Result<&Key, Refusal> {
         let key = self.usable_key(handle)?;
         // Whether the padding was valid is an oracle that reveals the plaintext (Bleichenbacher's attack).
         if *mechanism == WrapMechanism::RsaPkcs && self.hsm.keys.is_guarded(key) {
             return Err(Refusal::KeyUnfit);
         }
         let key_type = mechanism.key_type();
-        let class = match way {
-            Way::In | Way::Out if key_type != KeyType::Rsa => KeyClass::Secret,
-            Way::In => KeyClass::Private,
-            Way::Out => KeyClass::Public,
+        let class = match direction {
+            Direction::Unwrap | Direction::Wrap if key_type != KeyType::Rsa => KeyClass::Secret,
+            Direction::Unwrap => KeyClass::Private,
+            Direction::Wrap => KeyClass::Public,
         };
         let fits = (key.attributes.class, key.attributes.key_type) == (class, key_type);
         if fits { Ok(key) } else { Err(Refusal::KeyUnfit) }
@@ -187,7 +198,7 @@ impl Case<'_> {
 }
 
 /// Rejects combinations of class and type that cannot be unwrapped.
-fn must_have_value(class: KeyClass, key_type: KeyType) -> Result<(), Refusal> {
+fn check_unwrappable(class: KeyClass, key_type: KeyType) -> Result<(), Refusal> {
     match (class, key_type) {
         (KeyClass::Secret, KeyType::Aes | KeyType::TripleDes | KeyType::GenericSecret)
         | (KeyClass::Private, KeyType::Rsa | KeyType::Ec | KeyType::Dsa) => Ok(()),

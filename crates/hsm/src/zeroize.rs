@@ -34,7 +34,7 @@ impl Hsm {
         let record = self.owners_record(REJOIN, now);
         let mut hsm = member.clone_as(self.identity.clone());
         hsm.keys.continue_after(&self.keys);
-        hsm.pasts = member.pasts.clone();
+        hsm.histories = member.histories.clone();
         hsm.tombstones = member.tombstones.clone();
         hsm.reboots = self.reboots;
         hsm.apply(&record);

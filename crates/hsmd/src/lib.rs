@@ -14,6 +14,7 @@
 
 pub mod auditing;
 pub mod cryptography;
+mod deprecated;
 pub mod engine;
 pub mod faults;
 pub mod process;

@@ -4,6 +4,9 @@
 use rustix::process::{DumpableBehavior, set_dumpable_behavior};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::TooFewFiles;
+
 /// The error for a limit on open files that is too low to run.
 #[derive(Debug, thiserror::Error)]
 #[error(
@@ -11,21 +14,21 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
      or `ulimit -Hn`)"
 )]
 #[expect(missing_docs, reason = "the error message describes the fields")]
-pub struct TooFewFiles {
+pub struct FileLimitError {
     pub needed: u64,
     pub limit: u64,
 }
 
 /// File descriptors of the process itself: standard streams, the runtime, and the metrics endpoint with its
 /// connections.
-const OWN_FILES: u64 = 64;
+const PROCESS_FILES: u64 = 64;
 
 /// File descriptors of an HSM besides its connections: the listener, the store, the control socket, and a
 /// connection being accepted.
 const HSM_FILES: u64 = 16;
 
 /// The minimum number of connections for an HSM: one for an operator and one for another member.
-const FEWEST: u64 = 2;
+const MIN_CONNECTIONS: u64 = 2;
 
 /// Excludes the memory, which holds keys and passwords, from core dumps. On Linux, also denies other
 /// processes of the same user access to it.
@@ -58,20 +61,20 @@ pub fn allow_all_files() {
 /// # Errors
 ///
 /// Fails if the limit is too low even for a few connections.
-pub fn allow_files(max_connections: &[u32]) -> Result<Option<u32>, TooFewFiles> {
-    let of = |connections: u64| connections.saturating_add(HSM_FILES);
-    let most = max_connections.iter().map(|connections| of(u64::from(*connections)));
-    let needed = most.fold(OWN_FILES, u64::saturating_add);
+pub fn allow_files(max_connections: &[u32]) -> Result<Option<u32>, FileLimitError> {
+    let files_for = |connections: u64| connections.saturating_add(HSM_FILES);
+    let per_hsm = max_connections.iter().map(|connections| files_for(u64::from(*connections)));
+    let needed = per_hsm.fold(PROCESS_FILES, u64::saturating_add);
     let limit = raise_files(needed);
     if limit >= needed {
         return Ok(None);
     }
     let hsms = max_connections.len() as u64;
-    let each = limit.saturating_sub(OWN_FILES).checked_div(hsms).unwrap_or_default();
+    let each = limit.saturating_sub(PROCESS_FILES).checked_div(hsms).unwrap_or_default();
     let connections = each.saturating_sub(HSM_FILES);
-    if connections < FEWEST {
-        let needed = of(FEWEST).saturating_mul(hsms).saturating_add(OWN_FILES);
-        return Err(TooFewFiles { needed, limit });
+    if connections < MIN_CONNECTIONS {
+        let needed = files_for(MIN_CONNECTIONS).saturating_mul(hsms).saturating_add(PROCESS_FILES);
+        return Err(FileLimitError { needed, limit });
     }
     tracing::warn!(
         "the limit on open files is {limit}, so each HSM takes {connections} connections at most; for all that hsmd.json \

@@ -11,7 +11,7 @@ use std::{env, io, net};
 use sd_notify::NotifyState::{self, Ready, Status, Stopping, Watchdog};
 use tokio::time::sleep;
 
-use hsmd::serving::probe::{Probe, look_at};
+use hsmd::serving::probe::{Probe, sample_all};
 
 /// Reports that all HSMs are listening.
 pub fn ready(hsms: usize) {
@@ -34,7 +34,7 @@ pub fn stopping() {
 pub async fn keep_watchdog(running: impl Fn() -> Vec<Probe>) {
     let Some(limit) = sd_notify::watchdog_enabled().filter(|limit| !limit.is_zero()) else { return };
     loop {
-        if look_at(&running()).await.iter().all(|sight| sight.status.is_some()) {
+        if sample_all(&running()).await.iter().all(|sight| sight.status.is_some()) {
             notify(&[Watchdog]);
         } else {
             tracing::warn!("an HSM does not answer: the service manager's watchdog is not fed");

@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 
 use files::without_number;
 use hsmd::serving::socket;
-use hsmd::storage::folder::{FolderError, hsm_folders};
+use hsmd::storage::directory::{DirectoryError, hsm_directories};
 
 /// An error waiting for HSMs to start.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum NotReady {
     #[error(transparent)]
-    Folder(#[from] FolderError),
+    Folder(#[from] DirectoryError),
     #[error("{folder}: not running after {1} s; the log of `hsmd run` or `hsmd service` may say why", folder = .0.display())]
     TimedOut(PathBuf, u64),
     #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
@@ -34,11 +34,11 @@ const CREATION_TIMEOUT: Duration = Duration::from_secs(5);
 pub fn wait(dir: &Path, limit: Duration) -> Result<(), NotReady> {
     let start = Instant::now();
     loop {
-        let missing = match hsm_folders(dir) {
+        let missing = match hsm_directories(dir) {
             Ok(folders) => first_not_running(&folders)?,
             // A directory without HSMs may be an account's.
-            Err(FolderError::Foreign(folder)) => first_not_running(&[folder])?,
-            Err(FolderError::Missing(_)) if start.elapsed() < CREATION_TIMEOUT.min(limit) => {
+            Err(DirectoryError::Foreign(folder)) => first_not_running(&[folder])?,
+            Err(DirectoryError::Missing(_)) if start.elapsed() < CREATION_TIMEOUT.min(limit) => {
                 Some(dir.to_owned())
             }
             Err(error) => return Err(error.into()),

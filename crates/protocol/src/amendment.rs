@@ -3,9 +3,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::attribute::Attributes;
 use super::key::{KeyDescription, KeyHandle};
+use super::metadata::RequestMetadata;
 
 /// Changes an attribute that is read-only for [`SetAttribute`](super::attribute::SetAttribute).
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -16,7 +16,7 @@ pub struct AmendKey {
     pub amendment: Amendment,
 }
 
-impl About for AmendKey {
+impl RequestMetadata for AmendKey {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)
     }
@@ -43,7 +43,7 @@ pub struct InspectKey {
     pub handle: KeyHandle,
 }
 
-impl About for InspectKey {}
+impl RequestMetadata for InspectKey {}
 
 /// The reply to [`InspectKey`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

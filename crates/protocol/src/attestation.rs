@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::attribute::Attributes;
 use super::key_handle::KeyHandle;
+use super::metadata::RequestMetadata;
 
 /// Requests a signed statement about keys that the caller may use.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -15,7 +15,7 @@ pub struct Attest {
     pub nonce: [u8; 32],
 }
 
-impl About for Attest {}
+impl RequestMetadata for Attest {}
 
 /// The maximum number of keys in one attestation.
 pub const MAX_ATTESTED: usize = 16;

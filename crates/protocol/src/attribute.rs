@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::{About, Access};
 use super::curve::Curve;
 use super::key_handle::KeyHandle;
 use super::key_type::{KeyClass, KeyType};
+use super::metadata::{Access, RequestMetadata};
 use super::service::Service;
 
 /// Requests all attributes of a key that the caller may use.
@@ -15,7 +15,7 @@ pub struct ReadAttributes {
     pub handle: KeyHandle,
 }
 
-impl About for ReadAttributes {}
+impl RequestMetadata for ReadAttributes {}
 
 /// Changes an attribute of a key. The owner sets most attributes; a CO sets only whether the key is trusted.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -28,7 +28,7 @@ pub struct SetAttribute {
     pub value: Value,
 }
 
-impl About for SetAttribute {
+impl RequestMetadata for SetAttribute {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)
     }

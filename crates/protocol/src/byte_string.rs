@@ -28,7 +28,7 @@ mod tests {
     use crate::masked::MaskedObject;
 
     #[test]
-    fn the_encoding_is_that_of_a_sequence() {
+    fn the_encoding_equals_that_of_a_sequence() {
         let object = MaskedObject((0..=255).collect());
         let encoded = postcard::to_stdvec(&object).unwrap();
         assert_eq!(encoded, postcard::to_stdvec(&object.0).unwrap());

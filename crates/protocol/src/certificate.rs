@@ -5,7 +5,10 @@ use serde::{Deserialize, Serialize};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
-use super::about::About;
+use super::metadata::RequestMetadata;
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::NotACertificate;
 
 /// Requests one of the HSM's certificates.
 #[derive(Clone, Serialize, Deserialize)]
@@ -14,7 +17,7 @@ pub struct GetCertificate {
     pub kind: CertificateKind,
 }
 
-impl About for GetCertificate {}
+impl RequestMetadata for GetCertificate {}
 
 /// One of an HSM's five certificates.
 ///
@@ -40,7 +43,7 @@ pub struct Certificate(pub Vec<u8>);
 /// The error for bytes from an HSM that are not a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("what the HSM sent is not a certificate; it is not written")]
-pub struct NotACertificate;
+pub struct InvalidCertificateError;
 
 impl Certificate {
     /// Checks that the bytes are a certificate. An unauthenticated HSM can send anything, and users trust the
@@ -49,10 +52,10 @@ impl Certificate {
     /// # Errors
     ///
     /// Fails unless the bytes are exactly one X.509 certificate.
-    pub fn checked(&self) -> Result<&Self, NotACertificate> {
+    pub fn checked(&self) -> Result<&Self, InvalidCertificateError> {
         match X509Certificate::from_der(&self.0) {
             Ok(([], _)) => Ok(self),
-            Ok(_) | Err(_) => Err(NotACertificate),
+            Ok(_) | Err(_) => Err(InvalidCertificateError),
         }
     }
 
@@ -95,17 +98,17 @@ impl CertificateKind {
 
 #[cfg(test)]
 mod tests {
-    use super::{Certificate, CertificateKind, NotACertificate};
+    use super::{Certificate, CertificateKind, InvalidCertificateError};
 
     #[test]
-    fn only_a_certificate_and_nothing_more_is_one() {
+    fn only_exactly_one_certificate_is_accepted() {
         let key = rcgen::KeyPair::generate().unwrap();
-        let made = rcgen::CertificateParams::default().self_signed(&key).unwrap();
-        let der = made.der().to_vec();
+        let generated = rcgen::CertificateParams::default().self_signed(&key).unwrap();
+        let der = generated.der().to_vec();
         assert!(Certificate(der.clone()).checked().is_ok());
-        let cut = der[..der.len() - 1].to_vec();
-        for bytes in [[der, vec![0]].concat(), cut, b"#!/bin/sh\n".to_vec(), Vec::new()] {
-            assert_eq!(Certificate(bytes).checked(), Err(NotACertificate));
+        let truncated = der[..der.len() - 1].to_vec();
+        for bytes in [[der, vec![0]].concat(), truncated, b"#!/bin/sh\n".to_vec(), Vec::new()] {
+            assert_eq!(Certificate(bytes).checked(), Err(InvalidCertificateError));
         }
     }
 
@@ -116,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn certificates_have_the_originals_numbers() {
+    fn certificates_have_aws_numbers() {
         for (kind, number) in CertificateKind::ALL.into_iter().zip([1, 2, 4, 8, 16]) {
             assert_eq!((kind.number(), CertificateKind::of_number(number)), (number, Some(kind)));
         }

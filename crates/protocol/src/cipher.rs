@@ -4,9 +4,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::key::{Hash, KeyType};
 use super::key_handle::KeyHandle;
+use super::metadata::RequestMetadata;
 use super::secret::SecretBytes;
 use super::wrap::WrappedBytes;
 use super::wrapping::Gcm;
@@ -28,7 +28,7 @@ pub struct Encrypt {
     pub data: SecretBytes,
 }
 
-impl About for Encrypt {
+impl RequestMetadata for Encrypt {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.key)
     }
@@ -47,7 +47,7 @@ pub struct Decrypt {
     pub recipient: Vec<u8>,
 }
 
-impl About for Decrypt {
+impl RequestMetadata for Decrypt {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.key)
     }
@@ -120,7 +120,7 @@ pub struct Authenticate {
     pub data: SecretBytes,
 }
 
-impl About for Authenticate {
+impl RequestMetadata for Authenticate {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.key)
     }
@@ -140,7 +140,7 @@ pub struct VerifyCode {
     pub code: Vec<u8>,
 }
 
-impl About for VerifyCode {
+impl RequestMetadata for VerifyCode {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.key)
     }

@@ -2,33 +2,36 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::key_handle::KeyHandle;
+use super::metadata::RequestMetadata;
 use super::user::{UserId, UserType};
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{KeyPrint, KeyPrints, Print, UserPrint, UserPrints};
 
 /// A keyed fingerprint of a value. Within one clone family, equal values have equal fingerprints. It reveals
 /// nothing about the value.
-pub type Print = [u8; 16];
+pub type Fingerprint = [u8; 16];
 
 /// Requests the fingerprints of all users.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[doc(alias = "FingerprintUsers")]
 pub struct PrintUsers;
 
-impl About for PrintUsers {}
+impl RequestMetadata for PrintUsers {}
 
 /// The fingerprints of all users of an HSM, which always fit in one frame.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UserPrints {
+pub struct UserFingerprints {
     /// The ID of the clone family. Fingerprints from different families cannot be compared.
     pub family: [u8; 16],
     /// The users, ordered by ID.
-    pub users: Vec<UserPrint>,
+    pub users: Vec<UserFingerprint>,
 }
 
 /// The identity and fingerprints of one user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UserPrint {
+pub struct UserFingerprint {
     /// The user's ID on the responding HSM.
     pub id: UserId,
     /// The user's type. Together with the name, it identifies the user on all HSMs.
@@ -44,11 +47,11 @@ pub struct UserPrint {
 pub struct UserDetails {
     /// The fingerprint of the password's hash parameters. If these differ, so do the fingerprints of equal
     /// passwords.
-    pub method: Print,
+    pub method: Fingerprint,
     /// The fingerprint of the password's hash.
-    pub password: Print,
+    pub password: Fingerprint,
     /// The fingerprint of the key registered for approvals or as a second factor.
-    pub quorum_key: Option<Print>,
+    pub quorum_key: Option<Fingerprint>,
     /// Whether the user signs with that key to log in.
     pub second_factor: bool,
     /// Whether the user is locked out.
@@ -63,13 +66,13 @@ pub struct PrintKeys {
     pub after: Option<KeyHandle>,
 }
 
-impl About for PrintKeys {}
+impl RequestMetadata for PrintKeys {}
 
 /// A page of key fingerprints.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeyPrints {
+pub struct KeyFingerprints {
     /// The keys, ordered by handle.
-    pub keys: Vec<KeyPrint>,
+    pub keys: Vec<KeyFingerprint>,
     /// Whether this is the last page.
     pub is_last: bool,
     /// The keys on this page that replication cannot merge with another HSM's version, and leaves unchanged.
@@ -78,7 +81,7 @@ pub struct KeyPrints {
 
 /// The users and fingerprints of one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeyPrint {
+pub struct KeyFingerprint {
     /// The key's handle, which is the same on all HSMs.
     pub handle: KeyHandle,
     /// The owner's ID on the responding HSM.
@@ -86,9 +89,9 @@ pub struct KeyPrint {
     /// The IDs, on the responding HSM, of the users that the key is shared with.
     pub shared_with: Vec<UserId>,
     /// The fingerprint of the key's value.
-    pub value: Print,
+    pub value: Fingerprint,
     /// The fingerprint of all attributes.
-    pub attributes: Print,
+    pub attributes: Fingerprint,
     /// The number of users who must approve the key's use.
     pub m_value: u8,
     /// The number of approved changes to the key.

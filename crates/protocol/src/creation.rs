@@ -4,10 +4,10 @@ use std::slice;
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::derivation::DeriveKey;
 use super::key::{CreatePublicByTemplate, GenerateByTemplate, KeyHandle, KeyTemplate};
 use super::key_templates::KeyTemplates;
+use super::metadata::RequestMetadata;
 use super::service::Service;
 use super::wrap::UnwrapByTemplate;
 
@@ -67,7 +67,7 @@ impl KeySource {
     }
 }
 
-impl About for CreateKeys {
+impl RequestMetadata for CreateKeys {
     fn key(&self) -> Option<KeyHandle> {
         match &self.source {
             KeySource::Generate(_) | KeySource::Public(_) => None,

@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::cipher::MacMechanism;
 use super::key::{Hash, KeyTemplate, KeyType};
 use super::key_handle::KeyHandle;
+use super::metadata::RequestMetadata;
 
 /// Derives a secret key from another key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -22,7 +22,7 @@ pub struct DeriveKey {
     pub template: KeyTemplate,
 }
 
-impl About for DeriveKey {
+impl RequestMetadata for DeriveKey {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.base)
     }

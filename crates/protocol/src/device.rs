@@ -2,14 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
+use super::metadata::RequestMetadata;
 use super::service::Service;
 
 /// Requests the HSM's serial number, firmware and memory.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct DescribeHsm;
 
-impl About for DescribeHsm {}
+impl RequestMetadata for DescribeHsm {}
 
 /// An HSM's description of itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,7 +30,7 @@ pub struct HsmDescription {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ListMembers;
 
-impl About for ListMembers {}
+impl RequestMetadata for ListMembers {}
 
 /// One HSM of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,7 +47,7 @@ pub struct Member {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct DescribePartition;
 
-impl About for DescribePartition {}
+impl RequestMetadata for DescribePartition {}
 
 /// The description of a partition. This HSM has exactly one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

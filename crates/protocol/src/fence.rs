@@ -2,18 +2,18 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
+use super::metadata::RequestMetadata;
 use super::search::KeyRef;
 
 /// Tells an HSM that a key which it lacked has been changed or deleted on the others. The HSM then rejects
-/// the key's [creation](super::masked::Existing::Commit), and discards replicated copies that are in flight.
+/// the key's [creation](super::masked::OnConflict::Commit), and discards replicated copies that are in flight.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FenceKey {
     /// A token key.
     pub key: KeyRef,
 }
 
-impl About for FenceKey {}
+impl RequestMetadata for FenceKey {}
 
 /// The reply to [`FenceKey`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -38,7 +38,7 @@ impl Flags {
 
     /// Returns `attributes` with these flags applied.
     #[must_use]
-    pub fn given_to(self, attributes: Attributes) -> Attributes {
+    pub fn apply_to(self, attributes: Attributes) -> Attributes {
         Attributes {
             encrypt: self.encrypt,
             decrypt: self.decrypt,
@@ -61,7 +61,7 @@ pub(super) mod tests {
     use crate::key::{KeyClass, KeyType};
 
     #[test]
-    fn each_flag_goes_with_the_key() {
+    fn each_flag_round_trips() {
         let none = Flags::default();
         let each = [
             Flags { encrypt: true, ..none },
@@ -75,12 +75,12 @@ pub(super) mod tests {
             Flags { wrap_with_trusted: true, ..none },
         ];
         for flags in each {
-            let given = flags.given_to(none.given_to(with_all()));
-            assert_eq!(Flags::of(&given), flags);
+            let applied = flags.apply_to(none.apply_to(with_all()));
+            assert_eq!(Flags::of(&applied), flags);
         }
         let all = with_all();
-        assert_eq!(Flags::of(&all).given_to(all.clone()), all);
-        assert_ne!(none.given_to(all.clone()), all);
+        assert_eq!(Flags::of(&all).apply_to(all.clone()), all);
+        assert_ne!(none.apply_to(all.clone()), all);
     }
 
     /// Returns attributes with every flag set.

@@ -2,15 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 pub use super::attribute::{ReadAttributes, SetAttribute};
 pub use super::curve::Curve;
 pub use super::key_handle::{HANDLES_PER_NODE, KeyHandle};
 pub use super::key_type::{KeyClass, KeyType};
+use super::metadata::RequestMetadata;
 pub use super::parameter_set::ParameterSet;
 pub use super::signature::{Hash, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify};
 pub use super::template::{KeyTemplate, Lifetime, MAX_ID, MAX_TEXT, Template};
 use super::user::UserId;
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::Hold;
 
 /// The type and size of a key to generate.
 ///
@@ -45,7 +47,7 @@ pub struct GenerateKey {
     pub template: Template,
 }
 
-impl About for GenerateKey {
+impl RequestMetadata for GenerateKey {
     fn opcode(&self, listed: Option<u16>) -> Option<u16> {
         opcode(self.spec, listed)
     }
@@ -60,16 +62,16 @@ pub struct GenerateByTemplate {
     pub templates: Vec<KeyTemplate>,
 }
 
-impl About for GenerateByTemplate {
+impl RequestMetadata for GenerateByTemplate {
     fn opcode(&self, listed: Option<u16>) -> Option<u16> {
         opcode(self.spec, listed)
     }
 }
 
 /// Returns the opcode for generating a key. AWS has a separate command for pairs.
-fn opcode(spec: KeySpec, of_one_key: Option<u16>) -> Option<u16> {
+fn opcode(spec: KeySpec, single_key_opcode: Option<u16>) -> Option<u16> {
     match spec {
-        KeySpec::Aes { .. } | KeySpec::GenericSecret { .. } | KeySpec::TripleDes => of_one_key,
+        KeySpec::Aes { .. } | KeySpec::GenericSecret { .. } | KeySpec::TripleDes => single_key_opcode,
         KeySpec::Rsa { .. }
         | KeySpec::RsaWithExponent { .. }
         | KeySpec::Dsa { .. }
@@ -85,7 +87,7 @@ pub struct DeleteKey {
     pub handle: KeyHandle,
 }
 
-impl About for DeleteKey {
+impl RequestMetadata for DeleteKey {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)
     }
@@ -109,7 +111,7 @@ pub struct FindKeys {
     pub kcv: Option<Vec<u8>>,
 }
 
-impl About for FindKeys {}
+impl RequestMetadata for FindKeys {}
 
 /// Like [`FindKeys`], but omits other users' public keys. Finds own and shared keys, and their public keys.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -118,7 +120,7 @@ pub struct FindHeldKeys {
     pub find: FindKeys,
 }
 
-impl About for FindHeldKeys {}
+impl RequestMetadata for FindHeldKeys {}
 
 /// Requests the owner of a key that the caller may use, and the users that it is shared with.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -127,7 +129,7 @@ pub struct DescribeKey {
     pub handle: KeyHandle,
 }
 
-impl About for DescribeKey {}
+impl RequestMetadata for DescribeKey {}
 
 /// The users of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -153,7 +155,7 @@ pub struct ShareKey {
     pub sharing: Sharing,
 }
 
-impl About for ShareKey {
+impl RequestMetadata for ShareKey {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)
     }
@@ -168,7 +170,7 @@ pub struct SetKeyQuorum {
     pub m: u8,
 }
 
-impl About for SetKeyQuorum {
+impl RequestMetadata for SetKeyQuorum {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)
     }
@@ -192,20 +194,20 @@ pub struct ListKeys {
     pub hash: bool,
 }
 
-impl About for ListKeys {}
+impl RequestMetadata for ListKeys {}
 
 /// The keys of a user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyList {
     /// The keys, ordered by handle. If a user was named, each has its relation to that user.
-    pub keys: Vec<(KeyHandle, Option<Hold>)>,
+    pub keys: Vec<(KeyHandle, Option<KeyRelation>)>,
     /// The hash, which is equal on HSMs with the same keys, owners and sharing.
     pub hash: Option<[u8; 32]>,
 }
 
 /// The relation of a user to a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Hold {
+pub enum KeyRelation {
     /// The user owns the key.
     Owned,
     /// The key is shared with the user.
@@ -225,7 +227,7 @@ pub struct CreatePublicKey {
     pub lifetime: Lifetime,
 }
 
-impl About for CreatePublicKey {}
+impl RequestMetadata for CreatePublicKey {}
 
 /// Like [`CreatePublicKey`], with a PKCS #11 template.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -236,7 +238,7 @@ pub struct CreatePublicByTemplate {
     pub template: KeyTemplate,
 }
 
-impl About for CreatePublicByTemplate {}
+impl RequestMetadata for CreatePublicByTemplate {}
 
 /// Requests the value of a public key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -245,7 +247,7 @@ pub struct ReadPublicKey {
     pub handle: KeyHandle,
 }
 
-impl About for ReadPublicKey {}
+impl RequestMetadata for ReadPublicKey {}
 
 /// A public key: a SubjectPublicKeyInfo in DER.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

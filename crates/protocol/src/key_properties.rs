@@ -13,11 +13,11 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::Since;
-use super::about::About;
 use super::attribute::Attributes;
 use super::curve::Curve;
 use super::key_handle::KeyHandle;
 use super::key_templates::KeyTemplates;
+use super::metadata::RequestMetadata;
 use super::release::{NINTH, SEVENTH, TENTH};
 
 /// The properties of one key.
@@ -53,7 +53,7 @@ pub struct ReadKeyProperties {
     pub handle: KeyHandle,
 }
 
-impl About for ReadKeyProperties {}
+impl RequestMetadata for ReadKeyProperties {}
 
 impl KeyProperties {
     /// Returns the properties that follow from a key's attributes. A new key, or one in the original format,

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::key::{KeyClass, KeyHandle, KeyType};
+use super::metadata::RequestMetadata;
 use super::user::UserId;
 
 /// Lists the token keys that the caller could inspect individually: for a CU, those that it may use; for a
@@ -14,7 +14,7 @@ pub struct SummarizeKeys {
     pub after: Option<KeyHandle>,
 }
 
-impl About for SummarizeKeys {}
+impl RequestMetadata for SummarizeKeys {}
 
 /// A page of at most [`PAGE`](super::compare::PAGE) keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::attribute::{Attribute, Attributes, Value};
 use super::key_handle::KeyHandle;
+use super::metadata::RequestMetadata;
 
 /// PKCS #11's `CKA_WRAP_TEMPLATE` and `CKA_UNWRAP_TEMPLATE`. An empty template allows every key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ impl KeyTemplates {
 impl Attributes {
     /// Returns whether the key has all these values.
     #[must_use]
-    pub fn have(&self, values: &[(Attribute, Value)]) -> bool {
+    pub fn matches_template(&self, values: &[(Attribute, Value)]) -> bool {
         values.iter().all(|(attribute, value)| self.value(*attribute).as_ref() == Some(value))
     }
 }
@@ -43,7 +43,7 @@ pub struct SetKeyTemplates {
     pub templates: KeyTemplates,
 }
 
-impl About for SetKeyTemplates {
+impl RequestMetadata for SetKeyTemplates {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)
     }
@@ -56,4 +56,4 @@ pub struct ReadKeyTemplates {
     pub handle: KeyHandle,
 }
 
-impl About for ReadKeyTemplates {}
+impl RequestMetadata for ReadKeyTemplates {}

@@ -9,7 +9,6 @@
 //! The other modules define the request and reply types by subject, such as [`user`], [`session`],
 //! [`quorum`], [`key`], [`cipher`] and [`wrap`].
 
-mod about;
 pub mod amendment;
 pub mod attestation;
 pub mod attribute;
@@ -20,6 +19,7 @@ mod cluster_type;
 pub mod compare;
 pub mod creation;
 mod curve;
+mod deprecated;
 pub mod derivation;
 pub mod device;
 pub mod fence;
@@ -33,6 +33,7 @@ pub mod key_templates;
 mod key_type;
 pub mod masked;
 pub mod message;
+mod metadata;
 pub mod mutual_tls;
 pub mod operation;
 mod parameter_set;
@@ -56,9 +57,11 @@ pub mod wrap;
 pub mod wrapped_file;
 pub mod wrapping;
 
-pub use about::{About, Access};
 pub use cluster_type::ClusterType;
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use deprecated::{About, Wiped};
+pub use metadata::{Access, RequestMetadata};
 pub use operation::{Effect, Operation, Reply, Request, Visit};
 pub use refusal::Refusal;
-pub use secret::{Secret, SecretBytes, Wiped};
+pub use secret::{Secret, SecretBytes, WipedBytes};
 pub use since::Since;

@@ -3,9 +3,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::Refusal;
-use super::about::About;
 use super::key_handle::KeyHandle;
+use super::metadata::RequestMetadata;
 use super::user::UserId;
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{Existing, Inserted, Place};
 
 /// An encrypted, authenticated copy, readable by HSMs of one clone family only.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +21,7 @@ pub struct ExtractKey {
     pub handle: KeyHandle,
 }
 
-impl About for ExtractKey {
+impl RequestMetadata for ExtractKey {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)
     }
@@ -31,7 +34,7 @@ pub struct ExtractUser {
     pub id: UserId,
 }
 
-impl About for ExtractUser {}
+impl RequestMetadata for ExtractUser {}
 
 /// Inserts a copied key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -39,16 +42,16 @@ pub struct InsertKey {
     /// The result of an [`ExtractKey`].
     pub object: MaskedObject,
     /// The handle that the key gets.
-    pub place: Place,
-    /// What to do if the handle is in use.
-    pub existing: Existing,
+    pub place: HandleChoice,
+    /// The policy if the handle is in use.
+    pub existing: OnConflict,
 }
 
-impl About for InsertKey {}
+impl RequestMetadata for InsertKey {}
 
 /// The handle that an inserted key gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Place {
+pub enum HandleChoice {
     /// Keeps the source's handle, as the same key.
     SameHandle,
     /// Takes the next free handle, as a separate key.
@@ -65,7 +68,7 @@ pub struct ExtractKeys {
     pub handles: Vec<KeyHandle>,
 }
 
-impl About for ExtractKeys {}
+impl RequestMetadata for ExtractKeys {}
 
 /// The maximum number of keys in a batch. Even the largest masked objects then fit in a frame.
 pub const MAX_BATCH: usize = 768;
@@ -80,15 +83,15 @@ pub struct InsertKeys {
     pub copies: Vec<KeyCopy>,
 }
 
-impl About for InsertKeys {}
+impl RequestMetadata for InsertKeys {}
 
 /// One key of an [`InsertKeys`] batch.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct KeyCopy {
     /// The result of an [`ExtractKeys`].
     pub object: MaskedObject,
-    /// What to do if the handle is in use.
-    pub existing: Existing,
+    /// The policy if the handle is in use.
+    pub existing: OnConflict,
 }
 
 /// Inserts a copied user. If the HSM has no user of that type and name, the user gets the next free ID.
@@ -96,15 +99,15 @@ pub struct KeyCopy {
 pub struct InsertUser {
     /// The result of an [`ExtractUser`].
     pub object: MaskedObject,
-    /// What to do if a user of that type and name exists.
-    pub existing: Existing,
+    /// The policy if a user of that type and name exists.
+    pub existing: OnConflict,
 }
 
-impl About for InsertUser {}
+impl RequestMetadata for InsertUser {}
 
-/// What to do if the object already exists and differs from the copy.
+/// The policy for an object that already exists and differs from the copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Existing {
+pub enum OnConflict {
     /// Leaves the object unchanged, and reports the differences.
     Compare,
     /// Overwrites the object with the copy.
@@ -116,7 +119,7 @@ pub enum Existing {
 
 /// The result of inserting a copy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Inserted<I> {
+pub enum InsertOutcome<I> {
     /// The object did not exist, and was created.
     Created(I),
     /// The object exists, and equals the copy.
@@ -127,7 +130,7 @@ pub enum Inserted<I> {
     Replaced(I),
 }
 
-impl<I> Inserted<I> {
+impl<I> InsertOutcome<I> {
     /// Returns the object's handle or ID on the responding HSM.
     #[must_use]
     pub fn id(&self) -> &I {

@@ -12,6 +12,9 @@ use super::search::KeyRef;
 use super::stored_certificate::CertificateId;
 use super::{Refusal, Reply, Request};
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::Answer;
+
 /// The current protocol version, which covers the messages, the operations and the refusals. A release that
 /// adds to them raises it, and marks each addition with it: see [`release`](super::release).
 pub const VERSION: u16 = super::release::ELEVENTH;
@@ -131,7 +134,3 @@ pub struct OperationId(pub u128);
 
 /// The HSM's response to a [`Call`]. A successful dry run is `Ok(None)`.
 pub type Response = Result<Option<Reply>, Refusal>;
-
-/// The earlier name of [`Response`].
-#[deprecated(note = "use `Response`")]
-pub type Answer = Response;

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::certificate::Certificate;
+use super::metadata::RequestMetadata;
 
 /// The maximum number of trust anchors on an HSM.
 pub const MAX_TRUST_ANCHORS: usize = 2;
@@ -56,7 +56,7 @@ pub struct SetMutualTls {
     pub is_enforced: bool,
 }
 
-impl About for DescribeMutualTls {}
-impl About for RegisterTrustAnchor {}
-impl About for DeregisterTrustAnchor {}
-impl About for SetMutualTls {}
+impl RequestMetadata for DescribeMutualTls {}
+impl RequestMetadata for RegisterTrustAnchor {}
+impl RequestMetadata for DeregisterTrustAnchor {}
+impl RequestMetadata for SetMutualTls {}

@@ -3,7 +3,7 @@
 //!
 //! # Adding an operation
 //!
-//! 1. In `<noun>.rs`, define its struct and implement [`About`], which is empty unless it names a user or a
+//! 1. In `<noun>.rs`, define its struct and implement [`RequestMetadata`], which is empty unless it names a user or a
 //! key.
 //! 2. Append a row to the table. In `since.rs`, list the fields of its struct and its reply that hold enums.
 //! 3. In `<noun>.rs` of the `hsm` crate, implement `Decide`.
@@ -16,14 +16,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::Secret;
-use super::about::About;
-pub use super::about::Access;
 use super::amendment::{AmendKey, InspectKey, KeyDetails};
 use super::attestation::{Attest, Attestation};
 use super::attribute::{Attributes, ReadAttributes, SetAttribute};
 use super::certificate::{Certificate, GetCertificate};
 use super::cipher::{Authenticate, Decrypt, Encrypt, VerifyCode};
-use super::compare::{KeyPrints, PrintKeys, PrintUsers, UserPrints};
+use super::compare::{KeyFingerprints, PrintKeys, PrintUsers, UserFingerprints};
 use super::creation::CreateKeys;
 use super::derivation::DeriveKey;
 use super::device::{
@@ -39,8 +37,11 @@ use super::key_properties::{KeyProperties, ReadKeyProperties};
 use super::key_summary::{KeySummaries, SummarizeKeys};
 use super::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 use super::masked::{
-    ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertUser, Inserted, MaskedObject, Rows,
+    ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertOutcome, InsertUser, MaskedObject,
+    Rows,
 };
+pub use super::metadata::Access;
+use super::metadata::RequestMetadata;
 use super::mutual_tls::{
     DeregisterTrustAnchor, DescribeMutualTls, MutualTls, RegisterTrustAnchor, SetMutualTls,
 };
@@ -59,10 +60,10 @@ use super::stored_certificate::{
 use super::user::{
     ChangePassword, CreateUser, DeleteUser, EndSessions, ListUsers, UserId, UserRow, UserType,
 };
-use super::wrap::{Sealed, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes};
+use super::wrap::{SealedBytes, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes};
 
 /// A request that a client can send to an HSM: one row of the table.
-pub trait Operation: About + Serialize + DeserializeOwned + Send {
+pub trait Operation: RequestMetadata + Serialize + DeserializeOwned + Send {
     /// The type of a successful reply.
     type Reply: Clone + Send;
 
@@ -152,49 +153,49 @@ macro_rules! operations {
                 match self { $(Self::$operation(_) => $operation::EFFECT,)* }
             }
 
-            /// Forwards to [`About::access`].
+            /// Forwards to [`RequestMetadata::access`].
             #[must_use]
             pub fn access(&self) -> Access {
                 match self { $(Self::$operation(op) => op.access($operation::ACCESS),)* }
             }
 
-            /// Forwards to [`About::service`].
+            /// Forwards to [`RequestMetadata::service`].
             #[must_use]
             pub fn service(&self) -> Option<Service> {
                 match self { $(Self::$operation(op) => op.service($operation::SERVICE),)* }
             }
 
-            /// Forwards to [`About::opcode`].
+            /// Forwards to [`RequestMetadata::opcode`].
             #[must_use]
             pub fn opcode(&self) -> Option<u16> {
                 match self { $(Self::$operation(op) => op.opcode($operation::OPCODE),)* }
             }
 
-            /// Forwards to [`About::subject`].
+            /// Forwards to [`RequestMetadata::subject`].
             #[must_use]
             pub fn subject(&self) -> Option<(UserType, &str)> {
                 match self { $(Self::$operation(op) => op.subject(),)* }
             }
 
-            /// Forwards to [`About::key`].
+            /// Forwards to [`RequestMetadata::key`].
             #[must_use]
             pub fn key(&self) -> Option<KeyHandle> {
                 match self { $(Self::$operation(op) => op.key(),)* }
             }
 
-            /// Forwards to [`About::other_key`].
+            /// Forwards to [`RequestMetadata::other_key`].
             #[must_use]
             pub fn other_key(&self) -> Option<KeyHandle> {
                 match self { $(Self::$operation(op) => op.other_key(),)* }
             }
 
-            /// Forwards to [`About::password`].
+            /// Forwards to [`RequestMetadata::password`].
             #[must_use]
             pub fn password(&self) -> Option<&Secret> {
                 match self { $(Self::$operation(op) => op.password(),)* }
             }
 
-            /// Forwards to [`About::is_signed`].
+            /// Forwards to [`RequestMetadata::is_signed`].
             #[must_use]
             pub fn is_signed(&self) -> bool {
                 match self { $(Self::$operation(op) => op.is_signed(),)* }
@@ -256,7 +257,7 @@ macro_rules! operations {
 
 // Opcodes from 0x1000 are this project's own, because AWS's are unknown.
 operations! {
-    // since, operation      reply                who may ask    effect   opcode  approved for
+    // since, operation      reply                access         effect   opcode  quorum service
     1:  DescribeHsm       -> HsmDescription,      Public,        None,    -,      -;
     1:  ListMembers       -> Vec<Member>,         Public,        None,    -,      -;
     1:  ListUsers         -> Vec<UserRow>,        Public,        None,    -,      -;
@@ -274,9 +275,9 @@ operations! {
     1:  ShareKey          -> (),                  CryptoUser,    Change,  0x12,   ManageKey;
     1:  ListKeys          -> KeyList,             Overseer,      None,    -,      -;
     1:  ExtractKey        -> MaskedObject,        User,          None,    0xf0,   -;
-    1:  InsertKey         -> Inserted<KeyHandle>, User,          Change,  0xf1,   -;
+    1:  InsertKey         -> InsertOutcome<KeyHandle>, User,          Change,  0xf1,   -;
     1:  ExtractUser       -> MaskedObject,        Officer,       None,    0xf0,   -;
-    1:  InsertUser        -> Inserted<UserId>,    Officer,       Change,  0xf1,   UserManagement;
+    1:  InsertUser        -> InsertOutcome<UserId>,    Officer,       Change,  0xf1,   UserManagement;
     1:  GetCertificate    -> Certificate,         Public,        None,    -,      -;
     1:  RegisterQuorumKey -> (),                  Oneself,       Change,  0x1001, -;
     1:  SetMValue         -> (),                  Officer,       Change,  0x1002, MiscCo;
@@ -290,24 +291,24 @@ operations! {
     2:  WrapKey           -> WrappedBytes,        CryptoUser,    Session, 0x1a,   ManageKey;
     2:  UnwrapKey         -> KeyHandle,           CryptoUser,    Change,  0x1b,   UseKey;
     2:  WrapHost          -> WrappedBytes,        CryptoUser,    Session, 0x1e,   UseKey;
-    2:  UnwrapHost        -> Sealed,              CryptoUser,    Session, 0x1e,   UseKey;
+    2:  UnwrapHost        -> SealedBytes,              CryptoUser,    Session, 0x1e,   UseKey;
     2:  CreatePublicKey   -> KeyHandle,           CryptoUser,    Change,  0x1006, -;
     2:  ReadPublicKey     -> PublicKeyInfo,       CryptoUser,    None,    -,      -;
     2:  Verify            -> (),                  CryptoUser,    None,    -,      -;
     2:  Attest            -> Attestation,         CryptoUser,    None,    -,      -;
     2:  DescribePartition -> PartitionDescription, Public,       None,    -,      -;
     2:  EndSessions       -> (),                  Officer,       Change,  0x1007, -;
-    2:  PrintUsers        -> UserPrints,          User,          None,    -,      -;
-    2:  PrintKeys         -> KeyPrints,           User,          None,    -,      -;
+    2:  PrintUsers        -> UserFingerprints,          User,          None,    -,      -;
+    2:  PrintKeys         -> KeyFingerprints,           User,          None,    -,      -;
     2:  ExtractKeys       -> Rows<MaskedObject>,  User,          None,    0xf0,   -;
-    2:  InsertKeys        -> Rows<Inserted<KeyHandle>>, User,    Change,  0xf1,   -;
+    2:  InsertKeys        -> Rows<InsertOutcome<KeyHandle>>, User,    Change,  0xf1,   -;
     3:  GetTicket         -> Ticket,              LoggedIn,      Session, -,      -;
     3:  JoinLogin         -> (),                  Anyone,        Session, -,      -;
     3:  GenerateByTemplate -> Vec<KeyHandle>,     CryptoUser,    Change,  0x17,   -;
     3:  FindHeldKeys      -> Vec<KeyHandle>,      CryptoUser,    None,    -,      -;
     3:  UnwrapByTemplate  -> KeyHandle,           CryptoUser,    Change,  0x1b,   UseKey;
     3:  Encrypt           -> WrappedBytes,        CryptoUser,    Session, -,      UseKey;
-    3:  Decrypt           -> Sealed,              CryptoUser,    Session, -,      UseKey;
+    3:  Decrypt           -> SealedBytes,              CryptoUser,    Session, -,      UseKey;
     3:  Authenticate      -> Signature,           CryptoUser,    Session, -,      UseKey;
     3:  VerifyCode        -> (),                  CryptoUser,    Session, -,      UseKey;
     3:  CreatePublicByTemplate -> KeyHandle,      CryptoUser,    Change,  0x1006, -;

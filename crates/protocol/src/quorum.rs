@@ -7,10 +7,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::key_handle::KeyHandle;
+use super::metadata::RequestMetadata;
 pub use super::service::Service;
 use super::user_type::UserType;
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{NotTokens, TokenAbout};
 
 /// The maximum length of a registration token, in bytes.
 pub const MAX_REGISTRATION_TOKEN: usize = 245;
@@ -36,7 +38,7 @@ pub struct RegisterQuorumKey {
     pub public_key: Vec<u8>,
 }
 
-impl About for RegisterQuorumKey {
+impl RequestMetadata for RegisterQuorumKey {
     fn subject(&self) -> Option<(UserType, &str)> {
         Some((self.user_type, &self.name))
     }
@@ -52,7 +54,7 @@ pub struct SetMValue {
     pub m: u8,
 }
 
-impl About for SetMValue {}
+impl RequestMetadata for SetMValue {}
 
 /// Requests the number of approvals that a service needs; 1 means none.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -61,7 +63,7 @@ pub struct GetMValue {
     pub service: Service,
 }
 
-impl About for GetMValue {}
+impl RequestMetadata for GetMValue {}
 
 /// Requests a token for one operation. The token expires with the login, or after ten minutes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -75,7 +77,7 @@ pub struct GetToken {
 }
 
 // The request names a key, but neither uses nor changes it.
-impl About for GetToken {}
+impl RequestMetadata for GetToken {}
 
 /// Submits one user's approval of a token that the caller got in this session.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -90,7 +92,7 @@ pub struct ApproveToken {
     pub signature: Vec<u8>,
 }
 
-impl About for ApproveToken {
+impl RequestMetadata for ApproveToken {
     fn subject(&self) -> Option<(UserType, &str)> {
         Some((self.user_type, &self.name))
     }
@@ -100,13 +102,13 @@ impl About for ApproveToken {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ListTokens;
 
-impl About for ListTokens {}
+impl RequestMetadata for ListTokens {}
 
 /// A token as [`ListTokens`] shows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TokenRow {
     /// The token's purpose and owner.
-    pub about: TokenAbout,
+    pub about: TokenInfo,
     /// The number of seconds until the token expires.
     pub validity: u32,
     /// The number of approvals that the token needs.
@@ -126,11 +128,11 @@ pub enum DeleteTokens {
     OfEverybody,
 }
 
-impl About for DeleteTokens {}
+impl RequestMetadata for DeleteTokens {}
 
 /// The purpose and the owner of a token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TokenAbout {
+pub struct TokenInfo {
     /// The token's ID, which counts from 1 on each HSM and restarts with it.
     pub id: u32,
     /// The quorum service of the operation.
@@ -147,7 +149,7 @@ pub struct TokenAbout {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Token {
     /// The token's purpose and owner.
-    pub about: TokenAbout,
+    pub about: TokenInfo,
     /// The ID of the issuing HSM, at most 16 bytes.
     pub hsm_id: String,
     /// A random value that makes the token unique.
@@ -157,24 +159,24 @@ pub struct Token {
 /// The prefix of a token. The digit is the format version.
 const MAGIC: &[u8; 8] = b"CHSMTOK1";
 
-const NAME: usize = 32;
-const HSM_ID: usize = 16;
+const NAME_LEN: usize = 32;
+const HSM_ID_LEN: usize = 16;
 
 impl Token {
     /// The size of a token in bytes: the prefix, four big-endian numbers, two zero-padded strings, and the
     /// nonce.
-    pub const SIZE: usize = MAGIC.len() + 4 * 4 + NAME + HSM_ID + 32;
+    pub const SIZE: usize = MAGIC.len() + 4 * 4 + NAME_LEN + HSM_ID_LEN + 32;
 
     /// Returns the bytes that are signed.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        let TokenAbout { id, service, node, key, user } = &self.about;
+        let TokenInfo { id, service, node, key, user } = &self.about;
         let mut bytes = MAGIC.to_vec();
         for number in [*id, u32::from(service.number()), *node, key.0] {
             bytes.extend(number.to_be_bytes());
         }
-        bytes.extend(padded::<NAME>(user));
-        bytes.extend(padded::<HSM_ID>(&self.hsm_id));
+        bytes.extend(padded::<NAME_LEN>(user));
+        bytes.extend(padded::<HSM_ID_LEN>(&self.hsm_id));
         bytes.extend(self.nonce);
         bytes
     }
@@ -182,10 +184,10 @@ impl Token {
     /// Returns whether the token matches the request and the HSM. Whoever signs it approves exactly what it
     /// says.
     #[must_use]
-    pub fn is_for(&self, asked: &GetToken, hsm_id: &str) -> bool {
-        let TokenAbout { service, key, user, id: _, node: _ } = &self.about;
-        (*service, *key) == (asked.service, asked.key)
-            && user.eq_ignore_ascii_case(&asked.name)
+    pub fn is_for(&self, request: &GetToken, hsm_id: &str) -> bool {
+        let TokenInfo { service, key, user, id: _, node: _ } = &self.about;
+        (*service, *key) == (request.service, request.key)
+            && user.eq_ignore_ascii_case(&request.name)
             && self.hsm_id == hsm_id
     }
 
@@ -200,14 +202,14 @@ impl Token {
     /// # Errors
     ///
     /// Returns the first problem found.
-    pub fn parse_file(bytes: &[u8]) -> Result<Vec<Self>, NotTokens> {
+    pub fn parse_file(bytes: &[u8]) -> Result<Vec<Self>, TokenFileError> {
         if bytes.is_empty() || !bytes.len().is_multiple_of(Self::SIZE) {
-            return Err(NotTokens::Size(bytes.len()));
+            return Err(TokenFileError::Size(bytes.len()));
         }
         if bytes.len() > MAX_TOKENS * Self::SIZE {
-            return Err(NotTokens::TooMany);
+            return Err(TokenFileError::TooMany);
         }
-        bytes.chunks(Self::SIZE).map(|token| Self::parse(token).ok_or(NotTokens::Content)).collect()
+        bytes.chunks(Self::SIZE).map(|token| Self::parse(token).ok_or(TokenFileError::Content)).collect()
     }
 
     /// Parses one token. Accepts only the output of [`to_bytes`](Self::to_bytes), so that no two files parse
@@ -218,17 +220,17 @@ impl Token {
         let (service, rest) = number(rest)?;
         let (node, rest) = number(rest)?;
         let (key, rest) = number(rest)?;
-        let (user, rest) = text::<NAME>(rest)?;
-        let (hsm_id, rest) = text::<HSM_ID>(rest)?;
+        let (user, rest) = text::<NAME_LEN>(rest)?;
+        let (hsm_id, rest) = text::<HSM_ID_LEN>(rest)?;
         let service = Service::in_token(u8::try_from(service).ok()?)?;
-        let about = TokenAbout { id, service, node, key: KeyHandle(key), user };
+        let about = TokenInfo { id, service, node, key: KeyHandle(key), user };
         Some(Self { about, hsm_id, nonce: <[u8; 32]>::try_from(rest).ok()? })
     }
 }
 
 /// An error from parsing a file of tokens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotTokens {
+pub enum TokenFileError {
     /// The size is not a multiple of the token size.
     #[error("Invalid Token Size: {0} (a token has {size} bytes)", size = Token::SIZE)]
     Size(usize),
@@ -262,10 +264,10 @@ fn text<const SIZE: usize>(bytes: &[u8]) -> Option<(String, &[u8])> {
 
 #[cfg(test)]
 mod tests {
-    use super::{GetToken, KeyHandle, NotTokens, Service, Token, TokenAbout};
+    use super::{GetToken, KeyHandle, Service, Token, TokenFileError, TokenInfo};
 
     #[test]
-    fn a_token_is_read_as_it_was_written_and_only_so() {
+    fn tokens_round_trip_and_altered_ones_are_rejected() {
         let bytes = token().to_bytes();
         assert_eq!(bytes.len(), Token::SIZE);
         assert_eq!(Token::parse_file(&bytes.repeat(2)), Ok(vec![token(), token()]));
@@ -273,30 +275,32 @@ mod tests {
         for at in [0, 8 + 16 + 20, 8 + 16 + 32 + 15] {
             let mut altered = bytes.clone();
             altered[at] ^= 1;
-            assert_eq!(Token::parse_file(&altered), Err(NotTokens::Content), "{at}");
+            assert_eq!(Token::parse_file(&altered), Err(TokenFileError::Content), "{at}");
         }
-        assert_eq!(Token::parse_file(&bytes[1..]), Err(NotTokens::Size(Token::SIZE - 1)));
-        assert_eq!(Token::parse_file(&[]), Err(NotTokens::Size(0)));
+        assert_eq!(Token::parse_file(&bytes[1..]), Err(TokenFileError::Size(Token::SIZE - 1)));
+        assert_eq!(Token::parse_file(&[]), Err(TokenFileError::Size(0)));
         assert_eq!(Token::parse_file(&bytes.repeat(32)).map(|tokens| tokens.len()), Ok(32));
-        assert_eq!(Token::parse_file(&bytes.repeat(33)), Err(NotTokens::TooMany));
+        assert_eq!(Token::parse_file(&bytes.repeat(33)), Err(TokenFileError::TooMany));
     }
 
     #[test]
     fn a_token_is_for_one_service_key_user_and_hsm() {
-        let asked =
+        let request =
             |service, name: &str, key| GetToken { service, name: name.to_owned(), key: KeyHandle(key) };
-        let (token, hsm) = (token(), "hsm-aaaaaaaaaaa");
-        assert!(token.is_for(&asked(Service::UserManagement, "officer1", 0), hsm));
-        assert!(token.is_for(&asked(Service::UserManagement, "OFFICER1", 0), hsm));
-        assert!(!token.is_for(&asked(Service::MiscCo, "officer1", 0), hsm));
-        assert!(!token.is_for(&asked(Service::UserManagement, "officer2", 0), hsm));
-        assert!(!token.is_for(&asked(Service::UserManagement, "officer1", 7), hsm));
-        assert!(!token.is_for(&asked(Service::UserManagement, "officer1", 0), "hsm-bbbbbbbbbbb"));
+        let token = token();
+        let hsm = "hsm-aaaaaaaaaaa";
+        assert!(token.is_for(&request(Service::UserManagement, "officer1", 0), hsm));
+        assert!(token.is_for(&request(Service::UserManagement, "OFFICER1", 0), hsm));
+        assert!(!token.is_for(&request(Service::MiscCo, "officer1", 0), hsm));
+        assert!(!token.is_for(&request(Service::UserManagement, "officer2", 0), hsm));
+        assert!(!token.is_for(&request(Service::UserManagement, "officer1", 7), hsm));
+        assert!(!token.is_for(&request(Service::UserManagement, "officer1", 0), "hsm-bbbbbbbbbbb"));
     }
 
     fn token() -> Token {
-        let (service, key) = (Service::UserManagement, KeyHandle(0));
-        let about = TokenAbout { id: 1, service, node: 2, key, user: "officer1".to_owned() };
+        let service = Service::UserManagement;
+        let key = KeyHandle(0);
+        let about = TokenInfo { id: 1, service, node: 2, key, user: "officer1".to_owned() };
         Token { about, hsm_id: "hsm-aaaaaaaaaaa".to_owned(), nonce: [7; 32] }
     }
 }

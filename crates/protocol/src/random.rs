@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::SecretBytes;
-use super::about::About;
+use super::metadata::RequestMetadata;
 
 /// The maximum number of random bytes in one request.
 pub const MAX_RANDOM: u32 = 16 * 1024;
@@ -17,7 +17,7 @@ pub struct GenerateRandom {
     pub bytes: u32,
 }
 
-impl About for GenerateRandom {}
+impl RequestMetadata for GenerateRandom {}
 
 /// Random bytes, which are treated as a secret.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

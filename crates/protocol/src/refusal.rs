@@ -196,9 +196,9 @@ refusals! {
     /// The wrapped key was altered or truncated, was wrapped with another key or mechanism, or is of another
     /// type. The cause is not disclosed, because it could help to recover the value.
     2: WrappedKeyInvalid or InvalidInput = 0x10034, "HSM Error: The wrapped key cannot be unwrapped";
-    /// The same command by the same CO already created the user, who still has that password.
+    /// An earlier attempt of this command by the same CO created the user, who still has that password.
     2: CreatedAlready or UserExists = 0x10035, "HSM Error: This user is already created, by this command";
-    /// The same command already deleted the user.
+    /// An earlier attempt of this command deleted the user.
     2: DeletedAlready or NoSuchUser = 0x10036, "HSM Error: This user is already deleted, by this command";
     /// Like [`CreatedAlready`](Self::CreatedAlready), for a command that also set a second factor.
     2: CreatedWithSecondFactor or UserExists = 0x10037, "HSM Error: This user is already created with a second factor, by this command";

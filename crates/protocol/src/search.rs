@@ -5,8 +5,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::{About, Access};
 use super::key::{FindKeys, KeyHandle};
+use super::metadata::{Access, RequestMetadata};
 
 /// A handle, and the identity of the key that it referred to. A call carries it in its
 /// [`Terms`](super::message::Terms).
@@ -29,7 +29,7 @@ pub enum SearchKeys {
     All,
 }
 
-impl About for SearchKeys {
+impl RequestMetadata for SearchKeys {
     fn access(&self, listed: Access) -> Access {
         if matches!(self, Self::All) { Access::Overseer } else { listed }
     }

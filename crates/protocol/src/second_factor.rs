@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
+use super::metadata::RequestMetadata;
 use super::user_type::UserType;
 
 /// A challenge that an HSM issues for signing: the SHA-256 of bytes that it keeps secret. It is valid for one
@@ -23,7 +23,7 @@ pub struct GetDigest {
     pub name: String,
 }
 
-impl About for GetDigest {
+impl RequestMetadata for GetDigest {
     fn subject(&self) -> Option<(UserType, &str)> {
         Some((self.user_type, &self.name))
     }

@@ -23,13 +23,13 @@ impl Secret {
 
 /// Secret bytes, such as a key's value or a plaintext. They are wiped on drop, and do not implement `Debug`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SecretBytes(Wiped);
+pub struct SecretBytes(WipedBytes);
 
 impl SecretBytes {
     /// Takes ownership of the bytes. The caller must wipe any copies.
     #[must_use]
     pub fn new(mut bytes: Zeroizing<Vec<u8>>) -> Self {
-        Self(Wiped(std::mem::take(&mut bytes)))
+        Self(WipedBytes(std::mem::take(&mut bytes)))
     }
 
     /// Returns the bytes. Every call of this method deserves review.
@@ -42,27 +42,27 @@ impl SecretBytes {
 /// Bytes that are wiped in bulk on drop. [`Zeroizing`] writes one byte at a time, which is slower than
 /// encrypting them.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wiped(#[serde(with = "super::byte_string")] Vec<u8>);
+pub struct WipedBytes(#[serde(with = "super::byte_string")] Vec<u8>);
 
-impl From<Vec<u8>> for Wiped {
+impl From<Vec<u8>> for WipedBytes {
     fn from(bytes: Vec<u8>) -> Self {
         Self(bytes)
     }
 }
 
-impl AsRef<[u8]> for Wiped {
+impl AsRef<[u8]> for WipedBytes {
     fn as_ref(&self) -> &[u8] {
         &self.0
     }
 }
 
-impl AsMut<[u8]> for Wiped {
+impl AsMut<[u8]> for WipedBytes {
     fn as_mut(&mut self) -> &mut [u8] {
         &mut self.0
     }
 }
 
-impl Drop for Wiped {
+impl Drop for WipedBytes {
     fn drop(&mut self) {
         self.0.clear();
         self.0.resize(self.0.capacity(), 0);
@@ -80,25 +80,25 @@ mod tests {
     use crate::wrap::WrapHost;
 
     /// A probe for whether `T` implements `Debug`.
-    struct Of<T>(PhantomData<T>);
+    struct DebugProbe<T>(PhantomData<T>);
 
-    trait NotShown {
-        const IS_SHOWN: bool = false;
+    trait Fallback {
+        const IMPLEMENTS_DEBUG: bool = false;
     }
 
-    impl<T> NotShown for Of<T> {}
+    impl<T> Fallback for DebugProbe<T> {}
 
     /// An inherent constant takes precedence over the trait's, if the bound holds.
-    impl<T: Debug> Of<T> {
-        const IS_SHOWN: bool = true;
+    impl<T: Debug> DebugProbe<T> {
+        const IMPLEMENTS_DEBUG: bool = true;
     }
 
     /// Secrets must not implement `Debug`, so that no panic message, log or error can contain them.
     const _: () = {
-        assert!(Of::<String>::IS_SHOWN);
-        assert!(!Of::<Secret>::IS_SHOWN);
-        assert!(!Of::<SecretBytes>::IS_SHOWN);
-        assert!(!Of::<Login>::IS_SHOWN);
-        assert!(!Of::<WrapHost>::IS_SHOWN);
+        assert!(DebugProbe::<String>::IMPLEMENTS_DEBUG);
+        assert!(!DebugProbe::<Secret>::IMPLEMENTS_DEBUG);
+        assert!(!DebugProbe::<SecretBytes>::IMPLEMENTS_DEBUG);
+        assert!(!DebugProbe::<Login>::IMPLEMENTS_DEBUG);
+        assert!(!DebugProbe::<WrapHost>::IMPLEMENTS_DEBUG);
     };
 }

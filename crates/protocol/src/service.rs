@@ -90,7 +90,7 @@ mod tests {
     use super::Service;
 
     #[test]
-    fn services_have_the_originals_numbers() {
+    fn services_have_aws_numbers() {
         for (service, number) in Service::ALL.into_iter().zip(0..) {
             assert_eq!((service.number(), Service::numbered(number)), (number, Some(service)));
         }

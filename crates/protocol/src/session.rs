@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
+use super::metadata::RequestMetadata;
 use super::second_factor::SignedDigests;
 use super::user::UserType;
 use super::{Secret, SecretBytes};
@@ -22,7 +22,7 @@ pub struct Login {
     pub second_factor: Option<SignedDigests>,
 }
 
-impl About for Login {
+impl RequestMetadata for Login {
     fn subject(&self) -> Option<(UserType, &str)> {
         Some((self.user_type, &self.name))
     }
@@ -48,7 +48,7 @@ pub struct ResumeLogin {
     pub age_ms: u64,
 }
 
-impl About for ResumeLogin {
+impl RequestMetadata for ResumeLogin {
     fn subject(&self) -> Option<(UserType, &str)> {
         self.login.subject()
     }
@@ -66,14 +66,14 @@ impl About for ResumeLogin {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Logout;
 
-impl About for Logout {}
+impl RequestMetadata for Logout {}
 
 /// Requests a ticket with which the client's other connections can [join](JoinLogin) this login. Invalidates
 /// the connection's previous ticket.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct GetTicket;
 
-impl About for GetTicket {}
+impl RequestMetadata for GetTicket {}
 
 /// Proof of a login on another connection, valid for as long as that login lasts.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,7 +105,7 @@ pub struct JoinLogin {
     pub ticket: Ticket,
 }
 
-impl About for JoinLogin {
+impl RequestMetadata for JoinLogin {
     fn subject(&self) -> Option<(UserType, &str)> {
         Some((self.user_type, &self.name))
     }

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::key_handle::KeyHandle;
 use super::key_type::KeyType;
+use super::metadata::RequestMetadata;
 
 /// Signs with a private key that the caller may use.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -31,13 +31,14 @@ impl Sign {
             && let Some(widest) = widest
             && let Some(zeros) = widest.bytes().checked_sub(self.hash.len())
         {
-            (self.mechanism.hash, self.hash) = (widest, [vec![0; zeros], self.hash].concat());
+            self.mechanism.hash = widest;
+            self.hash = [vec![0; zeros], self.hash].concat();
         }
         self
     }
 }
 
-impl About for Sign {
+impl RequestMetadata for Sign {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)
     }
@@ -56,7 +57,7 @@ pub struct Verify {
     pub signature: Vec<u8>,
 }
 
-impl About for Verify {}
+impl RequestMetadata for Verify {}
 
 /// A signature scheme and its hash function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

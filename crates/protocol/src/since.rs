@@ -10,9 +10,9 @@ use super::cipher::{self, CipherMechanism, MacMechanism, ONE_TIME_KEY};
 use super::creation::{self, KeySource, Property};
 use super::derivation::{self, Derivation};
 use super::key::{
-    self, Curve, Hash, Hold, KeyClass, KeySpec, KeyType, Lifetime, ParameterSet, Sharing, SignScheme,
+    self, Curve, Hash, KeyClass, KeyRelation, KeySpec, KeyType, Lifetime, ParameterSet, Sharing, SignScheme,
 };
-use super::masked::{self, Difference, Existing, Inserted, Place};
+use super::masked::{self, Difference, HandleChoice, InsertOutcome, OnConflict};
 use super::quorum::{self, DeleteTokens, Service};
 use super::search::{self, SearchKeys};
 use super::second_factor::{self, Purpose};
@@ -113,7 +113,7 @@ enums! {
     Difference {
         Self::Password | Self::Owner | Self::Sharing | Self::Attributes | Self::MValue | Self::QuorumKey => 1,
     }
-    Existing {
+    OnConflict {
         Self::Compare | Self::Replace => 1,
         Self::Commit => 11,
     }
@@ -121,7 +121,7 @@ enums! {
         Self::Sha256 | Self::Sha384 | Self::Sha512 => 1,
         Self::Sha1 | Self::Sha224 => 2,
     }
-    Hold { Self::Owned | Self::Shared => 1, }
+    KeyRelation { Self::Owned | Self::Shared => 1, }
     KeyClass { Self::Public | Self::Private | Self::Secret => 1, }
     KeySource {
         Self::Generate(generate) => 8 & generate,
@@ -146,7 +146,7 @@ enums! {
         Self::AesCmac => 3,
     }
     ParameterSet { Self::MlDsa44 | Self::MlDsa65 | Self::MlDsa87 => 5, }
-    Place { Self::SameHandle | Self::NewHandle => 1, }
+    HandleChoice { Self::SameHandle | Self::NewHandle => 1, }
     Property {
         Self::SharedWith(_) | Self::Quorum(_) => 8,
         Self::Templates(templates) => 8 & templates,
@@ -186,8 +186,8 @@ structs! {
     attribute::Attributes { class, key_type }, attribute::ReadAttributes, attribute::SetAttribute { attribute, value },
     certificate::Certificate, certificate::GetCertificate { kind },
     cipher::Authenticate { mechanism }, cipher::Encrypt { mechanism }, cipher::VerifyCode { mechanism },
-    compare::KeyPrints, compare::PrintKeys, compare::PrintUsers, compare::UserPrint { user_type },
-    compare::UserPrints { users },
+    compare::KeyFingerprints, compare::PrintKeys, compare::PrintUsers, compare::UserFingerprint { user_type },
+    compare::UserFingerprints { users },
     creation::CreateKeys { source, properties },
     derivation::DeriveKey { derivation, key_type, template }, derivation::X963 { hash },
     device::DescribeHsm, device::DescribePartition, device::HsmDescription, device::ListMembers, device::Member,
@@ -220,7 +220,7 @@ structs! {
     Box<stored_certificate::StoredCertificate>,
     user::ChangePassword { user_type }, user::CreateUser { user_type }, user::DeleteUser { user_type },
     user::EndSessions { user_type }, user::ListUsers, user::UserId, user::UserRow { user_type },
-    wrap::Sealed, wrap::UnwrapByTemplate { mechanism, class, key_type, template }, wrap::UnwrapHost { mechanism },
+    wrap::SealedBytes, wrap::UnwrapByTemplate { mechanism, class, key_type, template }, wrap::UnwrapHost { mechanism },
     wrap::UnwrapKey { mechanism, class, key_type, template }, wrap::WrapHost { mechanism }, wrap::WrapKey { mechanism },
     wrap::WrappedBytes,
 }
@@ -232,7 +232,7 @@ impl Since for cipher::Decrypt {
     }
 }
 
-impl<I> Since for Inserted<I> {
+impl<I> Since for InsertOutcome<I> {
     fn since(&self) -> u16 {
         match self {
             Self::Created(_) | Self::Equal(_) | Self::Replaced(_) => 1,

@@ -3,8 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::byte_string;
+use super::metadata::RequestMetadata;
 
 /// The maximum number of certificates on an HSM.
 pub const MAX_CERTIFICATES: usize = 60;
@@ -67,7 +67,7 @@ pub struct ReadCertificate {
     pub id: CertificateId,
 }
 
-impl About for StoreCertificate {}
-impl About for RemoveCertificate {}
-impl About for ListCertificates {}
-impl About for ReadCertificate {}
+impl RequestMetadata for StoreCertificate {}
+impl RequestMetadata for RemoveCertificate {}
+impl RequestMetadata for ListCertificates {}
+impl RequestMetadata for ReadCertificate {}

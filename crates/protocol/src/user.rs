@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
 use super::Secret;
-use super::about::About;
+use super::metadata::RequestMetadata;
 use super::second_factor::NewSecondFactor;
 pub use super::user_type::UserType;
 
@@ -51,7 +51,7 @@ pub struct CreateUser {
     pub second_factor: Option<NewSecondFactor>,
 }
 
-impl About for CreateUser {
+impl RequestMetadata for CreateUser {
     fn subject(&self) -> Option<(UserType, &str)> {
         Some((self.user_type, &self.name))
     }
@@ -79,7 +79,7 @@ pub struct DeleteUser {
     pub name: String,
 }
 
-impl About for DeleteUser {
+impl RequestMetadata for DeleteUser {
     fn subject(&self) -> Option<(UserType, &str)> {
         Some((self.user_type, &self.name))
     }
@@ -96,7 +96,7 @@ pub struct EndSessions {
     pub name: String,
 }
 
-impl About for EndSessions {
+impl RequestMetadata for EndSessions {
     fn subject(&self) -> Option<(UserType, &str)> {
         Some((self.user_type, &self.name))
     }
@@ -115,7 +115,7 @@ pub struct ChangePassword {
     pub second_factor: Option<NewSecondFactor>,
 }
 
-impl About for ChangePassword {
+impl RequestMetadata for ChangePassword {
     fn subject(&self) -> Option<(UserType, &str)> {
         Some((self.user_type, &self.name))
     }
@@ -133,7 +133,7 @@ impl About for ChangePassword {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ListUsers;
 
-impl About for ListUsers {}
+impl RequestMetadata for ListUsers {}
 
 /// One user as [`ListUsers`] shows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,12 +3,15 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::about::About;
 use super::flags::Flags;
 use super::key::{KeyClass, KeyTemplate, KeyType, Template};
 use super::key_handle::KeyHandle;
+use super::metadata::RequestMetadata;
 use super::secret::SecretBytes;
 use super::wrapping::WrapMechanism;
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::Sealed;
 
 /// Wraps a key with another key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -21,7 +24,7 @@ pub struct WrapKey {
     pub mechanism: WrapMechanism,
 }
 
-impl About for WrapKey {
+impl RequestMetadata for WrapKey {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)
     }
@@ -50,7 +53,7 @@ pub struct UnwrapKey {
     pub template: Template,
 }
 
-impl About for UnwrapKey {
+impl RequestMetadata for UnwrapKey {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.wrapping)
     }
@@ -73,7 +76,7 @@ pub struct UnwrapByTemplate {
     pub template: KeyTemplate,
 }
 
-impl About for UnwrapByTemplate {
+impl RequestMetadata for UnwrapByTemplate {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.wrapping)
     }
@@ -90,7 +93,7 @@ pub struct WrapHost {
     pub data: SecretBytes,
 }
 
-impl About for WrapHost {
+impl RequestMetadata for WrapHost {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.wrapping)
     }
@@ -110,7 +113,7 @@ pub struct UnwrapHost {
     pub recipient: Vec<u8>,
 }
 
-impl About for UnwrapHost {
+impl RequestMetadata for UnwrapHost {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.wrapping)
     }
@@ -131,7 +134,7 @@ pub struct WrappedBytes {
 
 /// Bytes encrypted to the caller's ephemeral key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Sealed {
+pub struct SealedBytes {
     /// The HSM's ephemeral public key: an uncompressed point on P-256.
     pub sender: Vec<u8>,
     /// The bytes, encrypted with AES-256-GCM under the agreed key.

@@ -10,6 +10,9 @@ use super::flags::Flags;
 use super::key::{KeyClass, KeyType};
 use super::wrapping::WrapMechanism;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::NotAWrappedFile;
+
 /// The contents of a wrapped key's file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WrappedFile {
@@ -41,7 +44,7 @@ pub struct Header {
 
 /// An error from encoding or decoding a wrapped key's file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotAWrappedFile {
+pub enum WrappedFileError {
     /// The file is of another kind, or has only the wrapped bytes.
     #[error("the file does not begin with the header of a wrapped key")]
     NoHeader,
@@ -64,12 +67,12 @@ impl WrappedFile {
     ///
     /// # Errors
     ///
-    /// Returns [`NotAWrappedFile::Damaged`] if the header exceeds 65535 bytes, which no key of an HSM can
+    /// Returns [`WrappedFileError::Damaged`] if the header exceeds 65535 bytes, which no key of an HSM can
     /// cause.
-    pub fn encode(&self) -> Result<Vec<u8>, NotAWrappedFile> {
+    pub fn encode(&self) -> Result<Vec<u8>, WrappedFileError> {
         let header = self.header.without_additional_data();
-        let header = postcard::to_stdvec(&header).map_err(|_| NotAWrappedFile::Damaged)?;
-        let length = u16::try_from(header.len()).map_err(|_| NotAWrappedFile::Damaged)?;
+        let header = postcard::to_stdvec(&header).map_err(|_| WrappedFileError::Damaged)?;
+        let length = u16::try_from(header.len()).map_err(|_| WrappedFileError::Damaged)?;
         Ok([MAGIC.as_slice(), &[VERSION], &length.to_be_bytes(), &header, &self.wrapped].concat())
     }
 
@@ -78,20 +81,20 @@ impl WrappedFile {
     /// # Errors
     ///
     /// Fails if the header is missing or invalid. The wrapped bytes are not checked.
-    pub fn decode(bytes: &[u8]) -> Result<Self, NotAWrappedFile> {
-        let rest = bytes.strip_prefix(MAGIC).ok_or(NotAWrappedFile::NoHeader)?;
-        let (version, rest) = rest.split_first().ok_or(NotAWrappedFile::Damaged)?;
+    pub fn decode(bytes: &[u8]) -> Result<Self, WrappedFileError> {
+        let rest = bytes.strip_prefix(MAGIC).ok_or(WrappedFileError::NoHeader)?;
+        let (version, rest) = rest.split_first().ok_or(WrappedFileError::Damaged)?;
         if *version != VERSION {
-            return Err(NotAWrappedFile::Version(*version));
+            return Err(WrappedFileError::Version(*version));
         }
-        let (length, rest) = rest.split_first_chunk().ok_or(NotAWrappedFile::Damaged)?;
+        let (length, rest) = rest.split_first_chunk().ok_or(WrappedFileError::Damaged)?;
         let length = usize::from(u16::from_be_bytes(*length));
-        let (header, wrapped) = rest.split_at_checked(length).ok_or(NotAWrappedFile::Damaged)?;
+        let (header, wrapped) = rest.split_at_checked(length).ok_or(WrappedFileError::Damaged)?;
         match postcard::take_from_bytes::<Header>(header) {
             Ok((header, [])) if header == header.without_additional_data() => {
                 Ok(Self { header, wrapped: wrapped.to_vec() })
             }
-            Ok(_) | Err(_) => Err(NotAWrappedFile::Damaged),
+            Ok(_) | Err(_) => Err(WrappedFileError::Damaged),
         }
     }
 }
@@ -116,22 +119,24 @@ impl Header {
 mod tests {
     use proptest::prelude::*;
 
-    use super::{Header, NotAWrappedFile, WrappedFile};
+    use super::{Header, WrappedFile, WrappedFileError};
     use crate::flags::Flags;
     use crate::key::{Hash, KeyClass, KeyType};
     use crate::wrapping::{Gcm, TagLength, WrapMechanism};
 
     fn file(mechanism: WrapMechanism) -> WrappedFile {
         let flags = Flags { decrypt: true, unwrap: true, sign: true, destroyable: true, ..Flags::default() };
-        let (label, id) = ("web".to_owned(), "7".to_owned());
-        let (class, key_type) = (KeyClass::Private, KeyType::Rsa);
+        let label = "web".to_owned();
+        let id = "7".to_owned();
+        let class = KeyClass::Private;
+        let key_type = KeyType::Rsa;
         let header = Header { mechanism, iv: vec![1; 12], class, key_type, label, id, flags };
         WrappedFile { header, wrapped: vec![9; 40] }
     }
 
     /// Users keep these files for years.
     #[test]
-    fn the_layout_stays_as_it_is() {
+    fn the_layout_is_stable() {
         let expected = [
             b"CHSMWRAP\x01\x00\x20".as_slice(),
             &[4, 3, 12, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 0, 3, b'w', b'e', b'b', 1, b'7'],
@@ -152,24 +157,24 @@ mod tests {
         let mechanism = WrapMechanism::AesGcm(Gcm { aad: Vec::new(), tag });
         assert_eq!(WrappedFile::decode(&bytes).unwrap(), file(mechanism));
         // The length of the additional data follows the mechanism's number.
-        let mut with = bytes.clone();
-        with.splice(12..13, [1, b'x']);
-        with[10] += 1;
-        assert_eq!(WrappedFile::decode(&with), Err(NotAWrappedFile::Damaged));
+        let mut with_aad = bytes.clone();
+        with_aad.splice(12..13, [1, b'x']);
+        with_aad[10] += 1;
+        assert_eq!(WrappedFile::decode(&with_aad), Err(WrappedFileError::Damaged));
     }
 
     #[test]
-    fn what_is_cut_or_of_another_version_is_refused() {
+    fn truncated_files_and_other_versions_are_rejected() {
         let bytes = file(WrapMechanism::AesWrapPad).encode().unwrap();
         let header = bytes.len() - 40;
         for end in 0..header {
-            let expected = if end < 8 { NotAWrappedFile::NoHeader } else { NotAWrappedFile::Damaged };
+            let expected = if end < 8 { WrappedFileError::NoHeader } else { WrappedFileError::Damaged };
             assert_eq!(WrappedFile::decode(&bytes[..end]), Err(expected), "cut at {end}");
         }
         let mut newer = bytes.clone();
         newer[8] = 2;
-        assert_eq!(WrappedFile::decode(&newer), Err(NotAWrappedFile::Version(2)));
-        assert_eq!(WrappedFile::decode(&[7; 40]), Err(NotAWrappedFile::NoHeader));
+        assert_eq!(WrappedFile::decode(&newer), Err(WrappedFileError::Version(2)));
+        assert_eq!(WrappedFile::decode(&[7; 40]), Err(WrappedFileError::NoHeader));
     }
 
     proptest! {

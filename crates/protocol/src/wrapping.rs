@@ -4,6 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::key::{Hash, KeyType};
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::NoSuchTagLength;
+
 /// A key wrapping mechanism.
 ///
 /// New variants must be appended: their order is the wire format, and the format of wrapped key files.
@@ -60,7 +63,7 @@ pub struct TagLength(u8);
 /// The error for a tag length that is out of range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("an AES-GCM tag has 8 to 16 bytes")]
-pub struct NoSuchTagLength;
+pub struct TagLengthError;
 
 impl TagLength {
     /// The valid lengths, in bytes.
@@ -80,10 +83,10 @@ impl Default for TagLength {
 }
 
 impl TryFrom<u8> for TagLength {
-    type Error = NoSuchTagLength;
+    type Error = TagLengthError;
 
-    fn try_from(bytes: u8) -> Result<Self, NoSuchTagLength> {
-        if Self::RANGE.contains(&bytes) { Ok(Self(bytes)) } else { Err(NoSuchTagLength) }
+    fn try_from(bytes: u8) -> Result<Self, TagLengthError> {
+        if Self::RANGE.contains(&bytes) { Ok(Self(bytes)) } else { Err(TagLengthError) }
     }
 }
 
@@ -98,7 +101,7 @@ mod tests {
     use super::{TagLength, WrapMechanism};
 
     #[test]
-    fn a_tag_of_no_length_is_not_read() {
+    fn invalid_tag_lengths_are_rejected() {
         let bytes = postcard::to_stdvec(&WrapMechanism::AesGcm(super::Gcm::default())).unwrap();
         assert_eq!(bytes, [5, 0, 16]);
         for length in 0..=u8::MAX {

@@ -79,7 +79,8 @@ pub enum OnDemandBackupError {
 ///
 /// Fails if no service is running there, or the cluster cannot be backed up.
 pub fn back_up(dir: &Path, cluster: ClusterId) -> Result<BackupId, OnDemandBackupError> {
-    let response = socket::ask::<Result<BackupId, String>>(dir, &ControlRequest::BackUp(cluster), TIMEOUT);
+    let response =
+        socket::request::<Result<BackupId, String>>(dir, &ControlRequest::BackUp(cluster), TIMEOUT);
     let response = response.map_err(|error| OnDemandBackupError::Unanswered(dir.to_owned(), error))?;
     response
         .ok_or_else(|| OnDemandBackupError::NotRunning(dir.to_owned()))?

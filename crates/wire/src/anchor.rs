@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use x509_parser::certificate::X509Certificate;
 
-use super::certificate::{self, Distrust};
+use super::certificate::{self, TrustError};
 use super::path::{check_issuers, is_self_issued};
 use super::pem_file::{self, PemError};
 
@@ -33,7 +33,7 @@ pub enum AnchorError {
         "{path}: not a chain from the issuing CA to a self-signed root, each certificate followed by its issuer: {1}",
         path = .0.display()
     )]
-    NotAChain(PathBuf, Distrust),
+    NotAChain(PathBuf, TrustError),
     /// The file has too many certificates; the field is their number.
     #[error("{path}: {1} certificates in the file, at most {MAX_CHAIN} are allowed", path = .0.display())]
     TooLong(PathBuf, usize),
@@ -79,7 +79,7 @@ impl Anchor {
         let parsed = parse_all(chain).map_err(unusable)?;
         let root = match parsed.split_last() {
             Some((root, _)) if is_self_issued(root) => root,
-            Some((_, [_, ..])) => return Err(broken(Distrust::Issuer)),
+            Some((_, [_, ..])) => return Err(broken(TrustError::Issuer)),
             Some((_, [])) | None => return Err(AnchorError::NotSelfSigned(path.to_owned())),
         };
         certificate::check_signature(root.public_key(), root).map_err(unusable)?;
@@ -104,7 +104,7 @@ impl Anchor {
     /// # Errors
     ///
     /// Returns the first check that failed.
-    pub fn check(&self, certificate: &[u8], now: i64) -> Result<(), Distrust> {
+    pub fn check(&self, certificate: &[u8], now: i64) -> Result<(), TrustError> {
         self.check_through(certificate, &[] as &[&[u8]], now)
     }
 
@@ -119,7 +119,7 @@ impl Anchor {
         message: &[u8],
         signature: &[u8],
         now: i64,
-    ) -> Result<(), Distrust> {
+    ) -> Result<(), TrustError> {
         self.check(certificate, now)?;
         certificate::check_message(&certificate::parse(certificate)?, message, signature)
     }
@@ -135,7 +135,7 @@ impl Anchor {
         certificate: &[u8],
         issuers: &[impl AsRef<[u8]>],
         now: i64,
-    ) -> Result<(), Distrust> {
+    ) -> Result<(), TrustError> {
         let mut path = vec![certificate::parse(certificate)?];
         if self.0.len() == 1 && issuers.len() <= MAX_CHAIN {
             let mut issuers = parse_all(issuers)?;
@@ -150,6 +150,6 @@ impl Anchor {
     }
 }
 
-fn parse_all(chain: &[impl AsRef<[u8]>]) -> Result<Vec<X509Certificate<'_>>, Distrust> {
+fn parse_all(chain: &[impl AsRef<[u8]>]) -> Result<Vec<X509Certificate<'_>>, TrustError> {
     chain.iter().map(|der| certificate::parse(der.as_ref())).collect()
 }

@@ -12,11 +12,13 @@ use rustls::crypto::aws_lc_rs::sign::any_supported_type;
 use rustls_pki_types::PrivateKeyDer;
 use x509_parser::certificate::X509Certificate;
 
-pub use super::distrust::Distrust;
 use super::path;
-pub use super::path::vouches_for_version_1;
+pub use super::path::is_trusted_version_1;
 pub use super::signature::{KeyAlgorithm, check_signature};
+pub use super::trust_error::TrustError;
 pub use super::x509::{check_dates, is_version_1, parse};
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{Distrust, is_about, vouches_for_version_1};
 
 /// Prefix of a cluster certificate's common name. Without this check the holder of any certificate from the same
 /// CA, a client's for instance, could pose as an HSM.
@@ -28,20 +30,24 @@ pub const SUBJECT: &str = "HSM:";
 /// # Errors
 ///
 /// Returns the first check that failed.
-pub fn check(ca: &X509Certificate<'_>, certificate: &X509Certificate<'_>, now: i64) -> Result<(), Distrust> {
+pub fn check(
+    ca: &X509Certificate<'_>,
+    certificate: &X509Certificate<'_>,
+    now: i64,
+) -> Result<(), TrustError> {
     check_path(&[certificate.clone(), ca.clone()], now)
 }
 
 /// Like [`check`], for a cluster's certificate followed by each issuer in turn.
-pub(crate) fn check_path(path: &[X509Certificate<'_>], now: i64) -> Result<(), Distrust> {
-    let [certificate, _, ..] = path else { return Err(Distrust::Issuer) };
+pub(crate) fn check_path(path: &[X509Certificate<'_>], now: i64) -> Result<(), TrustError> {
+    let [certificate, _, ..] = path else { return Err(TrustError::Issuer) };
     path::check(path, now)?;
     let is_hsm = |name: &str| name.starts_with(SUBJECT);
     let mut names = certificate.subject().iter_common_name();
     if names.next().and_then(|name| name.as_str().ok()).is_some_and(is_hsm) && names.next().is_none() {
         Ok(())
     } else {
-        Err(Distrust::Subject)
+        Err(TrustError::Subject)
     }
 }
 
@@ -49,12 +55,12 @@ pub(crate) fn check_path(path: &[X509Certificate<'_>], now: i64) -> Result<(), D
 ///
 /// # Errors
 ///
-/// Returns [`Distrust::Signature`] or [`Distrust::Algorithm`].
+/// Returns [`TrustError::Signature`] or [`TrustError::Algorithm`].
 pub fn check_message(
     certificate: &X509Certificate<'_>,
     message: &[u8],
     signature: &[u8],
-) -> Result<(), Distrust> {
+) -> Result<(), TrustError> {
     let key = certificate.public_key();
     let algorithm: &'static dyn VerificationAlgorithm = match KeyAlgorithm::of(key) {
         KeyAlgorithm::Rsa(_) => &RSA_PSS_2048_8192_SHA256,
@@ -62,16 +68,16 @@ pub fn check_message(
         KeyAlgorithm::P384 => &ECDSA_P384_SHA384_ASN1,
         KeyAlgorithm::P521 => &ECDSA_P521_SHA512_ASN1,
         KeyAlgorithm::Ed25519 => &ED25519,
-        KeyAlgorithm::Other(oid) => return Err(Distrust::Algorithm(oid)),
+        KeyAlgorithm::Other(oid) => return Err(TrustError::Algorithm(oid)),
     };
     UnparsedPublicKey::new(algorithm, &key.subject_public_key.data)
         .verify(message, signature)
-        .map_err(|_| Distrust::Signature)
+        .map_err(|_| TrustError::Signature)
 }
 
 /// Returns whether a certificate's public key belongs to a private key.
 #[must_use]
-pub fn is_about(certificate: &[u8], key: &PrivateKeyDer<'_>) -> bool {
+pub fn matches_private_key(certificate: &[u8], key: &PrivateKeyDer<'_>) -> bool {
     let key = any_supported_type(key).ok().and_then(|key| Some(key.public_key()?.to_vec()));
     parse(certificate).is_ok_and(|certificate| key.is_some_and(|key| key == certificate.public_key().raw))
 }

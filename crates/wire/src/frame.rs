@@ -9,8 +9,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-use protocol::Wiped;
+use protocol::WipedBytes;
 use protocol::message::{Call, Terms};
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{Garbage, MAX_ANSWER};
 
 /// The maximum size of the first frame in either direction, when neither side has authenticated.
 pub const MAX_HELLO: usize = 1024;
@@ -23,20 +26,20 @@ pub const MAX_CALL: usize = 64 * 1024;
 pub const MAX_BATCH_CALL: usize = 192 * 1024;
 
 /// The maximum size of a response.
-pub const MAX_ANSWER: usize = 4 * 1024 * 1024;
+pub const MAX_RESPONSE: usize = 4 * 1024 * 1024;
 
 /// A stream split into frames.
 pub struct Frames<S> {
     stream: S,
     limit: usize,
-    length: Part<[u8; 4]>,
+    length: PartialBuffer<[u8; 4]>,
     /// The content of the frame whose length has been read.
-    content: Option<Part<Wiped>>,
+    content: Option<PartialBuffer<WipedBytes>>,
 }
 
 /// A fixed-size buffer that may be partly filled.
 #[derive(Default)]
-struct Part<B> {
+struct PartialBuffer<B> {
     bytes: B,
     read: usize,
 }
@@ -44,11 +47,11 @@ struct Part<B> {
 /// The error for a message that cannot be encoded or decoded.
 #[derive(Debug, thiserror::Error)]
 #[error("not a message of this protocol")]
-pub struct Garbage;
+pub struct MessageError;
 
 /// Splits a stream into frames of at most `limit` bytes, which is checked before memory is reserved.
 pub fn frames<S: AsyncRead + AsyncWrite + Unpin>(stream: S, limit: usize) -> Frames<S> {
-    Frames { stream, limit, length: Part::default(), content: None }
+    Frames { stream, limit, length: PartialBuffer::default(), content: None }
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Frames<S> {
@@ -99,26 +102,26 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Frames<S> {
 
     async fn read(&mut self) -> io::Result<Option<Bytes>> {
         if !self.length.fill(&mut self.stream).await? {
-            return if self.has_begun() { Err(half_a_frame()) } else { Ok(None) };
+            return if self.has_begun() { Err(truncated_frame()) } else { Ok(None) };
         }
         let length = usize::try_from(u32::from_be_bytes(self.length.bytes)).unwrap_or(usize::MAX);
         if length > self.limit {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "frame size too big"));
         }
-        let unread = || Part { bytes: Wiped::from(vec![0; length]), read: 0 };
+        let unread = || PartialBuffer { bytes: WipedBytes::from(vec![0; length]), read: 0 };
         if !self.content.get_or_insert_with(unread).fill(&mut self.stream).await? {
-            return Err(half_a_frame());
+            return Err(truncated_frame());
         }
         self.length.read = 0;
         Ok(self.content.take().map(|content| Bytes::from_owner(content.bytes)))
     }
 }
 
-fn half_a_frame() -> io::Error {
+fn truncated_frame() -> io::Error {
     io::Error::other("the connection ended within a frame")
 }
 
-impl<B: AsMut<[u8]>> Part<B> {
+impl<B: AsMut<[u8]>> PartialBuffer<B> {
     /// Fills the rest of the buffer. Returns `false` if the stream ends first.
     async fn fill(&mut self, stream: &mut (impl AsyncRead + Unpin)) -> io::Result<bool> {
         while let Some(missing @ [_, ..]) = self.bytes.as_mut().get_mut(self.read..) {
@@ -135,12 +138,12 @@ impl<B: AsMut<[u8]>> Part<B> {
 ///
 /// # Errors
 ///
-/// Returns [`Garbage`] if postcard cannot encode the type; it can encode every message.
-pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, Garbage> {
+/// Returns [`MessageError`] if postcard cannot encode the type; it can encode every message.
+pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, MessageError> {
     // Allocate the exact size: a growing vector would leave copies in freed memory.
-    let length = postcard::experimental::serialized_size(message).map_err(|_| Garbage)?;
-    let mut bytes = Wiped::from(vec![0; length]);
-    postcard::to_slice(message, bytes.as_mut()).map_err(|_| Garbage)?;
+    let length = postcard::experimental::serialized_size(message).map_err(|_| MessageError)?;
+    let mut bytes = WipedBytes::from(vec![0; length]);
+    postcard::to_slice(message, bytes.as_mut()).map_err(|_| MessageError)?;
     Ok(Bytes::from_owner(bytes))
 }
 
@@ -148,11 +151,11 @@ pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, Garbage> {
 ///
 /// # Errors
 ///
-/// Returns [`Garbage`] if the frame is anything else.
-pub fn decode<T: DeserializeOwned>(frame: &[u8]) -> Result<T, Garbage> {
+/// Returns [`MessageError`] if the frame is anything else.
+pub fn decode<T: DeserializeOwned>(frame: &[u8]) -> Result<T, MessageError> {
     match postcard::take_from_bytes(frame) {
         Ok((message, [])) => Ok(message),
-        Ok(_) | Err(_) => Err(Garbage),
+        Ok(_) | Err(_) => Err(MessageError),
     }
 }
 
@@ -160,21 +163,21 @@ pub fn decode<T: DeserializeOwned>(frame: &[u8]) -> Result<T, Garbage> {
 ///
 /// # Errors
 ///
-/// Returns [`Garbage`] if the frame would be too long.
-pub fn with_terms(call: Bytes, terms: &Terms) -> Result<Bytes, Garbage> {
+/// Returns [`MessageError`] if the frame would be too long.
+pub fn with_terms(call: Bytes, terms: &Terms) -> Result<Bytes, MessageError> {
     if *terms == Terms::default() {
         return Ok(call);
     }
-    let frame = Wiped::from([call, encode(terms)?].concat());
-    if frame.as_ref().len() <= MAX_CALL { Ok(Bytes::from_owner(frame)) } else { Err(Garbage) }
+    let frame = WipedBytes::from([call, encode(terms)?].concat());
+    if frame.as_ref().len() <= MAX_CALL { Ok(Bytes::from_owner(frame)) } else { Err(MessageError) }
 }
 
 /// Decodes a call and its terms.
 ///
 /// # Errors
 ///
-/// Returns [`Garbage`] if the frame is anything else.
-pub fn decode_call(frame: &[u8]) -> Result<(Call, Terms), Garbage> {
+/// Returns [`MessageError`] if the frame is anything else.
+pub fn decode_call(frame: &[u8]) -> Result<(Call, Terms), MessageError> {
     decode_with_trailer(frame)
 }
 
@@ -182,11 +185,11 @@ pub fn decode_call(frame: &[u8]) -> Result<(Call, Terms), Garbage> {
 ///
 /// # Errors
 ///
-/// Returns [`Garbage`] if the frame is anything else.
+/// Returns [`MessageError`] if the frame is anything else.
 pub fn decode_with_trailer<M: DeserializeOwned, T: DeserializeOwned + Default>(
     frame: &[u8],
-) -> Result<(M, T), Garbage> {
-    match postcard::take_from_bytes(frame).map_err(|_| Garbage)? {
+) -> Result<(M, T), MessageError> {
+    match postcard::take_from_bytes(frame).map_err(|_| MessageError)? {
         (message, []) => Ok((message, T::default())),
         (message, trailer) => Ok((message, decode(trailer)?)),
     }

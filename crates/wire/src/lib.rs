@@ -5,14 +5,15 @@
 
 pub mod anchor;
 pub mod certificate;
-mod distrust;
+mod deprecated;
 pub mod frame;
 pub mod identity;
 pub mod link;
+mod no_sigpipe;
 mod path;
 pub mod pem_file;
-mod quiet;
 mod signature;
+mod trust_error;
 pub mod verifier;
 mod x509;
 
@@ -21,6 +22,9 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use tokio::time::{Sleep, sleep, timeout};
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use deprecated::TimedOut;
 
 /// The timeout for each phase of a connection, on either side.
 #[derive(Clone, Copy, Debug)]
@@ -46,7 +50,7 @@ impl Default for Limits {
 /// The error for a phase of a connection that timed out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{phase} not done within {limit:?}")]
-pub struct TimedOut {
+pub struct TimeoutError {
     phase: &'static str,
     limit: Duration,
 }
@@ -56,8 +60,8 @@ async fn within<T>(
     phase: &'static str,
     limit: Duration,
     work: impl Future<Output = T>,
-) -> Result<T, TimedOut> {
-    timeout(limit, work).await.map_err(|_| TimedOut { phase, limit })
+) -> Result<T, TimeoutError> {
+    timeout(limit, work).await.map_err(|_| TimeoutError { phase, limit })
 }
 
 /// A timer for consecutive phases. It stays registered between them, because resetting a timer is cheaper
@@ -75,13 +79,13 @@ impl Timer {
         phase: &'static str,
         limit: Duration,
         work: impl Future<Output = T>,
-    ) -> Result<T, TimedOut> {
+    ) -> Result<T, TimeoutError> {
         // A timeout may overflow `Instant`; `sleep` handles that.
         self.0.as_mut().reset(sleep(limit).deadline());
         tokio::select! {
             biased;
             done = work => Ok(done),
-            () = self.0.as_mut() => Err(TimedOut { phase, limit }),
+            () = self.0.as_mut() => Err(TimeoutError { phase, limit }),
         }
     }
 }

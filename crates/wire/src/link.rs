@@ -13,11 +13,11 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::certificate::Distrust;
-use super::frame::{self, Frames, Garbage, MAX_ANSWER, MAX_HELLO, frames};
-use super::quiet::Quiet;
-use super::verifier::{self, Unusable};
-use super::{Limits, TimedOut, Timer, within};
+use super::certificate::TrustError;
+use super::frame::{self, Frames, MAX_HELLO, MAX_RESPONSE, MessageError, frames};
+use super::no_sigpipe::NoSigpipeStream;
+use super::verifier::{self, IdentityError};
+use super::{Limits, TimeoutError, Timer, within};
 use files::without_number;
 use protocol::device::DescribePartition;
 use protocol::message::{Call, ClusterId, Hello, MEMBER, Response, Round, VERSION, Welcome};
@@ -39,7 +39,7 @@ pub enum Address {
 /// mistaken for the response to the next call.
 pub struct Link {
     /// Boxed, because it is kilobytes large and every call moves the link.
-    frames: Box<Frames<TlsStream<Quiet>>>,
+    frames: Box<Frames<TlsStream<NoSigpipeStream>>>,
     timer: Timer,
     hsm_id: String,
     cluster_type: ClusterType,
@@ -56,23 +56,23 @@ pub enum OpenError {
     Connect(io::Error),
     /// A phase timed out.
     #[error("Connection timed out ({0})")]
-    TimedOut(#[from] TimedOut),
+    TimedOut(#[from] TimeoutError),
     /// The peer does not speak TLS 1.3.
     #[error("the TLS handshake failed ({0})")]
     Tls(String),
     /// The peer is not an HSM of the owner's cluster. The message is AWS's.
     #[error("Certificate ERROR: [{0}]")]
-    Distrust(Distrust),
+    Distrust(TrustError),
     /// The HSM requires a client certificate, or a different one.
     #[error("the server refused the client certificate ({0})")]
     ClientCertificate(String),
     /// The client's own certificate is unusable, so no connection was attempted.
     #[error("the configured client certificate cannot be used: {0}")]
-    OwnCertificate(#[from] Unusable),
+    OwnCertificate(#[from] IdentityError),
     #[error("the server closed the connection before it answered")]
     Closed,
     #[error("the server is not an HSM ({0})")]
-    NotAnHsm(#[from] Garbage),
+    NotAnHsm(#[from] MessageError),
     #[error("the server speaks protocol version {0}, this program {VERSION}")]
     Version(u16),
 }
@@ -82,11 +82,11 @@ pub enum OpenError {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum CallError {
     #[error(transparent)]
-    TimedOut(#[from] TimedOut),
+    TimedOut(#[from] TimeoutError),
     #[error("the connection was lost before the answer")]
     Closed,
     #[error("the answer was {0}")]
-    Garbage(#[from] Garbage),
+    Garbage(#[from] MessageError),
 }
 
 impl Link {
@@ -119,8 +119,8 @@ impl Link {
             return Ok(link);
         }
         let request: Request = DescribePartition.into_request();
-        let question = frame::encode(&Call { round: Round::Rehearse, request })?;
-        match link.call(question, limits).await {
+        let payload = frame::encode(&Call { round: Round::Rehearse, request })?;
+        match link.call(payload, limits).await {
             Ok((link, _)) => Ok(Self { version: SECOND, ..link }),
             Err(_) => Self::open_as(version, address, tls, limits).await,
         }
@@ -142,13 +142,13 @@ impl Link {
         tcp.set_nodelay(true).map_err(OpenError::Connect)?;
         // rustls requires a name; the verifier ignores it, as a certificate names a cluster and not a host.
         let name = ServerName::IpAddress(IpAddr::V4(Ipv4Addr::from([127, 0, 0, 1])));
-        let handshake = TlsConnector::from(tls).connect(name, Quiet(tcp));
+        let handshake = TlsConnector::from(tls).connect(name, NoSigpipeStream(tcp));
         let tls =
             within("TLS handshake", limits.handshake, handshake).await?.map_err(|error| tls_error(&error))?;
         let mut frames = Box::new(frames(tls, MAX_HELLO));
         let (hsm_id, cluster_type, cluster_id) =
-            within("hello", limits.hello, greet(&mut frames, version)).await??;
-        frames.set_limit(MAX_ANSWER);
+            within("hello", limits.hello, exchange_hello(&mut frames, version)).await??;
+        frames.set_limit(MAX_RESPONSE);
         Ok(Self { frames, timer: Timer::new(limits), hsm_id, cluster_type, cluster_id, version })
     }
 
@@ -187,7 +187,7 @@ impl Link {
     ///
     /// Fails on a timeout, a lost connection or an invalid response.
     pub async fn call(self, call: Bytes, limits: &Limits) -> Result<(Self, Response), CallError> {
-        self.ask(call, limits).await
+        self.request(call, limits).await
     }
 
     /// Like [`call`](Self::call), for other request and response types.
@@ -195,13 +195,13 @@ impl Link {
     /// # Errors
     ///
     /// See [`call`](Self::call).
-    pub async fn ask<T: DeserializeOwned>(
+    pub async fn request<T: DeserializeOwned>(
         mut self,
-        question: Bytes,
+        payload: Bytes,
         limits: &Limits,
     ) -> Result<(Self, T), CallError> {
-        let answer = self.timer.within("call", limits.call, exchange(&mut self.frames, question)).await??;
-        Ok((self, answer))
+        let response = self.timer.within("call", limits.call, exchange(&mut self.frames, payload)).await??;
+        Ok((self, response))
     }
 
     /// Returns the certificate that the HSM presented, in DER.
@@ -219,8 +219,8 @@ impl Link {
 
     /// Closes the connection, with a short timeout in case the HSM is not reading.
     pub async fn close(mut self, limits: &Limits) {
-        let goodbye = self.frames.close();
-        let _ = within("close", limits.hello, goodbye).await;
+        let shutdown = self.frames.close();
+        let _ = within("close", limits.hello, shutdown).await;
     }
 }
 
@@ -231,8 +231,8 @@ async fn connect(address: &Address) -> io::Result<TcpStream> {
     }
 }
 
-async fn greet(
-    frames: &mut Frames<TlsStream<Quiet>>,
+async fn exchange_hello(
+    frames: &mut Frames<TlsStream<NoSigpipeStream>>,
     version: u16,
 ) -> Result<(String, ClusterType, Option<ClusterId>), OpenError> {
     let sent = frames.send(frame::encode(&Hello { version })?).await;
@@ -252,20 +252,20 @@ async fn greet(
         return Err(OpenError::Version(welcome.version));
     }
     if welcome.hsm_id.is_empty() || !welcome.hsm_id.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Err(OpenError::NotAnHsm(Garbage));
+        return Err(OpenError::NotAnHsm(MessageError));
     }
     Ok((welcome.hsm_id, cluster_type, cluster_id))
 }
 
 async fn exchange<T: DeserializeOwned>(
-    frames: &mut Frames<TlsStream<Quiet>>,
+    frames: &mut Frames<TlsStream<NoSigpipeStream>>,
     call: Bytes,
 ) -> Result<T, CallError> {
     frames.send(call).await.map_err(|_| CallError::Closed)?;
     let frame: Result<Bytes, io::Error> = frames.next().await.ok_or(CallError::Closed)?;
     match frame {
         Ok(frame) => Ok(frame::decode(&frame)?),
-        Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(CallError::Garbage(Garbage)),
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(CallError::Garbage(MessageError)),
         Err(_) => Err(CallError::Closed),
     }
 }
@@ -278,11 +278,11 @@ fn tls_error(error: &io::Error) -> OpenError {
                 OpenError::Closed
             }
             // Reported by the frame codec, not by TLS.
-            io::ErrorKind::InvalidData => OpenError::NotAnHsm(Garbage),
+            io::ErrorKind::InvalidData => OpenError::NotAnHsm(MessageError),
             _ => OpenError::Tls(without_number(error)),
         };
     };
-    if let Some(reason) = verifier::distrust(tls) {
+    if let Some(reason) = verifier::trust_error(tls) {
         return OpenError::Distrust(reason);
     }
     match tls {

@@ -6,12 +6,12 @@
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::{GeneralName, NameConstraints, ParsedExtension};
 
-use super::distrust::Distrust;
 use super::signature::check_signature;
+use super::trust_error::TrustError;
 use super::x509::{check_dates, is_version_1, parse};
 
 /// Checks that each certificate of a path was issued by the next, and that all are valid at `now`. The last is the root.
-pub(crate) fn check(path: &[X509Certificate<'_>], now: i64) -> Result<(), Distrust> {
+pub(crate) fn check(path: &[X509Certificate<'_>], now: i64) -> Result<(), TrustError> {
     check_issuers(path)?;
     path.iter().rev().try_for_each(|certificate| check_dates(certificate, now))?;
     // A root that signs the leaf directly is trusted without checking its extensions.
@@ -29,7 +29,7 @@ pub(crate) fn check(path: &[X509Certificate<'_>], now: i64) -> Result<(), Distru
 }
 
 /// Checks the names and signatures that link each certificate to the next.
-pub(crate) fn check_issuers(path: &[X509Certificate<'_>]) -> Result<(), Distrust> {
+pub(crate) fn check_issuers(path: &[X509Certificate<'_>]) -> Result<(), TrustError> {
     path.iter().zip(path.iter().skip(1)).try_for_each(|(subject, issuer)| check_issuer(issuer, subject))
 }
 
@@ -41,7 +41,7 @@ pub(crate) fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
 /// Returns whether a version 1 client certificate chains to `ca`, through the first few `intermediates` in
 /// order.
 #[must_use]
-pub fn vouches_for_version_1(ca: &[u8], leaf: &[u8], intermediates: &[impl AsRef<[u8]>], now: i64) -> bool {
+pub fn is_trusted_version_1(ca: &[u8], leaf: &[u8], intermediates: &[impl AsRef<[u8]>], now: i64) -> bool {
     let (true, Ok(ca), Ok(leaf)) = (is_version_1(leaf), parse(ca), parse(leaf)) else { return false };
     let issues = |issuer: &X509Certificate<'_>, subject: &X509Certificate<'_>| {
         // A CA with name constraints is accepted only for certificates that webpki can check.
@@ -71,36 +71,38 @@ pub fn vouches_for_version_1(ca: &[u8], leaf: &[u8], intermediates: &[impl AsRef
     false
 }
 
-fn check_issuer(issuer: &X509Certificate<'_>, subject: &X509Certificate<'_>) -> Result<(), Distrust> {
+fn check_issuer(issuer: &X509Certificate<'_>, subject: &X509Certificate<'_>) -> Result<(), TrustError> {
     if subject.issuer().as_raw() != issuer.subject().as_raw() {
-        return Err(Distrust::Issuer);
+        return Err(TrustError::Issuer);
     }
     check_signature(issuer.public_key(), subject)
 }
 
 /// Checks that a CA's extensions allow the certificates below it, of which the first is the leaf.
-fn check_constraints(issuer: &X509Certificate<'_>, below: &[X509Certificate<'_>]) -> Result<(), Distrust> {
+fn check_constraints(issuer: &X509Certificate<'_>, below: &[X509Certificate<'_>]) -> Result<(), TrustError> {
     if !issuer.is_ca() {
-        return Err(Distrust::NotACa);
+        return Err(TrustError::NotACa);
     }
     let cas = u32::try_from(below.len().saturating_sub(1)).unwrap_or(u32::MAX);
     for extension in issuer.extensions() {
         match extension.parsed_extension() {
             ParsedExtension::BasicConstraints(basic)
-                if basic.path_len_constraint.is_some_and(|most| cas > most) =>
+                if basic.path_len_constraint.is_some_and(|max| cas > max) =>
             {
-                return Err(Distrust::PathLength);
+                return Err(TrustError::PathLength);
             }
-            ParsedExtension::KeyUsage(usage) if !usage.key_cert_sign() => return Err(Distrust::NotACa),
-            ParsedExtension::NameConstraints(names) if !below.iter().all(|it| is_unaffected(it, names)) => {
-                return Err(Distrust::Extension(extension.oid.to_id_string()));
+            ParsedExtension::KeyUsage(usage) if !usage.key_cert_sign() => return Err(TrustError::NotACa),
+            ParsedExtension::NameConstraints(names)
+                if !below.iter().all(|certificate| is_unaffected(certificate, names)) =>
+            {
+                return Err(TrustError::Extension(extension.oid.to_id_string()));
             }
             ParsedExtension::BasicConstraints(_)
             | ParsedExtension::KeyUsage(_)
             | ParsedExtension::NameConstraints(_)
             | ParsedExtension::ExtendedKeyUsage(_)
             | ParsedExtension::CertificatePolicies(_) => {}
-            _ if extension.critical => return Err(Distrust::Extension(extension.oid.to_id_string())),
+            _ if extension.critical => return Err(TrustError::Extension(extension.oid.to_id_string())),
             _ => {}
         }
     }

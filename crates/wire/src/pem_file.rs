@@ -6,7 +6,7 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
-use super::certificate::Distrust;
+use super::certificate::TrustError;
 use files::{self, UnreadableFile, limit, pem_lines, unreadable};
 
 /// An error from loading a certificate or key.
@@ -22,7 +22,7 @@ pub enum PemError {
     #[error("{path}: {1} certificates in the file, one expected", path = .0.display())]
     Several(PathBuf, usize),
     #[error("{path}: {1}", path = .0.display())]
-    Unusable(PathBuf, Distrust),
+    Unusable(PathBuf, TrustError),
     #[error("{}: no PEM private key in the file", .0.display())]
     NoKey(PathBuf),
     /// The key is encrypted. HSMs and scripts start unattended, so they cannot prompt for a pass phrase.

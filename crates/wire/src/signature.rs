@@ -17,7 +17,7 @@ use x509_parser::public_key::RSAPublicKey;
 use x509_parser::signature_algorithm::RsaSsaPssParams;
 use x509_parser::x509::{AlgorithmIdentifier, SubjectPublicKeyInfo};
 
-use super::distrust::Distrust;
+use super::trust_error::TrustError;
 
 /// The type of a certificate's public key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -84,29 +84,35 @@ impl KeyAlgorithm {
 ///
 /// # Errors
 ///
-/// Returns [`Distrust::Signature`] or [`Distrust::Algorithm`].
+/// Returns [`TrustError::Signature`] or [`TrustError::Algorithm`].
 pub fn check_signature(
     key: &SubjectPublicKeyInfo<'_>,
     certificate: &X509Certificate<'_>,
-) -> Result<(), Distrust> {
+) -> Result<(), TrustError> {
     let identifier = &certificate.signature_algorithm;
-    let unsupported = || Distrust::Algorithm(identifier.algorithm.to_id_string());
-    let signed = Signed {
+    let unsupported = || TrustError::Algorithm(identifier.algorithm.to_id_string());
+    let signed = SignedMessage {
         key: &key.subject_public_key.data,
         message: certificate.tbs_certificate.as_ref(),
         signature: &certificate.signature_value.data,
     };
     let is_valid = match (scheme(identifier).ok_or_else(unsupported)?, KeyAlgorithm::of(key)) {
-        (Scheme::Pkcs1(hash), KeyAlgorithm::Rsa(2048..=8192)) => signed.by_pkcs1(hash),
-        (Scheme::Pss(hash, salt), KeyAlgorithm::Rsa(2048..=8192)) => signed.by_pss(hash, salt),
-        (Scheme::Ecdsa(hash), KeyAlgorithm::P256) => signed.by_ecdsa(hash, &ECDSA_P256_SHA256_ASN1, &SHA256),
-        (Scheme::Ecdsa(hash), KeyAlgorithm::P384) => signed.by_ecdsa(hash, &ECDSA_P384_SHA384_ASN1, &SHA384),
-        (Scheme::Ecdsa(hash), KeyAlgorithm::P521) => signed.by_ecdsa(hash, &ECDSA_P521_SHA512_ASN1, &SHA512),
-        (Scheme::Ed25519, KeyAlgorithm::Ed25519) => signed.by(&ED25519),
+        (Scheme::Pkcs1(hash), KeyAlgorithm::Rsa(2048..=8192)) => signed.verify_pkcs1(hash),
+        (Scheme::Pss(hash, salt), KeyAlgorithm::Rsa(2048..=8192)) => signed.verify_pss(hash, salt),
+        (Scheme::Ecdsa(hash), KeyAlgorithm::P256) => {
+            signed.verify_ecdsa(hash, &ECDSA_P256_SHA256_ASN1, &SHA256)
+        }
+        (Scheme::Ecdsa(hash), KeyAlgorithm::P384) => {
+            signed.verify_ecdsa(hash, &ECDSA_P384_SHA384_ASN1, &SHA384)
+        }
+        (Scheme::Ecdsa(hash), KeyAlgorithm::P521) => {
+            signed.verify_ecdsa(hash, &ECDSA_P521_SHA512_ASN1, &SHA512)
+        }
+        (Scheme::Ed25519, KeyAlgorithm::Ed25519) => signed.verify_with(&ED25519),
         // The key is too weak, or cannot have made such a signature.
         _ => false,
     };
-    if is_valid { Ok(()) } else { Err(Distrust::Signature) }
+    if is_valid { Ok(()) } else { Err(TrustError::Signature) }
 }
 
 fn scheme(identifier: &AlgorithmIdentifier<'_>) -> Option<Scheme> {
@@ -150,28 +156,28 @@ fn modulus_bits(key: &[u8]) -> usize {
 
 /// A signature to verify. The `rsa` crate covers what AWS-LC lacks: RSA with SHA-224, and PSS with OpenSSL's
 /// default salt length.
-struct Signed<'a> {
+struct SignedMessage<'a> {
     key: &'a [u8],
     message: &'a [u8],
     signature: &'a [u8],
 }
 
-impl Signed<'_> {
-    fn by_pkcs1(&self, hash: Hash) -> bool {
+impl SignedMessage<'_> {
+    fn verify_pkcs1(&self, hash: Hash) -> bool {
         match hash {
-            Hash::Sha224 => self.by_rsa_crate(hash, Pkcs1v15Sign::new::<Sha224>()),
-            Hash::Sha256 => self.by(&RSA_PKCS1_2048_8192_SHA256),
-            Hash::Sha384 => self.by(&RSA_PKCS1_2048_8192_SHA384),
-            Hash::Sha512 => self.by(&RSA_PKCS1_2048_8192_SHA512),
+            Hash::Sha224 => self.verify_with_rsa_crate(hash, Pkcs1v15Sign::new::<Sha224>()),
+            Hash::Sha256 => self.verify_with(&RSA_PKCS1_2048_8192_SHA256),
+            Hash::Sha384 => self.verify_with(&RSA_PKCS1_2048_8192_SHA384),
+            Hash::Sha512 => self.verify_with(&RSA_PKCS1_2048_8192_SHA512),
         }
     }
 
-    fn by_pss(&self, hash: Hash, salt: usize) -> bool {
+    fn verify_pss(&self, hash: Hash, salt: usize) -> bool {
         match hash {
-            Hash::Sha224 => self.by_rsa_crate(hash, Pss::<Sha224>::new_with_salt(salt)),
-            Hash::Sha256 => self.by_rsa_crate(hash, Pss::<Sha256>::new_with_salt(salt)),
-            Hash::Sha384 => self.by_rsa_crate(hash, Pss::<Sha384>::new_with_salt(salt)),
-            Hash::Sha512 => self.by_rsa_crate(hash, Pss::<Sha512>::new_with_salt(salt)),
+            Hash::Sha224 => self.verify_with_rsa_crate(hash, Pss::<Sha224>::new_with_salt(salt)),
+            Hash::Sha256 => self.verify_with_rsa_crate(hash, Pss::<Sha256>::new_with_salt(salt)),
+            Hash::Sha384 => self.verify_with_rsa_crate(hash, Pss::<Sha384>::new_with_salt(salt)),
+            Hash::Sha512 => self.verify_with_rsa_crate(hash, Pss::<Sha512>::new_with_salt(salt)),
         }
     }
 
@@ -179,26 +185,26 @@ impl Signed<'_> {
     ///
     /// AWS-LC pairs each curve with only some hashes. ECDSA treats the digest as an integer truncated to the
     /// curve's size, so the digest is padded or truncated to the size of `curve_hash`.
-    fn by_ecdsa(
+    fn verify_ecdsa(
         &self,
         hash: Hash,
         curve: &'static dyn VerificationAlgorithm,
-        usual: &'static Algorithm,
+        curve_hash: &'static Algorithm,
     ) -> bool {
         let digest = self.digest(hash);
-        let mut number = vec![0; usual.output_len().saturating_sub(digest.as_ref().len())];
-        number.extend(digest.as_ref().iter().take(usual.output_len()));
+        let mut number = vec![0; curve_hash.output_len().saturating_sub(digest.as_ref().len())];
+        number.extend(digest.as_ref().iter().take(curve_hash.output_len()));
         let key = UnparsedPublicKey::new(curve, self.key);
-        Digest::import_less_safe(&number, usual)
+        Digest::import_less_safe(&number, curve_hash)
             .and_then(|digest| key.verify_digest(&digest, self.signature))
             .is_ok()
     }
 
-    fn by(&self, algorithm: &'static dyn VerificationAlgorithm) -> bool {
+    fn verify_with(&self, algorithm: &'static dyn VerificationAlgorithm) -> bool {
         UnparsedPublicKey::new(algorithm, self.key).verify(self.message, self.signature).is_ok()
     }
 
-    fn by_rsa_crate(&self, hash: Hash, scheme: impl SignatureScheme) -> bool {
+    fn verify_with_rsa_crate(&self, hash: Hash, scheme: impl SignatureScheme) -> bool {
         let key = rsa::PublicKey::from_pkcs1_der(self.key);
         key.is_ok_and(|key| key.verify(scheme, self.digest(hash).as_ref(), self.signature).is_ok())
     }

@@ -17,8 +17,11 @@ use rustls::{
 };
 
 use super::anchor::Anchor;
-use super::certificate::{self, Distrust};
+use super::certificate::{self, TrustError};
 use super::identity::TlsIdentity;
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::Unusable;
 
 /// The servers that a client accepts.
 #[derive(Clone, Debug)]
@@ -34,11 +37,11 @@ pub enum Trust {
 /// # Errors
 ///
 /// Fails if rustls rejects the client certificate or its key, or if they do not match.
-pub fn client_config(trust: Trust, identity: Option<&TlsIdentity>) -> Result<ClientConfig, Unusable> {
-    let config = trusting(trust)?;
-    Ok(finished(match identity {
+pub fn client_config(trust: Trust, identity: Option<&TlsIdentity>) -> Result<ClientConfig, IdentityError> {
+    let config = config_builder(trust)?;
+    Ok(finish_config(match identity {
         Some(identity) => {
-            config.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(certified(identity)?)))
+            config.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(certified_key(identity)?)))
         }
         None => config.with_no_client_auth(),
     }))
@@ -52,29 +55,29 @@ pub fn client_config(trust: Trust, identity: Option<&TlsIdentity>) -> Result<Cli
 /// Fails if rustls does not support TLS 1.3.
 pub fn member_config(anchor: Anchor, cluster: CertifiedKey) -> Result<ClientConfig, Error> {
     let resolver = Arc::new(SingleCertAndKey::from(cluster));
-    Ok(finished(trusting(Trust::Owner(anchor))?.with_client_cert_resolver(resolver)))
+    Ok(finish_config(config_builder(Trust::Owner(anchor))?.with_client_cert_resolver(resolver)))
 }
 
 /// Checks that a certificate and key match. rustls's own check cannot parse a version 1 certificate.
-fn certified(TlsIdentity { chain, key }: &TlsIdentity) -> Result<CertifiedKey, Unusable> {
+fn certified_key(TlsIdentity { chain, key }: &TlsIdentity) -> Result<CertifiedKey, IdentityError> {
     let signer = aws_lc_rs::sign::any_supported_type(key)?;
     let leaf = chain.first().ok_or(Error::NoCertificatesPresented)?;
     certificate::parse(leaf).map_err(|_| Error::from(CertificateError::BadEncoding))?;
-    if certificate::is_about(leaf, key) {
+    if certificate::matches_private_key(leaf, key) {
         Ok(CertifiedKey::new(chain.clone(), signer))
     } else {
-        Err(Unusable::OtherKey)
+        Err(IdentityError::OtherKey)
     }
 }
 
-fn trusting(trust: Trust) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, Error> {
+fn config_builder(trust: Trust) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, Error> {
     let provider = Arc::new(aws_lc_rs::default_provider());
     let verifier = Arc::new(Verifier { trust, provider: Arc::clone(&provider) });
     let config = ClientConfig::builder_with_provider(provider).with_protocol_versions(&[&TLS13])?;
     Ok(config.dangerous().with_custom_certificate_verifier(verifier))
 }
 
-fn finished(mut config: ClientConfig) -> ClientConfig {
+fn finish_config(mut config: ClientConfig) -> ClientConfig {
     // A resumed handshake sends no certificate, so the verifier would not run: an expired certificate or a
     // changed customerCA.crt would go unnoticed.
     config.resumption = Resumption::disabled();
@@ -86,7 +89,7 @@ fn finished(mut config: ClientConfig) -> ClientConfig {
 /// An error in a client certificate or its key.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
-pub enum Unusable {
+pub enum IdentityError {
     #[error("the private key is not the certificate's")]
     OtherKey,
     /// The key type is unknown, or the certificate is not X.509 version 3.
@@ -94,7 +97,7 @@ pub enum Unusable {
     Unsupported(Error),
 }
 
-impl From<Error> for Unusable {
+impl From<Error> for IdentityError {
     fn from(error: Error) -> Self {
         match error {
             Error::InconsistentKeys(_) => Self::OtherKey,
@@ -108,16 +111,16 @@ impl From<Error> for Unusable {
 /// # Errors
 ///
 /// Fails if it cannot be used for connections.
-pub fn check(identity: &TlsIdentity) -> Result<(), Unusable> {
+pub fn check(identity: &TlsIdentity) -> Result<(), IdentityError> {
     client_config(Trust::Nobody, Some(identity)).map(|_| ())
 }
 
 /// Extracts our verifier's error from a rustls error, if the error is about the certificate.
-pub(super) fn distrust(error: &Error) -> Option<Distrust> {
+pub(super) fn trust_error(error: &Error) -> Option<TrustError> {
     let Error::InvalidCertificate(error) = error else { return None };
     match error {
-        CertificateError::Other(OtherError(other)) => other.downcast_ref::<Distrust>().cloned(),
-        _ => Some(Distrust::Malformed),
+        CertificateError::Other(OtherError(other)) => other.downcast_ref::<TrustError>().cloned(),
+        _ => Some(TrustError::Malformed),
     }
 }
 
@@ -150,7 +153,7 @@ impl ServerCertVerifier for Verifier {
         _certificate: &CertificateDer<'_>,
         _signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        Err(invalid(Distrust::KeyNotProved))
+        Err(invalid(TrustError::KeyNotProved))
     }
 
     // The certificate alone proves nothing, as anyone can send a copy. This signature over the handshake
@@ -163,7 +166,7 @@ impl ServerCertVerifier for Verifier {
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
         if !self.supported_verify_schemes().contains(&signature.scheme) {
-            return Err(invalid(Distrust::KeyNotProved));
+            return Err(invalid(TrustError::KeyNotProved));
         }
         let algorithms = &self.provider.signature_verification_algorithms;
         verify_raw(message, certificate, signature, algorithms)
@@ -183,7 +186,7 @@ fn verify_raw(
     let certificate = certificate::parse(certificate).map_err(invalid)?;
     let key = SubjectPublicKeyInfoDer::from(certificate.public_key().raw);
     verify_tls13_signature_with_raw_key(message, &key, signature, algorithms)
-        .map_err(|_| invalid(Distrust::KeyNotProved))
+        .map_err(|_| invalid(TrustError::KeyNotProved))
 }
 
 /// The client verifier of an HSM that requires client certificates. It also accepts the other HSMs of the
@@ -249,6 +252,6 @@ impl ClientCertVerifier for ClientsAndMembers {
     }
 }
 
-fn invalid(reason: Distrust) -> Error {
+fn invalid(reason: TrustError) -> Error {
     Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(reason))))
 }

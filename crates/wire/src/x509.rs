@@ -5,17 +5,17 @@ use der::{Decode, Reader, SliceReader, Tag, TagNumber, Tagged};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
-use super::distrust::Distrust;
+use super::trust_error::TrustError;
 
 /// Parses a certificate; trailing bytes are an error.
 ///
 /// # Errors
 ///
-/// Returns [`Distrust::Malformed`].
-pub fn parse(der: &[u8]) -> Result<X509Certificate<'_>, Distrust> {
+/// Returns [`TrustError::Malformed`].
+pub fn parse(der: &[u8]) -> Result<X509Certificate<'_>, TrustError> {
     match X509Certificate::from_der(der) {
-        Ok(([], certificate)) if has_strict_frame(der) => Ok(certificate),
-        Ok(_) | Err(_) => Err(Distrust::Malformed),
+        Ok(([], certificate)) if has_strict_envelope(der) => Ok(certificate),
+        Ok(_) | Err(_) => Err(TrustError::Malformed),
     }
 }
 
@@ -23,12 +23,12 @@ pub fn parse(der: &[u8]) -> Result<X509Certificate<'_>, Distrust> {
 ///
 /// # Errors
 ///
-/// Returns [`Distrust::Expired`] or [`Distrust::NotYetValid`].
-pub fn check_dates(certificate: &X509Certificate<'_>, now: i64) -> Result<(), Distrust> {
+/// Returns [`TrustError::Expired`] or [`TrustError::NotYetValid`].
+pub fn check_dates(certificate: &X509Certificate<'_>, now: i64) -> Result<(), TrustError> {
     if now > certificate.validity().not_after.timestamp() {
-        Err(Distrust::Expired)
+        Err(TrustError::Expired)
     } else if now < certificate.validity().not_before.timestamp() {
-        Err(Distrust::NotYetValid)
+        Err(TrustError::NotYetValid)
     } else {
         Ok(())
     }
@@ -44,8 +44,8 @@ pub fn is_version_1(der: &[u8]) -> bool {
 /// Returns whether the bytes around the signed part are canonical DER, and name the same algorithm as the
 /// signed part. x509-parser accepts other encodings: without this check a certificate could be altered and
 /// still verify.
-fn has_strict_frame(der: &[u8]) -> bool {
-    let frame = AnyRef::from_der(der).and_then(|certificate| {
+fn has_strict_envelope(der: &[u8]) -> bool {
+    let envelope = AnyRef::from_der(der).and_then(|certificate| {
         certificate.sequence(|certificate| {
             let signed_algorithm = certificate.sequence(algorithm_of_signed_part)?;
             let algorithm = certificate.tlv_bytes()?;
@@ -53,7 +53,7 @@ fn has_strict_frame(der: &[u8]) -> bool {
             Ok::<_, der::Error>(algorithm == signed_algorithm && signature.unused_bits() == 0)
         })
     });
-    frame.unwrap_or(false)
+    envelope.unwrap_or(false)
 }
 
 /// Returns the signature algorithm of a `TBSCertificate`: the second field, or the third if there is a

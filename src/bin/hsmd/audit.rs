@@ -6,12 +6,12 @@ use clap::Subcommand;
 use hsm::audit::AuditHead;
 use hsmd::auditing::line;
 use hsmd::auditing::log::{self, Log, LogError};
-use hsmd::auditing::piece::Piece;
+use hsmd::auditing::segment::Segment;
 
 use super::{ignore_signals, print, text};
 
 #[derive(Subcommand)]
-pub(crate) enum Audit {
+pub(crate) enum Command {
     /// Export the log to a new file of JSON lines, which can be verified without the HSM
     Export {
         /// Data directory of the HSM
@@ -30,64 +30,64 @@ pub(crate) enum Audit {
     Verify {
         /// Exported files, oldest first, optionally followed by the HSM's data directory
         #[arg(required = true, value_name = "FILE")]
-        pieces: Vec<PathBuf>,
+        paths: Vec<PathBuf>,
     },
 }
 
 pub(crate) fn print_log(dir: &Path, json: bool) -> Result<(), String> {
     let write = if json { line::write } else { ToString::to_string };
     let log = Log::open(dir).map_err(text)?;
-    log.read(|record| print(&format!("{}\n", write(record))).map_err(NotPrinted::Output)).map_err(text)?;
+    log.read(|record| print(&format!("{}\n", write(record))).map_err(PrintError::Output)).map_err(text)?;
     Ok(())
 }
 
 /// An error from printing the audit log.
 #[derive(Debug, thiserror::Error)]
-enum NotPrinted {
+enum PrintError {
     #[error(transparent)]
     Log(#[from] LogError),
     #[error("{0}")]
     Output(String),
 }
 
-pub(crate) fn carry_out(command: Audit) -> Result<(), String> {
+pub(crate) fn run(command: Command) -> Result<(), String> {
     match command {
-        Audit::Export { dir, file } => {
+        Command::Export { dir, file } => {
             ignore_signals()?;
-            let piece = Piece::export(&dir, &file).map_err(text)?;
-            print(&format!("Made {}: {}\n", file.display(), numbers(&piece)))
+            let segment = Segment::export(&dir, &file).map_err(text)?;
+            print(&format!("Created {}: {}\n", file.display(), describe_range(&segment)))
         }
-        Audit::Prune { dir, file } => {
+        Command::Prune { dir, file } => {
             ignore_signals()?;
-            let piece = Piece::read(&file, |_| ()).map_err(text)?;
-            log::prune(&dir, &piece.from, &piece.to).map_err(text)?;
-            print(&format!("Dropped {}: they are in {}\n", numbers(&piece), file.display()))
+            let segment = Segment::read(&file, |_| ()).map_err(text)?;
+            log::prune(&dir, &segment.from, &segment.to).map_err(text)?;
+            print(&format!("Pruned {}: they are in {}\n", describe_range(&segment), file.display()))
         }
-        Audit::Verify { pieces } => verify(&pieces),
+        Command::Verify { paths } => verify(&paths),
     }
 }
 
-fn verify(pieces: &[PathBuf]) -> Result<(), String> {
+fn verify(paths: &[PathBuf]) -> Result<(), String> {
     let mut end: Option<AuditHead> = None;
-    for path in pieces {
+    for path in paths {
         // A record's hash covers all earlier records, so segments that share a head agree on their overlap.
-        let mut goes_on = end.is_none();
-        let pass = |head: &AuditHead| goes_on |= end.as_ref() == Some(head);
-        let piece = if path.is_dir() { Piece::of(path, pass) } else { Piece::read(path, pass) };
-        let piece = piece.map_err(text)?;
-        if !goes_on {
+        let mut is_contiguous = end.is_none();
+        let on_head = |head: &AuditHead| is_contiguous |= end.as_ref() == Some(head);
+        let segment = if path.is_dir() { Segment::of(path, on_head) } else { Segment::read(path, on_head) };
+        let segment = segment.map_err(text)?;
+        if !is_contiguous {
             let path = path.display();
             return Err(format!(
-                "{path}: does not go on where the one before it ends; name all files, oldest first"
+                "{path}: does not start where the previous file ends; name all files, oldest first"
             ));
         }
-        print(&format!("{}: {}\n", path.display(), numbers(&piece)))?;
-        end = Some(piece.to);
+        print(&format!("{}: {}\n", path.display(), describe_range(&segment)))?;
+        end = Some(segment.to);
     }
     Ok(())
 }
 
-fn numbers(Piece { from, first, to }: &Piece) -> String {
+fn describe_range(Segment { from, first, to }: &Segment) -> String {
     if from == to {
         return format!("no audit records after {:#x}", to.sequence);
     }

@@ -48,9 +48,9 @@ impl Supervisor {
         for info in self.0.forever() {
             // A terminal sends these to the whole process group, and test runners skip their cleanup on a
             // second one.
-            let is_typed = info.si_code == FROM_KERNEL && [SIGINT, SIGQUIT].contains(&info.si_signo);
-            let has_arrived = is_typed && getpgid(Some(pid)) == Ok(getpgrp());
-            if let Some(signal) = Signal::from_named_raw(info.si_signo).filter(|_| !has_arrived) {
+            let is_from_terminal = info.si_code == FROM_KERNEL && [SIGINT, SIGQUIT].contains(&info.si_signo);
+            let is_already_delivered = is_from_terminal && getpgid(Some(pid)) == Ok(getpgrp());
+            if let Some(signal) = Signal::from_named_raw(info.si_signo).filter(|_| !is_already_delivered) {
                 // This fails only if the child now runs as another user, as under sudo.
                 let _ = kill_process(pid, signal);
             }

@@ -8,8 +8,8 @@ use cloudhsm::dev::TypeArguments;
 use hsmd::provisioning::client_files::{OtherBundle, write_bundle_over};
 use hsmd::provisioning::clone::clone_cluster_with;
 use hsmd::provisioning::init::{self, Names, NewCluster};
-use hsmd::provisioning::initialize::{Given, Signed, Source, initialize};
-use hsmd::provisioning::pki::Vouching;
+use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
+use hsmd::provisioning::pki::CaChoice;
 use hsmd::provisioning::roster::{self, NewMember};
 use hsmd::storage::settings::HashCost;
 
@@ -17,7 +17,7 @@ use super::next::{self, Users};
 use super::{ignore_signals, print, read_backup, text};
 
 #[derive(Subcommand)]
-pub(crate) enum Cluster {
+pub(crate) enum Command {
     /// Create a cluster directory: the HSMs, a CA or CSR, and the client configuration files
     Init {
         /// Directory to create
@@ -105,52 +105,55 @@ pub(crate) enum Cluster {
     },
 }
 
-pub(crate) fn carry_out(command: Cluster) -> Result<(), String> {
+pub(crate) fn run(command: Command) -> Result<(), String> {
     ignore_signals()?;
     match command {
-        Cluster::Init { dir, nodes, net, host, kind, port, csr, from_backup, key_file, first_node } => {
-            let vouching = if csr { Vouching::SignsCsr } else { Vouching::MadeHere };
-            let (names, password_hash) = (Names::Random, HashCost::default());
-            let new = NewCluster { nodes, net, port, names, password_hash, vouching };
+        Command::Init { dir, nodes, net, host, kind, port, csr, from_backup, key_file, first_node } => {
+            let vouching = if csr { CaChoice::SignsCsr } else { CaChoice::MadeHere };
+            let password_hash = HashCost::default();
+            let new = NewCluster { nodes, net, port, names: Names::Random, password_hash, vouching };
             let mut options = init::Options::default();
-            (options.cluster_type, options.host) = (kind.chosen().map_err(text)?, host);
+            options.cluster_type = kind.chosen().map_err(text)?;
+            options.host = host;
             if let Some(file) = from_backup {
                 let mut backup = read_backup(&file, key_file)?;
                 clone_cluster_with(&dir, &new, &mut backup, first_node, &options).map_err(text)?;
                 next::warn_of_shared_addresses(&dir, &backup.settings.members);
-                return next::run_and_log_in("Made", &dir, Users::OfBackup);
+                return next::print_start_steps("Created", &dir, Users::OfBackup);
             }
             match init::cluster_with(&dir, &new, &options).map_err(text)? {
-                Some(csr) => next::sign(&dir, &csr),
-                None => next::run_and_log_in("Made", &dir, Users::New),
+                Some(csr) => next::print_csr_steps(&dir, &csr),
+                None => next::print_start_steps("Created", &dir, Users::New),
             }
         }
-        Cluster::Bundle { dir, out, force } => {
+        Command::Bundle { dir, out, force } => {
             let other = if force { OtherBundle::Replace } else { OtherBundle::Keep };
             write_bundle_over(&dir, &out, other).map_err(text)?;
             print(&format!("Wrote {}\nMount or copy it to /opt/cloudhsm/etc on the client.\n", out.display()))
         }
-        Cluster::Initialize { dir, signed_cert, trust_anchor, member } => {
+        Command::Initialize { dir, signed_cert, trust_anchor, member } => {
             let signed = match (signed_cert, trust_anchor, member) {
-                (Some(certificate), Some(trust_anchor), _) => Signed {
-                    certificate: Given::file(certificate),
-                    trust_anchor: Given::file(trust_anchor),
+                (Some(certificate), Some(trust_anchor), _) => SignedCertificates {
+                    certificate: PemInput::file(certificate),
+                    trust_anchor: PemInput::file(trust_anchor),
                     from: Source::Owner,
                 },
-                (_, _, member) => Signed::by_member(&member.unwrap_or_default()),
+                (_, _, member) => SignedCertificates::by_member(&member.unwrap_or_default()),
             };
             initialize(&dir, &signed).map_err(text)?;
-            next::run_and_log_in("Initialized", &dir, Users::of(&dir))
+            next::print_start_steps("Initialized", &dir, Users::of(&dir))
         }
-        Cluster::AddMember { dir, host, port, node_id, member } => {
+        Command::AddMember { dir, host, port, node_id, member } => {
             let mut new = NewMember::default();
             new.host = host;
             new.port = port;
             new.node_id = node_id;
             new.donor = member;
-            next::run_member(&roster::add(&dir, &new).map_err(text)?)
+            next::print_member_steps(&roster::add(&dir, &new).map_err(text)?)
         }
-        Cluster::RemoveMember { dir, name } => next::dispose(&roster::remove(&dir, &name).map_err(text)?),
+        Command::RemoveMember { dir, name } => {
+            next::print_removal_steps(&roster::remove(&dir, &name).map_err(text)?)
+        }
     }
 }
 

@@ -9,11 +9,11 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use files::without_number;
-use hsmd::faults::{self, DirectError, Direction, Injector};
-use hsmd::process::{self, TooFewFiles};
+use hsmd::faults::{self, FaultSpec, InjectError, Injector};
+use hsmd::process::{self, FileLimitError};
 use hsmd::serving::probe::Probe;
-use hsmd::serving::run::{RunError, Running, Start};
-use hsmd::storage::folder::{self, FolderError};
+use hsmd::serving::run::{RunError, RunningHsm, StartOptions};
+use hsmd::storage::directory::{self, DirectoryError};
 use monitoring::metrics::MetricsServer;
 use monitoring::notify;
 
@@ -25,7 +25,7 @@ pub(crate) struct Options {
     /// The address of the metrics endpoint, if any.
     pub(crate) metrics: Option<SocketAddr>,
     /// The faults to inject.
-    pub(crate) faults: Vec<Direction>,
+    pub(crate) faults: Vec<FaultSpec>,
     /// Whether key replication is turned off.
     pub(crate) no_replication: bool,
 }
@@ -34,23 +34,23 @@ pub(crate) struct Options {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DaemonError {
     #[error(transparent)]
-    Folder(#[from] FolderError),
+    Folder(#[from] DirectoryError),
     #[error("{dir}: --listen is for one HSM, this is a cluster of {1}", dir = .0.display())]
     OneHsmOnly(PathBuf, usize),
-    #[error("{folder}: {1}", folder = .0.display())]
+    #[error("{directory}: {1}", directory = .0.display())]
     Hsm(PathBuf, RunError),
     #[error(
-        "{folder}: cannot listen on {1}: Address already in use; if another cluster runs there, stop it, or make this one \
+        "{directory}: cannot listen on {1}: Address already in use; if another cluster runs there, stop it, or create this one \
          with other addresses (`hsmd cluster init --net`)",
-        folder = .0.display()
+        directory = .0.display()
     )]
-    Taken(PathBuf, SocketAddr),
+    AddressInUse(PathBuf, SocketAddr),
     #[error("--metrics: cannot listen on {0}: {error}", error = without_number(.1))]
     Metrics(SocketAddr, io::Error),
     #[error("--fault {0}: {1}")]
-    Fault(String, DirectError),
+    Fault(String, InjectError),
     #[error(transparent)]
-    Files(#[from] TooFewFiles),
+    Files(#[from] FileLimitError),
     #[error("signals: {error}", error = without_number(.0))]
     Signals(io::Error),
 }
@@ -61,23 +61,23 @@ pub(crate) enum DaemonError {
 ///
 /// Fails if the directory, an address or one of the HSMs cannot be used. No HSM is then left running.
 pub(crate) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError> {
-    let folders = folder::hsm_folders(dir)?;
-    if options.listen.is_some() && folders.len() > 1 {
-        return Err(DaemonError::OneHsmOnly(dir.to_owned(), folders.len()));
+    let directories = directory::hsm_directories(dir)?;
+    if options.listen.is_some() && directories.len() > 1 {
+        return Err(DaemonError::OneHsmOnly(dir.to_owned(), directories.len()));
     }
     process::protect_memory();
-    let max_connections = allow_files(&folders)?;
+    let max_connections = allow_files(&directories)?;
     // Install the handlers first, so that a signal during startup also stops the HSMs cleanly.
     let listen_to = |kind| signal(kind).map_err(DaemonError::Signals);
-    let (mut terminate, mut interrupt) =
-        (listen_to(SignalKind::terminate())?, listen_to(SignalKind::interrupt())?);
+    let mut terminate = listen_to(SignalKind::terminate())?;
+    let mut interrupt = listen_to(SignalKind::interrupt())?;
     let metrics = listen_for_metrics(options.metrics).await?;
-    let running = start_all(&folders, &options, max_connections).await?;
+    let running = start_all(&directories, &options, max_connections).await?;
     if !options.no_replication {
-        running.iter().for_each(Running::follow_keys);
+        running.iter().for_each(RunningHsm::start_replication);
     }
     let stop = CancellationToken::new();
-    observe(metrics, &running, &stop);
+    start_monitoring(metrics, &running, &stop);
     notify::ready(running.len());
     tracing::info!("ready");
     tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
@@ -90,10 +90,10 @@ pub(crate) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
 
 /// Raises the limit on open files. Returns each HSM's connection limit, if that has to be lower than its
 /// setting.
-fn allow_files(folders: &[PathBuf]) -> Result<Option<u32>, DaemonError> {
-    let settings = folders.iter().map(|folder| folder::read_settings(folder));
+fn allow_files(directories: &[PathBuf]) -> Result<Option<u32>, DaemonError> {
+    let settings = directories.iter().map(|directory| directory::read_settings(directory));
     let connections = settings.map(|settings| Ok(settings?.max_connections));
-    Ok(process::allow_files(&connections.collect::<Result<Vec<u32>, FolderError>>()?)?)
+    Ok(process::allow_files(&connections.collect::<Result<Vec<u32>, DirectoryError>>()?)?)
 }
 
 async fn listen_for_metrics(address: Option<SocketAddr>) -> Result<Option<MetricsServer>, DaemonError> {
@@ -103,15 +103,17 @@ async fn listen_for_metrics(address: Option<SocketAddr>) -> Result<Option<Metric
 }
 
 async fn start_all(
-    folders: &[PathBuf],
+    directories: &[PathBuf],
     options: &Options,
     max_connections: Option<u32>,
-) -> Result<Vec<Running>, DaemonError> {
+) -> Result<Vec<RunningHsm>, DaemonError> {
     let mut running = Vec::new();
     let started = async {
-        for folder in folders {
-            let start = Start { listen: options.listen, max_connections, ..Start::default() };
-            let hsm = Running::start_with(folder, start).await.map_err(|error| failed(folder, error))?;
+        for directory in directories {
+            let start = StartOptions { listen: options.listen, max_connections, ..StartOptions::default() };
+            let hsm = RunningHsm::start_with(directory, start)
+                .await
+                .map_err(|error| start_error(directory, error))?;
             tracing::info!(hsm_id = %hsm.hsm_id, address = %hsm.address, "listening");
             running.push(hsm);
         }
@@ -126,28 +128,28 @@ async fn start_all(
     }
 }
 
-fn inject_all(running: &[Running], faults: &[Direction]) -> Result<(), DaemonError> {
+fn inject_all(running: &[RunningHsm], faults: &[FaultSpec]) -> Result<(), DaemonError> {
     let injectors: Vec<Injector> = running.iter().map(|hsm| Injector::of(hsm, &Handle::current())).collect();
     for fault in faults {
-        tracing::warn!("FAULT ON PURPOSE: {fault}");
+        tracing::warn!("Injected fault: {fault}");
         faults::inject(&injectors, fault, None)
             .map_err(|error| DaemonError::Fault(fault.to_string(), error))?;
     }
     Ok(())
 }
 
-fn failed(folder: &Path, error: RunError) -> DaemonError {
+fn start_error(directory: &Path, error: RunError) -> DaemonError {
     match error {
         RunError::Folder(error) => error.into(),
         RunError::Listen(address, error) if error.kind() == io::ErrorKind::AddrInUse => {
-            DaemonError::Taken(folder.to_owned(), address)
+            DaemonError::AddressInUse(directory.to_owned(), address)
         }
-        error => DaemonError::Hsm(folder.to_owned(), error),
+        error => DaemonError::Hsm(directory.to_owned(), error),
     }
 }
 
 /// Starts the metrics endpoint and the watchdog, which monitor the HSMs until `stop`.
-fn observe(metrics: Option<MetricsServer>, running: &[Running], stop: &CancellationToken) {
+fn start_monitoring(metrics: Option<MetricsServer>, running: &[RunningHsm], stop: &CancellationToken) {
     let hsms: Vec<Probe> = running.iter().map(Probe::of).collect();
     if let Some(endpoint) = metrics {
         tracing::info!(address = %endpoint.address, "metrics");
@@ -157,7 +159,7 @@ fn observe(metrics: Option<MetricsServer>, running: &[Running], stop: &Cancellat
     tokio::spawn(stop.clone().run_until_cancelled_owned(watchdog));
 }
 
-async fn stop_all(running: Vec<Running>) {
+async fn stop_all(running: Vec<RunningHsm>) {
     let stopping: Vec<_> = running.into_iter().map(|hsm| tokio::spawn(hsm.stop())).collect();
     for stopped in stopping {
         // A panic has already been reported.

@@ -3,7 +3,7 @@
 use std::env;
 use std::path::PathBuf;
 
-use hsmd::faults::{self, CLUSTER_VARIABLE, Direction, Injector};
+use hsmd::faults::{self, CLUSTER_VARIABLE, FaultSpec, Injector};
 
 use super::text;
 
@@ -20,12 +20,12 @@ A fault is `server N` followed by one of these, where N is an HSM's number (from
   clock +N minutes|hours|days  advance the clock
 For every new connection:
   refuses | stalls | is no HSM | has another key
-For one request, followed by `after COUNT`, the number of requests that are answered first:
+For one request, followed by `after COUNT`, the number of requests that are served first:
   dies | hangs up | hangs up on a call | loses an answer | stalls | trickles | gives another token
   sends garbage | sends half an answer | sends too much | sends another answer";
 
 #[derive(clap::Args)]
-pub(crate) struct Fault {
+pub(crate) struct FaultArguments {
     /// Cluster directory [default: $CLOUDHSM_CLUSTER_DIR, which `hsmd exec` sets]
     #[arg(long)]
     dir: Option<PathBuf>,
@@ -35,9 +35,9 @@ pub(crate) struct Fault {
 }
 
 /// Injects a fault, and returns once it is in effect.
-pub(crate) fn inject(Fault { dir, words }: Fault) -> Result<(), String> {
+pub(crate) fn inject(FaultArguments { dir, words }: FaultArguments) -> Result<(), String> {
     let words = words.join(" ");
-    let fault: Direction = words.parse().map_err(|_| format!("{words}: not a fault\n{FAULTS}"))?;
+    let fault: FaultSpec = words.parse().map_err(|_| format!("{words}: not a fault\n{FAULTS}"))?;
     let dir = dir.or_else(|| env::var_os(CLUSTER_VARIABLE).map(PathBuf::from));
     let dir = dir.ok_or("no cluster: pass --dir, or run this under `hsmd exec`")?;
     faults::inject(&Injector::all_in(&dir).map_err(text)?, &fault, None).map(drop).map_err(text)

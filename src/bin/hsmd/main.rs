@@ -27,11 +27,11 @@ use cloudhsm::generate::{Artifact, ManualSection, generate};
 use cloudhsm::plural::counted;
 use daemon::Options;
 use hsm::Unlock;
-use hsmd::faults::Direction;
+use hsmd::faults::FaultSpec;
 use hsmd::provisioning::backup::{self, Backup};
 use hsmd::provisioning::init::{self};
 use hsmd::provisioning::unlock;
-use hsmd::provisioning::zeroize::Doomed;
+use hsmd::provisioning::zeroize::ZeroizeTarget;
 use hsmd::storage::settings::HashCost;
 use monitoring::ready;
 use next::Users;
@@ -92,7 +92,7 @@ enum Command {
     },
     /// Create and initialize clusters
     #[command(subcommand)]
-    Cluster(cluster::Cluster),
+    Cluster(cluster::Command),
     /// Run all HSMs of a cluster, or a single HSM, until SIGTERM or SIGINT
     Run {
         /// Cluster directory, or the data directory of one HSM
@@ -105,7 +105,7 @@ enum Command {
         metrics: Option<SocketAddr>,
         /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
         #[arg(long = "fault", value_name = "FAULT")]
-        faults: Vec<Direction>,
+        faults: Vec<FaultSpec>,
         /// Do not replicate keys, so that differences between the HSMs persist
         #[arg(long)]
         no_replication: bool,
@@ -119,13 +119,13 @@ enum Command {
         timeout: u64,
     },
     /// Emulate the CloudHSM API for `aws cloudhsmv2` and the AWS SDKs, until SIGTERM or SIGINT
-    Service(service::Service),
+    Service(service::ServiceArguments),
     /// Run a program, such as a test suite, against a temporary cluster
     #[command(after_help = exec::VARIABLES)]
     Exec(exec::Exec),
     /// Inject a fault into a running HSM, or clear the fault
     #[command(after_help = fault::FAULTS)]
-    Fault(fault::Fault),
+    Fault(fault::FaultArguments),
     /// Write an encrypted backup of one HSM, running or stopped
     Backup {
         /// Data directory of the HSM
@@ -149,7 +149,7 @@ enum Command {
     #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
     Audit {
         #[command(subcommand)]
-        command: Option<audit::Audit>,
+        command: Option<audit::Command>,
         /// Data directory of the HSM
         #[arg(required = true)]
         dir: Option<PathBuf>,
@@ -178,15 +178,15 @@ fn main() -> ExitCode {
     // `exec` leaves the output to its child process.
     let is_quiet = matches!(arguments.command, Some(Command::Exec(_)));
     start_log(arguments.log_format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO });
-    let done = match (arguments.generate, arguments.command) {
-        (None, Some(command)) => carry_out(command),
+    let result = match (arguments.generate, arguments.command) {
+        (None, Some(command)) => dispatch(command),
         (Some(kind), None) => print_generated(kind),
         (Some(_), Some(_)) => {
-            wrong(ErrorKind::ArgumentConflict, "--generate cannot be combined with a command")
+            usage_error(ErrorKind::ArgumentConflict, "--generate cannot be combined with a command")
         }
-        (None, None) => wrong(ErrorKind::MissingSubcommand, "a command is missing"),
+        (None, None) => usage_error(ErrorKind::MissingSubcommand, "a command is missing"),
     };
-    match done {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             report(&error, arguments.log_format);
@@ -195,27 +195,27 @@ fn main() -> ExitCode {
     }
 }
 
-fn carry_out(command: Command) -> Result<(), String> {
+fn dispatch(command: Command) -> Result<(), String> {
     match command {
-        Command::Init { dir, listen, node_id } => init_one(&dir, listen, node_id),
-        Command::Cluster(command) => cluster::carry_out(command),
+        Command::Init { dir, listen, node_id } => init_single_hsm(&dir, listen, node_id),
+        Command::Cluster(command) => cluster::run(command),
         Command::Backup { dir, out, key_file } => write_backup(&dir, &out, key_file),
         Command::CheckBackup { file, key_file } => check_backup(&file, key_file),
         Command::Run { dir, listen, metrics, faults, no_replication } => {
             run(&dir, Options { listen, metrics, faults, no_replication })
         }
         Command::Wait { dir, timeout } => ready::wait(&dir, Duration::from_secs(timeout)).map_err(text),
-        Command::Service(service) => service::carry_out(service),
+        Command::Service(service) => service::run(service),
         Command::Exec(exec) => exec::exec(exec),
         Command::Fault(fault) => fault::inject(fault),
-        Command::Audit { command: Some(command), .. } => audit::carry_out(command),
+        Command::Audit { command: Some(command), .. } => audit::run(command),
         Command::Audit { command: None, dir, json } => audit::print_log(&dir.unwrap_or_default(), json),
         Command::Unlock { dir, user_type, name } => unlock(&dir, &user_type, name),
         Command::Zeroize { dir } => zeroize(&dir),
     }
 }
 
-fn wrong(kind: ErrorKind, reason: &str) -> ! {
+fn usage_error(kind: ErrorKind, reason: &str) -> ! {
     Arguments::command().error(kind, reason).exit()
 }
 
@@ -257,16 +257,16 @@ fn ignore_signals() -> Result<(), String> {
     Ok(())
 }
 
-fn init_one(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), String> {
+fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), String> {
     ignore_signals()?;
     init::hsm(dir, listen, node_id, HashCost::default()).map_err(text)?;
-    next::run_and_log_in("Made", dir, Users::New)
+    next::print_start_steps("Created", dir, Users::New)
 }
 
 fn write_backup(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(), String> {
     let key_file = key_file.unwrap_or_else(|| backup::key_file(out));
     Backup::of(dir).and_then(|backup| backup.write(out, &key_file)).map_err(text)?;
-    print(&format!("Made {}\nIts key is in {}; keep the two apart\n", out.display(), key_file.display()))
+    print(&format!("Created {}\nIts key is in {}; keep the two apart\n", out.display(), key_file.display()))
 }
 
 fn check_backup(file: &Path, key_file: Option<PathBuf>) -> Result<(), String> {
@@ -303,19 +303,19 @@ fn unlock(dir: &Path, user_type: &str, name: String) -> Result<(), String> {
 }
 
 fn zeroize(dir: &Path) -> Result<(), String> {
-    let doomed = Doomed::open(dir).map_err(text)?;
-    let hsm_id = doomed.hsm_id().to_owned();
+    let target = ZeroizeTarget::open(dir).map_err(text)?;
+    let hsm_id = target.hsm_id().to_owned();
     print(&format!(
-        "All users and keys of {hsm_id} and the owner's certificates will be gone for ever.\n\
-         Type its id to go on: "
+        "All users and keys of {hsm_id} and the owner's certificates will be erased permanently.\n\
+         Type its ID to confirm: "
     ))?;
-    let mut typed = String::new();
-    stdin().read_line(&mut typed).map_err(text)?;
-    if typed.trim() != hsm_id {
+    let mut confirmation = String::new();
+    stdin().read_line(&mut confirmation).map_err(text)?;
+    if confirmation.trim() != hsm_id {
         return Err(format!("not zeroized: that is not {hsm_id}"));
     }
     ignore_signals()?;
-    doomed.zeroize().map_err(text)?;
+    target.zeroize().map_err(text)?;
     print(&format!("Zeroized {hsm_id}\n"))
 }
 

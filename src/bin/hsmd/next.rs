@@ -4,8 +4,8 @@ use std::path::Path;
 
 use cloudhsm::console;
 use hsmd::provisioning::backup::Backup;
-use hsmd::provisioning::roster::Changed;
-use hsmd::storage::folder::{CONFIG, PKCS11_CONFIG, hsm_folders, read_settings};
+use hsmd::provisioning::roster::MembershipChange;
+use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG, hsm_directories, read_settings};
 use protocol::device::Member;
 
 use super::print;
@@ -24,7 +24,7 @@ pub(crate) enum Users {
 impl Users {
     /// Returns the users that the HSMs in a directory have after their initialization.
     pub(crate) fn of(dir: &Path) -> Self {
-        let first = hsm_folders(dir).unwrap_or_default().into_iter().next();
+        let first = hsm_directories(dir).unwrap_or_default().into_iter().next();
         let is_activated =
             first.and_then(|hsm| Backup::of(&hsm).ok()).is_some_and(|backup| backup.hsm.is_activated());
         if is_activated { Self::OfCluster } else { Self::New }
@@ -32,9 +32,11 @@ impl Users {
 }
 
 /// Prints how to run a cluster and log in. `action` is what was done to the directory, such as `Created`.
-pub(crate) fn run_and_log_in(done: &str, dir: &Path, users: Users) -> Result<(), String> {
-    let (config, applications, dir) = (dir.join(CONFIG), dir.join(PKCS11_CONFIG), dir.display());
-    let mut steps = format!("{done} {dir}\nNext: hsmd run {dir}\n");
+pub(crate) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Result<(), String> {
+    let config = dir.join(CONFIG);
+    let applications = dir.join(PKCS11_CONFIG);
+    let dir = dir.display();
+    let mut steps = format!("{action} {dir}\nNext: hsmd run {dir}\n");
     if config.exists() {
         steps.push_str(&format!("and:  cloudhsm_mgmt_util {}\n", config.display()));
     }
@@ -55,7 +57,9 @@ pub(crate) fn run_and_log_in(done: &str, dir: &Path, users: Users) -> Result<(),
 }
 
 /// Prints the next step for a new member.
-pub(crate) fn run_member(Changed { member, directory, .. }: &Changed) -> Result<(), String> {
+pub(crate) fn print_member_steps(
+    MembershipChange { member, directory, .. }: &MembershipChange,
+) -> Result<(), String> {
     let directory = directory.clone().unwrap_or_default();
     print(&format!(
         "Added {directory} at {}:{}, with the users and keys of the cluster\nNext: hsmd run {directory}\n",
@@ -66,7 +70,9 @@ pub(crate) fn run_member(Changed { member, directory, .. }: &Changed) -> Result<
 }
 
 /// Prints what is left to do after a member was removed.
-pub(crate) fn dispose(Changed { member, directory, members, elsewhere, .. }: &Changed) -> Result<(), String> {
+pub(crate) fn print_removal_steps(
+    MembershipChange { member, directory, members, elsewhere, .. }: &MembershipChange,
+) -> Result<(), String> {
     let mut lines = vec![format!("Removed the HSM at {}:{}\n", member.hostname, member.port)];
     lines
         .extend(directory.iter().map(|kept| format!("Its users and keys are still in {}\n", kept.display())));
@@ -87,9 +93,9 @@ pub(crate) fn dispose(Changed { member, directory, members, elsewhere, .. }: &Ch
 }
 
 /// Prints how to sign the CSR and initialize the cluster.
-pub(crate) fn sign(dir: &Path, csr: &Path) -> Result<(), String> {
+pub(crate) fn print_csr_steps(dir: &Path, csr: &Path) -> Result<(), String> {
     print(&format!(
-        "Made {dir}\nSign {csr} with the owner's CA, then run\n\
+        "Created {dir}\nSign {csr} with the owner's CA, then run\n\
          hsmd cluster initialize --dir {dir} --signed-cert <signed certificate> --trust-anchor customerCA.crt\n",
         dir = dir.display(),
         csr = csr.display()

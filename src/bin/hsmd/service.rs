@@ -9,13 +9,13 @@ use service::account::{self, Ports};
 use service::check::check;
 use service::control::back_up;
 use service::model::names::{AvailabilityZone, ClusterId, Region, SubnetId};
-use service::run::{self, Options};
+use service::run::Options;
 
 use super::{print, runtime, text};
 
 #[derive(Args)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
-pub(crate) struct Service {
+pub(crate) struct ServiceArguments {
     #[command(subcommand)]
     command: Option<Command>,
     /// Account directory, created if it does not exist
@@ -67,8 +67,8 @@ fn subnet_in_zone(text: &str) -> Result<(SubnetId, AvailabilityZone), String> {
     Ok((SubnetId::parse(subnet)?, AvailabilityZone::parse(zone)?))
 }
 
-pub(crate) fn carry_out(service: Service) -> Result<(), String> {
-    let Service {
+pub(crate) fn run(service: ServiceArguments) -> Result<(), String> {
+    let ServiceArguments {
         command,
         dir,
         listen,
@@ -91,5 +91,5 @@ pub(crate) fn carry_out(service: Service) -> Result<(), String> {
     let subnets = subnets.into_iter().collect();
     let account = account::Options { pace, port, ports: hsm_ports, subnets, ..account::Options::default() };
     let options = Options { listen, credentials, default_region: region, account };
-    runtime()?.block_on(run::run(&dir.unwrap_or_default(), options)).map_err(text)
+    runtime()?.block_on(service::run::run(&dir.unwrap_or_default(), options)).map_err(text)
 }

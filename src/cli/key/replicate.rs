@@ -8,7 +8,7 @@ use super::view::{Names, view};
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::session::Session;
 use client::Coverage;
-use protocol::masked::{Existing, ExtractKey, InsertKey, Place};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, OnConflict};
 
 #[derive(Args)]
 pub(in crate::cli) struct Replicate {
@@ -43,7 +43,7 @@ impl Replicate {
         session.connect()?;
         session.insert(
             "Key",
-            InsertKey { object, place: Place::SameHandle, existing: Existing::Replace },
+            InsertKey { object, place: HandleChoice::SameHandle, existing: OnConflict::Replace },
             Coverage::Reachable,
         )?;
         let names = Names::of(session)?;

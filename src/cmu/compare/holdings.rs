@@ -6,7 +6,7 @@ use std::fmt;
 use serde_json::{Value, json};
 
 use crate::foreign::shown;
-use protocol::compare::{KeyPrint, UserPrint, UserPrints};
+use protocol::compare::{KeyFingerprint, UserFingerprint, UserFingerprints};
 use protocol::key::KeyHandle;
 use protocol::user::{UserId, UserType};
 
@@ -52,10 +52,10 @@ impl fmt::Display for Name {
 
 /// Keys in the order of their handles, in pages as the server gave them: a list of all would have to be copied.
 #[derive(Default)]
-pub(in crate::cmu) struct Keys(pub(super) Vec<Vec<KeyPrint>>);
+pub(in crate::cmu) struct Keys(pub(super) Vec<Vec<KeyFingerprint>>);
 
 impl Keys {
-    pub(super) fn iter(&self) -> impl Iterator<Item = &KeyPrint> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &KeyFingerprint> {
         self.0.iter().flatten()
     }
 
@@ -69,7 +69,7 @@ pub(in crate::cmu) struct Holdings {
     pub(in crate::cmu) number: usize,
     pub(in crate::cmu) family: [u8; 16],
     /// Without the AU, which each HSM has of its own.
-    pub(in crate::cmu) users: BTreeMap<Name, UserPrint>,
+    pub(in crate::cmu) users: BTreeMap<Name, UserFingerprint>,
     pub(in crate::cmu) keys: Keys,
     /// Keys that this HSM and another one of its cluster leave as they are.
     pub(super) unordered: BTreeSet<KeyHandle>,
@@ -78,8 +78,8 @@ pub(in crate::cmu) struct Holdings {
 }
 
 impl Holdings {
-    pub(super) fn new(number: usize, UserPrints { family, users }: UserPrints) -> Self {
-        let name = |user: &UserPrint| Name::new(user.user_type, &user.name);
+    pub(super) fn new(number: usize, UserFingerprints { family, users }: UserFingerprints) -> Self {
+        let name = |user: &UserFingerprint| Name::new(user.user_type, &user.name);
         let names = users.iter().map(|user| (user.id, name(user))).collect();
         let users = users.into_iter().filter(|user| user.user_type != UserType::Au);
         let users = users.map(|user| (name(&user), user)).collect();
@@ -106,12 +106,12 @@ impl Holdings {
         self.names.len()
     }
 
-    pub(in crate::cmu) fn owner(&self, key: &KeyPrint) -> Option<&Name> {
+    pub(in crate::cmu) fn owner(&self, key: &KeyFingerprint) -> Option<&Name> {
         self.name(key.owner)
     }
 
     /// In alphabetical order.
-    pub(super) fn sharers(&self, key: &KeyPrint) -> Vec<&Name> {
+    pub(super) fn sharers(&self, key: &KeyFingerprint) -> Vec<&Name> {
         let mut sharers: Vec<_> = key.shared_with.iter().filter_map(|id| self.name(*id)).collect();
         sharers.sort();
         sharers

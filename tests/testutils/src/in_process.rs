@@ -8,14 +8,14 @@ use client::cluster::{Cluster, Dial};
 use client::interrupt::Interrupt;
 use files::config::Config;
 use hsmd::engine::clock::Clock;
-use hsmd::faults::{Direction, Relay, What};
+use hsmd::faults::{FaultKind, FaultSpec, Relay};
 use hsmd::provisioning::backup::Backup;
 use hsmd::provisioning::clone::clone_cluster;
 use hsmd::provisioning::init::{self, Names, NewCluster};
-use hsmd::provisioning::pki::Vouching;
+use hsmd::provisioning::pki::CaChoice;
 use hsmd::serving::probe::Probe;
-use hsmd::serving::run::Running;
-use hsmd::storage::folder::{self, CONFIG};
+use hsmd::serving::run::RunningHsm;
+use hsmd::storage::directory::{CONFIG, hsm_directories};
 use hsmd::storage::settings::HashCost;
 use tempfile::TempDir;
 use tokio::time::sleep;
@@ -43,7 +43,7 @@ pub struct TestCluster {
     directory: TempDir,
     hsm_directories: Vec<PathBuf>,
     servers: Vec<Dial>,
-    hsms: Vec<Option<Running>>,
+    hsms: Vec<Option<RunningHsm>>,
     /// The timeouts of all consoles.
     pub limits: Limits,
     /// The clock of all HSMs.
@@ -84,7 +84,7 @@ impl TestCluster {
     /// Starts the HSMs in a cluster directory.
     async fn add(&mut self, directory: &Path) {
         let config = Config::load(&directory.join(CONFIG)).unwrap();
-        for (hsm, server) in folder::hsm_folders(directory).unwrap().into_iter().zip(config.servers()) {
+        for (hsm, server) in hsm_directories(directory).unwrap().into_iter().zip(config.servers()) {
             let running = run(&hsm, &self.clock).await;
             self.relays.push(Relay::start(&running, any_port()).unwrap());
             self.hsms.push(Some(running));
@@ -120,13 +120,13 @@ impl TestCluster {
         let mut before = Vec::new();
         for server in console.servers().iter().filter(|server| server.is_connected()) {
             let probe = Probe::of(self.hsms[server.number()].as_ref().unwrap());
-            let connections = probe.look().await.connections;
+            let connections = probe.sample().await.connections;
             before.push((probe, connections));
         }
         console.close().await;
         let deadline = Instant::now() + LONG_TIMEOUTS.hello / 5;
         for (probe, before) in before {
-            while probe.look().await.connections >= before && Instant::now() < deadline {
+            while probe.sample().await.connections >= before && Instant::now() < deadline {
                 sleep(Duration::from_millis(5)).await;
             }
         }
@@ -146,15 +146,15 @@ impl TestCluster {
     }
 
     /// Injects a fault. Advancing the clock affects all HSMs.
-    pub async fn inject(&mut self, direction: &Direction) {
+    pub async fn inject(&mut self, direction: &FaultSpec) {
         let number = direction.server.unwrap_or(0);
         match &direction.what {
-            What::Door(door) => self.relays[number].set_door(*door).await.unwrap(),
-            What::Fault(calls, fault) => self.relays[number].fail_after(*calls, *fault),
-            What::Restarts => self.restart(number).await,
-            What::Lacks(lost) => self.hsms[number].as_ref().unwrap().lose(lost.clone()).await.unwrap(),
-            What::ClockAhead(time) => self.clock.advance(*time),
-            What::Condition(_) => panic!("{direction}: only a development cluster supports this"),
+            FaultKind::Door(door) => self.relays[number].set_connection_fault(*door).await.unwrap(),
+            FaultKind::Fault(calls, fault) => self.relays[number].fail_after(*calls, *fault),
+            FaultKind::Restarts => self.restart(number).await,
+            FaultKind::Lacks(lost) => self.hsms[number].as_ref().unwrap().lose(lost.clone()).await.unwrap(),
+            FaultKind::ClockAhead(time) => self.clock.advance(*time),
+            FaultKind::Condition(_) => panic!("{direction}: only a development cluster supports this"),
         }
     }
 
@@ -188,15 +188,15 @@ fn new_cluster(nodes: u32) -> NewCluster {
         port: 2225,
         names: Names::Numbered,
         password_hash: HashCost::LEAST,
-        vouching: Vouching::MadeHere,
+        vouching: CaChoice::MadeHere,
     }
 }
 
 /// Starts an HSM. Retries, because a killed predecessor may still be writing to the store.
-async fn run(directory: &Path, clock: &Clock) -> Running {
+async fn run(directory: &Path, clock: &Clock) -> RunningHsm {
     let deadline = Instant::now() + LONG_TIMEOUTS.hello;
     loop {
-        match Running::start_at(directory, Some(any_port()), clock.clone()).await {
+        match RunningHsm::start_at(directory, Some(any_port()), clock.clone()).await {
             Ok(running) => return running,
             Err(error) => assert!(Instant::now() < deadline, "{error}"),
         }

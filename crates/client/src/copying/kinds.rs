@@ -5,8 +5,8 @@ use crate::cluster::{ServerError, ServerResult};
 use protocol::Operation;
 use protocol::key::KeyHandle;
 use protocol::masked::{
-    ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertUser, Inserted, KeyCopy, MaskedObject,
-    Place, Rows,
+    ExtractKey, ExtractKeys, ExtractUser, HandleChoice, InsertKey, InsertKeys, InsertOutcome, InsertUser,
+    KeyCopy, MaskedObject, Rows,
 };
 use protocol::user::UserId;
 
@@ -43,7 +43,7 @@ pub trait Copyable {
     fn inserted(
         answer: ServerResult<<Self::Insert as Operation>::Reply>,
         count: usize,
-    ) -> ServerResult<Rows<Inserted<Self::Id>>>;
+    ) -> ServerResult<Rows<InsertOutcome<Self::Id>>>;
 }
 
 /// Users.
@@ -74,9 +74,9 @@ impl Copyable for User {
     }
 
     fn inserted(
-        answer: ServerResult<Inserted<UserId>>,
+        answer: ServerResult<InsertOutcome<UserId>>,
         count: usize,
-    ) -> ServerResult<Rows<Inserted<UserId>>> {
+    ) -> ServerResult<Rows<InsertOutcome<UserId>>> {
         rows(answer.map(|inserted| vec![Ok(inserted)]), count)
     }
 }
@@ -96,13 +96,13 @@ impl Copyable for Key {
 
     fn insert(copies: Vec<KeyCopy>) -> Option<InsertKey> {
         let KeyCopy { object, existing } = copies.into_iter().next()?;
-        Some(InsertKey { object, place: Place::SameHandle, existing })
+        Some(InsertKey { object, place: HandleChoice::SameHandle, existing })
     }
 
     fn inserted(
-        answer: ServerResult<Inserted<KeyHandle>>,
+        answer: ServerResult<InsertOutcome<KeyHandle>>,
         count: usize,
-    ) -> ServerResult<Rows<Inserted<KeyHandle>>> {
+    ) -> ServerResult<Rows<InsertOutcome<KeyHandle>>> {
         rows(answer.map(|inserted| vec![Ok(inserted)]), count)
     }
 }
@@ -125,9 +125,9 @@ impl Copyable for Keys {
     }
 
     fn inserted(
-        answer: ServerResult<Rows<Inserted<KeyHandle>>>,
+        answer: ServerResult<Rows<InsertOutcome<KeyHandle>>>,
         count: usize,
-    ) -> ServerResult<Rows<Inserted<KeyHandle>>> {
+    ) -> ServerResult<Rows<InsertOutcome<KeyHandle>>> {
         rows(answer, count)
     }
 }

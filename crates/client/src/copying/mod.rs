@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use crate::cluster::{Cluster, PrepareError, PreparedRequest, ServerError, ServerResult};
 use crate::interrupt::Interrupt;
 use protocol::key::KeyHandle;
-use protocol::masked::{Existing, Inserted, KeyCopy, MAX_BATCH, MAX_BATCH_BYTES, MaskedObject, Rows};
+use protocol::masked::{InsertOutcome, KeyCopy, MAX_BATCH, MAX_BATCH_BYTES, MaskedObject, OnConflict, Rows};
 
 pub use kinds::{Copyable, Key, Keys, User};
 
@@ -23,7 +23,7 @@ pub struct Destination<Id> {
     /// The HSM's number.
     pub number: usize,
     /// The objects to copy. Each says whether it may replace another that is there.
-    pub wanted: BTreeMap<Id, Existing>,
+    pub wanted: BTreeMap<Id, OnConflict>,
     /// New there, or made like the copy.
     pub copied: Vec<Id>,
     /// There already, the same in everything.
@@ -71,7 +71,7 @@ pub struct Control<'a> {
 impl<Id: Copy + Ord> Destination<Id> {
     /// An HSM that has got nothing yet.
     #[must_use]
-    pub fn new(number: usize, wanted: BTreeMap<Id, Existing>) -> Self {
+    pub fn new(number: usize, wanted: BTreeMap<Id, OnConflict>) -> Self {
         let (copied, equal, failed, in_doubt) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         Self { number, wanted, copied, equal, failed, in_doubt, lost: None, bytes: 0 }
     }
@@ -80,7 +80,7 @@ impl<Id: Copy + Ord> Destination<Id> {
         self.lost.is_none() && (after_failure == AfterFailure::GoOn || self.failed.is_empty())
     }
 
-    fn settle(&mut self, ids: &[Id], answer: ServerResult<Rows<Inserted<Id>>>) {
+    fn settle(&mut self, ids: &[Id], answer: ServerResult<Rows<InsertOutcome<Id>>>) {
         let rows = match answer {
             Ok(rows) => rows,
             Err(failure) => {
@@ -93,9 +93,9 @@ impl<Id: Copy + Ord> Destination<Id> {
         };
         for (id, row) in ids.iter().zip(rows) {
             match row {
-                Ok(Inserted::Created(_) | Inserted::Replaced(_)) => self.copied.push(*id),
-                Ok(Inserted::Equal(_)) => self.equal.push(*id),
-                Ok(Inserted::Differs(..)) => self.failed.push((*id, NotCopied::Differs)),
+                Ok(InsertOutcome::Created(_) | InsertOutcome::Replaced(_)) => self.copied.push(*id),
+                Ok(InsertOutcome::Equal(_)) => self.equal.push(*id),
+                Ok(InsertOutcome::Differs(..)) => self.failed.push((*id, NotCopied::Differs)),
                 Err(refusal) => self.failed.push((*id, NotCopied::Failed(ServerError::Refused(refusal)))),
             }
         }

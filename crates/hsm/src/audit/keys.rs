@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::AuditRecord;
-use crate::{Case, Event, Hsm};
+use crate::{Context, Event, Hsm};
 use protocol::Request;
 use protocol::key::{KeyClass, KeyHandle};
 
@@ -53,25 +53,25 @@ impl Hsm {
     }
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Returns the field for a key that the request names, or that one of its events creates.
     pub(super) fn field(&self, key: KeyHandle, request: &Request, events: &[Event]) -> KeyField {
         // AWS's log uses this field even for a public key.
         if let Request::DeleteKey(_) = request {
             return KeyField::Private;
         }
-        let made = |event: &Event| {
+        let created = |event: &Event| {
             let Event::KeyCreated { handle, key, .. } = event else { return None };
             Some((*handle, key.attributes.class))
         };
-        let made: Vec<_> = events.iter().filter_map(made).collect();
+        let created: Vec<_> = events.iter().filter_map(created).collect();
         // Only these requests create two keys, the public one first, and record them together.
         if let (Request::GenerateKey(_) | Request::CreateKeys(_), [_, (private, _)]) =
-            (request, made.as_slice())
+            (request, created.as_slice())
         {
             return KeyField::PublicOf(*private);
         }
-        let class = made.iter().find(|(handle, _)| *handle == key).map(|(_, class)| *class);
+        let class = created.iter().find(|(handle, _)| *handle == key).map(|(_, class)| *class);
         KeyField::of(class.or_else(|| self.hsm.class_of(key)))
     }
 }

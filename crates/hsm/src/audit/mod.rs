@@ -8,16 +8,18 @@ mod text;
 use serde::{Deserialize, Serialize};
 
 use super::hash::sha256;
-use super::{Case, Event, Part, SessionId};
+use super::{BatchItem, Context, Event, SessionId};
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
 use protocol::{Refusal, Request};
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{Broken, Tallied};
 #[cfg(test)]
 pub(crate) use command::MAX_ADDRESSES;
 pub use command::{AuditedCommand, CommandCount};
 pub use keys::KeyField;
-pub use stored::{KeyRecord, Tallied};
+pub use stored::{CountedRecord, KeyRecord};
 
 /// One audit record, with the fields of AWS's log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,8 +70,8 @@ impl AuditRecord {
     #[must_use]
     pub fn first(now: u64) -> Self {
         let opcode = Opcode(0x01);
-        let deed = AuditedCommand { opcode, refusal: None, session: SessionId(0), user: None, key: None };
-        Self { sequence: 0, ..AuditHead::default().next(deed, now, 0) }
+        let command = AuditedCommand { opcode, refusal: None, session: SessionId(0), user: None, key: None };
+        Self { sequence: 0, ..AuditHead::default().next(command, now, 0) }
     }
 
     /// Returns the hash that the next record holds. It covers every field, including the previous hash.
@@ -87,7 +89,7 @@ impl AuditRecord {
 
 /// A break in the hash chain of an audit log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Broken {
+pub enum ChainError {
     /// A record was removed.
     #[error("audit record {0:#x} is missing")]
     Missing(u64),
@@ -104,7 +106,7 @@ pub enum Broken {
 /// # Errors
 ///
 /// Returns the first break in the chain.
-pub fn verify(log: &[AuditRecord]) -> Result<(), Broken> {
+pub fn verify(log: &[AuditRecord]) -> Result<(), ChainError> {
     let mut head = AuditHead::default();
     log.iter().try_for_each(|record| head.follow(record))
 }
@@ -115,15 +117,15 @@ impl AuditHead {
     /// # Errors
     ///
     /// Fails if the record does not continue the chain.
-    pub fn follow(&mut self, record: &AuditRecord) -> Result<(), Broken> {
+    pub fn follow(&mut self, record: &AuditRecord) -> Result<(), ChainError> {
         let next = self.next_sequence();
         // The log of an HSM that an earlier release created has no record 0.
         let is_first = *self == Self::default() && record.sequence == 1;
         if record.sequence != next && !is_first {
-            return Err(Broken::Missing(next));
+            return Err(ChainError::Missing(next));
         }
         if record.previous != self.link {
-            return Err(Broken::Unchained(record.sequence));
+            return Err(ChainError::Unchained(record.sequence));
         }
         *self = record.head();
         Ok(())
@@ -136,8 +138,8 @@ impl AuditHead {
     }
 
     /// Creates the next record of a log that is not empty.
-    pub(super) fn next(&self, deed: AuditedCommand, now: u64, reboots: u32) -> AuditRecord {
-        let AuditedCommand { opcode, refusal, session, user, key } = deed;
+    pub(super) fn next(&self, command: AuditedCommand, now: u64, reboots: u32) -> AuditRecord {
+        let AuditedCommand { opcode, refusal, session, user, key } = command;
         let (key, field) = key.unzip();
         AuditRecord {
             sequence: self.sequence.saturating_add(1),
@@ -155,21 +157,26 @@ impl AuditHead {
     }
 }
 
-impl Case<'_> {
+impl Context<'_> {
     /// Returns what to audit for a finished request: one command for each item, or none if it is not a
     /// management command. `events` are the request's effects.
-    pub(super) fn deeds(&self, request: &Request, parts: &[Part], events: &[Event]) -> Vec<AuditedCommand> {
+    pub(super) fn audited_commands(
+        &self,
+        request: &Request,
+        items: &[BatchItem],
+        events: &[Event],
+    ) -> Vec<AuditedCommand> {
         let Some(opcode) = request.opcode() else { return Vec::new() };
-        let user = request.subject().map(|(user_type, name)| (user_type, shortened(name)));
+        let user = request.subject().map(|(user_type, name)| (user_type, truncate_name(name)));
         let user = user.or_else(|| self.logged_out(request));
-        let deed = |Part { key, refusal }: &Part| AuditedCommand {
+        let command = |BatchItem { key, refusal }: &BatchItem| AuditedCommand {
             opcode: Opcode(opcode),
             session: self.caller,
             refusal: *refusal,
             user: user.clone(),
             key: key.or(request.key()).map(|key| (key, self.field(key, request, events))),
         };
-        parts.iter().map(deed).collect()
+        items.iter().map(command).collect()
     }
 
     /// Returns the user who is logging out, whom the request does not name.
@@ -180,23 +187,23 @@ impl Case<'_> {
 }
 
 /// Truncates a name for the log: a client can send one of any length.
-fn shortened(name: &str) -> String {
+fn truncate_name(name: &str) -> String {
     name.chars().take(64).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{AuditRecord, AuditedCommand, Broken, KeyField, Opcode, SessionId, verify};
+    use super::{AuditRecord, AuditedCommand, ChainError, KeyField, Opcode, SessionId, verify};
     use protocol::key::KeyHandle;
 
     /// Builds a log of key generations. A `None` field is a record as earlier releases wrote it.
     fn log(first: Option<AuditRecord>, fields: &[Option<KeyField>]) -> Vec<AuditRecord> {
         let mut head = first.as_ref().map(AuditRecord::head).unwrap_or_default();
         let key = Some((KeyHandle(6), KeyField::Private));
-        let deed =
+        let command =
             AuditedCommand { opcode: Opcode(0x17), refusal: None, session: SessionId(1), user: None, key };
         let record = |field: &Option<KeyField>| {
-            let record = AuditRecord { field: *field, ..head.next(deed.clone(), 0, 1) };
+            let record = AuditRecord { field: *field, ..head.next(command.clone(), 0, 1) };
             head = record.head();
             record
         };
@@ -205,13 +212,13 @@ mod tests {
     }
 
     #[test]
-    fn a_log_goes_on_that_an_earlier_release_began() {
+    fn a_log_of_an_earlier_release_can_be_continued() {
         let earlier = log(None, &[None, None, Some(KeyField::Private)]);
         assert_eq!(earlier[0].sequence, 1);
         assert_eq!(verify(&earlier), Ok(()));
-        assert_eq!(verify(&earlier[1..]), Err(Broken::Missing(0)));
+        assert_eq!(verify(&earlier[1..]), Err(ChainError::Missing(0)));
         let renamed = AuditRecord { field: Some(KeyField::Private), ..earlier[0].clone() };
-        assert_eq!(verify(&[renamed, earlier[1].clone()]), Err(Broken::Unchained(2)));
+        assert_eq!(verify(&[renamed, earlier[1].clone()]), Err(ChainError::Unchained(2)));
     }
 
     #[test]
@@ -219,6 +226,6 @@ mod tests {
         let new = log(Some(AuditRecord::first(7)), &[Some(KeyField::Private)]);
         assert_eq!(new.iter().map(|record| record.sequence).collect::<Vec<_>>(), [0, 1]);
         assert_eq!(verify(&new), Ok(()));
-        assert_eq!(verify(&new[1..]), Err(Broken::Unchained(1)), "number 0 was removed");
+        assert_eq!(verify(&new[1..]), Err(ChainError::Unchained(1)), "number 0 was removed");
     }
 }

@@ -7,7 +7,7 @@ use crate::{CommandCount, Event};
 
 /// The stored form of a record that counts the commands of unauthenticated clients.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tallied {
+pub struct CountedRecord {
     record: AuditRecord,
     tally: CommandCount,
 }
@@ -20,7 +20,7 @@ pub struct KeyRecord {
     tally: Option<CommandCount>,
 }
 
-impl Tallied {
+impl CountedRecord {
     /// Returns the record's sequence number.
     #[must_use]
     pub fn sequence(&self) -> u64 {
@@ -29,7 +29,7 @@ impl Tallied {
 
     /// Returns the complete record, including its count.
     #[must_use]
-    pub fn whole(&self) -> AuditRecord {
+    pub fn to_record(&self) -> AuditRecord {
         AuditRecord { tally: Some(self.tally.clone()), ..self.record.clone() }
     }
 }
@@ -43,18 +43,19 @@ impl KeyRecord {
 
     /// Returns the complete record, including its key field and count.
     #[must_use]
-    pub fn whole(&self) -> AuditRecord {
+    pub fn to_record(&self) -> AuditRecord {
         AuditRecord { field: Some(self.field), tally: self.tally.clone(), ..self.record.clone() }
     }
 }
 
 impl From<AuditRecord> for Event {
     fn from(whole: AuditRecord) -> Self {
-        let (field, tally) = (whole.field, whole.tally.clone());
+        let field = whole.field;
+        let tally = whole.tally.clone();
         let record = AuditRecord { field: None, tally: None, ..whole };
         match (field, tally) {
             (None, None) => Self::Recorded(record),
-            (None, Some(tally)) => Self::Tallied(Tallied { record, tally }),
+            (None, Some(tally)) => Self::Tallied(CountedRecord { record, tally }),
             (Some(field), tally) => Self::KeyRecorded(KeyRecord { record, field, tally }),
         }
     }
@@ -68,8 +69,8 @@ impl Event {
             return Some(record.clone());
         }
         if let Self::Tallied(tallied) = self {
-            return Some(tallied.whole());
+            return Some(tallied.to_record());
         }
-        if let Self::KeyRecorded(of_key) = self { Some(of_key.whole()) } else { None }
+        if let Self::KeyRecorded(key_record) = self { Some(key_record.to_record()) } else { None }
     }
 }

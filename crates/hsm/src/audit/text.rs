@@ -10,7 +10,7 @@ use protocol::Operation;
 use protocol::key::ShareKey;
 
 /// The maximum length of a record's text, unless it has a count.
-const FIELDS: usize = 512;
+const TEXT_CAPACITY: usize = 512;
 
 const SUCCESS: (u32, &str) = (0, "HSM Return: SUCCESS");
 
@@ -35,7 +35,7 @@ impl AuditRecord {
     /// This wording can never change, or older logs would no longer verify.
     pub(super) fn hashed(&self) -> String {
         // Allocate once: a growing string is copied, and the old buffer has to be wiped.
-        let mut fields = String::with_capacity(FIELDS);
+        let mut fields = String::with_capacity(TEXT_CAPACITY);
         // Writing to a string cannot fail.
         let _ = self.write(&mut fields);
         if let Some(tally) = &self.tally {
@@ -139,7 +139,9 @@ impl fmt::Display for Opcode {
 fn clock(micros: u64) -> String {
     let nanos = i128::from(micros).saturating_mul(1000);
     let Ok(time) = OffsetDateTime::from_unix_timestamp_nanos(nanos) else { return String::new() };
-    let (year, month, day) = (time.year() % 100, u8::from(time.month()), time.day());
+    let year = time.year() % 100;
+    let month = u8::from(time.month());
+    let day = time.day();
     let (hour, minute, second, micro) = time.to_hms_micro();
     // `format!` is faster than the `time` crate's formatting, and a log has many records.
     format!("{month:02}/{day:02}/{year:02} {hour:02}:{minute:02}:{second:02}.{micro:06}")
@@ -159,8 +161,8 @@ mod tests {
     #[test]
     fn every_recorded_operation_has_a_name() {
         // Creating a CO, generating a pair and unlocking a user have opcodes that are not in the table.
-        let by_a_field = [0x04, 0x19, 0x1008].map(Some);
-        for code in Request::OPCODES.iter().chain(&by_a_field).copied().flatten() {
+        let not_in_table = [0x04, 0x19, 0x1008].map(Some);
+        for code in Request::OPCODES.iter().chain(&not_in_table).copied().flatten() {
             assert_ne!(Opcode(code).name(), "UNKNOWN", "{code:#x}");
         }
     }
@@ -168,7 +170,7 @@ mod tests {
     /// A record of AWS's as text, and its time, sequence number and reboot counter.
     type Sample = (&'static str, AuditRecord, (u64, u64, u32));
 
-    fn come_out_as_they_stand(samples: impl IntoIterator<Item = Sample>) {
+    fn assert_formatted(samples: impl IntoIterator<Item = Sample>) {
         for (text, record, (time, sequence, reboots)) in samples {
             assert_eq!(AuditRecord { time, sequence, reboots, ..record }.to_string(), text);
         }
@@ -177,9 +179,9 @@ mod tests {
     /// The samples from the audit log page of AWS's guide, with the response to an unknown name that logs
     /// have had since 2019.
     #[test]
-    fn the_originals_logins_come_out_as_they_stand() {
+    fn login_records_match_aws_samples() {
         let user = |name: &str| Some((UserType::Cu, name.to_owned()));
-        come_out_as_they_stand([
+        assert_formatted([
             (
                 "Time: 01/24/18 17:41:39.037255, usecs:1516815699037255\n\
                 Sequence No : 0x4\n\
@@ -221,8 +223,8 @@ mod tests {
 
     /// The first sample is from AWS's guide. The second is from a real log, with tabs replaced by spaces.
     #[test]
-    fn the_originals_other_records_come_out_as_they_stand() {
-        come_out_as_they_stand([
+    fn other_records_match_aws_samples() {
+        assert_formatted([
             (
                 "Time: 12/19/17 21:01:17.140812, usecs:1513717277140812\n\
                 Sequence No : 0x1\n\
@@ -304,7 +306,8 @@ mod tests {
         user: Option<(UserType, String)>,
         key: Option<(KeyHandle, KeyField)>,
     ) -> AuditRecord {
-        let deed = AuditedCommand { opcode: Opcode(opcode), refusal: None, session: SessionId(1), user, key };
-        AuditHead::default().next(deed, 0, 1)
+        let command =
+            AuditedCommand { opcode: Opcode(opcode), refusal: None, session: SessionId(1), user, key };
+        AuditHead::default().next(command, 0, 1)
     }
 }

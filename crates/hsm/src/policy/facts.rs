@@ -43,7 +43,7 @@ impl Facts<'_> {
                 self.new_keys().any(|key| key.key_type == KeyType::GenericSecret && key.value_len > 800)
             }
             Rule::AsymmetricKeyQuota => self.exceeds_asymmetric_keys(3_333),
-            Rule::SharingQuota => self.exceeds_sharers(7),
+            Rule::SharingQuota => self.exceeds_shared_users(7),
             Rule::Hsm1KeyQuota => self.exceeds_keys(HSM1_KEYS),
             Rule::Hsm1UserQuota => self.exceeds_users(HSM1_USERS),
             Rule::MlDsa => keys().any(|key| key.key_type == KeyType::MlDsa),
@@ -143,7 +143,7 @@ impl Facts<'_> {
     }
 
     /// Copies are exempt, so that a key from hsm1.medium still reaches every member.
-    fn exceeds_sharers(&self, quota: usize) -> bool {
+    fn exceeds_shared_users(&self, quota: usize) -> bool {
         self.events.iter().any(|event| match event {
             Event::KeyCreated { key, .. } => !self.is_copy() && key.shared_with.len() > quota,
             Event::KeyShared { handle, users, sharing: Sharing::Share } => {

@@ -36,13 +36,13 @@ struct Line {
     public_key: Option<u32>,
     /// Present only in records that summarize the commands of unauthenticated clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    strangers: Option<Strangers>,
+    strangers: Option<UnauthenticatedCommands>,
     previous: String,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Strangers {
+struct UnauthenticatedCommands {
     count: u64,
     from: BTreeSet<IpAddr>,
     /// Whether there were more source addresses than `from` lists.
@@ -69,14 +69,12 @@ pub fn write(record: &AuditRecord) -> String {
         key: record.key.map(|key| key.0),
         private_key,
         public_key,
-        strangers: record.tally.clone().map(|CommandCount { count, addresses, others }| Strangers {
-            count,
-            from: addresses,
-            others,
+        strangers: record.tally.clone().map(|CommandCount { count, addresses, others }| {
+            UnauthenticatedCommands { count, from: addresses, others }
         }),
         previous: HEXLOWER.encode(&record.previous),
     };
-    ascii(&line)
+    to_ascii_json(&line)
 }
 
 const SUCCESS: &str = "HSM Return: SUCCESS";
@@ -90,7 +88,7 @@ pub fn read(text: &str) -> Option<AuditRecord> {
         code => Some(*Refusal::ALL.iter().find(|refusal| refusal.code() == code)?),
     };
     let user = line.user_type.zip(line.user).map(|(user_type, name)| (UserType::parse(&user_type), name));
-    let tally = line.strangers.map(|Strangers { count, from, others }| CommandCount {
+    let tally = line.strangers.map(|UnauthenticatedCommands { count, from, others }| CommandCount {
         count,
         addresses: from,
         others,
@@ -109,7 +107,7 @@ pub fn read(text: &str) -> Option<AuditRecord> {
         refusal,
         user,
         key: line.key.map(KeyHandle),
-        previous: link(&line.previous)?,
+        previous: parse_hash(&line.previous)?,
         field,
         tally,
     };
@@ -117,7 +115,7 @@ pub fn read(text: &str) -> Option<AuditRecord> {
 }
 
 /// Serializes a value as ASCII-only JSON, so that a terminal finds no control characters in it.
-pub(super) fn ascii(value: &impl Serialize) -> String {
+pub(super) fn to_ascii_json(value: &impl Serialize) -> String {
     let text = serde_json::to_string(value).unwrap_or_default();
     let escaped = |symbol: char| match symbol {
         ' '..='~' => symbol.to_string(),
@@ -127,7 +125,7 @@ pub(super) fn ascii(value: &impl Serialize) -> String {
 }
 
 /// Parses the hexadecimal hash of a record.
-pub(super) fn link(text: &str) -> Option<[u8; 32]> {
+pub(super) fn parse_hash(text: &str) -> Option<[u8; 32]> {
     HEXLOWER.decode(text.as_bytes()).ok()?.try_into().ok()
 }
 
@@ -160,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_is_read_as_it_was_written_and_only_so() {
+    fn records_round_trip_and_altered_lines_are_rejected() {
         let line = write(&record());
         assert!(line.bytes().all(|byte| (b' '..=b'~').contains(&byte)), "{line}");
         assert_eq!(read(&line), Some(record()));

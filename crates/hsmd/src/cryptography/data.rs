@@ -18,13 +18,16 @@ use protocol::key::{Hash, KeyType};
 use protocol::wrap::WrappedBytes;
 use protocol::wrapping::WrapMechanism;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{authenticate, data::Unfit};
+
 /// The error for a key, mechanism and data that do not match, or for altered data. It deliberately does not
 /// say which.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the data does not fit the key and the mechanism")]
-pub struct Unfit;
+pub struct CipherError;
 
-impl From<Unspecified> for Unfit {
+impl From<Unspecified> for CipherError {
     fn from(_: Unspecified) -> Self {
         Self
     }
@@ -35,29 +38,32 @@ impl From<Unspecified> for Unfit {
 /// # Errors
 ///
 /// Fails if the key, mechanism and data do not match.
-pub fn encrypt(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<WrappedBytes, Unfit> {
-    let unbound = || unbound(mechanism.key_type(), key);
+pub fn encrypt(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<WrappedBytes, CipherError> {
+    let cipher_key = || cipher_key(mechanism.key_type(), key);
     let (cipher, context) = match mechanism {
         CipherMechanism::AesGcm(_) | CipherMechanism::RsaPkcs | CipherMechanism::RsaOaep(_) => {
             return wrap(mechanism, key, data);
         }
         CipherMechanism::RsaRaw => {
-            return Ok(WrappedBytes { bytes: raw::encrypt(key, data).map_err(|_| Unfit)?, iv: Vec::new() });
+            return Ok(WrappedBytes {
+                bytes: raw::encrypt(key, data).map_err(|_| CipherError)?,
+                iv: Vec::new(),
+            });
         }
         CipherMechanism::AesCbc(iv) => {
-            (EncryptingKey::cbc(unbound()?)?, EncryptionContext::Iv128(FixedLength::from(*iv)))
+            (EncryptingKey::cbc(cipher_key()?)?, EncryptionContext::Iv128(FixedLength::from(*iv)))
         }
         CipherMechanism::AesCtr(counter) => {
-            (EncryptingKey::ctr(unbound()?)?, EncryptionContext::Iv128(FixedLength::from(*counter)))
+            (EncryptingKey::ctr(cipher_key()?)?, EncryptionContext::Iv128(FixedLength::from(*counter)))
         }
         CipherMechanism::AesEcb | CipherMechanism::TripleDesEcb => {
-            (EncryptingKey::ecb(unbound()?)?, EncryptionContext::None)
+            (EncryptingKey::ecb(cipher_key()?)?, EncryptionContext::None)
         }
         CipherMechanism::TripleDesCbc(iv) => {
-            (EncryptingKey::cbc(unbound()?)?, EncryptionContext::Iv64(FixedLength::from(*iv)))
+            (EncryptingKey::cbc(cipher_key()?)?, EncryptionContext::Iv64(FixedLength::from(*iv)))
         }
     };
-    must_be_blocks(mechanism, data)?;
+    check_block_alignment(mechanism, data)?;
     let mut bytes = data.to_vec();
     if !bytes.is_empty() {
         cipher.less_safe_encrypt(&mut bytes, context)?;
@@ -74,38 +80,38 @@ pub fn decrypt(
     mechanism: &CipherMechanism,
     key: &[u8],
     encrypted: &WrappedBytes,
-) -> Result<Zeroizing<Vec<u8>>, Unfit> {
-    let unbound = || unbound(mechanism.key_type(), key);
+) -> Result<Zeroizing<Vec<u8>>, CipherError> {
+    let cipher_key = || cipher_key(mechanism.key_type(), key);
     let (cipher, context) = match mechanism {
         CipherMechanism::AesGcm(gcm) => {
             let mechanism = WrapMechanism::AesGcm(gcm.clone());
-            return wrapping::unwrap(&mechanism, WrappingKey::Aes(key), encrypted).map_err(|_| Unfit);
+            return wrapping::unwrap(&mechanism, WrappingKey::Aes(key), encrypted).map_err(|_| CipherError);
         }
         CipherMechanism::RsaPkcs => {
             return wrapping::unwrap(&WrapMechanism::RsaPkcs, WrappingKey::RsaPrivate(key), encrypted)
-                .map_err(|_| Unfit);
+                .map_err(|_| CipherError);
         }
         CipherMechanism::RsaOaep(hash) => {
             return wrapping::unwrap(&WrapMechanism::RsaOaep(*hash), WrappingKey::RsaPrivate(key), encrypted)
-                .map_err(|_| Unfit);
+                .map_err(|_| CipherError);
         }
         CipherMechanism::RsaRaw => {
-            return raw::decrypt(key, &encrypted.bytes).map(Zeroizing::new).map_err(|_| Unfit);
+            return raw::decrypt(key, &encrypted.bytes).map(Zeroizing::new).map_err(|_| CipherError);
         }
         CipherMechanism::AesCbc(iv) => {
-            (DecryptingKey::cbc(unbound()?)?, DecryptionContext::Iv128(FixedLength::from(*iv)))
+            (DecryptingKey::cbc(cipher_key()?)?, DecryptionContext::Iv128(FixedLength::from(*iv)))
         }
         CipherMechanism::AesCtr(counter) => {
-            (DecryptingKey::ctr(unbound()?)?, DecryptionContext::Iv128(FixedLength::from(*counter)))
+            (DecryptingKey::ctr(cipher_key()?)?, DecryptionContext::Iv128(FixedLength::from(*counter)))
         }
         CipherMechanism::AesEcb | CipherMechanism::TripleDesEcb => {
-            (DecryptingKey::ecb(unbound()?)?, DecryptionContext::None)
+            (DecryptingKey::ecb(cipher_key()?)?, DecryptionContext::None)
         }
         CipherMechanism::TripleDesCbc(iv) => {
-            (DecryptingKey::cbc(unbound()?)?, DecryptionContext::Iv64(FixedLength::from(*iv)))
+            (DecryptingKey::cbc(cipher_key()?)?, DecryptionContext::Iv64(FixedLength::from(*iv)))
         }
     };
-    must_be_blocks(mechanism, &encrypted.bytes)?;
+    check_block_alignment(mechanism, &encrypted.bytes)?;
     let mut data = Zeroizing::new(encrypted.bytes.clone());
     if !data.is_empty() {
         cipher.decrypt(&mut data, context)?;
@@ -118,7 +124,7 @@ pub fn decrypt(
 /// # Errors
 ///
 /// Fails if the key is not valid for the mechanism.
-pub fn authenticate(mechanism: MacMechanism, key: &[u8], data: &[u8]) -> Result<Vec<u8>, Unfit> {
+pub fn compute_mac(mechanism: MacMechanism, key: &[u8], data: &[u8]) -> Result<Vec<u8>, CipherError> {
     match mechanism {
         MacMechanism::Hmac(hash) => Ok(hmac::sign(&hmac_key(hash, key), data).as_ref().to_vec()),
         MacMechanism::AesCmac => Ok(cmac::sign(&cmac_key(key)?, data)?.as_ref().to_vec()),
@@ -130,14 +136,14 @@ pub fn authenticate(mechanism: MacMechanism, key: &[u8], data: &[u8]) -> Result<
 /// # Errors
 ///
 /// Fails if the MAC is wrong, or the key is not valid for the mechanism.
-pub fn verify(mechanism: MacMechanism, key: &[u8], data: &[u8], code: &[u8]) -> Result<(), Unfit> {
+pub fn verify(mechanism: MacMechanism, key: &[u8], data: &[u8], tag: &[u8]) -> Result<(), CipherError> {
     match mechanism {
-        MacMechanism::Hmac(hash) => Ok(hmac::verify(&hmac_key(hash, key), data, code)?),
-        MacMechanism::AesCmac => Ok(cmac::verify(&cmac_key(key)?, data, code)?),
+        MacMechanism::Hmac(hash) => Ok(hmac::verify(&hmac_key(hash, key), data, tag)?),
+        MacMechanism::AesCmac => Ok(cmac::verify(&cmac_key(key)?, data, tag)?),
     }
 }
 
-fn wrap(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<WrappedBytes, Unfit> {
+fn wrap(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<WrappedBytes, CipherError> {
     let (mechanism, key) = match mechanism {
         CipherMechanism::AesGcm(gcm) => (WrapMechanism::AesGcm(gcm.clone()), WrappingKey::Aes(key)),
         CipherMechanism::RsaPkcs => (WrapMechanism::RsaPkcs, WrappingKey::RsaPublic(key)),
@@ -147,24 +153,24 @@ fn wrap(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<WrappedB
         | CipherMechanism::AesCtr(_)
         | CipherMechanism::RsaRaw
         | CipherMechanism::TripleDesEcb
-        | CipherMechanism::TripleDesCbc(_) => return Err(Unfit),
+        | CipherMechanism::TripleDesCbc(_) => return Err(CipherError),
     };
-    wrapping::wrap(&mechanism, key, data).map_err(|_| Unfit)
+    wrapping::wrap(&mechanism, key, data).map_err(|_| CipherError)
 }
 
-fn must_be_blocks(mechanism: &CipherMechanism, data: &[u8]) -> Result<(), Unfit> {
+fn check_block_alignment(mechanism: &CipherMechanism, data: &[u8]) -> Result<(), CipherError> {
     let is_stream = matches!(mechanism, CipherMechanism::AesCtr(_));
-    if is_stream || data.len().is_multiple_of(mechanism.block()) { Ok(()) } else { Err(Unfit) }
+    if is_stream || data.len().is_multiple_of(mechanism.block()) { Ok(()) } else { Err(CipherError) }
 }
 
-fn unbound(key_type: KeyType, key: &[u8]) -> Result<UnboundCipherKey, Unfit> {
+fn cipher_key(key_type: KeyType, key: &[u8]) -> Result<UnboundCipherKey, CipherError> {
     let algorithm = match (key_type, key.len()) {
         (KeyType::Aes, 16) => &AES_128,
         (KeyType::Aes, 24) => &AES_192,
         (KeyType::Aes, 32) => &AES_256,
         #[expect(deprecated, reason = "AWS supports 3DES for old data")]
         (KeyType::TripleDes, _) => &DES_EDE3_FOR_LEGACY_USE_ONLY,
-        _ => return Err(Unfit),
+        _ => return Err(CipherError),
     };
     Ok(UnboundCipherKey::new(algorithm, key)?)
 }
@@ -180,12 +186,12 @@ fn hmac_key(hash: Hash, key: &[u8]) -> hmac::Key {
     hmac::Key::new(algorithm, key)
 }
 
-fn cmac_key(key: &[u8]) -> Result<cmac::Key, Unfit> {
+fn cmac_key(key: &[u8]) -> Result<cmac::Key, CipherError> {
     let algorithm = match key.len() {
         16 => cmac::AES_128,
         24 => cmac::AES_192,
         32 => cmac::AES_256,
-        _ => return Err(Unfit),
+        _ => return Err(CipherError),
     };
     Ok(cmac::Key::new(algorithm, key)?)
 }

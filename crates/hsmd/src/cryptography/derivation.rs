@@ -7,9 +7,9 @@ use aws_lc_rs::agreement::{PrivateKey, UnparsedPublicKey, agree};
 use aws_lc_rs::digest::Context;
 use zeroize::Zeroizing;
 
-use super::data::{Unfit, authenticate};
+use super::data::{CipherError, compute_mac};
 use super::keys::ec::{Group, curve_of_private};
-use super::keys::{Fresh, NotAKey, p224, secret};
+use super::keys::{InvalidKeyError, PlaintextKey, p224, secret};
 use crypto::digest::algorithm;
 use protocol::cipher::MacMechanism;
 use protocol::derivation::{Derivation, X963};
@@ -24,87 +24,88 @@ pub fn derive(
     derivation: &Derivation,
     base: &[u8],
     (key_type, bytes): (KeyType, u32),
-) -> Result<Fresh, NotAKey> {
+) -> Result<PlaintextKey, InvalidKeyError> {
     // Check the length before doing any work.
-    let length = usize::try_from(bytes).ok().filter(|length| *length <= LONGEST).ok_or(NotAKey)?;
+    let length =
+        usize::try_from(bytes).ok().filter(|length| *length <= MAX_KEY_LEN).ok_or(InvalidKeyError)?;
     let value = match derivation {
-        Derivation::Agreement { public, kdf } => agree_with(base, public, kdf.as_ref(), length),
+        Derivation::Agreement { public, kdf } => ecdh(base, public, kdf.as_ref(), length),
         Derivation::Counter { mechanism, before, counter_bytes, after } => {
-            count_codes(*mechanism, base, (before, *counter_bytes, after), length)
+            counter_kdf(*mechanism, base, (before, *counter_bytes, after), length)
         }
     };
-    Ok(secret(key_type, &value.map_err(|_| NotAKey)?)?.made_here())
+    Ok(secret(key_type, &value.map_err(|_| InvalidKeyError)?)?.mark_generated())
 }
 
 /// The maximum length of a secret key, in bytes.
-const LONGEST: usize = 3584;
+const MAX_KEY_LEN: usize = 3584;
 
 /// Computes the ECDH shared secret, and applies the KDF if there is one.
-fn agree_with(
+fn ecdh(
     pkcs8: &[u8],
     public: &[u8],
     kdf: Option<&X963>,
     length: usize,
-) -> Result<Zeroizing<Vec<u8>>, Unfit> {
-    let derive = |common: &[u8]| match kdf {
-        Some(kdf) => stretch(kdf, common, length),
+) -> Result<Zeroizing<Vec<u8>>, CipherError> {
+    let derive = |shared_secret: &[u8]| match kdf {
+        Some(kdf) => x963_kdf(kdf, shared_secret, length),
         // PKCS #11 drops the leading bytes of a secret that is too long.
         None => {
-            let end = common.len().checked_sub(length).and_then(|start| common.get(start..));
-            Ok(Zeroizing::new(end.ok_or(Unfit)?.to_vec()))
+            let end = shared_secret.len().checked_sub(length).and_then(|start| shared_secret.get(start..));
+            Ok(Zeroizing::new(end.ok_or(CipherError)?.to_vec()))
         }
     };
-    let curve = curve_of_private(pkcs8).map_err(|_| Unfit)?;
+    let curve = curve_of_private(pkcs8).map_err(|_| CipherError)?;
     if curve == Curve::P224 {
-        let public = p224::Public::from_point(public).map_err(|_| Unfit)?;
-        return derive(&p224::Private::parse(pkcs8).map_err(|_| Unfit)?.agree(&public));
+        let public = p224::Public::from_point(public).map_err(|_| CipherError)?;
+        return derive(&p224::Private::parse(pkcs8).map_err(|_| CipherError)?.agree(&public));
     }
-    let algorithm = Group::of(curve).ok().and_then(|group| group.agreement).ok_or(Unfit)?;
-    let private = PrivateKey::from_private_key_der(algorithm, pkcs8).map_err(|_| Unfit)?;
-    agree(&private, UnparsedPublicKey::new(algorithm, public), Unfit, derive)
+    let algorithm = Group::of(curve).ok().and_then(|group| group.agreement).ok_or(CipherError)?;
+    let private = PrivateKey::from_private_key_der(algorithm, pkcs8).map_err(|_| CipherError)?;
+    agree(&private, UnparsedPublicKey::new(algorithm, public), CipherError, derive)
 }
 
 /// Applies the X9.63 KDF (SEC 1, 3.6.1).
-fn stretch(
+fn x963_kdf(
     X963 { hash, shared_info }: &X963,
-    common: &[u8],
+    shared_secret: &[u8],
     length: usize,
-) -> Result<Zeroizing<Vec<u8>>, Unfit> {
+) -> Result<Zeroizing<Vec<u8>>, CipherError> {
     join_blocks(length, |counter| {
         let mut context = Context::new(algorithm(*hash));
-        [common, &counter.to_be_bytes(), shared_info].iter().for_each(|part| context.update(part));
+        [shared_secret, &counter.to_be_bytes(), shared_info].iter().for_each(|part| context.update(part));
         Ok(context.finish())
     })
 }
 
 /// Applies the counter-mode KDF (SP 800-108, 4.1).
-fn count_codes(
+fn counter_kdf(
     mechanism: MacMechanism,
     key: &[u8],
     (before, counter_bytes, after): (&[u8], u8, &[u8]),
     length: usize,
-) -> Result<Zeroizing<Vec<u8>>, Unfit> {
+) -> Result<Zeroizing<Vec<u8>>, CipherError> {
     // Even a one-byte counter is enough for the longest key.
-    let left_out = size_of::<u32>().checked_sub(usize::from(counter_bytes)).filter(|left_out| *left_out < 4);
-    let left_out = left_out.ok_or(Unfit)?;
+    let skipped = size_of::<u32>().checked_sub(usize::from(counter_bytes)).filter(|skipped| *skipped < 4);
+    let skipped = skipped.ok_or(CipherError)?;
     join_blocks(length, |counter| {
         let counter = counter.to_be_bytes();
-        authenticate(mechanism, key, &[before, counter.get(left_out..).ok_or(Unfit)?, after].concat())
+        compute_mac(mechanism, key, &[before, counter.get(skipped..).ok_or(CipherError)?, after].concat())
     })
 }
 
 /// Concatenates the blocks numbered from 1, and returns the first `length` bytes.
 fn join_blocks<B: AsRef<[u8]>>(
     length: usize,
-    block: impl Fn(u32) -> Result<B, Unfit>,
-) -> Result<Zeroizing<Vec<u8>>, Unfit> {
-    let mut all = Zeroizing::new(Vec::with_capacity(length));
+    block: impl Fn(u32) -> Result<B, CipherError>,
+) -> Result<Zeroizing<Vec<u8>>, CipherError> {
+    let mut output = Zeroizing::new(Vec::with_capacity(length));
     for counter in 1.. {
-        let left = length.saturating_sub(all.len());
-        if left == 0 {
+        let remaining = length.saturating_sub(output.len());
+        if remaining == 0 {
             break;
         }
-        all.extend(block(counter)?.as_ref().iter().take(left));
+        output.extend(block(counter)?.as_ref().iter().take(remaining));
     }
-    Ok(all)
+    Ok(output)
 }

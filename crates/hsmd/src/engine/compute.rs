@@ -5,8 +5,8 @@ use zeroize::Zeroizing;
 
 use crate::cryptography::data;
 use crate::cryptography::derivation::derive;
-use crate::cryptography::keys::{self, Fresh};
-use crate::cryptography::signing::{self, NotVerified};
+use crate::cryptography::keys::{self, PlaintextKey};
+use crate::cryptography::signing::{self, VerifyError};
 use crate::cryptography::wrapping::{NotWrapped, WrappingKey, unwrap, unwrap_key, wrap};
 use crate::storage::vault::Vault;
 use crypto::sealing::{seal, seal_data};
@@ -125,7 +125,7 @@ fn decrypting<'a>(mechanism: &WrapMechanism, value: &'a [u8]) -> WrappingKey<'a>
     if is_rsa { WrappingKey::RsaPrivate(value) } else { WrappingKey::Aes(value) }
 }
 
-fn keep(vault: &Vault, Fresh { attributes, value }: Fresh) -> Result<Computed, Refusal> {
+fn keep(vault: &Vault, PlaintextKey { attributes, value }: PlaintextKey) -> Result<Computed, Refusal> {
     let material = vault.keep(&value).map_err(|_| Refusal::OutOfResources)?;
     Ok(Computed::Key(Box::new(NewKey { attributes, material })))
 }
@@ -134,11 +134,11 @@ fn open(vault: &Vault, material: &Material) -> Result<Zeroizing<Vec<u8>>, Refusa
     vault.value(material).map_err(|_| Refusal::OutOfResources)
 }
 
-impl From<NotVerified> for Refusal {
-    fn from(reason: NotVerified) -> Self {
+impl From<VerifyError> for Refusal {
+    fn from(reason: VerifyError) -> Self {
         match reason {
-            NotVerified::Unfit(_) => Self::KeyUnfit,
-            NotVerified::Wrong => Self::BadSignature,
+            VerifyError::Unfit(_) => Self::KeyUnfit,
+            VerifyError::Wrong => Self::BadSignature,
         }
     }
 }

@@ -12,12 +12,12 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use super::damage::{is_counted, loses_request, respond};
 use super::fault::Fault;
 use super::plan::Plan;
-use wire::frame::{self, Frames, MAX_ANSWER, MAX_BATCH_CALL, frames};
+use wire::frame::{self, Frames, MAX_BATCH_CALL, MAX_RESPONSE, frames};
 use wire::verifier::{Trust, client_config};
 
 /// Relays frames until either side closes. An error ends only this connection.
 pub(super) async fn serve(tcp: TcpStream, tls: TlsAcceptor, plan: &Plan) -> Option<()> {
-    let _open = Open::count(&plan.open);
+    let _open = OpenGuard::count(&plan.open);
     tcp.set_nodelay(true).ok()?;
     let mut client = frames(tls.accept(tcp).await.ok()?, MAX_BATCH_CALL);
     let hsm = plan.state().hsm;
@@ -25,25 +25,25 @@ pub(super) async fn serve(tcp: TcpStream, tls: TlsAcceptor, plan: &Plan) -> Opti
     tcp.set_nodelay(true).ok()?;
     // The HSM is local and under test, so its certificate is not verified.
     let tls = TlsConnector::from(Arc::new(client_config(Trust::Nobody, None).ok()?));
-    let mut hsm = frames(tls.connect(ServerName::from(hsm.ip()), tcp).await.ok()?, MAX_ANSWER);
+    let mut hsm = frames(tls.connect(ServerName::from(hsm.ip()), tcp).await.ok()?, MAX_RESPONSE);
     let hello = client.next().await?.ok()?;
-    let welcome = ask(&mut hsm, hello).await?;
+    let welcome = forward(&mut hsm, hello).await?;
     client.send(welcome).await.ok()?;
     while let Some(()) = relay_one(&mut client, &mut hsm, plan).await {}
     Some(())
 }
 
 /// A guard that counts a connection as open until it is dropped.
-struct Open<'a>(&'a AtomicUsize);
+struct OpenGuard<'a>(&'a AtomicUsize);
 
-impl<'a> Open<'a> {
+impl<'a> OpenGuard<'a> {
     fn count(open: &'a AtomicUsize) -> Self {
         open.fetch_add(1, Ordering::SeqCst);
         Self(open)
     }
 }
 
-impl Drop for Open<'_> {
+impl Drop for OpenGuard<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::SeqCst);
     }
@@ -61,12 +61,12 @@ where
     // The HSM may close the connection while it is idle.
     let call = tokio::select! { call = client.next() => call?.ok()?, _ = hsm.next() => return None };
     if frame::decode_call(&call).is_ok_and(|(_, terms)| !is_counted(&terms)) {
-        return client.send(ask(hsm, call).await?).await.ok();
+        return client.send(forward(hsm, call).await?).await.ok();
     }
     let Some(fault) = plan.due(|_| true) else {
-        let answer = ask(hsm, call).await?;
+        let response = forward(hsm, call).await?;
         plan.count_down();
-        return client.send(answer).await.ok();
+        return client.send(response).await.ok();
     };
     if fault == Fault::Dies {
         plan.close().await;
@@ -74,10 +74,10 @@ where
     if loses_request(fault, client).await {
         return None;
     }
-    respond(fault, client, &ask(hsm, call).await?).await
+    respond(fault, client, &forward(hsm, call).await?).await
 }
 
-async fn ask<S: AsyncRead + AsyncWrite + Unpin>(hsm: &mut Frames<S>, call: Bytes) -> Option<Bytes> {
+async fn forward<S: AsyncRead + AsyncWrite + Unpin>(hsm: &mut Frames<S>, call: Bytes) -> Option<Bytes> {
     hsm.send(call).await.ok()?;
     hsm.next().await?.ok()
 }

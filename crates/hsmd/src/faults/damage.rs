@@ -49,18 +49,18 @@ where
         return trickle(client, &framed(response)?).await;
     }
     if fault == Fault::OtherToken {
-        return client.send(anothers(response)?).await.ok();
+        return client.send(with_other_users_token(response)?).await.ok();
     }
-    send_instead(client, &instead(fault, response)?).await;
+    send_raw(client, &corrupted(fault, response)?).await;
     None
 }
 
 /// Returns the bytes that replace a response.
-fn instead(fault: Fault, answer: &[u8]) -> Option<Vec<u8>> {
+fn corrupted(fault: Fault, response: &[u8]) -> Option<Vec<u8>> {
     match fault {
         Fault::HalfFrame => {
-            let mut half = framed(answer)?;
-            half.truncate(half.len().div_ceil(2).max(LENGTH));
+            let mut half = framed(response)?;
+            half.truncate(half.len().div_ceil(2).max(PREFIX_LEN));
             Some(half)
         }
         Fault::Garbage => framed(&[0xff; 40]),
@@ -78,14 +78,14 @@ fn instead(fault: Fault, answer: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// The size of a frame's length prefix.
-const LENGTH: usize = 4;
+const PREFIX_LEN: usize = 4;
 
 fn framed(content: &[u8]) -> Option<Vec<u8>> {
     let length = u32::try_from(content.len()).ok()?.to_be_bytes();
     Some([&length[..], content].concat())
 }
 
-async fn send_instead<C: AsyncRead + AsyncWrite + Unpin>(client: &mut Frames<C>, bytes: &[u8]) {
+async fn send_raw<C: AsyncRead + AsyncWrite + Unpin>(client: &mut Frames<C>, bytes: &[u8]) {
     // Write errors do not matter: the connection is closed next.
     let _ = client.get_mut().write_all(bytes).await;
     let _ = client.get_mut().flush().await;
@@ -101,16 +101,16 @@ async fn trickle<C: AsyncRead + AsyncWrite + Unpin>(client: &mut Frames<C>, byte
 }
 
 /// Changes the user in a response that carries a quorum token. Other responses are unchanged.
-fn anothers(answer: &[u8]) -> Option<Bytes> {
-    let mut answer: Response = frame::decode(answer).ok()?;
-    if let Ok(Some(Reply::GetToken(token))) = &mut answer {
+fn with_other_users_token(response: &[u8]) -> Option<Bytes> {
+    let mut response: Response = frame::decode(response).ok()?;
+    if let Ok(Some(Reply::GetToken(token))) = &mut response {
         "mallory".clone_into(&mut token.about.user);
     }
-    frame::encode(&answer).ok()
+    frame::encode(&response).ok()
 }
 
 /// Sends an SSH banner, to imitate a server of another protocol.
-pub(crate) async fn speak_ssh(mut tcp: TcpStream) {
+pub(crate) async fn send_ssh_banner(mut tcp: TcpStream) {
     // A write error does not matter: the connection is closed next.
     let _ = tcp.write_all(b"SSH-2.0-OpenSSH_9.2p1\r\n").await;
     sleep(Duration::from_secs(1)).await;

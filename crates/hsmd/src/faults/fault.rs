@@ -8,7 +8,7 @@ pub struct FaultId(pub u64);
 
 /// The way a server handles new connections.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Door {
+pub enum ConnectionFault {
     /// Serves connections normally.
     #[default]
     Open,

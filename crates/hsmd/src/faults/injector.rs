@@ -7,13 +7,14 @@ use std::thread;
 
 use tokio::runtime::Handle;
 
-use super::direction::Direction;
 use super::fault::FaultId;
-use crate::serving::control::{self, Ask};
-use crate::serving::order::{Order, STOPPED, obey};
-use crate::serving::run::Running;
+use super::relay::RelayError;
+use super::spec::FaultSpec;
+use crate::serving::control::{self, ControlRequest};
+use crate::serving::fault_request::{FaultRequest, STOPPED, execute};
+use crate::serving::run::RunningHsm;
 use crate::serving::shared::Shared;
-use crate::storage::folder::{FolderError, hsm_folders};
+use crate::storage::directory::{DirectoryError, hsm_directories};
 use files::without_number;
 
 /// The environment variable that names the directory of the cluster under test. `hsmd exec` sets it.
@@ -37,7 +38,7 @@ enum Route {
 /// An error from injecting a fault.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum DirectError {
+pub enum InjectError {
     /// The server number is out of range. Servers are numbered from 0.
     #[error("there is no server {number}; the last is {last}")]
     #[expect(missing_docs, reason = "the names are self-explanatory")]
@@ -51,6 +52,13 @@ pub enum DirectError {
     /// The HSM rejected the fault, for example because the user does not exist.
     #[error("{0}")]
     Refused(String),
+    /// A relay could not resume listening.
+    #[error(transparent)]
+    Relay(#[from] RelayError),
+    /// Never returned: faults now reach HSMs in other processes.
+    #[deprecated = "never returned"]
+    #[error("the HSMs run in another program")]
+    Elsewhere,
 }
 
 /// Injects a fault into one server or into all. Returns the number of servers affected, once the fault is in
@@ -59,20 +67,23 @@ pub enum DirectError {
 /// # Errors
 ///
 /// Fails if the server does not exist, or rejects the fault.
-pub fn inject(servers: &[Injector], fault: &Direction, id: Option<FaultId>) -> Result<usize, DirectError> {
-    let last = servers.len().saturating_sub(1);
-    let chosen = match fault.server {
-        None => servers,
-        Some(number) => servers.get(number..=number).ok_or(DirectError::NoServer { number, last })?,
-    };
+pub fn inject(servers: &[Injector], fault: &FaultSpec, id: Option<FaultId>) -> Result<usize, InjectError> {
+    let chosen = select(servers, fault)?;
     chosen.iter().try_for_each(|server| server.inject(fault, id))?;
     Ok(chosen.len())
+}
+
+/// Returns the servers that a fault applies to.
+pub(crate) fn select<'a, T>(servers: &'a [T], fault: &FaultSpec) -> Result<&'a [T], InjectError> {
+    let Some(number) = fault.server else { return Ok(servers) };
+    let last = servers.len().saturating_sub(1);
+    servers.get(number..=number).ok_or(InjectError::NoServer { number, last })
 }
 
 impl Injector {
     /// Returns the injector for an HSM in this process. `runtime` must have worker threads.
     #[must_use]
-    pub fn of(hsm: &Running, runtime: &Handle) -> Self {
+    pub fn of(hsm: &RunningHsm, runtime: &Handle) -> Self {
         Self(Route::Local(Weak::clone(&hsm.shared), runtime.clone()))
     }
 
@@ -81,9 +92,9 @@ impl Injector {
     /// # Errors
     ///
     /// Fails if the directory holds neither a cluster nor an HSM.
-    pub fn all_in(directory: &Path) -> Result<Vec<Self>, FolderError> {
-        let clone = hsm_folders(&directory.join(CLONE_DIRECTORY)).unwrap_or_default();
-        Ok(hsm_folders(directory)?.into_iter().chain(clone).map(|hsm| Self(Route::Socket(hsm))).collect())
+    pub fn all_in(directory: &Path) -> Result<Vec<Self>, DirectoryError> {
+        let clone = hsm_directories(&directory.join(CLONE_DIRECTORY)).unwrap_or_default();
+        Ok(hsm_directories(directory)?.into_iter().chain(clone).map(|hsm| Self(Route::Socket(hsm))).collect())
     }
 
     /// Returns the faults that no request or connection has triggered yet.
@@ -91,37 +102,40 @@ impl Injector {
     /// # Errors
     ///
     /// Fails if the HSM does not respond.
-    pub fn unfired(&self) -> Result<Vec<FaultId>, DirectError> {
-        self.send(Order::Report)
+    pub fn unfired(&self) -> Result<Vec<FaultId>, InjectError> {
+        self.send(FaultRequest::Report)
     }
 
-    fn inject(&self, fault: &Direction, id: Option<FaultId>) -> Result<(), DirectError> {
-        match (self.send(Order::Inject(fault.to_string(), id)), fault.what.condition()) {
+    fn inject(&self, fault: &FaultSpec, id: Option<FaultId>) -> Result<(), InjectError> {
+        match (self.send(FaultRequest::Inject(fault.to_string(), id)), fault.what.condition()) {
             // A daemon of an earlier release supports only conditions.
-            (Err(DirectError::Control(directory, error)), Some(condition))
+            (Err(InjectError::Control(directory, error)), Some(condition))
                 if error.kind() == io::ErrorKind::InvalidData =>
             {
-                ask::<bool>(&directory, &Ask::SetCondition(condition)).map(drop)
+                send_control::<bool>(&directory, &ControlRequest::SetCondition(condition)).map(drop)
             }
             (sent, _) => sent.map(drop),
         }
     }
 
-    fn send(&self, order: Order) -> Result<Vec<FaultId>, DirectError> {
+    fn send(&self, request: FaultRequest) -> Result<Vec<FaultId>, InjectError> {
         let response = match &self.0 {
-            Route::Socket(directory) => ask(directory, &Ask::Fault(order))?,
+            Route::Socket(directory) => send_control(directory, &ControlRequest::Fault(request))?,
             // The caller may be inside a runtime, where `block_on` would panic.
             Route::Local(hsm, runtime) => {
-                thread::scope(|scope| scope.spawn(|| runtime.block_on(obey(hsm, order))).join())
+                thread::scope(|scope| scope.spawn(|| runtime.block_on(execute(hsm, request))).join())
                     .unwrap_or_else(|_| Err(STOPPED.to_owned()))
             }
         };
-        response.map_err(DirectError::Refused)
+        response.map_err(InjectError::Refused)
     }
 }
 
-fn ask<T: serde::de::DeserializeOwned>(directory: &Path, request: &Ask) -> Result<T, DirectError> {
-    control::ask(directory, request)
-        .map_err(|error| DirectError::Control(directory.to_owned(), error))?
-        .ok_or_else(|| DirectError::NotRunning(directory.to_owned()))
+fn send_control<T: serde::de::DeserializeOwned>(
+    directory: &Path,
+    request: &ControlRequest,
+) -> Result<T, InjectError> {
+    control::request(directory, request)
+        .map_err(|error| InjectError::Control(directory.to_owned(), error))?
+        .ok_or_else(|| InjectError::NotRunning(directory.to_owned()))
 }

@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::fault::{Door, Fault};
+use super::fault::{ConnectionFault, Fault};
 
 /// The faults that a relay is to inject, and the state of its listener.
 pub(super) struct Plan {
@@ -21,7 +21,7 @@ pub(super) struct Plan {
 
 pub(super) struct State {
     pub(super) hsm: SocketAddr,
-    pub(super) door: Door,
+    pub(super) connection_fault: ConnectionFault,
     /// The pending fault, and the number of requests to serve before it.
     pub(super) fault: Option<(usize, Fault)>,
     /// The accept task and the token that stops it, while the relay is listening.
@@ -33,8 +33,13 @@ pub(super) struct State {
 impl Plan {
     /// Creates a plan with no fault and no listener.
     pub(super) fn new(hsm: SocketAddr) -> Self {
-        let state =
-            State { hsm, door: Door::Open, fault: None, listening: None, hang_up: CancellationToken::new() };
+        let state = State {
+            hsm,
+            connection_fault: ConnectionFault::Open,
+            fault: None,
+            listening: None,
+            hang_up: CancellationToken::new(),
+        };
         Self { state: Mutex::new(state), open: AtomicUsize::new(0), turn: tokio::sync::Mutex::default() }
     }
 
@@ -47,7 +52,7 @@ impl Plan {
         let _turn = self.turn.lock().await;
         let listening = {
             let mut state = self.state();
-            state.door = Door::Refuses;
+            state.connection_fault = ConnectionFault::Refuses;
             state.listening.take()
         };
         if let Some((stop, listening)) = listening {

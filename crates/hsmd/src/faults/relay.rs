@@ -14,12 +14,12 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
 use super::connection::serve;
-use super::damage::{STALL, acceptor, speak_ssh, untrusted_tls};
-use super::fault::{Door, Fault};
+use super::damage::{STALL, acceptor, send_ssh_banner, untrusted_tls};
+use super::fault::{ConnectionFault, Fault};
 use super::plan::Plan;
-use crate::serving::run::Running;
+use crate::serving::run::RunningHsm;
 use crate::serving::server;
-use crate::storage::folder::{CERTIFICATE, KEY};
+use crate::storage::directory::{CERTIFICATE, KEY};
 use files::without_number;
 use wire::identity::TlsIdentity;
 use wire::pem_file::PemError;
@@ -58,7 +58,7 @@ impl Relay {
     /// # Errors
     ///
     /// Fails if the address is taken, or the HSM has stopped.
-    pub fn start(hsm: &Running, listen: SocketAddr) -> Result<Self, RelayError> {
+    pub fn start(hsm: &RunningHsm, listen: SocketAddr) -> Result<Self, RelayError> {
         let tls = hsm.shared.upgrade().ok_or(RelayError::Stopped)?.tls.tls.clone();
         Self::with(tls, hsm.address, listen)
     }
@@ -69,8 +69,9 @@ impl Relay {
     ///
     /// Fails if the address is in use, or if the cluster's certificate or key in the HSM's directory cannot
     /// be used.
-    pub fn start_for(folder: &Path, hsm: SocketAddr, listen: SocketAddr) -> Result<Self, RelayError> {
-        let TlsIdentity { chain, key } = TlsIdentity::load(&folder.join(CERTIFICATE), &folder.join(KEY))?;
+    pub fn start_for(directory: &Path, hsm: SocketAddr, listen: SocketAddr) -> Result<Self, RelayError> {
+        let TlsIdentity { chain, key } =
+            TlsIdentity::load(&directory.join(CERTIFICATE), &directory.join(KEY))?;
         Self::with(acceptor(chain, key)?, hsm, listen)
     }
 
@@ -94,13 +95,13 @@ impl Relay {
     /// # Errors
     ///
     /// Fails if the relay cannot resume listening.
-    pub async fn set_door(&self, door: Door) -> Result<(), RelayError> {
-        if door == Door::Refuses {
+    pub async fn set_connection_fault(&self, connection_fault: ConnectionFault) -> Result<(), RelayError> {
+        if connection_fault == ConnectionFault::Refuses {
             self.plan.close().await;
             return Ok(());
         }
         let _turn = self.plan.turn.lock().await;
-        self.plan.state().door = door;
+        self.plan.state().connection_fault = connection_fault;
         self.listen()
     }
 
@@ -169,11 +170,12 @@ async fn accept_all(
     stop: CancellationToken,
 ) {
     while let Some((tcp, _)) = server::accept(&listener, &stop).await {
-        let (door, hang_up) = {
+        let (connection_fault, hang_up) = {
             let state = plan.state();
-            (state.door, state.hang_up.clone())
+            (state.connection_fault, state.hang_up.clone())
         };
-        let connection = connection(tcp, door, Arc::clone(&plan), (tls.clone(), wrong_tls.clone()));
+        let connection =
+            connection(tcp, connection_fault, Arc::clone(&plan), (tls.clone(), wrong_tls.clone()));
         tokio::spawn(hang_up.run_until_cancelled_owned(connection));
     }
     server::close(listener);
@@ -181,16 +183,16 @@ async fn accept_all(
 
 async fn connection(
     tcp: TcpStream,
-    door: Door,
+    connection_fault: ConnectionFault,
     plan: Arc<Plan>,
     (tls, wrong_tls): (TlsAcceptor, TlsAcceptor),
 ) {
-    match door {
-        Door::Open => drop(serve(tcp, tls, &plan).await),
-        Door::WrongCertificate => drop(serve(tcp, wrong_tls, &plan).await),
-        Door::StallsInHandshake => sleep(STALL).await,
-        Door::SpeaksNoTls => speak_ssh(tcp).await,
+    match connection_fault {
+        ConnectionFault::Open => drop(serve(tcp, tls, &plan).await),
+        ConnectionFault::WrongCertificate => drop(serve(tcp, wrong_tls, &plan).await),
+        ConnectionFault::StallsInHandshake => sleep(STALL).await,
+        ConnectionFault::SpeaksNoTls => send_ssh_banner(tcp).await,
         // The connection was accepted just before the listener closed.
-        Door::Refuses => {}
+        ConnectionFault::Refuses => {}
     }
 }

@@ -5,7 +5,9 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use crate::storage::folder::{CA, CONFIG, CSR, FolderError, PKCS11_CONFIG, hsm_folders, read_settings};
+use crate::storage::directory::{
+    CA, CONFIG, CSR, DirectoryError, PKCS11_CONFIG, hsm_directories, read_settings,
+};
 use crate::storage::private_files::{WriteError, replace, replace_json, write_json};
 use files::config::{Config, Pkcs11Config, ServerConfig};
 use files::{unreadable, without_number};
@@ -18,7 +20,7 @@ use wire::pem_file::load_chain;
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum BundleError {
     #[error(transparent)]
-    Cluster(#[from] FolderError),
+    Cluster(#[from] DirectoryError),
     #[error("{}: the cluster is not initialized; see `hsmd cluster initialize`", .0.display())]
     NotInitialized(PathBuf),
     #[error("{}: this directory holds an HSM's secrets; write the bundle to a different one", .0.display())]
@@ -31,7 +33,7 @@ pub enum BundleError {
     Io(PathBuf, io::Error),
 }
 
-/// What to do if the output directory holds another cluster's bundle.
+/// The policy for an output directory that holds another cluster's bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OtherBundle {
     /// Keeps the existing bundle, and writes nothing.
@@ -59,15 +61,15 @@ pub fn write_bundle(cluster: &Path, out: &Path) -> Result<(), BundleError> {
 ///
 /// See [`write_bundle`].
 pub fn write_bundle_over(cluster: &Path, out: &Path, other: OtherBundle) -> Result<(), BundleError> {
-    let hsm = hsm_folders(cluster)?.into_iter().next().unwrap_or_default();
+    let hsm = hsm_directories(cluster)?.into_iter().next().unwrap_or_default();
     if hsm.join(CSR).exists() {
         return Err(BundleError::NotInitialized(cluster.to_owned()));
     }
-    if hsm_folders(out).is_ok() {
+    if hsm_directories(out).is_ok() {
         return Err(BundleError::HoldsSecrets(out.to_owned()));
     }
     let ca = files::read(hsm.join(CA), files::limit::CONFIG).map_err(unreadable(&hsm.join(CA)));
-    let ca = ca.map_err(FolderError::from)?;
+    let ca = ca.map_err(DirectoryError::from)?;
     let members = read_settings(&hsm)?.members;
     if let (OtherBundle::Keep, Some(file)) = (other, foreign_file(out, &hsm, &members)) {
         return Err(BundleError::OtherCluster(file));
@@ -94,10 +96,14 @@ pub fn configs(members: &[Member], directory: &Path) -> (Config, Pkcs11Config) {
 }
 
 /// Writes the client configurations into `staging`, for a cluster directory that will be at `destination`.
-pub(super) fn write_configs(work: &Path, members: &[Member], place: &Path) -> Result<(), WriteError> {
-    let (console, applications) = configs(members, place);
-    write_json(&work.join(CONFIG), &console)?;
-    write_json(&work.join(PKCS11_CONFIG), &applications)
+pub(super) fn write_configs(
+    staging: &Path,
+    members: &[Member],
+    destination: &Path,
+) -> Result<(), WriteError> {
+    let (console, applications) = configs(members, destination);
+    write_json(&staging.join(CONFIG), &console)?;
+    write_json(&staging.join(PKCS11_CONFIG), &applications)
 }
 
 /// Returns the file that shows that `out` belongs to another cluster: either a different CA, or a

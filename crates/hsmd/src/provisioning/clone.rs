@@ -5,15 +5,17 @@ use std::path::Path;
 use super::backup::Backup;
 use super::client_files::write_configs;
 use super::init::{InitError, MAX_NODES, NewCluster, Options, identity, members};
-use super::pki::{Hardware, Maker};
+use super::pki::{Hardware, ManufacturerPki};
 use crate::engine::clock::Clock;
-use crate::storage::folder::{
+use crate::storage::directory::{
     CA, HARDWARE, HARDWARE_SIGNED, KEY, MANUFACTURER_ROOT, MASTER, SETTINGS, STORE,
 };
-use crate::storage::private_files::{WriteError, make_folder, make_private, new_folder, write, write_json};
+use crate::storage::private_files::{
+    WriteError, create_directory, create_subdirectory, make_private, write, write_json,
+};
 use crate::storage::settings::Settings;
 use crate::storage::store::Store;
-use crate::storage::vault::{CryptoFailed, random_key};
+use crate::storage::vault::{CryptoError, random_key};
 use hsm::audit::AuditRecord;
 use hsm::{Event, Identity};
 use protocol::key::HANDLES_PER_NODE;
@@ -53,10 +55,10 @@ pub fn clone_cluster_with(
     first_node: Option<u32>,
     options: &Options,
 ) -> Result<(), InitError> {
-    let original = backup.hsm.cluster_type();
-    let wanted = options.cluster_type.unwrap_or(original);
-    if !original.restores_to(wanted) {
-        return Err(InitError::OtherType(original, wanted));
+    let source = backup.hsm.cluster_type();
+    let wanted = options.cluster_type.unwrap_or(source);
+    if !source.restores_to(wanted) {
+        return Err(InitError::OtherType(source, wanted));
     }
     backup.hsm.apply(&Event::TypeSet(wanted));
     create_clone(dir, new, backup, first_node, options)
@@ -72,83 +74,89 @@ fn create_clone(
     if !(1..=MAX_NODES).contains(&new.nodes) {
         return Err(InitError::Nodes(new.nodes));
     }
-    let original = &backup.settings.members;
-    let after = original.iter().map(|member| member.node_id.saturating_add(1)).max().unwrap_or_default();
-    let first = first_node.unwrap_or(after);
+    let source = &backup.settings.members;
+    let next_free = source.iter().map(|member| member.node_id.saturating_add(1)).max().unwrap_or_default();
+    let first = first_node.unwrap_or(next_free);
     if first > MAX_FIRST_NODE {
         return Err(InitError::FirstNode(first));
     }
-    let made = first..first.saturating_add(new.nodes);
-    if let Some(taken) = original.iter().find(|member| made.contains(&member.node_id)) {
-        return Err(InitError::NodeTaken(taken.node_id, after));
+    let node_ids = first..first.saturating_add(new.nodes);
+    if let Some(taken) = source.iter().find(|member| node_ids.contains(&member.node_id)) {
+        return Err(InitError::NodeTaken(taken.node_id, next_free));
     }
     let mut members = members(new, options)?;
     members.iter_mut().for_each(|member| member.node_id = member.node_id.saturating_add(first));
     let hsms = members.iter().map(|member| identity(new.names, member.node_id));
     let hsms: Vec<Identity> = hsms.collect::<Result<_, _>>()?;
-    let maker = certify(&hsms, backup)?;
-    new_folder(dir, |work, place| {
+    let manufacturer = certify(&hsms, backup)?;
+    create_directory(dir, |staging, destination| {
         for (number, ((member, identity), hardware)) in
-            members.iter().zip(hsms).zip(&maker.hardware).enumerate()
+            members.iter().zip(hsms).zip(&manufacturer.hardware).enumerate()
         {
-            let folder = work.join(format!("hsm{number}"));
-            make_folder(&folder)?;
-            let (listen, members) = (options.listen_address(member)?, members.clone());
+            let directory = staging.join(format!("hsm{number}"));
+            create_subdirectory(&directory)?;
+            let listen = options.listen_address(member)?;
+            let members = members.clone();
             let settings = Settings { listen, members, ..backup.settings.clone() };
-            fill(&folder, &identity, &settings, backup, &maker, hardware)?;
+            fill(&directory, &identity, &settings, backup, &manufacturer, hardware)?;
         }
         let ca = backup.files.get(CA).map(|ca| ca.as_slice());
-        write(&work.join(CA), ca.unwrap_or_default())?;
-        Ok(write_configs(work, &members, place)?)
+        write(&staging.join(CA), ca.unwrap_or_default())?;
+        Ok(write_configs(staging, &members, destination)?)
     })
 }
 
 /// Issues the manufacturer's certificates for new HSMs that share the backup's cluster key.
-fn certify(hsms: &[Identity], backup: &Backup) -> Result<Maker, InitError> {
+fn certify(hsms: &[Identity], backup: &Backup) -> Result<ManufacturerPki, InitError> {
     let key = backup.files.get(KEY).and_then(|pem| std::str::from_utf8(pem).ok());
     let key = key.ok_or_else(|| InitError::Key("the backup has no cluster key".to_owned()))?;
-    Maker::certify(hsms, key).map_err(|error| InitError::Key(error.to_string()))
+    ManufacturerPki::certify(hsms, key).map_err(|error| InitError::Key(error.to_string()))
 }
 
 /// Populates the directory of one cloned HSM.
 pub(super) fn fill_clone(
-    folder: &Path,
+    directory: &Path,
     identity: &Identity,
     settings: &Settings,
     backup: &Backup,
 ) -> Result<(), InitError> {
-    let maker = certify(std::slice::from_ref(identity), backup)?;
-    let hardware = maker.hardware.first().ok_or_else(|| InitError::Key("no certificate".to_owned()))?;
-    fill(folder, identity, settings, backup, &maker, hardware)
+    let manufacturer = certify(std::slice::from_ref(identity), backup)?;
+    let hardware =
+        manufacturer.hardware.first().ok_or_else(|| InitError::Key("no certificate".to_owned()))?;
+    fill(directory, identity, settings, backup, &manufacturer, hardware)
 }
 
 /// Writes the shared files, a new master key, and a store with the keys encrypted under it.
 fn fill(
-    folder: &Path,
+    directory: &Path,
     identity: &Identity,
     settings: &Settings,
     backup: &Backup,
-    maker: &Maker,
+    manufacturer: &ManufacturerPki,
     hardware: &Hardware,
 ) -> Result<(), InitError> {
-    write_json(&folder.join(SETTINGS), settings)?;
-    write_certificates(folder, maker, hardware)?;
+    write_json(&directory.join(SETTINGS), settings)?;
+    write_certificates(directory, manufacturer, hardware)?;
     for (name, bytes) in &backup.files {
-        write(&folder.join(name), bytes)?;
+        write(&directory.join(name), bytes)?;
     }
-    let unusable = |error: CryptoFailed| InitError::Key(error.to_string());
+    let unusable = |error: CryptoError| InitError::Key(error.to_string());
     let master = random_key().map_err(unusable)?;
-    write(&folder.join(MASTER), master.as_slice())?;
+    write(&directory.join(MASTER), master.as_slice())?;
     let mut hsm = backup.hsm_under(&master).map_err(unusable)?.clone_as(identity.clone());
-    let made = AuditRecord::first(Clock::default().now()).into();
-    hsm.apply(&made);
-    let store = folder.join(STORE);
-    Store::create_from(&store, &hsm, &made)?;
+    let first_record = AuditRecord::first(Clock::default().now()).into();
+    hsm.apply(&first_record);
+    let store = directory.join(STORE);
+    Store::create_from(&store, &hsm, &first_record)?;
     Ok(make_private(&store)?)
 }
 
-fn write_certificates(folder: &Path, maker: &Maker, hardware: &Hardware) -> Result<(), WriteError> {
-    write(&folder.join(MANUFACTURER_ROOT), maker.root.as_bytes())?;
-    write(&folder.join(HARDWARE), hardware.certificate.as_bytes())?;
-    write(&folder.join(HARDWARE_SIGNED), hardware.cluster.as_bytes())
+fn write_certificates(
+    directory: &Path,
+    manufacturer: &ManufacturerPki,
+    hardware: &Hardware,
+) -> Result<(), WriteError> {
+    write(&directory.join(MANUFACTURER_ROOT), manufacturer.root.as_bytes())?;
+    write(&directory.join(HARDWARE), hardware.certificate.as_bytes())?;
+    write(&directory.join(HARDWARE_SIGNED), hardware.cluster.as_bytes())
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::backup::{Backup, BackupError};
 use crate::serving::socket::is_served;
-use crate::storage::folder::{CSR, FolderError, read_cluster_name};
+use crate::storage::directory::{CSR, DirectoryError, read_cluster_name};
 
 /// An error from choosing a member to copy.
 #[derive(Debug, thiserror::Error)]
@@ -14,7 +14,7 @@ use crate::storage::folder::{CSR, FolderError, read_cluster_name};
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum DonorError {
     #[error(transparent)]
-    Folder(#[from] FolderError),
+    Folder(#[from] DirectoryError),
     #[error(transparent)]
     Backup(#[from] BackupError),
     #[error("{}: this HSM belongs to another cluster", .0.display())]

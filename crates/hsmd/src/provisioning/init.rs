@@ -7,13 +7,15 @@ use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::rand;
 
 use super::client_files::write_configs;
-use super::pki::{ClusterPki, Hardware, OwnerPki, Vouching};
+use super::pki::{CaChoice, ClusterPki, Hardware, OwnerPki};
 use crate::engine::clock::Clock;
-use crate::storage::folder::{
+use crate::storage::directory::{
     CA, CERTIFICATE, CSR, FAMILY, HARDWARE, HARDWARE_SIGNED, KEY, MANUFACTURER_ROOT, MASTER, SETTINGS, STORE,
 };
-use crate::storage::password::{BadCost, Hasher, Memory};
-use crate::storage::private_files::{WriteError, make_folder, make_private, new_folder, write, write_json};
+use crate::storage::password::{HashCostError, Hasher, Memory};
+use crate::storage::private_files::{
+    WriteError, create_directory, create_subdirectory, make_private, write, write_json,
+};
 use crate::storage::settings::{HashCost, Settings};
 use crate::storage::store::{Store, StoreError};
 use crate::storage::vault::{Family, Vault, random_key};
@@ -28,7 +30,7 @@ pub const MAX_NODES: u32 = 32;
 
 /// The subdirectory of a cluster's directory that holds the CA's private key, apart from the files that HSMs
 /// and clients need.
-const CA_KEY_FOLDER: &str = "owner";
+const CA_KEY_DIRECTORY: &str = "owner";
 
 /// The parameters of a new cluster.
 #[expect(missing_docs, reason = "the types are self-explanatory")]
@@ -41,7 +43,7 @@ pub struct NewCluster {
     pub port: u16,
     pub names: Names,
     pub password_hash: HashCost,
-    pub vouching: Vouching,
+    pub vouching: CaChoice,
 }
 
 /// Optional parameters of a new cluster.
@@ -95,13 +97,13 @@ pub enum InitError {
     NodeTaken(u32, u32),
     #[error("{0}: not enough IPv4 addresses after this one")]
     Net(Ipv4Addr),
-    #[error("no key can be made: {0}")]
+    #[error("cannot generate a key: {0}")]
     Key(String),
-    #[error("the store cannot be made: {0}")]
+    #[error("cannot create the store: {0}")]
     Store(#[from] StoreError),
     #[error(transparent)]
-    Cost(#[from] BadCost),
-    #[error("the first users cannot be made: {}", .0.text())]
+    Cost(#[from] HashCostError),
+    #[error("cannot create the default users: {}", .0.text())]
     Users(Refusal),
     #[error("{0}: not enough ports after this one")]
     Ports(u16),
@@ -132,31 +134,31 @@ pub fn cluster_with(dir: &Path, new: &NewCluster, options: &Options) -> Result<O
     let hsms = members.iter().map(|member| identity(new.names, member.node_id));
     let hsms: Vec<Identity> = hsms.collect::<Result<_, _>>()?;
     let pki = make_pki(&hsms, new.vouching)?;
-    new_folder(dir, |work, place| {
+    create_directory(dir, |staging, destination| {
         let family = new_family()?;
         for ((member, identity), hardware) in members.iter().zip(&hsms).zip(&pki.hardware) {
-            let folder = work.join(format!("hsm{}", member.node_id));
-            make_folder(&folder)?;
+            let directory = staging.join(format!("hsm{}", member.node_id));
+            create_subdirectory(&directory)?;
             let hsm = NewHsm {
                 listen: options.listen_address(member)?,
                 identity,
                 hardware,
                 cluster_type: options.cluster_type,
             };
-            fill(&folder, &hsm, &members, new, &pki, &family)?;
+            fill(&directory, &hsm, &members, new, &pki, &family)?;
         }
-        write_configs(work, &members, place)?;
+        write_configs(staging, &members, destination)?;
         match &pki.owner {
             OwnerPki::Ca { ca, ca_key, .. } => {
-                write(&work.join(CA), ca.as_bytes())?;
-                keep_ca_key(work, ca_key)
+                write(&staging.join(CA), ca.as_bytes())?;
+                write_ca_key(staging, ca_key)
             }
-            OwnerPki::Csr(csr) => write_for_owner(work, &hsms, csr, &pki),
+            OwnerPki::Csr(csr) => write_for_owner(staging, &hsms, csr, &pki),
         }
     })?;
     Ok(match new.vouching {
-        Vouching::MadeHere => None,
-        Vouching::SignsCsr => Some(dir.join(file_for_owner(&hsms, OWNERS_CSR))),
+        CaChoice::MadeHere => None,
+        CaChoice::SignsCsr => Some(dir.join(file_for_owner(&hsms, CSR_SUFFIX))),
     })
 }
 
@@ -173,23 +175,23 @@ pub fn hsm(dir: &Path, listen: SocketAddr, node_id: u32, password_hash: HashCost
         port: listen.port(),
         names: Names::Random,
         password_hash,
-        vouching: Vouching::MadeHere,
+        vouching: CaChoice::MadeHere,
     };
     let identity = identity(new.names, node_id)?;
     let pki = make_pki(std::slice::from_ref(&identity), new.vouching)?;
-    new_folder(dir, |work, place| {
+    create_directory(dir, |staging, destination| {
         if let (Some(hardware), OwnerPki::Ca { ca_key, .. }) = (pki.hardware.first(), &pki.owner) {
             fill(
-                work,
+                staging,
                 &NewHsm { listen, identity: &identity, hardware, cluster_type: None },
                 &members,
                 &new,
                 &pki,
                 &new_family()?,
             )?;
-            keep_ca_key(work, ca_key)?;
+            write_ca_key(staging, ca_key)?;
         }
-        Ok(write_configs(work, &members, place)?)
+        Ok(write_configs(staging, &members, destination)?)
     })
 }
 
@@ -223,7 +225,7 @@ pub(super) fn listen_address(member: &Member) -> Result<SocketAddr, InitError> {
 
 /// Populates a new HSM's directory.
 pub(super) fn fill(
-    folder: &Path,
+    directory: &Path,
     hsm: &NewHsm<'_>,
     members: &[Member],
     new: &NewCluster,
@@ -231,22 +233,22 @@ pub(super) fn fill(
     family: &Family,
 ) -> Result<(), InitError> {
     let settings = Settings::new(hsm.listen, members.to_vec(), new.password_hash);
-    write_json(&folder.join(SETTINGS), &settings)?;
-    write(&folder.join(KEY), pki.key.as_bytes())?;
-    write(&folder.join(MANUFACTURER_ROOT), pki.manufacturer_root.as_bytes())?;
-    write(&folder.join(HARDWARE), hsm.hardware.certificate.as_bytes())?;
-    write(&folder.join(HARDWARE_SIGNED), hsm.hardware.cluster.as_bytes())?;
+    write_json(&directory.join(SETTINGS), &settings)?;
+    write(&directory.join(KEY), pki.key.as_bytes())?;
+    write(&directory.join(MANUFACTURER_ROOT), pki.manufacturer_root.as_bytes())?;
+    write(&directory.join(HARDWARE), hsm.hardware.certificate.as_bytes())?;
+    write(&directory.join(HARDWARE_SIGNED), hsm.hardware.cluster.as_bytes())?;
     match &pki.owner {
         OwnerPki::Ca { ca, certificate, .. } => {
-            write(&folder.join(CERTIFICATE), certificate.as_bytes())?;
-            write(&folder.join(CA), ca.as_bytes())?;
+            write(&directory.join(CERTIFICATE), certificate.as_bytes())?;
+            write(&directory.join(CA), ca.as_bytes())?;
         }
-        OwnerPki::Csr(csr) => write(&folder.join(CSR), csr.as_bytes())?,
+        OwnerPki::Csr(csr) => write(&directory.join(CSR), csr.as_bytes())?,
     }
-    write(&folder.join(FAMILY), &family.to_bytes())?;
+    write(&directory.join(FAMILY), &family.to_bytes())?;
     let master = random_key().map_err(|error| InitError::Key(error.to_string()))?;
-    write(&folder.join(MASTER), master.as_slice())?;
-    let store = folder.join(STORE);
+    write(&directory.join(MASTER), master.as_slice())?;
+    let store = directory.join(STORE);
     let vault = Vault::new(&master, family).map_err(|error| InitError::Key(error.to_string()))?;
     let mut history = first_history(hsm.identity.clone(), &vault)?;
     history.extend(hsm.cluster_type.map(Event::TypeSet));
@@ -282,8 +284,8 @@ pub(super) fn new_family() -> Result<Family, InitError> {
     Family::new().map_err(|error| InitError::Key(error.to_string()))
 }
 
-pub(super) fn make_pki(hsms: &[Identity], vouching: Vouching) -> Result<ClusterPki, InitError> {
-    ClusterPki::make(hsms, vouching).map_err(|error| InitError::Key(error.to_string()))
+pub(super) fn make_pki(hsms: &[Identity], vouching: CaChoice) -> Result<ClusterPki, InitError> {
+    ClusterPki::generate(hsms, vouching).map_err(|error| InitError::Key(error.to_string()))
 }
 
 /// Returns a new HSM's ID, serial number and node ID.
@@ -291,8 +293,8 @@ pub(super) fn make_pki(hsms: &[Identity], vouching: Vouching) -> Result<ClusterP
 /// # Errors
 ///
 /// Fails if the random number generator fails.
-pub fn identity(names_: Names, node_id: u32) -> Result<Identity, InitError> {
-    let (letters, serial) = names(names_, node_id)?;
+pub fn identity(names: Names, node_id: u32) -> Result<Identity, InitError> {
+    let (letters, serial) = id_and_serial(names, node_id)?;
     Ok(Identity {
         hsm_id: format!("hsm-{letters}"),
         serial_number: format!("3.0A0101-ICM{serial:06}"),
@@ -301,7 +303,7 @@ pub fn identity(names_: Names, node_id: u32) -> Result<Identity, InitError> {
 }
 
 /// Returns eleven letters and digits for the ID, and six digits for the serial number.
-fn names(names: Names, node_id: u32) -> Result<(String, u32), InitError> {
+fn id_and_serial(names: Names, node_id: u32) -> Result<(String, u32), InitError> {
     const LETTERS: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
     let mut seed = [0; 16];
     match names {
@@ -319,19 +321,19 @@ fn names(names: Names, node_id: u32) -> Result<(String, u32), InitError> {
     Ok((hash.as_ref().iter().take(11).map(letter).collect(), serial))
 }
 
-fn keep_ca_key(folder: &Path, ca_key: &str) -> Result<(), InitError> {
-    let folder = folder.join(CA_KEY_FOLDER);
-    make_folder(&folder)?;
-    Ok(write(&folder.join("customerCA.key"), ca_key.as_bytes())?)
+fn write_ca_key(directory: &Path, ca_key: &str) -> Result<(), InitError> {
+    let directory = directory.join(CA_KEY_DIRECTORY);
+    create_subdirectory(&directory)?;
+    Ok(write(&directory.join("customerCA.key"), ca_key.as_bytes())?)
 }
 
 /// The suffix of the CSR's file name.
-const OWNERS_CSR: &str = "ClusterCsr.csr";
+const CSR_SUFFIX: &str = "ClusterCsr.csr";
 
 /// Writes the CSR, and the first HSM's certificates, with which the owner can verify the CSR's origin.
-fn write_for_owner(work: &Path, hsms: &[Identity], csr: &str, pki: &ClusterPki) -> Result<(), InitError> {
-    let file = |name| work.join(file_for_owner(hsms, name));
-    write(&file(OWNERS_CSR), csr.as_bytes())?;
+fn write_for_owner(staging: &Path, hsms: &[Identity], csr: &str, pki: &ClusterPki) -> Result<(), InitError> {
+    let file = |name| staging.join(file_for_owner(hsms, name));
+    write(&file(CSR_SUFFIX), csr.as_bytes())?;
     write(&file("ManufacturerRootCertificate.crt"), pki.manufacturer_root.as_bytes())?;
     if let Some(hardware) = pki.hardware.first() {
         write(&file("ManufacturerHardwareCertificate.crt"), hardware.certificate.as_bytes())?;

@@ -5,9 +5,9 @@ use std::path::Path;
 use super::backup::Backup;
 use super::clone::fill_clone;
 use super::init::{InitError, Names, NewCluster, NewHsm, fill, listen_address, make_pki, new_family};
-use super::pki::Vouching;
-use crate::storage::folder::{CLUSTER_NAME, FolderError, SETTINGS, read_settings};
-use crate::storage::private_files::{WriteError, new_folder, replace, replace_json};
+use super::pki::CaChoice;
+use crate::storage::directory::{CLUSTER_NAME, DirectoryError, SETTINGS, read_settings};
+use crate::storage::private_files::{WriteError, create_directory, replace, replace_json};
 use crate::storage::settings::{HashCost, Settings};
 use hsm::Identity;
 use protocol::device::Member;
@@ -24,14 +24,20 @@ pub fn first(
     password_hash: HashCost,
 ) -> Result<(), InitError> {
     let listen = listen_address(member)?;
-    let (nodes, net, port) = (1, std::net::Ipv4Addr::LOCALHOST, member.port);
-    let (names, vouching) = (Names::Random, Vouching::SignsCsr);
-    let new = NewCluster { nodes, net, port, names, password_hash, vouching };
+    let vouching = CaChoice::SignsCsr;
+    let new = NewCluster {
+        nodes: 1,
+        net: std::net::Ipv4Addr::LOCALHOST,
+        port: member.port,
+        names: Names::Random,
+        password_hash,
+        vouching,
+    };
     let pki = make_pki(std::slice::from_ref(identity), vouching)?;
-    new_folder(dir, |work, _| {
+    create_directory(dir, |staging, _| {
         let Some(hardware) = pki.hardware.first() else { return Ok(()) };
         let hsm = NewHsm { listen, identity, hardware, cluster_type: None };
-        fill(work, &hsm, std::slice::from_ref(member), &new, &pki, &new_family()?)
+        fill(staging, &hsm, std::slice::from_ref(member), &new, &pki, &new_family()?)
     })
 }
 
@@ -52,7 +58,7 @@ pub fn joining(
     let own = own.ok_or(InitError::FirstNode(identity.node_id))?;
     let settings =
         Settings { listen: listen_address(own)?, members: members.to_vec(), ..backup.settings.clone() };
-    new_folder(dir, |work, _| fill_clone(work, identity, &settings, backup))
+    create_directory(dir, |staging, _| fill_clone(staging, identity, &settings, backup))
 }
 
 /// Writes the list of members to an HSM's settings. A running HSM reads it at its next start.
@@ -60,13 +66,13 @@ pub fn joining(
 /// # Errors
 ///
 /// Fails if the settings cannot be read or written.
-pub fn set_members(folder: &Path, members: &[Member]) -> Result<(), MembersError> {
-    let settings = read_settings(folder)?;
+pub fn set_members(directory: &Path, members: &[Member]) -> Result<(), MembersError> {
+    let settings = read_settings(directory)?;
     if settings.members == members {
         return Ok(());
     }
     let settings = Settings { members: members.to_vec(), ..settings };
-    Ok(replace_json(&folder.join(SETTINGS), &settings)?)
+    Ok(replace_json(&directory.join(SETTINGS), &settings)?)
 }
 
 /// Assigns an HSM to the cluster with this name, effective from its next start.
@@ -74,10 +80,10 @@ pub fn set_members(folder: &Path, members: &[Member]) -> Result<(), MembersError
 /// # Errors
 ///
 /// Fails if the file cannot be written.
-pub fn set_cluster_name(folder: &Path, name: &[u8]) -> Result<(), WriteError> {
-    let path = folder.join(CLUSTER_NAME);
-    let before = files::read(&path, files::limit::CONFIG);
-    if before.is_ok_and(|before| before == name) { Ok(()) } else { replace(&path, name) }
+pub fn set_cluster_name(directory: &Path, name: &[u8]) -> Result<(), WriteError> {
+    let path = directory.join(CLUSTER_NAME);
+    let existing = files::read(&path, files::limit::CONFIG);
+    if existing.is_ok_and(|existing| existing == name) { Ok(()) } else { replace(&path, name) }
 }
 
 /// An error from updating the list of members. The settings are unchanged.
@@ -85,7 +91,7 @@ pub fn set_cluster_name(folder: &Path, name: &[u8]) -> Result<(), WriteError> {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum MembersError {
     #[error(transparent)]
-    Folder(#[from] FolderError),
+    Folder(#[from] DirectoryError),
     #[error(transparent)]
     Write(#[from] WriteError),
 }

@@ -17,6 +17,9 @@ use time::{Duration, OffsetDateTime};
 use hsm::Identity;
 use wire::certificate::SUBJECT;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::Vouching;
+
 /// The cluster's key and the certificates for it, all in PEM.
 pub(super) struct ClusterPki {
     /// The private key that all HSMs of the cluster share.
@@ -52,7 +55,7 @@ pub(super) enum OwnerPki {
 
 /// Which CA certifies a new cluster's key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Vouching {
+pub enum CaChoice {
     /// A CA generated with the cluster. Its private key is in `owner`, in the cluster's directory.
     MadeHere,
     /// The owner's own CA, which signs a CSR. The cluster is uninitialized until the certificate is
@@ -65,28 +68,28 @@ const VALIDITY: Duration = Duration::days(3652);
 
 impl ClusterPki {
     /// Generates the key and all certificates, named after the cluster's first HSM.
-    pub(super) fn make(hsms: &[Identity], vouching: Vouching) -> Result<Self, Error> {
+    pub(super) fn generate(hsms: &[Identity], vouching: CaChoice) -> Result<Self, Error> {
         let hsm_id = hsms.first().map_or("", |first| &first.hsm_id);
         let key = cluster_key(vouching)?;
-        let maker = Maker::sign(hsms, &key)?;
+        let manufacturer = ManufacturerPki::sign(hsms, &key)?;
         Ok(Self {
             key: key.serialize_pem(),
-            manufacturer_root: maker.root,
-            hardware: maker.hardware,
-            owner: OwnerPki::make(hsm_id, &key, vouching)?,
+            manufacturer_root: manufacturer.root,
+            hardware: manufacturer.hardware,
+            owner: OwnerPki::generate(hsm_id, &key, vouching)?,
         })
     }
 }
 
 /// The manufacturer's chain for a set of HSMs.
-pub(super) struct Maker {
+pub(super) struct ManufacturerPki {
     /// The manufacturer's CA certificate, in PEM.
     pub(super) root: String,
     /// The certificates of each HSM, in order.
     pub(super) hardware: Vec<Hardware>,
 }
 
-impl Maker {
+impl ManufacturerPki {
     /// Issues the certificates of new HSMs for an existing cluster key, given in PEM.
     pub(super) fn certify(hsms: &[Identity], cluster_key: &str) -> Result<Self, Error> {
         Self::sign(hsms, &KeyPair::from_pem(cluster_key)?)
@@ -97,7 +100,7 @@ impl Maker {
         let root =
             ca_params(&format!("hsmd manufacturer root of {hsm_id}"), BasicConstraints::Constrained(1))?;
         let root = CertifiedIssuer::self_signed(root, KeyPair::generate()?)?;
-        let hardware = hsms.iter().map(|hsm| Hardware::make(hsm, hsm_id, cluster_key, &root));
+        let hardware = hsms.iter().map(|hsm| Hardware::generate(hsm, hsm_id, cluster_key, &root));
         Ok(Self { hardware: hardware.collect::<Result<_, _>>()?, root: root.pem() })
     }
 }
@@ -108,7 +111,7 @@ impl Hardware {
     /// The hardware's common name lacks the prefix that [`wire::certificate`] requires. Otherwise a client
     /// that trusted the manufacturer's CA would accept the hardware's key, which signs certificates, as the
     /// cluster's.
-    fn make(
+    fn generate(
         hsm: &Identity,
         hsm_id: &str,
         cluster_key: &KeyPair,
@@ -126,10 +129,10 @@ impl Hardware {
 }
 
 impl OwnerPki {
-    fn make(hsm_id: &str, cluster_key: &KeyPair, vouching: Vouching) -> Result<Self, Error> {
+    fn generate(hsm_id: &str, cluster_key: &KeyPair, vouching: CaChoice) -> Result<Self, Error> {
         let cluster = params(cluster_name(&unit(hsm_id)))?;
         match vouching {
-            Vouching::MadeHere => {
+            CaChoice::MadeHere => {
                 let ca = ca_params(&format!("customerCA of {hsm_id}"), BasicConstraints::Unconstrained)?;
                 let ca = CertifiedIssuer::self_signed(ca, KeyPair::generate()?)?;
                 Ok(Self::Ca {
@@ -138,7 +141,7 @@ impl OwnerPki {
                     certificate: cluster.signed_by(cluster_key, &ca)?.pem(),
                 })
             }
-            Vouching::SignsCsr => Ok(Self::Csr(cluster.serialize_request(cluster_key)?.pem()?)),
+            CaChoice::SignsCsr => Ok(Self::Csr(cluster.serialize_request(cluster_key)?.pem()?)),
         }
     }
 }
@@ -151,10 +154,10 @@ pub(super) fn request(cluster_key: &str, unit: &str) -> Result<String, Error> {
 
 /// Generates the cluster's key. P-256 is fast to generate and to sign with, but a CSR uses RSA-2048, as at
 /// AWS.
-fn cluster_key(vouching: Vouching) -> Result<KeyPair, Error> {
+fn cluster_key(vouching: CaChoice) -> Result<KeyPair, Error> {
     match vouching {
-        Vouching::MadeHere => KeyPair::generate(),
-        Vouching::SignsCsr => KeyPair::generate_rsa_for(&PKCS_RSA_SHA256, RsaKeySize::_2048),
+        CaChoice::MadeHere => KeyPair::generate(),
+        CaChoice::SignsCsr => KeyPair::generate_rsa_for(&PKCS_RSA_SHA256, RsaKeySize::_2048),
     }
 }
 

@@ -10,7 +10,9 @@ use std::path::{Path, PathBuf};
 use super::backup::{Backup, BackupError};
 use super::donor::{self, DonorError};
 use crate::engine::clock::Clock;
-use crate::storage::folder::{Folder, FolderError, STORE, ZEROIZED, numbered_directories, read_cluster_name};
+use crate::storage::directory::{
+    DirectoryError, HsmDirectory, STORE, ZEROIZED, numbered_directories, read_cluster_name,
+};
 use crate::storage::next_store::{NextStoreError, create_next_store};
 use files::{UnreadableFile, unreadable};
 
@@ -20,7 +22,7 @@ use files::{UnreadableFile, unreadable};
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum RejoinError {
     #[error(transparent)]
-    Folder(#[from] FolderError),
+    Folder(#[from] DirectoryError),
     #[error(transparent)]
     Donor(#[from] DonorError),
     #[error(transparent)]
@@ -39,7 +41,7 @@ pub enum RejoinError {
 
 /// Copies the users and keys of `member`, or else of a sibling directory, into the stopped HSM in `path`.
 /// Does nothing if the cluster is not activated.
-pub(super) fn rejoin(path: &Path, own: &Folder, member: Option<&Path>) -> Result<(), RejoinError> {
+pub(super) fn rejoin(path: &Path, own: &HsmDirectory, member: Option<&Path>) -> Result<(), RejoinError> {
     let donor = match member {
         Some(member) => Some(donor::named(member, path)?),
         None => sibling(path, own)?,
@@ -51,7 +53,7 @@ pub(super) fn rejoin(path: &Path, own: &Folder, member: Option<&Path>) -> Result
 }
 
 /// Backs up another member in the same cluster directory.
-fn sibling(path: &Path, own: &Folder) -> Result<Option<Backup>, RejoinError> {
+fn sibling(path: &Path, own: &HsmDirectory) -> Result<Option<Backup>, RejoinError> {
     let name = read_cluster_name(path)?;
     let mut siblings = numbered_directories(&path.join("..")).unwrap_or_default();
     siblings.retain(|sibling| read_cluster_name(sibling).is_ok_and(|other| other == name));

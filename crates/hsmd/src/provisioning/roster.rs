@@ -14,16 +14,20 @@ use super::donor::{self, DonorError};
 use super::init::{InitError, MAX_NODES, Names, Options, identity};
 use super::member::{MembersError, set_cluster_name, set_members};
 use super::server_lists::{Change, EditError, edit_configs};
-use crate::serving::control::{self, Ask};
+use crate::serving::control::{self, ControlRequest};
 use crate::serving::socket::is_served;
-use crate::storage::folder::{
-    FolderError, SETTINGS, hsm_folders, numbered_directories, read_cluster_name, read_removed, read_settings,
+use crate::storage::directory::{
+    DirectoryError, SETTINGS, hsm_directories, numbered_directories, read_cluster_name, read_removed,
+    read_settings,
 };
-use crate::storage::private_files::{WriteError, new_folder};
-use crate::storage::removed::{Removed, Seat};
+use crate::storage::private_files::{WriteError, create_directory};
+use crate::storage::removed::{MemberEntry, Removed};
 use crate::storage::settings::Settings;
 use files::without_number;
 use protocol::device::Member;
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::Changed;
 
 /// Optional parameters of a new member.
 #[derive(Clone, Debug, Default)]
@@ -43,7 +47,7 @@ pub struct NewMember {
 /// The result of adding or removing a member.
 #[derive(Debug)]
 #[non_exhaustive]
-pub struct Changed {
+pub struct MembershipChange {
     /// The HSM that was added or removed.
     pub member: Member,
     /// The member's directory after the change, or `None` if it was already lost.
@@ -60,7 +64,7 @@ pub struct Changed {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum RosterError {
     #[error(transparent)]
-    Folder(#[from] FolderError),
+    Folder(#[from] DirectoryError),
     #[error(transparent)]
     Donor(#[from] DonorError),
     #[error(transparent)]
@@ -97,30 +101,30 @@ pub enum RosterError {
 ///
 /// Fails if the cluster is incomplete or full, its members disagree about the users, or a file cannot be
 /// written.
-pub fn add(cluster: &Path, new: &NewMember) -> Result<Changed, RosterError> {
+pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterError> {
     let roster = Roster::open(cluster)?;
-    let others = hsm_folders(cluster)?;
-    let first = others.first().ok_or_else(|| FolderError::Foreign(cluster.to_owned()))?;
+    let others = hsm_directories(cluster)?;
+    let first = others.first().ok_or_else(|| DirectoryError::Foreign(cluster.to_owned()))?;
     let read_donor = || match &new.donor {
         Some(donor) => Ok(donor::named(donor, first)?),
         None => donor::any(&others)?.ok_or_else(|| RosterError::NotInitialized(cluster.to_owned())),
     };
-    let (seat, listen) = roster.next_seat(new, &read_donor()?.settings)?;
-    let directory = cluster.join(&seat.directory);
+    let (entry, listen) = roster.next_entry(new, &read_donor()?.settings)?;
+    let directory = cluster.join(&entry.directory);
     // Copy only after updating the lists: once the HSMs list the new member, clients change no user until it
     // runs.
-    let listed = roster.write_lists(&seat.member, Change::Add);
-    let told = roster.reload();
-    if let Err(error) = listed.and_then(|()| create(&directory, &seat.member, listen, &read_donor()?, first))
+    let listed = roster.write_lists(&entry.member, Change::Add);
+    let reloaded = roster.reload();
+    if let Err(error) = listed.and_then(|()| create(&directory, &entry.member, listen, &read_donor()?, first))
     {
         // Roll back, and report the original error.
-        drop(roster.write_lists(&seat.member, Change::Remove).and(roster.reload()));
+        drop(roster.write_lists(&entry.member, Change::Remove).and(roster.reload()));
         return Err(error);
     }
-    edit_configs(cluster, &seat.member, Change::Add)?;
-    told?;
+    edit_configs(cluster, &entry.member, Change::Add)?;
+    reloaded?;
     let members = others.len().saturating_add(1);
-    Ok(Changed { member: seat.member, directory: Some(directory), members, elsewhere: Vec::new() })
+    Ok(MembershipChange { member: entry.member, directory: Some(directory), members, elsewhere: Vec::new() })
 }
 
 /// Removes the member whose directory has this name, even if the directory is damaged or lost. The directory
@@ -129,40 +133,45 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<Changed, RosterError> {
 /// # Errors
 ///
 /// Fails if the HSM is not a member, is the last one or is running, or if a file cannot be written.
-pub fn remove(cluster: &Path, name: &str) -> Result<Changed, RosterError> {
+pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterError> {
     let mut roster = Roster::open(cluster)?;
     let directory = cluster.join(name);
     let member = match roster.removed.find(name) {
-        Some(seat) => seat.member.clone(),
-        None => roster.unseat(name)?,
+        Some(entry) => entry.member.clone(),
+        None => roster.record_removal(name)?,
     };
     roster.write_lists(&member, Change::Remove)?;
     // If the removal is being repeated, a newer member may have the address by now.
     if !roster
-        .seats
+        .entries
         .iter()
-        .any(|seat| seat.member.hostname == member.hostname && seat.member.port == member.port)
+        .any(|entry| entry.member.hostname == member.hostname && entry.member.port == member.port)
     {
         edit_configs(cluster, &member, Change::Remove)?;
     }
-    let kept = cluster.join(format!("{name}.removed"));
+    let renamed = cluster.join(format!("{name}.removed"));
     if directory.is_dir() {
         // Make it a separate cluster in case it is started again: it may hold users and keys that are deleted
         // later.
         set_cluster_name(&directory, identity(Names::Random, member.node_id)?.hsm_id.as_bytes())?;
         // If the settings are damaged, the HSM cannot start anyway.
         drop(set_members(&directory, std::slice::from_ref(&member)));
-        fs::rename(&directory, &kept).map_err(|error| WriteError::Unwritable(kept.clone(), error))?;
+        fs::rename(&directory, &renamed).map_err(|error| WriteError::Unwritable(renamed.clone(), error))?;
     }
     roster.reload()?;
     let elsewhere = roster.directories().filter(|other| !other.is_dir()).collect();
-    Ok(Changed { member, directory: kept.is_dir().then_some(kept), members: roster.seats.len(), elsewhere })
+    Ok(MembershipChange {
+        member,
+        directory: renamed.is_dir().then_some(renamed),
+        members: roster.entries.len(),
+        elsewhere,
+    })
 }
 
 /// The members of a cluster directory, locked against changes by other processes.
 struct Roster {
     cluster: PathBuf,
-    seats: Vec<Seat>,
+    entries: Vec<MemberEntry>,
     removed: Removed,
     _lock: File,
 }
@@ -181,49 +190,53 @@ impl Roster {
         let lists = directories.iter().filter_map(|directory| read_settings(directory).ok());
         // After an interrupted addition, some lists are shorter.
         let members = lists.map(|settings| removed.remaining(settings.members)).max_by_key(Vec::len);
-        let members = members.ok_or_else(|| FolderError::Foreign(cluster.to_owned()))?;
-        let seat = |(directory, member)| Seat { directory, member };
-        let seats = removed.directories().zip(members).map(seat).collect();
-        Ok(Self { cluster: cluster.to_owned(), seats, removed, _lock: lock })
+        let members = members.ok_or_else(|| DirectoryError::Foreign(cluster.to_owned()))?;
+        let entry = |(directory, member)| MemberEntry { directory, member };
+        let entries = removed.directories().zip(members).map(entry).collect();
+        Ok(Self { cluster: cluster.to_owned(), entries, removed, _lock: lock })
     }
 
     fn directories(&self) -> impl Iterator<Item = PathBuf> {
-        self.seats.iter().map(|seat| self.cluster.join(&seat.directory))
+        self.entries.iter().map(|entry| self.cluster.join(&entry.directory))
     }
 
     /// Returns the entry and listen address of a new member. `template` is an existing member's settings.
-    fn next_seat(&self, new: &NewMember, like: &Settings) -> Result<(Seat, SocketAddr), RosterError> {
-        let count = u32::try_from(self.seats.len()).unwrap_or(u32::MAX);
-        let directory = self.removed.directories().nth(self.seats.len()).filter(|_| count < MAX_NODES);
+    fn next_entry(
+        &self,
+        new: &NewMember,
+        template: &Settings,
+    ) -> Result<(MemberEntry, SocketAddr), RosterError> {
+        let count = u32::try_from(self.entries.len()).unwrap_or(u32::MAX);
+        let directory = self.removed.directories().nth(self.entries.len()).filter(|_| count < MAX_NODES);
         let directory = directory.ok_or(InitError::Nodes(count.saturating_add(1)))?;
-        let all = self.seats.iter().chain(&self.removed.0);
-        let lowest = all.map(|seat| seat.member.node_id.saturating_add(1)).max().unwrap_or_default();
+        let all = self.entries.iter().chain(&self.removed.0);
+        let lowest = all.map(|entry| entry.member.node_id.saturating_add(1)).max().unwrap_or_default();
         let node_id = new.node_id.unwrap_or(lowest);
         if !(lowest..=MAX_FIRST_NODE).contains(&node_id) {
             return Err(RosterError::NodeId(lowest));
         }
-        let members: Vec<_> = self.seats.iter().map(|seat| seat.member.clone()).collect();
-        let (member, listen) = place(node_id, new, &members, like.listen.ip())?;
-        Ok((Seat { directory, member }, listen))
+        let members: Vec<_> = self.entries.iter().map(|entry| entry.member.clone()).collect();
+        let (member, listen) = assign_address(node_id, new, &members, template.listen.ip())?;
+        Ok((MemberEntry { directory, member }, listen))
     }
 
     /// Records that a member is removed. This is the commit point: all later steps can be repeated.
-    fn unseat(&mut self, name: &str) -> Result<Member, RosterError> {
-        let Some(position) = self.seats.iter().position(|seat| seat.directory == name) else {
-            let names: Vec<_> = self.seats.iter().map(|seat| seat.directory.as_str()).collect();
+    fn record_removal(&mut self, name: &str) -> Result<Member, RosterError> {
+        let Some(position) = self.entries.iter().position(|entry| entry.directory == name) else {
+            let names: Vec<_> = self.entries.iter().map(|entry| entry.directory.as_str()).collect();
             return Err(RosterError::NoSuchMember(name.to_owned(), names.join(", ")));
         };
-        if self.seats.len() == 1 {
+        if self.entries.len() == 1 {
             return Err(RosterError::LastMember(name.to_owned()));
         }
         let directory = self.cluster.join(name);
         if is_served(&directory).unwrap_or_default() {
             return Err(RosterError::Running(directory));
         }
-        let seat = self.seats.remove(position);
-        self.removed.0.push(seat.clone());
+        let entry = self.entries.remove(position);
+        self.removed.0.push(entry.clone());
         self.removed.write(&self.cluster)?;
-        Ok(seat.member)
+        Ok(entry.member)
     }
 
     /// Updates the list in the settings of every member whose directory is present.
@@ -240,8 +253,8 @@ impl Roster {
     /// Makes every running member reload its list, even if one of them fails.
     fn reload(&self) -> Result<(), RosterError> {
         let reload = |directory: PathBuf| {
-            let answer = control::ask::<Result<(), String>>(&directory, &Ask::ReloadMembers);
-            let reloaded = answer.unwrap_or_else(|error| Some(Err(without_number(&error))));
+            let response = control::request::<Result<(), String>>(&directory, &ControlRequest::ReloadMembers);
+            let reloaded = response.unwrap_or_else(|error| Some(Err(without_number(&error))));
             reloaded.unwrap_or(Ok(())).map_err(|reason| RosterError::NotTold(directory, reason))
         };
         let results: Vec<_> = self.directories().map(reload).collect();
@@ -260,15 +273,15 @@ fn create(
     let identity = identity(Names::Random, member.node_id)?;
     let settings = Settings { listen, members: read_settings(sibling)?.members, ..donor.settings.clone() };
     let name = read_cluster_name(sibling)?;
-    new_folder(directory, |work, _| {
-        fill_clone(work, &identity, &settings, donor)?;
-        Ok(set_cluster_name(work, &name)?)
+    create_directory(directory, |staging, _| {
+        fill_clone(staging, &identity, &settings, donor)?;
+        Ok(set_cluster_name(staging, &name)?)
     })
 }
 
 /// Returns a new member's public address and listen address. `bound` is the address that an existing member
 /// listens on.
-fn place(
+fn assign_address(
     node_id: u32,
     new: &NewMember,
     members: &[Member],
@@ -304,7 +317,7 @@ fn place(
 
 #[cfg(test)]
 mod tests {
-    use super::{Member, NewMember, place};
+    use super::{Member, NewMember, assign_address};
 
     #[test]
     fn a_new_member_continues_the_addresses_or_ports_of_the_others() {
@@ -332,11 +345,11 @@ mod tests {
             };
             let members: Vec<_> = others.split(' ').map(member).collect();
             let new = NewMember { host: host.map(str::to_owned), port, ..NewMember::default() };
-            let placed = match place(9, &new, &members, bound.parse().unwrap()) {
+            let assigned = match assign_address(9, &new, &members, bound.parse().unwrap()) {
                 Ok((member, listen)) => format!("{}:{} {listen}", member.hostname, member.port),
                 Err(error) => error.to_string(),
             };
-            assert_eq!(placed, expected, "{others}");
+            assert_eq!(assigned, expected, "{others}");
         }
     }
 }

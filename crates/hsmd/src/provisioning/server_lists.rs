@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use crate::storage::folder::{CONFIG, PKCS11_CONFIG};
+use crate::storage::directory::{CONFIG, PKCS11_CONFIG};
 use crate::storage::private_files::{WriteError, replace_json};
 use files::{UnreadableFile, config, unreadable};
 use protocol::device::Member;

@@ -11,23 +11,26 @@ use std::path::{Path, PathBuf};
 use super::init::{InitError, first_history};
 use super::pki;
 use crate::engine::clock::Clock;
-use crate::storage::folder::{
-    CA, CERTIFICATE, CSR, Folder, FolderError, HARDWARE_SIGNED, KEY, MASTER, STORE, ZEROIZED,
+use crate::storage::directory::{
+    CA, CERTIFICATE, CSR, DirectoryError, HARDWARE_SIGNED, HsmDirectory, KEY, MASTER, STORE, ZEROIZED,
 };
 use crate::storage::next_store::{NextStoreError, create_next_store};
 use crate::storage::private_files::{WriteError, remove, replace};
 use crate::storage::store::StoreError;
-use crate::storage::vault::{CryptoFailed, random_key};
+use crate::storage::vault::{CryptoError, random_key};
 use files::{UnreadableFile, unreadable};
 use wire::certificate::{SUBJECT, parse};
 use wire::pem_file::{PemError, load_only};
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::Doomed;
 
 /// An error from zeroizing an HSM.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum ZeroizeError {
     #[error(transparent)]
-    Folder(#[from] FolderError),
+    Folder(#[from] DirectoryError),
     #[error("{}: this HSM is running; stop it before you zeroize it", .0.display())]
     Running(PathBuf),
     #[error(transparent)]
@@ -36,10 +39,10 @@ pub enum ZeroizeError {
     Pem(#[from] PemError),
     #[error(transparent)]
     Unreadable(#[from] UnreadableFile),
-    #[error("the CSR cannot be made: {0}")]
+    #[error("cannot create the CSR: {0}")]
     Csr(String),
     #[error(transparent)]
-    Crypto(#[from] CryptoFailed),
+    Crypto(#[from] CryptoError),
     #[error("{0}; zeroize the HSM again to complete it")]
     Unwritable(#[from] WriteError),
     #[error("{0}; zeroize the HSM again to complete it")]
@@ -47,21 +50,21 @@ pub enum ZeroizeError {
 }
 
 /// A stopped HSM that is about to be zeroized. It cannot be started while this value exists.
-pub struct Doomed {
+pub struct ZeroizeTarget {
     path: PathBuf,
-    folder: Folder,
+    directory: HsmDirectory,
 }
 
-impl Doomed {
+impl ZeroizeTarget {
     /// Opens and locks an HSM's directory.
     ///
     /// # Errors
     ///
     /// Fails if the directory is not an HSM's, or the HSM is running.
     pub fn open(path: &Path) -> Result<Self, ZeroizeError> {
-        match Folder::open(path) {
-            Ok(folder) => Ok(Self { path: path.to_owned(), folder }),
-            Err(FolderError::Store(_, StoreError::InUse)) => Err(ZeroizeError::Running(path.to_owned())),
+        match HsmDirectory::open(path) {
+            Ok(directory) => Ok(Self { path: path.to_owned(), directory }),
+            Err(DirectoryError::Store(_, StoreError::InUse)) => Err(ZeroizeError::Running(path.to_owned())),
             Err(error) => Err(error.into()),
         }
     }
@@ -69,7 +72,7 @@ impl Doomed {
     /// Returns the HSM's ID, which the owner types to confirm.
     #[must_use]
     pub fn hsm_id(&self) -> &str {
-        &self.folder.hsm.identity().hsm_id
+        &self.directory.hsm.identity().hsm_id
     }
 
     /// Zeroizes the HSM.
@@ -78,7 +81,7 @@ impl Doomed {
     ///
     /// Fails if a file cannot be read or written.
     pub fn zeroize(self) -> Result<(), ZeroizeError> {
-        let Self { path, folder: Folder { store, hsm, vault, .. } } = self;
+        let Self { path, directory: HsmDirectory { store, hsm, vault, .. } } = self;
         let file = |name| path.join(name);
         let csr = request(&file(KEY), &file(HARDWARE_SIGNED))?;
         let first = first_history(hsm.identity().clone(), &vault)?;
@@ -104,7 +107,7 @@ impl Doomed {
 /// Recreates the CSR that the cluster had when it was new.
 fn request(key: &Path, certificate: &Path) -> Result<String, ZeroizeError> {
     let der = load_only(certificate)?;
-    let parsed = parse(&der).map_err(|distrust| PemError::Unusable(certificate.to_owned(), distrust))?;
+    let parsed = parse(&der).map_err(|error| PemError::Unusable(certificate.to_owned(), error))?;
     let name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
     let unit = name.and_then(|name| name.strip_prefix(SUBJECT)?.split(':').next()).unwrap_or_default();
     let key = files::read_text(key, files::limit::CONFIG).map_err(unreadable(key))?;

@@ -108,9 +108,9 @@ mod tests {
     use crate::provisioning::backup::Backup;
     use crate::provisioning::clone::clone_cluster;
     use crate::provisioning::init::{self, Names, NewCluster};
-    use crate::provisioning::pki::Vouching;
+    use crate::provisioning::pki::CaChoice;
     use crate::replication::view::Digest;
-    use crate::storage::folder::{Folder, read_settings};
+    use crate::storage::folder::{HsmDirectory, read_settings};
     use crate::storage::settings::HashCost;
 
     fn new() -> NewCluster {
@@ -120,13 +120,13 @@ mod tests {
             port: 2225,
             names: Names::Random,
             password_hash: HashCost::LEAST,
-            vouching: Vouching::MadeHere,
+            vouching: CaChoice::MadeHere,
         }
     }
 
     fn membership(folder: &Path) -> Membership {
         let members = read_settings(folder).unwrap().members;
-        let Folder { hsm, key, certificates, .. } = Folder::open(folder).unwrap();
+        let HsmDirectory { hsm, key, certificates, .. } = HsmDirectory::open(folder).unwrap();
         let name = &certificates.manufacturer_root.0;
         Membership::new(hsm.identity(), name, &members, &certificates, Attester::new(&key).unwrap()).unwrap()
     }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use super::message::Deletion;
-use hsm::{CopiedKey, History, Offered, State, Version};
+use hsm::{CopiedKey, History, KeyState, OfferedKey, Version};
 use protocol::key::KeyHandle;
 
 /// The deletions that members have seen. They are in memory only: after a restart the members tell each other again.
@@ -72,7 +72,7 @@ impl Tombstones {
     }
 
     /// The HSM has forgotten these, of which it had this to say.
-    pub fn forget(&mut self, settled: Vec<Offered<CopiedKey>>) {
+    pub fn forget(&mut self, settled: Vec<OfferedKey<CopiedKey>>) {
         settled.iter().for_each(|settled| drop(self.seen.remove(&settled.handle)));
         self.forgotten.add(settled);
     }
@@ -104,8 +104,8 @@ impl Tombstones {
 impl Collected {
     /// The first of them, as an HSM offers them that remembers them.
     #[must_use]
-    pub fn first(&self, count: usize) -> Vec<Offered<CopiedKey>> {
-        let offer = |(handle, (version, past)): (&KeyHandle, &(Version, History))| Offered {
+    pub fn first(&self, count: usize) -> Vec<OfferedKey<CopiedKey>> {
+        let offer = |(handle, (version, past)): (&KeyHandle, &(Version, History))| OfferedKey {
             handle: *handle,
             version: *version,
             past: past.clone(),
@@ -127,7 +127,7 @@ impl Collected {
     }
 
     /// Adds deletions that an HSM offers.
-    pub fn add(&mut self, offered: Vec<Offered<CopiedKey>>) {
+    pub fn add(&mut self, offered: Vec<OfferedKey<CopiedKey>>) {
         self.extend(Self(offered.into_iter().map(|one| (one.handle, (one.version, one.past))).collect()));
     }
 
@@ -139,5 +139,5 @@ impl Collected {
 }
 
 fn is_deletion((_, version): &(KeyHandle, Version)) -> bool {
-    version.state == State::DELETED
+    version.state == KeyState::DELETED
 }

@@ -14,18 +14,21 @@ use tokio_util::sync::CancellationToken;
 use zeroize::Zeroizing;
 
 use super::condition::Condition;
-use super::order::{self, Order};
+use super::fault_request::{self, FaultRequest};
 use super::shared::Shared;
 use super::socket::{self, Socket, encode};
 use crate::engine::Engine;
-use crate::storage::folder::read_settings;
+use crate::storage::directory::read_settings;
 use crate::storage::store;
 use hsm::Unlock;
 use hsm::audit::AuditHead;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{Ask, control::ask};
+
 /// A request on the control socket.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum Ask {
+pub enum ControlRequest {
     /// Returns a snapshot of the [`Hsm`](hsm::Hsm) as of the last acknowledged change.
     Snapshot,
     /// Unlocks a user. The response is a `Result<(), Refusal>`.
@@ -38,13 +41,13 @@ pub enum Ask {
     /// effect.
     SetCondition(Condition),
     /// Injects or queries faults. The response is a `Result<Vec<FaultId>, String>`.
-    Fault(Order),
+    Fault(FaultRequest),
     /// Reloads the list of members from the settings. The response is a `Result<(), String>`.
     ReloadMembers,
 }
 
 /// How long a client waits for a response.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A listening control socket. Dropping it removes its file.
 pub struct Control(Socket, Weak<Shared>, PathBuf);
@@ -55,8 +58,8 @@ impl Control {
     /// # Errors
     ///
     /// Fails if the socket cannot be created.
-    pub fn listen(folder: &Path) -> io::Result<Self> {
-        Socket::listen(folder).map(|socket| Self(socket, Weak::new(), folder.to_owned()))
+    pub fn listen(directory: &Path) -> io::Result<Self> {
+        Socket::listen(directory).map(|socket| Self(socket, Weak::new(), directory.to_owned()))
     }
 
     pub(super) fn with_faults(self, hsm: &Arc<Shared>) -> Self {
@@ -65,41 +68,48 @@ impl Control {
 
     /// Serves requests until `stop`.
     pub async fn serve(self, engine: Engine, stop: CancellationToken) {
-        let answer = move |ask| {
+        let handler = move |request| {
             let engine = engine.clone();
             let hsm = self.1.clone();
-            let folder = self.2.clone();
-            async move { answer(ask, &engine, &hsm, &folder).await }
+            let directory = self.2.clone();
+            async move { handle(request, &engine, &hsm, &directory).await }
         };
-        self.0.serve(answer, stop).await;
+        self.0.serve(handler, stop).await;
     }
 }
 
 /// Executes a request, and returns the encoded response. Returns `None` if the HSM is stopping.
-async fn answer(ask: Ask, engine: &Engine, hsm: &Weak<Shared>, folder: &Path) -> Option<Zeroizing<Vec<u8>>> {
-    match ask {
-        Ask::Snapshot => encode(&store::snapshot(&engine.snapshot().await?).ok()?),
-        Ask::Unlock(user) => encode(&engine.by_owner(move |hsm, now| hsm.unlock(&user, now)).await),
-        Ask::SetCondition(condition) => {
+async fn handle(
+    request: ControlRequest,
+    engine: &Engine,
+    hsm: &Weak<Shared>,
+    directory: &Path,
+) -> Option<Zeroizing<Vec<u8>>> {
+    match request {
+        ControlRequest::Snapshot => encode(&store::snapshot(&engine.snapshot().await?).ok()?),
+        ControlRequest::Unlock(user) => {
+            encode(&engine.by_owner(move |hsm, now| hsm.unlock(&user, now)).await)
+        }
+        ControlRequest::SetCondition(condition) => {
             let gate = hsm.upgrade()?.gate.clone();
             gate.set_condition(condition, None).await;
             tracing::info!(?condition, "fault injected");
             encode(&true)
         }
-        Ask::Fault(order) => {
-            if let Order::Inject(fault, _) = &order {
+        ControlRequest::Fault(request) => {
+            if let FaultRequest::Inject(fault, _) = &request {
                 tracing::info!(fault, "fault injected");
             }
-            encode(&order::obey(hsm, order).await)
+            encode(&fault_request::execute(hsm, request).await)
         }
-        Ask::ReloadMembers => encode(&reload_members(&*hsm.upgrade()?, folder).await),
-        Ask::AuditPart(after) => {
+        ControlRequest::ReloadMembers => encode(&reload_members(&*hsm.upgrade()?, directory).await),
+        ControlRequest::AuditPart(after) => {
             let part = engine
                 .with_store(move |store| store.audit_part(after).map_err(|error| error.to_string()))
                 .await;
             encode(&part.unwrap_or_else(closed))
         }
-        Ask::Prune(from, to) => {
+        ControlRequest::Prune(from, to) => {
             let pruned = engine
                 .with_store(move |store| store.prune(&from, &to).map_err(|error| error.to_string()))
                 .await;
@@ -108,8 +118,8 @@ async fn answer(ask: Ask, engine: &Engine, hsm: &Weak<Shared>, folder: &Path) ->
     }
 }
 
-async fn reload_members(hsm: &Shared, folder: &Path) -> Result<(), String> {
-    let members = read_settings(folder).map_err(|error| error.to_string())?.members;
+async fn reload_members(hsm: &Shared, directory: &Path) -> Result<(), String> {
+    let members = read_settings(directory).map_err(|error| error.to_string())?.members;
     tracing::info!(hsm_id = %hsm.hsm_id, members = members.len(), "the members have changed");
     hsm.part.set_members(&members);
     hsm.engine.set_members(members).await;
@@ -126,6 +136,6 @@ fn closed<T>() -> Result<T, String> {
 /// # Errors
 ///
 /// Fails if the HSM is running and does not respond.
-pub fn ask<T: DeserializeOwned>(folder: &Path, ask: &Ask) -> io::Result<Option<T>> {
-    socket::ask(folder, ask, PATIENCE)
+pub fn request<T: DeserializeOwned>(directory: &Path, request: &ControlRequest) -> io::Result<Option<T>> {
+    socket::request(directory, request, TIMEOUT)
 }

@@ -14,7 +14,7 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::condition::{Condition, is_cryptographic};
 use crate::engine::clock::Clock;
-use crate::faults::fault::{Door, Fault, FaultId};
+use crate::faults::fault::{ConnectionFault, Fault, FaultId};
 use protocol::{Refusal, Request};
 
 /// The faults of one HSM. Clones of a gate share its state.
@@ -27,7 +27,7 @@ pub(crate) struct Gate {
 #[derive(Default)]
 struct State {
     condition: Condition,
-    door: Door,
+    connection_fault: ConnectionFault,
     /// Whether the HSM has died. It stays out of service until the next connection fault is set.
     is_dead: bool,
     /// The pending fault, and the number of responses before it is due.
@@ -45,7 +45,7 @@ struct State {
 #[derive(Default)]
 struct Watched {
     unfired: Vec<FaultId>,
-    door: Option<FaultId>,
+    connection_fault: Option<FaultId>,
     scheduled: Option<FaultId>,
     busy: Option<FaultId>,
 }
@@ -53,7 +53,7 @@ struct Watched {
 /// One connection's registration with the gate.
 pub(super) struct Admission {
     /// The fault that applies to this connection.
-    pub(super) door: Door,
+    pub(super) connection_fault: ConnectionFault,
     /// Cancelled when a fault closes the connection.
     pub(super) hang_up: CancellationToken,
     gate: Gate,
@@ -61,7 +61,7 @@ pub(super) struct Admission {
 }
 
 /// One address's registration with the gate.
-pub(super) struct Address {
+pub(super) struct AddressGuard {
     gate: Gate,
     is_listening: bool,
 }
@@ -84,7 +84,7 @@ impl Gate {
         self.state.send_modify(|state| {
             state.condition = condition;
             // Clients may now drop their connections unnoticed, so count the connection fault as fired.
-            state.watched.fire(|watched| &mut watched.door);
+            state.watched.fire(|watched| &mut watched.connection_fault);
             let is_counted = matches!(condition, Condition::Busy(Some(1..)));
             state.watched.watch(|watched| &mut watched.busy, id.filter(|_| is_counted));
         });
@@ -93,22 +93,27 @@ impl Gate {
         }
     }
 
-    /// Sets how new connections are handled. [`Door::Open`] also clears all other faults.
-    pub(crate) async fn set_door(&self, door: Door, id: Option<FaultId>) -> Result<(), ListenError> {
+    /// Sets how new connections are handled. [`ConnectionFault::Open`] also clears all other faults.
+    pub(crate) async fn set_connection_fault(
+        &self,
+        connection_fault: ConnectionFault,
+        id: Option<FaultId>,
+    ) -> Result<(), ListenError> {
         self.state.send_modify(|state| {
-            if door == Door::Open {
+            if connection_fault == ConnectionFault::Open {
                 state.condition = Condition::Up;
                 state.scheduled = None;
             }
             // A client without a working connection hits the fault with its next request, so only others can
             // miss it.
-            let may_be_missed =
-                door != Door::Open && state.condition == Condition::Up && !state.connections.is_empty();
-            state.watched.watch(|watched| &mut watched.door, id.filter(|_| may_be_missed));
-            state.door = door;
+            let may_be_missed = connection_fault != ConnectionFault::Open
+                && state.condition == Condition::Up
+                && !state.connections.is_empty();
+            state.watched.watch(|watched| &mut watched.connection_fault, id.filter(|_| may_be_missed));
+            state.connection_fault = connection_fault;
             state.is_dead = false;
         });
-        self.listeners_follow().await
+        self.wait_for_listeners().await
     }
 
     pub(crate) fn fail_after(&self, responses: usize, fault: Fault, id: Option<FaultId>) {
@@ -127,9 +132,9 @@ impl Gate {
 
     /// Stops listening, and then closes all connections, so that no client can reconnect in between.
     pub(super) async fn die(&self) {
-        self.state.send_modify(|state| state.door = Door::Refuses);
+        self.state.send_modify(|state| state.connection_fault = ConnectionFault::Refuses);
         // Closing a listener cannot fail.
-        let _ = self.listeners_follow().await;
+        let _ = self.wait_for_listeners().await;
         self.state.send_modify(|state| state.is_dead = true);
         self.begin_hang_up();
     }
@@ -147,18 +152,20 @@ impl Gate {
         connections
     }
 
-    async fn listeners_follow(&self) -> Result<(), ListenError> {
-        let have_followed =
-            |state: &State| state.listeners == if state.door == Door::Refuses { 0 } else { state.addresses };
-        timeout(LISTEN_TIMEOUT, self.until(have_followed)).await.map_err(|_| ListenError)
+    async fn wait_for_listeners(&self) -> Result<(), ListenError> {
+        let are_settled = |state: &State| {
+            state.listeners
+                == if state.connection_fault == ConnectionFault::Refuses { 0 } else { state.addresses }
+        };
+        timeout(LISTEN_TIMEOUT, self.until(are_settled)).await.map_err(|_| ListenError)
     }
 }
 
 /// Methods with which the server consults the gate.
 impl Gate {
     /// Registers an address that has a listener.
-    pub(super) fn serve_address(&self) -> Address {
-        let mut address = Address { gate: self.clone(), is_listening: false };
+    pub(super) fn serve_address(&self) -> AddressGuard {
+        let mut address = AddressGuard { gate: self.clone(), is_listening: false };
         self.state.send_modify(|state| state.addresses += 1);
         address.set_listening(true);
         address
@@ -166,21 +173,26 @@ impl Gate {
 
     /// Registers a new connection.
     pub(super) fn admit(&self) -> Admission {
-        self.meet_door();
+        self.fire_connection_fault();
         let state = self.state.borrow();
         let hang_up = state.hang_up.child_token();
         if state.condition == Condition::Down {
             hang_up.cancel();
         }
-        Admission { door: state.door, hang_up, gate: self.clone(), _open: state.connections.token() }
+        Admission {
+            connection_fault: state.connection_fault,
+            hang_up,
+            gate: self.clone(),
+            _open: state.connections.token(),
+        }
     }
 
     pub(super) async fn refusing(&self) {
-        self.until(|state| state.door == Door::Refuses).await;
+        self.until(|state| state.connection_fault == ConnectionFault::Refuses).await;
     }
 
     pub(super) async fn accepting(&self) {
-        self.until(|state| state.door != Door::Refuses).await;
+        self.until(|state| state.connection_fault != ConnectionFault::Refuses).await;
     }
 
     pub(super) async fn online(&self) {
@@ -226,12 +238,12 @@ impl Gate {
     /// Counts a request, and returns the fault that it triggers, if any.
     pub(super) fn count_request(&self) -> Option<Fault> {
         self.state.borrow().scheduled?;
-        let mut met = None;
+        let mut triggered = None;
         self.state.send_modify(|state| match &mut state.scheduled {
             Some((left @ 1.., _)) => *left -= 1,
-            Some(_) | None => met = state.take_scheduled(),
+            Some(_) | None => triggered = state.take_scheduled(),
         });
-        met
+        triggered
     }
 
     /// Returns whether to close a connection right after the current response.
@@ -241,16 +253,16 @@ impl Gate {
         was_due && self.state.send_if_modified(|state| is_due(state) && state.take_scheduled().is_some())
     }
 
-    fn meet_door(&self) {
-        let is_watched = self.state.borrow().watched.door.is_some();
+    fn fire_connection_fault(&self) {
+        let is_watched = self.state.borrow().watched.connection_fault.is_some();
         if is_watched {
-            self.state.send_modify(|state| state.watched.fire(|watched| &mut watched.door));
+            self.state.send_modify(|state| state.watched.fire(|watched| &mut watched.connection_fault));
         }
     }
 
-    async fn until(&self, holds: impl FnMut(&State) -> bool) {
+    async fn until(&self, predicate: impl FnMut(&State) -> bool) {
         // This fails only if there is no sender, and `self` holds one.
-        let _ = self.state.subscribe().wait_for(holds).await;
+        let _ = self.state.subscribe().wait_for(predicate).await;
     }
 }
 
@@ -268,13 +280,13 @@ impl State {
 
 impl Watched {
     /// Starts tracking a fault. The one that occupied `slot` before can no longer fire.
-    fn watch(&mut self, place: fn(&mut Self) -> &mut Option<FaultId>, id: Option<FaultId>) {
-        *place(self) = id;
+    fn watch(&mut self, slot: fn(&mut Self) -> &mut Option<FaultId>, id: Option<FaultId>) {
+        *slot(self) = id;
         self.unfired.extend(id);
     }
 
-    fn fire(&mut self, place: fn(&mut Self) -> &mut Option<FaultId>) {
-        let fired = place(self).take();
+    fn fire(&mut self, slot: fn(&mut Self) -> &mut Option<FaultId>) {
+        let fired = slot(self).take();
         self.unfired.retain(|id| Some(*id) != fired);
     }
 }
@@ -283,11 +295,11 @@ impl Drop for Admission {
     /// A refused connection never reaches the gate, but a client that loses its connection will try to
     /// reconnect.
     fn drop(&mut self) {
-        self.gate.meet_door();
+        self.gate.fire_connection_fault();
     }
 }
 
-impl Address {
+impl AddressGuard {
     pub(super) fn set_listening(&mut self, is_listening: bool) {
         let was_listening = mem::replace(&mut self.is_listening, is_listening);
         self.gate.state.send_modify(|state| {
@@ -296,7 +308,7 @@ impl Address {
     }
 }
 
-impl Drop for Address {
+impl Drop for AddressGuard {
     fn drop(&mut self) {
         self.set_listening(false);
         self.gate.state.send_modify(|state| state.addresses -= 1);

@@ -9,20 +9,20 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::gate::{Address, Gate};
+use super::gate::{AddressGuard, Gate};
 
 /// The listen backlog. The kernel has its own limit, 4096 by default.
-const QUEUE: u32 = 4096;
+const BACKLOG: u32 = 4096;
 
 /// The delay between attempts to listen again.
-const RETRY: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// The listener of one address.
 pub(super) struct Listener {
     /// The socket, or `None` if the HSM stopped while it was refusing connections.
     socket: Option<TcpListener>,
     gate: Gate,
-    registration: Address,
+    registration: AddressGuard,
 }
 
 impl Listener {
@@ -56,7 +56,7 @@ impl Listener {
             self.gate.accepting().await;
             match listen(address) {
                 Ok(socket) => self.socket = Some(socket),
-                Err(_) => sleep(RETRY).await,
+                Err(_) => sleep(RETRY_DELAY).await,
             }
         }
         self.registration.set_listening(true);
@@ -70,7 +70,7 @@ impl Listener {
 ///
 /// Fails if the address is in use or not permitted.
 pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
-    bind(address)?.listen(QUEUE)
+    bind(address)?.listen(BACKLOG)
 }
 
 /// Binds an address without listening on it.

@@ -2,18 +2,18 @@
 //!
 //! * [`run`] opens an HSM's directory and starts it.
 //! * [`server`] accepts connections, and [`unauthenticated`] limits those without a login.
-//! * [`tls`] presents the HSM's certificate, and `clients` verifies the clients'.
+//! * [`tls`] presents the HSM's certificate, and `client_verifier` verifies the clients'.
 //! * `session` reads the requests of one connection, and passes them to the [`engine`](crate::engine).
 //! * [`requests`] counts requests, and a [`probe`] samples the HSM for monitoring.
 //! * [`control`] serves the owner of the directory, who can inject faults such as a [`condition`]. The `gate`
 //!   applies them.
 
-mod clients;
+mod client_verifier;
 pub mod condition;
 pub mod control;
+pub mod fault_request;
 mod gate;
 mod listener;
-pub mod order;
 pub mod probe;
 pub mod requests;
 pub mod run;
@@ -24,3 +24,5 @@ pub mod socket;
 pub mod throttle;
 pub mod tls;
 pub mod unauthenticated;
+
+pub use crate::deprecated::order;

@@ -7,10 +7,13 @@ use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use super::requests::Count;
-use super::run::Running;
+use super::run::RunningHsm;
 use super::shared::Shared;
 use crate::engine::status::Status;
 use crate::replication::peers::Figures;
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{Sight, look_at};
 
 /// A handle for sampling one HSM. It holds a weak reference, so it does not keep the HSM from stopping.
 #[derive(Clone)]
@@ -22,7 +25,7 @@ pub struct Probe {
 /// The result of a probe.
 #[derive(Debug, Default)]
 #[expect(missing_docs, reason = "the names are self-explanatory")]
-pub struct Sight {
+pub struct ProbeReport {
     pub hsm_id: String,
     /// The number of open connections, including those still in the handshake.
     pub connections: usize,
@@ -41,33 +44,33 @@ pub struct Sight {
 }
 
 /// How long the engine may take to respond. It runs jobs in order, and may be waiting for the disk.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Probe {
     /// Creates a probe for an HSM.
     #[must_use]
-    pub fn of(hsm: &Running) -> Self {
+    pub fn of(hsm: &RunningHsm) -> Self {
         Self { hsm_id: hsm.hsm_id.clone(), shared: Weak::clone(&hsm.shared) }
     }
 
     /// Samples the HSM, taking two seconds at most.
-    pub async fn look(&self) -> Sight {
+    pub async fn sample(&self) -> ProbeReport {
         let hsm_id = self.hsm_id.clone();
         let Some(shared) = self.shared.upgrade() else {
-            return Sight { hsm_id, ..Sight::default() };
+            return ProbeReport { hsm_id, ..ProbeReport::default() };
         };
-        let status = timeout(PATIENCE, shared.engine.status()).await.ok().flatten();
+        let status = timeout(TIMEOUT, shared.engine.status()).await.ok().flatten();
         let free = shared.connections.available_permits();
         let connections = shared.max_connections.saturating_sub(free);
-        let strangers = &shared.strangers;
-        let following = shared.part.now().map(|following| following.board().figures());
-        Sight {
+        let unauthenticated = &shared.strangers;
+        let replication = shared.part.now().map(|replication| replication.board().figures());
+        ProbeReport {
             hsm_id,
             connections,
-            without_login: strangers.len(),
-            pushed_out: strangers.pushed_out(),
-            timed_out: strangers.timed_out(),
-            following: following.unwrap_or_default(),
+            without_login: unauthenticated.len(),
+            pushed_out: unauthenticated.evicted(),
+            timed_out: unauthenticated.timed_out(),
+            following: replication.unwrap_or_default(),
             requests: shared.requests.counts(),
             status,
         }
@@ -75,6 +78,6 @@ impl Probe {
 }
 
 /// Samples several HSMs concurrently. The results are in the same order.
-pub async fn look_at(hsms: &[Probe]) -> Vec<Sight> {
-    join_all(hsms.iter().map(Probe::look)).await
+pub async fn sample_all(hsms: &[Probe]) -> Vec<ProbeReport> {
+    join_all(hsms.iter().map(Probe::sample)).await
 }

@@ -14,7 +14,7 @@ pub struct Requests(BTreeMap<&'static str, Outcomes>);
 struct Outcomes {
     ok: AtomicU64,
     refused: AtomicU64,
-    rehearsed: AtomicU64,
+    dry_run: AtomicU64,
 }
 
 /// The number of requests for one operation with one outcome.
@@ -23,7 +23,7 @@ struct Outcomes {
 pub struct Count {
     /// The operation, as [`Request::name`] returns it.
     pub operation: &'static str,
-    /// The outcome: `ok`, `refused`, or `rehearsed` for a successful dry run.
+    /// The outcome: `ok`, `refused`, or `dry_run` for a successful dry run.
     pub outcome: &'static str,
     pub times: u64,
 }
@@ -37,11 +37,11 @@ impl Default for Requests {
 
 impl Requests {
     /// Counts a request under its operation's name and its outcome.
-    pub fn count(&self, operation: &str, answer: &Response) {
+    pub fn count(&self, operation: &str, response: &Response) {
         let Some(outcomes) = self.0.get(operation) else { return };
-        let counter = match answer {
+        let counter = match response {
             Ok(Some(_)) => &outcomes.ok,
-            Ok(None) => &outcomes.rehearsed,
+            Ok(None) => &outcomes.dry_run,
             Err(_) => &outcomes.refused,
         };
         counter.fetch_add(1, Ordering::Relaxed);
@@ -51,14 +51,14 @@ impl Requests {
     /// increase otherwise.
     #[must_use]
     pub fn counts(&self) -> Vec<Count> {
-        let of = |(operation, outcomes): (&&'static str, &Outcomes)| {
-            let Outcomes { ok, refused, rehearsed } = outcomes;
-            [("ok", ok), ("refused", refused), ("rehearsed", rehearsed)].map(|(outcome, counter)| Count {
+        let counts_of = |(operation, outcomes): (&&'static str, &Outcomes)| {
+            let Outcomes { ok, refused, dry_run } = outcomes;
+            [("ok", ok), ("refused", refused), ("rehearsed", dry_run)].map(|(outcome, counter)| Count {
                 operation,
                 outcome,
                 times: counter.load(Ordering::Relaxed),
             })
         };
-        self.0.iter().flat_map(of).collect()
+        self.0.iter().flat_map(counts_of).collect()
     }
 }

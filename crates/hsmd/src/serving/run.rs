@@ -17,26 +17,29 @@ use super::server;
 use super::shared::Shared;
 use super::throttle::Throttle;
 use super::tls::{Tls, TlsError};
-use super::unauthenticated::Strangers;
+use super::unauthenticated::UnauthenticatedConnections;
 use crate::engine::Engine;
 use crate::engine::attester::Attester;
 use crate::engine::clock::Clock;
 use crate::engine::worker::Worker;
 use crate::replication::{Replication, replicate};
-use crate::storage::folder::{Folder, FolderError, read_cluster_name};
-use crate::storage::password::{BadCost, Hasher};
+use crate::storage::directory::{DirectoryError, HsmDirectory, read_cluster_name};
+use crate::storage::password::{HashCostError, Hasher};
 use crate::storage::settings::Settings;
 use crate::storage::store::StoreError;
 use files::without_number;
-use hsm::Lost;
+use hsm::LostObject;
 use protocol::Refusal;
 use protocol::device::Member;
 use protocol::message::{CLIENT_PORT, PORT};
 use wire::Limits;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{Running, Start};
+
 /// A handle to a running HSM.
 #[expect(missing_docs, reason = "the names are self-explanatory")]
-pub struct Running {
+pub struct RunningHsm {
     pub hsm_id: String,
     /// The address that it listens on, with the actual port if port 0 was requested.
     pub address: SocketAddr,
@@ -45,15 +48,15 @@ pub struct Running {
     stop: CancellationToken,
     serving: task::JoinHandle<()>,
     /// The tasks that serve additional addresses.
-    serving_elsewhere: Vec<task::JoinHandle<()>>,
-    engine: task::JoinHandle<()>,
+    extra_listeners: Vec<task::JoinHandle<()>>,
+    engine_task: task::JoinHandle<()>,
     /// The task of the control socket, unless the socket could not be created.
     control: Option<task::JoinHandle<()>>,
 }
 
 /// Options for starting an HSM, in addition to its settings.
 #[derive(Default)]
-pub struct Start {
+pub struct StartOptions {
     /// The address to listen on, overriding the settings.
     pub listen: Option<SocketAddr>,
     /// The clock of the HSM.
@@ -67,9 +70,9 @@ pub struct Start {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum RunError {
     #[error(transparent)]
-    Folder(#[from] FolderError),
+    Folder(#[from] DirectoryError),
     #[error(transparent)]
-    Cost(#[from] BadCost),
+    Cost(#[from] HashCostError),
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error("cannot listen on {0}: {error}", error = without_number(.1))]
@@ -78,14 +81,14 @@ pub enum RunError {
     Tls(#[from] TlsError),
 }
 
-impl Running {
+impl RunningHsm {
     /// Opens an HSM's directory and serves it, on `listen` or else on the address in its settings.
     ///
     /// # Errors
     ///
     /// Fails if the directory, the certificate or the address cannot be used.
-    pub async fn start(folder: &Path, listen: Option<SocketAddr>) -> Result<Self, RunError> {
-        Self::start_with(folder, Start { listen, ..Start::default() }).await
+    pub async fn start(directory: &Path, listen: Option<SocketAddr>) -> Result<Self, RunError> {
+        Self::start_with(directory, StartOptions { listen, ..StartOptions::default() }).await
     }
 
     /// Like [`start`](Self::start), with the given clock.
@@ -93,8 +96,12 @@ impl Running {
     /// # Errors
     ///
     /// See [`start`](Self::start).
-    pub async fn start_at(folder: &Path, listen: Option<SocketAddr>, clock: Clock) -> Result<Self, RunError> {
-        Self::start_with(folder, Start { listen, clock, ..Start::default() }).await
+    pub async fn start_at(
+        directory: &Path,
+        listen: Option<SocketAddr>,
+        clock: Clock,
+    ) -> Result<Self, RunError> {
+        Self::start_with(directory, StartOptions { listen, clock, ..StartOptions::default() }).await
     }
 
     /// Like [`start`](Self::start), with options.
@@ -102,13 +109,13 @@ impl Running {
     /// # Errors
     ///
     /// See [`start`](Self::start).
-    pub async fn start_with(folder: &Path, start: Start) -> Result<Self, RunError> {
-        let Start { listen, clock, max_connections: places } = start;
-        let Folder { settings, store, hsm, key, certificates, vault } = Folder::open(folder)?;
+    pub async fn start_with(directory: &Path, start: StartOptions) -> Result<Self, RunError> {
+        let StartOptions { listen, clock, max_connections: file_limit } = start;
+        let HsmDirectory { settings, store, hsm, key, certificates, vault } = HsmDirectory::open(directory)?;
         settings.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         let address = listen.unwrap_or(settings.listen);
-        let client_ca = settings.client_ca.as_ref().map(|file| folder.join(file));
-        let tls = Tls::new(folder, &key, &certificates, client_ca.as_deref())?;
+        let client_ca = settings.client_ca.as_ref().map(|file| directory.join(file));
+        let tls = Tls::new(directory, &key, &certificates, client_ca.as_deref())?;
         let hasher = Hasher::new(settings.password_hash)?;
         let unusable = |error| RunError::Listen(address, error);
         let listener = server::listen(address).map_err(unusable)?;
@@ -117,13 +124,13 @@ impl Running {
         let hsm_id = hsm.identity().hsm_id.clone();
         warn_if_unmanageable(&hsm, &certificates);
         let Settings { members, max_connections, without_login, max_idle_seconds, .. } = settings;
-        let max_connections = places.map_or(max_connections, |places| places.min(max_connections));
+        let max_connections = file_limit.map_or(max_connections, |limit| limit.min(max_connections));
         let attester = Attester::new(&key).map_err(TlsError::from)?;
         let interval = settings.follow_keys_seconds.map(|seconds| Duration::from_secs(seconds.into()));
         let part = Replication::new(hsm.identity(), &members, interval, &certificates, attester.clone());
-        part.set_name(read_cluster_name(folder)?);
+        part.set_name(read_cluster_name(directory)?);
         let gate = Gate::new(clock.clone());
-        let (engine, ended) = Engine::start(store, hsm, members, max_connections, certificates, clock)?;
+        let (engine, engine_task) = Engine::start(store, hsm, members, max_connections, certificates, clock)?;
         let max_connections = usize::try_from(max_connections).unwrap_or(1);
         let shared = Arc::new(Shared {
             hsm_id: hsm_id.clone(),
@@ -133,7 +140,7 @@ impl Running {
             limits: Limits::default(),
             connections: Arc::new(Semaphore::new(max_connections)),
             max_connections,
-            strangers: Arc::new(Strangers::new(without_login)),
+            strangers: Arc::new(UnauthenticatedConnections::new(without_login)),
             without_login: Duration::from_secs(without_login.seconds.into()),
             max_idle: max_idle_seconds.map(|seconds| Duration::from_secs(seconds.into())),
             troubles: Throttle::default(),
@@ -143,11 +150,11 @@ impl Running {
         });
         let weak = Arc::downgrade(&shared);
         let stop = CancellationToken::new();
-        let control = serve_owner(folder, &shared, &stop);
+        let control = serve_control_socket(directory, &shared, &stop);
         let serving = tokio::spawn(server::serve(listener, shared, stop.clone()));
-        let serving_elsewhere = Vec::new();
+        let extra_listeners = Vec::new();
         let mut running =
-            Self { hsm_id, address, shared: weak, stop, serving, serving_elsewhere, engine: ended, control };
+            Self { hsm_id, address, shared: weak, stop, serving, extra_listeners, engine_task, control };
         if let Some(Err(error)) = second_address.map(|address| running.listen_also(address)) {
             tracing::warn!(hsm_id = %running.hsm_id, "{error}; clients use port {PORT}");
         }
@@ -163,7 +170,7 @@ impl Running {
         let listener = server::listen(address).map_err(|error| RunError::Listen(address, error))?;
         if let Some(shared) = self.shared.upgrade() {
             let serving = server::serve(listener, shared, self.stop.clone());
-            self.serving_elsewhere.push(tokio::spawn(serving));
+            self.extra_listeners.push(tokio::spawn(serving));
         }
         Ok(())
     }
@@ -171,7 +178,7 @@ impl Running {
     /// Returns whether the HSM is still serving: neither of its tasks has ended, for example by a panic.
     #[must_use]
     pub fn is_alive(&self) -> bool {
-        !self.serving.is_finished() && !self.engine.is_finished()
+        !self.serving.is_finished() && !self.engine_task.is_finished()
     }
 
     /// Returns the HSM's engine, or `None` if it is stopping.
@@ -180,13 +187,13 @@ impl Running {
         self.shared.upgrade().map(|shared| shared.engine.clone())
     }
 
-    /// Like [`follow_keys`](Self::follow_keys), for HSMs that were created separately. All that use the same
+    /// Like [`start_replication`](Self::follow_keys), for HSMs that were created separately. All that use the same
     /// name form one cluster.
-    pub fn follow_keys_in(&self, cluster: &str) {
+    pub fn start_replication_in(&self, cluster: &str) {
         if let Some(shared) = self.shared.upgrade() {
             shared.part.set_name(cluster);
         }
-        self.follow_keys();
+        self.start_replication();
     }
 
     /// Replaces the list of members that the HSM replicates from.
@@ -199,8 +206,8 @@ impl Running {
     /// Stops the HSM abruptly, as a crash would.
     pub fn abort(&self) {
         self.serving.abort();
-        self.serving_elsewhere.iter().for_each(task::JoinHandle::abort);
-        self.engine.abort();
+        self.extra_listeners.iter().for_each(task::JoinHandle::abort);
+        self.engine_task.abort();
         self.stop.cancel();
     }
 
@@ -209,7 +216,7 @@ impl Running {
     /// # Errors
     ///
     /// Fails if the HSM does not have it, or has stopped.
-    pub async fn lose(&self, lost: Lost) -> Result<(), Refusal> {
+    pub async fn lose(&self, lost: LostObject) -> Result<(), Refusal> {
         let shared = self.shared.upgrade().ok_or(Refusal::ShuttingDown)?;
         shared.engine.by_owner(move |hsm, _| hsm.lose(&lost)).await
     }
@@ -217,9 +224,10 @@ impl Running {
     /// Starts pulling missed keys from the other members, until the HSM stops.
     ///
     /// Members are contacted at the addresses in the settings, so they must be reachable there.
-    pub fn follow_keys(&self) {
+    pub fn start_replication(&self) {
         if let Some(shared) = self.shared.upgrade() {
-            let (replica, gate) = (shared.replica(), shared.gate.clone());
+            let replica = shared.replica();
+            let gate = shared.gate.clone();
             tokio::spawn(self.stop.clone().run_until_cancelled_owned(async move {
                 // An HSM that comes back online starts over, and so contacts every member at once.
                 loop {
@@ -235,10 +243,10 @@ impl Running {
         self.stop.cancel();
         // Wait for the connections first, as they keep the engine alive. Any panic has already been reported.
         let _ = self.serving.await;
-        for serving in self.serving_elsewhere {
+        for serving in self.extra_listeners {
             let _ = serving.await;
         }
-        let _ = self.engine.await;
+        let _ = self.engine_task.await;
         // Dropping the control socket removes its file. That must happen before a restart creates a new one.
         if let Some(control) = self.control {
             let _ = control.await;
@@ -246,13 +254,13 @@ impl Running {
     }
 }
 
-fn serve_owner(
-    folder: &Path,
+fn serve_control_socket(
+    directory: &Path,
     shared: &Arc<Shared>,
     stop: &CancellationToken,
 ) -> Option<task::JoinHandle<()>> {
     // This can fail, for example because socket paths are limited to about 100 bytes. The HSM serves anyway.
-    let control = Control::listen(folder).inspect_err(|error| {
+    let control = Control::listen(directory).inspect_err(|error| {
         tracing::warn!(hsm_id = %shared.hsm_id, %error, "no backup, audit or unlock of this HSM while it runs");
     });
     Some(tokio::spawn(control.ok()?.with_faults(shared).serve(shared.engine.clone(), stop.clone())))
@@ -269,7 +277,7 @@ fn client_address(address: SocketAddr, members: &[Member]) -> Option<SocketAddr>
 fn warn_if_unmanageable(hsm: &hsm::Hsm, certificates: &hsm::Certificates) {
     let hsm_id = &hsm.identity().hsm_id;
     if certificates.owner.is_none() {
-        tracing::warn!(%hsm_id, "not initialized: only public requests are answered; see `hsmd cluster initialize`");
+        tracing::warn!(%hsm_id, "not initialized: only public requests are served; see `hsmd cluster initialize`");
     }
     if hsm.is_every_officer_locked_out() {
         tracing::warn!(%hsm_id, "every CO is locked out: nobody can manage users; see `hsmd unlock`");

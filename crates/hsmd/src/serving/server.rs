@@ -21,16 +21,16 @@ use super::gate::Admission;
 use super::listener::Listener;
 use super::session;
 use super::shared::Shared;
-use super::unauthenticated::{Guest, Stage};
+use super::unauthenticated::{Stage, TrackedConnection};
 use crate::faults::damage;
-use crate::faults::fault::Door;
+use crate::faults::fault::ConnectionFault;
 
 pub(crate) use super::listener::bind;
 pub use super::listener::{accept, close, listen};
 
 /// How long requests in progress may take once the HSM is stopping. This is less than service managers wait
 /// before they kill.
-const DRAIN: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a client whose handshake failed may take to read the alert.
 const LINGER: Duration = Duration::from_millis(500);
@@ -39,17 +39,17 @@ const LINGER: Duration = Duration::from_millis(500);
 ///
 /// A flood fills the backlog, and then the kernel drops every client's packets, which are retransmitted only
 /// after a second. So the backlog has to be drained in one go.
-const IN_A_ROW: u32 = 1024;
+const ACCEPT_BATCH: u32 = 1024;
 
 /// How long to wait for a permit before evicting another unauthenticated connection.
-const ROOM: Duration = Duration::from_millis(100);
+const EVICTION_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How long a connection may be idle before TCP probes the client. Otherwise a client that vanished without
 /// closing would keep its login and its connection slot forever.
 const KEEPALIVE: Duration = Duration::from_secs(60);
 
 /// The interval between further probes, of which `KEEPALIVE_COUNT` may go unanswered.
-const KEEPALIVE_AGAIN: Duration = Duration::from_secs(10);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 const KEEPALIVE_COUNT: u32 = 3;
 
 /// Serves until `stop`, then finishes the requests in progress.
@@ -70,24 +70,26 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
     let mut accepted = 0_u32;
     while let Some((tcp, client)) = listener.accept(&stop).await {
         accepted = accepted.wrapping_add(1);
-        if accepted.is_multiple_of(IN_A_ROW) {
+        if accepted.is_multiple_of(ACCEPT_BATCH) {
             yield_now().await;
         }
         // Take the permit before TLS begins, because the handshake is the most expensive part of a
         // connection.
         let permit = tokio::select! { permit = permit(&shared) => permit, () = stop.cancelled() => break };
-        let guest = shared.strangers.admit(client.ip());
+        let tracked = shared.strangers.admit(client.ip());
         let admission = shared.gate.admit();
-        let (shared, stop, abandon) = (Arc::clone(&shared), stop.clone(), abandon.clone());
+        let shared = Arc::clone(&shared);
+        let stop = stop.clone();
+        let abandon = abandon.clone();
         tasks.spawn(async move {
-            let connection = connection(tcp, client, guest, &admission, &shared, &stop);
+            let connection = connection(tcp, client, tracked, &admission, &shared, &stop);
             tokio::select! { () = connection => {}, () = abandon.cancelled() => {} }
             drop(permit);
         });
     }
     listener.close();
     tasks.close();
-    if timeout(DRAIN, tasks.wait()).await.is_err() {
+    if timeout(DRAIN_TIMEOUT, tasks.wait()).await.is_err() {
         tracing::warn!(hsm_id = %shared.hsm_id, "stopped with {} calls unfinished", tasks.len());
         abandon.cancel();
         tasks.wait().await;
@@ -101,11 +103,12 @@ async fn permit(shared: &Shared) -> Option<OwnedSemaphorePermit> {
         let permits = Arc::clone(&shared.connections);
         match permits.try_acquire_owned() {
             Ok(permit) => return Some(permit),
-            Err(TryAcquireError::NoPermits) => shared.strangers.make_room(),
+            Err(TryAcquireError::NoPermits) => shared.strangers.evict_one(),
             Err(TryAcquireError::Closed) => return None,
         }
         // Retry periodically: a client that logs out becomes evictable.
-        if let Ok(permit) = timeout(ROOM, Arc::clone(&shared.connections).acquire_owned()).await {
+        if let Ok(permit) = timeout(EVICTION_INTERVAL, Arc::clone(&shared.connections).acquire_owned()).await
+        {
             return permit.ok();
         }
     }
@@ -114,7 +117,7 @@ async fn permit(shared: &Shared) -> Option<OwnedSemaphorePermit> {
 async fn connection(
     tcp: TcpStream,
     client: SocketAddr,
-    mut guest: Guest,
+    mut tracked: TrackedConnection,
     admission: &Admission,
     shared: &Shared,
     stop: &CancellationToken,
@@ -122,13 +125,13 @@ async fn connection(
     if let Err(error) = set_options(&tcp) {
         tracing::debug!(%client, %error, "could not set the connection's options");
     }
-    let pushed_out = guest.pushed_out();
+    let evicted = tracked.eviction_token();
     let handshake = tokio::select! {
         biased;
         () = admission.hang_up.cancelled() => return,
-        () = pushed_out.cancelled() => return,
+        () = evicted.cancelled() => return,
         () = stop.cancelled() => return,
-        done = begin(tcp, &guest, admission.door, shared) => done,
+        done = start_tls(tcp, &tracked, admission.connection_fault, shared) => done,
     };
     let Some(handshake) = handshake else { return };
     match handshake {
@@ -136,7 +139,7 @@ async fn connection(
             if let Err(error) = session::serve(
                 stream,
                 client.ip().to_canonical(),
-                &mut guest,
+                &mut tracked,
                 &admission.hang_up,
                 shared,
                 stop,
@@ -148,7 +151,7 @@ async fn connection(
         }
         Ok(Err((error, tcp))) => {
             report(shared, |more| tracing::info!(%client, %error, more, "TLS handshake failed"));
-            tokio::select! { () = linger(tcp) => {}, () = pushed_out.cancelled() => {} }
+            tokio::select! { () = linger(tcp) => {}, () = evicted.cancelled() => {} }
         }
         Err(_) => report(shared, |more| tracing::info!(%client, more, "no TLS handshake in time")),
     }
@@ -158,42 +161,42 @@ async fn connection(
 type Handshake = Result<TlsStream<TcpStream>, (io::Error, TcpStream)>;
 
 /// Runs the TLS handshake, subject to the connection fault. Returns `None` if the fault ends the connection.
-async fn begin(
+async fn start_tls(
     tcp: TcpStream,
-    guest: &Guest,
-    door: Door,
+    tracked: &TrackedConnection,
+    connection_fault: ConnectionFault,
     shared: &Shared,
 ) -> Option<Result<Handshake, Elapsed>> {
-    let tls = match door {
-        Door::Open => shared.tls.tls.clone(),
-        Door::WrongCertificate => damage::untrusted_tls().ok()?,
-        Door::StallsInHandshake => {
+    let tls = match connection_fault {
+        ConnectionFault::Open => shared.tls.tls.clone(),
+        ConnectionFault::WrongCertificate => damage::untrusted_tls().ok()?,
+        ConnectionFault::StallsInHandshake => {
             sleep(damage::STALL).await;
             return None;
         }
-        Door::SpeaksNoTls => {
-            damage::speak_ssh(tcp).await;
+        ConnectionFault::SpeaksNoTls => {
+            damage::send_ssh_banner(tcp).await;
             return None;
         }
         // The connection was accepted just before the listener closed.
-        Door::Refuses => return None,
+        ConnectionFault::Refuses => return None,
     };
-    Some(timeout(shared.limits.handshake, handshake(tcp, guest, &tls)).await)
+    Some(timeout(shared.limits.handshake, handshake(tcp, tracked, &tls)).await)
 }
 
-async fn handshake(tcp: TcpStream, guest: &Guest, tls: &TlsAcceptor) -> Handshake {
+async fn handshake(tcp: TcpStream, tracked: &TrackedConnection, tls: &TlsAcceptor) -> Handshake {
     if let Err(error) = tcp.readable().await {
         return Err((error, tcp));
     }
-    guest.is_at(Stage::Handshake);
+    tracked.set_stage(Stage::Handshake);
     tls.accept(tcp).into_fallible().await
 }
 
 /// Logs a client's error, subject to rate limiting. `log` receives the number of lines suppressed before this
 /// one.
 fn report(shared: &Shared, log: impl FnOnce(Option<u64>)) {
-    if let Some(unsaid) = shared.troubles.take() {
-        log(unsaid.get());
+    if let Some(suppressed) = shared.troubles.take() {
+        log(suppressed.get());
     }
 }
 
@@ -202,18 +205,18 @@ fn set_options(tcp: &TcpStream) -> io::Result<()> {
     tcp.set_nodelay(true)?;
     sockopt::set_socket_keepalive(tcp, true)?;
     sockopt::set_tcp_keepidle(tcp, KEEPALIVE)?;
-    sockopt::set_tcp_keepintvl(tcp, KEEPALIVE_AGAIN)?;
+    sockopt::set_tcp_keepintvl(tcp, KEEPALIVE_INTERVAL)?;
     Ok(sockopt::set_tcp_keepcnt(tcp, KEEPALIVE_COUNT)?)
 }
 
 /// Gives the client time to read the alert: closing a socket with unread input sends a reset, which discards it.
 async fn linger(mut tcp: TcpStream) {
-    let rest = async {
+    let drain = async {
         tcp.shutdown().await?;
         let mut unread = [0; 512];
         while tcp.read(&mut unread).await? > 0 {}
         io::Result::Ok(())
     };
     // A slower client misses the alert.
-    let _ = timeout(LINGER, rest).await;
+    let _ = timeout(LINGER, drain).await;
 }

@@ -12,7 +12,7 @@ use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 
 use super::shared::Shared;
-use super::unauthenticated::{Guest, Stage};
+use super::unauthenticated::{Stage, TrackedConnection};
 use crate::engine::Attempt;
 use crate::engine::hash_queue::RecentHashes;
 use crate::engine::reservations::ReservationGuard;
@@ -34,13 +34,13 @@ pub(super) enum SessionError {
     #[error("the client closed the connection before its hello")]
     HungUp,
     #[error("a call was not complete in time")]
-    HalfACall,
+    IncompleteRequest,
     #[error("no login within {0:?}")]
     NoLogin(Duration),
     #[error("no call within {0:?}")]
     Idle(Duration),
     #[error("there are too many connections without a login")]
-    PushedOut,
+    Evicted,
     #[error("the client speaks protocol version {0}")]
     Version(u16),
     #[error("it claims to be a member of this cluster and is not")]
@@ -48,7 +48,7 @@ pub(super) enum SessionError {
     #[error("a fault was injected")]
     Fault,
     #[error("{0}")]
-    Garbage(#[from] frame::Garbage),
+    Garbage(#[from] frame::MessageError),
     #[error("{0}")]
     Io(#[from] io::Error),
 }
@@ -74,37 +74,37 @@ struct Client {
 
 /// The maximum number of attempts at one request. Slow work is repeated if its input, such as a password
 /// hash, changed meanwhile.
-const MAX_WORK: usize = 8;
+const MAX_ATTEMPTS: usize = 8;
 
 /// Serves a connection until either side closes it or the HSM stops. A request in progress gets its response.
 pub(super) async fn serve(
     stream: TlsStream<TcpStream>,
     client: IpAddr,
-    guest: &mut Guest,
+    tracked: &mut TrackedConnection,
     hang_up: &CancellationToken,
     shared: &Shared,
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
-    guest.is_at(Stage::Waiting);
+    tracked.set_stage(Stage::Waiting);
     let has_certificate =
-        stream.get_ref().1.peer_certificates().is_some_and(|chain| shared.tls.clients.know(chain));
+        stream.get_ref().1.peer_certificates().is_some_and(|chain| shared.tls.clients.trusts(chain));
     let mut frames = frames(stream, MAX_HELLO);
-    let pushed_out = guest.pushed_out();
+    let evicted = tracked.eviction_token();
     let caller = tokio::select! {
-        greeted = greet(&mut frames, shared) => greeted?,
+        caller = exchange_hello(&mut frames, shared) => caller?,
         () = hang_up.cancelled() => return Ok(()),
-        () = pushed_out.cancelled() => return Err(SessionError::PushedOut),
+        () = evicted.cancelled() => return Err(SessionError::Evicted),
     };
     let Caller::Client(version) = caller else {
-        let served = hang_up.run_until_cancelled(serve_member(&mut frames, guest, shared, stop));
+        let served = hang_up.run_until_cancelled(serve_member(&mut frames, tracked, shared, stop));
         return served.await.unwrap_or(Ok(()));
     };
     let Some(session) = shared.engine.open(client).await else { return Ok(()) };
     let served = tokio::select! {
         biased;
         () = hang_up.cancelled() => Ok(()),
-        () = pushed_out.cancelled() => Err(SessionError::PushedOut),
-        served = serve_calls(&mut frames, guest, shared, Client { session, version, has_certificate }, stop) => served,
+        () = evicted.cancelled() => Err(SessionError::Evicted),
+        served = serve_calls(&mut frames, tracked, shared, Client { session, version, has_certificate }, stop) => served,
     };
     shared.engine.close(session).await;
     // A failing server sends no `close_notify`.
@@ -112,34 +112,38 @@ pub(super) async fn serve(
         return Ok(());
     }
     // The client may already be gone, or may not be reading.
-    let goodbye = timeout(shared.limits.hello, frames.close());
-    tokio::select! { _ = goodbye => {}, () = pushed_out.cancelled() => {} }
+    let shutdown = timeout(shared.limits.hello, frames.close());
+    tokio::select! { _ = shutdown => {}, () = evicted.cancelled() => {} }
     served
 }
 
 /// Serves another HSM of the cluster.
 async fn serve_member(
     frames: &mut Frames<TlsStream<TcpStream>>,
-    guest: &mut Guest,
+    tracked: &mut TrackedConnection,
     shared: &Shared,
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
-    let (pushed_out, replica) = (guest.pushed_out(), shared.replica());
+    let evicted = tracked.eviction_token();
+    let replica = shared.replica();
     let member = tokio::select! {
         admitted = timeout(shared.limits.hello, replication::admit_peer(frames, &replica)) => {
             admitted.map_err(|_| SessionError::NoHello)??.ok_or(SessionError::NotAMember)?
         }
-        () = pushed_out.cancelled() => return Err(SessionError::PushedOut),
+        () = evicted.cancelled() => return Err(SessionError::Evicted),
     };
-    guest.logged_in();
+    tracked.logged_in();
     tokio::select! {
-        answered = replication::serve_peer(frames, &replica, member) => Ok(answered?),
+        served = replication::serve_peer(frames, &replica, member) => Ok(served?),
         () = shared.gate.offline() => Ok(()),
         () = stop.cancelled() => Ok(()),
     }
 }
 
-async fn greet(frames: &mut Frames<TlsStream<TcpStream>>, shared: &Shared) -> Result<Caller, SessionError> {
+async fn exchange_hello(
+    frames: &mut Frames<TlsStream<TcpStream>>,
+    shared: &Shared,
+) -> Result<Caller, SessionError> {
     shared.gate.online().await;
     let hello = timeout(shared.limits.hello, frames.next()).await.map_err(|_| SessionError::NoHello)?;
     let hello: Hello = frame::decode(&hello.ok_or(SessionError::HungUp)??)?;
@@ -166,71 +170,72 @@ async fn greet(frames: &mut Frames<TlsStream<TcpStream>>, shared: &Shared) -> Re
 
 async fn serve_calls(
     frames: &mut Frames<TlsStream<TcpStream>>,
-    guest: &mut Guest,
+    tracked: &mut TrackedConnection,
     shared: &Shared,
     Client { session, version, has_certificate }: Client,
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
-    let (mut hashes, mut reserved) = (RecentHashes::default(), None);
+    let mut hashes = RecentHashes::default();
+    let mut reserved = None;
     loop {
         let frame = tokio::select! {
-            frame = next_call(frames, shared, guest) => frame?,
+            frame = next_call(frames, shared, tracked) => frame?,
             () = stop.cancelled() => return Ok(()),
         };
         let Some(frame) = frame else { return Ok(()) };
         let (call, mut terms) = frame::decode_call(&frame)?;
-        let fault = meet_fault(frames, &terms, shared).await?;
+        let fault = trigger_fault(frames, &terms, shared).await?;
         // Unauthenticated clients must not be able to block others with reservations.
-        if guest.time_left(shared.without_login).is_none() {
+        if tracked.time_left(shared.without_login).is_none() {
             shared.engine.reservations.announce(&call.request);
         } else {
             terms.reservation = None;
         }
         if frame.len() > MAX_CALL && !matches!(call.request, Request::InsertKeys(_)) {
-            return Err(frame::Garbage.into());
+            return Err(frame::MessageError.into());
         }
         let name = call.request.name();
         // Clients of the second version announce version 1. Their requests show what they support.
         let version = version.max(call.request.since());
-        guest.is_at(Stage::Calling);
-        let mut answer = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
+        tracked.set_stage(Stage::Calling);
+        let mut response = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
             Err(Refusal::ClientCertificateNeeded)
         } else {
-            answer_in_order((call, terms), shared, session, &mut hashes, &mut reserved).await
+            execute_with_reservation((call, terms), shared, session, &mut hashes, &mut reserved).await
         };
-        if let (Ok(Some(Reply::PrintKeys(page))), Some(following)) = (&mut answer, shared.part.now()) {
-            following.mark_unordered(page);
+        if let (Ok(Some(Reply::PrintKeys(page))), Some(replication)) = (&mut response, shared.part.now()) {
+            replication.mark_unordered(page);
         }
-        guest.is_at(Stage::Waiting);
-        shared.requests.count(name, &answer);
-        match answer {
+        tracked.set_stage(Stage::Waiting);
+        shared.requests.count(name, &response);
+        match response {
             Ok(Some(Reply::Login(()) | Reply::JoinLogin(()) | Reply::ResumeLogin(()))) => {
-                guest.logged_in();
+                tracked.logged_in();
                 frames.set_limit(MAX_BATCH_CALL);
             }
             Ok(Some(Reply::Logout(()))) => {
-                guest.logged_out();
+                tracked.logged_out();
                 frames.set_limit(MAX_CALL);
             }
             _ => {}
         }
-        let refusal = answer.as_ref().err().map(|refusal| refusal.text());
+        let refusal = response.as_ref().err().map(|refusal| refusal.text());
         tracing::debug!(hsm_id = %shared.hsm_id, %session, call = name, refusal);
-        let answer = as_known_to(version, answer);
-        let sent = timeout(shared.limits.call, respond(frames, &answer, fault, shared)).await;
+        let response = as_known_to(version, response);
+        let sent = timeout(shared.limits.call, respond(frames, &response, fault, shared)).await;
         sent.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     }
 }
 
 /// Counts a request toward an injected fault. Returns the fault that will corrupt its response, or fails if
 /// the fault drops the request.
-async fn meet_fault(
+async fn trigger_fault(
     frames: &mut Frames<TlsStream<TcpStream>>,
     terms: &Terms,
     shared: &Shared,
 ) -> Result<Option<Fault>, SessionError> {
-    let met = damage::is_counted(terms).then(|| shared.gate.count_request());
-    let Some(fault) = met.flatten() else { return Ok(None) };
+    let triggered = damage::is_counted(terms).then(|| shared.gate.count_request());
+    let Some(fault) = triggered.flatten() else { return Ok(None) };
     if fault == Fault::Dies {
         shared.gate.die().await;
     }
@@ -266,17 +271,17 @@ async fn respond(
 async fn next_call(
     frames: &mut Frames<TlsStream<TcpStream>>,
     shared: &Shared,
-    guest: &Guest,
+    tracked: &TrackedConnection,
 ) -> Result<Option<Bytes>, SessionError> {
-    let waits = Instant::now();
+    let idle_since = Instant::now();
     loop {
-        let left = guest.time_left(shared.without_login);
+        let left = tracked.time_left(shared.without_login);
         if left.is_some_and(|left| left.is_zero()) {
-            guest.timed_out();
+            tracked.timed_out();
             return Err(SessionError::NoLogin(shared.without_login));
         }
         let max_idle = shared.max_idle.filter(|_| left.is_none());
-        let idle_left = max_idle.map(|limit| limit.saturating_sub(waits.elapsed()));
+        let idle_left = max_idle.map(|limit| limit.saturating_sub(idle_since.elapsed()));
         if let (Some(limit), Some(Duration::ZERO)) = (max_idle, idle_left) {
             return Err(SessionError::Idle(limit));
         }
@@ -285,17 +290,17 @@ async fn next_call(
         match timeout(limit, frames.next()).await {
             Ok(Some(frame)) => {
                 shared.gate.delay().await;
-                return closed_is_none(frame);
+                return ignore_unclean_close(frame);
             }
             Ok(None) => return Ok(None),
-            Err(_) if has_begun => return Err(SessionError::HalfACall),
+            Err(_) if has_begun => return Err(SessionError::IncompleteRequest),
             Err(_) => {}
         }
     }
 }
 
 /// Treats a TCP close without a TLS `close_notify` as a normal end of the stream.
-fn closed_is_none(frame: io::Result<Bytes>) -> Result<Option<Bytes>, SessionError> {
+fn ignore_unclean_close(frame: io::Result<Bytes>) -> Result<Option<Bytes>, SessionError> {
     match frame {
         Ok(frame) => Ok(Some(frame)),
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
@@ -305,7 +310,7 @@ fn closed_is_none(frame: io::Result<Bytes>) -> Result<Option<Bytes>, SessionErro
 
 /// Executes a request, taking, redeeming or releasing the connection's reservation. Any request ends the
 /// previous reservation.
-async fn answer_in_order<'a>(
+async fn execute_with_reservation<'a>(
     (call, terms): (Call, Terms),
     shared: &'a Shared,
     session: SessionId,
@@ -328,14 +333,14 @@ async fn answer_in_order<'a>(
         (None, Some(Reservation::Release)) => return Ok(None),
         (None, None) => None,
     };
-    let answer = answer(call, &terms.keys, shared, session, hashes).await;
-    *reserved = now.filter(|_| answer == Ok(None));
-    answer
+    let response = execute(call, &terms.keys, shared, session, hashes).await;
+    *reserved = now.filter(|_| response == Ok(None));
+    response
 }
 
 /// Executes a request. If the decision needs slow work, does that outside the engine, and decides again with
 /// its result.
-async fn answer(
+async fn execute(
     call: Call,
     keys: &[KeyRef],
     shared: &Shared,
@@ -345,14 +350,16 @@ async fn answer(
     let Call { round, request } = call;
     let request = Arc::new(request);
     let mut worked = None;
-    for _ in 0..MAX_WORK {
+    for _ in 0..MAX_ATTEMPTS {
         shared.engine.reservations.wait_if_login(&request).await;
         let attempt =
             Attempt { request: Arc::clone(&request), round, keys: keys.to_vec(), caller: session, worked };
         match (shared.engine.decide(attempt).await, round) {
             (Verdict::Refused(refusal), _) => return Err(refusal),
             (Verdict::Reply(_), Round::Rehearse) => return Ok(None),
-            (Verdict::Needs(work), Round::Rehearse) if !refuses(&work, &request) => return Ok(None),
+            (Verdict::Needs(work), Round::Rehearse) if !is_needed_in_dry_run(&work, &request) => {
+                return Ok(None);
+            }
             (Verdict::Reply(reply), Round::Perform(_)) => return Ok(Some(reply)),
             (Verdict::Needs(work), Round::Rehearse | Round::Perform(_)) => {
                 let done = shared.worker.run(work, &request, hashes).await;
@@ -366,6 +373,6 @@ async fn answer(
 
 /// Returns whether a dry run needs this work too, because the work determines whether a change is rejected. A
 /// dry run of a login compares no passwords, because wrong ones would not be counted.
-fn refuses(work: &Work, request: &Request) -> bool {
+fn is_needed_in_dry_run(work: &Work, request: &Request) -> bool {
     matches!(work, Work::CheckPassword(_)) && request.effect() == Effect::Change
 }

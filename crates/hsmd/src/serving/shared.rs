@@ -9,7 +9,7 @@ use super::gate::Gate;
 use super::requests::Requests;
 use super::throttle::Throttle;
 use super::tls::Acceptor;
-use super::unauthenticated::Strangers;
+use super::unauthenticated::UnauthenticatedConnections;
 use crate::engine::Engine;
 use crate::engine::worker::Worker;
 use crate::replication::{Replica, Replication};
@@ -29,7 +29,7 @@ pub struct Shared {
     pub max_connections: usize,
     /// The connections that have no login.
     #[doc(alias = "unauthenticated")]
-    pub strangers: Arc<Strangers>,
+    pub strangers: Arc<UnauthenticatedConnections>,
     /// How long a connection may go without a login.
     pub without_login: Duration,
     /// How long a session with a login may be idle.

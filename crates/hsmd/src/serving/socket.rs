@@ -19,17 +19,20 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use zeroize::Zeroizing;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::socket::ask;
+
 /// The file name of the socket.
-const NAME: &str = "control.sock";
+const FILE_NAME: &str = "control.sock";
 
 /// The maximum length of a socket's path, in bytes.
 const MAX_PATH: usize = 107;
 
 /// How long a client may take to send its request, and to read the response.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum size of a request, in bytes.
-const MAX_ASK: u64 = 4096;
+const MAX_REQUEST: u64 = 4096;
 
 /// A listening socket. Dropping it removes its file.
 pub struct Socket {
@@ -40,19 +43,19 @@ pub struct Socket {
 impl Socket {
     /// Listens in a directory that this process has locked. The lock makes it safe to replace the socket of a
     /// killed predecessor.
-    pub fn listen(folder: &Path) -> io::Result<Self> {
-        let path = folder.join(NAME);
+    pub fn listen(directory: &Path) -> io::Result<Self> {
+        let path = directory.join(FILE_NAME);
         match std::fs::remove_file(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             Ok(()) | Err(_) => {}
         }
         // The socket's own mode depends on the umask. The directory's mode, 0700, is what protects it.
-        Ok(Self { listener: reach(folder, UnixListener::bind)?, path })
+        Ok(Self { listener: with_socket_path(directory, UnixListener::bind)?, path })
     }
 
     /// Serves requests until `stop`. If `handler` returns `None`, the connection is closed without a
     /// response.
-    pub async fn serve<Q, A>(self, answer: impl Fn(Q) -> A + Clone + Send + 'static, stop: CancellationToken)
+    pub async fn serve<Q, A>(self, handler: impl Fn(Q) -> A + Clone + Send + 'static, stop: CancellationToken)
     where
         Q: DeserializeOwned + Send,
         A: Future<Output = Option<Zeroizing<Vec<u8>>>> + Send,
@@ -68,34 +71,34 @@ impl Socket {
                 continue;
             };
             // Use a task for each client, so that a slow one delays no other.
-            let answer = answer.clone();
+            let handler = handler.clone();
             tokio::spawn(stop.clone().run_until_cancelled_owned(async move {
                 // A client that is slow or gone will notice the incomplete response itself.
-                let _ = converse(stream, answer).await;
+                let _ = serve_connection(stream, handler).await;
             }));
         }
     }
 }
 
-async fn converse<Q, A>(mut stream: UnixStream, answer: impl Fn(Q) -> A) -> io::Result<()>
+async fn serve_connection<Q, A>(mut stream: UnixStream, handler: impl Fn(Q) -> A) -> io::Result<()>
 where
     Q: DeserializeOwned,
     A: Future<Output = Option<Zeroizing<Vec<u8>>>>,
 {
-    let mut asked = Vec::new();
-    timeout(PATIENCE, (&mut stream).take(MAX_ASK).read_to_end(&mut asked)).await??;
-    let asked = postcard::from_bytes(&asked).map_err(|_| io::ErrorKind::InvalidData)?;
-    let answer = answer(asked).await.ok_or(io::ErrorKind::InvalidData)?;
-    timeout(PATIENCE, async {
-        stream.write_all(&answer).await?;
+    let mut request = Vec::new();
+    timeout(TIMEOUT, (&mut stream).take(MAX_REQUEST).read_to_end(&mut request)).await??;
+    let request = postcard::from_bytes(&request).map_err(|_| io::ErrorKind::InvalidData)?;
+    let response = handler(request).await.ok_or(io::ErrorKind::InvalidData)?;
+    timeout(TIMEOUT, async {
+        stream.write_all(&response).await?;
         stream.shutdown().await
     })
     .await?
 }
 
 /// Encodes a response.
-pub fn encode(answer: &impl Serialize) -> Option<Zeroizing<Vec<u8>>> {
-    postcard::to_stdvec(answer).ok().map(Zeroizing::new)
+pub fn encode(response: &impl Serialize) -> Option<Zeroizing<Vec<u8>>> {
+    postcard::to_stdvec(response).ok().map(Zeroizing::new)
 }
 
 impl Drop for Socket {
@@ -106,8 +109,8 @@ impl Drop for Socket {
 }
 
 /// Returns whether a process is listening in the directory.
-pub fn is_served(folder: &Path) -> io::Result<bool> {
-    Ok(connect(folder)?.is_some())
+pub fn is_served(directory: &Path) -> io::Result<bool> {
+    Ok(connect(directory)?.is_some())
 }
 
 /// Sends a request to the process that is listening in the directory. Returns `None` if there is none.
@@ -115,35 +118,35 @@ pub fn is_served(folder: &Path) -> io::Result<bool> {
 /// # Errors
 ///
 /// Fails if the process does not respond in time.
-pub fn ask<T: DeserializeOwned>(
-    folder: &Path,
-    question: &impl Serialize,
-    patience: Duration,
+pub fn request<T: DeserializeOwned>(
+    directory: &Path,
+    request: &impl Serialize,
+    timeout: Duration,
 ) -> io::Result<Option<T>> {
-    let Some(mut stream) = connect(folder)? else { return Ok(None) };
-    let bytes = converse_with(&mut stream, question, patience).map_err(|error| match error.kind() {
+    let Some(mut stream) = connect(directory)? else { return Ok(None) };
+    let bytes = exchange(&mut stream, request, timeout).map_err(|error| match error.kind() {
         io::ErrorKind::WouldBlock => io::Error::new(
             io::ErrorKind::TimedOut,
-            format!("no answer for {} s; is it suspended?", patience.as_secs()),
+            format!("no response for {} s; is it suspended?", timeout.as_secs()),
         ),
-        io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => of_another_release(),
+        io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => version_mismatch(),
         _ => error,
     })?;
     match postcard::take_from_bytes(&bytes) {
-        Ok((answer, [])) => Ok(Some(answer)),
-        Ok(_) | Err(_) => Err(of_another_release()),
+        Ok((response, [])) => Ok(Some(response)),
+        Ok(_) | Err(_) => Err(version_mismatch()),
     }
 }
 
 /// Returns the error for a peer of another release, which is common after an upgrade without a restart. Such
 /// a peer closes the connection on an unknown request, or misreads it.
-fn of_another_release() -> io::Error {
+fn version_mismatch() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "it is stopping, or of another release; restart hsmd")
 }
 
 /// Connects to the socket. Returns `None` if no process is listening.
-fn connect(folder: &Path) -> io::Result<Option<net::UnixStream>> {
-    match reach(folder, net::UnixStream::connect) {
+fn connect(directory: &Path) -> io::Result<Option<net::UnixStream>> {
+    match with_socket_path(directory, net::UnixStream::connect) {
         Ok(stream) => Ok(Some(stream)),
         Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused) => {
             Ok(None)
@@ -154,24 +157,27 @@ fn connect(folder: &Path) -> io::Result<Option<net::UnixStream>> {
 
 /// Calls `open_socket` with the socket's path. On Linux, a path that is too long is replaced by one through
 /// `/proc/self/fd`.
-fn reach<T>(folder: &Path, act: impl FnOnce(PathBuf) -> io::Result<T>) -> io::Result<T> {
-    let path = folder.join(NAME);
+fn with_socket_path<T>(
+    directory: &Path,
+    open_socket: impl FnOnce(PathBuf) -> io::Result<T>,
+) -> io::Result<T> {
+    let path = directory.join(FILE_NAME);
     if path.as_os_str().len() <= MAX_PATH || !cfg!(target_os = "linux") {
-        return act(path);
+        return open_socket(path);
     }
-    let open = File::open(folder)?;
-    act(PathBuf::from(format!("/proc/self/fd/{}/{NAME}", open.as_raw_fd())))
+    let open = File::open(directory)?;
+    open_socket(PathBuf::from(format!("/proc/self/fd/{}/{FILE_NAME}", open.as_raw_fd())))
 }
 
-fn converse_with(
+fn exchange(
     stream: &mut net::UnixStream,
-    question: &impl Serialize,
-    patience: Duration,
+    request: &impl Serialize,
+    timeout: Duration,
 ) -> io::Result<Zeroizing<Vec<u8>>> {
-    stream.set_read_timeout(Some(patience))?;
-    stream.set_write_timeout(Some(patience))?;
-    let asked = postcard::to_stdvec(question).map_err(|_| io::ErrorKind::InvalidInput)?;
-    stream.write_all(&asked)?;
+    stream.set_read_timeout(Some(timeout))?;
+    stream.set_write_timeout(Some(timeout))?;
+    let request = postcard::to_stdvec(request).map_err(|_| io::ErrorKind::InvalidInput)?;
+    stream.write_all(&request)?;
     stream.shutdown(Shutdown::Write)?;
     let mut bytes = Zeroizing::new(Vec::new());
     stream.read_to_end(&mut bytes)?;

@@ -10,42 +10,43 @@ pub struct Throttle(Mutex<State>);
 #[derive(Default)]
 struct State {
     /// The start of the current period.
-    began: Option<Instant>,
+    period_start: Option<Instant>,
     lines: u32,
-    unsaid: u64,
+    suppressed: u64,
 }
 
 /// The number of lines suppressed before this one.
 #[derive(Clone, Copy)]
-pub(super) struct Unsaid(u64);
+pub(super) struct Suppressed(u64);
 
 const PERIOD: Duration = Duration::from_secs(60);
 
 /// The maximum number of lines in a period.
-const MAX: u32 = 10;
+const MAX_LINES: u32 = 10;
 
 impl Throttle {
     /// Accounts for one line. Returns `None` if it must be suppressed.
-    pub(super) fn take(&self) -> Option<Unsaid> {
+    pub(super) fn take(&self) -> Option<Suppressed> {
         self.take_at(Instant::now())
     }
 
-    fn take_at(&self, now: Instant) -> Option<Unsaid> {
+    fn take_at(&self, now: Instant) -> Option<Suppressed> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if state.began.is_none_or(|began| now.saturating_duration_since(began) >= PERIOD) {
-            state.began = Some(now);
+        if state.period_start.is_none_or(|period_start| now.saturating_duration_since(period_start) >= PERIOD)
+        {
+            state.period_start = Some(now);
             state.lines = 0;
         }
-        if state.lines >= MAX {
-            state.unsaid = state.unsaid.saturating_add(1);
+        if state.lines >= MAX_LINES {
+            state.suppressed = state.suppressed.saturating_add(1);
             return None;
         }
         state.lines = state.lines.saturating_add(1);
-        Some(Unsaid(std::mem::take(&mut state.unsaid)))
+        Some(Suppressed(std::mem::take(&mut state.suppressed)))
     }
 }
 
-impl Unsaid {
+impl Suppressed {
     /// Returns the count, or `None` for zero, so that the log line omits the field.
     pub(super) fn get(self) -> Option<u64> {
         (self.0 > 0).then_some(self.0)
@@ -56,13 +57,14 @@ impl Unsaid {
 mod tests {
     use std::time::Instant;
 
-    use super::{MAX, PERIOD, Throttle};
+    use super::{MAX_LINES, PERIOD, Throttle};
 
     #[test]
-    fn what_was_left_out_is_counted_in_the_next_period() {
-        let (throttle, start) = (Throttle::default(), Instant::now());
-        let said = (0..1000).filter(|_| throttle.take_at(start).is_some()).count();
-        assert_eq!(said, MAX as usize);
+    fn suppressed_lines_are_reported_in_the_next_period() {
+        let throttle = Throttle::default();
+        let start = Instant::now();
+        let logged = (0..1000).filter(|_| throttle.take_at(start).is_some()).count();
+        assert_eq!(logged, MAX_LINES as usize);
         assert_eq!(throttle.take_at(start + PERIOD).unwrap().get(), Some(990));
         assert_eq!(throttle.take_at(start + PERIOD).unwrap().get(), None);
     }

@@ -12,13 +12,13 @@ use rustls::version::TLS13;
 use rustls::{RootCertStore, ServerConfig};
 use tokio_rustls::TlsAcceptor;
 
-use super::clients::{ClientCas, Clients};
+use super::client_verifier::{ClientCas, ClientVerifier};
 use crate::engine::TrustedClients;
-use crate::storage::folder::{CA, CERTIFICATE, FolderError, HARDWARE_SIGNED, KEY};
+use crate::storage::directory::{CA, CERTIFICATE, DirectoryError, HARDWARE_SIGNED, KEY};
 use hsm::Certificates;
 use protocol::certificate::Certificate;
 use wire::anchor::Anchor;
-use wire::certificate::{self, Distrust};
+use wire::certificate::{self, TrustError};
 use wire::pem_file::{self, PemError};
 use wire::verifier::ClientsAndMembers;
 
@@ -27,9 +27,9 @@ use wire::verifier::ClientsAndMembers;
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum TlsError {
     #[error(transparent)]
-    Folder(#[from] FolderError),
-    #[error("{CA} does not vouch for {CERTIFICATE}: {0}")]
-    NotEndorsed(Distrust),
+    Folder(#[from] DirectoryError),
+    #[error("{CERTIFICATE} cannot be verified with {CA}: {0}")]
+    NotEndorsed(TrustError),
     #[error("{KEY} is not the key of {0}")]
     OtherKey(&'static str),
     #[error("client_ca: {0}")]
@@ -54,7 +54,7 @@ pub(super) struct Tls {
 pub struct Acceptor {
     /// The acceptor, with the cluster's certificate and key.
     pub(crate) tls: TlsAcceptor,
-    pub(super) clients: Arc<Clients>,
+    pub(super) clients: Arc<ClientVerifier>,
 }
 
 impl Tls {
@@ -68,7 +68,7 @@ impl Tls {
     ) -> Result<Self, TlsError> {
         let provider = Arc::new(aws_lc_rs::default_provider());
         let chain = chain(directory, certificates)?;
-        if !chain.first().is_some_and(|leaf| certificate::is_about(leaf, key)) {
+        if !chain.first().is_some_and(|leaf| certificate::matches_private_key(leaf, key)) {
             let leaf = if certificates.owner.is_some() { CERTIFICATE } else { HARDWARE_SIGNED };
             return Err(TlsError::OtherKey(leaf));
         }
@@ -81,7 +81,7 @@ impl Tls {
     /// Builds a TLS 1.3 acceptor that also trusts the currently registered client CAs.
     pub(super) fn acceptor(self, registered: TrustedClients) -> Result<Acceptor, TlsError> {
         let Self { provider, presented, cluster, client_ca } = self;
-        let clients = Arc::new(Clients::new(registered, client_ca, Arc::clone(&provider)));
+        let clients = Arc::new(ClientVerifier::new(registered, client_ca, Arc::clone(&provider)));
         let verifier: Arc<dyn ClientCertVerifier> = match cluster {
             Some(cluster) => Arc::new(ClientsAndMembers { clients: Arc::clone(&clients) as _, cluster }),
             None => Arc::clone(&clients) as _,
@@ -113,7 +113,7 @@ fn chain(directory: &Path, certificates: &Certificates) -> Result<Vec<Certificat
         return Ok(vec![der(&certificates.cluster_by_hardware), der(&certificates.hardware)]);
     };
     let now = time::OffsetDateTime::now_utc().unix_timestamp();
-    let anchor = Anchor::load(&directory.join(CA)).map_err(FolderError::from)?;
+    let anchor = Anchor::load(&directory.join(CA)).map_err(DirectoryError::from)?;
     anchor.check(&owner.cluster.0, now).map_err(TlsError::NotEndorsed)?;
     // Clients that have only the root need the intermediate CAs.
     let issuers = if anchor.chain().len() > 1 { anchor.chain() } else { &[] };

@@ -19,8 +19,11 @@ use tokio_util::sync::CancellationToken;
 use super::throttle::Throttle;
 use crate::storage::settings::WithoutLogin;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::Strangers;
+
 /// The connections of one HSM that have no login.
-pub struct Strangers {
+pub struct UnauthenticatedConnections {
     limits: WithoutLogin,
     table: Mutex<Table>,
     counts: Counts,
@@ -30,12 +33,12 @@ pub struct Strangers {
 /// Counters since the process started.
 #[derive(Default)]
 struct Counts {
-    pushed_out: AtomicU64,
+    evicted: AtomicU64,
     timed_out: AtomicU64,
 }
 
 /// An address is crowded if it has more than one in this many of the allowed connections.
-const CROWDED: u32 = 4;
+const CROWDED_DIVISOR: u32 = 4;
 
 /// The progress of a connection toward a login.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,7 +56,7 @@ pub(super) enum Stage {
 /// All unauthenticated connections. Admission must stay cheap under a flood, so no operation scans the table.
 #[derive(Default)]
 struct Table {
-    strangers: HashMap<u64, Stranger>,
+    entries: HashMap<u64, Entry>,
     all: Stages,
     addresses: HashMap<IpAddr, Stages>,
     /// The addresses with more than `max` connections.
@@ -62,10 +65,10 @@ struct Table {
     next: u64,
 }
 
-struct Stranger {
+struct Entry {
     address: IpAddr,
     stage: Stage,
-    pushed_out: CancellationToken,
+    evicted: CancellationToken,
 }
 
 /// Connection IDs by stage. A lower ID is an older connection.
@@ -73,21 +76,21 @@ struct Stranger {
 struct Stages(BTreeMap<Stage, BTreeSet<u64>>);
 
 /// A handle for one connection, which is in the table while it has no login.
-pub(super) struct Guest {
-    strangers: Arc<Strangers>,
+pub(super) struct TrackedConnection {
+    connections: Arc<UnauthenticatedConnections>,
     address: IpAddr,
     /// The connection's ID in the table, or `None` while it is logged in.
-    number: Option<u64>,
+    id: Option<u64>,
     /// The time of connecting or of the last logout.
     since: Instant,
-    pushed_out: CancellationToken,
+    evicted: CancellationToken,
 }
 
-impl Strangers {
+impl UnauthenticatedConnections {
     /// Creates an empty table with these limits.
     #[must_use]
     pub fn new(limits: WithoutLogin) -> Self {
-        let max = size(limits.max_connections / CROWDED);
+        let max = to_usize(limits.max_connections / CROWDED_DIVISOR);
         let table = Mutex::new(Table { max, ..Table::default() });
         Self { limits, table, counts: Counts::default(), warnings: Throttle::default() }
     }
@@ -95,7 +98,7 @@ impl Strangers {
     /// Returns the number of unauthenticated connections.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.table().strangers.len()
+        self.table().entries.len()
     }
 
     /// Returns whether there are no unauthenticated connections.
@@ -106,8 +109,8 @@ impl Strangers {
 
     /// Returns the number of connections evicted since the process started.
     #[must_use]
-    pub fn pushed_out(&self) -> u64 {
-        self.counts.pushed_out.load(Ordering::Relaxed)
+    pub fn evicted(&self) -> u64 {
+        self.counts.evicted.load(Ordering::Relaxed)
     }
 
     /// Returns the number of connections that did not log in in time, since the process started.
@@ -117,47 +120,48 @@ impl Strangers {
     }
 
     /// Admits a connection, evicting another if a limit is reached.
-    pub(super) fn admit(self: &Arc<Self>, address: IpAddr) -> Guest {
+    pub(super) fn admit(self: &Arc<Self>, address: IpAddr) -> TrackedConnection {
         let address = network(address);
-        let pushed_out = CancellationToken::new();
-        let number = Some(self.insert(address, Stage::Silent, &pushed_out));
-        Guest { strangers: Arc::clone(self), address, number, since: Instant::now(), pushed_out }
+        let evicted = CancellationToken::new();
+        let id = Some(self.insert(address, Stage::Silent, &evicted));
+        TrackedConnection { connections: Arc::clone(self), address, id, since: Instant::now(), evicted }
     }
 
     /// Evicts one unauthenticated connection, if there is any.
-    pub(super) fn make_room(&self) {
-        self.push_out_any(&mut self.table());
+    pub(super) fn evict_one(&self) {
+        self.evict_any(&mut self.table());
     }
 
-    fn insert(&self, address: IpAddr, stage: Stage, pushed_out: &CancellationToken) -> u64 {
+    fn insert(&self, address: IpAddr, stage: Stage, evicted: &CancellationToken) -> u64 {
         let WithoutLogin { max_connections, max_connections_per_address, .. } = self.limits;
         let mut table = self.table();
-        let neighbours = table.addresses.get(&address);
-        if neighbours.is_some_and(|neighbours| neighbours.len() >= size(max_connections_per_address)) {
-            let victim = neighbours.and_then(|neighbours| victim(&[neighbours]));
-            self.push_out(&mut table, victim);
-        } else if table.strangers.len() >= size(max_connections) {
-            self.push_out_any(&mut table);
+        let same_address = table.addresses.get(&address);
+        if same_address
+            .is_some_and(|same_address| same_address.len() >= to_usize(max_connections_per_address))
+        {
+            let victim = same_address.and_then(|same_address| victim(&[same_address]));
+            self.evict(&mut table, victim);
+        } else if table.entries.len() >= to_usize(max_connections) {
+            self.evict_any(&mut table);
         }
-        table.insert(Stranger { address, stage, pushed_out: pushed_out.clone() })
+        table.insert(Entry { address, stage, evicted: evicted.clone() })
     }
 
-    fn push_out_any(&self, table: &mut Table) {
+    fn evict_any(&self, table: &mut Table) {
         let crowded: Vec<&Stages> =
             table.crowded.iter().filter_map(|address| table.addresses.get(address)).collect();
         let victim = if crowded.is_empty() { victim(&[&table.all]) } else { victim(&crowded) };
-        self.push_out(table, victim);
+        self.evict(table, victim);
     }
 
-    fn push_out(&self, table: &mut Table, victim: Option<u64>) {
-        let Some(Stranger { address, pushed_out, .. }) = victim.and_then(|number| table.remove(number))
-        else {
+    fn evict(&self, table: &mut Table, victim: Option<u64>) {
+        let Some(Entry { address, evicted, .. }) = victim.and_then(|id| table.remove(id)) else {
             return;
         };
-        pushed_out.cancel();
-        self.counts.pushed_out.fetch_add(1, Ordering::Relaxed);
-        if let Some(unsaid) = self.warnings.take() {
-            let more = unsaid.get();
+        evicted.cancel();
+        self.counts.evicted.fetch_add(1, Ordering::Relaxed);
+        if let Some(suppressed) = self.warnings.take() {
+            let more = suppressed.get();
             tracing::warn!(%address, more, "too many connections without a login: closed an old one");
         }
     }
@@ -168,40 +172,40 @@ impl Strangers {
 }
 
 impl Table {
-    fn insert(&mut self, stranger: Stranger) -> u64 {
-        let number = self.next;
-        self.next = number.saturating_add(1);
-        self.all.insert(stranger.stage, number);
-        let neighbours = self.addresses.entry(stranger.address).or_default();
-        neighbours.insert(stranger.stage, number);
-        if neighbours.len() > self.max {
-            self.crowded.insert(stranger.address);
+    fn insert(&mut self, entry: Entry) -> u64 {
+        let id = self.next;
+        self.next = id.saturating_add(1);
+        self.all.insert(entry.stage, id);
+        let same_address = self.addresses.entry(entry.address).or_default();
+        same_address.insert(entry.stage, id);
+        if same_address.len() > self.max {
+            self.crowded.insert(entry.address);
         }
-        self.strangers.insert(number, stranger);
-        number
+        self.entries.insert(id, entry);
+        id
     }
 
-    fn remove(&mut self, number: u64) -> Option<Stranger> {
-        let stranger = self.strangers.remove(&number)?;
-        self.all.remove(stranger.stage, number);
-        let neighbours = self.addresses.get_mut(&stranger.address)?;
-        neighbours.remove(stranger.stage, number);
-        let left = neighbours.len();
+    fn remove(&mut self, id: u64) -> Option<Entry> {
+        let entry = self.entries.remove(&id)?;
+        self.all.remove(entry.stage, id);
+        let same_address = self.addresses.get_mut(&entry.address)?;
+        same_address.remove(entry.stage, id);
+        let left = same_address.len();
         if left <= self.max {
-            self.crowded.remove(&stranger.address);
+            self.crowded.remove(&entry.address);
         }
         if left == 0 {
-            self.addresses.remove(&stranger.address);
+            self.addresses.remove(&entry.address);
         }
-        Some(stranger)
+        Some(entry)
     }
 
-    fn advance(&mut self, number: u64, stage: Stage) {
-        let Some(stranger) = self.strangers.get_mut(&number) else { return };
-        let before = mem::replace(&mut stranger.stage, stage);
-        for stages in [Some(&mut self.all), self.addresses.get_mut(&stranger.address)].into_iter().flatten() {
-            stages.remove(before, number);
-            stages.insert(stage, number);
+    fn advance(&mut self, id: u64, stage: Stage) {
+        let Some(entry) = self.entries.get_mut(&id) else { return };
+        let before = mem::replace(&mut entry.stage, stage);
+        for stages in [Some(&mut self.all), self.addresses.get_mut(&entry.address)].into_iter().flatten() {
+            stages.remove(before, id);
+            stages.insert(stage, id);
         }
     }
 }
@@ -211,12 +215,12 @@ impl Stage {
 }
 
 impl Stages {
-    fn insert(&mut self, stage: Stage, number: u64) {
-        self.0.entry(stage).or_default().insert(number);
+    fn insert(&mut self, stage: Stage, id: u64) {
+        self.0.entry(stage).or_default().insert(id);
     }
 
-    fn remove(&mut self, stage: Stage, number: u64) {
-        self.0.entry(stage).or_default().remove(&number);
+    fn remove(&mut self, stage: Stage, id: u64) {
+        self.0.entry(stage).or_default().remove(&id);
     }
 
     fn len(&self) -> usize {
@@ -240,42 +244,42 @@ fn victim(among: &[&Stages]) -> Option<u64> {
     among.iter().filter_map(|stages| stages.oldest(stage)).min()
 }
 
-impl Guest {
+impl TrackedConnection {
     /// Returns a token that is cancelled when this connection is evicted.
-    pub(super) fn pushed_out(&self) -> CancellationToken {
-        self.pushed_out.clone()
+    pub(super) fn eviction_token(&self) -> CancellationToken {
+        self.evicted.clone()
     }
 
     /// Returns the time left to log in, or `None` if the connection is logged in.
     pub(super) fn time_left(&self, limit: Duration) -> Option<Duration> {
-        self.number.map(|_| limit.saturating_sub(self.since.elapsed()))
+        self.id.map(|_| limit.saturating_sub(self.since.elapsed()))
     }
 
     /// Records the connection's stage. Does nothing while it is logged in.
-    pub(super) fn is_at(&self, stage: Stage) {
-        let Some(number) = self.number else { return };
-        self.strangers.table().advance(number, stage);
+    pub(super) fn set_stage(&self, stage: Stage) {
+        let Some(id) = self.id else { return };
+        self.connections.table().advance(id, stage);
     }
 
     pub(super) fn logged_in(&mut self) {
-        if let Some(number) = self.number.take() {
-            self.strangers.table().remove(number);
+        if let Some(id) = self.id.take() {
+            self.connections.table().remove(id);
         }
     }
 
     pub(super) fn logged_out(&mut self) {
-        if self.number.is_none() {
+        if self.id.is_none() {
             self.since = Instant::now();
-            self.number = Some(self.strangers.insert(self.address, Stage::Waiting, &self.pushed_out));
+            self.id = Some(self.connections.insert(self.address, Stage::Waiting, &self.evicted));
         }
     }
 
     pub(super) fn timed_out(&self) {
-        self.strangers.counts.timed_out.fetch_add(1, Ordering::Relaxed);
+        self.connections.counts.timed_out.fetch_add(1, Ordering::Relaxed);
     }
 }
 
-impl Drop for Guest {
+impl Drop for TrackedConnection {
     fn drop(&mut self) {
         self.logged_in();
     }
@@ -290,8 +294,8 @@ fn network(address: IpAddr) -> IpAddr {
     }
 }
 
-fn size(number: u32) -> usize {
-    usize::try_from(number).unwrap_or(usize::MAX)
+fn to_usize(count: u32) -> usize {
+    usize::try_from(count).unwrap_or(usize::MAX)
 }
 
 #[cfg(test)]
@@ -299,90 +303,93 @@ mod tests {
     use std::net::IpAddr;
     use std::sync::Arc;
 
-    use super::{Guest, Stage, Strangers};
+    use super::{Stage, TrackedConnection, UnauthenticatedConnections};
     use crate::storage::settings::WithoutLogin;
 
     const LIMITS: WithoutLogin =
         WithoutLogin { max_connections: 6, max_connections_per_address: 4, seconds: 1 };
 
-    fn admit(strangers: &Arc<Strangers>, address: &str) -> Guest {
-        strangers.admit(address.parse::<IpAddr>().unwrap())
+    fn admit(connections: &Arc<UnauthenticatedConnections>, address: &str) -> TrackedConnection {
+        connections.admit(address.parse::<IpAddr>().unwrap())
     }
 
-    fn is_out(guest: &Guest) -> bool {
-        guest.pushed_out.is_cancelled()
-    }
-
-    #[test]
-    fn the_oldest_of_the_address_goes_when_the_address_has_too_many() {
-        let strangers = Arc::new(Strangers::new(LIMITS));
-        let other = admit(&strangers, "10.0.0.2");
-        let guests: Vec<_> = (0..6).map(|_| admit(&strangers, "10.0.0.1")).collect();
-        assert_eq!(guests.iter().map(is_out).collect::<Vec<_>>(), [true, true, false, false, false, false]);
-        assert!(!is_out(&other));
-        assert_eq!((strangers.len(), strangers.pushed_out()), (5, 2));
+    fn is_evicted(tracked: &TrackedConnection) -> bool {
+        tracked.evicted.is_cancelled()
     }
 
     #[test]
-    fn a_crowded_address_makes_room_for_others() {
-        let strangers = Arc::new(Strangers::new(LIMITS));
-        let crowd: Vec<_> = (0..4).map(|_| admit(&strangers, "10.0.0.1")).collect();
-        let others: Vec<_> = (2..6).map(|number| admit(&strangers, &format!("10.0.0.{number}"))).collect();
-        assert_eq!(crowd.iter().map(is_out).collect::<Vec<_>>(), [true, true, false, false]);
-        assert!(!others.iter().any(is_out));
+    fn the_per_address_limit_evicts_the_oldest_of_that_address() {
+        let connections = Arc::new(UnauthenticatedConnections::new(LIMITS));
+        let other = admit(&connections, "10.0.0.2");
+        let admitted: Vec<_> = (0..6).map(|_| admit(&connections, "10.0.0.1")).collect();
+        assert_eq!(
+            admitted.iter().map(is_evicted).collect::<Vec<_>>(),
+            [true, true, false, false, false, false]
+        );
+        assert!(!is_evicted(&other));
+        assert_eq!((connections.len(), connections.evicted()), (5, 2));
     }
 
     #[test]
-    fn a_session_with_a_login_is_never_pushed_out() {
-        let strangers = Arc::new(Strangers::new(LIMITS));
-        let mut session = admit(&strangers, "10.0.0.1");
+    fn a_crowded_address_is_evicted_first() {
+        let connections = Arc::new(UnauthenticatedConnections::new(LIMITS));
+        let crowd: Vec<_> = (0..4).map(|_| admit(&connections, "10.0.0.1")).collect();
+        let others: Vec<_> = (2..6).map(|id| admit(&connections, &format!("10.0.0.{id}"))).collect();
+        assert_eq!(crowd.iter().map(is_evicted).collect::<Vec<_>>(), [true, true, false, false]);
+        assert!(!others.iter().any(is_evicted));
+    }
+
+    #[test]
+    fn a_logged_in_session_is_never_evicted() {
+        let connections = Arc::new(UnauthenticatedConnections::new(LIMITS));
+        let mut session = admit(&connections, "10.0.0.1");
         session.logged_in();
-        let crowd: Vec<_> = (0..9).map(|_| admit(&strangers, "10.0.0.1")).collect();
+        let crowd: Vec<_> = (0..9).map(|_| admit(&connections, "10.0.0.1")).collect();
         for _ in 0..9 {
-            strangers.make_room();
+            connections.evict_one();
         }
-        assert!(!is_out(&session));
-        assert!(crowd.iter().all(is_out));
-        assert!(strangers.is_empty());
+        assert!(!is_evicted(&session));
+        assert!(crowd.iter().all(is_evicted));
+        assert!(connections.is_empty());
     }
 
     #[test]
-    fn after_a_logout_it_is_a_stranger_again_and_the_newest() {
-        let strangers = Arc::new(Strangers::new(LIMITS));
-        let mut session = admit(&strangers, "10.0.0.1");
+    fn a_logout_makes_a_session_the_newest_unauthenticated_one() {
+        let connections = Arc::new(UnauthenticatedConnections::new(LIMITS));
+        let mut session = admit(&connections, "10.0.0.1");
         session.logged_in();
-        let crowd: Vec<_> = (0..4).map(|_| admit(&strangers, "10.0.0.1")).collect();
-        crowd.iter().for_each(|guest| guest.is_at(Stage::Waiting));
+        let crowd: Vec<_> = (0..4).map(|_| admit(&connections, "10.0.0.1")).collect();
+        crowd.iter().for_each(|tracked| tracked.set_stage(Stage::Waiting));
         session.logged_out();
-        assert!(session.number.is_some() && !is_out(&session) && is_out(&crowd[0]));
+        assert!(session.id.is_some() && !is_evicted(&session) && is_evicted(&crowd[0]));
         drop(session);
-        assert_eq!(strangers.len(), 3);
+        assert_eq!(connections.len(), 3);
     }
 
     #[test]
-    fn those_who_say_nothing_push_out_only_each_other() {
-        let strangers = Arc::new(Strangers::new(LIMITS));
-        let caller = admit(&strangers, "10.0.0.1");
-        caller.is_at(Stage::Calling);
-        let greeted = admit(&strangers, "10.0.0.1");
-        greeted.is_at(Stage::Waiting);
-        let crowd: Vec<_> = (0..9).map(|_| admit(&strangers, "10.0.0.1")).collect();
-        assert!(!is_out(&caller) && !is_out(&greeted));
-        assert_eq!(crowd.iter().filter(|guest| is_out(guest)).count(), 7);
+    fn silent_connections_evict_only_each_other() {
+        let connections = Arc::new(UnauthenticatedConnections::new(LIMITS));
+        let caller = admit(&connections, "10.0.0.1");
+        caller.set_stage(Stage::Calling);
+        let greeted = admit(&connections, "10.0.0.1");
+        greeted.set_stage(Stage::Waiting);
+        let crowd: Vec<_> = (0..9).map(|_| admit(&connections, "10.0.0.1")).collect();
+        assert!(!is_evicted(&caller) && !is_evicted(&greeted));
+        assert_eq!(crowd.iter().filter(|tracked| is_evicted(tracked)).count(), 7);
     }
 
     #[test]
-    fn of_many_addresses_the_oldest_goes() {
-        let strangers = Arc::new(Strangers::new(LIMITS));
-        let crowd: Vec<_> = (0..8).map(|host| admit(&strangers, &format!("10.0.0.{}", 9 - host))).collect();
-        assert!(crowd[..2].iter().all(is_out) && !crowd[2..].iter().any(is_out));
+    fn the_oldest_is_evicted_if_no_address_is_crowded() {
+        let connections = Arc::new(UnauthenticatedConnections::new(LIMITS));
+        let crowd: Vec<_> = (0..8).map(|host| admit(&connections, &format!("10.0.0.{}", 9 - host))).collect();
+        assert!(crowd[..2].iter().all(is_evicted) && !crowd[2..].iter().any(is_evicted));
     }
 
     #[test]
     fn the_addresses_of_an_ipv6_network_count_as_one() {
-        let strangers = Arc::new(Strangers::new(LIMITS));
-        let crowd: Vec<_> = (0..5).map(|host| admit(&strangers, &format!("2001:db8::{host}"))).collect();
-        assert!(is_out(&crowd[0]));
-        assert!(!is_out(&admit(&strangers, "2001:db8:0:1::1")));
+        let connections = Arc::new(UnauthenticatedConnections::new(LIMITS));
+        let crowd: Vec<_> = (0..5).map(|host| admit(&connections, &format!("2001:db8::{host}"))).collect();
+        assert!(is_evicted(&crowd[0]));
+        assert!(!is_evicted(&admit(&connections, "2001:db8:0:1::1")));
     }
 }

@@ -5,19 +5,22 @@ use std::io::{self, Seek, SeekFrom, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::must_take_writes;
+
 /// The number of bytes that must fit, which is more than a few commits need.
-const ROOM: usize = 256 * 1024;
+const PROBE_SIZE: usize = 256 * 1024;
 
 /// Checks that the store could grow, by writing past its length in a temporary file.
 ///
 /// # Errors
 ///
 /// Fails if the write or the sync fails.
-pub fn must_take_writes(store: &Path) -> io::Result<()> {
+pub fn check_writable(store: &Path) -> io::Result<()> {
     let length = fs::metadata(store)?.len();
     let mut file = tempfile::tempfile_in(store.parent().unwrap_or(Path::new(".")))?;
     file.seek(SeekFrom::Start(length))?;
-    file.write_all(&[0; ROOM])?;
+    file.write_all(&[0; PROBE_SIZE])?;
     file.sync_all()
 }
 
@@ -26,7 +29,9 @@ pub fn must_take_writes(store: &Path) -> io::Result<()> {
 /// After a failed sync, Linux keeps the unwritten pages in its cache and marks them clean: reads return them,
 /// but no later sync writes them.
 pub(super) fn rewrite(file: &fs::File) -> io::Result<()> {
-    let (mut buffer, zeros, mut offset) = (vec![0; CHUNK], vec![0; CHUNK], 0);
+    let mut buffer = vec![0; CHUNK];
+    let zeros = vec![0; CHUNK];
+    let mut offset = 0;
     loop {
         let length = file.read_at(&mut buffer, offset)?;
         match buffer.get(..length).unwrap_or_default() {

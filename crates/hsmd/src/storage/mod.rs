@@ -3,13 +3,15 @@
 //! An HSM's [`directory`] holds its [`settings`], its history in a [`store`], and the secrets of its
 //! [`vault`]. [`private_files`] writes those files, and [`password`] hashes passwords.
 
+pub mod directory;
 pub mod disk;
-pub mod folder;
 pub mod next_store;
 pub mod password;
 pub mod private_files;
-mod ready_keys;
 pub(crate) mod removed;
 pub mod settings;
+mod signing_key_cache;
 pub mod store;
 pub mod vault;
+
+pub use crate::deprecated::folder;

@@ -14,7 +14,7 @@ use hsm::{Event, Hsm};
 pub enum NextStoreError {
     #[error(transparent)]
     Write(#[from] WriteError),
-    #[error("the new store cannot be made: {0}")]
+    #[error("cannot create the new store: {0}")]
     Store(#[from] StoreError),
 }
 

@@ -8,6 +8,9 @@ use super::settings::HashCost;
 use hsm::PasswordHash;
 use protocol::Secret;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::BadCost;
+
 /// Hashes and verifies passwords.
 #[derive(Clone)]
 pub struct Hasher(Params);
@@ -20,7 +23,7 @@ pub struct Memory(Vec<Block>);
 /// The error for parameters that Argon2 rejects.
 #[derive(Debug, thiserror::Error)]
 #[error("password_hash: not a set of Argon2 parameters")]
-pub struct BadCost;
+pub struct HashCostError;
 
 impl Hasher {
     /// Creates a hasher that hashes new passwords at this cost. Verification uses the cost recorded in the
@@ -29,9 +32,9 @@ impl Hasher {
     /// # Errors
     ///
     /// Fails if Argon2 does not accept the parameters.
-    pub fn new(cost: HashCost) -> Result<Self, BadCost> {
+    pub fn new(cost: HashCost) -> Result<Self, HashCostError> {
         let HashCost { memory_kib, iterations, parallelism } = cost;
-        Params::new(memory_kib, iterations, parallelism, None).map(Self).map_err(|_| BadCost)
+        Params::new(memory_kib, iterations, parallelism, None).map(Self).map_err(|_| HashCostError)
     }
 
     /// Hashes a password. Returns `None` if there is not enough memory.
@@ -51,19 +54,19 @@ impl Hasher {
     /// Returns whether a password matches a hash.
     #[must_use]
     pub fn matches(&self, hash: &PasswordHash, password: &Secret, memory: &mut Memory) -> bool {
-        again(hash, password, memory).unwrap_or(false)
+        rehash_and_compare(hash, password, memory).unwrap_or(false)
     }
 }
 
 /// Hashes a password with the parameters of `hash`, and compares the two. Returns `None` if hashing fails.
-fn again(hash: &PasswordHash, password: &Secret, memory: &mut Memory) -> Option<bool> {
+fn rehash_and_compare(hash: &PasswordHash, password: &Secret, memory: &mut Memory) -> Option<bool> {
     let hash = phc::PasswordHash::new(&hash.0).ok()?;
     let algorithm = Algorithm::try_from(hash.algorithm.as_str()).ok()?;
     let version = hash.version.map_or(Ok(Version::default()), Version::try_from).ok()?;
     let params = Params::try_from(&hash).ok()?;
-    let made = memory.hash(algorithm, version, &params, password, hash.salt.as_ref()?)?;
+    let computed = memory.hash(algorithm, version, &params, password, hash.salt.as_ref()?)?;
     // `Output` compares in constant time.
-    Some(made == hash.hash?)
+    Some(computed == hash.hash?)
 }
 
 impl Memory {
@@ -75,7 +78,7 @@ impl Memory {
         password: &Secret,
         salt: &Salt,
     ) -> Option<Output> {
-        let blocks = self.at_least(params.block_count())?;
+        let blocks = self.reserve(params.block_count())?;
         let length = params.output_len().unwrap_or(Params::DEFAULT_OUTPUT_LEN);
         let mut bytes = [0; Output::MAX_LENGTH];
         let output = bytes.get_mut(..length)?;
@@ -87,7 +90,7 @@ impl Memory {
         Output::new(output).ok()
     }
 
-    fn at_least(&mut self, blocks: usize) -> Option<&mut [Block]> {
+    fn reserve(&mut self, blocks: usize) -> Option<&mut [Block]> {
         let missing = blocks.saturating_sub(self.0.len());
         self.0.try_reserve_exact(missing).ok()?;
         self.0.resize(self.0.len().max(blocks), Block::new());
@@ -109,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn one_memory_serves_hashes_of_any_cost_and_is_wiped_after_each() {
+    fn memory_is_reused_across_costs_and_wiped_after_each_hash() {
         let mut memory = Memory::default();
         for memory_kib in [64, 8, 32] {
             let cost = HashCost { memory_kib, iterations: 1, parallelism: 1 };
@@ -123,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hashes_are_those_of_argon2() {
+    fn hashes_interoperate_with_the_argon2_crate() {
         let argon2 =
             Argon2::new(Algorithm::Argon2i, Version::V0x10, Params::new(16, 3, 2, Some(20)).unwrap());
         let other = argon2.hash_password(b"password1").unwrap().to_string();

@@ -13,11 +13,14 @@ use tempfile::NamedTempFile;
 
 use files::without_number;
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{make_folder, new_folder};
+
 /// An error from writing a file or directory.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum WriteError {
-    #[error("{}: exists and is not empty; an HSM is only made in a new folder", .0.display())]
+    #[error("{}: exists and is not empty; an HSM is only created in a new directory", .0.display())]
     NotEmpty(PathBuf),
     #[error("{}: already exists", .0.display())]
     Exists(PathBuf),
@@ -29,38 +32,38 @@ pub enum WriteError {
 ///
 /// `populate` receives a temporary directory to fill, and the final path. If it succeeds, the temporary
 /// directory is renamed to `dir`.
-pub fn new_folder<E: From<WriteError>>(
+pub fn create_directory<E: From<WriteError>>(
     dir: &Path,
-    make: impl FnOnce(&Path, &Path) -> Result<(), E>,
+    populate: impl FnOnce(&Path, &Path) -> Result<(), E>,
 ) -> Result<(), E> {
     let unwritable = unwritable(dir);
     let parent = parent(dir);
     fs::create_dir_all(parent).map_err(unwritable)?;
     let name = dir.file_name().ok_or_else(|| unwritable(io::ErrorKind::InvalidInput.into()))?;
-    let place = parent.canonicalize().map_err(unwritable)?.join(name);
-    if fs::read_dir(&place).map_or(place.exists(), |mut entries| entries.next().is_some()) {
+    let destination = parent.canonicalize().map_err(unwritable)?.join(name);
+    if fs::read_dir(&destination).map_or(destination.exists(), |mut entries| entries.next().is_some()) {
         return Err(WriteError::NotEmpty(dir.to_owned()).into());
     }
     let private = Permissions::from_mode(0o700);
-    let work = tempfile::Builder::new().prefix(".hsmd-init-").permissions(private).tempdir_in(parent);
-    let work = work.map_err(unwritable)?;
-    make(work.path(), &place)?;
+    let staging = tempfile::Builder::new().prefix(".hsmd-init-").permissions(private).tempdir_in(parent);
+    let staging = staging.map_err(unwritable)?;
+    populate(staging.path(), &destination)?;
     // Sync the entries first, then the directory's own name: after a crash `dir` is either absent or
     // complete.
-    sync(work.path()).map_err(unwritable)?;
-    fs::rename(work.path(), &place).map_err(unwritable)?;
+    sync(staging.path()).map_err(unwritable)?;
+    fs::rename(staging.path(), &destination).map_err(unwritable)?;
     sync(parent).map_err(unwritable)?;
     // The directory was renamed, so there is nothing to clean up.
-    let _ = work.keep();
+    let _ = staging.keep();
     Ok(())
 }
 
-/// Creates a subdirectory while [`new_folder`] is populating a directory.
-pub fn make_folder(path: &Path) -> Result<(), WriteError> {
+/// Creates a subdirectory while [`create_directory`] is populating a directory.
+pub fn create_subdirectory(path: &Path) -> Result<(), WriteError> {
     DirBuilder::new().mode(0o700).create(path).map_err(unwritable(path))
 }
 
-/// Writes a file while [`new_folder`] is populating a directory. That function syncs the directory entry.
+/// Writes a file while [`create_directory`] is populating a directory. That function syncs the directory entry.
 pub fn write(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
     let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
     let written = file.and_then(|mut file| {
@@ -166,8 +169,8 @@ fn parent(path: &Path) -> &Path {
 }
 
 /// Makes a directory's entries durable, which syncing a file does not do.
-fn sync(folder: &Path) -> io::Result<()> {
-    File::open(folder)?.sync_all()
+fn sync(directory: &Path) -> io::Result<()> {
+    File::open(directory)?.sync_all()
 }
 
 fn unwritable(path: &Path) -> impl Fn(io::Error) -> WriteError + Copy {

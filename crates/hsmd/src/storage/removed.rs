@@ -14,11 +14,11 @@ pub(super) const REMOVED: &str = "removed.json";
 
 /// The former members of a cluster directory.
 #[derive(Default, Serialize, Deserialize)]
-pub(crate) struct Removed(pub(crate) Vec<Seat>);
+pub(crate) struct Removed(pub(crate) Vec<MemberEntry>);
 
 /// A member, and the name of its directory.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Seat {
+pub(crate) struct MemberEntry {
     pub(crate) directory: String,
     pub(crate) member: Member,
 }
@@ -28,8 +28,8 @@ impl Removed {
         replace_json(&cluster.join(REMOVED), self)
     }
 
-    pub(crate) fn find(&self, directory: &str) -> Option<&Seat> {
-        self.0.iter().find(|seat| seat.directory == directory)
+    pub(crate) fn find(&self, directory: &str) -> Option<&MemberEntry> {
+        self.0.iter().find(|entry| entry.directory == directory)
     }
 
     /// Returns the names of the current members' directories in order, followed by those that new members will get.
@@ -40,7 +40,7 @@ impl Removed {
     /// Returns the members that were not removed, in the order of their directories. An HSM's list has
     /// removed members only after an interrupted removal.
     pub(crate) fn remaining(&self, mut members: Vec<Member>) -> Vec<Member> {
-        members.retain(|member| self.0.iter().all(|seat| seat.member.node_id != member.node_id));
+        members.retain(|member| self.0.iter().all(|entry| entry.member.node_id != member.node_id));
         members.sort_by_key(|member| member.node_id);
         members
     }

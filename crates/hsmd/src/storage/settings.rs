@@ -31,7 +31,7 @@ pub struct Settings {
     #[serde(default, deserialize_with = "at_most_or_none::<86_400, _>")]
     pub max_idle_seconds: Option<u32>,
     /// The interval at which an HSM pulls missed keys from another member. `null` turns replication off.
-    #[serde(default = "follow_keys", deserialize_with = "at_most_or_none::<86_400, _>")]
+    #[serde(default = "default_replication_interval", deserialize_with = "at_most_or_none::<86_400, _>")]
     pub follow_keys_seconds: Option<u32>,
     /// The cost of hashing new passwords.
     pub password_hash: HashCost,
@@ -90,7 +90,7 @@ impl Settings {
             max_connections: 900,
             without_login: WithoutLogin::default(),
             max_idle_seconds: None,
-            follow_keys_seconds: follow_keys(),
+            follow_keys_seconds: default_replication_interval(),
             password_hash,
             warnings: Vec::new(),
         }
@@ -100,7 +100,7 @@ impl Settings {
 /// Returns the default replication interval. Each member contacts all others within a quarter of an hour,
 /// even in a cluster of 32.
 #[expect(clippy::unnecessary_wraps, reason = "serde wants the field's type")]
-fn follow_keys() -> Option<u32> {
+fn default_replication_interval() -> Option<u32> {
     Some(30)
 }
 
@@ -164,15 +164,15 @@ mod tests {
     }
 
     #[test]
-    fn it_is_read_as_people_write_it() {
+    fn comments_and_trailing_commas_are_tolerated() {
         let text = include_str!("../../../../config/hsmd.json");
         let read = |text: &str| Settings::read(Path::new("hsmd.json"), text);
-        let typed = text.replacen("900,", "100, // fewer", 1).replacen(
+        let edited = text.replacen("900,", "100, // fewer", 1).replacen(
             "\"parallelism\": 1",
             "\"parallelism\": 1,",
             1,
         );
-        let settings = read(&format!("\u{feff}{typed}\n# the end\n")).unwrap();
+        let settings = read(&format!("\u{feff}{edited}\n# the end\n")).unwrap();
         assert_eq!(settings.max_connections, 100);
         let warnings: Vec<_> = settings.warnings.iter().map(ToString::to_string).collect();
         assert_eq!(
@@ -193,7 +193,7 @@ mod tests {
     fn the_shipped_example_is_complete() {
         let text = include_str!("../../../../config/hsmd.json");
         let settings: Settings = serde_json::from_str(text).unwrap();
-        let again: serde_json::Value = serde_json::to_value(&settings).unwrap();
-        assert_eq!(again, serde_json::from_str::<serde_json::Value>(text).unwrap());
+        let reserialized: serde_json::Value = serde_json::to_value(&settings).unwrap();
+        assert_eq!(reserialized, serde_json::from_str::<serde_json::Value>(text).unwrap());
     }
 }

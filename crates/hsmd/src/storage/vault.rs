@@ -9,14 +9,17 @@ use aws_lc_rs::{hmac, rand};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::ready_keys::ReadyKeys;
-use crate::cryptography::keys::{self, Fresh};
+use super::signing_key_cache::SigningKeyCache;
+use crate::cryptography::keys::{self, PlaintextKey};
 use crate::cryptography::signing::SigningKey;
-use hsm::{Copied, CopiedKey, Material, NewKey, PasswordHash, Wrapped};
+use hsm::{CopiedKey, CopiedObject, Material, NewKey, PasswordHash, Wrapped};
 use protocol::Refusal;
-use protocol::compare::Print;
+use protocol::compare::Fingerprint;
 use protocol::key::{KeyHandle, KeySpec, SignMechanism, SignScheme};
 use protocol::user::UserType;
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::CryptoFailed;
 
 /// The ID and secret of a clone family, shared by all HSMs created from one cluster or its backups.
 #[derive(Clone, Serialize, Deserialize)]
@@ -38,22 +41,22 @@ pub struct Vault {
     /// The key for password salts and password fingerprints.
     passwords: hmac::Key,
     family: [u8; 16],
-    ready: ReadyKeys,
+    signing_keys: SigningKeyCache,
 }
 
 /// The error for a failure of the cryptographic library, or a value that cannot be decrypted.
 #[derive(Debug, thiserror::Error)]
 #[error("the cryptographic library failed")]
-pub struct CryptoFailed;
+pub struct CryptoError;
 
 /// The first bytes of a masked object. The digit is the format version.
 const MAGIC: &[u8; 8] = b"CHSMOBJ1";
 
 /// The length of an AES-GCM nonce.
-const NONCE: usize = 12;
+const NONCE_LEN: usize = 12;
 
 /// The length of an AES-GCM tag.
-const TAG: usize = 16;
+const TAG_LEN: usize = 16;
 
 impl Family {
     /// Generates a new family.
@@ -61,9 +64,9 @@ impl Family {
     /// # Errors
     ///
     /// Fails if the random number generator fails.
-    pub fn new() -> Result<Self, CryptoFailed> {
+    pub fn new() -> Result<Self, CryptoError> {
         let mut id = [0; 16];
-        rand::fill(&mut id).map_err(|_| CryptoFailed)?;
+        rand::fill(&mut id).map_err(|_| CryptoError)?;
         Ok(Self { id, masking_key: random_key()? })
     }
 
@@ -86,9 +89,9 @@ impl Family {
 /// # Errors
 ///
 /// Fails if the random number generator fails.
-pub fn random_key() -> Result<Zeroizing<[u8; 32]>, CryptoFailed> {
+pub fn random_key() -> Result<Zeroizing<[u8; 32]>, CryptoError> {
     let mut key = Zeroizing::new([0; 32]);
-    rand::fill(key.as_mut_slice()).map_err(|_| CryptoFailed)?;
+    rand::fill(key.as_mut_slice()).map_err(|_| CryptoError)?;
     Ok(key)
 }
 
@@ -98,15 +101,15 @@ impl Vault {
     /// # Errors
     ///
     /// Fails if the library rejects a key.
-    pub fn new(master: &MasterKey, family: &Family) -> Result<Self, CryptoFailed> {
-        let key = |bytes: &[u8; 32]| RandomizedNonceKey::new(&AES_256_GCM, bytes).map_err(|_| CryptoFailed);
+    pub fn new(master: &MasterKey, family: &Family) -> Result<Self, CryptoError> {
+        let key = |bytes: &[u8; 32]| RandomizedNonceKey::new(&AES_256_GCM, bytes).map_err(|_| CryptoError);
         Ok(Self {
             master: key(master)?,
             masking: key(&family.masking_key)?,
             fingerprint: derived_key(family, b"hsmd key fingerprints"),
             passwords: derived_key(family, b"hsmd passwords"),
             family: family.id,
-            ready: ReadyKeys::default(),
+            signing_keys: SigningKeyCache::default(),
         })
     }
 
@@ -115,11 +118,12 @@ impl Vault {
     /// # Errors
     ///
     /// Fails if the specification is unsupported, or the library fails.
-    pub fn generate(&self, spec: KeySpec) -> Result<Vec<NewKey>, CryptoFailed> {
-        let fresh = keys::generate(spec).map_err(|_| CryptoFailed)?;
-        let keep =
-            |Fresh { attributes, value }: Fresh| Ok(NewKey { attributes, material: self.keep(&value)? });
-        fresh.into_iter().map(keep).collect()
+    pub fn generate(&self, spec: KeySpec) -> Result<Vec<NewKey>, CryptoError> {
+        let generated = keys::generate(spec).map_err(|_| CryptoError)?;
+        let encrypt = |PlaintextKey { attributes, value }: PlaintextKey| {
+            Ok(NewKey { attributes, material: self.encrypt_value(&value)? })
+        };
+        generated.into_iter().map(encrypt).collect()
     }
 
     /// Signs a hash with a private key.
@@ -129,11 +133,11 @@ impl Vault {
     /// Returns [`Refusal::KeyUnfit`] if the mechanism does not match the key, and [`Refusal::InvalidInput`]
     /// if the data does not.
     pub fn sign(&self, key: &Material, mechanism: SignMechanism, hash: &[u8]) -> Result<Vec<u8>, Refusal> {
-        let ready = self.ready.get(key.fingerprint, || {
+        let signing_key = self.signing_keys.get(key.fingerprint, || {
             let value = self.value(key).map_err(|_| Refusal::OutOfResources)?;
             SigningKey::new(value, mechanism.scheme.key_type()).map_err(|_| Refusal::KeyUnfit)
         })?;
-        ready.sign(mechanism, hash).map_err(|_| match mechanism.scheme {
+        signing_key.sign(mechanism, hash).map_err(|_| match mechanism.scheme {
             // Every RSA key supports these schemes, so the input or the salt must be too large.
             SignScheme::RsaRaw | SignScheme::RsaPssWithSalt(_) => Refusal::InvalidInput,
             _ => Refusal::KeyUnfit,
@@ -145,28 +149,28 @@ impl Vault {
     /// # Errors
     ///
     /// Fails if a key's value cannot be decrypted, or the library fails.
-    pub fn mask(&self, copied: Copied) -> Result<Vec<u8>, CryptoFailed> {
+    pub fn mask(&self, copied: CopiedObject) -> Result<Vec<u8>, CryptoError> {
         let copied = match copied {
-            user @ Copied::User(_) => user,
-            Copied::Key(key) => {
+            user @ CopiedObject::User(_) => user,
+            CopiedObject::Key(key) => {
                 let value = self.value(&key.material)?;
                 let wrapped = Wrapped(seal(&self.masking, b"value", &value)?);
                 let material = Material { wrapped, ..key.material };
-                Copied::Key(CopiedKey { material, ..key })
+                CopiedObject::Key(CopiedKey { material, ..key })
             }
         };
         let header = [MAGIC.as_slice(), &self.family].concat();
         // Allocate the exact size: a growing vector is copied, and the old buffer has to be wiped.
-        let size = postcard::experimental::serialized_size(&copied).map_err(|_| CryptoFailed)?;
-        let plain = postcard::to_extend(&copied, Vec::with_capacity(size)).map_err(|_| CryptoFailed)?;
-        let sealed = seal(&self.masking, &header, &Zeroizing::new(plain))?;
+        let size = postcard::experimental::serialized_size(&copied).map_err(|_| CryptoError)?;
+        let plaintext = postcard::to_extend(&copied, Vec::with_capacity(size)).map_err(|_| CryptoError)?;
+        let sealed = seal(&self.masking, &header, &Zeroizing::new(plaintext))?;
         Ok([header, sealed].concat())
     }
 
     /// Masks several keys. A key whose value cannot be decrypted yields `None`.
     #[must_use]
     pub fn mask_all(&self, keys: Vec<CopiedKey>) -> Vec<(KeyHandle, Option<Vec<u8>>)> {
-        keys.into_iter().map(|key| (key.handle, self.mask(Copied::Key(key)).ok())).collect()
+        keys.into_iter().map(|key| (key.handle, self.mask(CopiedObject::Key(key)).ok())).collect()
     }
 
     /// Decrypts a masked object. A key's value is re-encrypted under this HSM's master key.
@@ -174,20 +178,20 @@ impl Vault {
     /// # Errors
     ///
     /// Fails if the input is not a masked object, was altered, or belongs to another family.
-    pub fn unmask(&self, object: &[u8]) -> Result<Copied, Refusal> {
+    pub fn unmask(&self, object: &[u8]) -> Result<CopiedObject, Refusal> {
         let damaged = Refusal::MaskedObjectInvalid;
         let (header, sealed) = object.split_at_checked(MAGIC.len() + self.family.len()).ok_or(damaged)?;
         let family = header.strip_prefix(MAGIC.as_slice()).ok_or(damaged)?;
         if family != self.family {
             return Err(Refusal::MaskedObjectForeign);
         }
-        let plain = open(&self.masking, header, sealed).ok_or(damaged)?;
-        match postcard::from_bytes(&plain).map_err(|_| damaged)? {
-            Copied::User(user) => Ok(Copied::User(user)),
-            Copied::Key(key) => {
+        let plaintext = open(&self.masking, header, sealed).ok_or(damaged)?;
+        match postcard::from_bytes(&plaintext).map_err(|_| damaged)? {
+            CopiedObject::User(user) => Ok(CopiedObject::User(user)),
+            CopiedObject::Key(key) => {
                 let value = open(&self.masking, b"value", &key.material.wrapped.0).ok_or(damaged)?;
-                let material = self.keep(&value).map_err(|_| damaged)?;
-                Ok(Copied::Key(CopiedKey { material, ..key }))
+                let material = self.encrypt_value(&value).map_err(|_| damaged)?;
+                Ok(CopiedObject::Key(CopiedKey { material, ..key }))
             }
         }
     }
@@ -205,18 +209,21 @@ impl Vault {
     #[must_use]
     pub fn salt(&self, user_type: UserType, name: &str) -> [u8; 16] {
         let user_type = if user_type == UserType::PreCo { UserType::Co } else { user_type };
-        self.print(format!("salt {user_type} {}", name.to_ascii_lowercase()).as_bytes())
+        self.password_mac(format!("salt {user_type} {}", name.to_ascii_lowercase()).as_bytes())
     }
 
     /// Returns two fingerprints of a password hash: one of its parameters, and one of the whole hash. Without
     /// the family's key they reveal nothing, even under a dictionary attack.
     #[must_use]
-    pub fn prints(&self, PasswordHash(hash): &PasswordHash) -> (Print, Print) {
+    pub fn password_fingerprints(&self, PasswordHash(hash): &PasswordHash) -> (Fingerprint, Fingerprint) {
         let method = hash.rsplit_once('$').map_or("", |(method, _)| method);
-        (self.print(format!("method {method}").as_bytes()), self.print(format!("hash {hash}").as_bytes()))
+        (
+            self.password_mac(format!("method {method}").as_bytes()),
+            self.password_mac(format!("hash {hash}").as_bytes()),
+        )
     }
 
-    fn print(&self, bytes: &[u8]) -> Print {
+    fn password_mac(&self, bytes: &[u8]) -> Fingerprint {
         hmac::sign(&self.passwords, bytes).as_ref().first_chunk().copied().unwrap_or_default()
     }
 
@@ -225,8 +232,8 @@ impl Vault {
     /// # Errors
     ///
     /// Fails if another HSM encrypted the value.
-    pub fn value(&self, material: &Material) -> Result<Zeroizing<Vec<u8>>, CryptoFailed> {
-        open(&self.master, b"value", &material.wrapped.0).ok_or(CryptoFailed)
+    pub fn value(&self, material: &Material) -> Result<Zeroizing<Vec<u8>>, CryptoError> {
+        open(&self.master, b"value", &material.wrapped.0).ok_or(CryptoError)
     }
 
     /// Encrypts a key's value under this HSM's master key.
@@ -234,11 +241,11 @@ impl Vault {
     /// # Errors
     ///
     /// Fails if the library fails.
-    pub fn keep(&self, value: &Zeroizing<Vec<u8>>) -> Result<Material, CryptoFailed> {
+    pub fn encrypt_value(&self, value: &Zeroizing<Vec<u8>>) -> Result<Material, CryptoError> {
         let tag = hmac::sign(&self.fingerprint, value);
         Ok(Material {
             wrapped: Wrapped(seal(&self.master, b"value", value)?),
-            fingerprint: <[u8; 32]>::try_from(tag.as_ref()).map_err(|_| CryptoFailed)?,
+            fingerprint: <[u8; 32]>::try_from(tag.as_ref()).map_err(|_| CryptoError)?,
         })
     }
 }
@@ -255,30 +262,30 @@ fn derived_key(family: &Family, purpose: &[u8]) -> hmac::Key {
 /// # Errors
 ///
 /// Fails if the library fails.
-pub(crate) fn seal_with(key: &MasterKey, about: &[u8], plain: &[u8]) -> Result<Vec<u8>, CryptoFailed> {
-    let key = RandomizedNonceKey::new(&AES_256_GCM, key.as_slice()).map_err(|_| CryptoFailed)?;
-    seal(&key, about, plain)
+pub(crate) fn seal_with(key: &MasterKey, aad: &[u8], plaintext: &[u8]) -> Result<Vec<u8>, CryptoError> {
+    let key = RandomizedNonceKey::new(&AES_256_GCM, key.as_slice()).map_err(|_| CryptoError)?;
+    seal(&key, aad, plaintext)
 }
 
 /// Decrypts the output of [`seal_with`]. Returns `None` if it was altered, or encrypted with another key.
-pub(crate) fn open_with(key: &MasterKey, about: &[u8], sealed: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
-    open(&RandomizedNonceKey::new(&AES_256_GCM, key.as_slice()).ok()?, about, sealed)
+pub(crate) fn open_with(key: &MasterKey, aad: &[u8], sealed: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
+    open(&RandomizedNonceKey::new(&AES_256_GCM, key.as_slice()).ok()?, aad, sealed)
 }
 
 /// Encrypts with AES-256-GCM. The output begins with the random nonce.
-fn seal(key: &RandomizedNonceKey, about: &[u8], plain: &[u8]) -> Result<Vec<u8>, CryptoFailed> {
+fn seal(key: &RandomizedNonceKey, aad: &[u8], plaintext: &[u8]) -> Result<Vec<u8>, CryptoError> {
     // Reserve space for the tag: a reallocation would leave a copy of the plaintext in freed memory.
-    let mut sealed = Vec::with_capacity(plain.len().saturating_add(TAG));
-    sealed.extend_from_slice(plain);
-    let nonce = key.seal_in_place_append_tag(Aad::from(about), &mut sealed).map_err(|_| CryptoFailed)?;
+    let mut sealed = Vec::with_capacity(plaintext.len().saturating_add(TAG_LEN));
+    sealed.extend_from_slice(plaintext);
+    let nonce = key.seal_in_place_append_tag(Aad::from(aad), &mut sealed).map_err(|_| CryptoError)?;
     Ok([nonce.as_ref().as_slice(), &sealed].concat())
 }
 
-fn open(key: &RandomizedNonceKey, about: &[u8], sealed: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
-    let (nonce, rest) = sealed.split_at_checked(NONCE)?;
+fn open(key: &RandomizedNonceKey, aad: &[u8], sealed: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
+    let (nonce, rest) = sealed.split_at_checked(NONCE_LEN)?;
     let nonce = Nonce::try_assume_unique_for_key(nonce).ok()?;
     let mut rest = Zeroizing::new(rest.to_vec());
-    let length = key.open_in_place(nonce, Aad::from(about), rest.as_mut_slice()).ok()?.len();
+    let length = key.open_in_place(nonce, Aad::from(aad), rest.as_mut_slice()).ok()?.len();
     rest.truncate(length);
     Some(rest)
 }

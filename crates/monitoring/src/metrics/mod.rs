@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 use page::Waiting;
 
-use hsmd::serving::probe::{Probe, look_at};
+use hsmd::serving::probe::{Probe, sample_all};
 use hsmd::serving::server;
 
 /// A bound monitoring endpoint that is not being served yet.
@@ -108,14 +108,14 @@ async fn handle(request: &Request<Incoming>, hsms: &[Probe]) -> Response<String>
 }
 
 async fn metrics(hsms: &[Probe]) -> Response<String> {
-    match page::metrics(look_at(hsms).await) {
+    match page::metrics(sample_all(hsms).await) {
         Ok(page) => response(StatusCode::OK, OPEN_METRICS, page),
         Err(fmt::Error) => text(StatusCode::INTERNAL_SERVER_ERROR, "cannot write the page\n"),
     }
 }
 
 async fn health(hsms: &[Probe]) -> Response<String> {
-    let troubles = page::troubles(&look_at(hsms).await, Waiting::IsTrouble);
+    let troubles = page::troubles(&sample_all(hsms).await, Waiting::IsTrouble);
     if troubles.is_empty() {
         return text(StatusCode::OK, "ok\n");
     }

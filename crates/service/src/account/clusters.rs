@@ -21,7 +21,7 @@ use crate::model::cluster::{
     self as model, ClusterOutput, CreateCluster, DeleteCluster, DescribeClusters, DescribeClustersOutput,
 };
 use crate::model::names::{AvailabilityZone, BackupArn, BackupId, ClusterId, Region, SubnetId};
-use hsmd::storage::folder::CERTIFICATE;
+use hsmd::storage::directory::CERTIFICATE;
 
 impl Core {
     pub(super) async fn create_cluster(

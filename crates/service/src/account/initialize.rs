@@ -9,8 +9,8 @@ use crate::error::ApiError;
 use crate::model::cluster::{InitializeCluster, InitializeClusterOutput};
 use crate::model::hsm::HsmState;
 use crate::model::names::{ClusterId, HsmId, Region};
-use hsmd::provisioning::initialize::{Given, Signed, Source, initialize};
-use hsmd::storage::folder::{CERTIFICATE, CSR, KEY};
+use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
+use hsmd::storage::directory::{CERTIFICATE, CSR, KEY};
 use wire::pem_file;
 
 impl Core {
@@ -23,9 +23,9 @@ impl Core {
         let id = &input.cluster_id;
         let cluster = state.cluster(&region, id)?;
         let hsm_id = self.uninitialized(id, cluster)?;
-        let signed = Signed {
-            certificate: Given::named("SignedCert", input.signed_cert.as_str()),
-            trust_anchor: Given::named("TrustAnchor", input.trust_anchor.as_str()),
+        let signed = SignedCertificates {
+            certificate: PemInput::named("SignedCert", input.signed_cert.as_str()),
+            trust_anchor: PemInput::named("TrustAnchor", input.trust_anchor.as_str()),
             from: Source::Owner,
         };
         let directory = self.paths.hsm(id, &hsm_id);
@@ -82,7 +82,7 @@ impl Core {
     }
 }
 
-fn check(directory: &Path, signed: Signed) -> Result<Signed, ApiError> {
+fn check(directory: &Path, signed: SignedCertificates) -> Result<SignedCertificates, ApiError> {
     let key = pem_file::load_key(&directory.join(KEY)).map_err(ApiError::internal)?;
     signed.check(&[&key]).map_err(ApiError::invalid)?;
     Ok(signed)

@@ -36,7 +36,7 @@ use std::time::Duration;
 use crate::error::ApiError;
 use crate::model::names::{AvailabilityZone, BackupId, ClusterId, HsmId, SubnetId};
 use hsmd::engine::clock::Clock;
-use hsmd::serving::probe::{Probe, look_at};
+use hsmd::serving::probe::{Probe, sample_all};
 use hsmd::storage::settings::HashCost;
 use monitoring::metrics::page::{self, Waiting};
 use protocol::message::PORT;
@@ -121,7 +121,7 @@ impl Account {
     /// Checks the HSMs' health, for `GET /health`. An uninitialized cluster counts as healthy.
     pub async fn health(&self) -> Health {
         let (running, mut problems) = self.0.supervisor.probes();
-        problems.push(page::troubles(&look_at(&running).await, Waiting::IsWell));
+        problems.push(page::troubles(&sample_all(&running).await, Waiting::IsWell));
         let problems = problems.concat();
         if problems.is_empty() { Health::Well } else { Health::Troubles(problems) }
     }
@@ -138,7 +138,7 @@ impl Account {
     ///
     /// Fails if the metrics cannot be formatted.
     pub async fn metrics(&self) -> Result<String, fmt::Error> {
-        page::metrics(look_at(&self.running()).await)
+        page::metrics(sample_all(&self.running()).await)
     }
 
     /// Returns the numbers of ACTIVE and DEGRADED HSMs.

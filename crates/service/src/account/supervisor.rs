@@ -14,7 +14,7 @@ use hsmd::engine::Engine;
 use hsmd::engine::clock::Clock;
 use hsmd::provisioning::member::set_cluster_name;
 use hsmd::serving::probe::Probe;
-use hsmd::serving::run::{RunError, Running};
+use hsmd::serving::run::{RunError, RunningHsm};
 use protocol::device::Member;
 use protocol::{ClusterType, Refusal};
 
@@ -28,7 +28,7 @@ pub(super) struct Supervisor {
 
 /// A running HSM, or the reason why it failed to start.
 enum Instance {
-    Running(Running),
+    Running(RunningHsm),
     Down(String),
 }
 
@@ -66,7 +66,7 @@ impl Supervisor {
     /// Starts key replication on an HSM. Its peers must already list it as a member.
     pub(super) fn start_replication(&self, id: &HsmId) {
         if let Some(Instance::Running(running)) = self.all().get(id) {
-            running.follow_keys();
+            running.start_replication();
         }
     }
 
@@ -76,8 +76,8 @@ impl Supervisor {
         engine.by_owner(move |_, _| Ok(vec![hsm::Event::TypeSet(cluster_type)])).await
     }
 
-    async fn launch(&self, directory: &Path) -> Result<Running, RunError> {
-        let mut running = Running::start_at(directory, None, self.clock.clone()).await?;
+    async fn launch(&self, directory: &Path) -> Result<RunningHsm, RunError> {
+        let mut running = RunningHsm::start_at(directory, None, self.clock.clone()).await?;
         tracing::info!(hsm_id = %running.hsm_id, address = %running.address, "listening");
         let Some(address) = self.ports.and_then(|ports| ports.published(running.address)) else {
             return Ok(running);

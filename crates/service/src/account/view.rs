@@ -13,7 +13,7 @@ use crate::model::hsm::{self, HsmState};
 use crate::model::names::{BackupId, BackupRetentionValue, ClusterId, HsmId, IpAddress, IpV6Address, Region};
 use crate::model::tag::Tag;
 use crate::model::timestamp::Timestamp;
-use hsmd::storage::folder::{CSR, HARDWARE, HARDWARE_SIGNED};
+use hsmd::storage::directory::{CSR, HARDWARE, HARDWARE_SIGNED};
 
 /// The ID of the one emulated account.
 pub(super) const ACCOUNT: &str = "000000000000";

@@ -7,59 +7,63 @@ use dsa::{BoxedUint, Components, SigningKey, VerifyingKey};
 use pkcs8::spki::SubjectPublicKeyInfoRef;
 use pkcs8::{EncodePrivateKey, EncodePublicKey, PrivateKeyInfoRef};
 
-use super::fresh::{blank, pair_kcv};
-use super::{Fresh, NotAKey, dsa_domain};
+use super::plaintext::{default_attributes, pair_kcv};
+use super::{InvalidKeyError, PlaintextKey, dsa_domain};
 use crate::cryptography::random::Random;
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType};
 
 /// Generates a key pair, the public key first.
-pub(super) fn pair(bits: u32) -> Result<[Fresh; 2], NotAKey> {
+pub(super) fn pair(bits: u32) -> Result<[PlaintextKey; 2], InvalidKeyError> {
     if bits != 2048 {
-        return Err(NotAKey);
+        return Err(InvalidKeyError);
     }
     let components = dsa_domain::components()?;
     let key = SigningKey::try_generate_from_rng_with_components(&mut Random, components)?;
-    Ok([public_half(key.verifying_key())?.made_here(), private_half(&key)?.made_here()])
+    Ok([public_key_of(key.verifying_key())?.mark_generated(), private_key_of(&key)?.mark_generated()])
 }
 
 /// Imports a private key from PKCS #8 without attributes.
-pub(super) fn private(pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
+pub(super) fn private(pkcs8: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     let info = PrivateKeyInfoRef::from_der(pkcs8)?;
     check(info.algorithm.parameters, None)?;
-    private_half(&SigningKey::try_from(info).map_err(|_| NotAKey)?)
+    private_key_of(&SigningKey::try_from(info).map_err(|_| InvalidKeyError)?)
 }
 
 /// Imports a public key from a SubjectPublicKeyInfo.
-pub(super) fn public(spki: &SubjectPublicKeyInfoRef<'_>) -> Result<Fresh, NotAKey> {
-    let y = spki.subject_public_key.as_bytes().ok_or(NotAKey)?;
+pub(super) fn public(spki: &SubjectPublicKeyInfoRef<'_>) -> Result<PlaintextKey, InvalidKeyError> {
+    let y = spki.subject_public_key.as_bytes().ok_or(InvalidKeyError)?;
     check(spki.algorithm.parameters, Some(UintRef::from_der(y)?))?;
-    public_half(&VerifyingKey::try_from(spki.clone()).map_err(|_| NotAKey)?)
+    public_key_of(&VerifyingKey::try_from(spki.clone()).map_err(|_| InvalidKeyError)?)
 }
 
 /// Validates the domain parameters and the public value as FIPS 186-4 requires. The library checks only sizes
 /// and y, and signing with a composite q might never terminate.
-fn check(parameters: Option<AnyRef<'_>>, y: Option<UintRef<'_>>) -> Result<(), NotAKey> {
-    let parameters = parameters.ok_or(NotAKey)?;
+fn check(parameters: Option<AnyRef<'_>>, y: Option<UintRef<'_>>) -> Result<(), InvalidKeyError> {
+    let parameters = parameters.ok_or(InvalidKeyError)?;
     let [p, q, g] = parameters.sequence(|reader| -> der::Result<[UintRef<'_>; 3]> {
         Ok([reader.decode()?, reader.decode()?, reader.decode()?])
     })?;
-    let has_room =
+    let has_width_of_p =
         |number: UintRef<'_>| number.as_bytes().len().div_ceil(8) == p.as_bytes().len().div_ceil(8);
     let sizes = (bits(p), bits(q));
-    if !matches!(sizes, (2048, 224 | 256) | (3072, 256)) || !has_room(g) || !y.is_none_or(has_room) {
-        return Err(NotAKey);
+    if !matches!(sizes, (2048, 224 | 256) | (3072, 256))
+        || !has_width_of_p(g)
+        || !y.is_none_or(has_width_of_p)
+    {
+        return Err(InvalidKeyError);
     }
     let [p, q, g] = [p, q, g].map(number);
     if y.is_some_and(|y| number(y) >= p) {
-        return Err(NotAKey);
+        return Err(InvalidKeyError);
     }
     // The library checks that a public value is in the subgroup. Reuse that check for the generator.
-    let components = Components::from_components(p.clone(), q.clone(), g.clone()).map_err(|_| NotAKey)?;
+    let components =
+        Components::from_components(p.clone(), q.clone(), g.clone()).map_err(|_| InvalidKeyError)?;
     let is_generator = VerifyingKey::from_components(components, g).is_ok();
     // The primality tests are slowest, so they come last.
     let is_group = is_generator && is_prime(Flavor::Any, &q) && is_prime(Flavor::Any, &p);
-    if is_group { Ok(()) } else { Err(NotAKey) }
+    if is_group { Ok(()) } else { Err(InvalidKeyError) }
 }
 
 fn bits(number: UintRef<'_>) -> usize {
@@ -71,27 +75,27 @@ fn number(number: UintRef<'_>) -> BoxedUint {
     BoxedUint::from_be_slice_vartime(number.as_bytes())
 }
 
-fn private_half(key: &SigningKey) -> Result<Fresh, NotAKey> {
-    let pkcs8 = key.to_pkcs8_der().map_err(|_| NotAKey)?;
+fn private_key_of(key: &SigningKey) -> Result<PlaintextKey, InvalidKeyError> {
+    let pkcs8 = key.to_pkcs8_der().map_err(|_| InvalidKeyError)?;
     let attributes = Attributes { sign: true, ..common(KeyClass::Private, key.verifying_key())? };
-    Ok(Fresh::new(attributes, pkcs8.as_bytes()))
+    Ok(PlaintextKey::new(attributes, pkcs8.as_bytes()))
 }
 
-fn public_half(key: &VerifyingKey) -> Result<Fresh, NotAKey> {
-    let spki = key.to_public_key_der().map_err(|_| NotAKey)?;
-    Ok(Fresh::new(Attributes { verify: true, ..common(KeyClass::Public, key)? }, spki.as_bytes()))
+fn public_key_of(key: &VerifyingKey) -> Result<PlaintextKey, InvalidKeyError> {
+    let spki = key.to_public_key_der().map_err(|_| InvalidKeyError)?;
+    Ok(PlaintextKey::new(Attributes { verify: true, ..common(KeyClass::Public, key)? }, spki.as_bytes()))
 }
 
 /// Returns the attributes that both keys of a pair share. AWS does not document them for DSA; as for an EC
 /// key, the public value is reported as the modulus.
-fn common(class: KeyClass, key: &VerifyingKey) -> Result<Attributes, NotAKey> {
-    let spki = key.to_public_key_der().map_err(|_| NotAKey)?;
+fn common(class: KeyClass, key: &VerifyingKey) -> Result<Attributes, InvalidKeyError> {
+    let spki = key.to_public_key_der().map_err(|_| InvalidKeyError)?;
     let bits = key.components().p().bit_width();
     Ok(Attributes {
         value_len: bits / 8,
         kcv: pair_kcv(spki.as_bytes()),
         modulus: Some(key.y().to_be_bytes().into_vec()),
         modulus_bits: Some(bits),
-        ..blank(class, KeyType::Dsa)
+        ..default_attributes(class, KeyType::Dsa)
     })
 }

@@ -6,7 +6,7 @@
 use data_encoding::HEXLOWER;
 use dsa::{BoxedUint, Components};
 
-use super::NotAKey;
+use super::InvalidKeyError;
 
 const P: &str = "\
     89acd376a5e127824ad4a66e52b09c1bbf0900c6a678499b82bb38fd71508ff4ed3d301808955db99ac0d2a4cf0311c4\
@@ -27,10 +27,10 @@ const G: &str = "\
     28564e30bd9db6a99083ee0527eb0d44e2308d49ec9b04864618dea1cb93f7e6d3877558222d9c4ecb785943895f6b97\
     48fb98dda5db8db36b91df794a9623d5";
 
-pub(super) fn components() -> Result<Components, NotAKey> {
+pub(super) fn components() -> Result<Components, InvalidKeyError> {
     let number = |digits: &str| {
-        let bytes = HEXLOWER.decode(digits.as_bytes()).map_err(|_| NotAKey);
+        let bytes = HEXLOWER.decode(digits.as_bytes()).map_err(|_| InvalidKeyError);
         bytes.map(|bytes| BoxedUint::from_be_slice_vartime(&bytes))
     };
-    Components::from_components(number(P)?, number(Q)?, number(G)?).map_err(|_| NotAKey)
+    Components::from_components(number(P)?, number(Q)?, number(G)?).map_err(|_| InvalidKeyError)
 }

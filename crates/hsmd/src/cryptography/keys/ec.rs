@@ -13,8 +13,8 @@ use der::Decode;
 use pkcs8::PrivateKeyInfoRef;
 use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 
-use super::fresh::{blank, pair_kcv};
-use super::{Fresh, NotAKey, p224};
+use super::plaintext::{default_attributes, pair_kcv};
+use super::{InvalidKeyError, PlaintextKey, p224};
 use protocol::attribute::Attributes;
 use protocol::key::{Curve, KeyClass, KeyType};
 
@@ -58,39 +58,39 @@ static SECP256K1: Group = Group {
 
 impl Group {
     /// Returns the algorithms for a curve. aws-lc-rs has none for P-224, and Ed25519 is not for ECDSA.
-    pub(in crate::cryptography) fn of(curve: Curve) -> Result<&'static Self, NotAKey> {
+    pub(in crate::cryptography) fn of(curve: Curve) -> Result<&'static Self, InvalidKeyError> {
         match curve {
             Curve::P256 => Ok(&P256),
             Curve::P384 => Ok(&P384),
             Curve::P521 => Ok(&P521),
             Curve::Secp256k1 => Ok(&SECP256K1),
-            Curve::P224 | Curve::Ed25519 => Err(NotAKey),
+            Curve::P224 | Curve::Ed25519 => Err(InvalidKeyError),
         }
     }
 }
 
 /// Returns the curve of a private key.
-pub(in crate::cryptography) fn curve_of_private(pkcs8: &[u8]) -> Result<Curve, NotAKey> {
+pub(in crate::cryptography) fn curve_of_private(pkcs8: &[u8]) -> Result<Curve, InvalidKeyError> {
     curve_of(&PrivateKeyInfoRef::from_der(pkcs8)?.algorithm)
 }
 
 /// Returns the curve of a public key.
-pub(in crate::cryptography) fn curve_of_public(spki: &[u8]) -> Result<Curve, NotAKey> {
+pub(in crate::cryptography) fn curve_of_public(spki: &[u8]) -> Result<Curve, InvalidKeyError> {
     curve_of(&SubjectPublicKeyInfoRef::from_der(spki)?.algorithm)
 }
 
 /// Generates a key pair, the public key first.
-pub(super) fn pair(curve: Curve) -> Result<[Fresh; 2], NotAKey> {
+pub(super) fn pair(curve: Curve) -> Result<[PlaintextKey; 2], InvalidKeyError> {
     let halves = if curve == Curve::P224 {
         p224_halves(&p224::Private::generate()?)?
     } else {
         halves(curve, &EcdsaKeyPair::generate(Group::of(curve)?.signing)?)?
     };
-    Ok(halves.map(Fresh::made_here))
+    Ok(halves.map(PlaintextKey::mark_generated))
 }
 
 /// Imports a private key from PKCS #8 without attributes.
-pub(super) fn private(pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
+pub(super) fn private(pkcs8: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     let curve = curve_of_private(pkcs8)?;
     if curve == Curve::P224 {
         return p224_halves(&p224::Private::parse(pkcs8)?).map(|[_, private]| private);
@@ -99,19 +99,22 @@ pub(super) fn private(pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
     let pair = EcdsaKeyPair::from_pkcs8(group.signing, pkcs8)?;
     // Rebuild the key from its components. Otherwise one imported with a compressed point would be re-encoded
     // that way.
-    let number = AsBigEndian::<EcPrivateKeyBin<'_>>::as_be_bytes(&pair.private_key())?;
+    let scalar = AsBigEndian::<EcPrivateKeyBin<'_>>::as_be_bytes(&pair.private_key())?;
     let point = pair.public_key().as_ref();
-    let pair = EcdsaKeyPair::from_private_key_and_public_key(group.signing, number.as_ref(), point)?;
+    let pair = EcdsaKeyPair::from_private_key_and_public_key(group.signing, scalar.as_ref(), point)?;
     halves(curve, &pair).map(|[_, private]| private)
 }
 
 /// Imports a public key from a SubjectPublicKeyInfo.
-pub(super) fn public(spki: &[u8], parsed: &SubjectPublicKeyInfoRef<'_>) -> Result<Fresh, NotAKey> {
+pub(super) fn public(
+    spki: &[u8],
+    parsed: &SubjectPublicKeyInfoRef<'_>,
+) -> Result<PlaintextKey, InvalidKeyError> {
     let curve = curve_of(&parsed.algorithm)?;
-    let point = parsed.subject_public_key.as_bytes().ok_or(NotAKey)?;
+    let point = parsed.subject_public_key.as_bytes().ok_or(InvalidKeyError)?;
     // With an uncompressed point the DER encoding is unique, so the input can be stored as it is.
     if point.first() != Some(&UNCOMPRESSED) {
-        return Err(NotAKey);
+        return Err(InvalidKeyError);
     }
     if curve == Curve::P224 {
         p224::Public::from_point(point)?;
@@ -124,11 +127,11 @@ pub(super) fn public(spki: &[u8], parsed: &SubjectPublicKeyInfoRef<'_>) -> Resul
 /// The first byte of an uncompressed point.
 const UNCOMPRESSED: u8 = 4;
 
-fn curve_of(algorithm: &AlgorithmIdentifierRef<'_>) -> Result<Curve, NotAKey> {
-    algorithm.parameters_oid().ok().and_then(crypto::curve::named).ok_or(NotAKey)
+fn curve_of(algorithm: &AlgorithmIdentifierRef<'_>) -> Result<Curve, InvalidKeyError> {
+    algorithm.parameters_oid().ok().and_then(crypto::curve::named).ok_or(InvalidKeyError)
 }
 
-fn halves(curve: Curve, pair: &EcdsaKeyPair) -> Result<[Fresh; 2], NotAKey> {
+fn halves(curve: Curve, pair: &EcdsaKeyPair) -> Result<[PlaintextKey; 2], InvalidKeyError> {
     let spki = AsDer::<PublicKeyX509Der<'_>>::as_der(pair.public_key())?;
     let public = (curve, spki.as_ref(), pair.public_key().as_ref());
     Ok([
@@ -137,7 +140,7 @@ fn halves(curve: Curve, pair: &EcdsaKeyPair) -> Result<[Fresh; 2], NotAKey> {
     ])
 }
 
-fn p224_halves(key: &p224::Private) -> Result<[Fresh; 2], NotAKey> {
+fn p224_halves(key: &p224::Private) -> Result<[PlaintextKey; 2], InvalidKeyError> {
     let spki = key.public().spki()?;
     let point = key.public().point();
     let public = (Curve::P224, spki.as_slice(), point.as_slice());
@@ -145,7 +148,7 @@ fn p224_halves(key: &p224::Private) -> Result<[Fresh; 2], NotAKey> {
 }
 
 /// Returns one key of a pair, with the given value. Its attributes are derived from the public key.
-fn half(class: KeyClass, (curve, spki, point): (Curve, &[u8], &[u8]), value: &[u8]) -> Fresh {
+fn half(class: KeyClass, (curve, spki, point): (Curve, &[u8], &[u8]), value: &[u8]) -> PlaintextKey {
     let attributes = Attributes {
         sign: class == KeyClass::Private,
         verify: class == KeyClass::Public,
@@ -153,7 +156,7 @@ fn half(class: KeyClass, (curve, spki, point): (Curve, &[u8], &[u8]), value: &[u
         kcv: pair_kcv(spki),
         modulus: Some(point.to_vec()),
         modulus_bits: Some(curve.bits()),
-        ..blank(class, KeyType::Ec)
+        ..default_attributes(class, KeyType::Ec)
     };
-    Fresh::new(attributes, value)
+    PlaintextKey::new(attributes, value)
 }

@@ -8,8 +8,8 @@ use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
 use zeroize::Zeroizing;
 
-use super::fresh::{blank, pair_kcv};
-use super::{Fresh, NotAKey};
+use super::plaintext::{default_attributes, pair_kcv};
+use super::{InvalidKeyError, PlaintextKey};
 use protocol::attribute::{Attributes, ED25519_BITS};
 use protocol::key::{Curve, KeyClass, KeyType};
 
@@ -19,61 +19,61 @@ pub(super) const OID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.101.1
 const ALGORITHM: AlgorithmIdentifierRef<'static> = AlgorithmIdentifierRef { oid: OID, parameters: None };
 
 /// Generates a key pair, the public key first.
-pub(super) fn pair() -> Result<[Fresh; 2], NotAKey> {
+pub(super) fn pair() -> Result<[PlaintextKey; 2], InvalidKeyError> {
     let mut seed = Zeroizing::new([0; 32]);
     rand::fill(seed.as_mut_slice())?;
     let key = SigningKey::from_bytes(&seed);
-    Ok([public_half(&key.verifying_key())?.made_here(), private_half(&key)?.made_here()])
+    Ok([public_key_of(&key.verifying_key())?.mark_generated(), private_key_of(&key)?.mark_generated()])
 }
 
 /// Imports a private key from PKCS #8 without attributes.
-pub(super) fn private(pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
-    private_half(&signing_key(pkcs8)?)
+pub(super) fn private(pkcs8: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
+    private_key_of(&signing_key(pkcs8)?)
 }
 
 /// Parses a private key in PKCS #8.
-pub(in crate::cryptography) fn signing_key(pkcs8: &[u8]) -> Result<SigningKey, NotAKey> {
+pub(in crate::cryptography) fn signing_key(pkcs8: &[u8]) -> Result<SigningKey, InvalidKeyError> {
     let info = PrivateKeyInfoRef::from_der(pkcs8)?;
     let seed = <&OctetStringRef>::from_der(info.private_key.as_bytes())?;
     if info.algorithm != ALGORITHM {
-        return Err(NotAKey);
+        return Err(InvalidKeyError);
     }
-    Ok(SigningKey::from_bytes(seed.as_bytes().try_into().map_err(|_| NotAKey)?))
+    Ok(SigningKey::from_bytes(seed.as_bytes().try_into().map_err(|_| InvalidKeyError)?))
 }
 
 /// Parses a public key in SubjectPublicKeyInfo form.
-pub(in crate::cryptography) fn verifying_key(spki: &[u8]) -> Result<VerifyingKey, NotAKey> {
+pub(in crate::cryptography) fn verifying_key(spki: &[u8]) -> Result<VerifyingKey, InvalidKeyError> {
     let spki = SubjectPublicKeyInfoRef::from_der(spki)?;
     let point = spki.subject_public_key.as_bytes().and_then(|point| point.try_into().ok());
     if spki.algorithm != ALGORITHM {
-        return Err(NotAKey);
+        return Err(InvalidKeyError);
     }
-    VerifyingKey::from_bytes(point.ok_or(NotAKey)?).map_err(|_| NotAKey)
+    VerifyingKey::from_bytes(point.ok_or(InvalidKeyError)?).map_err(|_| InvalidKeyError)
 }
 
-fn private_half(key: &SigningKey) -> Result<Fresh, NotAKey> {
+fn private_key_of(key: &SigningKey) -> Result<PlaintextKey, InvalidKeyError> {
     let seed = Zeroizing::new(OctetStringRef::new(key.as_bytes())?.to_der()?);
     let pkcs8 = Zeroizing::new(PrivateKeyInfoRef::new(ALGORITHM, OctetStringRef::new(&seed)?).to_der()?);
     let common = common(KeyClass::Private, &key.verifying_key())?;
-    Ok(Fresh::new(Attributes { sign: true, ..common }, &pkcs8))
+    Ok(PlaintextKey::new(Attributes { sign: true, ..common }, &pkcs8))
 }
 
-fn public_half(key: &VerifyingKey) -> Result<Fresh, NotAKey> {
+fn public_key_of(key: &VerifyingKey) -> Result<PlaintextKey, InvalidKeyError> {
     let attributes = Attributes { verify: true, ..common(KeyClass::Public, key)? };
-    Ok(Fresh::new(attributes, &info(key)?))
+    Ok(PlaintextKey::new(attributes, &encode_spki(key)?))
 }
 
-fn info(key: &VerifyingKey) -> Result<Vec<u8>, NotAKey> {
+fn encode_spki(key: &VerifyingKey) -> Result<Vec<u8>, InvalidKeyError> {
     let subject_public_key = BitStringRef::from_bytes(key.as_bytes())?;
     Ok(SubjectPublicKeyInfoRef { algorithm: ALGORITHM, subject_public_key }.to_der()?)
 }
 
-fn common(class: KeyClass, key: &VerifyingKey) -> Result<Attributes, NotAKey> {
+fn common(class: KeyClass, key: &VerifyingKey) -> Result<Attributes, InvalidKeyError> {
     Ok(Attributes {
         value_len: Curve::Ed25519.key_length(),
-        kcv: pair_kcv(&info(key)?),
+        kcv: pair_kcv(&encode_spki(key)?),
         modulus: Some(key.as_bytes().to_vec()),
         modulus_bits: Some(ED25519_BITS),
-        ..blank(class, KeyType::Ec)
+        ..default_attributes(class, KeyType::Ec)
     })
 }

@@ -6,27 +6,27 @@ use pkcs8::spki::SubjectPublicKeyInfoRef;
 use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
 use zeroize::Zeroizing;
 
-use super::{NotAKey, ed25519};
+use super::{InvalidKeyError, ed25519};
 use protocol::key::KeyType;
 
 /// Returns the key type that an algorithm identifier denotes.
-pub(super) fn kind(oid: ObjectIdentifier) -> Result<KeyType, NotAKey> {
+pub(super) fn kind(oid: ObjectIdentifier) -> Result<KeyType, InvalidKeyError> {
     match oid {
         RSA => Ok(KeyType::Rsa),
         EC | ed25519::OID => Ok(KeyType::Ec),
         DSA => Ok(KeyType::Dsa),
-        _ => Err(NotAKey),
+        _ => Err(InvalidKeyError),
     }
 }
 
 /// Strips PKCS #8 of its attributes and of the optional public key, which might belong to another key.
-pub(super) fn bare_private_key(pkcs8: &[u8]) -> Result<(KeyType, Zeroizing<Vec<u8>>), NotAKey> {
+pub(super) fn bare_private_key(pkcs8: &[u8]) -> Result<(KeyType, Zeroizing<Vec<u8>>), InvalidKeyError> {
     let key = PrivateKeyInfoRef::from_der(pkcs8)?;
     let bare = PrivateKeyInfoRef::new(key.algorithm, key.private_key).to_der()?;
     Ok((kind(key.algorithm.oid)?, Zeroizing::new(bare)))
 }
 
 /// Parses a SubjectPublicKeyInfo. Trailing bytes are an error.
-pub(super) fn public_key(spki: &[u8]) -> Result<SubjectPublicKeyInfoRef<'_>, NotAKey> {
+pub(super) fn public_key(spki: &[u8]) -> Result<SubjectPublicKeyInfoRef<'_>, InvalidKeyError> {
     Ok(SubjectPublicKeyInfoRef::from_der(spki)?)
 }

@@ -1,15 +1,15 @@
 //! Key generation.
 
-use super::{Fresh, NotAKey, dsa, ec, ed25519, ml_dsa, rsa, symmetric};
+use super::{InvalidKeyError, PlaintextKey, dsa, ec, ed25519, ml_dsa, rsa, symmetric};
 use protocol::key::{Curve, KeySpec, KeyType};
 
 /// The error for an unsupported key size, or a failure of the library.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the key could not be made")]
-pub struct NotGenerated;
+pub struct GenerateError;
 
-impl From<NotAKey> for NotGenerated {
-    fn from(_: NotAKey) -> Self {
+impl From<InvalidKeyError> for GenerateError {
+    fn from(_: InvalidKeyError) -> Self {
         Self
     }
 }
@@ -20,7 +20,7 @@ impl From<NotAKey> for NotGenerated {
 /// # Errors
 ///
 /// Fails if the size or exponent is unsupported, or the library fails.
-pub fn generate(spec: KeySpec) -> Result<Vec<Fresh>, NotGenerated> {
+pub fn generate(spec: KeySpec) -> Result<Vec<PlaintextKey>, GenerateError> {
     Ok(match spec {
         KeySpec::Aes { bytes } => vec![symmetric::random(KeyType::Aes, bytes)?],
         KeySpec::GenericSecret { bytes } => vec![symmetric::random(KeyType::GenericSecret, bytes)?],

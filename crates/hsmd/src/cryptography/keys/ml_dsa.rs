@@ -8,13 +8,13 @@ use ml_dsa::{Keypair, MlDsa44, MlDsa65, MlDsa87, MlDsaParams, SigningKey};
 use pkcs8::der::AnyRef;
 use zeroize::Zeroizing;
 
-use super::fresh::{blank, pair_kcv};
-use super::{Fresh, NotAKey};
+use super::plaintext::{default_attributes, pair_kcv};
+use super::{InvalidKeyError, PlaintextKey};
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType, ParameterSet};
 
 /// Generates a key pair, the public key first.
-pub(super) fn pair(set: ParameterSet) -> Result<[Fresh; 2], NotAKey> {
+pub(super) fn pair(set: ParameterSet) -> Result<[PlaintextKey; 2], InvalidKeyError> {
     match set {
         ParameterSet::MlDsa44 => pair_of::<MlDsa44>(set),
         ParameterSet::MlDsa65 => pair_of::<MlDsa65>(set),
@@ -22,23 +22,23 @@ pub(super) fn pair(set: ParameterSet) -> Result<[Fresh; 2], NotAKey> {
     }
 }
 
-fn pair_of<P>(set: ParameterSet) -> Result<[Fresh; 2], NotAKey>
+fn pair_of<P>(set: ParameterSet) -> Result<[PlaintextKey; 2], InvalidKeyError>
 where
     P: MlDsaParams + AssociatedAlgorithmIdentifier<Params = AnyRef<'static>>,
 {
     let mut seed = Zeroizing::new([0; 32]);
     rand::fill(seed.as_mut_slice())?;
     let key = SigningKey::<P>::from_seed((&*seed).into());
-    let pkcs8 = key.to_pkcs8_der().map_err(|_| NotAKey)?;
-    let spki = key.verifying_key().to_public_key_der().map_err(|_| NotAKey)?;
+    let pkcs8 = key.to_pkcs8_der().map_err(|_| InvalidKeyError)?;
+    let spki = key.verifying_key().to_public_key_der().map_err(|_| InvalidKeyError)?;
     let half = |class, value_len| Attributes {
         value_len,
         kcv: pair_kcv(spki.as_bytes()),
         sign: class == KeyClass::Private,
         verify: class == KeyClass::Public,
-        ..blank(class, KeyType::MlDsa)
+        ..default_attributes(class, KeyType::MlDsa)
     };
-    let public = Fresh::new(half(KeyClass::Public, set.public_key_bytes()), spki.as_bytes());
-    let private = Fresh::new(half(KeyClass::Private, set.private_key_bytes()), pkcs8.as_bytes());
-    Ok([public.made_here(), private.made_here()])
+    let public = PlaintextKey::new(half(KeyClass::Public, set.public_key_bytes()), spki.as_bytes());
+    let private = PlaintextKey::new(half(KeyClass::Private, set.private_key_bytes()), pkcs8.as_bytes());
+    Ok([public.mark_generated(), private.mark_generated()])
 }

@@ -1,7 +1,7 @@
 //! Key generation and import, with one file for each key type.
 //!
 //! [`generate`](fn@generate) generates keys; [`secret`], [`private`] and [`public`] import them. All return a
-//! [`Fresh`]: the value in the canonical form that [`signing`](super::signing) and
+//! [`PlaintextKey`]: the value in the canonical form that [`signing`](super::signing) and
 //! [`wrapping`](super::wrapping) expect, with the attributes that follow from its type and value.
 
 mod dsa;
@@ -9,14 +9,16 @@ mod dsa_domain;
 pub(super) mod ec;
 pub(super) mod ed25519;
 mod encoding;
-mod fresh;
 mod generate;
-mod given;
+mod import;
 mod ml_dsa;
 pub(super) mod p224;
+mod plaintext;
 mod rsa;
 mod symmetric;
 
-pub use fresh::Fresh;
-pub use generate::{NotGenerated, generate};
-pub use given::{NotAKey, private, public, secret};
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{Fresh, NotAKey, NotGenerated};
+pub use generate::{GenerateError, generate};
+pub use import::{InvalidKeyError, private, public, secret};
+pub use plaintext::PlaintextKey;

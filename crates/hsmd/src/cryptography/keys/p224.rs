@@ -12,7 +12,7 @@ use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 use sec1::EcPrivateKey;
 use zeroize::Zeroizing;
 
-use super::NotAKey;
+use super::InvalidKeyError;
 use crypto::ecdsa;
 use protocol::key::Curve;
 
@@ -26,30 +26,30 @@ pub(in crate::cryptography) struct Private(SecretKey);
 pub(in crate::cryptography) struct Public(PublicKey);
 
 impl Private {
-    pub(super) fn generate() -> Result<Self, NotAKey> {
+    pub(super) fn generate() -> Result<Self, InvalidKeyError> {
         let mut scalar = Zeroizing::new([0; BYTES]);
         rand::fill(scalar.as_mut_slice())?;
         // A random scalar exceeds the group order with a probability of 2^-112.
-        SecretKey::from_slice(scalar.as_slice()).map(Self).map_err(|_| NotAKey)
+        SecretKey::from_slice(scalar.as_slice()).map(Self).map_err(|_| InvalidKeyError)
     }
 
     /// Parses a P-224 key in PKCS #8. If it embeds a curve or a public point, these must match the key.
-    pub(in crate::cryptography) fn parse(pkcs8: &[u8]) -> Result<Self, NotAKey> {
+    pub(in crate::cryptography) fn parse(pkcs8: &[u8]) -> Result<Self, InvalidKeyError> {
         let inner = EcPrivateKey::from_der(PrivateKeyInfoRef::from_der(pkcs8)?.private_key.as_bytes())?;
         // Some encoders omit leading zeros, or add one.
         let digits = der::asn1::UintRef::new(inner.private_key)?.as_bytes();
-        let zeros = vec![0; BYTES.checked_sub(digits.len()).ok_or(NotAKey)?];
+        let zeros = vec![0; BYTES.checked_sub(digits.len()).ok_or(InvalidKeyError)?];
         let scalar = Zeroizing::new([&zeros, digits].concat());
-        let key = SecretKey::from_slice(&scalar).map_err(|_| NotAKey)?;
+        let key = SecretKey::from_slice(&scalar).map_err(|_| InvalidKeyError)?;
         let curve = inner.parameters.and_then(sec1::EcParameters::named_curve);
         let is_own = |point| PublicKey::from_sec1_bytes(point).ok() == Some(key.public_key());
         let is_consistent = curve.is_none_or(|curve| curve == crypto::curve::oid(Curve::P224))
             && inner.public_key.is_none_or(is_own);
-        if is_consistent { Ok(Self(key)) } else { Err(NotAKey) }
+        if is_consistent { Ok(Self(key)) } else { Err(InvalidKeyError) }
     }
 
     /// Returns PKCS #8 in the form that aws-lc-rs writes for the other curves.
-    pub(super) fn pkcs8(&self) -> Result<Zeroizing<Vec<u8>>, NotAKey> {
+    pub(super) fn pkcs8(&self) -> Result<Zeroizing<Vec<u8>>, InvalidKeyError> {
         let scalar = Zeroizing::new(self.0.to_bytes());
         let point = self.public().point();
         let inner = EcPrivateKey { private_key: &scalar, parameters: None, public_key: Some(&point) };
@@ -77,12 +77,12 @@ impl Private {
 }
 
 impl Public {
-    pub(in crate::cryptography) fn from_point(point: &[u8]) -> Result<Self, NotAKey> {
-        PublicKey::from_sec1_bytes(point).map(Self).map_err(|_| NotAKey)
+    pub(in crate::cryptography) fn from_point(point: &[u8]) -> Result<Self, InvalidKeyError> {
+        PublicKey::from_sec1_bytes(point).map(Self).map_err(|_| InvalidKeyError)
     }
 
     /// Parses a P-224 key in SubjectPublicKeyInfo form.
-    pub(in crate::cryptography) fn parse(spki: &[u8]) -> Result<Self, NotAKey> {
+    pub(in crate::cryptography) fn parse(spki: &[u8]) -> Result<Self, InvalidKeyError> {
         Self::from_point(SubjectPublicKeyInfoRef::from_der(spki)?.subject_public_key.raw_bytes())
     }
 
@@ -91,7 +91,7 @@ impl Public {
         self.0.to_encoded_point(false).as_bytes().to_vec()
     }
 
-    pub(super) fn spki(&self) -> Result<Vec<u8>, NotAKey> {
+    pub(super) fn spki(&self) -> Result<Vec<u8>, InvalidKeyError> {
         let point = self.point();
         let curve = crypto::curve::oid(Curve::P224);
         let algorithm = AlgorithmIdentifierRef { oid: crypto::oid::EC, parameters: Some((&curve).into()) };

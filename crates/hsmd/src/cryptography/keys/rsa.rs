@@ -8,8 +8,8 @@ use aws_lc_rs::rsa::{KeyPair, KeySize, PublicKey};
 use aws_lc_rs::signature::KeyPair as _;
 use pkcs8::EncodePrivateKey;
 
-use super::fresh::{blank, pair_kcv};
-use super::{Fresh, NotAKey};
+use super::plaintext::{default_attributes, pair_kcv};
+use super::{InvalidKeyError, PlaintextKey};
 use crate::cryptography::random::Random;
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType};
@@ -25,60 +25,61 @@ const EXPONENTS: RangeInclusive<u32> = USUAL_EXPONENT..=i32::MAX as u32;
 const BITS: RangeInclusive<u32> = 2048..=4096;
 
 /// Generates a key pair, the public key first.
-pub(super) fn pair(bits: u32, exponent: u32) -> Result<[Fresh; 2], NotAKey> {
+pub(super) fn pair(bits: u32, exponent: u32) -> Result<[PlaintextKey; 2], InvalidKeyError> {
     let pair = match (bits, exponent) {
         (2048, USUAL_EXPONENT) => KeyPair::generate(KeySize::Rsa2048)?,
         (3072, USUAL_EXPONENT) => KeyPair::generate(KeySize::Rsa3072)?,
         (4096, USUAL_EXPONENT) => KeyPair::generate(KeySize::Rsa4096)?,
-        _ if BITS.contains(&bits) && bits.is_multiple_of(256) && is_exponent(exponent) => {
-            unusual_pair(bits, exponent)?
+        _ if BITS.contains(&bits) && bits.is_multiple_of(256) && is_valid_exponent(exponent) => {
+            generate_with_rsa_crate(bits, exponent)?
         }
-        _ => return Err(NotAKey),
+        _ => return Err(InvalidKeyError),
     };
-    Ok([public_half(pair.public_key())?.made_here(), private_half(&pair)?.made_here()])
+    Ok([public_key_of(pair.public_key())?.mark_generated(), private_key_of(&pair)?.mark_generated()])
 }
 
 /// Generates a pair with a size or exponent that aws-lc-rs does not offer, using the `rsa` crate. aws-lc-rs
 /// validates the result when it parses it. RUSTSEC-2023-0071 (timing of private operations) does not affect
 /// key generation.
-fn unusual_pair(bits: u32, exponent: u32) -> Result<KeyPair, NotAKey> {
-    let bits = usize::try_from(bits).map_err(|_| NotAKey)?;
-    let key = PrivateKey::new_with_exp(&mut Random, bits, exponent.into()).map_err(|_| NotAKey)?;
-    let pkcs8 = key.to_pkcs8_der().map_err(|_| NotAKey)?;
+fn generate_with_rsa_crate(bits: u32, exponent: u32) -> Result<KeyPair, InvalidKeyError> {
+    let bits = usize::try_from(bits).map_err(|_| InvalidKeyError)?;
+    let key = PrivateKey::new_with_exp(&mut Random, bits, exponent.into()).map_err(|_| InvalidKeyError)?;
+    let pkcs8 = key.to_pkcs8_der().map_err(|_| InvalidKeyError)?;
     Ok(KeyPair::from_pkcs8(pkcs8.as_bytes())?)
 }
 
 /// Imports a private key from PKCS #8 without attributes.
-pub(super) fn private(pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
-    private_half(&KeyPair::from_pkcs8(pkcs8)?)
+pub(super) fn private(pkcs8: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
+    private_key_of(&KeyPair::from_pkcs8(pkcs8)?)
 }
 
 /// Imports a public key from a SubjectPublicKeyInfo.
-pub(super) fn public(spki: &[u8]) -> Result<Fresh, NotAKey> {
-    public_half(&PublicKey::from_der(spki)?)
+pub(super) fn public(spki: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
+    public_key_of(&PublicKey::from_der(spki)?)
 }
 
-fn private_half(pair: &KeyPair) -> Result<Fresh, NotAKey> {
+fn private_key_of(pair: &KeyPair) -> Result<PlaintextKey, InvalidKeyError> {
     let pkcs8 = AsDer::<Pkcs8V1Der<'_>>::as_der(pair)?;
     let common = common(KeyClass::Private, pair.public_key())?;
-    Ok(Fresh::new(Attributes { decrypt: true, unwrap: true, sign: true, ..common }, pkcs8.as_ref()))
+    Ok(PlaintextKey::new(Attributes { decrypt: true, unwrap: true, sign: true, ..common }, pkcs8.as_ref()))
 }
 
-fn public_half(key: &PublicKey) -> Result<Fresh, NotAKey> {
+fn public_key_of(key: &PublicKey) -> Result<PlaintextKey, InvalidKeyError> {
     let spki = AsDer::<PublicKeyX509Der<'_>>::as_der(key)?;
     let common = common(KeyClass::Public, key)?;
-    Ok(Fresh::new(Attributes { encrypt: true, wrap: true, verify: true, ..common }, spki.as_ref()))
+    Ok(PlaintextKey::new(Attributes { encrypt: true, wrap: true, verify: true, ..common }, spki.as_ref()))
 }
 
 /// Returns the attributes that both keys of a pair share. Fails if the modulus or exponent is out of range.
-fn common(class: KeyClass, key: &PublicKey) -> Result<Attributes, NotAKey> {
+fn common(class: KeyClass, key: &PublicKey) -> Result<Attributes, InvalidKeyError> {
     let spki = AsDer::<PublicKeyX509Der<'_>>::as_der(key)?;
-    let (modulus, exponent) = (key.modulus(), key.exponent());
-    let (modulus, exponent) =
-        (modulus.big_endian_without_leading_zero(), exponent.big_endian_without_leading_zero());
+    let modulus = key.modulus();
+    let modulus = modulus.big_endian_without_leading_zero();
+    let exponent = key.exponent();
+    let exponent = exponent.big_endian_without_leading_zero();
     let bits = bits(modulus)?;
-    if !BITS.contains(&bits) || !is_exponent(number(exponent)?) {
-        return Err(NotAKey);
+    if !BITS.contains(&bits) || !is_valid_exponent(number(exponent)?) {
+        return Err(InvalidKeyError);
     }
     Ok(Attributes {
         // AWS reports 512 for a 2048-bit key.
@@ -87,22 +88,22 @@ fn common(class: KeyClass, key: &PublicKey) -> Result<Attributes, NotAKey> {
         modulus: Some(modulus.to_vec()),
         modulus_bits: Some(bits),
         public_exponent: Some(exponent.to_vec()),
-        ..blank(class, KeyType::Rsa)
+        ..default_attributes(class, KeyType::Rsa)
     })
 }
 
-fn is_exponent(exponent: u32) -> bool {
+fn is_valid_exponent(exponent: u32) -> bool {
     EXPONENTS.contains(&exponent) && !exponent.is_multiple_of(2)
 }
 
 /// Returns the bit length of a big-endian integer without leading zero bytes.
-fn bits(number: &[u8]) -> Result<u32, NotAKey> {
-    let first = number.first().ok_or(NotAKey)?;
-    let bytes = u32::try_from(number.len()).map_err(|_| NotAKey)?;
-    bytes.saturating_mul(8).checked_sub(first.leading_zeros()).ok_or(NotAKey)
+fn bits(number: &[u8]) -> Result<u32, InvalidKeyError> {
+    let first = number.first().ok_or(InvalidKeyError)?;
+    let bytes = u32::try_from(number.len()).map_err(|_| InvalidKeyError)?;
+    bytes.saturating_mul(8).checked_sub(first.leading_zeros()).ok_or(InvalidKeyError)
 }
 
-fn number(bytes: &[u8]) -> Result<u32, NotAKey> {
+fn number(bytes: &[u8]) -> Result<u32, InvalidKeyError> {
     let digit = |number: u32, byte: &u8| number.checked_mul(256)?.checked_add(u32::from(*byte));
-    bytes.iter().try_fold(0, digit).ok_or(NotAKey)
+    bytes.iter().try_fold(0, digit).ok_or(InvalidKeyError)
 }

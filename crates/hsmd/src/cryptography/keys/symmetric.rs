@@ -4,30 +4,30 @@ use aws_lc_rs::cipher::{self, AES_128, AES_192, AES_256, EncryptingKey, UnboundC
 use aws_lc_rs::rand;
 use zeroize::Zeroizing;
 
-use super::fresh::blank;
-use super::{Fresh, NotAKey};
+use super::plaintext::default_attributes;
+use super::{InvalidKeyError, PlaintextKey};
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType};
 
 /// Generates a random key of `bytes` bytes.
-pub(super) fn random(key_type: KeyType, bytes: u32) -> Result<Fresh, NotAKey> {
-    let length = usize::try_from(bytes).map_err(|_| NotAKey)?;
+pub(super) fn random(key_type: KeyType, bytes: u32) -> Result<PlaintextKey, InvalidKeyError> {
+    let length = usize::try_from(bytes).map_err(|_| InvalidKeyError)?;
     // Check the length before allocating.
-    if !has_length(key_type, length) {
-        return Err(NotAKey);
+    if !is_valid_length(key_type, length) {
+        return Err(InvalidKeyError);
     }
     let mut value = Zeroizing::new(vec![0; length]);
     rand::fill(&mut value)?;
     if key_type == KeyType::TripleDes {
         value.iter_mut().for_each(set_odd_parity);
     }
-    key(key_type, &value).map(Fresh::made_here)
+    key(key_type, &value).map(PlaintextKey::mark_generated)
 }
 
 /// Creates a key with the given value.
-pub(super) fn key(key_type: KeyType, value: &[u8]) -> Result<Fresh, NotAKey> {
-    if !has_length(key_type, value.len()) {
-        return Err(NotAKey);
+pub(super) fn key(key_type: KeyType, value: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
+    if !is_valid_length(key_type, value.len()) {
+        return Err(InvalidKeyError);
     }
     let is_cipher = key_type != KeyType::GenericSecret;
     // As at AWS, a 3DES key cannot wrap by default, and a generic secret has no uses by default.
@@ -37,11 +37,11 @@ pub(super) fn key(key_type: KeyType, value: &[u8]) -> Result<Fresh, NotAKey> {
         decrypt: is_cipher,
         wrap: wraps,
         unwrap: wraps,
-        value_len: u32::try_from(value.len()).map_err(|_| NotAKey)?,
+        value_len: u32::try_from(value.len()).map_err(|_| InvalidKeyError)?,
         kcv: kcv(key_type, value)?,
-        ..blank(KeyClass::Secret, key_type)
+        ..default_attributes(KeyClass::Secret, key_type)
     };
-    Ok(Fresh::new(attributes, value))
+    Ok(PlaintextKey::new(attributes, value))
 }
 
 /// Sets the lowest bit of a DES key byte so that the number of ones is odd.
@@ -50,7 +50,7 @@ fn set_odd_parity(byte: &mut u8) {
     *byte = high | u8::from(high.count_ones().is_multiple_of(2));
 }
 
-fn has_length(key_type: KeyType, bytes: usize) -> bool {
+fn is_valid_length(key_type: KeyType, bytes: usize) -> bool {
     match key_type {
         KeyType::Aes => matches!(bytes, 16 | 24 | 32),
         KeyType::TripleDes => bytes == 24,
@@ -61,7 +61,7 @@ fn has_length(key_type: KeyType, bytes: usize) -> bool {
 
 /// Returns the key check value: the first three bytes of an encrypted block of zeros. A generic secret has
 /// none.
-fn kcv(key_type: KeyType, value: &[u8]) -> Result<Option<[u8; 3]>, NotAKey> {
+fn kcv(key_type: KeyType, value: &[u8]) -> Result<Option<[u8; 3]>, InvalidKeyError> {
     let algorithm = match (key_type, value.len()) {
         (KeyType::Aes, 16) => &AES_128,
         (KeyType::Aes, 24) => &AES_192,

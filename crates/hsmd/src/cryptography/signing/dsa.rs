@@ -6,17 +6,17 @@ use dsa::signature::hazmat::{PrehashVerifier, RandomizedPrehashSigner};
 use dsa::{Signature, SigningKey, VerifyingKey};
 use pkcs8::{DecodePrivateKey, DecodePublicKey};
 
-use super::{NotVerified, Unfit};
+use super::{SignError, VerifyError};
 use crate::cryptography::random::Random;
 
-pub(super) fn sign(pkcs8: &[u8], hash: &[u8]) -> Result<Vec<u8>, Unfit> {
-    let key = SigningKey::from_pkcs8_der(pkcs8).map_err(|_| Unfit)?;
-    let signature = key.sign_prehash_with_rng(&mut Random, hash).map_err(|_| Unfit)?;
+pub(super) fn sign(pkcs8: &[u8], hash: &[u8]) -> Result<Vec<u8>, SignError> {
+    let key = SigningKey::from_pkcs8_der(pkcs8).map_err(|_| SignError)?;
+    let signature = key.sign_prehash_with_rng(&mut Random, hash).map_err(|_| SignError)?;
     Ok(signature.to_vec())
 }
 
-pub(super) fn verify(spki: &[u8], hash: &[u8], signature: &[u8]) -> Result<(), NotVerified> {
-    let key = VerifyingKey::from_public_key_der(spki).map_err(|_| Unfit)?;
-    let signature = Signature::try_from(signature).map_err(|_| NotVerified::Wrong)?;
-    key.verify_prehash(hash, &signature).map_err(|_| NotVerified::Wrong)
+pub(super) fn verify(spki: &[u8], hash: &[u8], signature: &[u8]) -> Result<(), VerifyError> {
+    let key = VerifyingKey::from_public_key_der(spki).map_err(|_| SignError)?;
+    let signature = Signature::try_from(signature).map_err(|_| VerifyError::Wrong)?;
+    key.verify_prehash(hash, &signature).map_err(|_| VerifyError::Wrong)
 }

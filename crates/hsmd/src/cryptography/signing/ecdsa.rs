@@ -3,7 +3,7 @@
 use aws_lc_rs::digest::Digest;
 use aws_lc_rs::signature::{EcdsaKeyPair, ParsedPublicKey};
 
-use super::{NotVerified, Unfit};
+use super::{SignError, VerifyError};
 use crate::cryptography::keys::ec::{Group, curve_of_private, curve_of_public};
 use crate::cryptography::keys::p224;
 use protocol::key::Curve;
@@ -15,39 +15,39 @@ pub(super) enum Pair {
 }
 
 impl Pair {
-    pub(super) fn new(pkcs8: &[u8]) -> Result<Self, Unfit> {
-        let curve = curve_of_private(pkcs8).map_err(|_| Unfit)?;
+    pub(super) fn new(pkcs8: &[u8]) -> Result<Self, SignError> {
+        let curve = curve_of_private(pkcs8).map_err(|_| SignError)?;
         if curve == Curve::P224 {
-            return p224::Private::parse(pkcs8).map(Self::P224).map_err(|_| Unfit);
+            return p224::Private::parse(pkcs8).map(Self::P224).map_err(|_| SignError);
         }
-        let group = Group::of(curve).map_err(|_| Unfit)?;
-        Ok(Self::AwsLc(group, EcdsaKeyPair::from_pkcs8(group.signing, pkcs8).map_err(|_| Unfit)?))
+        let group = Group::of(curve).map_err(|_| SignError)?;
+        Ok(Self::AwsLc(group, EcdsaKeyPair::from_pkcs8(group.signing, pkcs8).map_err(|_| SignError)?))
     }
 
-    pub(super) fn sign(&self, hash: &[u8]) -> Result<Vec<u8>, Unfit> {
+    pub(super) fn sign(&self, hash: &[u8]) -> Result<Vec<u8>, SignError> {
         match self {
             Self::AwsLc(group, pair) => {
-                Ok(pair.sign_digest(&digest(group, hash)?).map_err(|_| Unfit)?.as_ref().to_vec())
+                Ok(pair.sign_digest(&digest(group, hash)?).map_err(|_| SignError)?.as_ref().to_vec())
             }
-            Self::P224(key) => key.sign(&resized(hash, p224::BYTES)).ok_or(Unfit),
+            Self::P224(key) => key.sign(&resized(hash, p224::BYTES)).ok_or(SignError),
         }
     }
 }
 
-pub(super) fn verify(spki: &[u8], hash: &[u8], signature: &[u8]) -> Result<(), NotVerified> {
-    let curve = curve_of_public(spki).map_err(|_| Unfit)?;
-    let is_right = if curve == Curve::P224 {
-        p224::Public::parse(spki).map_err(|_| Unfit)?.verifies(&resized(hash, p224::BYTES), signature)
+pub(super) fn verify(spki: &[u8], hash: &[u8], signature: &[u8]) -> Result<(), VerifyError> {
+    let curve = curve_of_public(spki).map_err(|_| SignError)?;
+    let is_valid = if curve == Curve::P224 {
+        p224::Public::parse(spki).map_err(|_| SignError)?.verifies(&resized(hash, p224::BYTES), signature)
     } else {
-        let group = Group::of(curve).map_err(|_| Unfit)?;
-        let key = ParsedPublicKey::new(group.verification, spki).map_err(|_| Unfit)?;
+        let group = Group::of(curve).map_err(|_| SignError)?;
+        let key = ParsedPublicKey::new(group.verification, spki).map_err(|_| SignError)?;
         key.verify_digest_sig(&digest(group, hash)?, signature).is_ok()
     };
-    if is_right { Ok(()) } else { Err(NotVerified::Wrong) }
+    if is_valid { Ok(()) } else { Err(VerifyError::Wrong) }
 }
 
-fn digest(group: &Group, hash: &[u8]) -> Result<Digest, Unfit> {
-    Digest::import_less_safe(&resized(hash, group.hash.output_len()), group.hash).map_err(|_| Unfit)
+fn digest(group: &Group, hash: &[u8]) -> Result<Digest, SignError> {
+    Digest::import_less_safe(&resized(hash, group.hash.output_len()), group.hash).map_err(|_| SignError)
 }
 
 /// Pads or truncates a hash to the length that the library expects for the curve.

@@ -13,17 +13,20 @@ use zeroize::Zeroizing;
 use crate::cryptography::keys::ed25519::signing_key;
 use protocol::key::{KeyType, SignMechanism, SignScheme};
 
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{NotVerified, signing::Unfit};
+
 /// The error for a key, mechanism and hash length that do not match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the key does not fit the mechanism")]
-pub struct Unfit;
+pub struct SignError;
 
 /// An error from verifying a signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotVerified {
+pub enum VerifyError {
     /// The signature could not be checked with this key and mechanism.
     #[error(transparent)]
-    Unfit(#[from] Unfit),
+    Unfit(#[from] SignError),
     /// The signature is malformed, or does not match the key and hash.
     #[error("the signature is wrong")]
     Wrong,
@@ -32,11 +35,11 @@ pub enum NotVerified {
 /// A parsed private key. Parsing takes longer than most signatures, so it is worth caching.
 pub struct SigningKey {
     pkcs8: Zeroizing<Vec<u8>>,
-    read: Read,
+    parsed: ParsedKey,
 }
 
 /// A private key in the form that its library signs with.
-enum Read {
+enum ParsedKey {
     Rsa(Box<RsaKeyPair>),
     Ec(ecdsa::Pair),
     Ed25519(Box<ed25519_dalek::SigningKey>),
@@ -52,18 +55,18 @@ impl SigningKey {
     /// # Errors
     ///
     /// Fails if the key is not of `key_type`.
-    pub fn new(pkcs8: Zeroizing<Vec<u8>>, key_type: KeyType) -> Result<Self, Unfit> {
-        let read = match key_type {
-            KeyType::Rsa => Read::Rsa(Box::new(RsaKeyPair::from_pkcs8(&pkcs8).map_err(|_| Unfit)?)),
+    pub fn new(pkcs8: Zeroizing<Vec<u8>>, key_type: KeyType) -> Result<Self, SignError> {
+        let parsed = match key_type {
+            KeyType::Rsa => ParsedKey::Rsa(Box::new(RsaKeyPair::from_pkcs8(&pkcs8).map_err(|_| SignError)?)),
             KeyType::Ec => match signing_key(&pkcs8) {
-                Ok(key) => Read::Ed25519(Box::new(key)),
-                Err(_) => Read::Ec(ecdsa::Pair::new(&pkcs8)?),
+                Ok(key) => ParsedKey::Ed25519(Box::new(key)),
+                Err(_) => ParsedKey::Ec(ecdsa::Pair::new(&pkcs8)?),
             },
-            KeyType::Dsa => Read::Dsa,
-            KeyType::MlDsa => Read::MlDsa,
-            KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes => return Err(Unfit),
+            KeyType::Dsa => ParsedKey::Dsa,
+            KeyType::MlDsa => ParsedKey::MlDsa,
+            KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes => return Err(SignError),
         };
-        Ok(Self { pkcs8, read })
+        Ok(Self { pkcs8, parsed })
     }
 
     /// Signs a hash. An RSA signature is as long as the modulus; ECDSA and DSA signatures are DER.
@@ -71,25 +74,34 @@ impl SigningKey {
     /// # Errors
     ///
     /// Fails if the key, mechanism and hash do not match, or the library fails.
-    pub fn sign(&self, mechanism: SignMechanism, hash: &[u8]) -> Result<Vec<u8>, Unfit> {
-        must_fit(mechanism, hash)?;
-        match (mechanism.scheme, &self.read) {
-            (SignScheme::RsaPkcs, Read::Rsa(pair)) => {
+    pub fn sign(&self, mechanism: SignMechanism, hash: &[u8]) -> Result<Vec<u8>, SignError> {
+        check_hash_length(mechanism, hash)?;
+        match (mechanism.scheme, &self.parsed) {
+            (SignScheme::RsaPkcs, ParsedKey::Rsa(pair)) => {
                 rsa::sign_pkcs1((&self.pkcs8, pair), mechanism.hash, hash)
             }
-            (SignScheme::RsaPss, Read::Rsa(pair)) => rsa::sign_pss((&self.pkcs8, pair), mechanism.hash, hash),
-            (SignScheme::RsaPkcsAny, Read::Rsa(_)) => rsa::sign_any(&self.pkcs8, hash),
-            (SignScheme::RsaRaw, Read::Rsa(_)) => raw::decrypt(&self.pkcs8, hash),
-            (SignScheme::RsaPssWithSalt(salt), Read::Rsa(_)) => {
+            (SignScheme::RsaPss, ParsedKey::Rsa(pair)) => {
+                rsa::sign_pss((&self.pkcs8, pair), mechanism.hash, hash)
+            }
+            (SignScheme::RsaPkcsAny, ParsedKey::Rsa(_)) => rsa::sign_any(&self.pkcs8, hash),
+            (SignScheme::RsaRaw, ParsedKey::Rsa(_)) => raw::decrypt(&self.pkcs8, hash),
+            (SignScheme::RsaPssWithSalt(salt), ParsedKey::Rsa(_)) => {
                 rsa::sign_pss_with_salt(&self.pkcs8, mechanism.hash, salt, hash)
             }
-            (SignScheme::Ecdsa, Read::Ec(pair)) => pair.sign(hash),
-            (SignScheme::Dsa, Read::Dsa) => dsa::sign(&self.pkcs8, hash),
-            (SignScheme::Ed25519, Read::Ed25519(key)) => Ok(ed25519::sign(key, hash)),
-            (SignScheme::Ed25519ph, Read::Ed25519(key)) => ed25519::sign_hash(key, hash),
-            (SignScheme::MlDsa, Read::MlDsa) => ml_dsa::sign(&self.pkcs8, ml_dsa::Signed::Message(hash)),
-            (SignScheme::MlDsaMu, Read::MlDsa) => ml_dsa::sign(&self.pkcs8, ml_dsa::Signed::Mu(hash)),
-            (_, Read::Rsa(_) | Read::Ec(_) | Read::Ed25519(_) | Read::Dsa | Read::MlDsa) => Err(Unfit),
+            (SignScheme::Ecdsa, ParsedKey::Ec(pair)) => pair.sign(hash),
+            (SignScheme::Dsa, ParsedKey::Dsa) => dsa::sign(&self.pkcs8, hash),
+            (SignScheme::Ed25519, ParsedKey::Ed25519(key)) => Ok(ed25519::sign(key, hash)),
+            (SignScheme::Ed25519ph, ParsedKey::Ed25519(key)) => ed25519::sign_hash(key, hash),
+            (SignScheme::MlDsa, ParsedKey::MlDsa) => ml_dsa::sign(&self.pkcs8, ml_dsa::Input::Message(hash)),
+            (SignScheme::MlDsaMu, ParsedKey::MlDsa) => ml_dsa::sign(&self.pkcs8, ml_dsa::Input::Mu(hash)),
+            (
+                _,
+                ParsedKey::Rsa(_)
+                | ParsedKey::Ec(_)
+                | ParsedKey::Ed25519(_)
+                | ParsedKey::Dsa
+                | ParsedKey::MlDsa,
+            ) => Err(SignError),
         }
     }
 }
@@ -99,7 +111,7 @@ impl SigningKey {
 /// # Errors
 ///
 /// See [`SigningKey::new`] and [`SigningKey::sign`].
-pub fn sign(pkcs8: &[u8], mechanism: SignMechanism, hash: &[u8]) -> Result<Vec<u8>, Unfit> {
+pub fn sign(pkcs8: &[u8], mechanism: SignMechanism, hash: &[u8]) -> Result<Vec<u8>, SignError> {
     SigningKey::new(Zeroizing::new(pkcs8.to_vec()), mechanism.scheme.key_type())?.sign(mechanism, hash)
 }
 
@@ -113,8 +125,8 @@ pub fn verify(
     mechanism: SignMechanism,
     hash: &[u8],
     signature: &[u8],
-) -> Result<(), NotVerified> {
-    must_fit(mechanism, hash)?;
+) -> Result<(), VerifyError> {
+    check_hash_length(mechanism, hash)?;
     match mechanism.scheme {
         SignScheme::RsaPkcs => rsa::verify_pkcs1(spki, mechanism.hash, hash, signature),
         SignScheme::RsaPss => rsa::verify_pss(spki, mechanism.hash, None, hash, signature),
@@ -126,21 +138,21 @@ pub fn verify(
             if raw::encrypt(spki, signature)? == hash {
                 Ok(())
             } else {
-                Err(NotVerified::Wrong)
+                Err(VerifyError::Wrong)
             }
         }
         SignScheme::Ecdsa => ecdsa::verify(spki, hash, signature),
         SignScheme::Dsa => dsa::verify(spki, hash, signature),
         SignScheme::Ed25519 => ed25519::verify(spki, hash, signature),
         SignScheme::Ed25519ph => ed25519::verify_hash(spki, hash, signature),
-        SignScheme::MlDsa => ml_dsa::verify(spki, ml_dsa::Signed::Message(hash), signature),
-        SignScheme::MlDsaMu => ml_dsa::verify(spki, ml_dsa::Signed::Mu(hash), signature),
+        SignScheme::MlDsa => ml_dsa::verify(spki, ml_dsa::Input::Message(hash), signature),
+        SignScheme::MlDsaMu => ml_dsa::verify(spki, ml_dsa::Input::Mu(hash), signature),
     }
 }
 
 /// Checks the length of the hash, unless the scheme signs arbitrary data.
-fn must_fit(mechanism: SignMechanism, hash: &[u8]) -> Result<(), Unfit> {
-    let is_any = matches!(
+fn check_hash_length(mechanism: SignMechanism, hash: &[u8]) -> Result<(), SignError> {
+    let takes_any_length = matches!(
         mechanism.scheme,
         SignScheme::RsaPkcsAny
             | SignScheme::RsaRaw
@@ -148,5 +160,5 @@ fn must_fit(mechanism: SignMechanism, hash: &[u8]) -> Result<(), Unfit> {
             | SignScheme::MlDsa
             | SignScheme::MlDsaMu
     );
-    if is_any || hash.len() == mechanism.hash.bytes() { Ok(()) } else { Err(Unfit) }
+    if takes_any_length || hash.len() == mechanism.hash.bytes() { Ok(()) } else { Err(SignError) }
 }

@@ -7,33 +7,34 @@ use ::rsa::traits::PublicKeyParts;
 use ::rsa::{PrivateKey, PublicKey};
 use crypto_bigint::BoxedUint;
 
-use super::Unfit;
+use super::SignError;
 use crate::cryptography::random::Random;
 
 /// Applies a public key in SubjectPublicKeyInfo form to an integer as long as the modulus.
-pub(in crate::cryptography) fn encrypt(spki: &[u8], number: &[u8]) -> Result<Vec<u8>, Unfit> {
-    let key = PublicKey::from_public_key_der(spki).map_err(|_| Unfit)?;
-    let result = rsa_encrypt(&key, &read(&key, number)?).map_err(|_| Unfit)?;
-    write(&key, &result)
+pub(in crate::cryptography) fn encrypt(spki: &[u8], number: &[u8]) -> Result<Vec<u8>, SignError> {
+    let key = PublicKey::from_public_key_der(spki).map_err(|_| SignError)?;
+    let result = rsa_encrypt(&key, &decode_integer(&key, number)?).map_err(|_| SignError)?;
+    encode_integer(&key, &result)
 }
 
 /// Applies a private key in PKCS #8 to an integer as long as the modulus.
-pub(in crate::cryptography) fn decrypt(pkcs8: &[u8], number: &[u8]) -> Result<Vec<u8>, Unfit> {
-    let key = PrivateKey::from_pkcs8_der(pkcs8).map_err(|_| Unfit)?;
-    let result = rsa_decrypt_and_check(&key, Some(&mut Random), &read(&key, number)?).map_err(|_| Unfit)?;
-    write(&key, &result)
+pub(in crate::cryptography) fn decrypt(pkcs8: &[u8], number: &[u8]) -> Result<Vec<u8>, SignError> {
+    let key = PrivateKey::from_pkcs8_der(pkcs8).map_err(|_| SignError)?;
+    let result = rsa_decrypt_and_check(&key, Some(&mut Random), &decode_integer(&key, number)?)
+        .map_err(|_| SignError)?;
+    encode_integer(&key, &result)
 }
 
-fn read(key: &impl PublicKeyParts, number: &[u8]) -> Result<BoxedUint, Unfit> {
+fn decode_integer(key: &impl PublicKeyParts, number: &[u8]) -> Result<BoxedUint, SignError> {
     if number.len() != key.size() {
-        return Err(Unfit);
+        return Err(SignError);
     }
-    let number = BoxedUint::from_be_slice(number, key.n_bits_precision()).map_err(|_| Unfit)?;
-    if number < **key.n() { Ok(number) } else { Err(Unfit) }
+    let number = BoxedUint::from_be_slice(number, key.n_bits_precision()).map_err(|_| SignError)?;
+    if number < **key.n() { Ok(number) } else { Err(SignError) }
 }
 
-fn write(key: &impl PublicKeyParts, number: &BoxedUint) -> Result<Vec<u8>, Unfit> {
+fn encode_integer(key: &impl PublicKeyParts, number: &BoxedUint) -> Result<Vec<u8>, SignError> {
     let bytes = number.to_be_bytes();
-    let start = bytes.len().checked_sub(key.size()).ok_or(Unfit)?;
-    bytes.get(start..).map(<[u8]>::to_vec).ok_or(Unfit)
+    let start = bytes.len().checked_sub(key.size()).ok_or(SignError)?;
+    bytes.get(start..).map(<[u8]>::to_vec).ok_or(SignError)
 }

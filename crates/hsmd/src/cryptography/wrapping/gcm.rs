@@ -42,9 +42,9 @@ pub(super) fn open(
     // aws-lc-rs verifies only full-length tags. In counter mode encryption and decryption are the same, so
     // encrypting the ciphertext gives the plaintext. Encrypting that again gives the full tag, whose prefix
     // must match.
-    let _tag_of_the_reverse = encrypt(&key, iv, &gcm.aad, &mut value)?;
-    let whole = encrypt(&key, iv, &gcm.aad, &mut Zeroizing::new(value.to_vec()))?;
-    let expected = whole.as_ref().get(..tag.len()).ok_or(NotUnwrapped)?;
+    let _unused_tag = encrypt(&key, iv, &gcm.aad, &mut value)?;
+    let full_tag = encrypt(&key, iv, &gcm.aad, &mut Zeroizing::new(value.to_vec()))?;
+    let expected = full_tag.as_ref().get(..tag.len()).ok_or(NotUnwrapped)?;
     verify_slices_are_equal(expected, tag)?;
     Ok(value)
 }
@@ -105,13 +105,19 @@ mod tests {
     ];
 
     #[test]
-    fn the_published_cases_open_with_tags_of_every_length() {
-        let (key, iv, value) = (bytes(KEY), bytes(IV), bytes(VALUE));
+    fn published_vectors_decrypt_with_every_tag_length() {
+        let key = bytes(KEY);
+        let iv = bytes(IV);
+        let value = bytes(VALUE);
         for (length, encrypted, tag) in CASES {
-            for cut in 8..=16 {
-                let gcm = Gcm { aad: bytes(AAD), tag: TagLength::try_from(cut).unwrap() };
-                let mut wrapped = [bytes(encrypted), bytes(tag)[..usize::from(cut)].to_vec()].concat();
-                assert_eq!(*open(&key[..length], &gcm, &iv, &wrapped).unwrap(), value, "{length} {cut}");
+            for tag_length in 8..=16 {
+                let gcm = Gcm { aad: bytes(AAD), tag: TagLength::try_from(tag_length).unwrap() };
+                let mut wrapped = [bytes(encrypted), bytes(tag)[..usize::from(tag_length)].to_vec()].concat();
+                assert_eq!(
+                    *open(&key[..length], &gcm, &iv, &wrapped).unwrap(),
+                    value,
+                    "{length} {tag_length}"
+                );
                 let other = Gcm { aad: b"other".to_vec(), tag: gcm.tag };
                 assert_eq!(open(&key[..length], &other, &iv, &wrapped), Err(NotUnwrapped));
                 *wrapped.last_mut().unwrap() ^= 1;

@@ -5,7 +5,7 @@ mod rsa;
 
 use zeroize::Zeroizing;
 
-use super::keys::{self, Fresh};
+use super::keys::{self, PlaintextKey};
 use crypto::key_wrap::{self, KeyUnfit};
 pub use crypto::key_wrap::{NotUnwrapped, NotWrapped};
 use protocol::key::{KeyClass, KeyType};
@@ -86,8 +86,8 @@ pub fn unwrap(
     wrapped: &WrappedBytes,
 ) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
     let WrappedBytes { bytes, iv } = wrapped;
-    let has_iv_apart = matches!(mechanism, WrapMechanism::AesGcm(_));
-    if has_iv_apart == iv.is_empty() {
+    let has_separate_iv = matches!(mechanism, WrapMechanism::AesGcm(_));
+    if has_separate_iv == iv.is_empty() {
         return Err(NotUnwrapped);
     }
     match mechanism {
@@ -115,12 +115,12 @@ pub fn unwrap_key(
     key: WrappingKey<'_>,
     wrapped: &WrappedBytes,
     (class, key_type): (KeyClass, KeyType),
-) -> Result<Fresh, NotUnwrapped> {
+) -> Result<PlaintextKey, NotUnwrapped> {
     let value = unwrap(mechanism, key, wrapped)?;
     let key = match class {
         KeyClass::Secret => keys::secret(key_type, &value),
         KeyClass::Private => keys::private(key_type, &value),
-        KeyClass::Public => Err(keys::NotAKey),
+        KeyClass::Public => Err(keys::InvalidKeyError),
     };
     key.map_err(|_| NotUnwrapped)
 }

@@ -19,12 +19,12 @@ use crate::cryptography::random::Random;
 use protocol::key::Hash;
 
 /// The length of the ephemeral AES key, in bytes.
-const AES: usize = 32;
+const AES_KEY_LEN: usize = 32;
 
 /// Wraps a value with a random AES-256 key. Returns that key encrypted with RSA-OAEP, followed by the wrapped
 /// value.
 pub(super) fn wrap_with_aes(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
-    let mut key = Zeroizing::new([0; AES]);
+    let mut key = Zeroizing::new([0; AES_KEY_LEN]);
     rand::fill(key.as_mut_slice())?;
     let encrypted = encrypt_oaep(spki, hash, key.as_slice())?;
     Ok([encrypted, key_wrap::wrap_with_padding(key.as_slice(), value)?].concat())
@@ -39,10 +39,10 @@ pub(super) fn unwrap_with_aes(
 ) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
     let length = private_key(pkcs8)?.key_size_bytes();
     let (encrypted, wrapped) = wrapped.split_at_checked(length).ok_or(NotUnwrapped)?;
-    let mut key = Zeroizing::new([0; AES]);
+    let mut key = Zeroizing::new([0; AES_KEY_LEN]);
     rand::fill(key.as_mut_slice())?;
     if let Ok(decrypted) = decrypt_oaep(pkcs8, hash, encrypted)
-        && decrypted.len() == AES
+        && decrypted.len() == AES_KEY_LEN
     {
         key.copy_from_slice(&decrypted);
     }
@@ -52,7 +52,7 @@ pub(super) fn unwrap_with_aes(
 /// Encrypts with RSA-OAEP, using `hash` for MGF1 too, and an empty label.
 pub(super) fn encrypt_oaep(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
     let key = public_key(spki)?;
-    must_have_room(&key, hash.bytes().saturating_mul(2).saturating_add(2), value)?;
+    check_length(&key, hash.bytes().saturating_mul(2).saturating_add(2), value)?;
     let Some(algorithm) = oaep(hash) else {
         let key = PublicKey::from_public_key_der(spki).map_err(|_| KeyUnfit)?;
         let encrypted = key.oaep_encrypt_with_rng::<Sha224, _>(&mut Random, value);
@@ -95,7 +95,7 @@ fn oaep(hash: Hash) -> Option<&'static OaepAlgorithm> {
 /// Encrypts with PKCS #1 v1.5 padding.
 pub(super) fn encrypt_pkcs1(spki: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
     let key = public_key(spki)?;
-    must_have_room(&key, 11, value)?;
+    check_length(&key, 11, value)?;
     let mut encrypted = vec![0; key.key_size_bytes()];
     Pkcs1PublicEncryptingKey::new(key)?.encrypt(value, &mut encrypted)?;
     Ok(encrypted)
@@ -118,7 +118,7 @@ fn private_key(pkcs8: &[u8]) -> Result<PrivateDecryptingKey, KeyUnfit> {
     PrivateDecryptingKey::from_pkcs8(pkcs8).map_err(|_| KeyUnfit)
 }
 
-fn must_have_room(key: &PublicEncryptingKey, padding: usize, value: &[u8]) -> Result<(), NotWrapped> {
-    let is_room = value.len().saturating_add(padding) <= key.key_size_bytes();
-    if is_room && !value.is_empty() { Ok(()) } else { Err(NotWrapped::LengthUnfit) }
+fn check_length(key: &PublicEncryptingKey, padding: usize, value: &[u8]) -> Result<(), NotWrapped> {
+    let fits = value.len().saturating_add(padding) <= key.key_size_bytes();
+    if fits && !value.is_empty() { Ok(()) } else { Err(NotWrapped::LengthUnfit) }
 }

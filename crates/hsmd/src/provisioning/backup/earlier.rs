@@ -64,13 +64,15 @@ struct HashCost {
 }
 
 /// Decodes the plaintext of a backup. Returns `None` if it matches neither release.
-pub(super) fn decode(plain: &[u8]) -> Option<Backup> {
-    read::<Hsm, SecondSettings>(plain).or_else(|| read::<HsmWithoutCredentials, FirstSettings>(plain))
+pub(super) fn decode(plaintext: &[u8]) -> Option<Backup> {
+    read::<Hsm, SecondSettings>(plaintext).or_else(|| read::<HsmWithoutCredentials, FirstSettings>(plaintext))
 }
 
 /// Decodes one release's layout. It must consume all bytes, which tells the two layouts apart.
-fn read<H: DeserializeOwned + Into<Hsm>, S: DeserializeOwned + Serialize>(plain: &[u8]) -> Option<Backup> {
-    let (content, []) = take_from_bytes::<Content<H, S>>(plain).ok()? else { return None };
+fn read<H: DeserializeOwned + Into<Hsm>, S: DeserializeOwned + Serialize>(
+    plaintext: &[u8],
+) -> Option<Backup> {
+    let (content, []) = take_from_bytes::<Content<H, S>>(plaintext).ok()? else { return None };
     let Content { hsm, settings, files, master } = content;
     // Convert through JSON, so that settings added since get their defaults.
     let settings = serde_json::from_value(serde_json::to_value(settings).ok()?).ok()?;

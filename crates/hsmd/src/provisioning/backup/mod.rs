@@ -13,14 +13,14 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use crate::serving::control::{self, Ask};
-use crate::storage::folder::{
-    CA, CERTIFICATE, CSR, FAMILY, FolderError, KEY, MASTER, STORE, hsm_folders, read_settings,
+use crate::serving::control::{self, ControlRequest};
+use crate::storage::directory::{
+    CA, CERTIFICATE, CSR, DirectoryError, FAMILY, KEY, MASTER, STORE, hsm_directories, read_settings,
 };
 use crate::storage::private_files::{WriteError, write_new};
 use crate::storage::settings::Settings;
 use crate::storage::store::{self, Store};
-use crate::storage::vault::{self, CryptoFailed, Family, MasterKey, Vault, random_key};
+use crate::storage::vault::{self, CryptoError, Family, MasterKey, Vault, random_key};
 use files::{UnreadableFile, limit, unreadable, without_number};
 use hsm::Hsm;
 
@@ -52,8 +52,8 @@ struct Content {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum BackupError {
     #[error(transparent)]
-    Folder(#[from] FolderError),
-    #[error("{folder}: the running HSM does not answer: {error}", folder = .0.display(), error = without_number(.1))]
+    Folder(#[from] DirectoryError),
+    #[error("{directory}: the running HSM does not respond: {error}", directory = .0.display(), error = without_number(.1))]
     Running(PathBuf, io::Error),
     #[error(transparent)]
     Write(#[from] WriteError),
@@ -72,7 +72,7 @@ pub enum BackupError {
     #[error("{}: the keys in the backup cannot be decrypted", .0.display())]
     Keys(PathBuf),
     #[error(transparent)]
-    Crypto(#[from] CryptoFailed),
+    Crypto(#[from] CryptoError),
 }
 
 /// The magic bytes of a backup. The digit is the format version.
@@ -98,23 +98,24 @@ impl Backup {
     /// # Errors
     ///
     /// Fails if a running HSM does not respond, or the directory cannot be read.
-    pub fn of(folder: &Path) -> Result<Self, BackupError> {
-        if hsm_folders(folder)?.as_slice() != [folder] {
-            return Err(FolderError::Cluster(folder.to_owned()).into());
+    pub fn of(directory: &Path) -> Result<Self, BackupError> {
+        if hsm_directories(directory)?.as_slice() != [directory] {
+            return Err(DirectoryError::Cluster(directory.to_owned()).into());
         }
-        if folder.join(CSR).exists() {
-            return Err(BackupError::NotInitialized(folder.to_owned()));
+        if directory.join(CSR).exists() {
+            return Err(BackupError::NotInitialized(directory.to_owned()));
         }
-        let not_read = |error| BackupError::Running(folder.to_owned(), error);
-        let hsm = match control::ask::<Vec<u8>>(folder, &Ask::Snapshot).map_err(not_read)? {
-            Some(snapshot) => Hsm::read_snapshot(&Zeroizing::new(snapshot))
-                .map_err(|_| not_read(io::ErrorKind::InvalidData.into()))?,
-            None => {
-                let path = folder.join(STORE);
-                Store::open_to_read(&path).map_err(|error| FolderError::Store(path, error))?.1
-            }
-        };
-        Self::with(folder, hsm)
+        let no_response = |error| BackupError::Running(directory.to_owned(), error);
+        let hsm =
+            match control::request::<Vec<u8>>(directory, &ControlRequest::Snapshot).map_err(no_response)? {
+                Some(snapshot) => Hsm::read_snapshot(&Zeroizing::new(snapshot))
+                    .map_err(|_| no_response(io::ErrorKind::InvalidData.into()))?,
+                None => {
+                    let path = directory.join(STORE);
+                    Store::open_to_read(&path).map_err(|error| DirectoryError::Store(path, error))?.1
+                }
+            };
+        Self::with(directory, hsm)
     }
 
     /// Creates a backup from an HSM's directory and its given state.
@@ -122,16 +123,16 @@ impl Backup {
     /// # Errors
     ///
     /// Fails if the cluster is not initialized, or the directory cannot be read.
-    pub fn with(folder: &Path, hsm: Hsm) -> Result<Self, BackupError> {
-        if folder.join(CSR).exists() {
-            return Err(BackupError::NotInitialized(folder.to_owned()));
+    pub fn with(directory: &Path, hsm: Hsm) -> Result<Self, BackupError> {
+        if directory.join(CSR).exists() {
+            return Err(BackupError::NotInitialized(directory.to_owned()));
         }
-        let settings = read_settings(folder)?;
-        let read = |name: &str| read(&folder.join(name), limit::CONFIG);
+        let settings = read_settings(directory)?;
+        let read = |name: &str| read(&directory.join(name), limit::CONFIG);
         // Include the client CA if it is in the HSM's directory, because a clone's settings refer to it too.
-        let own =
+        let client_ca =
             settings.client_ca.as_ref().filter(|file| file.is_relative()).and_then(|file| file.to_str());
-        let names: BTreeSet<&str> = SHARED.into_iter().chain(own).collect();
+        let names: BTreeSet<&str> = SHARED.into_iter().chain(client_ca).collect();
         let files = names.into_iter().map(|name| Ok((name.to_owned(), read(name)?)));
         let files = files.collect::<Result<_, BackupError>>()?;
         Ok(Self { hsm, settings, files, master: read(MASTER)? })
@@ -146,9 +147,9 @@ impl Backup {
         if backup.exists() {
             return Err(WriteError::Exists(backup.to_owned()).into());
         }
-        let secret = read_or_make_key(key)?;
-        let plain = self.encode().ok_or(CryptoFailed)?;
-        let sealed = vault::seal_with(&secret, MAGIC, &plain)?;
+        let secret = read_or_create_key(key)?;
+        let plaintext = self.encode().ok_or(CryptoError)?;
+        let sealed = vault::seal_with(&secret, MAGIC, &plaintext)?;
         // If this fails, keep the key: another process may just have made a backup with it.
         Ok(write_new(backup, &[MAGIC.as_slice(), &sealed].concat())?)
     }
@@ -161,19 +162,19 @@ impl Backup {
     pub fn read(backup: &Path, key: &Path) -> Result<Self, BackupError> {
         let file = read(backup, limit::STATE)?;
         let secret = read(key, limit::CONFIG)?;
-        let of_another = |error: fn(PathBuf) -> BackupError| error(backup.to_owned());
-        let (magic, sealed) = file.split_first_chunk().ok_or_else(|| of_another(BackupError::NotABackup))?;
+        let with_path = |error: fn(PathBuf) -> BackupError| error(backup.to_owned());
+        let (magic, sealed) = file.split_first_chunk().ok_or_else(|| with_path(BackupError::NotABackup))?;
         let decode = match magic {
             MAGIC => Self::decode,
             earlier::MAGIC => earlier::decode,
-            _ if magic.starts_with(ANY_MAGIC) => return Err(of_another(BackupError::Newer)),
-            _ => return Err(of_another(BackupError::NotABackup)),
+            _ if magic.starts_with(ANY_MAGIC) => return Err(with_path(BackupError::Newer)),
+            _ => return Err(with_path(BackupError::NotABackup)),
         };
-        let wrong = || BackupError::Sealed { backup: backup.to_owned(), key: key.to_owned() };
+        let undecryptable = || BackupError::Sealed { backup: backup.to_owned(), key: key.to_owned() };
         let secret = master_key(&secret).ok_or_else(|| BackupError::NotAKey(key.to_owned()))?;
-        let plain = vault::open_with(&secret, magic, sealed).ok_or_else(wrong)?;
+        let plaintext = vault::open_with(&secret, magic, sealed).ok_or_else(undecryptable)?;
         // The contents are authentic, so if they cannot be decoded, a later release wrote them.
-        let content = decode(&plain).ok_or_else(|| of_another(BackupError::Newer))?;
+        let content = decode(&plaintext).ok_or_else(|| with_path(BackupError::Newer))?;
         let unusable = || BackupError::Keys(backup.to_owned());
         let vault = content.vault().ok_or_else(unusable)?;
         content
@@ -194,8 +195,8 @@ impl Backup {
         postcard::to_stdvec(&content).map(Zeroizing::new).ok()
     }
 
-    fn decode(plain: &[u8]) -> Option<Self> {
-        let Content { snapshot, settings, files, master } = postcard::from_bytes(plain).ok()?;
+    fn decode(plaintext: &[u8]) -> Option<Self> {
+        let Content { snapshot, settings, files, master } = postcard::from_bytes(plaintext).ok()?;
         let hsm = Hsm::read_snapshot(&snapshot).ok()?;
         Some(Self { hsm, settings: serde_json::from_str(&settings).ok()?, files, master })
     }
@@ -205,16 +206,17 @@ impl Backup {
     /// # Errors
     ///
     /// Fails if a key cannot be decrypted.
-    pub fn hsm_under(&self, master: &MasterKey) -> Result<Hsm, CryptoFailed> {
-        let family = self.family().ok_or(CryptoFailed)?;
-        let (from, to) = (self.vault().ok_or(CryptoFailed)?, Vault::new(master, &family)?);
-        self.hsm.rewrapped(|material| to.keep(&from.value(material)?))
+    pub fn hsm_under(&self, master: &MasterKey) -> Result<Hsm, CryptoError> {
+        let family = self.family().ok_or(CryptoError)?;
+        let from = self.vault().ok_or(CryptoError)?;
+        let to = Vault::new(master, &family)?;
+        self.hsm.rewrapped(|material| to.encrypt_value(&from.value(material)?))
     }
 
     /// Returns the HSM with its keys encrypted under the master key in another HSM's directory.
-    pub(super) fn hsm_for(&self, folder: &Path) -> Result<Hsm, BackupError> {
-        let path = folder.join(MASTER);
-        let master = master_key(&read(&path, limit::CONFIG)?).ok_or(FolderError::BadKey(path))?;
+    pub(super) fn hsm_for(&self, directory: &Path) -> Result<Hsm, BackupError> {
+        let path = directory.join(MASTER);
+        let master = master_key(&read(&path, limit::CONFIG)?).ok_or(DirectoryError::BadKey(path))?;
         Ok(self.hsm_under(&master)?)
     }
 
@@ -229,7 +231,7 @@ impl Backup {
 
 /// Reads the backup key, creating it on first use. If several backups race, all use the key that was written
 /// first.
-fn read_or_make_key(path: &Path) -> Result<MasterKey, BackupError> {
+fn read_or_create_key(path: &Path) -> Result<MasterKey, BackupError> {
     if !path.exists() {
         match write_new(path, random_key()?.as_slice()) {
             Ok(()) | Err(WriteError::Exists(_)) => {}

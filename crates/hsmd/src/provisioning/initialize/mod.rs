@@ -12,22 +12,26 @@ mod signed;
 use std::path::{Path, PathBuf};
 
 use super::rejoin::{RejoinError, rejoin};
-use crate::storage::folder::{CA, CERTIFICATE, CSR, Folder, FolderError, ZEROIZED, hsm_folders};
+use crate::storage::directory::{
+    CA, CERTIFICATE, CSR, DirectoryError, HsmDirectory, ZEROIZED, hsm_directories,
+};
 use crate::storage::private_files::{WriteError, remove, replace};
 use crate::storage::store::StoreError;
 use signed::{MAX_ANCHOR, anchor_pem};
 use wire::anchor::{Anchor, AnchorError};
-use wire::certificate::Distrust;
+use wire::certificate::TrustError;
 use wire::pem_file::PemError;
 
-pub use signed::{Given, Signed, Source};
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::{Given, Signed};
+pub use signed::{PemInput, SignedCertificates, Source};
 
 /// An error from initializing a cluster. Nothing was changed, except after [`Unwritable`](Self::Unwritable).
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum InitializeError {
     #[error(transparent)]
-    Folder(#[from] FolderError),
+    Folder(#[from] DirectoryError),
     /// The HSM is running, and reads its certificates only at startup.
     #[error("{}: this HSM is running; stop it before you initialize the cluster", .0.display())]
     Running(PathBuf),
@@ -54,8 +58,8 @@ pub enum InitializeError {
     NotACa(PathBuf),
     #[error("{}: not for the cluster's key; it must be made from this cluster's CSR", .0.display())]
     OtherKey(PathBuf),
-    #[error("{}: not vouched for by {}: {source}", certificate.display(), trust_anchor.display())]
-    NotEndorsed { certificate: PathBuf, trust_anchor: PathBuf, source: Distrust },
+    #[error("{}: not issued by {}: {source}", certificate.display(), trust_anchor.display())]
+    NotEndorsed { certificate: PathBuf, trust_anchor: PathBuf, source: TrustError },
     #[error(transparent)]
     Rejoin(#[from] RejoinError),
     /// A write failed. Some HSMs may already be initialized.
@@ -66,7 +70,7 @@ pub enum InitializeError {
 /// A stopped HSM, which cannot start while its store is open here.
 struct StoppedHsm {
     path: PathBuf,
-    folder: Folder,
+    directory: HsmDirectory,
 }
 
 /// Initializes a stopped cluster, or a single HSM.
@@ -74,42 +78,43 @@ struct StoppedHsm {
 /// # Errors
 ///
 /// Fails if an HSM is running, or the certificates do not match the cluster's CSR.
-pub fn initialize(dir: &Path, signed: &Signed) -> Result<(), InitializeError> {
-    let hsms: Vec<StoppedHsm> = hsm_folders(dir)?.into_iter().map(hold).collect::<Result<_, _>>()?;
-    let is_waiting = |hsm: &StoppedHsm| hsm.folder.certificates.owner.is_none();
+pub fn initialize(dir: &Path, signed: &SignedCertificates) -> Result<(), InitializeError> {
+    let hsms: Vec<StoppedHsm> =
+        hsm_directories(dir)?.into_iter().map(open_stopped).collect::<Result<_, _>>()?;
+    let is_uninitialized = |hsm: &StoppedHsm| hsm.directory.certificates.owner.is_none();
     // If the HSMs were initialized one by one, the cluster's directory still lacks the CA.
-    if !hsms.iter().any(is_waiting) && dir.join(CA).exists() {
+    if !hsms.iter().any(is_uninitialized) && dir.join(CA).exists() {
         return Err(InitializeError::Already(dir.to_owned()));
     }
     let (owner, anchor) = signed.check_all(&hsms)?;
-    let consoles = consoles_ca(dir, &hsms, &anchor)?;
+    let ca_directory = client_ca_directory(dir, &hsms, &anchor)?;
     // This closes the other HSMs' stores, so that they can be copied from.
-    let waiting: Vec<StoppedHsm> = hsms.into_iter().filter(is_waiting).collect();
-    for hsm in &waiting {
-        rejoin(&hsm.path, &hsm.folder, signed.member())?;
+    let uninitialized: Vec<StoppedHsm> = hsms.into_iter().filter(is_uninitialized).collect();
+    for hsm in &uninitialized {
+        rejoin(&hsm.path, &hsm.directory, signed.member())?;
         replace(&hsm.path.join(CA), anchor_pem(&anchor).as_bytes())?;
         replace(&hsm.path.join(CERTIFICATE), owner.cluster.pem().as_bytes())?;
     }
-    if let Some(folder) = consoles {
-        replace(&folder.join(CA), anchor_pem(&anchor).as_bytes())?;
+    if let Some(directory) = ca_directory {
+        replace(&directory.join(CA), anchor_pem(&anchor).as_bytes())?;
     }
     // Remove the CSRs last: an HSM counts as initialized once its CSR is gone, and ignores the files above
     // until then.
-    let files = waiting.iter().flat_map(|hsm| [CSR, ZEROIZED].map(|name| hsm.path.join(name)));
+    let files = uninitialized.iter().flat_map(|hsm| [CSR, ZEROIZED].map(|name| hsm.path.join(name)));
     Ok(files.filter(|file| file.exists()).try_for_each(|file| remove(&file))?)
 }
 
-fn hold(path: PathBuf) -> Result<StoppedHsm, InitializeError> {
-    match Folder::open(&path) {
-        Ok(folder) => Ok(StoppedHsm { path, folder }),
-        Err(FolderError::Store(_, StoreError::InUse)) => Err(InitializeError::Running(path)),
+fn open_stopped(path: PathBuf) -> Result<StoppedHsm, InitializeError> {
+    match HsmDirectory::open(&path) {
+        Ok(directory) => Ok(StoppedHsm { path, directory }),
+        Err(DirectoryError::Store(_, StoreError::InUse)) => Err(InitializeError::Running(path)),
         Err(error) => Err(error.into()),
     }
 }
 
 /// Returns the directory in which the clients' CA still has to be written, if any. If `dir` is an HSM's
 /// directory, the CA is written with that HSM's files.
-fn consoles_ca<'a>(
+fn client_ca_directory<'a>(
     dir: &'a Path,
     hsms: &[StoppedHsm],
     anchor: &Anchor,
@@ -118,7 +123,7 @@ fn consoles_ca<'a>(
     match (hsms.iter().any(|hsm| hsm.path == dir), Anchor::load(&path)) {
         (true, _) => Ok(None),
         (false, Err(AnchorError::Missing(_))) => Ok(Some(dir)),
-        (false, Ok(there)) if there == *anchor || there.chain() == [anchor.der()] => Ok(None),
+        (false, Ok(existing)) if existing == *anchor || existing.chain() == [anchor.der()] => Ok(None),
         (false, Ok(_) | Err(_)) => Err(InitializeError::OtherConsoleCa(path)),
     }
 }

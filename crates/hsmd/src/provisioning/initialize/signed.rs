@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 use x509_parser::certificate::X509Certificate;
 
 use super::{InitializeError, StoppedHsm};
-use crate::storage::folder::{CA, CERTIFICATE};
+use crate::storage::directory::{CA, CERTIFICATE};
 use files::unreadable;
 use hsm::OwnerCertificates;
 use protocol::certificate::Certificate;
@@ -17,11 +17,11 @@ use wire::certificate::{self, KeyAlgorithm};
 use wire::pem_file::{self, PemError};
 
 /// The certificates with which a cluster is initialized.
-pub struct Signed {
+pub struct SignedCertificates {
     /// The cluster's certificate, issued from the CSR.
-    pub certificate: Given,
+    pub certificate: PemInput,
     /// The issuing CA, optionally followed by its issuers: `customerCA.crt`.
-    pub trust_anchor: Given,
+    pub trust_anchor: PemInput,
     /// Where the certificates come from.
     pub from: Source,
 }
@@ -36,13 +36,13 @@ pub enum Source {
 }
 
 /// Certificates in PEM, and the name that error messages use for them.
-pub struct Given {
+pub struct PemInput {
     name: PathBuf,
     /// The contents, or `None` to read the file `name` on demand, so that other mistakes are reported first.
     pem: Option<Vec<u8>>,
 }
 
-impl Given {
+impl PemInput {
     /// Refers to a file. It is read only once, so it may be a pipe: `--signed-cert <(openssl x509 ...)`.
     #[must_use]
     pub fn file(path: PathBuf) -> Self {
@@ -66,16 +66,16 @@ impl Given {
 
     fn certificate(&self) -> Result<Certificate, InitializeError> {
         let only = pem_file::only(&self.name, &self.pem()?)?;
-        certificate::parse(&only).map_err(|distrust| PemError::Unusable(self.name.clone(), distrust))?;
+        certificate::parse(&only).map_err(|error| PemError::Unusable(self.name.clone(), error))?;
         Ok(Certificate(only.to_vec()))
     }
 }
 
-impl Signed {
+impl SignedCertificates {
     /// Reads the certificates of another HSM of the cluster.
     #[must_use]
-    pub fn by_member(folder: &Path) -> Self {
-        let [certificate, trust_anchor] = [CERTIFICATE, CA].map(|name| Given::file(folder.join(name)));
+    pub fn by_member(directory: &Path) -> Self {
+        let [certificate, trust_anchor] = [CERTIFICATE, CA].map(|name| PemInput::file(directory.join(name)));
         Self { certificate, trust_anchor, from: Source::Member }
     }
 
@@ -103,7 +103,7 @@ impl Signed {
         let cluster = certificate.certificate()?;
         let anchor = check_anchor(&trust_anchor.name, &chain, *from, now)?;
         let owner = OwnerCertificates { root: Certificate(anchor.der().to_vec()), cluster };
-        if !keys.iter().all(|key| certificate::is_about(&owner.cluster.0, key)) {
+        if !keys.iter().all(|key| certificate::matches_private_key(&owner.cluster.0, key)) {
             return Err(InitializeError::OtherKey(certificate.name.clone()));
         }
         anchor.check(&owner.cluster.0, now).map_err(|source| InitializeError::NotEndorsed {
@@ -119,10 +119,11 @@ impl Signed {
         &self,
         hsms: &[StoppedHsm],
     ) -> Result<(OwnerCertificates, Anchor), InitializeError> {
-        let keys: Vec<_> = hsms.iter().map(|hsm| &hsm.folder.key).collect();
+        let keys: Vec<_> = hsms.iter().map(|hsm| &hsm.directory.key).collect();
         let (owner, anchor) = self.check_with_anchor(&keys)?;
-        let has_other =
-            |hsm: &&StoppedHsm| hsm.folder.certificates.owner.as_ref().is_some_and(|has| *has != owner);
+        let has_other = |hsm: &&StoppedHsm| {
+            hsm.directory.certificates.owner.as_ref().is_some_and(|existing| *existing != owner)
+        };
         match hsms.iter().find(has_other) {
             Some(hsm) => Err(InitializeError::AlreadyOtherwise(hsm.path.clone())),
             None => Ok((owner, anchor)),
@@ -141,7 +142,7 @@ fn check_anchor(
     from: Source,
     now: i64,
 ) -> Result<Anchor, InitializeError> {
-    let unusable = |distrust| PemError::Unusable(path.to_owned(), distrust);
+    let unusable = |error| PemError::Unusable(path.to_owned(), error);
     let cas =
         chain.iter().map(|der| certificate::parse(der)).collect::<Result<Vec<_>, _>>().map_err(unusable)?;
     // A member's CA may be from `hsmd cluster init`, or from an earlier release with other rules.

@@ -7,7 +7,10 @@ use serde::{Deserialize, Serialize};
 use super::tables::{AUDIT, Row, Table, encode, insert, read_table};
 use super::{Store, StoreError, failed};
 use hsm::audit::{AuditHead, AuditRecord};
-use hsm::{Event, KeyRecord, Tallied};
+use hsm::{CountedRecord, Event, KeyRecord};
+
+#[expect(deprecated, reason = "keeps the earlier path")]
+pub use crate::deprecated::NotPruned;
 
 /// A table with one row, number 0, that holds the head of the pruned prefix.
 const PRUNED: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("pruned");
@@ -19,10 +22,10 @@ const PLAIN: u8 = 1;
 const TALLIED: u8 = 2;
 
 /// The format byte of a record of a command about a key.
-const OF_KEY: u8 = 3;
+const KEY_RECORD: u8 = 3;
 
 /// The maximum number of records in one part.
-const PART: usize = 4096;
+const PART_SIZE: usize = 4096;
 
 /// Consecutive audit records in their stored encoding.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -46,10 +49,10 @@ impl AuditPart {
 /// An error from pruning the audit log.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
-pub enum NotPruned {
+pub enum PruneError {
     #[error(transparent)]
     Store(#[from] StoreError),
-    #[error("it is not a piece of this HSM's audit log")]
+    #[error("it is not a segment of this HSM's audit log")]
     OfAnother,
     #[error("records {0:#x} to {1:#x} were neither pruned nor exported to it")]
     Gap(u64, u64),
@@ -73,7 +76,7 @@ impl Store {
         let next = if after == 0 { 0 } else { after.saturating_add(1) };
         let mut rows = Vec::new();
         if let Some(table) = read_table(&transaction, AUDIT)? {
-            for row in table.range(next..).map_err(failed)?.take(PART) {
+            for row in table.range(next..).map_err(failed)?.take(PART_SIZE) {
                 let (number, value) = row.map_err(failed)?;
                 rows.push((number.value(), value.value().to_vec()));
             }
@@ -99,16 +102,16 @@ impl Store {
     /// # Errors
     ///
     /// Fails if the segment is from another log or leaves a gap, or if the store cannot be written.
-    pub fn prune(&mut self, from: &AuditHead, to: &AuditHead) -> Result<(), NotPruned> {
+    pub fn prune(&mut self, from: &AuditHead, to: &AuditHead) -> Result<(), PruneError> {
         let pruned = self.audit_part(u64::MAX)?.pruned;
         if from.next_sequence() > pruned.next_sequence() {
-            return Err(NotPruned::Gap(pruned.next_sequence(), from.sequence));
+            return Err(PruneError::Gap(pruned.next_sequence(), from.sequence));
         }
         let last = self.audit_part(to.sequence.saturating_sub(1))?.records()?;
         let last = last.iter().find(|record| record.sequence == to.sequence);
-        let is_there = last.is_some_and(|record| record.head() == *to);
-        if !is_there {
-            return if *to == pruned { Ok(()) } else { Err(NotPruned::OfAnother) };
+        let is_in_log = last.is_some_and(|record| record.head() == *to);
+        if !is_in_log {
+            return if *to == pruned { Ok(()) } else { Err(PruneError::OfAnother) };
         }
         let transaction = self.begin_write()?;
         insert(&transaction, PRUNED, 0, (PLAIN, to))?;
@@ -118,7 +121,7 @@ impl Store {
             .retain_in(..=to.sequence, |_, _| false)
             .map_err(failed)?;
         transaction.commit().map_err(failed)?;
-        Ok(self.give_back_space()?)
+        Ok(self.reclaim_space()?)
     }
 }
 
@@ -140,25 +143,29 @@ fn encoded(event: &Event) -> Option<(u64, postcard::Result<Vec<u8>>)> {
         return Some((tallied.sequence(), encode(TALLIED, tallied)));
     }
     let Event::KeyRecorded(record) = event else { return None };
-    Some((record.sequence(), encode(OF_KEY, record)))
+    Some((record.sequence(), encode(KEY_RECORD, record)))
 }
 
 fn record(number: u64, value: &[u8]) -> Result<AuditRecord, StoreError> {
     match value.split_first() {
-        Some((&TALLIED, value)) => whole::<Tallied>(number, value).map(|tallied| tallied.whole()),
-        Some((&OF_KEY, value)) => whole::<KeyRecord>(number, value).map(|record| record.whole()),
+        Some((&TALLIED, value)) => {
+            deserialize::<CountedRecord>(number, value).map(|tallied| tallied.to_record())
+        }
+        Some((&KEY_RECORD, value)) => {
+            deserialize::<KeyRecord>(number, value).map(|record| record.to_record())
+        }
         Some(_) | None => decode(number, value),
     }
 }
 
 fn decode<T: DeserializeOwned>(number: u64, value: &[u8]) -> Result<T, StoreError> {
     match value.split_first() {
-        Some((&PLAIN, value)) => whole(number, value),
+        Some((&PLAIN, value)) => deserialize(number, value),
         Some((0, _)) | None => Err(StoreError::Record(number)),
         Some(_) => Err(StoreError::Newer(number)),
     }
 }
 
-fn whole<T: DeserializeOwned>(number: u64, value: &[u8]) -> Result<T, StoreError> {
+fn deserialize<T: DeserializeOwned>(number: u64, value: &[u8]) -> Result<T, StoreError> {
     postcard::from_bytes(value).map_err(|_| StoreError::Record(number))
 }

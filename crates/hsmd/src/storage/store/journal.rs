@@ -62,11 +62,11 @@ impl Journal {
         }
         let bytes = files::read(path(store), SIZE).map_err(io::Error::other)?;
         let mut rest = bytes.as_slice();
-        while let Some((record, before)) = Record::at(rest).zip(last.as_ref())
-            && let Some((rows, behind)) = record.rows().filter(|_| record.follows(before))
+        while let Some((record, previous)) = Record::at(rest).zip(last.as_ref())
+            && let Some((rows, after)) = record.rows().filter(|_| record.follows(previous))
         {
             write_rows(into, &rows)?;
-            (last, rest) = (Some(record.hash.to_vec()), behind);
+            (last, rest) = (Some(record.hash.to_vec()), after);
         }
         let is_zeroed = last.is_some() && metadata.blocks() > 0 && is_zero(&bytes);
         Ok(Some(Self { rest: rest.to_vec(), last, is_zeroed }))
@@ -115,17 +115,17 @@ impl<'a> Record<'a> {
 
     /// Returns the rows and the bytes after them, if the rows have the length that the record states.
     fn rows(&self) -> Option<(Vec<Row>, &'a [u8])> {
-        let (rows, behind) = self.body.split_at_checked(self.length)?;
+        let (rows, after) = self.body.split_at_checked(self.length)?;
         let (rows, []) = postcard::take_from_bytes::<Vec<Row>>(rows).ok()? else { return None };
         let first = rows.first().filter(|first| first.table == Table::History)?;
-        Event::read_stored(&first.value).is_ok().then_some((rows, behind))
+        Event::read_stored(&first.value).is_ok().then_some((rows, after))
     }
 
     /// Returns whether the record's hash chains to `previous`, regardless of its length field.
-    fn follows(&self, before: &[u8]) -> bool {
+    fn follows(&self, previous: &[u8]) -> bool {
         let rows = postcard::take_from_bytes::<Vec<Row>>(self.body).ok();
-        let rows = rows.and_then(|(_, behind)| self.body.get(..self.body.len().saturating_sub(behind.len())));
-        rows.is_some_and(|rows| digest(&SHA256, &[before, rows].concat()).as_ref() == self.hash)
+        let rows = rows.and_then(|(_, after)| self.body.get(..self.body.len().saturating_sub(after.len())));
+        rows.is_some_and(|rows| digest(&SHA256, &[previous, rows].concat()).as_ref() == self.hash)
     }
 }
 

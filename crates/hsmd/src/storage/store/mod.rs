@@ -82,7 +82,7 @@ pub enum StoreError {
 
 /// The advice for a store that cannot be recovered.
 const RESTORE: &str =
-    "copy the whole folder back, or make new HSMs from a backup with `hsmd cluster init --from-backup`";
+    "copy the whole directory back, or make new HSMs from a backup with `hsmd cluster init --from-backup`";
 
 /// The number of decisions between snapshots. Replaying this many at startup takes tens of milliseconds.
 const SNAPSHOT_EVERY: u64 = 4096;
@@ -107,7 +107,8 @@ impl Store {
     ///
     /// Fails if the decisions may not be durable. Do not write to the store again until it is reopened.
     pub fn commit(&mut self, decisions: &[&[Event]]) -> Result<(), StoreError> {
-        let (mut rows, mut last) = (Vec::new(), self.last);
+        let mut rows = Vec::new();
+        let mut last = self.last;
         for events in decisions {
             last = last.saturating_add(1);
             add_rows(&mut rows, last, events)?;
@@ -148,7 +149,7 @@ impl Store {
     }
 
     /// Shrinks the file if much of it is free.
-    fn give_back_space(&mut self) -> Result<(), StoreError> {
+    fn reclaim_space(&mut self) -> Result<(), StoreError> {
         self.database.compact().map(drop).map_err(failed)
     }
 

@@ -20,14 +20,14 @@ use super::overlay::Overlay;
 use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
 use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, failed};
 use crate::storage::disk;
-use hsm::{Event, Hsm, NotRead};
+use hsm::{Event, Hsm, StoredFormatError};
 
 /// The size of redb's page cache, in bytes. Its default is 1 GiB, for each HSM.
-const CACHE: usize = 16 * 1024 * 1024;
+const CACHE_SIZE: usize = 16 * 1024 * 1024;
 
 /// How long to wait for the lock. The kernel releases a killed hsmd's lock only when its last thread has
 /// exited, and a service manager may start the next hsmd before that.
-const LOCK_PATIENCE: Duration = Duration::from_secs(2);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Store {
     /// Creates the store of a new HSM, whose history begins with these events.
@@ -73,8 +73,9 @@ impl Store {
         let file = File::options().read(true).write(true).open(path)?;
         lock(|| file.try_lock())?;
         let was_repaired = Rc::new(Cell::new(false));
-        let (mut verifier, note) = (builder(), Rc::clone(&was_repaired));
-        verifier.set_repair_callback(move |_| note.set(true));
+        let mut verifier = builder();
+        let repaired = Rc::clone(&was_repaired);
+        verifier.set_repair_callback(move |_| repaired.set(true));
         Self::verify(&verifier, file.try_clone()?, path)?;
         if was_repaired.get() {
             // The store was not closed cleanly, perhaps because a sync failed.
@@ -125,8 +126,8 @@ impl Store {
             let overlay = Overlay::over(file)?;
             prefer_newest_commit(&overlay)?;
             let mut database = builder.create_with_backend(overlay).map_err(unreadable)?;
-            let is_sound = database.check_integrity().map_err(unreadable)?;
-            if is_sound { Self::load(database, Some(path), Mode::ReadOnly) } else { Err(damaged()) }
+            let is_intact = database.check_integrity().map_err(unreadable)?;
+            if is_intact { Self::load(database, Some(path), Mode::ReadOnly) } else { Err(damaged()) }
         }));
         // redb panics on corrupt pages. A damaged store must be reported, not crash all HSMs.
         match opened.unwrap_or_else(|_| Err(damaged()))? {
@@ -156,7 +157,7 @@ impl Store {
 fn newest_snapshot(tables: &WriteTransaction) -> Result<(u64, Hsm), StoreError> {
     let snapshots = tables.open_table(SNAPSHOTS).map_err(failed)?;
     let Some((number, value)) = snapshots.last().map_err(failed)? else { return Ok((0, Hsm::default())) };
-    Ok((number.value(), Hsm::read_snapshot(value.value()).map_err(not_read(number.value()))?))
+    Ok((number.value(), Hsm::read_snapshot(value.value()).map_err(decode_error(number.value()))?))
 }
 
 /// Applies the decisions after `last`, and returns the number of the last one applied.
@@ -164,7 +165,7 @@ fn replay(tables: &WriteTransaction, mut last: u64, hsm: &mut Hsm) -> Result<u64
     for row in tables.open_table(HISTORY).map_err(failed)?.range(last.saturating_add(1)..).map_err(failed)? {
         let (number, events) = row.map_err(failed)?;
         last = number.value();
-        hsm.apply_all(&Event::read_stored(events.value()).map_err(not_read(last))?);
+        hsm.apply_all(&Event::read_stored(events.value()).map_err(decode_error(last))?);
     }
     Ok(last)
 }
@@ -196,13 +197,13 @@ fn create_file(path: &Path) -> Result<Database, StoreError> {
 
 fn builder() -> Builder {
     let mut builder = Builder::new();
-    builder.set_cache_size(CACHE);
+    builder.set_cache_size(CACHE_SIZE);
     builder
 }
 
 /// Locks a store's file, waiting briefly if it is in use.
 fn lock(attempt: impl Fn() -> Result<(), TryLockError>) -> Result<(), StoreError> {
-    let deadline = Instant::now() + LOCK_PATIENCE;
+    let deadline = Instant::now() + LOCK_TIMEOUT;
     loop {
         match attempt() {
             Ok(()) => return Ok(()),
@@ -226,12 +227,12 @@ fn unreadable(error: DatabaseError) -> StoreError {
 }
 
 fn damaged() -> StoreError {
-    StoreError::Unreadable("its pages do not fit together".to_owned())
+    StoreError::Unreadable("its pages are inconsistent".to_owned())
 }
 
-fn not_read(number: u64) -> impl Fn(NotRead) -> StoreError {
-    move |why| match why {
-        NotRead::Newer => StoreError::Newer(number),
-        NotRead::Damaged => StoreError::Record(number),
+fn decode_error(number: u64) -> impl Fn(StoredFormatError) -> StoreError {
+    move |error| match error {
+        StoredFormatError::Newer => StoreError::Newer(number),
+        StoredFormatError::Damaged => StoreError::Record(number),
     }
 }

@@ -2,27 +2,27 @@
 
 use aws_lc_rs::error::{KeyRejected, Unspecified};
 
-use super::{Fresh, dsa, ec, ed25519, encoding, rsa, symmetric};
+use super::{PlaintextKey, dsa, ec, ed25519, encoding, rsa, symmetric};
 use protocol::key::KeyType;
 
 /// The error for bytes that are not a key of a supported type and size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a key of a kind and size that an HSM holds")]
-pub struct NotAKey;
+pub struct InvalidKeyError;
 
-impl From<Unspecified> for NotAKey {
+impl From<Unspecified> for InvalidKeyError {
     fn from(_: Unspecified) -> Self {
         Self
     }
 }
 
-impl From<KeyRejected> for NotAKey {
+impl From<KeyRejected> for InvalidKeyError {
     fn from(_: KeyRejected) -> Self {
         Self
     }
 }
 
-impl From<der::Error> for NotAKey {
+impl From<der::Error> for InvalidKeyError {
     fn from(_: der::Error) -> Self {
         Self
     }
@@ -36,7 +36,7 @@ impl From<der::Error> for NotAKey {
 /// # Errors
 ///
 /// Fails if the type is not a secret key type, or the length is not valid for it.
-pub fn secret(key_type: KeyType, value: &[u8]) -> Result<Fresh, NotAKey> {
+pub fn secret(key_type: KeyType, value: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     symmetric::key(key_type, value)
 }
 
@@ -51,14 +51,14 @@ pub fn secret(key_type: KeyType, value: &[u8]) -> Result<Fresh, NotAKey> {
 /// # Errors
 ///
 /// Fails if the bytes are not a valid key of `key_type`.
-pub fn private(key_type: KeyType, pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
+pub fn private(key_type: KeyType, pkcs8: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     let (kind, bare) = encoding::bare_private_key(pkcs8)?;
     match kind {
-        _ if kind != key_type => Err(NotAKey),
+        _ if kind != key_type => Err(InvalidKeyError),
         KeyType::Rsa => rsa::private(&bare),
         KeyType::Ec => ed25519::private(&bare).or_else(|_| ec::private(&bare)),
         KeyType::Dsa => dsa::private(&bare),
-        KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::MlDsa => Err(NotAKey),
+        KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::MlDsa => Err(InvalidKeyError),
     }
 }
 
@@ -70,12 +70,12 @@ pub fn private(key_type: KeyType, pkcs8: &[u8]) -> Result<Fresh, NotAKey> {
 /// # Errors
 ///
 /// Fails if the bytes are not a valid key of a supported type.
-pub fn public(spki: &[u8]) -> Result<Fresh, NotAKey> {
+pub fn public(spki: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     let key = encoding::public_key(spki)?;
     match encoding::kind(key.algorithm.oid)? {
         KeyType::Rsa => rsa::public(spki),
         KeyType::Ec => ec::public(spki, &key),
         KeyType::Dsa => dsa::public(&key),
-        KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::MlDsa => Err(NotAKey),
+        KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::MlDsa => Err(InvalidKeyError),
     }
 }

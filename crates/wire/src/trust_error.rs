@@ -5,7 +5,7 @@
 /// The first four messages are OpenSSL's, like the only such message known from AWS's tool.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
-pub enum Distrust {
+pub enum TrustError {
     /// The CA's key did not make the signature: the certificate is another cluster's, or forged.
     #[error("Certificate signature failure")]
     Signature,

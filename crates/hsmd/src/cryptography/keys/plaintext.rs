@@ -7,20 +7,20 @@ use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType};
 
 /// A key's value in plaintext, and its default attributes.
-pub struct Fresh {
+pub struct PlaintextKey {
     /// The defaults for the key type: an extractable token key without label or ID.
     pub attributes: Attributes,
     /// The raw bytes of a secret key, PKCS #8 of a private key, or SubjectPublicKeyInfo of a public key.
     pub value: Zeroizing<Vec<u8>>,
 }
 
-impl Fresh {
+impl PlaintextKey {
     pub(super) fn new(attributes: Attributes, value: &[u8]) -> Self {
         Self { attributes, value: Zeroizing::new(value.to_vec()) }
     }
 
     /// Marks the key as generated in the HSM. The creation template decides later whether it is extractable.
-    pub(in crate::cryptography) fn made_here(self) -> Self {
+    pub(in crate::cryptography) fn mark_generated(self) -> Self {
         let is_secret = self.attributes.sensitive;
         let attributes = Attributes {
             local: true,
@@ -33,7 +33,7 @@ impl Fresh {
 }
 
 /// Returns default attributes with no permitted uses.
-pub(super) fn blank(class: KeyClass, key_type: KeyType) -> Attributes {
+pub(super) fn default_attributes(class: KeyClass, key_type: KeyType) -> Attributes {
     Attributes {
         class,
         key_type,

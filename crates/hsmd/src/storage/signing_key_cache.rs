@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crate::cryptography::signing::SigningKey;
 
 /// The capacity: enough for an application's working set, at a few kilobytes a key.
-const MOST: usize = 256;
+const CAPACITY: usize = 256;
 
 /// Parsed private keys, indexed by the fingerprints of their values.
 #[derive(Default)]
-pub(super) struct ReadyKeys(Mutex<Table>);
+pub(super) struct SigningKeyCache(Mutex<Table>);
 
 #[derive(Default)]
 struct Table {
@@ -19,31 +19,31 @@ struct Table {
     uses: u64,
 }
 
-impl ReadyKeys {
+impl SigningKeyCache {
     /// Returns the key with this fingerprint, calling `parse` on a miss. Evicts the least recently used key
     /// if the cache is full.
     pub(super) fn get<E>(
         &self,
         fingerprint: [u8; 32],
-        read: impl FnOnce() -> Result<SigningKey, E>,
+        parse: impl FnOnce() -> Result<SigningKey, E>,
     ) -> Result<Arc<SigningKey>, E> {
-        if let Some(key) = self.used(fingerprint, None) {
+        if let Some(key) = self.touch(fingerprint, None) {
             return Ok(key);
         }
         // Parse without the lock, so that other threads can sign meanwhile.
-        let key = Arc::new(read()?);
-        self.used(fingerprint, Some(Arc::clone(&key)));
+        let key = Arc::new(parse()?);
+        self.touch(fingerprint, Some(Arc::clone(&key)));
         Ok(key)
     }
 
-    fn used(&self, fingerprint: [u8; 32], new: Option<Arc<SigningKey>>) -> Option<Arc<SigningKey>> {
+    fn touch(&self, fingerprint: [u8; 32], new: Option<Arc<SigningKey>>) -> Option<Arc<SigningKey>> {
         let mut table = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         table.uses = table.uses.saturating_add(1);
         let now = table.uses;
         if let Some(key) = new {
             table.keys.insert(fingerprint, (now, key));
         }
-        if table.keys.len() > MOST
+        if table.keys.len() > CAPACITY
             && let Some(oldest) = table.keys.iter().min_by_key(|(_, (used, _))| *used).map(|(key, _)| *key)
         {
             table.keys.remove(&oldest);
@@ -58,29 +58,30 @@ impl ReadyKeys {
 mod tests {
     use std::cell::Cell;
 
-    use super::{MOST, ReadyKeys, SigningKey};
+    use super::{CAPACITY, SigningKey, SigningKeyCache};
     use protocol::key::KeyType;
 
     #[test]
-    fn a_key_is_read_once_while_it_is_used() {
-        let (keys, reads) = (ReadyKeys::default(), Cell::new(0));
+    fn keys_are_parsed_once_until_they_are_evicted() {
+        let keys = SigningKeyCache::default();
+        let parses = Cell::new(0);
         let get = |number: usize| {
             let mut fingerprint = [0; 32];
             fingerprint[..8].copy_from_slice(&number.to_be_bytes());
-            let read = || {
-                reads.set(reads.get() + 1);
+            let parse = || {
+                parses.set(parses.get() + 1);
                 SigningKey::new(Vec::new().into(), KeyType::Dsa)
             };
-            assert!(keys.get(fingerprint, read).is_ok());
+            assert!(keys.get(fingerprint, parse).is_ok());
         };
-        for number in 0..=MOST {
+        for number in 0..=CAPACITY {
             get(number);
             get(0);
         }
-        assert_eq!(reads.get(), MOST + 1);
+        assert_eq!(parses.get(), CAPACITY + 1);
         get(0);
-        assert_eq!(reads.get(), MOST + 1, "the first is still used");
+        assert_eq!(parses.get(), CAPACITY + 1, "the first is still used");
         get(1);
-        assert_eq!(reads.get(), MOST + 2, "the second made room");
+        assert_eq!(parses.get(), CAPACITY + 2, "the second was evicted");
     }
 }

@@ -8,7 +8,7 @@ use super::user_type::UserType;
 
 /// The metadata of one operation. By default an operation names no user or key, and uses the values of its
 /// row in the table.
-pub trait About {
+pub trait RequestMetadata {
     /// Returns the user that the operation applies to.
     fn subject(&self) -> Option<(UserType, &str)> {
         None
@@ -72,6 +72,6 @@ pub enum Access {
     Overseer,
     /// A CU, a CO or the AU.
     User,
-    /// Depends on the attribute that is set: see [`About::access`].
+    /// Depends on the attribute that is set: see [`RequestMetadata::access`].
     ByAttribute,
 }

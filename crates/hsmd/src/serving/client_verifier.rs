@@ -14,14 +14,14 @@ use rustls::{
 
 use crate::engine::TrustedClients;
 use protocol::certificate::Certificate;
-use wire::certificate::{is_version_1, vouches_for_version_1};
+use wire::certificate::{is_trusted_version_1, is_version_1};
 
 /// Accepts certificates issued by the CA in the settings, or by a trust anchor that a CO has registered.
 /// Registered anchors can change while the HSM runs, so each handshake reads them again.
-pub(super) struct Clients {
+pub(super) struct ClientVerifier {
     registered: TrustedClients,
     /// The CAs in the settings. If there are any, a client certificate is required.
-    of_settings: Option<ClientCas>,
+    configured: Option<ClientCas>,
     provider: Arc<CryptoProvider>,
 }
 
@@ -31,16 +31,16 @@ pub(super) struct ClientCas {
     pub(super) verifier: Arc<dyn ClientCertVerifier>,
 }
 
-impl Clients {
+impl ClientVerifier {
     pub(super) fn new(
         registered: TrustedClients,
-        of_settings: Option<ClientCas>,
+        configured: Option<ClientCas>,
         provider: Arc<CryptoProvider>,
     ) -> Self {
-        Self { registered, of_settings, provider }
+        Self { registered, configured, provider }
     }
 
-    fn by_registered_cas(&self) -> Result<Arc<dyn ClientCertVerifier>, Error> {
+    fn registered_verifier(&self) -> Result<Arc<dyn ClientCertVerifier>, Error> {
         let mut roots = RootCertStore::empty();
         for anchor in self.registered.now().trust_anchors {
             if let Some(Certificate(ca)) = anchor.chain.into_iter().next() {
@@ -54,7 +54,7 @@ impl Clients {
     }
 
     /// Returns whether a trusted CA issued the certificate of a client that has completed the handshake.
-    pub(super) fn know(&self, chain: &[CertificateDer<'_>]) -> bool {
+    pub(super) fn trusts(&self, chain: &[CertificateDer<'_>]) -> bool {
         let Some((end_entity, intermediates)) = chain.split_first() else { return false };
         self.verify(end_entity, intermediates, UnixTime::now()).is_ok()
     }
@@ -65,49 +65,49 @@ impl Clients {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        let of_settings = self.of_settings.as_ref();
+        let configured = self.configured.as_ref();
         if is_version_1(end_entity) {
-            let (anchors, now) =
-                (self.registered.now().trust_anchors, i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
+            let anchors = self.registered.now().trust_anchors;
+            let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
             let registered =
                 anchors.iter().filter_map(|anchor| anchor.chain.first()).map(|ca| ca.0.as_slice());
             let mut cas =
-                of_settings.iter().flat_map(|cas| &cas.certificates).map(AsRef::as_ref).chain(registered);
-            let is_known = cas.any(|ca| vouches_for_version_1(ca, end_entity, intermediates, now));
-            return is_known
+                configured.iter().flat_map(|cas| &cas.certificates).map(AsRef::as_ref).chain(registered);
+            let is_trusted = cas.any(|ca| is_trusted_version_1(ca, end_entity, intermediates, now));
+            return is_trusted
                 .then(ClientCertVerified::assertion)
                 .ok_or(CertificateError::UnknownIssuer.into());
         }
-        match of_settings.map(|cas| cas.verifier.verify_client_cert(end_entity, intermediates, now)) {
+        match configured.map(|cas| cas.verifier.verify_client_cert(end_entity, intermediates, now)) {
             Some(Ok(verified)) => Ok(verified),
             // Otherwise fall back to the registered CAs.
             Some(Err(error)) if self.registered.now().trust_anchors.is_empty() => Err(error),
             Some(Err(_)) | None => {
-                self.by_registered_cas()?.verify_client_cert(end_entity, intermediates, now)
+                self.registered_verifier()?.verify_client_cert(end_entity, intermediates, now)
             }
         }
     }
 }
 
-impl Debug for Clients {
+impl Debug for ClientVerifier {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Clients").finish_non_exhaustive()
+        f.debug_struct("ClientVerifier").finish_non_exhaustive()
     }
 }
 
-impl ClientCertVerifier for Clients {
+impl ClientCertVerifier for ClientVerifier {
     fn offer_client_auth(&self) -> bool {
-        self.of_settings.is_some() || !self.registered.now().trust_anchors.is_empty()
+        self.configured.is_some() || !self.registered.now().trust_anchors.is_empty()
     }
 
     fn client_auth_mandatory(&self) -> bool {
-        self.of_settings.is_some() || self.registered.now().is_enforced
+        self.configured.is_some() || self.registered.now().is_enforced
     }
 
     /// Returns hints for clients with several certificates. Registered CAs may change at any time, and are
     /// not included.
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        self.of_settings.as_ref().map_or(&[], |cas| cas.verifier.root_hint_subjects())
+        self.configured.as_ref().map_or(&[], |cas| cas.verifier.root_hint_subjects())
     }
 
     /// While certificates are optional, one from an unknown CA is treated like none. Clients present their

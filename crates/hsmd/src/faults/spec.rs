@@ -4,34 +4,34 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use super::{Door, Fault};
+use super::{ConnectionFault, Fault};
 use crate::serving::condition::Condition;
-use hsm::Lost;
+use hsm::LostObject;
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
 
 /// A fault and the server that it applies to. `Display` prints the text that was parsed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Direction {
+pub struct FaultSpec {
     text: String,
     /// The server's number in the configuration, or `None` for all servers.
     pub server: Option<usize>,
     /// The fault to inject.
-    pub what: What,
+    pub what: FaultKind,
 }
 
 /// A fault that a server can have.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum FaultKind {
     /// Changes how new connections are handled: `server 1 refuses`, `stalls`, `is no HSM`, `has another key`,
     /// `is back`.
-    Door(Door),
+    Door(ConnectionFault),
     /// Serves this many requests, then injects the [`Fault`]: `server 1 dies after 2`.
     Fault(usize, Fault),
     /// Closes all connections: `server 1 restarts`.
     Restarts,
     /// Removes a user or key: `server 1 lacks CU alice`, `server 1 lacks key 7`.
-    Lacks(Lost),
+    Lacks(LostObject),
     /// Advances the clock: `clock +10 minutes`, `server 1 clock +1 day`.
     ClockAhead(Duration),
     /// Sets a lasting condition: `server 1 is down`, `hangs`, `is slow by 200 ms`, `is busy`, `is busy for
@@ -46,30 +46,30 @@ pub enum What {
      lacks TYPE NAME | lacks key HANDLE | clock +N minutes (hours, days); and server N dies | stalls | hangs up | \
      loses an answer | sends garbage after N; and server N is down | hangs | is slow by N ms | is busy | is busy for N"
 )]
-pub struct NoDirection(String);
+pub struct ParseFaultError(String);
 
-impl What {
+impl FaultKind {
     /// Returns the condition that the HSM is in afterwards, if the fault sets one.
     #[must_use]
     pub fn condition(&self) -> Option<Condition> {
         match self {
             Self::Condition(condition) => Some(*condition),
-            Self::Door(Door::Open) => Some(Condition::Up),
+            Self::Door(ConnectionFault::Open) => Some(Condition::Up),
             Self::Door(_) | Self::Fault(..) | Self::Restarts | Self::Lacks(_) | Self::ClockAhead(_) => None,
         }
     }
 }
 
-impl fmt::Display for Direction {
+impl fmt::Display for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
     }
 }
 
-impl FromStr for Direction {
-    type Err = NoDirection;
+impl FromStr for FaultSpec {
+    type Err = ParseFaultError;
 
-    fn from_str(text: &str) -> Result<Self, NoDirection> {
+    fn from_str(text: &str) -> Result<Self, ParseFaultError> {
         let words: Vec<&str> = text.split_whitespace().collect();
         let (server, rest) = match words.as_slice() {
             ["server", "all", rest @ ..] => (Some(None), rest),
@@ -78,29 +78,33 @@ impl FromStr for Direction {
             _ => (None, [].as_slice()),
         };
         let parsed =
-            server.and_then(|server| Some(Self { text: words.join(" "), server, what: what(rest)? }));
-        parsed.ok_or_else(|| NoDirection(text.to_owned()))
+            server.and_then(|server| Some(Self { text: words.join(" "), server, what: parse_kind(rest)? }));
+        parsed.ok_or_else(|| ParseFaultError(text.to_owned()))
     }
 }
 
-fn what(words: &[&str]) -> Option<What> {
+fn parse_kind(words: &[&str]) -> Option<FaultKind> {
     Some(match words {
-        ["clock", amount, unit] => What::ClockAhead(duration(amount, unit)?),
-        ["lacks", "key", handle] => What::Lacks(Lost::Key(KeyHandle(handle.parse().ok()?))),
+        ["clock", amount, unit] => FaultKind::ClockAhead(duration(amount, unit)?),
+        ["lacks", "key", handle] => FaultKind::Lacks(LostObject::Key(KeyHandle(handle.parse().ok()?))),
         ["lacks", user_type, name] => match UserType::parse(user_type) {
             UserType::Unknown => return None,
-            user_type => What::Lacks(Lost::User(user_type, (*name).to_owned())),
+            user_type => FaultKind::Lacks(LostObject::User(user_type, (*name).to_owned())),
         },
-        ["is", "down"] => What::Condition(Condition::Down),
-        ["hangs"] => What::Condition(Condition::Hung),
+        ["is", "down"] => FaultKind::Condition(Condition::Down),
+        ["hangs"] => FaultKind::Condition(Condition::Hung),
         ["is", "slow", "by", delay, "ms"] => {
-            What::Condition(Condition::Slow(Duration::from_millis(delay.parse().ok()?)))
+            FaultKind::Condition(Condition::Slow(Duration::from_millis(delay.parse().ok()?)))
         }
-        ["is", "busy"] => What::Condition(Condition::Busy(None)),
-        ["is", "busy", "for", requests] => What::Condition(Condition::Busy(Some(requests.parse().ok()?))),
-        ["restarts"] => What::Restarts,
-        [words @ .., "after", calls] => What::Fault(calls.parse().ok()?, Fault::parse(&words.join(" "))?),
-        words => What::Door(Door::parse(&words.join(" "))?),
+        ["is", "busy"] => FaultKind::Condition(Condition::Busy(None)),
+        ["is", "busy", "for", requests] => {
+            FaultKind::Condition(Condition::Busy(Some(requests.parse().ok()?)))
+        }
+        ["restarts"] => FaultKind::Restarts,
+        [words @ .., "after", calls] => {
+            FaultKind::Fault(calls.parse().ok()?, Fault::parse(&words.join(" "))?)
+        }
+        words => FaultKind::Door(ConnectionFault::parse(&words.join(" "))?),
     })
 }
 
@@ -135,7 +139,7 @@ impl Fault {
     }
 }
 
-impl Door {
+impl ConnectionFault {
     fn parse(words: &str) -> Option<Self> {
         Some(match words {
             "refuses" => Self::Refuses,
@@ -152,33 +156,37 @@ impl Door {
 mod tests {
     use std::time::Duration;
 
-    use super::{Direction, What};
-    use crate::faults::{Door, Fault};
-    use hsm::Lost;
+    use super::{FaultKind, FaultSpec};
+    use crate::faults::{ConnectionFault, Fault};
+    use hsm::LostObject;
     use protocol::key::KeyHandle;
     use protocol::user::UserType;
 
     #[test]
-    fn directions_are_read() {
+    fn specifications_are_parsed() {
         let day = Duration::from_secs(24 * 60 * 60);
         for (text, server, what) in [
-            ("server 1 dies after 2", Some(1), What::Fault(2, Fault::Dies)),
-            ("server 0 stalls after 0", Some(0), What::Fault(0, Fault::Stalls)),
-            ("server 0 stalls", Some(0), What::Door(Door::StallsInHandshake)),
-            ("server 2 loses an answer after 1", Some(2), What::Fault(1, Fault::ClosesAfter)),
-            ("server 1 is back", Some(1), What::Door(Door::Open)),
-            ("server 1 restarts", Some(1), What::Restarts),
-            ("server 1 lacks CU alice", Some(1), What::Lacks(Lost::User(UserType::Cu, "alice".to_owned()))),
-            ("server 1 lacks key 7", Some(1), What::Lacks(Lost::Key(KeyHandle(7)))),
-            ("server 1 clock +1 day", Some(1), What::ClockAhead(day)),
-            ("clock +24 hours", None, What::ClockAhead(day)),
+            ("server 1 dies after 2", Some(1), FaultKind::Fault(2, Fault::Dies)),
+            ("server 0 stalls after 0", Some(0), FaultKind::Fault(0, Fault::Stalls)),
+            ("server 0 stalls", Some(0), FaultKind::Door(ConnectionFault::StallsInHandshake)),
+            ("server 2 loses an answer after 1", Some(2), FaultKind::Fault(1, Fault::ClosesAfter)),
+            ("server 1 is back", Some(1), FaultKind::Door(ConnectionFault::Open)),
+            ("server 1 restarts", Some(1), FaultKind::Restarts),
+            (
+                "server 1 lacks CU alice",
+                Some(1),
+                FaultKind::Lacks(LostObject::User(UserType::Cu, "alice".to_owned())),
+            ),
+            ("server 1 lacks key 7", Some(1), FaultKind::Lacks(LostObject::Key(KeyHandle(7)))),
+            ("server 1 clock +1 day", Some(1), FaultKind::ClockAhead(day)),
+            ("clock +24 hours", None, FaultKind::ClockAhead(day)),
         ] {
-            assert_eq!(text.parse(), Ok(Direction { text: text.to_owned(), server, what }), "{text}");
+            assert_eq!(text.parse(), Ok(FaultSpec { text: text.to_owned(), server, what }), "{text}");
         }
     }
 
     #[test]
-    fn other_words_are_refused() {
+    fn invalid_specifications_are_rejected() {
         for text in [
             "",
             "server",
@@ -193,7 +201,7 @@ mod tests {
             "clock +99999999999999999999 days",
             "activated",
         ] {
-            assert!(text.parse::<Direction>().is_err(), "{text}");
+            assert!(text.parse::<FaultSpec>().is_err(), "{text}");
         }
     }
 }

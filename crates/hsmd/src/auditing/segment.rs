@@ -10,16 +10,16 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 
-use super::line::{self, ascii, link};
+use super::line::{self, parse_hash, to_ascii_json};
 use super::log::{Log, LogError};
 use crate::storage::private_files::{NewFile, WriteError};
 use files::{Text, Unreadable, UnreadableFile, unreadable, without_number};
-use hsm::audit::{AuditHead, Broken};
+use hsm::audit::{AuditHead, ChainError};
 
 /// The bounds of a segment of the audit log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the names are self-explanatory")]
-pub struct Piece {
+pub struct Segment {
     pub from: AuditHead,
     /// The sequence number of the first record or, if the segment is empty, of the next one.
     pub first: u64,
@@ -29,7 +29,7 @@ pub struct Piece {
 /// An error from exporting or verifying a segment.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
-pub enum PieceError {
+pub enum SegmentError {
     #[error(transparent)]
     Log(#[from] LogError),
     #[error(transparent)]
@@ -43,14 +43,14 @@ pub enum PieceError {
     #[error("{path}, line {1}: not a line of an exported audit log", path = .0.display())]
     NotALine(PathBuf, usize),
     #[error("{path}, line {1}: {2}", path = .0.display())]
-    Broken(PathBuf, usize, Broken),
+    Broken(PathBuf, usize, ChainError),
     #[error("{}: its end is missing", .0.display())]
     Cut(PathBuf),
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-enum End {
+enum Boundary {
     /// The first line.
     #[serde(rename = "audit_log_after")]
     From { sequence: u64, link: String },
@@ -59,29 +59,29 @@ enum End {
     To { sequence: u64, link: String },
 }
 
-impl Piece {
+impl Segment {
     /// Writes all records that are not pruned to a new file.
     ///
     /// # Errors
     ///
     /// Fails if the log is empty or broken, or the file exists or cannot be written.
-    pub fn export(folder: &Path, path: &Path) -> Result<Self, PieceError> {
-        let log = Log::open(folder)?;
-        let unwritable = |error| PieceError::Unwritable(path.to_owned(), error);
+    pub fn export(directory: &Path, path: &Path) -> Result<Self, SegmentError> {
+        let log = Log::open(directory)?;
+        let unwritable = |error| SegmentError::Unwritable(path.to_owned(), error);
         let mut file = NewFile::create(path)?;
         let from = log.pruned.clone();
-        let begin = End::From { sequence: from.sequence, link: HEXLOWER.encode(&from.link) };
-        writeln!(file, "{}", ascii(&begin)).map_err(unwritable)?;
+        let header = Boundary::From { sequence: from.sequence, link: HEXLOWER.encode(&from.link) };
+        writeln!(file, "{}", to_ascii_json(&header)).map_err(unwritable)?;
         let mut first = None;
         let to = log.read(|record| {
             first.get_or_insert(record.sequence);
             writeln!(file, "{}", line::write(record)).map_err(unwritable)
         })?;
         if to == from {
-            return Err(PieceError::Empty(folder.to_owned()));
+            return Err(SegmentError::Empty(directory.to_owned()));
         }
-        let last = End::To { sequence: to.sequence, link: HEXLOWER.encode(&to.link) };
-        writeln!(file, "{}", ascii(&last)).map_err(unwritable)?;
+        let trailer = Boundary::To { sequence: to.sequence, link: HEXLOWER.encode(&to.link) };
+        writeln!(file, "{}", to_ascii_json(&trailer)).map_err(unwritable)?;
         file.persist()?;
         Ok(Self::new(from, first, to))
     }
@@ -92,14 +92,14 @@ impl Piece {
     /// # Errors
     ///
     /// Fails if the hash chain is broken.
-    pub fn of(folder: &Path, mut pass: impl FnMut(&AuditHead)) -> Result<Self, PieceError> {
-        let log = Log::open(folder)?;
+    pub fn of(directory: &Path, mut on_head: impl FnMut(&AuditHead)) -> Result<Self, SegmentError> {
+        let log = Log::open(directory)?;
         let mut first = None;
-        pass(&log.pruned);
+        on_head(&log.pruned);
         let to = log.read(|record| {
             first.get_or_insert(record.sequence);
-            pass(&record.head());
-            Ok::<(), PieceError>(())
+            on_head(&record.head());
+            Ok::<(), SegmentError>(())
         })?;
         Ok(Self::new(log.pruned, first, to))
     }
@@ -109,36 +109,39 @@ impl Piece {
     /// # Errors
     ///
     /// Fails if the file is not a segment, or has been altered.
-    pub fn read(path: &Path, mut pass: impl FnMut(&AuditHead)) -> Result<Self, PieceError> {
+    pub fn read(path: &Path, mut on_head: impl FnMut(&AuditHead)) -> Result<Self, SegmentError> {
         let mut file = BufReader::new(File::open(path).map_err(unreadable(path))?);
         let mut number = 0_usize;
         let mut next = || {
             number = number.saturating_add(1);
             let in_line = |reason| unreadable(path)(Unreadable::Line(number, Box::new(reason)));
             let line = read_line(&mut file).map_err(in_line)?;
-            line.map(|line| (line, number)).ok_or_else(|| PieceError::Cut(path.to_owned()))
+            line.map(|line| (line, number)).ok_or_else(|| SegmentError::Cut(path.to_owned()))
         };
-        let not_a_line = |number| PieceError::NotALine(path.to_owned(), number);
-        let (begin, _) = next()?;
-        let from = match serde_json::from_str(&begin) {
-            Ok(End::From { sequence, link: hash }) => head(sequence, &hash).ok_or_else(|| not_a_line(1))?,
-            Ok(End::To { .. }) | Err(_) => return Err(not_a_line(1)),
+        let not_a_line = |number| SegmentError::NotALine(path.to_owned(), number);
+        let (header, _) = next()?;
+        let from = match serde_json::from_str(&header) {
+            Ok(Boundary::From { sequence, link: hash }) => {
+                head(sequence, &hash).ok_or_else(|| not_a_line(1))?
+            }
+            Ok(Boundary::To { .. }) | Err(_) => return Err(not_a_line(1)),
         };
-        let (mut first, mut to) = (None, from.clone());
-        pass(&to);
+        let mut first = None;
+        let mut to = from.clone();
+        on_head(&to);
         loop {
             let (line, number) = next()?;
             if let Some(record) = line::read(&line) {
                 first.get_or_insert(record.sequence);
-                to.follow(&record).map_err(|broken| PieceError::Broken(path.to_owned(), number, broken))?;
-                pass(&to);
+                to.follow(&record).map_err(|broken| SegmentError::Broken(path.to_owned(), number, broken))?;
+                on_head(&to);
                 continue;
             }
             return match serde_json::from_str(&line) {
-                Ok(End::To { sequence, link }) if head(sequence, &link).as_ref() == Some(&to) => {
+                Ok(Boundary::To { sequence, link }) if head(sequence, &link).as_ref() == Some(&to) => {
                     match next() {
                         Ok((_, number)) => Err(not_a_line(number)),
-                        Err(PieceError::Cut(_)) => Ok(Self::new(from, first, to)),
+                        Err(SegmentError::Cut(_)) => Ok(Self::new(from, first, to)),
                         Err(error) => Err(error),
                     }
                 }
@@ -165,5 +168,5 @@ fn read_line(file: &mut impl BufRead) -> Result<Option<String>, Unreadable> {
 }
 
 fn head(sequence: u64, hash: &str) -> Option<AuditHead> {
-    Some(AuditHead { sequence, link: link(hash)? })
+    Some(AuditHead { sequence, link: parse_hash(hash)? })
 }

@@ -11,9 +11,9 @@ use tokio::net::TcpStream;
 ///
 /// A plain write passes `MSG_NOSIGNAL`. A vectored write cannot, and would kill the program if the HSM is
 /// gone, so this stream does not support vectored writes.
-pub(crate) struct Quiet(pub(crate) TcpStream);
+pub(crate) struct NoSigpipeStream(pub(crate) TcpStream);
 
-impl AsyncRead for Quiet {
+impl AsyncRead for NoSigpipeStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -23,7 +23,7 @@ impl AsyncRead for Quiet {
     }
 }
 
-impl AsyncWrite for Quiet {
+impl AsyncWrite for NoSigpipeStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.0).poll_write(cx, buf)
     }

@@ -53,7 +53,7 @@ pub const PKCS11_CONFIG: &str = "cloudhsm-pkcs11.cfg";
 
 /// An HSM's open data directory. The store's lock keeps other processes out.
 #[expect(missing_docs, reason = "the types are self-explanatory")]
-pub struct Folder {
+pub struct HsmDirectory {
     pub settings: Settings,
     /// The HSM's event history.
     pub store: Store,
@@ -68,17 +68,17 @@ pub struct Folder {
 /// An error from reading an HSM's or a cluster's directory. Nothing in it was changed.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
-pub enum FolderError {
-    #[error("{}: no such folder; make one with `hsmd init` or `hsmd cluster init`", .0.display())]
+pub enum DirectoryError {
+    #[error("{}: no such directory; create one with `hsmd init` or `hsmd cluster init`", .0.display())]
     Missing(PathBuf),
     /// The path is not a directory, or it or a file in it is not readable.
     #[error(transparent)]
     Unreadable(#[from] UnreadableFile),
-    #[error("{}: neither an HSM's folder (no {SETTINGS}) nor a cluster's (no hsm0)", .0.display())]
+    #[error("{}: neither an HSM's directory (no {SETTINGS}) nor a cluster's (no hsm0)", .0.display())]
     Foreign(PathBuf),
-    #[error("{}: a cluster's folder; name an HSM's folder in it, such as hsm0", .0.display())]
+    #[error("{}: a cluster's directory; name an HSM's directory in it, such as hsm0", .0.display())]
     Cluster(PathBuf),
-    #[error("{folder}: incomplete: {1} is missing; copy it back, or the whole folder", folder = .0.display())]
+    #[error("{directory}: incomplete: {1} is missing; copy it back, or the whole directory", directory = .0.display())]
     HalfMade(PathBuf, String),
     #[error("{path}: accessible by other users (mode {1:03o}); run `chmod go= {path}`, or `chmod -R go=` on the directory of a cluster that was copied or checked out", path = .0.display())]
     Open(PathBuf, u32),
@@ -88,7 +88,7 @@ pub enum FolderError {
     #[error("{path}: {1}", path = .0.display())]
     Store(PathBuf, StoreError),
     /// A key file has the wrong size.
-    #[error("{}: not a key file of this program; copy back the one that the folder had", .0.display())]
+    #[error("{}: not a key file of this program; copy back the one that the directory had", .0.display())]
     BadKey(PathBuf),
     #[error(transparent)]
     Pem(#[from] PemError),
@@ -102,34 +102,34 @@ pub enum FolderError {
 /// # Errors
 ///
 /// Fails if the path is neither, or a member's directory is missing.
-pub fn hsm_folders(path: &Path) -> Result<Vec<PathBuf>, FolderError> {
+pub fn hsm_directories(path: &Path) -> Result<Vec<PathBuf>, DirectoryError> {
     let present = numbered_directories(path)?;
     if path.join(SETTINGS).exists() {
         return Ok(vec![path.to_owned()]);
     }
     if present.is_empty() && [STORE, KEY, CERTIFICATE].iter().any(|name| path.join(name).exists()) {
-        return Err(FolderError::HalfMade(path.to_owned(), SETTINGS.to_owned()));
+        return Err(DirectoryError::HalfMade(path.to_owned(), SETTINGS.to_owned()));
     }
     let removed = read_removed(path)?;
     let count =
-        present.iter().filter(|hsm| !removed.0.iter().any(|seat| hsm.ends_with(&seat.directory))).count();
+        present.iter().filter(|hsm| !removed.0.iter().any(|entry| hsm.ends_with(&entry.directory))).count();
     if count == 0 {
-        return Err(FolderError::Foreign(path.to_owned()));
+        return Err(DirectoryError::Foreign(path.to_owned()));
     }
     let first = removed.directories().next().map(|name| path.join(name)).filter(|first| first.is_dir());
     let listed = first.map(|first| read_settings(&first)).transpose()?;
     let expected = listed.map_or(0, |settings| removed.remaining(settings.members).len());
     let existing = |name: String| {
         let directory = path.join(&name);
-        if directory.is_dir() { Ok(directory) } else { Err(FolderError::HalfMade(path.to_owned(), name)) }
+        if directory.is_dir() { Ok(directory) } else { Err(DirectoryError::HalfMade(path.to_owned(), name)) }
     };
     removed.directories().take(count.max(expected)).map(existing).collect()
 }
 
 /// Returns the entries of a directory that are named `hsmN`, in numerical order.
-pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, FolderError> {
+pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, DirectoryError> {
     let entries = fs::read_dir(path).map_err(|source| match source.kind() {
-        io::ErrorKind::NotFound => FolderError::Missing(path.to_owned()),
+        io::ErrorKind::NotFound => DirectoryError::Missing(path.to_owned()),
         _ => unreadable(path)(source).into(),
     })?;
     let numbered = |entry: fs::DirEntry| {
@@ -141,12 +141,12 @@ pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, FolderEr
 }
 
 /// Reads which members were removed from a cluster's directory.
-pub(crate) fn read_removed(cluster: &Path) -> Result<Removed, FolderError> {
+pub(crate) fn read_removed(cluster: &Path) -> Result<Removed, DirectoryError> {
     let path = cluster.join(REMOVED);
     match files::read(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
         Err(error) if error.is_missing() => Ok(Removed::default()),
         json => {
-            serde_json::from_slice(&json?).map_err(|error| FolderError::Settings(path, error.to_string()))
+            serde_json::from_slice(&json?).map_err(|error| DirectoryError::Settings(path, error.to_string()))
         }
     }
 }
@@ -159,21 +159,21 @@ pub(crate) fn read_removed(cluster: &Path) -> Result<Removed, FolderError> {
 /// # Errors
 ///
 /// Fails if the file cannot be read.
-pub fn read_cluster_name(folder: &Path) -> Result<Vec<u8>, FolderError> {
-    let path = folder.join(CLUSTER_NAME);
+pub fn read_cluster_name(directory: &Path) -> Result<Vec<u8>, DirectoryError> {
+    let path = directory.join(CLUSTER_NAME);
     match files::read(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
-        Err(error) if error.is_missing() => Ok(read_certificate(&folder.join(MANUFACTURER_ROOT))?.0),
+        Err(error) if error.is_missing() => Ok(read_certificate(&directory.join(MANUFACTURER_ROOT))?.0),
         name => Ok(name?),
     }
 }
 
-impl Folder {
+impl HsmDirectory {
     /// Opens an HSM's directory.
     ///
     /// # Errors
     ///
     /// Fails if a file in it is missing, unreadable or not private, or another process has the store open.
-    pub fn open(path: &Path) -> Result<Self, FolderError> {
+    pub fn open(path: &Path) -> Result<Self, DirectoryError> {
         Self::open_with(path, Store::open)
     }
 
@@ -182,63 +182,64 @@ impl Folder {
     /// # Errors
     ///
     /// See [`open`](Self::open).
-    pub fn open_to_read(path: &Path) -> Result<Self, FolderError> {
+    pub fn open_to_read(path: &Path) -> Result<Self, DirectoryError> {
         Self::open_with(path, Store::open_to_read)
     }
 
     fn open_with(
         path: &Path,
         open: impl FnOnce(&Path) -> Result<(Store, Hsm), StoreError>,
-    ) -> Result<Self, FolderError> {
-        if hsm_folders(path)?.as_slice() != [path] {
-            return Err(FolderError::Cluster(path.to_owned()));
+    ) -> Result<Self, DirectoryError> {
+        if hsm_directories(path)?.as_slice() != [path] {
+            return Err(DirectoryError::Cluster(path.to_owned()));
         }
-        must_be_private(path)?;
-        must_hold(path, &[SETTINGS, STORE, KEY, MASTER, FAMILY])?;
-        must_hold(path, &[MANUFACTURER_ROOT, HARDWARE, HARDWARE_SIGNED])?;
+        check_private(path)?;
+        check_files(path, &[SETTINGS, STORE, KEY, MASTER, FAMILY])?;
+        check_files(path, &[MANUFACTURER_ROOT, HARDWARE, HARDWARE_SIGNED])?;
         let settings = read_settings(path)?;
         let key = pem_file::load_key(&path.join(KEY))?;
         let certificates = read_certificates(path)?;
         let vault = open_vault(path)?;
         let file = path.join(STORE);
-        let (store, hsm) = open(&file).map_err(|error| FolderError::Store(file, error))?;
+        let (store, hsm) = open(&file).map_err(|error| DirectoryError::Store(file, error))?;
         Ok(Self { settings, store, hsm, key, certificates, vault })
     }
 }
 
-fn open_vault(folder: &Path) -> Result<Vault, FolderError> {
+fn open_vault(directory: &Path) -> Result<Vault, DirectoryError> {
     let read = |name| {
-        let path = folder.join(name);
+        let path = directory.join(name);
         files::read(&path, files::limit::CONFIG).map(Zeroizing::new).map_err(unreadable(&path))
     };
-    let bad = |name| FolderError::BadKey(folder.join(name));
-    let (master, family) = (read(MASTER)?, read(FAMILY)?);
+    let bad = |name| DirectoryError::BadKey(directory.join(name));
+    let master = read(MASTER)?;
+    let family = read(FAMILY)?;
     let master = <[u8; 32]>::try_from(master.as_slice()).map_err(|_| bad(MASTER))?;
     let family = Family::from_bytes(&family).ok_or_else(|| bad(FAMILY))?;
     Vault::new(&Zeroizing::new(master), &family).map_err(|_| bad(MASTER))
 }
 
-fn read_certificates(folder: &Path) -> Result<Certificates, FolderError> {
-    let owner = if folder.join(CSR).exists() { None } else { Some(read_owner(folder)?) };
+fn read_certificates(directory: &Path) -> Result<Certificates, DirectoryError> {
+    let owner = if directory.join(CSR).exists() { None } else { Some(read_owner(directory)?) };
     Ok(Certificates {
-        manufacturer_root: read_certificate(&folder.join(MANUFACTURER_ROOT))?,
-        hardware: read_certificate(&folder.join(HARDWARE))?,
-        cluster_by_hardware: read_certificate(&folder.join(HARDWARE_SIGNED))?,
+        manufacturer_root: read_certificate(&directory.join(MANUFACTURER_ROOT))?,
+        hardware: read_certificate(&directory.join(HARDWARE))?,
+        cluster_by_hardware: read_certificate(&directory.join(HARDWARE_SIGNED))?,
         owner,
     })
 }
 
-fn read_owner(folder: &Path) -> Result<OwnerCertificates, FolderError> {
-    must_hold(folder, &[CERTIFICATE, CA])?;
-    let root = Anchor::load(&folder.join(CA))?;
-    let cluster = read_certificate(&folder.join(CERTIFICATE))?;
+fn read_owner(directory: &Path) -> Result<OwnerCertificates, DirectoryError> {
+    check_files(directory, &[CERTIFICATE, CA])?;
+    let root = Anchor::load(&directory.join(CA))?;
+    let cluster = read_certificate(&directory.join(CERTIFICATE))?;
     Ok(OwnerCertificates { root: Certificate(root.der().to_vec()), cluster })
 }
 
-fn read_certificate(path: &Path) -> Result<Certificate, FolderError> {
+fn read_certificate(path: &Path) -> Result<Certificate, DirectoryError> {
     let chain = pem_file::load_chain(path)?;
     let der: &[u8] = chain.first().map(CertificateDer::as_ref).unwrap_or_default();
-    certificate::parse(der).map_err(|distrust| PemError::Unusable(path.to_owned(), distrust))?;
+    certificate::parse(der).map_err(|error| PemError::Unusable(path.to_owned(), error))?;
     Ok(Certificate(der.to_vec()))
 }
 
@@ -247,33 +248,33 @@ fn read_certificate(path: &Path) -> Result<Certificate, FolderError> {
 /// # Errors
 ///
 /// Fails if the file is missing, not a regular file, or invalid.
-pub fn read_settings(folder: &Path) -> Result<Settings, FolderError> {
-    let path = folder.join(SETTINGS);
+pub fn read_settings(directory: &Path) -> Result<Settings, DirectoryError> {
+    let path = directory.join(SETTINGS);
     let text = files::read_text(&path, files::limit::CONFIG).map_err(unreadable(&path)).map_err(|error| {
         if error.is_missing() {
-            FolderError::HalfMade(folder.to_owned(), SETTINGS.to_owned())
+            DirectoryError::HalfMade(directory.to_owned(), SETTINGS.to_owned())
         } else {
             error.into()
         }
     })?;
-    Settings::read(&path, &text).map_err(|message| FolderError::Settings(path, message))
+    Settings::read(&path, &text).map_err(|message| DirectoryError::Settings(path, message))
 }
 
 /// Checks that files exist and that only their owner may read them.
-fn must_hold(folder: &Path, names: &[&str]) -> Result<(), FolderError> {
+fn check_files(directory: &Path, names: &[&str]) -> Result<(), DirectoryError> {
     for name in names {
-        let file = folder.join(name);
+        let file = directory.join(name);
         if !file.exists() {
-            return Err(FolderError::HalfMade(folder.to_owned(), (*name).to_owned()));
+            return Err(DirectoryError::HalfMade(directory.to_owned(), (*name).to_owned()));
         }
-        must_be_private(&file)?;
+        check_private(&file)?;
     }
     Ok(())
 }
 
-fn must_be_private(path: &Path) -> Result<(), FolderError> {
+fn check_private(path: &Path) -> Result<(), DirectoryError> {
     let metadata = fs::metadata(path).map_err(unreadable(path))?;
     let mode = metadata.permissions().mode() & 0o777;
     // A directory restored or copied with the wrong mode would silently expose every key.
-    if mode & 0o077 == 0 { Ok(()) } else { Err(FolderError::Open(path.to_owned(), mode)) }
+    if mode & 0o077 == 0 { Ok(()) } else { Err(DirectoryError::Open(path.to_owned(), mode)) }
 }

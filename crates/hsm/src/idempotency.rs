@@ -14,20 +14,20 @@ use protocol::{Effect, Refusal, Reply, Request};
 
 /// The most recent committed operations.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "Vector<Arc<Performed>>", into = "Vector<Arc<Performed>>")]
-pub struct Done {
+#[serde(from = "Vector<Arc<CommittedOperation>>", into = "Vector<Arc<CommittedOperation>>")]
+pub struct IdempotencyCache {
     /// The operations, oldest first. Only this is stored.
-    order: Vector<Arc<Performed>>,
-    by_id: OrdMap<OperationId, Arc<Performed>>,
+    order: Vector<Arc<CommittedOperation>>,
+    by_id: OrdMap<OperationId, Arc<CommittedOperation>>,
 }
 
 /// A committed operation.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Performed {
+pub struct CommittedOperation {
     /// The idempotency key that the client chose.
     pub id: OperationId,
     /// A hash of the request, so that the ID cannot be used for a different one.
-    pub mark: Mark,
+    pub mark: RequestHash,
     /// The reply, which is replayed to a client that retries.
     pub reply: Reply,
     /// The credentials that the operation gave a user, if the request had a password.
@@ -64,7 +64,7 @@ impl Credentials {
     }
 }
 
-impl Performed {
+impl CommittedOperation {
     /// Returns the cache entry for a request, or `None` unless it made a change. `by` is the logged-in user.
     pub(super) fn of(
         id: OperationId,
@@ -77,7 +77,7 @@ impl Performed {
         let gave = |by| events.iter().find_map(|event| Credentials::of(event, by));
         Some(Self {
             id,
-            mark: Mark::of(request)?,
+            mark: RequestHash::of(request)?,
             reply: reply.clone(),
             gave: request.password().and(by).and_then(gave),
         })
@@ -87,47 +87,51 @@ impl Performed {
 /// A hash of a request. For a request with a password, it covers only the operation and the user, so that the
 /// password cannot be guessed from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Mark([u8; 32]);
+pub struct RequestHash([u8; 32]);
 
-impl Mark {
+impl RequestHash {
     /// Hashes a request. Returns `None` if it cannot be encoded, in which case it equals no other.
     fn of(request: &Request) -> Option<Self> {
-        let asked = match request.password() {
+        let encoded = match request.password() {
             Some(_) => postcard::to_stdvec(&(request.name(), request.subject())),
             None => postcard::to_stdvec(request),
         };
-        asked.ok().map(|asked| Self(sha256(&asked)))
+        encoded.ok().map(|encoded| Self(sha256(&encoded)))
     }
 }
 
 /// The number of operations that an HSM remembers. A client retries within minutes, and one console makes
 /// only a few changes a minute.
-const REMEMBERED: usize = 1024;
+const CAPACITY: usize = 1024;
 
-impl Done {
+impl IdempotencyCache {
     /// Returns the stored result for an operation ID.
     ///
     /// This runs before any check of login and permissions, because a client that reconnects is not logged in
     /// yet. That is safe: an ID is 128 random bits, known only to the client that made the change, and valid
     /// only for an equal request.
-    pub(super) fn earlier(&self, id: OperationId, request: &Request) -> Option<Result<&Performed, Refusal>> {
+    pub(super) fn earlier(
+        &self,
+        id: OperationId,
+        request: &Request,
+    ) -> Option<Result<&CommittedOperation, Refusal>> {
         let earlier = self.get(id)?;
-        let is_equal = Mark::of(request) == Some(earlier.mark);
+        let is_equal = RequestHash::of(request) == Some(earlier.mark);
         Some(if is_equal { Ok(earlier) } else { Err(Refusal::OperationIdReused) })
     }
 
     /// Returns the last operation with an equal request, regardless of its caller and ID.
-    pub(super) fn last(&self, request: &Request) -> Option<&Performed> {
-        let mark = Mark::of(request)?;
+    pub(super) fn last(&self, request: &Request) -> Option<&CommittedOperation> {
+        let mark = RequestHash::of(request)?;
         self.order.iter().rev().find(|earlier| earlier.mark == mark).map(Arc::as_ref)
     }
 
-    pub(super) fn get(&self, id: OperationId) -> Option<&Performed> {
+    pub(super) fn get(&self, id: OperationId) -> Option<&CommittedOperation> {
         self.by_id.get(&id).map(Arc::as_ref)
     }
 
-    pub(super) fn remember(&mut self, performed: Performed) {
-        if self.order.len() == REMEMBERED
+    pub(super) fn remember(&mut self, performed: CommittedOperation) {
+        if self.order.len() == CAPACITY
             && let Some(oldest) = self.order.pop_front()
         {
             self.by_id.remove(&oldest.id);
@@ -138,15 +142,15 @@ impl Done {
     }
 }
 
-impl From<Vector<Arc<Performed>>> for Done {
-    fn from(order: Vector<Arc<Performed>>) -> Self {
+impl From<Vector<Arc<CommittedOperation>>> for IdempotencyCache {
+    fn from(order: Vector<Arc<CommittedOperation>>) -> Self {
         let by_id = order.iter().map(|performed| (performed.id, Arc::clone(performed))).collect();
         Self { order, by_id }
     }
 }
 
-impl From<Done> for Vector<Arc<Performed>> {
-    fn from(done: Done) -> Self {
+impl From<IdempotencyCache> for Vector<Arc<CommittedOperation>> {
+    fn from(done: IdempotencyCache) -> Self {
         done.order
     }
 }
