@@ -1,7 +1,7 @@
-//! Fake PEM: a file that looks like a private key, and holds the handle of one that never leaves the HSM.
+//! Fake PEM: a file in the format of an RSA or EC private key, which refers to a key in the HSMs.
 //!
-//! Programs want a file with a private key. In its public numbers it is a real one, so that they find the certificate
-//! that belongs to it; where the private number would be, it has a mark and the handle.
+//! Its public numbers are real, so that programs match it with a certificate. The private number is a placeholder: a marker
+//! and the key's handle.
 
 use der::asn1::UintRef;
 use der::{Decode, Encode};
@@ -13,58 +13,120 @@ use super::pem_text::encode as pem;
 use protocol::attribute::Attributes;
 use protocol::key::{Curve, KeyHandle, KeyType};
 
-/// The digit is the version of the layout; four bytes follow, the handle.
-pub const MARK: &[u8] = b"CHSMKEY1";
+/// The beginning of a placeholder. The digit is the version of the layout.
+const MARKER: &[u8] = b"CHSMKEY1";
 
-/// The file for a private key with these attributes; `None` if it is neither an RSA nor an EC key for ECDSA.
-#[must_use]
-pub fn encode(handle: KeyHandle, attributes: &Attributes) -> Option<Zeroizing<String>> {
-    let private = [MARK, &handle.0.to_be_bytes()].concat();
-    let public = attributes.modulus.as_deref()?;
-    match attributes.key_type {
-        KeyType::Rsa => {
-            let der = rsa(public, attributes.public_exponent.as_deref()?, &private).ok()?;
-            Some(pem("RSA PRIVATE KEY", &der))
+/// The length of a [`placeholder`] in bytes.
+pub const PLACEHOLDER_LEN: usize = MARKER.len() + size_of::<u32>();
+
+/// The content of a fake PEM file. Only the public numbers identify the key, because every cluster assigns the same handles.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Reference {
+    /// The handle that the key had when the file was written.
+    pub handle: KeyHandle,
+    /// The RSA modulus or the EC point, as in [`Attributes::modulus`].
+    pub public: Vec<u8>,
+    /// `None` for an EC key.
+    exponent: Option<Vec<u8>>,
+}
+
+impl Reference {
+    /// Creates a reference to an RSA key from big-endian numbers without leading zeros.
+    #[must_use]
+    pub fn rsa(handle: KeyHandle, modulus: &[u8], exponent: &[u8]) -> Self {
+        Self { handle, public: modulus.to_vec(), exponent: Some(exponent.to_vec()) }
+    }
+
+    /// Creates a reference to an EC key from its point in SEC 1 encoding.
+    #[must_use]
+    pub fn ec(handle: KeyHandle, point: &[u8]) -> Self {
+        Self { handle, public: point.to_vec(), exponent: None }
+    }
+
+    /// Returns a reference to a key, or `None` if it is neither an RSA key nor an EC key for ECDSA.
+    #[must_use]
+    pub fn of(handle: KeyHandle, attributes: &Attributes) -> Option<Self> {
+        let public = attributes.modulus.as_deref()?;
+        match attributes.key_type {
+            KeyType::Rsa => Some(Self::rsa(handle, public, attributes.public_exponent.as_deref()?)),
+            KeyType::Ec => (!attributes.is_ed25519()).then(|| Self::ec(handle, public)),
+            KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::Dsa | KeyType::MlDsa => {
+                None
+            }
         }
-        KeyType::Ec if attributes.is_ed25519() => None,
-        KeyType::Ec => Some(pem("EC PRIVATE KEY", &ec(attributes.curve()?, public, &private)?)),
-        KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::Dsa | KeyType::MlDsa => None,
+    }
+
+    /// Returns whether a key has this reference's public numbers.
+    #[must_use]
+    pub fn matches(&self, attributes: &Attributes) -> bool {
+        let Some(Self { public, exponent, .. }) = Self::of(self.handle, attributes) else { return false };
+        // openssl may have rewritten the file with a compressed point.
+        let is_compressed_form = || exponent.is_none() && compress(&public).as_ref() == Some(&self.public);
+        exponent == self.exponent && (public == self.public || is_compressed_form())
+    }
+
+    /// Parses a key in PKCS #1 or SEC 1. Returns `None` if it is a real key.
+    pub(super) fn parse(key_type: KeyType, der: &[u8]) -> Option<Self> {
+        match key_type {
+            KeyType::Rsa => {
+                let key = RsaPrivateKeyRef::from_der(der).ok()?;
+                let handle = placeholder_handle(key.private_exponent.as_bytes())?;
+                Some(Self::rsa(handle, key.modulus.as_bytes(), key.public_exponent.as_bytes()))
+            }
+            KeyType::Ec => {
+                let key = EcPrivateKey::from_der(der).ok()?;
+                Some(Self::ec(placeholder_handle(key.private_key)?, key.public_key.unwrap_or_default()))
+            }
+            KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::Dsa | KeyType::MlDsa => {
+                None
+            }
+        }
     }
 }
 
-/// The handle in a key that [`encode`] made; `None` if it is another key.
+/// Returns the file for a private key, or `None` if it is neither an RSA key nor an EC key for ECDSA.
 #[must_use]
-pub fn handle(key_type: KeyType, der: &[u8]) -> Option<KeyHandle> {
-    let private = match key_type {
-        KeyType::Rsa => RsaPrivateKeyRef::from_der(der).ok()?.private_exponent.as_bytes(),
-        KeyType::Ec => EcPrivateKey::from_der(der).ok()?.private_key,
-        KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::Dsa | KeyType::MlDsa => {
-            return None;
-        }
-    };
-    let (rest, handle) = private.split_last_chunk::<4>()?;
-    let padding = rest.strip_suffix(MARK)?;
+pub fn encode(handle: KeyHandle, attributes: &Attributes) -> Option<Zeroizing<String>> {
+    let Reference { public, exponent, .. } = Reference::of(handle, attributes)?;
+    let private = placeholder(handle);
+    Some(match exponent {
+        Some(exponent) => pem("RSA PRIVATE KEY", &encode_rsa(&public, &exponent, &private).ok()?),
+        None => pem("EC PRIVATE KEY", &encode_ec(attributes.curve()?, &public, &private)?),
+    })
+}
+
+/// Returns the big-endian number that a reference has in place of the private key.
+#[must_use]
+pub fn placeholder(handle: KeyHandle) -> Vec<u8> {
+    [MARKER, &handle.0.to_be_bytes()].concat()
+}
+
+/// Returns the handle in a [`placeholder`], or `None` for any other number. Leading zeros are ignored.
+#[must_use]
+pub fn placeholder_handle(private: &[u8]) -> Option<KeyHandle> {
+    let (rest, handle) = private.split_last_chunk()?;
+    let padding = rest.strip_suffix(MARKER)?;
     padding.iter().all(|byte| *byte == 0).then(|| KeyHandle(u32::from_be_bytes(*handle)))
 }
 
-fn rsa(modulus: &[u8], exponent: &[u8], private: &[u8]) -> der::Result<Vec<u8>> {
-    // Placeholders, with which nobody computes.
-    let one = UintRef::new(&[1])?;
+fn encode_rsa(modulus: &[u8], exponent: &[u8], private: &[u8]) -> der::Result<Vec<u8>> {
+    // With zeros, OpenSSL fails to sign in software. With the ones that earlier releases wrote, it makes a wrong signature.
+    let zero = UintRef::new(&[0])?;
     let key = RsaPrivateKey {
         modulus: UintRef::new(modulus)?,
         public_exponent: UintRef::new(exponent)?,
         private_exponent: UintRef::new(private)?,
-        prime1: one,
-        prime2: one,
-        exponent1: one,
-        exponent2: one,
-        coefficient: one,
+        prime1: zero,
+        prime2: zero,
+        exponent1: zero,
+        exponent2: zero,
+        coefficient: zero,
         other_prime_infos: None,
     };
     key.to_der()
 }
 
-fn ec(curve: Curve, point: &[u8], private: &[u8]) -> Option<Vec<u8>> {
+fn encode_ec(curve: Curve, point: &[u8], private: &[u8]) -> Option<Vec<u8>> {
     let length = usize::try_from(curve.bits().div_ceil(8)).ok()?;
     let mut padded = vec![0; length.checked_sub(private.len())?];
     padded.extend_from_slice(private);
@@ -74,4 +136,11 @@ fn ec(curve: Curve, point: &[u8], private: &[u8]) -> Option<Vec<u8>> {
         public_key: Some(point),
     };
     key.to_der().ok()
+}
+
+/// Converts an uncompressed point: 2 or 3 for the parity of y, and then x.
+fn compress(point: &[u8]) -> Option<Vec<u8>> {
+    let coordinates = point.strip_prefix(&[4])?;
+    let (x, y) = coordinates.split_at(coordinates.len() / 2);
+    Some([&[2 | (y.last()? & 1)], x].concat())
 }

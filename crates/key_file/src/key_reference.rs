@@ -1,19 +1,22 @@
-//! References to private keys that no program takes for an RSA or EC key: the handle, in a frame that names the algorithm.
+//! References to private Ed25519 and ML-DSA keys. The structure is that of PKCS #8 version 2, but the PEM label differs, so
+//! that no program mistakes the file for a key.
 
-use der::Encode;
 use der::asn1::OctetStringRef;
-use pkcs8::spki::AlgorithmIdentifierRef;
+use der::{Decode, Encode};
+use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
 use zeroize::Zeroizing;
 
-use super::fake_pem::MARK;
+use super::fake_pem::placeholder;
 use super::pem_text::encode as pem;
 use protocol::attribute::Attributes;
 use protocol::key::{KeyHandle, KeyType, ParameterSet};
 
-/// The file for a private key with these attributes; `None` if it is neither an Ed25519 nor an ML-DSA key.
+/// Returns the file for a private key, or `None` if it is neither an Ed25519 nor an ML-DSA key.
+///
+/// `spki` is the public key. If that is unknown, the key's check value follows the handle instead.
 #[must_use]
-pub fn encode(handle: KeyHandle, attributes: &Attributes) -> Option<Zeroizing<String>> {
+pub fn encode(handle: KeyHandle, attributes: &Attributes, spki: Option<&[u8]>) -> Option<Zeroizing<String>> {
     let algorithm = match (attributes.key_type, ParameterSet::of_length(attributes.value_len)) {
         (KeyType::Ec, _) if attributes.is_ed25519() => "1.3.101.112",
         (KeyType::MlDsa, Some(ParameterSet::MlDsa44)) => "2.16.840.1.101.3.4.3.17",
@@ -22,7 +25,12 @@ pub fn encode(handle: KeyHandle, attributes: &Attributes) -> Option<Zeroizing<St
         _ => return None,
     };
     let algorithm = AlgorithmIdentifierRef { oid: ObjectIdentifier::new(algorithm).ok()?, parameters: None };
-    let reference = [MARK, &handle.0.to_be_bytes()].concat();
-    let info = PrivateKeyInfoRef::new(algorithm, OctetStringRef::new(&reference).ok()?);
+    let public_key =
+        spki.map(SubjectPublicKeyInfoRef::from_der).transpose().ok()?.map(|spki| spki.subject_public_key);
+    let mut private = placeholder(handle);
+    if public_key.is_none() {
+        private.extend(attributes.kcv?);
+    }
+    let info = PrivateKeyInfoRef { algorithm, private_key: OctetStringRef::new(&private).ok()?, public_key };
     Some(pem("CLOUDHSM KEY REFERENCE", &info.to_der().ok()?))
 }

@@ -20,6 +20,7 @@ use sec1::{EcParameters, EcPrivateKey};
 use zeroize::Zeroizing;
 
 use encoding::{pkcs8, spki};
+use fake_pem::Reference;
 use files::{Unreadable, pem_lines, read};
 use protocol::key::{KeyHandle, KeyType};
 
@@ -80,6 +81,15 @@ pub fn private_key(path: &str) -> Result<PrivateKeyFile, NoKey> {
     parse_private_key(&Zeroizing::new(read(path, MAX_FILE)?))
 }
 
+/// Reads a fake PEM file. Returns `None` if the file has a real private key.
+///
+/// # Errors
+///
+/// Fails as [`private_key`] does.
+pub fn reference(path: &str) -> Result<Option<Reference>, NoKey> {
+    Ok(parse_pkcs8(&Zeroizing::new(read(path, MAX_FILE)?))?.1)
+}
+
 /// Reads a file with a public key, and returns its SubjectPublicKeyInfo.
 ///
 /// # Errors
@@ -95,6 +105,14 @@ pub fn public_key(path: &str) -> Result<Vec<u8>, NoKey> {
 ///
 /// If there is none, or it is encrypted.
 pub fn parse_private_key(text: &[u8]) -> Result<PrivateKeyFile, NoKey> {
+    Ok(match parse_pkcs8(text)? {
+        (_, Some(reference)) => PrivateKeyFile::Handle(reference.handle),
+        (key, None) => PrivateKeyFile::Real(key),
+    })
+}
+
+/// Converts a file's key to PKCS #8, and also returns the reference if the key is one.
+fn parse_pkcs8(text: &[u8]) -> Result<(PrivateKey, Option<Reference>), NoKey> {
     let block = block(text, "PRIVATE KEY")?.ok_or(NoKey::NotPrivate)?;
     if block.tag() == "ENCRYPTED PRIVATE KEY" || block.headers().get("Proc-Type").is_some() {
         return Err(NoKey::Encrypted);
@@ -110,10 +128,8 @@ pub fn parse_private_key(text: &[u8]) -> Result<PrivateKeyFile, NoKey> {
     };
     let key = PrivateKeyInfoRef::from_der(&pkcs8)?;
     let key_type = key_type(&key)?;
-    if let Some(handle) = fake_pem::handle(key_type, key.private_key.as_bytes()) {
-        return Ok(PrivateKeyFile::Handle(handle));
-    }
-    Ok(PrivateKeyFile::Real(PrivateKey { key_type, pkcs8 }))
+    let reference = Reference::parse(key_type, key.private_key.as_bytes());
+    Ok((PrivateKey { key_type, pkcs8 }, reference))
 }
 
 fn key_type(key: &PrivateKeyInfoRef<'_>) -> Result<KeyType, NoKey> {

@@ -1,5 +1,7 @@
 //! `key generate-file` and `key import pem`
 
+use std::collections::BTreeSet;
+
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use serde::Serialize;
 
@@ -11,8 +13,11 @@ use super::view::Key;
 use crate::cli::answer::{Answer, Failure, done};
 use crate::cli::session::Session;
 use files::{Readers, write};
+use key_file::encoding::public_key_of;
 use key_file::{encode, fake_pem, key_reference, public_key};
-use protocol::key::{KeyClass, KeyType, Lifetime};
+use protocol::attribute::Attributes;
+use protocol::key::{FindKeys, KeyClass, KeyType, Lifetime};
+use protocol::search::SearchKeys;
 
 #[derive(Args)]
 pub(super) struct GenerateFile {
@@ -50,7 +55,8 @@ impl GenerateFile {
                 fake_pem::encode(handle, &attributes)
             }
             Encoding::CloudhsmReferencePem if attributes.class == KeyClass::Private => {
-                key_reference::encode(handle, &attributes)
+                let spki = public_half(session, &attributes)?;
+                key_reference::encode(handle, &attributes, spki.as_deref())
             }
             Encoding::Pem | Encoding::ReferencePem | Encoding::CloudhsmReferencePem => None,
         };
@@ -65,6 +71,25 @@ impl GenerateFile {
             .map_err(|error| Failure(format!("cannot write {path}: {error}")))?;
         done(Message { message: "Successfully generated key file" })
     }
+}
+
+/// Returns the SubjectPublicKeyInfo of a private key. The attributes of an ML-DSA key have only its check value, so the public
+/// key must be in the cluster too, and be the only one with that value.
+fn public_half(session: &mut Session<'_>, private: &Attributes) -> Result<Option<Vec<u8>>, Failure> {
+    let (KeyType::MlDsa, Some(kcv)) = (private.key_type, private.kcv) else {
+        return Ok(public_key_of(private));
+    };
+    let search = SearchKeys::Usable(FindKeys {
+        class: Some(KeyClass::Public),
+        key_type: Some(KeyType::MlDsa),
+        kcv: Some(kcv.to_vec()),
+        ..FindKeys::default()
+    });
+    let mut candidates = BTreeSet::new();
+    for key in session.run(async |cluster| cluster.find(&search).await)? {
+        candidates.insert(session.run(async |cluster| cluster.public_key(&key).await)?);
+    }
+    Ok(candidates.pop_first().filter(|_| candidates.is_empty()))
 }
 
 /// `key import`

@@ -5,9 +5,9 @@ use crate::kmu::session::first;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::transport::not_read;
 use crate::kmu::{Action, Code, Command, Session};
-use key_file::{PrivateKeyFile, private_key};
 use protocol::Refusal;
-use protocol::key::DescribeKey;
+use protocol::attribute::ReadAttributes;
+use protocol::key::KeyClass;
 
 pub(super) static COMMAND: Command = Command {
     name: "IsValidKeyHandlefile",
@@ -16,7 +16,7 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Shows whether the file of a private key holds a key, or the handle of one of your keys, or of one shared with you.",
     example: "IsValidKeyHandlefile -f caviumKey.pem",
-    permission: Some(Permission::of::<DescribeKey>()),
+    permission: Some(Permission::of::<ReadAttributes>()),
     build: |given| Ok(Box::new(IsValidKeyHandlefile { file: given.text(&FILE)? })),
 };
 
@@ -29,18 +29,21 @@ struct IsValidKeyHandlefile {
 
 impl Action for IsValidKeyHandlefile {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        match private_key(&self.file).map_err(|reason| not_read(&self.file, &reason))? {
-            PrivateKeyFile::Real(_) => Ok("\nInput key file has real private key\n".to_owned()),
-            PrivateKeyFile::Handle(handle) => {
-                let absent: [Code; 2] = [Refusal::InvalidHandle.into(), Refusal::KeyAccessDenied.into()];
-                match first(session.perform(&session.everywhere(), DescribeKey { handle })) {
-                    Ok(_) => Ok(format!("\nInput file has key handle: {handle}\n")),
-                    Err(code) if absent.contains(&code) => {
-                        Err(Stop::failed(format!("\nInput file has invalid key handle: {handle}\n")))
-                    }
-                    Err(code) => Err(Stop::failed(session.build.returned("FindKey", code))),
-                }
+        let reference = key_file::reference(&self.file).map_err(|reason| not_read(&self.file, &reason))?;
+        let Some(reference) = reference else {
+            return Ok("\nInput key file has real private key\n".to_owned());
+        };
+        let handle = reference.handle;
+        let absent: [Code; 2] = [Refusal::InvalidHandle.into(), Refusal::KeyAccessDenied.into()];
+        match first(session.perform(&session.everywhere(), ReadAttributes { handle })) {
+            // The handle may belong to another key by now, or in this cluster.
+            Ok(key) if key.class == KeyClass::Private && reference.matches(&key) => {
+                Ok(format!("\nInput file has key handle: {handle}\n"))
             }
+            Err(code) if !absent.contains(&code) => {
+                Err(Stop::failed(session.build.returned("FindKey", code)))
+            }
+            Ok(_) | Err(_) => Err(Stop::failed(format!("\nInput file has invalid key handle: {handle}\n"))),
         }
     }
 }
