@@ -8,6 +8,7 @@ mod error_messages;
 mod failover_timeout;
 mod failures;
 mod long_running;
+mod openssl;
 mod programs;
 mod pytest;
 mod scenarios;

@@ -1,9 +1,11 @@
 //! `hsmd exec`: a program with a cluster of its own, as a test suite needs one.
 
-use std::env;
-use std::path::PathBuf;
+use std::env::consts::DLL_SUFFIX;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
 use std::process::{self, Command};
 use std::sync::Arc;
+use std::{env, fs, io};
 
 use cloudhsm::console::report;
 use cloudhsm::dev::TypeArguments;
@@ -16,6 +18,9 @@ use super::text;
 /// The set-up without `--setup`.
 const DEFAULT_SETUP: &str = "createUser CU app password1";
 
+/// Where `cargo build`, the packages and `cargo test` put the libraries, relative to this program.
+const LIBRARY_DIRECTORIES: [&str; 3] = ["", "../lib", "deps"];
+
 /// The help's list of what the program finds in its environment.
 pub(crate) const VARIABLES: &str = "\
 Without --setup, the set-up is: createUser CU app password1
@@ -25,6 +30,7 @@ The program's environment:
   CLOUDHSM_CONFIG_FILENAME  its configuration
   CLOUDHSM_PIN              user:password of the first crypto user of the set-up
   CLOUDHSM_ROLE             crypto-user, for cloudhsm-cli
+  CLOUDHSM_OPENSSL_DIR      a value for OPENSSL_ENGINES and OPENSSL_MODULES
   CLOUDHSM_CONSOLE_CONFIG   for cloudhsm_mgmt_util, with the CO admin, password1 by default
   CLOUDHSM_CLUSTER_DIR      the cluster's directory, for `hsmd fault`";
 
@@ -67,6 +73,10 @@ pub(crate) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Ex
         Ok(library) => drop(child.env("PKCS11_MODULE_PATH", library)),
         Err(warning) => report(&warning),
     }
+    match openssl_directory(directory).map_err(text)? {
+        Some(modules) => child.env("CLOUDHSM_OPENSSL_DIR", modules),
+        None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
+    };
     let ended =
         supervisor.run(&mut child).map_err(|error| format!("{program}: {}", files::without_number(&error)));
     drop(testbed);
@@ -79,12 +89,26 @@ pub(crate) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Ex
     }
 }
 
-/// The PKCS #11 library: beside this program, as cargo builds it, or where the package puts it.
-fn library() -> Result<PathBuf, String> {
+/// Creates a directory in which OpenSSL finds the engine and the provider. Returns `None` if they are not installed.
+fn openssl_directory(cluster_directory: &Path) -> io::Result<Option<PathBuf>> {
+    let places = candidates(&format!("libcloudhsm_openssl_engine{DLL_SUFFIX}"), LIBRARY_DIRECTORIES);
+    let Some(library) = places.iter().find(|path| path.exists()) else { return Ok(None) };
+    let directory = cluster_directory.join("openssl");
+    fs::create_dir(&directory)?;
+    symlink(library, directory.join(format!("cloudhsm{DLL_SUFFIX}")))?;
+    Ok(Some(directory))
+}
+
+/// Returns the paths of a file in directories that are relative to this program's.
+fn candidates<const N: usize>(name: &str, directories: [&str; N]) -> [PathBuf; N] {
     let program = env::current_exe().unwrap_or_default();
-    let name = format!("libcloudhsm_pkcs11{}", env::consts::DLL_SUFFIX);
-    // Installed beside the programs, or as cargo leaves it after a build for tests.
-    let places = ["", "../lib", "deps"].map(|place| program.with_file_name(place).join(&name));
+    directories.map(|directory| program.with_file_name(directory).join(name))
+}
+
+/// Returns the path of the PKCS #11 library, or a warning.
+fn library() -> Result<PathBuf, String> {
+    let name = format!("libcloudhsm_pkcs11{DLL_SUFFIX}");
+    let places = candidates(&name, LIBRARY_DIRECTORIES);
     places.iter().find(|path| path.exists()).cloned().ok_or_else(|| {
         let [beside, installed, _] = places.each_ref().map(|path| path.display());
         let effect = env::var("PKCS11_MODULE_PATH")

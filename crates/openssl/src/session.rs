@@ -1,0 +1,148 @@
+//! The login of one process, and the keys that it has found.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use client::Client;
+use client::ops::{EcdsaFormat, LoadedKey, SignatureAlgorithm};
+use embedding::ProcessLocal;
+use key_file::fake_pem::Reference;
+use protocol::Refusal;
+use protocol::flags::Flags;
+use protocol::key::{FindKeys, KeyClass, KeySpec, KeyTemplate, Lifetime, SignScheme};
+use protocol::search::SearchKeys;
+
+use crate::error::OperationError;
+use crate::setup::Setup;
+
+/// The label of generated keys. OpenSSL has no way to choose one.
+const LABEL: &str = "openssl";
+
+static SESSION: ProcessLocal<Session> = ProcessLocal::empty();
+
+/// A client that connects and logs in when it is first used.
+pub(crate) struct Session {
+    setup: Arc<Setup>,
+    client: Client,
+    /// Locked during a login. A rejected PIN is not sent again, or a busy server would lock the user out at once.
+    is_pin_rejected: Mutex<bool>,
+    keys: Mutex<BTreeMap<Reference, LoadedKey>>,
+}
+
+impl Session {
+    /// Returns this process's session.
+    pub(crate) fn current() -> Result<Arc<Self>, OperationError> {
+        if let Some(session) = SESSION.get() {
+            return Ok(session);
+        }
+        let setup = Setup::current()?;
+        let client = Client::new(setup.settings.clone());
+        let session = Self { setup, client, is_pin_rejected: Mutex::default(), keys: Mutex::default() };
+        Ok(SESSION.set(session).unwrap_or_else(|existing| existing))
+    }
+
+    /// Signs data that OpenSSL has already hashed or padded. An ECDSA signature is in DER.
+    pub(crate) fn sign(
+        &self,
+        reference: &Reference,
+        scheme: SignScheme,
+        data: &[u8],
+    ) -> Result<Vec<u8>, OperationError> {
+        let sign = |key: &LoadedKey| {
+            let signer = key.signer(SignatureAlgorithm::Raw(scheme))?;
+            self.client.sign(signer.with_ecdsa_format(EcdsaFormat::Der), data)
+        };
+        self.logged_in(|| {
+            let cached = lock(&self.keys).get(reference).cloned();
+            match cached.as_ref().map(sign) {
+                // The key may have been imported again, with another handle.
+                Some(Err(error)) if error.is_gone() => drop(lock(&self.keys).remove(reference)),
+                Some(result) => return Ok(result?),
+                None => {}
+            }
+            let key = self.find(reference)?;
+            let signature = sign(&key)?;
+            lock(&self.keys).insert(reference.clone(), key);
+            Ok(signature)
+        })
+    }
+
+    /// Generates an RSA key pair as token keys, and returns a reference to the private key.
+    pub(crate) fn generate_rsa(&self, bits: u32, exponent: u32) -> Result<Reference, OperationError> {
+        let template = |flags| {
+            let flags = Flags { destroyable: true, ..flags };
+            KeyTemplate {
+                label: LABEL.to_owned(),
+                id: String::new(),
+                flags,
+                extractable: true,
+                lifetime: Lifetime::Token,
+            }
+        };
+        let public = template(Flags { verify: true, ..Flags::default() });
+        let private = template(Flags { sign: true, ..Flags::default() });
+        let spec = KeySpec::RsaWithExponent { bits, exponent };
+        self.log_in()?;
+        let [_, key] = self.client.generate_key_pair(spec, public.into(), private.into())?;
+        let attributes = self.client.attributes(&key)?;
+        Ok(Reference::of(key.handle, &attributes).ok_or(client::Error::BadResponse)?)
+    }
+
+    /// Finds the private key by its public key, because every cluster assigns the same handles. Of several copies, one that
+    /// may sign is preferred, and then the one with the file's handle.
+    fn find(&self, reference: &Reference) -> Result<LoadedKey, OperationError> {
+        let search = SearchKeys::Usable(FindKeys {
+            class: Some(KeyClass::Private),
+            modulus: Some(reference.public.clone()),
+            ..FindKeys::default()
+        });
+        let (found, missed) = self.client.run(async |cluster| cluster.search(&search).await)?;
+        let mut copies = Vec::new();
+        for key in found {
+            let attributes = self.client.attributes(&key)?;
+            if reference.matches(&attributes) {
+                copies.push((attributes.sign, key));
+            }
+        }
+        match copies.into_iter().max_by_key(|(may_sign, key)| (*may_sign, key.handle == reference.handle)) {
+            Some((_, key)) => Ok(self.client.load_key(key)?),
+            None if missed.0.is_empty() => {
+                Err(OperationError::KeyNotFound { user: self.setup.user.clone(), handle: reference.handle })
+            }
+            None => Err(OperationError::IncompleteSearch(missed)),
+        }
+    }
+
+    /// Runs an operation, and repeats it once if an HSM has ended the login: the program cannot log in again by itself.
+    fn logged_in<T>(&self, operation: impl Fn() -> Result<T, OperationError>) -> Result<T, OperationError> {
+        self.log_in()?;
+        match operation() {
+            Err(OperationError::Client(client::Error::Refused(
+                Refusal::NotLoggedIn | Refusal::LoginEnded,
+            ))) => {
+                self.log_in()?;
+                operation()
+            }
+            result => result,
+        }
+    }
+
+    fn log_in(&self) -> Result<(), OperationError> {
+        let Setup { user, password, .. } = &*self.setup;
+        let mut is_pin_rejected = lock(&self.is_pin_rejected);
+        if self.client.is_logged_in() {
+            return Ok(());
+        }
+        let result = if *is_pin_rejected {
+            Err(client::Error::Refused(Refusal::LoginFailure))
+        } else {
+            self.client.log_in(user, password)
+        };
+        *is_pin_rejected = matches!(result, Err(client::Error::Refused(Refusal::LoginFailure)));
+        result.map_err(|source| OperationError::Login { user: user.clone(), source })
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,87 @@
+//! The configuration and the PIN.
+//!
+//! They are read when OpenSSL loads the library, because a server's workers lose the environment and the right to read the
+//! files. An error is kept until a reference is used, and never fails the loading. Otherwise `openssl` would carry on
+//! without the engine, and sign with the placeholder in an EC reference; and programs with ordinary keys would fail.
+
+use std::env;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use arc_swap::ArcSwapOption;
+use zeroize::Zeroizing;
+
+use client::Settings;
+use embedding::config;
+
+static CURRENT: ArcSwapOption<Result<Arc<Setup>, Arc<SetupError>>> = ArcSwapOption::const_empty();
+
+/// The interface through which OpenSSL has loaded the library.
+#[derive(Clone, Copy)]
+pub(crate) enum Interface {
+    Engine,
+    Provider,
+}
+
+/// Everything that a process needs to log in.
+pub(crate) struct Setup {
+    pub(crate) settings: Settings,
+    pub(crate) user: String,
+    pub(crate) password: Zeroizing<String>,
+}
+
+/// The reason why the library cannot log in anywhere.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SetupError {
+    #[error(transparent)]
+    Config(#[from] config::SetupError),
+    #[error("{} has no cluster", .0.display())]
+    NoCluster(PathBuf),
+    #[error("CLOUDHSM_PIN must be set to USER:PASSWORD of a crypto user")]
+    Pin,
+    #[error("the library was not loaded by OpenSSL")]
+    NotLoaded,
+}
+
+impl Setup {
+    /// Reads the setup that new sessions use. A working one is not replaced by an error: a server that reloads its
+    /// configuration may have cleared its environment since.
+    pub(crate) fn load(interface: Interface) {
+        let setup = Self::read(interface).map(Arc::new).map_err(Arc::new);
+        if setup.is_ok() || Self::current().is_err() {
+            CURRENT.store(Some(Arc::new(setup)));
+        }
+    }
+
+    pub(crate) fn current() -> Result<Arc<Self>, Arc<SetupError>> {
+        CURRENT.load().as_deref().cloned().unwrap_or_else(|| Err(Arc::new(SetupError::NotLoaded)))
+    }
+
+    fn read(interface: Interface) -> Result<Self, SetupError> {
+        let path = config::path_from_environment().unwrap_or_else(|| interface.config_path().into());
+        let config = config::load(&path)?;
+        let cluster = config.clusters().next().ok_or(SetupError::NoCluster(path))?;
+        let settings = config::settings(cluster)?;
+        let pin = interface.pin_variables().iter().find_map(|name| env::var(name).ok());
+        let pin = Zeroizing::new(pin.ok_or(SetupError::Pin)?);
+        let (user, password) = pin.split_once(':').ok_or(SetupError::Pin)?;
+        Ok(Self { settings, user: user.to_owned(), password: Zeroizing::new(password.to_owned()) })
+    }
+}
+
+impl Interface {
+    fn config_path(self) -> &'static str {
+        match self {
+            Self::Engine => "/opt/cloudhsm/etc/cloudhsm-dyn.cfg",
+            Self::Provider => "/opt/cloudhsm/etc/cloudhsm-openssl-provider.cfg",
+        }
+    }
+
+    fn pin_variables(self) -> &'static [&'static str] {
+        match self {
+            // The second is Client SDK 3's.
+            Self::Engine => &["CLOUDHSM_PIN", "n3fips_password"],
+            Self::Provider => &["CLOUDHSM_PIN"],
+        }
+    }
+}
