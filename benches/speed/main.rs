@@ -23,6 +23,7 @@ mod listing;
 mod memory;
 mod objects;
 mod one_shot;
+mod openssl;
 mod piped;
 mod process;
 mod program;
@@ -37,7 +38,7 @@ use rounds::Row;
 /// A comparison, and the name that selects it.
 type Named = (&'static str, fn() -> Vec<Row>);
 
-const COMPARISONS: [Named; 11] = [
+const COMPARISONS: &[Named] = &[
     ("one_shot", one_shot::compare),
     ("piped", piped::compare),
     ("listing", listing::compare),
@@ -47,6 +48,7 @@ const COMPARISONS: [Named; 11] = [
     ("drift", drift::compare),
     ("memory", memory::compare),
     ("signing", signing::compare),
+    ("openssl", openssl::compare),
     ("objects", objects::compare),
     ("test_suite", test_suite::compare),
 ];

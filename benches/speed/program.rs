@@ -62,7 +62,11 @@ impl Program {
     }
 
     fn start(program: &mut Command, module: &str, pin: &str, work: &[&str]) -> Self {
-        program.args([PROGRAM, module, pin]).args(work);
+        Self::spawn(program.args([PROGRAM, module, pin]).args(work))
+    }
+
+    /// Starts any program that reads counts and prints mean times in nanoseconds, one on each line.
+    pub(crate) fn spawn(program: &mut Command) -> Self {
         Self(program.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap())
     }
 
