@@ -33,7 +33,9 @@
 //! | [`hsm`] | the HSM as a value: `decide` says, `apply` changes |
 //! | [`wire`] | a *link*: one server's TLS connection with no call under way; and whom to trust on it |
 //! | [`client`] | the configured servers, connected and asked all at once; and all of them as one HSM |
-//! | `pkcs11` | the library by which applications use the HSMs; the only crate with `unsafe` code |
+//! | `pkcs11` | the library by which applications use the HSMs |
+//! | `openssl` | the OpenSSL engine and provider |
+//! | `embedding` | what these libraries need in another program's process: a log, threads, and safety across `fork` |
 //! | [`hsmd`] | an HSM that runs: it has a store, a clock and a network |
 //! | `monitoring` | metrics of running HSMs, and notices for the service manager |
 //! | `service` | the AWS account around HSMs: CloudHSM's control plane, which makes, runs and backs up real HSMs |
