@@ -12,16 +12,22 @@ Release: 1
 Summary: CloudHSM management console, and a software HSM for it to manage
 License: Apache-2.0
 # AWS's packages own the same paths.
-Conflicts: cloudhsm-cli, cloudhsm-client, cloudhsm-pkcs11
+Conflicts: cloudhsm-cli, cloudhsm-client, cloudhsm-dyn, cloudhsm-jce, cloudhsm-openssl-provider, cloudhsm-pkcs11
 
 %description
 Clones of the AWS CloudHSM tools cloudhsm_mgmt_util, key_mgmt_util,
-cloudhsm-cli and configure, a PKCS #11 library, and hsmd, a software HSM for
-rehearsals and tests. Never use it for production keys.
+cloudhsm-cli and configure, a PKCS #11 library, a JCE provider, an OpenSSL
+engine and provider, and hsmd, a software HSM for rehearsals and tests. Never
+use it for production keys.
 
 %install
 cp -a "%{staged}/." "%{buildroot}/"
 mv "%{buildroot}/usr/share/zsh/vendor-completions" "%{buildroot}/usr/share/zsh/site-functions"
+for link in engines-1.1:engine engines-3:engine ossl-modules:provider; do
+    directory="%{buildroot}/usr/lib64/${link%%:*}"
+    mkdir -p "$directory"
+    ln -s "../../../opt/cloudhsm/lib/libcloudhsm_openssl_${link#*:}.so" "$directory/cloudhsm.so"
+done
 # rpm finds the requirements of executable files only.
 chmod 755 "%{buildroot}"/opt/cloudhsm/lib/*
 
@@ -44,6 +50,7 @@ fi
 /opt/cloudhsm/include
 /opt/cloudhsm/lib
 /usr/lib/systemd/system/*
+/usr/lib64/*/cloudhsm.so
 /usr/share/bash-completion/completions/*
 /usr/share/doc/%{name}
 /usr/share/fish/vendor_completions.d/*
