@@ -117,7 +117,7 @@ impl Pkcs11Config {
         let config =
             Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)?;
         let servers = config.clusters().flat_map(|cluster| &cluster.servers).filter(|server| server.enable);
-        let remedy = "`configure-cli -a IP` or `configure-pkcs11 -a IP`";
+        let remedy = "its configure tool, such as `configure-pkcs11 -a IP`";
         placeholder::refuse(path, servers.map(|server| server.hostname.as_str()), remedy)?;
         Ok(config)
     }
