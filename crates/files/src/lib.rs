@@ -22,7 +22,7 @@ use rustix::process::geteuid;
 
 pub use line::read_line;
 pub use pem_lines::pem_lines;
-pub use scratch::with_scratch;
+pub use scratch::{Protection, with_scratch};
 pub use space::{UnusualSpace, is_comment};
 pub use stream::InUtf8;
 pub use text::{Text, read_text, read_text_or_pipe};
@@ -158,7 +158,7 @@ pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, Unreadabl
     if is_standard_output(Path::new(path)) {
         return Ok(None);
     }
-    let path = &resolve_own_links(&scratch::to_write(Path::new(path)))?;
+    let path = &resolve_own_links(&scratch::to_replace(Path::new(path))?)?;
     match fs::symlink_metadata(path) {
         Ok(metadata) if metadata.is_file() => {
             access(path, Access::WRITE_OK).map_err(io::Error::from)?;
@@ -263,7 +263,7 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
     };
     let mut options = OpenOptions::new();
     options.write(true).create(true).truncate(true).mode(mode);
-    let mut path = scratch::to_write(path.as_ref());
+    let mut path = scratch::to_write(path.as_ref())?;
     if !is_standard_output(&path) {
         path = resolve_own_links(&path)?;
         // The path was just resolved, so a link that appears there now was planted by somebody else.

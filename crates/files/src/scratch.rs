@@ -1,35 +1,126 @@
-//! A scratch directory that takes the place of the user's files while a script is only tried out.
+//! Protects the user's files while commands are only tried out, on a cluster whose keys are thrown away.
 
 use std::cell::RefCell;
+use std::fs::{self, Metadata};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::{self, Path, PathBuf};
 
+use rustix::fs::{Access, access};
+
+use crate::{is_standard_output, parent_directory};
+
 thread_local! {
-    static SCRATCH: RefCell<Option<PathBuf>> = const { RefCell::new(None) };
+    static PROTECTION: RefCell<Protection> = const { RefCell::new(Protection(Rule::None)) };
+}
+
+/// What happens to the files that a thread [writes](crate::write()). By default they are written where they are named.
+#[derive(Clone, Debug, Default)]
+pub struct Protection(Rule);
+
+#[derive(Clone, Debug, Default)]
+enum Rule {
+    #[default]
+    None,
+    /// Every file goes into this directory, whichever path it names.
+    Scratch(PathBuf),
+    /// The same, but a write that would fail still does.
+    Overlay(PathBuf),
+    /// A file that has not changed since this time is not replaced.
+    KeepOlder((i64, i64)),
 }
 
 /// While `work` runs, whatever this thread [writes](crate::write()) goes into `directory`, whichever path it names, and
 /// is read back from there. Other files are read where they are.
 pub fn with_scratch<T>(directory: &Path, work: impl FnOnce() -> T) -> T {
-    let before = SCRATCH.replace(Some(directory.to_owned()));
-    let done = work();
-    SCRATCH.set(before);
-    done
+    Protection(Rule::Scratch(directory.to_owned())).apply(work)
 }
 
-pub(crate) fn to_write(path: &Path) -> PathBuf {
-    stand_in(path).unwrap_or_else(|| path.to_owned())
+impl Protection {
+    /// As [`with_scratch`], but commands report what they would without it, such as a directory that does not exist.
+    #[must_use]
+    pub fn overlay(directory: &Path) -> Self {
+        Self(Rule::Overlay(directory.to_owned()))
+    }
+
+    /// Refuses to replace the files that are older than this new one, unless the thread has another protection already.
+    ///
+    /// # Errors
+    ///
+    /// If the new file cannot be found.
+    pub fn of_files_before(new: &Path) -> io::Result<Self> {
+        Ok(match Self::current() {
+            Self(Rule::None) => Self(Rule::KeepOlder(changed(&fs::metadata(new)?))),
+            other => other,
+        })
+    }
+
+    /// Returns the protection of this thread, for use in another.
+    #[must_use]
+    pub fn current() -> Self {
+        // A program may initialize the PKCS #11 library on a thread that is exiting.
+        PROTECTION.try_with(|protection| protection.borrow().clone()).unwrap_or_default()
+    }
+
+    /// Runs `work` under this protection. The default leaves the thread's own in effect.
+    pub fn apply<T>(&self, work: impl FnOnce() -> T) -> T {
+        if matches!(self.0, Rule::None) {
+            return work();
+        }
+        let before = PROTECTION.replace(self.clone());
+        let done = work();
+        PROTECTION.set(before);
+        done
+    }
+}
+
+/// Returns where a file is written.
+pub(crate) fn to_write(path: &Path) -> io::Result<PathBuf> {
+    match Protection::current().0 {
+        Rule::Scratch(directory) => Ok(stand_in(&directory, path)),
+        Rule::Overlay(directory) if is_writable_file(path) => Ok(stand_in(&directory, path)),
+        Rule::KeepOlder(start) if is_older(path, start) => Err(io::Error::other(
+            "exists, and a throw-away cluster replaces no file; remove it, or keep the cluster with --dev-dir",
+        )),
+        Rule::None | Rule::Overlay(_) | Rule::KeepOlder(_) => Ok(path.to_owned()),
+    }
+}
+
+/// Returns the file that a write would seem to replace.
+pub(crate) fn to_replace(path: &Path) -> io::Result<PathBuf> {
+    if matches!(Protection::current().0, Rule::Overlay(_)) { Ok(to_read(path)) } else { to_write(path) }
 }
 
 pub(crate) fn to_read(path: &Path) -> PathBuf {
-    stand_in(path).filter(|written| written.exists()).unwrap_or_else(|| path.to_owned())
+    let (Rule::Scratch(directory) | Rule::Overlay(directory)) = Protection::current().0 else {
+        return path.to_owned();
+    };
+    Some(stand_in(&directory, path)).filter(|written| written.exists()).unwrap_or_else(|| path.to_owned())
 }
 
 /// Named by a hash, so that no `..` or link leads out of the directory.
-fn stand_in(path: &Path) -> Option<PathBuf> {
-    // A program may initialize the PKCS #11 library on a thread that is exiting.
-    let directory = SCRATCH.try_with(|directory| directory.borrow().clone()).ok()??;
+fn stand_in(directory: &Path, path: &Path) -> PathBuf {
     let mut hasher = DefaultHasher::new();
     path::absolute(path).ok().hash(&mut hasher);
-    Some(directory.join(hasher.finish().to_string()))
+    directory.join(hasher.finish().to_string())
+}
+
+fn is_writable_file(path: &Path) -> bool {
+    match fs::metadata(path) {
+        _ if is_standard_output(path) => false,
+        Ok(there) => there.is_file() && access(path, Access::WRITE_OK).is_ok(),
+        Err(_) => parent_directory(path).is_dir() && access(parent_directory(path), Access::WRITE_OK).is_ok(),
+    }
+}
+
+/// An empty file, as `mktemp` makes one, has nothing to lose.
+fn is_older(path: &Path, start: (i64, i64)) -> bool {
+    let is_kept = |there: Metadata| there.is_file() && there.len() > 0 && changed(&there) <= start;
+    !is_standard_output(path) && fs::metadata(path).is_ok_and(is_kept)
+}
+
+/// Unlike the time of modification, no program can set this one.
+fn changed(file: &Metadata) -> (i64, i64) {
+    (file.ctime(), file.ctime_nsec())
 }
