@@ -10,6 +10,7 @@ use std::{env, mem};
 use crate::console::report;
 use crate::outcome::Outcome;
 use files::{UnreadableFile, unreadable};
+use protocol::key::KeyHandle;
 
 /// Follows a command that changed only some HSMs.
 pub(crate) const PARTIAL: &str = "# it succeeded on only some HSMs";
@@ -57,22 +58,16 @@ impl CommandLog {
         }
     }
 
-    /// Notes the handles that a command has printed for new keys.
-    pub(crate) fn note_handles(&mut self, printed: &str) {
-        if self.is_on() {
-            handles(printed).into_iter().for_each(|handle| self.note(&format!("\tKey Handle: {handle}")));
-        }
-    }
-
     /// Of a command that failed only the name is written: a password may be in the wrong place.
-    pub(crate) fn write(&mut self, name: &str, line: &str, outcome: Outcome) {
+    pub(crate) fn write(&mut self, name: &str, line: &str, outcome: Outcome, new_keys: &[KeyHandle]) {
+        new_keys.iter().for_each(|handle| self.note(&format!("\tKey Handle: {handle}")));
         let (notes, Some(mut file)) = (mem::take(&mut self.notes), self.file.as_ref()) else { return };
         // The number of stars would tell the length.
         let words = line.split(' ').map(|word| if is_masked(word) { "********" } else { word });
         let line = words.collect::<Vec<_>>().join(" ");
         let entry = match outcome {
             Outcome::Done | Outcome::Quit | Outcome::Different => format!("{line}\n{notes}"),
-            Outcome::Failed | Outcome::Unreached if handles(&notes).is_empty() => {
+            Outcome::Failed | Outcome::Unreached if new_keys.is_empty() => {
                 format!("# {name} failed\n")
             }
             Outcome::Failed | Outcome::Unreached | Outcome::Partial | Outcome::Without => {
@@ -100,7 +95,7 @@ pub(crate) fn is_masked(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte == b'*')
 }
 
-/// The numbers after `key handle:` in the output of `key_mgmt_util`.
+/// The numbers after `key handle:` in a saved session of `key_mgmt_util`.
 pub(crate) fn handles(printed: &str) -> Vec<u32> {
     let printed = printed.to_ascii_lowercase();
     printed

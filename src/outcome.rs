@@ -1,4 +1,10 @@
-//! How a command ended, for the loop that runs commands and for exit codes.
+//! How a command ended and what it did: for the loop that runs commands, exit codes, set-ups and transcripts.
+
+use std::mem;
+
+use protocol::Secret;
+use protocol::key::KeyHandle;
+use protocol::user::UserType;
 
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,4 +23,137 @@ pub enum Outcome {
     Different,
     /// The session is over.
     Quit,
+}
+
+/// What a command did, as values. Whoever runs a live session reads this, and never the command's text.
+pub struct CommandResult {
+    /// How it ended.
+    pub outcome: Outcome,
+    /// Why it failed.
+    pub error: Option<CommandError>,
+    /// What it changed.
+    pub effects: Vec<Effect>,
+    /// The printed values that differ from run to run.
+    pub unstable: Vec<Unstable>,
+}
+
+/// Why a command failed. The message has no password.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct CommandError {
+    /// The step at which it failed.
+    pub kind: ErrorKind,
+    /// One line, as standard error shows it.
+    pub message: String,
+}
+
+/// The step at which a command failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ErrorKind {
+    /// The tool has no such command.
+    UnknownCommand,
+    /// The arguments are invalid.
+    Usage,
+    /// The command ran, and did not succeed everywhere.
+    Execution,
+}
+
+/// A change that later commands can rely on.
+pub enum Effect {
+    /// This user is logged in.
+    LoggedIn(Account),
+    /// This user exists now.
+    UserCreated(Account),
+    /// This user has a new password. A PRECO has become a CO, which activates the cluster.
+    PasswordChanged(Account),
+    /// This key exists now, though perhaps not on every HSM.
+    KeyCreated(KeyHandle),
+}
+
+/// A user, and the password.
+#[derive(Clone)]
+#[expect(missing_docs, reason = "the names say it")]
+pub struct Account {
+    pub user_type: UserType,
+    pub name: String,
+    pub password: Secret,
+}
+
+/// A printed value that differs from run to run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Unstable {
+    /// A value that follows from key material, so that equal texts prove equal keys.
+    Random {
+        /// What it is, such as `kcv`.
+        name: &'static str,
+        /// A word or whole lines, as printed, without `0x`.
+        text: String,
+    },
+    /// The number behind this label depends on the time, or on other programs.
+    Measured(&'static str),
+}
+
+impl Outcome {
+    /// Returns whether the command did all that it was asked.
+    #[must_use]
+    pub fn is_success(self) -> bool {
+        matches!(self, Self::Done | Self::Quit)
+    }
+}
+
+impl Default for CommandResult {
+    fn default() -> Self {
+        Self { outcome: Outcome::Done, error: None, effects: Vec::new(), unstable: Vec::new() }
+    }
+}
+
+impl CommandResult {
+    /// Notes why the command failed. Of several reasons the first stays.
+    pub(crate) fn fail(&mut self, kind: ErrorKind, message: &str) {
+        self.error.get_or_insert_with(|| CommandError { kind, message: message.to_owned() });
+    }
+
+    /// Notes what the command does with a user if it succeeds.
+    pub(crate) fn account(
+        &mut self,
+        effect: fn(Account) -> Effect,
+        user_type: UserType,
+        name: &str,
+        password: &Secret,
+    ) {
+        self.effects.push(effect(Account { user_type, name: name.to_owned(), password: password.clone() }));
+    }
+
+    /// Notes a random value as it is printed, which may take several lines.
+    pub(crate) fn random(&mut self, name: &'static str, text: &str) {
+        let text = text.trim();
+        let text = text.strip_prefix("0x").unwrap_or(text);
+        if !text.is_empty() {
+            self.unstable.push(Unstable::Random { name, text: text.to_owned() });
+        }
+    }
+
+    /// Notes that the number behind this label differs from run to run.
+    pub(crate) fn measured(&mut self, label: &'static str) {
+        self.unstable.push(Unstable::Measured(label));
+    }
+
+    /// Returns the handles of the keys that the command created.
+    pub fn new_keys(&self) -> impl Iterator<Item = KeyHandle> {
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::KeyCreated(handle) => Some(*handle),
+            Effect::LoggedIn(_) | Effect::UserCreated(_) | Effect::PasswordChanged(_) => None,
+        })
+    }
+
+    /// Returns the result of the command that has ended like this, and leaves an empty one for the next.
+    pub(crate) fn finish(&mut self, outcome: Outcome) -> Self {
+        let mut result = Self { outcome, ..mem::take(self) };
+        if outcome.is_success() {
+            result.error = None;
+        } else {
+            result.effects.retain(|effect| matches!(effect, Effect::KeyCreated(_)));
+        }
+        result
+    }
 }

@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 
 use crate::command_log::CommandLog;
 use crate::console::Console;
-use crate::outcome::Outcome;
+use crate::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::waiting::watched;
 use client::cluster::{Cluster, Dial, proven_users};
 use client::interrupt::Interrupt;
@@ -28,6 +28,8 @@ pub struct SessionCore<'a> {
     pub interrupt: Interrupt,
     /// Where the commands are logged for `translate`.
     pub log: CommandLog,
+    /// What the current command has done so far.
+    pub(crate) result: CommandResult,
     runtime: Rc<Runtime>,
     name: fn(usize, &Dial) -> String,
 }
@@ -41,7 +43,21 @@ impl<'a> SessionCore<'a> {
         runtime: Rc<Runtime>,
         name: fn(usize, &Dial) -> String,
     ) -> Self {
-        Self { console, cluster, interrupt, log: CommandLog::default(), runtime, name }
+        Self {
+            console,
+            cluster,
+            interrupt,
+            log: CommandLog::default(),
+            result: CommandResult::default(),
+            runtime,
+            name,
+        }
+    }
+
+    /// Notes why the current command failed, and reports that on standard error.
+    pub(crate) fn fail(&mut self, kind: ErrorKind, reason: &str) {
+        self.result.fail(kind, reason);
+        self.console.blame(reason);
     }
 
     /// Logs a command that has run, with the users whom its arguments name by id on this server. `line` has no password.
@@ -58,7 +74,7 @@ impl<'a> SessionCore<'a> {
         for user in lists.into_iter().flatten().flatten().filter(|user| ids.contains(&user.id)) {
             self.log.note(&format!("# user {} is {} {}", user.id, user.user_type, user.name));
         }
-        self.log.write(name, line, outcome);
+        self.log.write(name, line, outcome, &self.result.new_keys().collect::<Vec<_>>());
     }
 
     /// Runs work on the cluster to its end; meanwhile the console can show which HSMs it waits for.

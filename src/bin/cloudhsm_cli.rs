@@ -20,7 +20,6 @@ use cloudhsm::shell::{self, OnError, Operator, Tool};
 use cloudhsm::testbed::{ClusterPlan, Piped, Preparation, SessionOptions, Site, Testbed};
 use cloudhsm::translate::proof::SCRATCH;
 use files::config::Pkcs11Config;
-use protocol::Secret;
 use tokio::runtime::Builder;
 use zeroizing_alloc::ZeroAlloc;
 
@@ -208,15 +207,8 @@ fn single(session: &mut Session<'_>, command: Command) -> u8 {
 
 /// Logs in by the environment; without it the command itself says what is missing.
 fn log_in(session: &mut Session<'_>, command: &Command) -> Result<(), Failure> {
-    let variable = |name: &str| env::var(name).ok().filter(|value| !value.is_empty());
-    let clusters = command.clusters();
-    for (prefix, cluster) in ["", "DESTINATION_"].into_iter().zip(clusters) {
-        let role = variable(&format!("{prefix}CLOUDHSM_ROLE"));
-        let pin = variable(&format!("{prefix}CLOUDHSM_PIN"));
-        if let (Some(role), Some(pin)) = (role, pin) {
-            session.choose(cluster.as_deref())?;
-            session.log_in_by(&role, &Secret::new(pin))?;
-        }
+    for (prefix, cluster) in ["", "DESTINATION_"].into_iter().zip(command.clusters()) {
+        session.log_in_by_environment(prefix, cluster.as_deref())?;
     }
     Ok(())
 }

@@ -8,6 +8,7 @@ use super::mtls::Mtls;
 use super::password;
 use super::session::Session;
 use super::user::must_have_password;
+use crate::outcome::Effect;
 use protocol::Secret;
 use protocol::device::{DescribeHsm, HsmDescription};
 use protocol::session::Login;
@@ -69,6 +70,7 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> Answer {
             must_have_password(session, *number, admin, &password)?;
         }
     }
+    session.result.account(Effect::PasswordChanged, UserType::PreCo, &name, &password);
     let (user_type, first) = (UserType::PreCo, Secret::new(FIRST_PASSWORD.to_owned()));
     session.ask_all(Login { user_type, name: name.clone(), password: first, second_factor: None })?;
     let changed =

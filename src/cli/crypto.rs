@@ -290,7 +290,9 @@ fn sign(session: &mut Session<'_>, mechanism: Mechanism<Signing>) -> Answer {
     let key = load_key(session, &key_filter)?;
     approved.hand_in(session)?;
     let signature = session.run(async |cluster| cluster.sign(key.signer(algorithm)?, &data).await)?;
-    done(Signed { key_reference: reference(key.key.handle), signature: BASE64.encode(&signature) })
+    let signature = BASE64.encode(&signature);
+    session.result.random("signature", &signature);
+    done(Signed { key_reference: reference(key.key.handle), signature })
 }
 
 fn verify(session: &mut Session<'_>, mechanism: Mechanism<Verifying>) -> Answer {

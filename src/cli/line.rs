@@ -4,6 +4,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Parser, Subcommand};
 
 use super::Command;
+use crate::outcome::{self, CommandError};
 use crate::successor::{Successor, successor};
 
 /// The commands of a session: the same as on the command line, and quit
@@ -38,22 +39,68 @@ pub enum LineCommand {
 ///
 /// If it is no command.
 pub fn read(line: &str) -> Result<Line, (bool, String)> {
-    let words =
-        shlex::split(line).ok_or_else(|| (false, "error: a quotation mark is missing\n".to_owned()))?;
-    Line::try_parse_from(words)
-        .map_err(with_successor)
-        .map_err(|error| (error.kind() == ErrorKind::DisplayHelp, error.to_string()))
+    parse(line).map_err(|error| (error.is_help, error.text))
+}
+
+/// Why a line is no command to run.
+pub(crate) struct LineError {
+    /// Whether the line asked for the help that `text` is.
+    pub(crate) is_help: bool,
+    pub(crate) text: String,
+    /// What to type instead of a command of the old tools.
+    pub(crate) successor: Option<String>,
+    kind: outcome::ErrorKind,
+}
+
+impl LineError {
+    /// Returns the reason in one line, without clap's usage and tips.
+    pub(crate) fn summary(&self) -> CommandError {
+        let reason: Vec<&str> =
+            self.text.lines().map(str::trim).take_while(|line| !line.is_empty()).collect();
+        CommandError { kind: self.kind, message: reason.join(" ") }
+    }
+}
+
+/// As [`read`], with a typed error.
+pub(crate) fn parse(line: &str) -> Result<Line, LineError> {
+    let usage =
+        |text: String| LineError { is_help: false, text, successor: None, kind: outcome::ErrorKind::Usage };
+    let words = shlex::split(line).ok_or_else(|| usage("error: a quotation mark is missing\n".to_owned()))?;
+    Line::try_parse_from(words).map_err(|error| {
+        let is_unknown = error.kind() == ErrorKind::InvalidSubcommand;
+        LineError {
+            is_help: error.kind() == ErrorKind::DisplayHelp,
+            successor: successor_tip(&error),
+            kind: if is_unknown { outcome::ErrorKind::UnknownCommand } else { outcome::ErrorKind::Usage },
+            text: with_successor(error).to_string(),
+        }
+    })
+}
+
+/// Returns whether a command begins with this word. Unlike [`parse`], it takes no time.
+pub(crate) fn is_command(word: &str) -> bool {
+    <LineCommand as Subcommand>::has_subcommand(word) || word == "exit"
+}
+
+/// Returns whether the line is a `login` whose password `CLOUDHSM_PIN` has.
+pub(crate) fn is_login_by_pin(line: &str) -> bool {
+    let Ok(Line { command: LineCommand::Command(command), .. }) = parse(line) else { return false };
+    matches!(&*command, Command::Login(login) if login.pin().is_some())
 }
 
 /// Adds a tip to the error for an unknown command, if that is a command of the old tools.
 #[must_use]
 pub fn with_successor(mut error: clap::Error) -> clap::Error {
-    let Some(old) = error.get(ContextKind::InvalidSubcommand).map(ToString::to_string) else { return error };
-    let tip = match successor(&old) {
-        Some(Successor::Is(new)) => format!("{old} is a command of the Client SDK 3 tools; here, use: {new}"),
-        Some(Successor::Gone(instead)) => format!("{old} is a command of the Client SDK 3 tools; {instead}"),
-        None => return error,
-    };
-    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    if let Some(tip) = successor_tip(&error) {
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    }
     error
+}
+
+fn successor_tip(error: &clap::Error) -> Option<String> {
+    let old = error.get(ContextKind::InvalidSubcommand)?.to_string();
+    Some(match successor(&old)? {
+        Successor::Is(new) => format!("{old} is a command of the Client SDK 3 tools; here, use: {new}"),
+        Successor::Gone(instead) => format!("{old} is a command of the Client SDK 3 tools; {instead}"),
+    })
 }

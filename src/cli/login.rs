@@ -1,5 +1,7 @@
 //! `login` and `logout`.
 
+use std::env;
+
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -9,6 +11,7 @@ use super::session::Session;
 use super::token_file::{self, DigestFile};
 use crate::common::{nearest_to_lockout, tries_left};
 use crate::foreign::shown;
+use crate::outcome::Effect;
 use client::{Connection, Error};
 use protocol::second_factor::{Purpose, SignedDigests};
 use protocol::session;
@@ -84,9 +87,18 @@ enum SecondFactor {
 }
 
 impl Login {
+    /// Returns the password in `CLOUDHSM_PIN`, if the line has none and the variable is this user's.
+    pub(super) fn pin(&self) -> Option<Secret> {
+        let pin = Secret::new(env::var("CLOUDHSM_PIN").ok()?);
+        let (name, password) = pin.expose().split_once(':')?;
+        (self.password.is_none() && name.eq_ignore_ascii_case(&self.username))
+            .then(|| Secret::new(password.to_owned()))
+    }
+
     pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
         session.connect()?;
-        let password = password::known(session, self.password)?;
+        let pin = self.pin().filter(|_| session.takes_pin);
+        let password = password::known(session, self.password.or(pin))?;
         let signed = match self.second_factor {
             None => None,
             Some(SecondFactor::MfaTokenSign { token }) => {
@@ -95,12 +107,28 @@ impl Login {
                 Some(DigestFile::load(&file)?.signed()?)
             }
         };
+        session.result.account(Effect::LoggedIn, self.role.user_type(), &self.username, &password);
         log_in(session, self.role.user_type(), &self.username, password, signed)?;
         done(User::new(&self.username, self.role.user_type()))
     }
 }
 
 impl Session<'_> {
+    /// Logs in to a cluster if `CLOUDHSM_ROLE` and `CLOUDHSM_PIN` are set, each with this prefix.
+    ///
+    /// # Errors
+    ///
+    /// If they name no user who can log in.
+    pub fn log_in_by_environment(&mut self, prefix: &str, cluster: Option<&str>) -> Result<(), Failure> {
+        let variable =
+            |name: &str| env::var(format!("{prefix}{name}")).ok().filter(|value| !value.is_empty());
+        let Some((role, pin)) = variable("CLOUDHSM_ROLE").zip(variable("CLOUDHSM_PIN")) else {
+            return Ok(());
+        };
+        self.choose(cluster)?;
+        self.log_in_by(&role, &Secret::new(pin))
+    }
+
     /// Logs in for a single command, by the values of `CLOUDHSM_ROLE` and `CLOUDHSM_PIN`.
     ///
     /// # Errors

@@ -29,6 +29,7 @@ use clap::Subcommand;
 pub use answer::{Answer, Failure, text};
 pub use language::language;
 pub use line::{Line, LineCommand, read, with_successor};
+pub(crate) use line::{is_command, is_login_by_pin, parse};
 pub use session::{Account, Member, Session};
 
 /// A command, as it stands behind the program's name or on a line of a session.

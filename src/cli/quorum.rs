@@ -187,6 +187,7 @@ enum Row {
 }
 
 fn list(session: &mut Session<'_>) -> Answer {
+    session.result.measured("token-timeout-seconds");
     let mut found: BTreeMap<_, BTreeMap<usize, Vec<TokenRow>>> = BTreeMap::new();
     for (number, rows) in session.ask_all(ListTokens)? {
         for row in rows.into_iter().filter(|row| row.validity > 0) {

@@ -7,6 +7,7 @@ use tokio::runtime::Runtime;
 
 use super::answer::Failure;
 use crate::console::Console;
+use crate::outcome::CommandResult;
 use crate::waiting::watched;
 use client::cluster::{Dial, LoggedIn};
 use client::interrupt::Interrupt;
@@ -30,6 +31,10 @@ pub struct Session<'a> {
     pub(crate) interrupt: Interrupt,
     /// The HSMs without which users, quorum values and mutual TLS are not changed.
     pub coverage: Coverage,
+    /// Whether `CLOUDHSM_PIN` has the password for a `login` of its user.
+    pub(crate) takes_pin: bool,
+    /// What the current command has done so far.
+    pub(crate) result: CommandResult,
     place: Place,
     others: Vec<Place>,
     runtime: Rc<Runtime>,
@@ -84,7 +89,17 @@ impl<'a> Session<'a> {
             .map(|(id, settings)| Place { id, cluster: Client::new(settings).connection(interrupt.clone()) });
         let place = places.next().ok_or_else(|| Failure::new("No cluster is configured"))?;
         let others = places.collect();
-        let mut session = Self { console, interrupt, coverage: Coverage::All, place, others, runtime, usual };
+        let mut session = Self {
+            console,
+            interrupt,
+            coverage: Coverage::All,
+            takes_pin: false,
+            result: CommandResult::default(),
+            place,
+            others,
+            runtime,
+            usual,
+        };
         if session.usual.is_some() {
             session.choose(None)?;
         }

@@ -16,6 +16,7 @@ use super::{COMMANDS, Command, Outcome, Stop, Tally};
 use crate::command::{Known, PROMPTED, Usage};
 use crate::common::GotToken;
 use crate::console::{Console, Input};
+use crate::outcome::ErrorKind;
 use crate::session::SessionCore;
 use client::cluster::{Answer, Cluster, Dial, Question, Reconnected, Server, Unaskable};
 use client::interrupt::Interrupt;
@@ -219,7 +220,7 @@ impl<'a> Session<'a> {
             Ok(action) => action.run(self).err(),
             Err(usage) => {
                 self.console.print(&format!("{name} failed: {usage}\nSyntax: {}\n", command.syntax()));
-                self.console.blame(&format!("{name} failed: {usage}"));
+                self.fail(ErrorKind::Usage, &format!("{name} failed: {usage}"));
                 return Outcome::Failed;
             }
         };
@@ -227,7 +228,7 @@ impl<'a> Session<'a> {
         self.console.print(&stop.text(name));
         let outcome = self.tally.refine(stop.outcome(), &self.scope());
         for line in blame(name, &stop, outcome, &self.tally) {
-            self.console.blame(&line);
+            self.fail(ErrorKind::Execution, &line);
         }
         if matches!(stop, Stop::Unchanged) {
             self.console.hint(NOTHING_CHANGED);

@@ -19,6 +19,7 @@ pub use argument::{Argument, Kind, Need, PROMPT};
 pub use given::{Given, HELP, Usage};
 pub use known::Known;
 pub use lookup::Unknown;
+pub(crate) use unknown::is_like_secret;
 
 use protocol::quorum::Service;
 use protocol::{Access, Operation};

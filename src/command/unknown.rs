@@ -7,7 +7,7 @@ use super::lookup::LONGEST;
 
 /// Whether a name may be meant for a command with a password, of this tool or of the console, where passwords have no
 /// flag.
-pub(super) fn is_like_secret(name: &str) -> bool {
+pub(crate) fn is_like_secret(name: &str) -> bool {
     if name.len() > LONGEST {
         return true;
     }

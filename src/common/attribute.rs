@@ -27,3 +27,9 @@ pub(crate) fn in_lines(digits: &str) -> String {
     let lines: Vec<String> = characters.chunks(80).map(|line| line.iter().collect()).collect();
     lines.join("\n")
 }
+
+/// Returns the attributes of a key that follow from its random value, each with a name for a transcript's wildcard.
+pub(crate) fn random_attributes(key: &Attributes) -> impl Iterator<Item = (&'static str, Attribute, Value)> {
+    let random = [("kcv", Attribute::Kcv), ("modulus", Attribute::Modulus)];
+    random.into_iter().filter_map(|(name, attribute)| Some((name, attribute, printed(key, attribute)?)))
+}

@@ -10,7 +10,7 @@ mod output_file;
 mod reason;
 
 pub(crate) use approvals::{Approvals, GotToken};
-pub(crate) use attribute::{in_lines, printed};
+pub(crate) use attribute::{in_lines, printed, random_attributes};
 pub(crate) use certificate::certificate_kind;
 pub(crate) use hsm_info::hsm_info;
 pub(crate) use key_text::too_long;

@@ -24,7 +24,7 @@ impl Verdict {
     pub(super) fn ended(self, text: String) -> Printed {
         match self {
             Self::Pass => Ok(text),
-            Self::Fail => Err(Stop::Failed(text)),
+            Self::Fail => Err(Stop::Reported { reason: self.line().trim().to_owned(), text }),
         }
     }
 

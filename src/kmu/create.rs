@@ -2,8 +2,8 @@
 
 use super::attest::{AsExpected, Verdict, attest};
 use super::frame::line;
-use super::stop::ended;
 use super::{Build, Code, Printed, Session, State, Stop};
+use crate::outcome::Effect;
 use client::ask::NotDone;
 use client::keys::{Copies, Created, NotCreated, Progress, Reach, create as create_keys};
 use protocol::Operation;
@@ -42,6 +42,7 @@ pub(super) fn create<O: Operation>(
         create_keys(cluster, makers, operation, handles, reach, &mut report).await
     });
     let Created { handles, copies } = created.map_err(|reason| not_created(session, call, reason))?;
+    session.result.effects.extend(handles.iter().copied().map(Effect::KeyCreated));
     session.note_copies(&copies);
     let (states, holders) = (states(&copies), copies.holders());
     let verdict = conditions.attested.map(|expected| attest(session, &holders, &handles, expected));
@@ -50,8 +51,9 @@ pub(super) fn create<O: Operation>(
     // The result is the original's: the key is there. But a script must learn that a node lacks it, or that there is no
     // proof.
     match verdict {
-        Some(Verdict::Fail) => Err(Stop::Failed(text)),
-        Some(Verdict::Pass) | None => ended(Code::of_all(&states), text),
+        Some(Verdict::Fail) => Verdict::Fail.ended(text),
+        Some(Verdict::Pass) | None if Code::of_all(&states) == Code::SUCCESS => Ok(text),
+        Some(Verdict::Pass) | None => Err(Stop::of_nodes(&states, text)),
     }
 }
 
@@ -87,7 +89,7 @@ fn progress_lines(build: Build, call: &str, reach: Reach, progress: &Progress<'_
 
 fn not_created(session: &mut Session<'_>, call: &str, reason: NotCreated) -> Stop {
     let build = session.build;
-    let (mut text, hints): (String, Vec<String>) = match reason {
+    let (code, mut text, hints): (Code, String, Vec<String>) = match reason {
         NotCreated::NotMade(reason) => {
             let states = session.note_not_done(&reason);
             let in_doubt = states.iter().filter(|(_, code)| *code == Code::UNKNOWN_OUTCOME);
@@ -95,6 +97,7 @@ fn not_created(session: &mut Session<'_>, call: &str, reason: NotCreated) -> Sto
                 format!("If node id {node} did this, findKey lists a key that no other node has")
             };
             (
+                Code::of_none(&states),
                 build.returned(call, Code::of_none(&states)) + &build.status(&states),
                 in_doubt.map(hint).collect(),
             )
@@ -106,15 +109,16 @@ fn not_created(session: &mut Session<'_>, call: &str, reason: NotCreated) -> Sto
                 format!("Key handle {handle} may be left on node id {node}; deleteKey -k {handle} removes it")
             };
             let text = build.returned("DeleteKey", Code::of_all(&states)) + &build.status(&states);
-            (text, left.into_iter().map(hint).collect())
+            (Code::of_all(&self::states(&copies)), text, left.into_iter().map(hint).collect())
         }
     };
     hints.iter().for_each(|hint| text.push_str(&line(hint)));
-    Stop::Failed(text)
+    Stop::returned(code, text)
 }
 
 /// Ends a command because no node did what one of them had to do.
 pub(super) fn not_done(session: &mut Session<'_>, call: &str, reason: &NotDone) -> Stop {
     let states = session.note_not_done(reason);
-    Stop::Failed(session.build.returned(call, Code::of_none(&states)) + &session.build.status(&states))
+    let code = Code::of_none(&states);
+    Stop::returned(code, session.build.returned(call, code) + &session.build.status(&states))
 }

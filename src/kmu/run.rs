@@ -5,7 +5,7 @@ use super::blame::blame;
 use super::commands::help::{list, page};
 use super::{COMMANDS, Session};
 use crate::command::{Usage, split};
-use crate::outcome::Outcome;
+use crate::outcome::{ErrorKind, Outcome};
 
 /// Runs a line. An unknown command is named above the list of commands; wrong arguments print the command's page.
 pub fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
@@ -29,7 +29,7 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
             // The original prints only the list, and a log does not say what failed.
             let line = COMMANDS.redact(line.trim_ascii());
             session.console.list(&format!("\n\tError: Unknown command: {line}\n{}", list()));
-            session.console.blame(&unknown.without_word());
+            session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
             return Outcome::Failed;
         }
     };
@@ -42,17 +42,15 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
             }
             return match action.run(session) {
                 Ok(text) => {
-                    session.log.note_handles(&text);
                     session.console.list(&text);
                     Outcome::Done
                 }
                 Err(stop) => {
+                    let blame = blame(command.name, session, &stop);
                     let (outcome, text) = (stop.outcome(), stop.into_text());
-                    session.log.note_handles(&text);
                     session.print(&text);
                     if outcome == Outcome::Failed {
-                        let blame = blame(command.name, session, &text);
-                        session.console.blame(&blame);
+                        session.fail(ErrorKind::Execution, &blame);
                     }
                     if let Some(advice) = advice(session, command, arguments) {
                         session.console.hint(&advice);
@@ -65,7 +63,7 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
     };
     if usage != Usage::Asked {
         session.print(&format!("\n\tError: {usage}\n"));
-        session.console.blame(&format!("{} failed: {usage}", command.name));
+        session.fail(ErrorKind::Usage, &format!("{} failed: {usage}", command.name));
     }
     session.print(&page(command));
     if usage == Usage::Asked { Outcome::Done } else { Outcome::Failed }

@@ -177,7 +177,7 @@ impl WantedMinimum {
 
 /// Refuses a kind of key that no HSM makes, without asking one.
 pub(super) fn not_allowed(session: &Session<'_>, call: &str, code: Code) -> Printed {
-    Err(Stop::Failed(session.build.returned(call, code)))
+    Err(Stop::returned(code, session.build.returned(call, code)))
 }
 
 /// The line that reports a new pair.

@@ -1,10 +1,10 @@
 //! `cloudhsm-cli` as a shell.
 
 use super::Shell;
-use crate::cli::{Command, Failure, Line, LineCommand, Session, read, text};
+use crate::cli::{Command, Failure, Line, LineCommand, Session, parse, text};
 use crate::console::{Console, Input};
 use crate::foreign::escaped;
-use crate::outcome::Outcome;
+use crate::outcome::{CommandResult, ErrorKind, Outcome};
 use client::Coverage;
 
 impl Shell for Session<'_> {
@@ -30,7 +30,7 @@ impl Shell for Session<'_> {
         if line.trim().is_empty() {
             return Outcome::Done;
         }
-        match read(&line) {
+        match parse(&line) {
             Ok(Line { command: LineCommand::Quit, .. }) => Outcome::Quit,
             Ok(Line { command: LineCommand::Command(command), cluster_id, allow_unreachable }) => {
                 let usual = self.coverage;
@@ -39,22 +39,29 @@ impl Shell for Session<'_> {
                 self.coverage = usual;
                 outcome
             }
-            Err((is_help, text)) => {
+            Err(error) if error.is_help => {
+                self.console.print(&error.text);
+                Outcome::Done
+            }
+            Err(error) => {
                 // Other programs read nothing but answers.
-                let is_shown = is_help || !self.console.prints_only_answers();
+                let is_shown = !self.console.prints_only_answers();
                 if is_shown {
-                    self.console.print(&text);
+                    self.console.print(&error.text);
                 }
-                if !is_help {
-                    self.console.blame(text.lines().next().unwrap_or_default());
-                    let tip = text.lines().rev().find_map(|line| line.trim_start().strip_prefix("tip: "));
-                    if let Some(tip) = tip.filter(|tip| tip.contains("SDK 3") && !is_shown) {
-                        self.console.hint(tip);
-                    }
+                let summary = error.summary();
+                self.console.blame(&summary.message);
+                self.result.error = Some(summary);
+                if let Some(tip) = error.successor.filter(|_| !is_shown) {
+                    self.console.hint(&tip);
                 }
-                if is_help { Outcome::Done } else { Outcome::Failed }
+                Outcome::Failed
             }
         }
+    }
+
+    fn take_result(&mut self, outcome: Outcome) -> CommandResult {
+        self.result.finish(outcome)
     }
 
     fn say_goodbye(&mut self) {
@@ -71,6 +78,7 @@ impl Session<'_> {
     /// Prints why a command failed.
     pub fn fail(&mut self, why: Failure) -> Outcome {
         tracing::warn!("command failed: {}", escaped(&why.0));
+        self.result.fail(ErrorKind::Execution, &format!("the command failed: {}", escaped(&why.0)));
         self.console.print(&text(&Err(why)));
         Outcome::Failed
     }

@@ -5,7 +5,7 @@ use super::stray::{self, Prompt};
 use crate::cmu::{COMMANDS, Session};
 use crate::command::split;
 use crate::console::{Console, Input};
-use crate::outcome::Outcome;
+use crate::outcome::{CommandResult, ErrorKind, Outcome};
 
 impl Shell for Session<'_> {
     fn prompt(&self) -> String {
@@ -41,7 +41,7 @@ impl Shell for Session<'_> {
             }
             Err(unknown) => {
                 self.console.print(&format!("{unknown}\n"));
-                self.console.blame(&unknown.without_word());
+                self.fail(ErrorKind::UnknownCommand, &unknown.without_word());
                 if let Some(advice) =
                     stray::advice(word, Prompt::Console).or_else(|| stray::from_cli(line, Prompt::Console))
                 {
@@ -52,6 +52,10 @@ impl Shell for Session<'_> {
         };
         self.record(name, line, outcome);
         outcome
+    }
+
+    fn take_result(&mut self, outcome: Outcome) -> CommandResult {
+        self.result.finish(outcome)
     }
 
     fn skip_line(&mut self) {

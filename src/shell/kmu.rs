@@ -5,7 +5,7 @@ use super::stray::{self, Prompt};
 use crate::command::split;
 use crate::console::Console;
 use crate::kmu::{COMMANDS, Session, run_line};
-use crate::outcome::Outcome;
+use crate::outcome::{CommandResult, Outcome};
 
 impl Shell for Session<'_> {
     fn prompt(&self) -> String {
@@ -30,6 +30,10 @@ impl Shell for Session<'_> {
             self.console.hint(&advice);
         }
         outcome
+    }
+
+    fn take_result(&mut self, outcome: Outcome) -> CommandResult {
+        self.result.finish(outcome)
     }
 
     /// The original prints nothing.

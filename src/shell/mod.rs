@@ -6,6 +6,7 @@ mod cli;
 mod cmu;
 mod ended;
 mod kmu;
+mod masked;
 mod startup;
 mod stray;
 mod tool;
@@ -14,9 +15,10 @@ use clap::ValueEnum;
 
 pub use crate::cmu::Unreachable;
 use crate::console::{Console, Input};
-use crate::outcome::Outcome;
+use crate::outcome::{CommandResult, Outcome};
 
 pub use ended::{Ended, Operator, code};
+pub(crate) use masked::masked;
 pub use startup::start_up;
 pub use stray::{Prompt, for_command_line};
 pub use tool::Tool;
@@ -40,6 +42,11 @@ pub trait Shell {
     /// Runs one line.
     fn run_line(&mut self, line: &str) -> Outcome;
 
+    /// Returns the result of the line that has just ended like this.
+    fn take_result(&mut self, outcome: Outcome) -> CommandResult {
+        CommandResult { outcome, ..CommandResult::default() }
+    }
+
     /// Called when a line was abandoned or is not valid text, so that it is still accounted for.
     fn skip_line(&mut self) {}
 
@@ -55,10 +62,29 @@ pub enum OnError {
     Continue,
 }
 
+/// What an observer of a session learns.
+pub enum Event {
+    /// A line has run.
+    Ran(CommandResult),
+    /// No command follows, and the tool is about to disconnect.
+    Ending,
+}
+
 /// Runs commands until one ends the session or the input ends, then disconnects.
 pub fn run(shell: &mut (impl Shell + ?Sized), on_error: OnError) -> Ended {
+    run_observed(shell, on_error, drop)
+}
+
+/// As [`run`], and hands the result of each command to `observe`.
+pub fn run_observed(
+    shell: &mut (impl Shell + ?Sized),
+    on_error: OnError,
+    mut observe: impl FnMut(Event),
+) -> Ended {
     let mut ended = Ended::AllDone;
-    while let Some(outcome) = step(shell) {
+    while let Some(result) = next_result(shell) {
+        let outcome = result.outcome;
+        observe(Event::Ran(result));
         let Some(this) = Ended::after(outcome) else { break };
         ended = ended.max(this);
         // The operator allows that servers are missing.
@@ -66,6 +92,7 @@ pub fn run(shell: &mut (impl Shell + ?Sized), on_error: OnError) -> Ended {
             break;
         }
     }
+    observe(Event::Ending);
     shell.say_goodbye();
     match shell.console().ended_by() {
         Some(signal) => Ended::Interrupted(signal),
@@ -76,6 +103,16 @@ pub fn run(shell: &mut (impl Shell + ?Sized), on_error: OnError) -> Ended {
 
 /// Shows the prompt, reads a line and runs it; `None` at the end of input.
 pub fn step(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
+    next_result(shell).map(|result| result.outcome)
+}
+
+/// As [`step`], with all that the command did.
+pub fn next_result(shell: &mut (impl Shell + ?Sized)) -> Option<CommandResult> {
+    let outcome = read_and_run(shell)?;
+    Some(shell.take_result(outcome))
+}
+
+fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
     shell.begin();
     let prompt = shell.prompt();
     let (above, prompt) = prompt.split_at(prompt.rfind('\n').map_or(0, |end| end.saturating_add(1)));

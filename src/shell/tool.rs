@@ -2,6 +2,7 @@
 
 use crate::command::{Table, split};
 use crate::console::{IsAnswer, Redact};
+use crate::outcome::{CommandError, ErrorKind};
 use crate::{cli, cmu, kmu};
 
 /// A program with a prompt.
@@ -42,13 +43,33 @@ impl Tool {
         }
     }
 
+    /// Returns the tool that accepts a line, or else the one whose command the line names.
+    pub(crate) fn intended(line: &str) -> Option<Self> {
+        let (word, arguments) = split(line)?;
+        let has_command =
+            |tool: &Self| tool.command(line).is_some() || *tool == Self::Cli && cli::is_command(word);
+        let tools: Vec<Self> = Self::ALL.into_iter().filter(has_command).collect();
+        let style = match arguments.split_whitespace().next().unwrap_or_default() {
+            _ if cli::is_command(word) && (word != "login" || arguments.contains("--")) => Self::Cli,
+            first if first.starts_with('-') => Self::Keys,
+            _ => Self::Console,
+        };
+        let accepting = || tools.iter().find(|tool| tools.len() == 1 || tool.accepts(line));
+        accepting().or(tools.iter().find(|tool| **tool == style)).or(tools.first()).copied()
+    }
+
     /// Whether the line is one of its commands, with valid arguments.
     #[must_use]
     pub fn accepts(self, line: &str) -> bool {
+        self.validate(line).is_ok()
+    }
+
+    /// Fails with the tool's own reason if the line is not one of its commands, with valid arguments.
+    pub(crate) fn validate(self, line: &str) -> Result<(), CommandError> {
         match self {
-            Self::Console => accepts(cmu::COMMANDS, line),
-            Self::Keys => accepts(kmu::COMMANDS, line),
-            Self::Cli => cli::read(line).is_ok(),
+            Self::Console => validate(cmu::COMMANDS, line),
+            Self::Keys => validate(kmu::COMMANDS, line),
+            Self::Cli => cli::parse(line).map(drop).map_err(|error| error.summary()),
         }
     }
 
@@ -70,11 +91,6 @@ impl Tool {
         }
     }
 
-    /// Returns a line of any tool, valid or not, without its passwords.
-    pub(crate) fn masked(line: &str) -> String {
-        Self::of(line).redact()(line)
-    }
-
     pub(crate) fn is_answer(self) -> IsAnswer {
         match self {
             Self::Console => cmu::is_answer,
@@ -86,7 +102,11 @@ impl Tool {
 /// How many lines decide. A script can have a million, and clap takes a millisecond for each.
 const SAMPLE: usize = 100;
 
-fn accepts<A: ?Sized>(table: &Table<A>, line: &str) -> bool {
-    let Some((word, arguments)) = split(line) else { return false };
-    table.find(word).is_ok_and(|command| table.read(command, arguments).is_ok())
+fn validate<A: ?Sized>(table: &Table<A>, line: &str) -> Result<(), CommandError> {
+    let (word, arguments) = split(line).unwrap_or_default();
+    let error = |kind, message| CommandError { kind, message };
+    let command =
+        table.find(word).map_err(|unknown| error(ErrorKind::UnknownCommand, unknown.without_word()))?;
+    let read = table.read(command, arguments);
+    read.map(drop).map_err(|usage| error(ErrorKind::Usage, format!("{} failed: {usage}", command.name)))
 }

@@ -2,7 +2,7 @@
 
 use super::{Site, TestbedError};
 use crate::dev::TypeArguments;
-use crate::shell::Tool;
+use crate::shell::{Tool, masked};
 use hsmd::faults::Direction;
 
 /// An instruction for the testbed.
@@ -13,6 +13,8 @@ pub(crate) enum Directive<'a> {
     Fault(Direction),
     /// `setup createUser CU alice crypto123`
     Setup(&'a str),
+    /// `file public.pem`
+    File(&'a str),
     /// `clone 2`
     Clone(u32),
     /// `tool key_mgmt_util`, `tool key_mgmt_util on clone`
@@ -20,12 +22,13 @@ pub(crate) enum Directive<'a> {
 }
 
 /// The first word of each directive, and the form of the whole.
-const FORMS: [(&str, &str); 6] = [
+const FORMS: [(&str, &str); 7] = [
     ("server", "server N FAULT; `hsmd fault --help` lists the faults"),
     ("clock", "clock +N minutes, hours or days"),
     ("setup", "setup COMMAND"),
     ("cluster", "cluster N [hsm1.medium | hsm2m.medium FIPS | hsm2m.medium NON_FIPS]"),
     ("clone", "clone N"),
+    ("file", "file PATH"),
     ("tool", "tool cloudhsm_mgmt_util | key_mgmt_util | cloudhsm-cli [on original | on clone]"),
 ];
 
@@ -61,6 +64,7 @@ impl<'a> Directive<'a> {
         Some(match text.split_whitespace().collect::<Vec<_>>().as_slice() {
             ["setup", _, ..] => Self::Setup(text.trim_start().strip_prefix("setup")?.trim()),
             ["cluster", nodes, kind @ ..] => Self::Cluster(nodes.parse().ok()?, TypeArguments::parse(kind)?),
+            ["file", _, ..] => Self::File(text.trim_start().strip_prefix("file")?.trim()),
             ["clone", nodes] => Self::Clone(nodes.parse().ok()?),
             ["tool", name] => Self::Tool(Tool::named(name)?, None),
             ["tool", name, "on", "original"] => Self::Tool(Tool::named(name)?, Some(Site::Original)),
@@ -73,7 +77,10 @@ impl<'a> Directive<'a> {
     pub(crate) fn redacted(line: &str) -> String {
         let Some(text) = directive(line) else { return line.to_owned() };
         match Directive::parse(text) {
-            Ok(Directive::Setup(command)) => format!("#! setup {}", Tool::masked(command)),
+            Ok(Directive::Setup(command)) => {
+                let tool = Tool::intended(command).unwrap_or(Tool::Console);
+                format!("#! setup {}", masked(&tool.redact()(command)))
+            }
             Ok(_) => line.to_owned(),
             Err(_) => {
                 let mut words = text.split_whitespace().peekable();

@@ -36,8 +36,8 @@ pub enum TestbedError {
     SecondClone,
     #[error("there is no clone; `#! clone N` creates one")]
     NoClone,
-    #[error("not a valid command of cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli")]
-    NoSetupCommand,
+    #[error("not a valid command of {0}: {1}")]
+    InvalidSetup(&'static str, String),
     #[error("a set-up runs without server mode")]
     ServerMode,
     #[error("the set-up command failed:\n{0}")]

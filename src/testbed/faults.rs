@@ -4,7 +4,7 @@ use std::process;
 
 use super::{Testbed, TestbedError};
 use crate::shell::Tool;
-use hsmd::faults::{self, Direction, FaultId, What};
+use hsmd::faults::{self, Direction, FaultId, Injector, What};
 
 /// A fault that may wait in vain for a request or a connection.
 pub(super) struct Injected {
@@ -26,6 +26,15 @@ impl Testbed {
             self.injectors.borrow().iter().flat_map(|hsm| hsm.unfired().unwrap_or_default()).collect();
         let is_unfired = |it: &&Injected| unfired.iter().filter(|id| **id == it.id).count() == it.servers;
         injected.iter().filter(is_unfired).map(|it| it.fault.clone()).collect()
+    }
+
+    /// Notes that no tool is connected. HSMs that nobody else uses drop its logins and session keys now, and not a moment
+    /// later, when the next session might still see them.
+    pub(super) fn end_session(&self) {
+        self.tool.set(None);
+        if self.template.borrow().is_some() {
+            self.injectors.borrow().iter().for_each(Injector::close_connections);
+        }
     }
 
     /// The clone's servers are numbered after the original's.

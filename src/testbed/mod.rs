@@ -4,6 +4,7 @@
 mod directive;
 mod error;
 mod faults;
+mod file;
 mod piped;
 mod programs;
 mod session;
@@ -19,6 +20,7 @@ use tempfile::TempDir;
 use crate::dev::{Dev, DevError, TypeArguments, temporary_directory};
 use crate::shell::Tool;
 use client::cluster::Dial;
+use files::Protection;
 use hsm::Hsm;
 use hsmd::engine::Violations;
 use hsmd::faults::{CLONE_DIRECTORY, Injector};
@@ -26,7 +28,9 @@ use hsmd::provisioning::backup::Backup;
 
 pub(crate) use directive::{Directive, directive};
 pub use error::TestbedError;
+pub(crate) use file::{ShownFile, is_encoded};
 pub use piped::{Driver, Piped};
+pub(crate) use session::PinUse;
 pub use session::{SessionOptions, Site};
 pub use setup::Setup;
 pub use start::{ClusterPlan, Preparation, Storage};
@@ -51,6 +55,8 @@ pub struct Testbed {
     /// The tool that is connected now.
     tool: Cell<Option<Tool>>,
     accounts: RefCell<setup::Accounts>,
+    /// Keeps the keys of a throw-away cluster from replacing the user's files.
+    protection: Protection,
 }
 
 impl Testbed {
@@ -69,6 +75,7 @@ impl Testbed {
             home: None,
             tool: Cell::default(),
             accounts: RefCell::default(),
+            protection: Protection::current(),
         }
     }
 
@@ -76,6 +83,11 @@ impl Testbed {
     #[must_use]
     pub fn dev(&self) -> Option<&Dev> {
         self.dev.as_ref()
+    }
+
+    /// Returns whether the HSMs are those of a configuration, which keep their keys from run to run.
+    pub(crate) fn is_configured(&self) -> bool {
+        self.dev.is_none() && !self.dials.is_empty()
     }
 
     /// Returns the number of HSMs in the clone, if there is one.
@@ -98,6 +110,11 @@ impl Testbed {
             Directive::Tool(..) => Ok(()),
             Directive::Cluster(nodes, kind) => self.must_be(nodes, kind),
             Directive::Clone(nodes) => self.create_clone(nodes),
+            // Only a transcript can compare it.
+            Directive::File(path) => {
+                crate::console::report(ShownFile::read(path)?.text.trim_end());
+                Ok(())
+            }
             Directive::Setup(line) => self.set_up_line(line),
             Directive::Fault(fault) => self.inject(&fault),
         }
@@ -110,8 +127,14 @@ impl Testbed {
         }
     }
 
+    /// Returns whether this is a test cluster, and not that of an ordinary configuration.
+    #[must_use]
+    pub fn obeys_directives(&self) -> bool {
+        !self.injectors.borrow().is_empty()
+    }
+
     fn must_obey(&self) -> Result<(), TestbedError> {
-        if self.injectors.borrow().is_empty() { Err(TestbedError::NotDevelopment) } else { Ok(()) }
+        if self.obeys_directives() { Ok(()) } else { Err(TestbedError::NotDevelopment) }
     }
 
     /// A configuration is the user's explicit choice, and the output will show whether its HSMs are like the stated ones.

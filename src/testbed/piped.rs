@@ -74,11 +74,14 @@ impl Piped {
         let mut worst = 0;
         loop {
             testbed.tool.set(Some(tool));
-            let ended = if tool == *own {
-                own_session(console, testbed, site.get())?
-            } else {
-                self.other_session(tool, console, options)?
-            };
+            let ended = testbed.protection.apply(|| {
+                if tool == *own {
+                    own_session(console, testbed, site.get())
+                } else {
+                    self.other_session(tool, console, options)
+                }
+            })?;
+            testbed.end_session();
             worst = code::worse(worst, ended);
             match stop.take() {
                 Some(Stop::Failed(reason)) => return Err(reason),
@@ -95,6 +98,9 @@ impl Piped {
     /// Stops the testbed as [`Testbed::stop`] does.
     pub fn stop(self, gives_up: impl Fn() -> bool) {
         if let Some(listener) = Rc::into_inner(self.0) {
+            for fault in listener.testbed.unfired() {
+                console::report(&format!("{}: warning: never fired: {fault}", listener.own.name()));
+            }
             listener.testbed.stop(gives_up);
         }
     }
@@ -155,7 +161,7 @@ impl Listener {
                 console::report(&format!("FAULT ON PURPOSE: {fault}"));
                 Ok(None)
             }
-            Directive::Fault(_) | Directive::Cluster(..) | Directive::Setup(_) => {
+            Directive::Fault(_) | Directive::File(_) | Directive::Cluster(..) | Directive::Setup(_) => {
                 self.testbed.obey(text).map(|()| None)
             }
         }
@@ -164,7 +170,7 @@ impl Listener {
     fn ends_script(&self, error: &TestbedError) -> bool {
         let is_comment = match error {
             TestbedError::NoDirective | TestbedError::NotDevelopment => true,
-            TestbedError::Malformed(_) => self.testbed.must_obey().is_err(),
+            TestbedError::Malformed(_) => !self.testbed.obeys_directives(),
             _ => false,
         };
         !is_comment && self.driver != Driver::Person

@@ -6,7 +6,8 @@ use tokio::runtime::Builder;
 
 use super::{Testbed, TestbedError};
 use crate::cmu::{Caution, OnRefusal};
-use crate::console::Console;
+use crate::console::{self, Console};
+use crate::outcome::Outcome;
 use crate::shell::{self, OnError, Shell, Tool, Unreachable};
 use crate::{cli, cmu, kmu};
 use client::Settings;
@@ -23,6 +24,17 @@ pub struct SessionOptions {
     pub on_error: OnError,
     pub unreachable: Unreachable,
     pub limits: Limits,
+}
+
+/// What a session of `cloudhsm-cli` does with `CLOUDHSM_PIN`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PinUse {
+    /// Nothing, as in `cloudhsm-cli interactive`.
+    Ignored,
+    /// It has the password for a `login` of its user.
+    ForLogin,
+    /// With `CLOUDHSM_ROLE`, it logs in before the first command, as it does for a single command.
+    AtStart,
 }
 
 impl Default for SessionOptions {
@@ -66,16 +78,32 @@ pub(super) struct Sites {
 
 impl Testbed {
     /// Starts a session, and hands it to `work`; `None` if the tool gave up at startup.
-    pub(crate) fn session<T>(
+    ///
+    /// # Errors
+    ///
+    /// If the session is for a clone, and there is none.
+    pub fn session<T>(
         &self,
-        (tool, site): (Tool, Option<Site>),
+        target: (Tool, Option<Site>),
         console: &mut dyn Console,
         options: SessionOptions,
         work: impl FnOnce(Option<&mut dyn Shell>) -> T,
     ) -> Result<T, TestbedError> {
+        self.session_with_pin(target, console, options, PinUse::Ignored, work)
+    }
+
+    /// As [`session`](Self::session), and lets `cloudhsm-cli` log in with `CLOUDHSM_PIN`.
+    pub(crate) fn session_with_pin<T>(
+        &self,
+        (tool, site): (Tool, Option<Site>),
+        console: &mut dyn Console,
+        options: SessionOptions,
+        pin: PinUse,
+        work: impl FnOnce(Option<&mut dyn Shell>) -> T,
+    ) -> Result<T, TestbedError> {
         self.tool.set(Some(tool));
-        let done = self.sites().session((tool, site), console, options, work);
-        self.tool.set(None);
+        let done = self.sites().session((tool, site), console, options, pin, work);
+        self.end_session();
         done
     }
 
@@ -110,10 +138,11 @@ impl Sites {
         (tool, site): (Tool, Option<Site>),
         console: &mut dyn Console,
         options: SessionOptions,
+        pin: PinUse,
         work: impl FnOnce(Option<&mut dyn Shell>) -> T,
     ) -> Result<T, TestbedError> {
-        let (runtime, interrupt) =
-            (Rc::new(Builder::new_current_thread().enable_all().build()?), Interrupt::default());
+        let runtime = Rc::new(Builder::new_current_thread().enable_all().build()?);
+        let interrupt = Interrupt::default();
         let cluster = Cluster::new(self.dials(tool, site)?, options.limits, interrupt.clone());
         Ok(match tool {
             Tool::Console => {
@@ -131,6 +160,7 @@ impl Sites {
                 let usual = Some(site.unwrap_or(Site::Original).id().to_owned());
                 let mut session =
                     cli::Session::with_settings(console, self.clusters(), usual, interrupt, runtime).ok();
+                session.iter_mut().for_each(|session| use_pin(session, pin));
                 work(session.as_mut().map(|session| session as &mut dyn Shell))
             }
         })
@@ -150,5 +180,19 @@ impl Sites {
             Some((Some(site.id().to_owned()), Settings::of_all(dials?.clone())))
         };
         sites.into_iter().filter_map(named).collect()
+    }
+}
+
+fn use_pin(session: &mut cli::Session<'_>, usage: PinUse) {
+    match usage {
+        PinUse::Ignored => {}
+        PinUse::ForLogin => session.takes_pin = true,
+        PinUse::AtStart => {
+            if let Err(failure) = session.log_in_by_environment("", None) {
+                console::report(&format!("CLOUDHSM_PIN: {failure}"));
+            }
+            // The login is no effect of the first command.
+            session.take_result(Outcome::Done);
+        }
     }
 }

@@ -3,13 +3,14 @@
 //! Each line runs in a session of its own, in whichever tool accepts it, after the set-up's last login.
 
 use std::path::Path;
-use std::{env, io, thread};
+use std::{io, thread};
 
 use super::session::Sites;
-use super::{SessionOptions, Testbed, TestbedError, directive};
+use super::{PinUse, SessionOptions, Testbed, TestbedError, directive};
 use crate::cmu::Caution;
 use crate::console::{self, EchoedBy, Script};
-use crate::shell::{self, Ended, OnError, Shell, Tool};
+use crate::outcome::{Account, Effect};
+use crate::shell::{self, Ended, Event, OnError, Shell, Tool, masked};
 use hsm::Hsm;
 use protocol::Secret;
 use protocol::user::UserType;
@@ -57,14 +58,6 @@ impl Setup {
     }
 }
 
-/// A user and a password that a line names.
-#[derive(Clone)]
-struct Account {
-    user_type: UserType,
-    name: String,
-    password: Secret,
-}
-
 /// The users that a set-up has named so far.
 #[derive(Default)]
 pub(super) struct Accounts {
@@ -72,15 +65,6 @@ pub(super) struct Accounts {
     login: Option<Account>,
     /// With their current passwords.
     created: Vec<Account>,
-}
-
-/// What a line does with its account.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Effect {
-    Login,
-    Activate,
-    Create,
-    ChangePassword,
 }
 
 impl Testbed {
@@ -115,7 +99,7 @@ impl Testbed {
         accounts
             .created
             .iter()
-            .rfind(|account| account.is(user_type, name))
+            .rfind(|account| is(account, user_type, name))
             .map(|account| account.password.clone())
     }
 
@@ -148,39 +132,51 @@ impl Testbed {
         if ["y", "yes", "quit", "exit"].iter().any(|word| line.eq_ignore_ascii_case(word)) {
             return Ok(());
         }
-        let tool = Tool::of(line);
-        if !tool.accepts(line) {
-            return Err(TestbedError::NoSetupCommand);
-        }
+        let tool = Tool::intended(line).unwrap_or(Tool::Console);
+        tool.validate(line)
+            .map_err(|error| TestbedError::InvalidSetup(tool.name(), masked(&error.message)))?;
         if tool.command(line) == Some("server") {
             return Err(TestbedError::ServerMode);
         }
-        let named = Account::in_line(tool, line);
-        let is_activation = |(effect, account): &(Effect, Account)| {
-            *effect == Effect::Activate || account.user_type == UserType::PreCo
-        };
-        if !named.as_ref().is_some_and(is_activation) {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let is_activation = words.starts_with(&["cluster", "activate"])
+            || matches!(words.as_slice(), [_, kind, ..] if UserType::parse(kind) == UserType::PreCo)
+                && tool.command(line) != Some("createUser");
+        if !is_activation {
             self.activate()?;
         }
         let mut accounts = self.accounts.borrow_mut();
-        let needs_login = !matches!(named, Some((Effect::Login, _)));
-        let login = accounts.login.as_ref().filter(|_| needs_login).and_then(|account| account.login(tool));
-        let (script, original) = (format!("{}{line}\n", login.unwrap_or_default()), self.dials.clone());
+        let is_login = tool.command(line) == Some("loginHSM") || words.first() == Some(&"login");
+        let login =
+            accounts.login.as_ref().filter(|_| !is_login).and_then(|account| login_lines(account, tool));
+        let script = format!("{}{line}\n", login.unwrap_or_default());
+        let sites = Sites { original: self.dials.clone(), clone: None };
+        let protection = self.protection.clone();
         // The directive may arrive while a command waits for the servers, where no second runtime can block.
-        let ran = thread::spawn(move || run(Sites { original, clone: None }, tool, &script)).join();
-        ran.map_err(|_| io::Error::other("the set-up crashed"))??;
-        named.into_iter().for_each(|(effect, account)| accounts.note(effect, account));
+        let ran = thread::spawn(move || protection.apply(|| run(sites, tool, &script))).join();
+        let effects = ran.map_err(|_| io::Error::other("the set-up crashed"))??;
+        effects.into_iter().for_each(|effect| accounts.note(effect));
+        if self.tool.get().is_none() {
+            self.end_session();
+        }
         Ok(())
     }
 }
 
-fn run(sites: Sites, tool: Tool, script: &str) -> Result<(), TestbedError> {
+/// Returns the effects of the script's last command.
+fn run(sites: Sites, tool: Tool, script: &str) -> Result<Vec<Effect>, TestbedError> {
     let mut printed = Vec::new();
     let mut console = Script::new(script.as_bytes(), &mut printed, tool.redact(), EchoedBy::Console);
     let options = SessionOptions { caution: Caution::Taken, ..SessionOptions::default() };
-    let work = |shell: Option<&mut dyn Shell>| shell.map(|shell| shell::run(shell, OnError::Stop));
-    if sites.session((tool, None), &mut console, options, work)? == Some(Ended::AllDone) {
-        return Ok(());
+    let mut effects = Vec::new();
+    let observe = |event| match event {
+        Event::Ran(result) => effects = result.effects,
+        Event::Ending => {}
+    };
+    let work =
+        |shell: Option<&mut dyn Shell>| shell.map(|shell| shell::run_observed(shell, OnError::Stop, observe));
+    if sites.session((tool, None), &mut console, options, PinUse::Ignored, work)? == Some(Ended::AllDone) {
+        return Ok(effects);
     }
     let printed = String::from_utf8_lossy(&printed);
     let command = tool.redact()(script.lines().last().unwrap_or_default());
@@ -189,74 +185,37 @@ fn run(sites: Sites, tool: Tool, script: &str) -> Result<(), TestbedError> {
 }
 
 impl Accounts {
-    fn note(&mut self, effect: Effect, account: Account) {
+    fn note(&mut self, effect: Effect) {
         match effect {
-            Effect::Login => self.login = Some(account),
-            Effect::Activate => {
+            Effect::LoggedIn(account) => self.login = Some(account),
+            Effect::UserCreated(account) => self.created.push(account),
+            Effect::PasswordChanged(account) if account.user_type == UserType::PreCo => {
                 self.login = Some(Account { user_type: UserType::Co, ..account });
                 self.created.extend(self.login.clone());
             }
-            Effect::Create => self.created.push(account),
-            Effect::ChangePassword => {
+            Effect::PasswordChanged(account) => {
                 let known = self.login.iter_mut().chain(&mut self.created);
                 known
-                    .filter(|known| known.is(account.user_type, &account.name))
+                    .filter(|known| is(known, account.user_type, &account.name))
                     .for_each(|known| known.clone_from(&account));
             }
+            Effect::KeyCreated(_) => {}
         }
     }
 }
 
-impl Account {
-    fn is(&self, user_type: UserType, name: &str) -> bool {
-        self.user_type == user_type && self.name.eq_ignore_ascii_case(name)
-    }
+fn is(account: &Account, user_type: UserType, name: &str) -> bool {
+    account.user_type == user_type && account.name.eq_ignore_ascii_case(name)
+}
 
-    fn in_line(tool: Tool, line: &str) -> Option<(Effect, Self)> {
-        let words: Vec<String> = match tool {
-            Tool::Cli => shlex::split(line)?,
-            Tool::Console | Tool::Keys => line.split_ascii_whitespace().map(str::to_owned).collect(),
-        };
-        let option = |name: &str| {
-            let joined = words.iter().find_map(|word| word.strip_prefix(name)?.strip_prefix('='));
-            joined.or_else(|| words.iter().skip_while(|word| *word != name).nth(1).map(String::as_str))
-        };
-        let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        let effect = match (tool.command(line), words.as_slice()) {
-            (Some("loginHSM"), _) | (None, ["login", ..]) => Effect::Login,
-            (Some("createUser"), _) | (None, ["user", "create", ..]) => Effect::Create,
-            (Some("changePswd"), _) | (None, ["user", "change-password", ..]) => Effect::ChangePassword,
-            (None, ["cluster", "activate", ..]) => Effect::Activate,
-            _ => return None,
-        };
-        let (user_type, name, password) = match (tool, words.as_slice()) {
-            (Tool::Console, [_, kind, name, "-env", variable]) => (*kind, *name, env::var(variable).ok()?),
-            (Tool::Console, [_, kind, name, "-file", path]) => {
-                (*kind, *name, files::read_line(path, 0).ok()?.0.into())
-            }
-            (Tool::Console, words) => (*words.get(1)?, *words.get(2)?, (*words.get(3)?).to_owned()),
-            (Tool::Keys, _) => (option("-u")?, option("-s")?, option("-p")?.to_owned()),
-            (Tool::Cli, _) => {
-                let kind = if option("--role") == Some("crypto-user") { "CU" } else { "CO" };
-                (kind, option("--username").unwrap_or("admin"), option("--password")?.to_owned())
-            }
-        };
-        let user_type = UserType::parse(user_type);
-        let is_activation = (effect, user_type) == (Effect::ChangePassword, UserType::PreCo);
-        let account = Self { user_type, name: name.to_owned(), password: Secret::new(password) };
-        Some((if is_activation { Effect::Activate } else { effect }, account))
-    }
-
-    /// The lines that log in with a tool; `None` if the tool is not for this user.
-    fn login(&self, tool: Tool) -> Option<String> {
-        let Self { user_type, name, password } = self;
-        let line = match (tool, user_type) {
-            (Tool::Console, _) => format!("loginHSM {user_type} {name} -hpswd"),
-            (Tool::Keys, UserType::Cu) => format!("loginHSM -u CU -s {name} -hpswd"),
-            (Tool::Cli, UserType::Cu) => format!("login --username {name} --role crypto-user"),
-            (Tool::Cli, UserType::Co) => format!("login --username {name} --role admin"),
-            (Tool::Keys | Tool::Cli, _) => return None,
-        };
-        Some(format!("{line}\n{}\n", password.expose()))
-    }
+/// Returns the lines that log in with a tool; `None` if the tool is not for this user.
+fn login_lines(Account { user_type, name, password }: &Account, tool: Tool) -> Option<String> {
+    let line = match (tool, user_type) {
+        (Tool::Console, _) => format!("loginHSM {user_type} {name} -hpswd"),
+        (Tool::Keys, UserType::Cu) => format!("loginHSM -u CU -s {name} -hpswd"),
+        (Tool::Cli, UserType::Cu) => format!("login --username {name} --role crypto-user"),
+        (Tool::Cli, UserType::Co) => format!("login --username {name} --role admin"),
+        (Tool::Keys | Tool::Cli, _) => return None,
+    };
+    Some(format!("{line}\n{}\n", password.expose()))
 }

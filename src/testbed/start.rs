@@ -10,6 +10,7 @@ use super::{Directive, Setup, Testbed, TestbedError};
 use crate::console;
 use crate::dev::{Dev, TypeArguments, temporary_directory};
 use client::cluster::Dial;
+use files::Protection;
 use hsmd::engine::Violations;
 use hsmd::faults::{CLUSTER_VARIABLE, Direction, Injector};
 
@@ -182,6 +183,7 @@ impl Testbed {
             Storage::None | Storage::ForPrograms(_) => Some(temporary_directory()?),
             Storage::Kept(_) => None,
         };
+        let protection = home.as_ref().map(|home| Protection::of_files_before(home.path())).transpose()?;
         let directory = match &storage {
             Storage::Kept(directory) => directory.clone(),
             Storage::None | Storage::ForPrograms(_) => {
@@ -194,6 +196,7 @@ impl Testbed {
         };
         let mut testbed = Self::existing(dev.dials.clone());
         testbed.injectors = dev.injectors().into();
+        testbed.protection = protection.unwrap_or_default();
         match storage {
             Storage::None => testbed.template = Some(dev.backup(&directory)?).into(),
             Storage::Kept(_) => testbed.directory = Some(directory),

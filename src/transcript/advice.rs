@@ -8,6 +8,13 @@ pub(super) fn reworded(expected: &str, printed: &str) -> String {
     pieces(printed).map(|new| old.next_if(|old| subject(old) == subject(new)).unwrap_or(new)).collect()
 }
 
+/// Returns whether this line of the text is one of the commands that its advice lists.
+pub(super) fn lists(text: &str, line: &str) -> bool {
+    pieces(text)
+        .filter(|piece| subject(piece).is_some())
+        .any(|piece| piece.lines().any(|it| it == line.trim_end()))
+}
+
 /// Such as `To repair server 1`; `None` if this is no advice.
 fn subject(piece: &str) -> Option<&str> {
     let (subject, _) = piece.split_once(',')?;

@@ -1,195 +1,171 @@
-//! Comparing what was printed with what was expected, in which a line may stand for several.
+//! Compares what was printed with what was expected.
 
-use std::borrow::Cow;
-use std::collections::HashMap;
+use std::time::{Duration, Instant};
 
-use similar::{Algorithm, DiffOp, capture_diff_slices};
+use similar::{Algorithm, DiffOp, capture_diff_slices_deadline};
 
-use super::advice::reworded;
+use super::advice;
 use super::earlier_help::with_earlier_help;
+use super::part::{Part, SHORTHAND, Strictness, expected_parts, printed_parts};
+use super::pattern::Bindings;
+use super::stable::with_joined_values;
+use crate::outcome::Unstable;
 
-/// The line that stands for [`CAUTION`].
-const SHORTHAND: &str = "[caution]\n";
-
-/// The banner before a change, trailing blanks and the blank line after it included. It is written out a second time
-/// here, so that the console's own is compared with it.
-const CAUTION: &str = "\
-*************************CAUTION********************************
-This is a CRITICAL operation, should be done on all nodes in the
-cluster. AWS does NOT synchronize these changes automatically with the \n\
-nodes on which this operation is not executed or failed, please \n\
-ensure this operation is executed on all nodes in the cluster.  \n\
-****************************************************************
-
-";
-
-/// How many expected lines with a wildcard a printed line is compared with. More would take a time that grows with the
+/// How many expected lines a printed line is compared with. More would take a time that grows with the
 /// square of the lines.
 const LOOK_AHEAD: usize = 50;
 
-/// How blanks are compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Blanks {
-    /// To the byte.
-    Exact,
-    /// Word by word.
-    AsSaved,
+/// How long the search for the shortest diff may take. A longer diff is as correct, and no verdict depends on it.
+pub(super) const DIFF_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// What becomes of some lines, each with its end.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Change {
+    /// They stay as the transcript has them.
+    Same(String),
+    /// They were expected, and not printed.
+    Removed(String),
+    /// They were printed, and not expected.
+    Added(String),
+    /// A banner was printed and not expected, and the transcript abbreviates banners.
+    AddedShorthand,
+}
+
+/// Compares the pieces of one transcript, in which a name has one value.
+pub(super) struct Comparison {
+    strictness: Strictness,
+    pub(super) bindings: Bindings,
+    /// Whether a new banner is written as its shorthand.
+    abbreviates: bool,
 }
 
 /// Takes the printed text, with the expected line in place of each line that it matches to the byte. If the expectation
 /// has the shorthand for the banner, so has the new text.
 #[must_use]
 pub fn with_wildcards(expected: &str, printed: &str) -> String {
-    merge(expected, printed, Blanks::Exact)
+    new_text(&Comparison::new(expected, Strictness::Exact).changes(expected, printed, &[]))
 }
 
-/// As [`with_wildcards`], for a file that a person has saved. A terminal makes blanks of tabs when text is copied, and
-/// editors and git hooks remove blanks at the end of lines: so lines match if their words do. Repair advice and help
-/// may have the wording of another release.
+/// As [`with_wildcards`], for a file that a person has saved: see [`Strictness::AsSaved`].
 #[must_use]
 pub fn as_saved(expected: &str, printed: &str) -> String {
-    let merged = merge(expected, printed, Blanks::AsSaved);
-    if merged == expected {
-        return merged;
-    }
-    let printed = with_earlier_help(expected, &reworded(expected, printed));
-    merge(expected, &printed, Blanks::AsSaved)
+    new_text(&Comparison::new(expected, Strictness::AsSaved).changes(expected, printed, &[]))
 }
 
-/// The words of a line, with one blank between them.
-pub(super) fn words(line: &str) -> String {
-    line.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-/// A part that is compared at once: a line, or the whole banner.
-struct Part<'t> {
-    text: &'t str,
-    /// Equal for parts that match without a wildcard.
-    key: Cow<'t, str>,
-}
-
-fn merge(expected: &str, printed: &str, blanks: Blanks) -> String {
-    let (old, new) = (parts(expected, blanks), parts(printed, blanks));
-    let is_short = old.iter().any(|part| is_shorthand(part.text, blanks));
-    let (mut text, mut values) = (String::new(), HashMap::new());
-    for op in capture_diff_slices(Algorithm::Myers, &keys(&old), &keys(&new)) {
-        let expected = old.get(op.old_range()).unwrap_or_default();
-        if let DiffOp::Equal { .. } = op {
-            expected.iter().for_each(|part| push(&mut text, part.text));
-            continue;
+/// Returns the text after the changes.
+pub(super) fn new_text(changes: &[Change]) -> String {
+    let mut text = String::new();
+    for change in changes {
+        let lines = match change {
+            Change::Same(lines) | Change::Added(lines) => lines,
+            Change::AddedShorthand => SHORTHAND,
+            Change::Removed(_) => continue,
+        };
+        // The one before may be a transcript's last line, without its end.
+        if !text.is_empty() && !text.ends_with(['\n', '\r']) {
+            text.push('\n');
         }
-        let mut patterns: Vec<&Part<'_>> =
-            expected.iter().filter(|part| part.text.contains('[')).rev().collect();
-        for part in new.get(op.new_range()).unwrap_or_default() {
-            let found =
-                patterns.iter().rev().take(LOOK_AHEAD).position(|pattern| pattern.fits(part, &mut values));
-            let pattern = found.and_then(|passed| {
-                patterns.truncate(patterns.len().saturating_sub(passed));
-                patterns.pop()
-            });
-            match pattern {
-                Some(pattern) => push(&mut text, pattern.text),
-                None if is_short && part.key == SHORTHAND => push(&mut text, SHORTHAND),
-                None => push(&mut text, part.text),
-            }
-        }
+        text.push_str(lines);
     }
     text
+}
+
+impl Comparison {
+    pub(super) fn new(transcript: &str, strictness: Strictness) -> Self {
+        let abbreviates = transcript.lines().any(|line| line.trim() == SHORTHAND.trim());
+        Self { strictness, bindings: Bindings::default(), abbreviates }
+    }
+
+    /// Returns what must change in the expected text so that it matches the printed one.
+    pub(super) fn changes(&mut self, expected: &str, printed: &str, unstable: &[Unstable]) -> Vec<Change> {
+        let same = || Vec::from_iter((!expected.is_empty()).then(|| Change::Same(expected.to_owned())));
+        let old = expected_parts(expected, self.strictness);
+        if self.matches(&old, printed) {
+            return same();
+        }
+        let mut printed = with_joined_values(expected, printed, unstable);
+        if self.strictness == Strictness::AsSaved {
+            printed = with_earlier_help(expected, &advice::reworded(expected, &printed));
+        }
+        if self.matches(&old, &printed) { same() } else { self.align(&old, &printed) }
+    }
+
+    fn matches(&mut self, old: &[Part<'_>], printed: &str) -> bool {
+        let new = printed_parts(printed, self.strictness);
+        let mut all_match = |old: Vec<&Part<'_>>, new: Vec<&Part<'_>>| {
+            old.len() == new.len()
+                && self
+                    .bindings
+                    .attempt(|bindings| old.iter().zip(new).all(|(old, new)| old.matches(new, bindings)))
+        };
+        // With the blank lines first, for a wildcard may stand for one.
+        all_match(old.iter().collect(), new.iter().collect())
+            || self.strictness == Strictness::AsSaved
+                && all_match(
+                    old.iter().filter(|part| !part.is_optional() && !part.is_notice()).collect(),
+                    new.iter().filter(|part| !part.is_optional()).collect(),
+                )
+    }
+
+    fn align(&mut self, old: &[Part<'_>], printed: &str) -> Vec<Change> {
+        let new = printed_parts(printed, self.strictness);
+        let deadline = Instant::now().checked_add(DIFF_TIMEOUT);
+        let mut changes = Vec::new();
+        for step in capture_diff_slices_deadline(Algorithm::Myers, &keys(old), &keys(&new), deadline) {
+            let expected = old.get(step.old_range()).unwrap_or_default();
+            match step {
+                DiffOp::Equal { .. } => {
+                    changes.extend(expected.iter().map(|part| Change::Same(part.text.to_owned())))
+                }
+                DiffOp::Delete { .. } | DiffOp::Insert { .. } | DiffOp::Replace { .. } => {
+                    self.align_wildcards(
+                        expected,
+                        new.get(step.new_range()).unwrap_or_default(),
+                        &mut changes,
+                    );
+                }
+            }
+        }
+        changes
+    }
+
+    /// Finds the lines that a wildcard matches, among lines of which none is equal.
+    fn align_wildcards(&mut self, mut old: &[Part<'_>], new: &[Part<'_>], changes: &mut Vec<Change>) {
+        let removed = |part: &Part<'_>| Change::Removed(part.text.to_owned());
+        let mut added = Vec::new();
+        for part in new {
+            let found =
+                old.iter().take(LOOK_AHEAD).position(|pattern| pattern.matches(part, &mut self.bindings));
+            let Some((passed, [pattern, rest @ ..])) = found.and_then(|at| old.split_at_checked(at)) else {
+                let is_short = self.abbreviates && part.is_banner();
+                added.push(if is_short {
+                    Change::AddedShorthand
+                } else {
+                    Change::Added(part.text.to_owned())
+                });
+                continue;
+            };
+            changes.extend(passed.iter().map(removed));
+            changes.append(&mut added);
+            changes.push(Change::Same(pattern.text.to_owned()));
+            old = rest;
+        }
+        changes.extend(old.iter().map(removed));
+        changes.append(&mut added);
+    }
 }
 
 fn keys<'p>(parts: &'p [Part<'_>]) -> Vec<&'p str> {
     parts.iter().map(|part| part.key.as_ref()).collect()
 }
 
-fn parts(text: &str, blanks: Blanks) -> Vec<Part<'_>> {
-    let (mut parts, mut rest) = (Vec::new(), text);
-    while let Some(line) = rest.split_inclusive('\n').next() {
-        let (length, key) = match (banner(rest, blanks), blanks) {
-            (Some(length), _) => (length, Cow::Borrowed(SHORTHAND)),
-            (None, Blanks::Exact) => (line.len(), Cow::Borrowed(line)),
-            (None, Blanks::AsSaved) => (line.len(), Cow::Owned(words(line))),
-        };
-        let Some((text, behind)) = rest.split_at_checked(length) else { break };
-        parts.push(Part { text, key });
-        rest = behind;
-    }
-    parts
-}
-
-/// The length of the banner that the text begins with.
-fn banner(text: &str, blanks: Blanks) -> Option<usize> {
-    let mut lines = text.split_inclusive('\n');
-    let is_like = |line: &str, printed: &str| {
-        matches(line, printed) || blanks == Blanks::AsSaved && matches(&words(line), &words(printed))
-    };
-    let first = text.split_inclusive('\n').next()?;
-    if is_shorthand(first, blanks) {
-        return Some(first.len());
-    }
-    CAUTION.split_inclusive('\n').try_fold(0_usize, |length, printed| {
-        let line = lines.next()?;
-        is_like(line, printed).then(|| length.saturating_add(line.len()))
-    })
-}
-
-fn is_shorthand(line: &str, blanks: Blanks) -> bool {
-    line == SHORTHAND || blanks == Blanks::AsSaved && line.trim() == SHORTHAND.trim()
-}
-
-/// Adds a line; the one before may be a transcript's last, without its end.
-fn push(text: &mut String, line: &str) {
-    if !text.is_empty() && !text.ends_with(['\n', '\r']) {
-        text.push('\n');
-    }
-    text.push_str(line);
-}
-
-impl Part<'_> {
-    /// Whether the other one is this with something for each wildcard.
-    fn fits(&self, other: &Part<'_>, values: &mut HashMap<String, String>) -> bool {
-        fits(self.text, other.text, values) || self.key != self.text && fits(&self.key, &other.key, values)
-    }
-}
-
-/// Whether a line is the pattern with the value for each name, which the first line that has it gives.
-fn fits(pattern: &str, line: &str, values: &mut HashMap<String, String>) -> bool {
-    let named = pattern.split_once("[=").and_then(|(start, rest)| Some((start, rest.split_once(']')?)));
-    let Some((start, (name, end))) = named else { return matches(pattern, line) };
-    let Some(value) = line.strip_prefix(start).and_then(|line| line.strip_suffix(end)) else { return false };
-    values.entry(name.to_owned()).or_insert_with(|| value.to_owned()) == value
-}
-
-/// Whether a line is the pattern with something, or nothing, for each `[..]`.
-fn matches(pattern: &str, line: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once("[..]") else { return pattern == line };
-    let Some(mut tail) = line.strip_prefix(start) else { return false };
-    let (pieces, end) = rest.rsplit_once("[..]").unwrap_or(("", rest));
-    for piece in pieces.split("[..]") {
-        // Its first place leaves most for the others: no other needs to be tried.
-        let Some((_, behind)) = tail.split_once(piece) else { return false };
-        tail = behind;
-    }
-    tail.ends_with(end)
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{CAUTION, SHORTHAND, as_saved, matches, with_wildcards};
+    use super::{as_saved, with_wildcards};
+    use crate::transcript::part::{CAUTION, SHORTHAND};
 
     #[test]
     fn wildcards_stand_for_anything_within_a_line() {
-        for (pattern, line, fits) in [
-            ("0x[..]\n", "0x1a4b31\n", true),
-            ("0x[..]\n", "1a4b31\n", false),
-            ("a[..]b[..]c\n", "a1b2b3c\n", true),
-            ("a[..]c\n", "a1b\n", false),
-            ("[..]\n", "\n", true),
-            ("ab[..]bc\n", "abc\n", false),
-            // Hours, if all places of all pieces were tried.
-            (&("[..]a".repeat(30) + "b\n"), &("a".repeat(60) + "\n"), false),
-        ] {
-            assert_eq!(matches(pattern, line), fits, "{pattern:?} {line:?}");
-        }
         let expected = "same\n0x[..]\nend\n";
         assert_eq!(with_wildcards(expected, "same\n0xab\nend\n"), expected);
         assert_eq!(with_wildcards(expected, "same\nmore\n0xab\nend\n"), "same\nmore\n0x[..]\nend\n");

@@ -1,35 +1,54 @@
-//! Showing what differs.
+//! Shows what differs.
 
 use std::collections::{HashMap, HashSet};
-use std::fmt::Write;
+use std::ops::Range;
 
-use similar::{Change, ChangeTag, TextDiff};
+use similar::{ChangeTag, TextDiff};
 
-use super::compare::words;
+use super::compare::{Change, DIFF_TIMEOUT};
+use super::part::{SHORTHAND, words};
 
 /// Stands behind the line numbers of a part with such marks.
 const LEGEND: &str = " \u{b7} is a blank, \u{2192} a tab";
 
+/// How many unchanged lines are shown around a change.
+const CONTEXT: usize = 3;
+
+/// One line of a diff, with its end.
+struct Line<'a> {
+    tag: ChangeTag,
+    text: &'a str,
+    /// How many lines of the old and of the new text come before it.
+    before: (usize, usize),
+}
+
 /// A unified diff; empty if the two are equal. In lines that differ in nothing but blanks, these can be seen.
 #[must_use]
 pub fn diff(expected: &str, printed: &str, name: &str) -> String {
-    let diff = TextDiff::from_lines(expected, printed);
+    let diff = TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(expected, printed);
+    let change = |change: similar::Change<&str>| match change.tag() {
+        ChangeTag::Equal => Change::Same(change.value().to_owned()),
+        ChangeTag::Delete => Change::Removed(change.value().to_owned()),
+        ChangeTag::Insert => Change::Added(change.value().to_owned()),
+    };
+    unified(&diff.iter_all_changes().map(change).collect::<Vec<_>>(), name, str::to_owned)
+}
+
+/// Returns the unified diff of known changes, in linear time. `mask` hides what nobody may see of a line.
+pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> String) -> String {
+    let lines = lines(changes);
     let mut text = String::new();
-    for hunk in diff.unified_diff().iter_hunks() {
+    for hunk in hunks(&lines).into_iter().filter_map(|hunk| lines.get(hunk)) {
         if text.is_empty() {
             text = format!("--- {name}\n+++ {name} as played\n");
         }
-        let changes: Vec<Change<&str>> = hunk.iter_changes().collect();
-        let alike = alike(&changes);
-        let legend = if alike.is_empty() { "" } else { LEGEND };
-        // Writing to a string does not fail.
-        let _ = writeln!(text, "{}{legend}", hunk.header());
-        for change in changes {
-            let (line, is_marked) =
-                (change.value().trim_end_matches('\n'), alike.contains(&words(change.value())));
-            let line = if is_marked { marked(line) } else { line.to_owned() };
-            let _ = writeln!(text, "{}{line}", change.tag());
-            if change.missing_newline() {
+        let alike = alike(hunk);
+        text.extend([header(hunk).as_str(), if alike.is_empty() { "" } else { LEGEND }, "\n"]);
+        for line in hunk {
+            let shown = mask(line.text.trim_end_matches('\n'));
+            let shown = if alike.contains(&words(line.text)) { marked(&shown) } else { shown };
+            text.push_str(&format!("{}{shown}\n", line.tag));
+            if !line.text.ends_with('\n') {
                 text.push_str("\\ No newline at end of file\n");
             }
         }
@@ -37,9 +56,52 @@ pub fn diff(expected: &str, printed: &str, name: &str) -> String {
     text
 }
 
-/// The words of the lines that look the same before and after, and are not.
-fn alike(changes: &[Change<&str>]) -> HashSet<String> {
-    let with = |tag| changes.iter().filter(move |change| change.tag() == tag).map(Change::value);
+fn lines(changes: &[Change]) -> Vec<Line<'_>> {
+    let mut lines = Vec::new();
+    let mut before = (0, 0);
+    for change in changes {
+        let (tag, text) = match change {
+            Change::Same(text) => (ChangeTag::Equal, text.as_str()),
+            Change::Removed(text) => (ChangeTag::Delete, text.as_str()),
+            Change::Added(text) => (ChangeTag::Insert, text.as_str()),
+            Change::AddedShorthand => (ChangeTag::Insert, SHORTHAND),
+        };
+        for text in text.split_inclusive('\n') {
+            lines.push(Line { tag, text, before });
+            before.0 += usize::from(tag != ChangeTag::Insert);
+            before.1 += usize::from(tag != ChangeTag::Delete);
+        }
+    }
+    lines
+}
+
+/// Returns the changed lines with their context, joined where they touch.
+fn hunks(lines: &[Line<'_>]) -> Vec<Range<usize>> {
+    let mut hunks: Vec<Range<usize>> = Vec::new();
+    for (at, _) in lines.iter().enumerate().filter(|(_, line)| line.tag != ChangeTag::Equal) {
+        let start = at.saturating_sub(CONTEXT);
+        let end = at.saturating_add(CONTEXT + 1).min(lines.len());
+        match hunks.last_mut().filter(|last| last.end >= start) {
+            Some(last) => last.end = end,
+            None => hunks.push(start..end),
+        }
+    }
+    hunks
+}
+
+fn header(hunk: &[Line<'_>]) -> String {
+    let (old, new) = hunk.first().map(|line| line.before).unwrap_or_default();
+    let range = |before: usize, other| match hunk.iter().filter(|line| line.tag != other).count() {
+        0 => format!("{before},0"),
+        1 => format!("{}", before + 1),
+        count => format!("{},{count}", before + 1),
+    };
+    format!("@@ -{} +{} @@", range(old, ChangeTag::Insert), range(new, ChangeTag::Delete))
+}
+
+/// Returns the words of the lines that look the same before and after, and are not.
+fn alike(hunk: &[Line<'_>]) -> HashSet<String> {
+    let with = |tag| hunk.iter().filter(move |line| line.tag == tag).map(|line| line.text);
     let before: HashMap<String, &str> = with(ChangeTag::Delete).map(|line| (words(line), line)).collect();
     let after = with(ChangeTag::Insert).map(|line| (words(line), line));
     after

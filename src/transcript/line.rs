@@ -24,6 +24,9 @@ pub(crate) const QUESTIONS: [&str; 12] = [
 /// The remark by which a transcript asks for the questions of a script, which are fewer than the original's.
 pub(super) const AS_SCRIPT: &str = "# questions: as in a script";
 
+/// The prompt of `cloudhsm-cli` after a line that ends with a backslash.
+pub(super) const CONTINUED: &str = "> ";
+
 /// The prompt of key_mgmt_util.
 const KEY_TOOL: &str = "Command:";
 
@@ -58,6 +61,20 @@ pub(crate) fn answer(line: &str) -> Option<(&str, &str)> {
 /// Whether somebody has typed in this line.
 pub(super) fn is_typed(line: &str) -> bool {
     command(line).is_some() || answer(line).is_some()
+}
+
+/// Returns whether a line that was read at this prompt begins a command.
+pub(super) fn is_command(prompt: &str, typed: &str) -> bool {
+    prompt != CONTINUED && !typed.trim().is_empty() && !is_remark(typed.trim_start())
+}
+
+/// Returns whether a line of a transcript is a valid command whose prompt is missing, indented or misspelt.
+pub(super) fn lacks_prompt(line: &str) -> bool {
+    let is_prompt = |(before, _): &(&str, &str)| !before.trim().contains(char::is_whitespace);
+    let typed = line.split_once(['>', ':', '$']).filter(is_prompt).map_or(line, |(_, typed)| typed).trim();
+    // An abbreviation would make a command of many a word.
+    let is_spelt_out = |tool: Tool| tool.command(typed).is_none_or(|name| typed.starts_with(name));
+    Tool::intended(typed).is_some_and(|tool| is_spelt_out(tool) && tool.accepts(typed))
 }
 
 /// Remarks are for those who read a transcript; directions are among them.

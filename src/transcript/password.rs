@@ -1,9 +1,11 @@
 //! Passwords in files that people keep.
 
-use super::line::{answer, asks_for_password, command, is_remark, tool_of};
+use super::line::{CONTINUED, answer, asks_for_password, command, direction, is_remark, tool_of};
 use super::section::sections;
+use crate::cli;
 use crate::command::PROMPTED;
 use crate::shell::Tool;
+use crate::testbed::PinUse;
 
 /// The lines of a transcript in which a password is missing, as a terminal shows stars or nothing for it. Counted from 1.
 ///
@@ -30,12 +32,52 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
     let mut found = Vec::new();
     for section in sections(&lines) {
         let (tool, body) = (section.target.0, section.body());
+        let pin = takes_pin(tool, &body.lines().collect::<Vec<_>>());
         let lines = (section.body_offset()..).zip(body.lines());
+        let lines = lines.filter(|(_, line)| !(pin == PinUse::ForLogin && cli::is_login_by_pin(line)));
         found.extend(numbers(
             lines.filter(|(_, line)| !is_remark(line.trim_start()) && has_password(tool, line)),
         ));
     }
     found
+}
+
+/// Returns what `CLOUDHSM_PIN` is for in a session of a script or a transcript. One that types its passwords keeps doing so.
+pub(super) fn takes_pin(tool: Tool, lines: &[impl AsRef<str>]) -> PinUse {
+    let lines: Vec<&str> = lines.iter().map(AsRef::as_ref).collect();
+    if tool != Tool::Cli {
+        return PinUse::Ignored;
+    }
+    let begins = |line: &str, name| {
+        command(line).map_or(line, |(_, typed)| typed).split_whitespace().next() == Some(name)
+    };
+    let is_typed_below = |at: usize| {
+        let mut below = lines.iter().skip(at + 1).filter(|line| !line.starts_with(CONTINUED));
+        below.next().is_some_and(|next| match lines.get(at).copied().and_then(command) {
+            Some(_) => answer(next).is_some(),
+            None => {
+                !next.trim().is_empty()
+                    && direction(next).is_none()
+                    && !is_prose(next)
+                    && Tool::intended(next).is_none()
+            }
+        })
+    };
+    let mut logins = lines.iter().enumerate().filter(|(_, line)| begins(line, "login")).peekable();
+    if logins.peek().is_some() {
+        let types_one = logins.any(|(at, line)| !line.contains("--password") && is_typed_below(at));
+        return if types_one { PinUse::Ignored } else { PinUse::ForLogin };
+    }
+    let shows_no_login = lines
+        .iter()
+        .take_while(|line| !begins(line, "logout"))
+        .any(|line| line.contains("Nobody is logged in"));
+    if shows_no_login { PinUse::Ignored } else { PinUse::AtStart }
+}
+
+/// A password may begin with `#`, too.
+fn is_prose(line: &str) -> bool {
+    line.starts_with("# ")
 }
 
 fn has_password(tool: Tool, line: &str) -> bool {

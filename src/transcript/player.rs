@@ -1,12 +1,15 @@
-//! The console of a transcript: takes its lines from the expectation, and writes down the session.
+//! The console of a transcript: takes its lines from the expectation, and writes the session into the journal.
 
 use std::cell::RefCell;
-use std::ops::Range;
+use std::collections::HashMap;
 use std::rc::Rc;
 
-use super::line::{AS_SCRIPT, command, direction, is_remark, is_typed, redacted};
-use super::{Played, Unplayed};
+use super::journal::Journal;
+use super::line::{AS_SCRIPT, CONTINUED, command, direction, is_remark, is_typed, redacted};
+use super::part::{Strictness, words};
+use super::pattern::ESCAPE;
 use crate::console::{Console, Input};
+use crate::testbed::Directive;
 use protocol::Secret;
 
 /// The surroundings of the console.
@@ -18,138 +21,203 @@ pub trait Stage {
     /// Why it cannot.
     fn direct(&mut self, direction: &str) -> Result<String, String>;
 
-    /// The line to type for a line of the transcript.
-    fn typed(&self, line: &str) -> String;
+    /// Returns the line to type for a line of the transcript.
+    fn typed(&self, line: &str) -> String {
+        line.to_owned()
+    }
+
+    /// Returns the text to compare for a text that was printed.
+    fn printed(&self, text: &str) -> String {
+        text.to_owned()
+    }
 }
 
 /// Plays a transcript.
 pub struct Player<S> {
     lines: Vec<String>,
-    pub(super) is_script: bool,
+    is_script: bool,
     /// How many lines were typed, shown or passed over.
     next: usize,
-    unplayed: Vec<Unplayed>,
-    /// Where the text ends if no line was left for the last prompt.
-    end: Option<usize>,
-    text: Rc<RefCell<String>>,
-    trouble: Rc<RefCell<Option<String>>>,
+    /// Where the lines of the current session end.
+    end: usize,
+    /// The length of the pending output when no line was left for a prompt.
+    ran_out_at: Option<usize>,
+    pub(super) strictness: Strictness,
+    journal: Journal,
     /// Around it.
     pub stage: S,
 }
+
+/// The last line of a session of the console.
+const GOODBYE: &str = "disconnecting from servers, please wait...";
 
 impl<S: Stage> Player<S> {
     /// A transcript from its first line on.
     #[must_use]
     pub fn new(transcript: &str, stage: S) -> Self {
+        let lines: Vec<String> = transcript.lines().map(str::to_owned).collect();
         Self {
-            lines: transcript.lines().map(str::to_owned).collect(),
-            is_script: transcript.lines().any(|line| line.trim_end() == AS_SCRIPT),
+            is_script: lines.iter().any(|line| line.trim_end() == AS_SCRIPT),
             next: 0,
-            unplayed: Vec::new(),
-            end: None,
-            text: Rc::default(),
-            trouble: Rc::default(),
+            end: lines.len(),
+            lines,
+            ran_out_at: None,
+            strictness: Strictness::AsSaved,
+            journal: Journal::default(),
             stage,
         }
     }
 
-    /// The session so far, shared: it can be read when somebody else has the player.
+    /// Returns the journal, which can be used while a session has the player.
+    #[must_use]
+    pub fn journal(&self) -> Journal {
+        self.journal.clone()
+    }
+
+    /// Returns the session so far, which can be read while a session has the player.
     #[must_use]
     pub fn text(&self) -> Rc<RefCell<String>> {
-        Rc::clone(&self.text)
+        Rc::clone(&self.journal.log().session)
     }
 
-    /// The first direction that was not obeyed, and why, shared as the text is.
+    /// Returns the error of the first directive that failed, shared as [`text`](Self::text) is.
     #[must_use]
-    pub fn trouble(&self) -> Rc<RefCell<Option<String>>> {
-        Rc::clone(&self.trouble)
+    pub fn error(&self) -> Rc<RefCell<Option<String>>> {
+        Rc::clone(&self.journal.log().error)
     }
 
-    /// The remarks before the first line of the session; directions among them are obeyed.
+    /// Passes over the comments and blank lines before a session, and obeys the directives among them.
     pub fn read_remarks(&mut self) {
-        let remarks = self.rest().iter().take_while(|line| is_remark(line)).count();
-        self.pass_over(remarks);
+        let is_lead = |line: &String| line.trim().is_empty() || is_remark(line.trim_start());
+        while let Some(line) = self.rest().first().filter(|line| is_lead(line)).cloned() {
+            self.next += 1;
+            if self.journal.log().error.borrow().is_none() {
+                self.journal.remark(self.next, &line, &mut self.stage);
+            }
+        }
+        self.journal.log().begin_session();
     }
 
-    /// The lines that were not played.
+    /// Returns the lines of the current session that have not been played.
     #[must_use]
     pub fn rest(&self) -> &[String] {
-        self.lines.get(self.next..).unwrap_or_default()
+        self.lines.get(self.next..self.end).unwrap_or_default()
     }
 
-    /// The lines of the transcript above its first prompt.
+    /// Confines the player to the next lines, up to this one.
+    pub(super) fn play_until(&mut self, end: usize) {
+        self.end = end;
+    }
+
+    /// Returns the lines of the session above its first prompt.
     pub(super) fn head(&self) -> Vec<String> {
         let head = self.rest().iter().take_while(|line| command(line).is_none());
         head.filter(|line| !is_remark(line)).cloned().collect()
     }
 
-    /// Ends the session. What the transcript has behind it is its author's, and stays; the console's goodbye is not.
-    pub(super) fn finish(mut self) -> Played {
-        let mut text = self.text.take();
-        text.truncate(self.end.unwrap_or(text.len()));
+    /// Ends a session. What the transcript has behind the console's goodbye is its author's, and stays.
+    pub(super) fn finish_session(&mut self) {
         let goodbye = self.rest().iter().position(|line| line.trim_end() == GOODBYE);
-        let session = goodbye.map_or(self.rest().len(), |at| at.saturating_add(1));
-        for (at, line) in self.rest().iter().enumerate() {
-            if at >= session || is_remark(line) || is_typed(line) {
-                text.push_str(&format!("{line}\n"));
+        if let Some(length) = self.ran_out_at.take().filter(|_| goodbye.is_none()) {
+            let mut log = self.journal.log();
+            log.printed.truncate(length);
+            log.trim_printed();
+        }
+        let session_end = goodbye.map_or(self.end, |at| self.next + at + 1);
+        self.pass_over(session_end, Timing::TooLate);
+        let is_played = |line: &String| is_typed(line) || is_remark(line) && direction(line).is_some();
+        while let Some(line) = self.rest().first().filter(|line| !is_played(line)).cloned() {
+            self.next += 1;
+            self.journal.log().keep(&line);
+        }
+        self.pass_over(self.end, Timing::TooLate);
+    }
+
+    /// Passes over the lines up to this one: output that was expected, remarks, and input that nobody asked for.
+    fn pass_over(&mut self, end: usize, timing: Timing) {
+        while self.next < end {
+            let mut echoes = self.echoes();
+            // Comments belong to what follows them, unless that is more output.
+            let mut output_end = self.next;
+            let mut comments_begun = false;
+            let mut at = self.next;
+            while let Some(line) = self.lines.get(at).filter(|_| at < end) {
+                let is_output = echoes.take(line) || !(is_remark(line) || is_typed(line));
+                if !is_output && (is_typed(line) || direction(line).is_some()) {
+                    break;
+                }
+                at += 1;
+                comments_begun = !is_output || comments_begun && line.trim().is_empty();
+                output_end = if comments_begun { output_end } else { at };
+            }
+            self.close_output(output_end);
+            self.lines.iter().take(at).skip(output_end).for_each(|line| self.journal.log().keep(line));
+            self.next = at;
+            if at < end {
+                self.pass_over_input(timing);
             }
         }
-        for at in self.next..self.lines.len() {
-            self.give_up(at);
-        }
-        Played { text, unplayed: self.unplayed }
+        self.close_output(self.next);
     }
 
-    /// Passes over the next lines: what should have been printed, and what nobody asked for.
-    fn pass_over(&mut self, count: usize) {
-        for _ in 0..count {
-            let at = self.next;
-            self.next = at.saturating_add(1);
-            match self.lines.get(at).cloned() {
-                Some(line) if is_remark(&line) => self.remark(&line),
-                _ => self.give_up(at),
+    fn close_output(&mut self, end: usize) {
+        let expected =
+            self.lines.get(self.next..end).unwrap_or_default().iter().flat_map(|line| [line, "\n"]).collect();
+        let mut log = self.journal.log();
+        log.printed = self.stage.printed(&log.printed);
+        log.close(expected, self.next + 1);
+    }
+
+    /// Obeys a directive, or remembers a line that was to be played and was not.
+    fn pass_over_input(&mut self, timing: Timing) {
+        let Some(line) = self.lines.get(self.next) else { return };
+        self.next += 1;
+        let is_file = matches!(Directive::in_line(line), Some(Directive::File(_)));
+        if is_remark(line) && (timing == Timing::InSession || is_file) {
+            return self.journal.remark(self.next, line, &mut self.stage);
+        }
+        let mut log = self.journal.log();
+        log.keep(line);
+        log.not_played(self.next, redacted(line));
+    }
+
+    fn echoes(&self) -> Echoes {
+        let mut echoes = Echoes::default();
+        let printed = self.stage.printed(&self.journal.log().printed);
+        for line in printed.lines().filter(|line| is_remark(line) || is_typed(line)) {
+            *echoes.0.entry(words(line)).or_default() += 1;
+        }
+        echoes
+    }
+
+    /// Types what the transcript has behind the next such prompt; `None` if there is none before a line that `is_limit`.
+    fn ask(&mut self, prompt: &str, is_limit: fn(&str) -> bool) -> Option<Input<String>> {
+        loop {
+            let mut echoes = self.echoes();
+            let lines = (self.next..).zip(self.rest()).filter(|(_, line)| !echoes.take(line));
+            let (at, line, typed) = lines
+                .take_while(|(_, line)| !is_limit(line))
+                .find_map(|(at, line)| Some((at, line.clone(), behind(line, prompt)?.to_owned())))?;
+            debug_assert!(is_typed(&line) || prompt == CONTINUED, "{prompt:?} is in no list of questions");
+            self.pass_over(at, Timing::InSession);
+            self.next = at + 1;
+            self.enter(&line, prompt, &typed);
+            // A terminal obeys a typed directive, and asks again.
+            if direction(&typed).is_none() || super::line::asks_for_password(prompt) {
+                return Some(self.input(&typed));
             }
+            self.journal.obey(self.next, &typed, &mut self.stage);
         }
     }
 
-    /// Remembers a line that was to be played, and was not.
-    fn give_up(&mut self, at: usize) {
-        let Some(line) = self.lines.get(at) else { return };
-        if is_typed(line) || (is_remark(line) && direction(line).is_some()) {
-            self.unplayed.push(Unplayed { number: at.saturating_add(1), line: redacted(line) });
-        }
-    }
-
-    fn remark(&mut self, line: &str) {
-        self.text.borrow_mut().push_str(&format!("{line}\n"));
-        let Some(direction) = direction(line) else { return };
-        match self.stage.direct(direction) {
-            Ok(shown) => self.text.borrow_mut().push_str(&shown),
-            Err(why) => {
-                self.trouble.borrow_mut().get_or_insert_with(|| format!("{}: {why}", redacted(line)));
-            }
-        }
-    }
-
-    /// Types what the transcript has behind the next such prompt of these lines; `None` if there is none.
-    fn ask(&mut self, prompt: &str, within: Range<usize>) -> Option<Input<String>> {
-        let behind = |line: &String| -> Option<String> {
-            let typed = line.strip_prefix(prompt).or(line.strip_prefix(prompt.trim_end()))?;
-            Some(typed.strip_prefix(' ').unwrap_or(typed).to_owned())
-        };
-        let mut lines = self.lines.get(within)?.iter().enumerate();
-        let (passed, typed) = lines.find_map(|(at, line)| Some((at, behind(line)?)))?;
-        self.pass_over(passed);
-        let line = self.rest().first()?;
-        debug_assert!(is_typed(line) || prompt == CONTINUED, "{prompt:?} is in no list of questions");
-        let shown = if prompt.ends_with(' ') { format!("{prompt}{typed}\n") } else { format!("{line}\n") };
-        self.next = self.next.saturating_add(1);
-        self.text.borrow_mut().push_str(&shown);
-        Some(self.typed(&typed))
+    fn enter(&self, line: &str, prompt: &str, typed: &str) {
+        let shown = format!("{prompt}{typed}");
+        let is_exact = self.strictness == Strictness::Exact && prompt.ends_with(' ');
+        self.journal.log().keep(if is_exact { &shown } else { line });
     }
 
     /// `^D` is the end of input, `^C` at the end of a line abandons it.
-    fn typed(&self, typed: &str) -> Input<String> {
+    fn input(&self, typed: &str) -> Input<String> {
         match typed {
             "^D" => Input::Ended,
             abandoned if abandoned.ends_with("^C") => Input::Interrupted,
@@ -158,31 +226,55 @@ impl<S: Stage> Player<S> {
     }
 }
 
-/// The prompt of `cloudhsm-cli` after a line that ends with a backslash.
-const CONTINUED: &str = "> ";
+/// Whether a command follows the lines that are passed over.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Timing {
+    InSession,
+    /// None does, so only files can still be compared.
+    TooLate,
+}
 
-/// The last line of a session that ends by `quit`.
-const GOODBYE: &str = "disconnecting from servers, please wait...";
+/// The printed lines that look like comments or input, such as a key's label `#1`, and how often each was printed.
+#[derive(Default)]
+struct Echoes(HashMap<String, usize>);
+
+impl Echoes {
+    /// Returns whether this line of the transcript is one of them, and so is output.
+    fn take(&mut self, line: &str) -> bool {
+        if self.0.is_empty() {
+            return false;
+        }
+        let count = self.0.get_mut(&words(&line.replace(ESCAPE, ""))).filter(|count| **count > 0);
+        count.map(|count| *count -= 1).is_some()
+    }
+}
+
+/// Returns what a line has behind this prompt.
+fn behind<'l>(line: &'l str, prompt: &str) -> Option<&'l str> {
+    let typed = line.strip_prefix(prompt).or(line.strip_prefix(prompt.trim_end()))?;
+    Some(typed.strip_prefix(' ').unwrap_or(typed))
+}
 
 impl<S: Stage> Console for Player<S> {
     fn line(&mut self, prompt: &str) -> Input<String> {
-        self.ask(prompt, self.next..self.lines.len()).unwrap_or_else(|| {
-            let mut text = self.text.borrow_mut();
-            self.end = Some(text.len());
-            text.push_str(&format!("{prompt}^D\n"));
-            Input::Ended
-        })
+        let Some(input) = self.ask(prompt, |_| false) else {
+            self.ran_out_at = Some(self.journal.log().printed.len());
+            self.text().borrow_mut().extend([prompt, "^D\n"]);
+            return Input::Ended;
+        };
+        if matches!(&input, Input::Given(line) if super::line::is_command(prompt, line)) {
+            self.journal.log().begin_command(self.next);
+        }
+        input
     }
 
     /// A transcript that did not expect the question has no answer before its next command. Then the question is
     /// abandoned, and the session goes on.
     fn answer(&mut self, question: &str) -> Input<String> {
-        let next_command = self.rest().iter().position(|line| command(line).is_some());
-        let end = next_command.map_or(self.lines.len(), |count| self.next.saturating_add(count));
-        self.ask(question, self.next..end).unwrap_or_else(|| {
-            let (key, input) =
-                if next_command.is_some() { ("^C", Input::Interrupted) } else { ("^D", Input::Ended) };
-            self.text.borrow_mut().push_str(&format!("{question}{key}\n"));
+        self.ask(question, |line| command(line).is_some()).unwrap_or_else(|| {
+            let goes_on = self.rest().iter().any(|line| command(line).is_some());
+            let (key, input) = if goes_on { ("^C", Input::Interrupted) } else { ("^D", Input::Ended) };
+            self.journal.print(&format!("{question}{key}\n"));
             input
         })
     }
@@ -196,7 +288,7 @@ impl<S: Stage> Console for Player<S> {
     }
 
     fn print(&mut self, text: &str) {
-        self.text.borrow_mut().push_str(text);
+        self.journal.print(text);
     }
 
     fn expects_the_original(&self) -> bool {

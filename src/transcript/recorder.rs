@@ -4,30 +4,33 @@ use std::cell::{Cell, RefCell};
 use std::io::{self, Read, Sink};
 use std::rc::Rc;
 
-use super::line::{AS_SCRIPT, direction, is_remark, redacted};
-use super::{Played, Stage, Unplayed};
+use super::Stage;
+use super::journal::Journal;
+use super::line::{direction, is_command, is_remark, redacted};
 use crate::console::{Console, EchoedBy, Input, Script};
 use crate::shell::Tool;
+use crate::testbed::Directive;
 use protocol::Secret;
 
 /// Lets a [`Script`] take its lines as from a pipe, and writes them down behind the prompts.
 pub(super) struct Recorder<'a> {
     tool: Tool,
-    stage: Option<&'a mut dyn Stage>,
-    /// The first direction that was not obeyed, and why.
-    pub(super) trouble: Option<String>,
+    stage: &'a mut dyn Stage,
     /// Whether it has mattered that scripts are asked less.
     pub(super) was_asked_less: Cell<bool>,
     script: Script<Feed, Sink>,
     lines: Vec<String>,
+    /// How many lines of the file come before these.
+    offset: usize,
     /// How many lines the script has read.
     read: Rc<RefCell<usize>>,
     /// How many of them are written down or given up.
     noted: usize,
-    unplayed: Vec<Unplayed>,
-    /// Where the text ends if no line was left for the last prompt.
-    end: Option<usize>,
-    text: Rc<RefCell<String>>,
+    /// The length of the pending output when no line was left for a prompt.
+    ran_out_at: Option<usize>,
+    /// Whether the session has ended, so that only files can still be compared.
+    has_ended: bool,
+    journal: Journal,
 }
 
 /// Gives a line at a time, so that it is known which of them each question took.
@@ -39,74 +42,56 @@ struct Feed {
 }
 
 impl<'a> Recorder<'a> {
-    pub(super) fn new(script: &str, tool: Tool, stage: Option<&'a mut dyn Stage>) -> Self {
+    pub(super) fn new(
+        script: &str,
+        offset: usize,
+        tool: Tool,
+        stage: &'a mut dyn Stage,
+        journal: Journal,
+    ) -> Self {
         let lines: Vec<String> = script.lines().map(str::to_owned).collect();
         let read = Rc::default();
         let feed = Feed { lines: lines.clone(), read: Rc::clone(&read), rest: Vec::new() };
         Self {
             tool,
             stage,
-            trouble: None,
             was_asked_less: Cell::default(),
             script: Script::new(feed, io::sink(), tool.redact(), EchoedBy::Console)
                 .skipping(tool.is_answer()),
             lines,
+            offset,
             read,
             noted: 0,
-            unplayed: Vec::new(),
-            end: None,
-            text: Rc::default(),
+            ran_out_at: None,
+            has_ended: false,
+            journal,
         }
     }
 
-    /// The session so far, shared with whoever runs it.
-    pub(super) fn text(&self) -> Rc<RefCell<String>> {
-        Rc::clone(&self.text)
-    }
-
-    /// Obeys the directions above the first command before the session starts, as the player will.
-    pub(super) fn read_remarks(&mut self) {
-        self.note(
-            self.lines
-                .iter()
-                .take_while(|line| line.trim().is_empty() || is_remark(line.trim_start()))
-                .count(),
-        );
-    }
-
-    pub(super) fn finish(mut self) -> Played {
-        if let Some(end) = self.end {
-            self.text.borrow_mut().truncate(end);
-        }
-        self.note_rest();
-        if self.was_asked_less.get() {
-            self.text.borrow_mut().insert_str(0, &format!("{AS_SCRIPT}\n"));
-        }
-        Played { text: self.text.take(), unplayed: self.unplayed }
-    }
-
-    /// Writes down the lines after the last command, where a direction comes too late.
-    fn note_rest(&mut self) {
-        self.stage = None;
+    /// Writes down the lines after the last command.
+    pub(super) fn finish(&mut self) {
+        let mut log = self.journal.log();
+        self.ran_out_at.into_iter().for_each(|length| log.printed.truncate(length));
+        log.trim_printed();
+        drop(log);
+        self.has_ended = true;
         self.note(self.lines.len());
+        self.journal.log().close(String::new(), 0);
     }
 
-    /// Writes down what became of the lines up to this one: remarks stay, directions are obeyed, others were passed over.
+    /// Writes down what became of the lines up to this one: remarks stay, directives are obeyed, others were passed over.
     fn note(&mut self, until: usize) {
-        for (number, line) in (1..=until).zip(&self.lines).skip(self.noted) {
+        let lines = self.lines.get(self.noted..until).unwrap_or_default();
+        for (number, line) in (self.offset + self.noted + 1..).zip(lines) {
             let line = line.trim_start();
-            if is_remark(line) {
-                self.text.borrow_mut().push_str(&format!("{line}\n"));
+            let is_file = matches!(Directive::in_line(line), Some(Directive::File(_)));
+            if self.has_ended && direction(line).is_some() && !is_file {
+                self.journal.log().keep(line);
+                self.journal.log().not_played(number, redacted(line));
+            } else if is_remark(line) {
+                self.journal.remark(number, line, self.stage);
             } else if !line.is_empty() && !self.tool.is_answer()(line) {
-                self.unplayed.push(Unplayed { number, line: without_secrets(self.tool, line) });
-            }
-            let Some(direction) = direction(line) else { continue };
-            match self.stage.as_mut().map(|stage| stage.direct(direction)) {
-                Some(Ok(shown)) => self.text.borrow_mut().push_str(&shown),
-                Some(Err(why)) => {
-                    self.trouble.get_or_insert_with(|| format!("{}: {why}", redacted(line)));
-                }
-                None => self.unplayed.push(Unplayed { number, line: redacted(line) }),
+                self.journal.log().not_played(number, without_secrets(self.tool, line));
             }
         }
         self.noted = self.noted.max(until);
@@ -122,7 +107,7 @@ impl<'a> Recorder<'a> {
         };
         self.note(read.saturating_sub(taken));
         self.noted = read;
-        self.text.borrow_mut().push_str(&format!("{prompt}{typed}\n"));
+        self.journal.log().keep(&format!("{prompt}{typed}"));
     }
 }
 
@@ -161,11 +146,13 @@ impl Console for Recorder<'_> {
     fn line(&mut self, prompt: &str) -> Input<String> {
         let input = self.script.line(prompt);
         if matches!(input, Input::Ended) {
-            // Remarks at the end of the script belong to the text.
-            self.note_rest();
-            self.end = Some(self.text.borrow().len());
+            self.ran_out_at = Some(self.journal.log().printed.len());
+            return input;
         }
         self.wrote(prompt, by_ref(&input));
+        if matches!(&input, Input::Given(line) if is_command(prompt, line)) {
+            self.journal.log().begin_command(self.offset + self.noted);
+        }
         input
     }
 
@@ -203,7 +190,7 @@ impl Console for Recorder<'_> {
     }
 
     fn print(&mut self, text: &str) {
-        self.text.borrow_mut().push_str(text);
+        self.journal.print(text);
     }
 
     fn is_lost(&self) -> bool {

@@ -1,12 +1,19 @@
 //! Runs the sessions of a file on a testbed, one after another.
 
-use super::line::{AS_SCRIPT, direction, redacted};
+use std::mem;
+
+use super::compare::Change;
+use super::journal::{Entry, Journal};
+use super::line::{AS_SCRIPT, direction};
+use super::password::takes_pin;
+use super::played::{Handles, Played};
 use super::recorder::Recorder;
 use super::section::{Section, sections};
-use super::{Played, Player, Stage, Unplayed, start};
+use super::{Player, Stage, Strictness, start};
+use crate::console::Console;
 use crate::kmu;
-use crate::shell::{self, OnError, Shell};
-use crate::testbed::{SessionOptions, Testbed};
+use crate::shell::{OnError, Shell, Tool};
+use crate::testbed::{SessionOptions, Site, Testbed};
 
 /// Replays a transcript.
 ///
@@ -14,25 +21,52 @@ use crate::testbed::{SessionOptions, Testbed};
 ///
 /// The first directive that was not obeyed, and why.
 pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Played, String> {
-    let lines: Vec<&str> = transcript.lines().collect();
-    let is_script = lines.iter().any(|line| line.trim_end() == AS_SCRIPT);
-    run_all(sections(&lines), testbed, |section, body| {
-        let mut player = Player::new(body, testbed);
-        player.is_script = is_script;
-        let (text, head) = (player.text(), player.head());
+    replay_with(transcript, testbed, testbed, Strictness::AsSaved, |player, target| {
+        let journal = player.journal();
+        let head = player.head();
+        let before = journal.log().printed.len();
+        let pin = takes_pin(target.0, player.rest());
         let work = |shell: Option<&mut dyn Shell>| {
             // A session that was copied from a terminal begins with key_mgmt_util's list of commands.
             if head.iter().any(|line| line.contains("Help Commands Available")) {
-                text.borrow_mut().push_str(&kmu::list());
+                journal.print(&kmu::list());
             }
-            start::trim(&mut text.borrow_mut(), 0, &head, shell.is_some());
-            shell.map(|shell| shell::run(shell, OnError::Continue))
+            run_session(shell, &journal, Some((before, &head)), OnError::Continue, testbed);
         };
         testbed
-            .session(section.target, &mut player, SessionOptions::default(), work)
-            .map_err(|error| error.to_string())?;
-        player.trouble().take().map_or_else(|| Ok(player.finish()), Err)
+            .session_with_pin(target, player, SessionOptions::default(), pin, work)
+            .map_err(|error| error.to_string())
     })
+}
+
+/// As [`replay`], with a stage that obeys the directives, and a function that starts each session and runs it by
+/// [`Journal::run`].
+///
+/// # Errors
+///
+/// The first directive that was not obeyed, and why; or the error of `session`.
+pub fn replay_with<S: Stage>(
+    transcript: &str,
+    testbed: &Testbed,
+    stage: S,
+    strictness: Strictness,
+    mut session: impl FnMut(&mut Player<S>, (Tool, Option<Site>)) -> Result<(), String>,
+) -> Result<Played, String> {
+    let lines: Vec<&str> = transcript.lines().collect();
+    let mut player = Player::new(transcript, stage);
+    player.strictness = strictness;
+    let journal = player.journal();
+    for section in sections(&lines) {
+        player.play_until(section.end());
+        player.read_remarks();
+        obeyed(&journal)?;
+        if !player.rest().is_empty() {
+            session(&mut player, section.target)?;
+        }
+        player.finish_session();
+        obeyed(&journal)?;
+    }
+    Ok(judge(&journal, transcript, strictness, testbed))
 }
 
 /// Runs a script as a pipe does, and returns its transcript.
@@ -41,64 +75,87 @@ pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Played, String> {
 ///
 /// The first directive that was not obeyed, and why.
 pub fn record_script(script: &str, testbed: &Testbed, options: SessionOptions) -> Result<Played, String> {
+    record_with(script, testbed, testbed, |console, journal, section, head| {
+        let before = journal.log().printed.len();
+        let body = section.body();
+        let lines: Vec<&str> = body.lines().collect();
+        let pin = takes_pin(section.target.0, &lines);
+        let work = |shell: Option<&mut dyn Shell>| {
+            run_session(shell, journal, head.map(|head| (before, head)), options.on_error, testbed);
+        };
+        testbed
+            .session_with_pin(section.target, console, options, pin, work)
+            .map_err(|error| error.to_string())
+    })
+}
+
+/// `session` gets the lines to keep of the tool's banner, or `None` for all.
+pub(super) fn record_with(
+    script: &str,
+    testbed: &Testbed,
+    mut stage: impl Stage,
+    mut session: impl FnMut(&mut dyn Console, &Journal, &Section<'_>, Option<&[String]>) -> Result<(), String>,
+) -> Result<Played, String> {
     let script = script.replace("\r\n", "\n").replace('\r', "\n");
     let lines: Vec<&str> = script.lines().collect();
-    let mut sections = sections(&lines);
-    sections.iter_mut().for_each(Section::start_at_first_fault);
-    let mut is_script = false;
-    let mut played = run_all(sections, testbed, |section, body| {
-        let mut stage = testbed;
-        let mut recorder = Recorder::new(body, section.target.0, Some(&mut stage));
-        let text = recorder.text();
-        let work = |shell: Option<&mut dyn Shell>| {
+    let journal = Journal::default();
+    let mut was_asked_less = false;
+    for mut section in sections(&lines) {
+        section.start_at_first_fault();
+        for (number, line) in (section.offset + 1..).zip(section.lead()) {
+            journal.remark(number, line, &mut stage);
+            obeyed(&journal)?;
+        }
+        journal.log().begin_session();
+        let body = section.body();
+        let mut recorder =
+            Recorder::new(&body, section.body_offset(), section.target.0, &mut stage, journal.clone());
+        if !body.is_empty() {
             // The banner stays above a fault: that tells `replay` to connect first.
-            if direction(body).is_none() {
-                start::trim(&mut text.borrow_mut(), 0, &[], shell.is_some());
-            }
-            shell.map(|shell| shell::run(shell, options.on_error))
-        };
-        testbed.session(section.target, &mut recorder, options, work).map_err(|error| error.to_string())?;
-        is_script |= recorder.was_asked_less.take();
-        recorder.trouble.take().map_or_else(|| Ok(recorder.finish()), Err)
-    })?;
-    if is_script {
-        played.text.insert_str(0, &format!("{AS_SCRIPT}\n"));
+            let head = direction(&body).is_none().then_some([].as_slice());
+            session(&mut recorder, &journal, &section, head)?;
+        }
+        recorder.finish();
+        was_asked_less |= recorder.was_asked_less.get();
+        obeyed(&journal)?;
     }
+    if was_asked_less {
+        journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
+    }
+    let mut played = judge(&journal, "", Strictness::Exact, testbed);
+    // The script has none of the transcript's lines as they are.
+    played.changes = vec![Change::Added(played.text.clone())];
     Ok(played)
 }
 
-fn run_all(
-    sections: Vec<Section<'_>>,
+/// Runs the commands of a tool that has started. `banner` is where its banner begins in the pending output, with the lines
+/// that the transcript has of it.
+pub(super) fn run_session(
+    shell: Option<&mut dyn Shell>,
+    journal: &Journal,
+    banner: Option<(usize, &[String])>,
+    on_error: OnError,
     testbed: &Testbed,
-    mut run: impl FnMut(&Section<'_>, &str) -> Result<Played, String>,
-) -> Result<Played, String> {
-    let mut all = Played { text: String::new(), unplayed: Vec::new() };
-    for section in sections {
-        for line in section.lead() {
-            all.text.extend([line, "\n"]);
-            let obeyed = direction(line).map_or(Ok(()), |directive| testbed.obey(directive));
-            obeyed.map_err(|why| format!("{}: {why}", redacted(line)))?;
-        }
-        let body = section.body();
-        if body.is_empty() {
-            continue;
-        }
-        let Played { text, unplayed } = run(&section, &body)?;
-        // The blank lines between two sessions are the author's.
-        all.text.extend([text.trim_start_matches('\n').trim_end(), "\n"]);
-        let shifted =
-            |it: Unplayed| Unplayed { number: it.number.saturating_add(section.body_offset()), ..it };
-        all.unplayed.extend(unplayed.into_iter().map(shifted));
+) {
+    if let Some((start, head)) = banner {
+        start::trim(&mut journal.log().printed, start, head, shell.is_some());
     }
-    Ok(all)
+    journal.run(shell, on_error, testbed);
+}
+
+fn obeyed(journal: &Journal) -> Result<(), String> {
+    journal.log().error.take().map_or(Ok(()), Err)
+}
+
+fn judge(journal: &Journal, transcript: &str, strictness: Strictness, testbed: &Testbed) -> Played {
+    let mut log = mem::take(&mut *journal.log());
+    log.unfired.get_or_insert_with(|| testbed.unfired());
+    let handles = if testbed.is_configured() { Handles::Unstable } else { Handles::Repeatable };
+    Played::judge(log, transcript, strictness, handles)
 }
 
 impl Stage for &Testbed {
     fn direct(&mut self, directive: &str) -> Result<String, String> {
         self.obey(directive).map(|()| String::new()).map_err(|error| error.to_string())
-    }
-
-    fn typed(&self, line: &str) -> String {
-        line.to_owned()
     }
 }

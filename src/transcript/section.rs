@@ -7,7 +7,7 @@ use crate::testbed::{Directive, Site};
 /// The lines of one session.
 pub(super) struct Section<'a> {
     /// How many lines of the file come before it.
-    offset: usize,
+    pub(super) offset: usize,
     lines: &'a [&'a str],
     lead: usize,
     pub(super) target: (Tool, Option<Site>),
@@ -54,6 +54,11 @@ impl Section<'_> {
 
     pub(super) fn body(&self) -> String {
         self.lines.iter().skip(self.lead).map(|line| format!("{line}\n")).collect()
+    }
+
+    /// Returns how many lines of the file come before the next session.
+    pub(super) fn end(&self) -> usize {
+        self.offset.saturating_add(self.lines.len())
     }
 
     /// How many lines of the file come before the body.

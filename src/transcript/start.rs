@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::compare::words;
+use super::part::words;
 
 /// Leaves of a tool's startup text, from `start` on, what a transcript with this head should have. If the tool gave up, the
 /// reason stays.
@@ -27,7 +27,8 @@ fn expected(head: &[impl AsRef<str>], shown: &str) -> String {
         let place = if words.is_empty() { None } else { places.get(&words) }?;
         Some((head.get(..at)?, lines.get(*place..)?))
     });
-    let Some((own, consoles)) = found else { return String::new() };
+    let commands = head.iter().take_while(|line| line.as_ref().starts_with("$ ")).count();
+    let (own, consoles) = found.unwrap_or((head.get(..commands).unwrap_or_default(), &[]));
     own.iter().map(|line| format!("{}\n", line.as_ref())).chain([consoles.concat()]).collect()
 }
 

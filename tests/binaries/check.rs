@@ -1,5 +1,7 @@
 //! `check` and `record`: runbooks that say what the console does.
 
+mod generated;
+mod golden;
 mod pipes;
 mod scenarios;
 
@@ -42,7 +44,7 @@ fn what_differs_is_shown_and_update_writes_it() {
     assert!(!differs.contains("+createUser"), "a line with [..] fits: {differs}");
     assert!(differs.ends_with("\n1 transcript passed, 1 differs\n"), "{differs}");
     let updated = check(&["--dev", "2", "--update", file.path()]).with_code(0);
-    assert_eq!(updated.stdout, "1 transcript updated\n");
+    assert!(updated.stdout.starts_with(&header) && updated.stdout.ends_with("\n1 transcript updated\n"));
     assert_eq!(file.read(), altered.replace("Number of users found:4", "Number of users found:3"));
 }
 
@@ -61,7 +63,7 @@ fn a_transcript_may_be_saved_as_people_save_files() {
         let altered = saved.replace("app_user", "app_usr");
         let (good, bad) = (Kept::new(&saved), Kept::new(&altered));
         let update = check(&["--dev", "2", "--update", good.path(), bad.path()]).with_code(0);
-        assert_eq!(update.stdout, "1 transcript passed, 1 updated\n", "{saved:?}");
+        assert!(update.stdout.ends_with("\n1 transcript passed, 1 updated\n"), "{saved:?}");
         assert_eq!(good.read(), saved);
         for (updated, saved) in bad.read().trim_end().lines().zip(saved.trim_end().lines()) {
             // What is new has the console's own tabs and blanks.
@@ -99,15 +101,15 @@ fn a_session_may_be_saved_whole_or_in_part() {
 
 /// Whoever replays them gives wrong passwords, which lock the user.
 #[test]
-fn a_masked_password_is_named_before_anything_is_played() {
+fn a_file_with_a_masked_password_is_not_played() {
     let file = Kept::new(
         "aws-cloudhsm>loginHSM PRECO admin ********\naws-cloudhsm>loginHSM CO bob -hpswd\nEnter password: \n",
     );
-    let refused = check(&["--dev", "1", "examples/runbook.transcript", file.path()]).with_code(2);
+    let refused = check(&["--dev", "2", "examples/runbook.transcript", file.path()]).with_code(2);
     let path = file.path();
     assert!(refused.stderr.contains(&format!("{path}:1: this password is masked")), "{}", refused.stderr);
     assert!(refused.stderr.contains(&format!("\n{path}:3: this password is masked")), "{}", refused.stderr);
-    assert_eq!(refused.stdout, "");
+    assert_eq!(refused.stdout, "1 transcript passed, 1 invalid\n");
 }
 
 #[test]
@@ -133,8 +135,8 @@ fn an_update_never_drops_a_line_that_was_not_played() {
     ] {
         let file = Kept::new(transcript);
         let update = check(&["--dev", "1", "--update", file.path()]).with_code(1);
-        assert!(update.stderr.ends_with(unplayed), "{}", update.stderr);
-        assert_eq!(update.stdout, "1 transcript not updated\n");
+        assert!(update.stderr.contains(unplayed), "{}", update.stderr);
+        assert!(update.stdout.ends_with("1 transcript not updated\n"), "{}", update.stdout);
         assert_eq!(file.read(), transcript);
         if transcript.starts_with("aws") {
             let checked = check(&["--dev", "1", file.path()]).with_code(1);
@@ -148,7 +150,7 @@ fn an_update_never_drops_a_line_that_was_not_played() {
 fn a_step_that_is_refused_does_not_end_a_transcript() {
     let session = RUNBOOK.replace("loginHSM PRECO admin password", "loginHSM PRECO admin wrong123");
     let file = Kept::new(&session);
-    check(&["--dev", "2", "--update", file.path()]).with_code(0);
+    check(&["--dev", "2", "--update", "--accept-failures", file.path()]).with_code(0);
     let updated = file.read();
     let typed = |text: &str| -> Vec<String> {
         text.lines().filter(|line| line.starts_with("aws-cloudhsm>")).map(str::to_owned).collect()

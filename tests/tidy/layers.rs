@@ -34,10 +34,10 @@ const ROOMS: &[Room] = &[
     Room { name: "dev", inside: "plural" },
     Room { name: "cmu", inside: "command common console foreign outcome plural session signing successor" },
     Room { name: "kmu", inside: "command common console foreign outcome session signing" },
-    Room { name: "cli", inside: "common console foreign signing successor waiting" },
+    Room { name: "cli", inside: "common console foreign outcome signing successor waiting" },
     Room { name: "shell", inside: "cli cmu command console foreign kmu outcome successor" },
-    Room { name: "testbed", inside: "cli cmu console dev kmu shell" },
-    Room { name: "transcript", inside: "cmu command console kmu shell testbed" },
+    Room { name: "testbed", inside: "cli cmu console dev kmu outcome shell" },
+    Room { name: "transcript", inside: "cli cmu command console kmu outcome shell testbed" },
     Room {
         name: "translate",
         inside: "cmu command command_log console dev kmu outcome shell successor testbed transcript::line",

@@ -16,7 +16,7 @@ mod stage;
 use std::fs;
 use std::path::Path;
 
-use cloudhsm::transcript::{diff, with_wildcards};
+use cloudhsm::transcript::diff;
 use libtest_mimic::{Arguments, Failed, Trial};
 
 fn main() {
@@ -35,7 +35,7 @@ fn main() {
 
 fn story(path: &Path) -> Result<(), Failed> {
     let expected = fs::read_to_string(path)?;
-    let printed = with_wildcards(&expected, &play::play(&expected));
+    let printed = play::play(&expected)?;
     if std::env::var("TRANSCRIPTS").is_ok_and(|value| value == "overwrite") {
         return Ok(fs::write(path, printed)?);
     }

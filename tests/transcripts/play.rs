@@ -6,8 +6,9 @@ use cloudhsm::cmu::Session;
 use cloudhsm::console::{Console, Input};
 use cloudhsm::kmu::{self, Single};
 use cloudhsm::outcome::Outcome;
-use cloudhsm::shell::{self, OnError, Unreachable};
-use cloudhsm::transcript::Player;
+use cloudhsm::shell::{self, OnError, Shell, Unreachable};
+use cloudhsm::testbed::Testbed;
+use cloudhsm::transcript::{Player, Strictness, UnplayedReason, replay_with};
 use protocol::Secret;
 use std::rc::Rc;
 
@@ -15,75 +16,74 @@ use tokio::runtime::Runtime;
 
 use crate::stage::{Stage, Tool};
 
-/// Plays a story and returns it as it should read.
-pub(crate) fn play(story: &str) -> String {
+/// Plays a story on the player that `check` has, and returns it as it should read.
+pub(crate) fn play(story: &str) -> Result<String, String> {
     let runtime = Rc::new(Runtime::new().unwrap());
     let interrupt = Interrupt::default();
-    let (title, _) = story.split_once('\n').unwrap();
-    assert!(title.starts_with("# "), "the first line says what the story shows");
-    let mut script = Player::new(story, Stage::new(Rc::clone(&runtime), interrupt.clone()));
-    script.read_remarks();
-    let cluster = script.stage.console();
-    match script.stage.tool.clone() {
-        Tool::Console => operate(&mut script, cluster, interrupt, Rc::clone(&runtime)),
-        tool => make_keys(&mut script, &tool, cluster, interrupt, Rc::clone(&runtime)),
+    assert!(story.starts_with("# "), "the first line says what the story shows");
+    let stage = Stage::new(Rc::clone(&runtime), interrupt.clone());
+    let testbed = Testbed::existing(Vec::new());
+    let played = replay_with(story, &testbed, stage, Strictness::Exact, |player, _| {
+        let cluster = player.stage.console();
+        match player.stage.tool.clone() {
+            Tool::Console => operate(player, cluster, interrupt.clone(), Rc::clone(&runtime)),
+            tool => make_keys(player, &tool, cluster, interrupt.clone(), Rc::clone(&runtime)),
+        }
+        Ok(())
+    })?;
+    match played.unplayed.iter().find(|line| line.reason == UnplayedReason::NotPlayed) {
+        Some(line) => Err(format!("line {}: never reached\n{}", line.number, played.diff("story"))),
+        None => Ok(played.text),
     }
-    let rest: Vec<&String> = script.rest().iter().filter(|line| line.starts_with('#')).collect();
-    assert!(rest.is_empty(), "never reached: {rest:?}");
-    script.stage.without_paths(&script.text().take())
 }
 
-fn operate(script: &mut Player<Stage>, cluster: Cluster, interrupt: Interrupt, runtime: Rc<Runtime>) {
-    let text = script.text();
-    let (shows_start, unreachable) = (script.stage.shows_start, script.stage.unreachable);
-    let before = text.borrow().len();
-    let is_person = script.stage.is_person;
-    let mut typist = Typist { console: script, is_person };
+fn operate(player: &mut Player<Stage>, cluster: Cluster, interrupt: Interrupt, runtime: Rc<Runtime>) {
+    let journal = player.journal();
+    let Stage { shows_start, unreachable, is_person, .. } = player.stage;
+    let before = journal.take_printed();
+    let mut typist = Typist { console: player, is_person };
     let mut session = Session::new(&mut typist, cluster, interrupt, runtime);
     let started = shell::start_up(&mut session, true, unreachable);
-    if !shows_start {
-        assert!(started || unreachable == Unreachable::GiveUp);
-        text.borrow_mut().truncate(before);
-    }
-    if started {
-        shell::run(&mut session, OnError::Continue);
-    }
+    assert!(shows_start || started || unreachable == Unreachable::GiveUp);
+    let banner = journal.take_printed();
+    journal.print(&(before + if shows_start { &banner } else { "" }));
+    journal.run(
+        started.then_some(&mut session as &mut dyn Shell),
+        OnError::Continue,
+        &Testbed::existing(Vec::new()),
+    );
 }
 
 fn make_keys(
-    script: &mut Player<Stage>,
+    player: &mut Player<Stage>,
     tool: &Tool,
     cluster: Cluster,
     interrupt: Interrupt,
     runtime: Rc<Runtime>,
 ) {
-    let text = script.text();
-    let (shows_start, minimum_nodes) = (script.stage.shows_start, script.stage.minimum_nodes);
-    let (login, build) = (script.stage.login.clone(), script.stage.build);
-    let before = text.borrow().len();
-    let is_person = script.stage.is_person;
-    let mut typist = Typist { console: script, is_person };
+    let journal = player.journal();
+    let Stage { shows_start, minimum_nodes, build, is_person, .. } = player.stage;
+    let login = player.stage.login.clone();
+    let before = journal.take_printed();
+    let mut typist = Typist { console: player, is_person };
     let mut session = kmu::Session::new(&mut typist, cluster, minimum_nodes, interrupt, runtime);
     session.build = build;
     let started = kmu::start_up(&mut session);
     if let Some(login) = login {
         assert_eq!(kmu::run_line(&mut session, &login), Outcome::Done);
     }
-    if !shows_start {
-        assert!(started);
-        text.borrow_mut().truncate(before);
+    assert!(shows_start || started);
+    let banner = journal.take_printed();
+    journal.print(&(before + if shows_start { &banner } else { "" }));
+    if let Tool::Single(words) = tool {
+        let outcome = Single::parse(words).unwrap().run(&mut session);
+        return journal.print(&format!("\nended: {outcome:?}\n"));
     }
-    match tool {
-        Tool::Single(words) => {
-            let single = Single::parse(words).unwrap();
-            let outcome = single.run(&mut session);
-            text.borrow_mut().push_str(&format!("\nended: {outcome:?}\n"));
-        }
-        Tool::Console | Tool::Keys if !started => {}
-        Tool::Console | Tool::Keys => {
-            shell::run(&mut session, OnError::Continue);
-        }
-    }
+    journal.run(
+        started.then_some(&mut session as &mut dyn Shell),
+        OnError::Continue,
+        &Testbed::existing(Vec::new()),
+    );
 }
 
 /// Whoever types. A person gets advice, which programs do not see.

@@ -205,11 +205,6 @@ impl Stage {
         text.replace("[DIR]", self.cluster.as_ref().unwrap().path().to_str().unwrap())
     }
 
-    /// The cluster's folder is another one each time.
-    pub(crate) fn without_paths(&self, text: &str) -> String {
-        text.replace(self.cluster.as_ref().unwrap().path().to_str().unwrap(), "[DIR]")
-    }
-
     fn cluster(&mut self) -> &mut TestCluster {
         self.cluster.as_mut().unwrap()
     }
@@ -331,6 +326,13 @@ impl cloudhsm::transcript::Stage for Stage {
 
     fn typed(&self, line: &str) -> String {
         self.with_paths(line)
+    }
+
+    /// The cluster's directory is another one each time.
+    fn printed(&self, text: &str) -> String {
+        let directory = self.cluster.as_ref().map(TestCluster::path);
+        directory
+            .map_or_else(|| text.to_owned(), |directory| text.replace(directory.to_str().unwrap(), "[DIR]"))
     }
 }
 

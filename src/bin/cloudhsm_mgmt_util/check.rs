@@ -4,24 +4,27 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use clap::Args;
+use cloudhsm::console;
 use cloudhsm::plural::counted;
 use cloudhsm::shell::code;
 use cloudhsm::testbed::SessionOptions;
-use cloudhsm::transcript::{self, Kind, Saved};
+use cloudhsm::transcript::{self, Kind, Novelty, Played};
 
-use crate::hsms::Hsms;
-use crate::junit::{self, Case};
-use crate::record::record;
-use crate::text_file::TextFile;
+use crate::PROGRAM;
+use crate::hsms::{HsmArguments, Hsms};
+use crate::junit::{self, Case, Problem};
+use crate::record::{record, refuse_passwords};
+use crate::text_file::{Found, TextFile};
 
 /// Replay transcripts and show the lines that differ
 ///
 /// A transcript is a session as cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli prints it. The text after a prompt is
 /// typed, and the rest is expected output. Passwords are written out, or read with -env. Lines that begin with # are
 /// comments. In an expected line, [..] matches anything, and [=name] matches the same text everywhere; a line [caution]
-/// matches the banner before a change. Tabs and the number of spaces do not matter. The startup banner is compared only if
-/// the transcript has it. Directives such as `#! setup COMMAND`, `#! tool key_mgmt_util`, `#! clone 2` and
-/// `#! server 1 dies after 2` prepare the cluster and inject faults; docs/transcripts.md lists them.
+/// matches the banner before a change. Blank lines, tabs and the number of spaces do not matter. The startup banner is
+/// compared only if the transcript has it. Directives such as `#! cluster 2`, `#! setup COMMAND`, `#! clone 2`,
+/// `#! server 1 dies after 2` and `#! file PATH` prepare the cluster, inject faults and compare files; docs/transcripts.md
+/// lists them.
 #[derive(Args)]
 #[expect(rustdoc::broken_intra_doc_links, reason = "it is a help text, in which a backslash would show")]
 #[command(after_help = EXIT_CODES)]
@@ -31,11 +34,16 @@ pub(crate) struct CheckArguments {
     transcripts: Vec<PathBuf>,
 
     #[command(flatten)]
-    hsms: Hsms,
+    hsms: HsmArguments,
 
-    /// Rewrite the lines that differ, and turn scripts into transcripts. A file with a line that was not run is not changed
+    /// Show and rewrite the lines that differ, and turn scripts into transcripts. A file is not changed if a line was not
+    /// run, or a command newly fails
     #[arg(long)]
     update: bool,
+
+    /// With --update, also accept commands that newly fail
+    #[arg(long, requires = "update")]
+    accept_failures: bool,
 
     /// Also write the results to this file, as JUnit XML
     #[arg(long, value_name = "FILE")]
@@ -45,86 +53,106 @@ pub(crate) struct CheckArguments {
 const EXIT_CODES: &str = "\
 Exit codes:
   0  every transcript passed, or was updated
-  1  the output differs, or a line was not run
-  2  wrong usage, configuration, transcript or set-up";
+  1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
+  2  wrong usage or configuration, or a transcript or its set-up is invalid; the others are still played";
 
 /// The verdict on a transcript.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Verdict {
     Passed,
     Updated,
-    /// Not updated, as a line would be lost.
+    /// Not updated, as a line would be lost or a failure accepted.
     Kept,
     Differs,
+    /// It could not be played.
+    Invalid,
 }
 
 impl CheckArguments {
     /// Plays all transcripts; returns the exit code.
     pub(crate) fn run(&self) -> Result<u8, String> {
-        let mut cases = Vec::new();
-        let checked = self.check_all(&mut cases);
+        let hsms = self.hsms.load();
+        let found = self.transcripts.iter().flat_map(|path| TextFile::find(path, "transcript"));
+        let (verdicts, cases): (Vec<Verdict>, Vec<Case>) = found.map(|found| self.case(&hsms, found)).unzip();
         // Also after an error: CI must not show the report of an earlier run.
-        self.junit.iter().try_for_each(|path| junit::write(path, &cases, checked.as_ref().err()))?;
-        crate::print(&summary(&checked?));
-        Ok(if cases.iter().all(|case| case.failure.is_none()) { 0 } else { code::FAILED })
-    }
-
-    fn check_all(&self, cases: &mut Vec<Case>) -> Result<Vec<Verdict>, String> {
-        let mut files = Vec::new();
-        for path in &self.transcripts {
-            files.extend(TextFile::read_all(path, "transcript")?);
+        self.junit.iter().try_for_each(|path| junit::write(path, &cases))?;
+        hsms?;
+        if verdicts.iter().any(|verdict| *verdict != Verdict::Invalid) {
+            crate::print(&summary(&verdicts));
         }
-        // Before any is played: HSMs that are kept do not forget the first half.
-        files.iter().try_for_each(|file| self.accept(file))?;
-        let check = |file: &TextFile| {
-            let start = Instant::now();
-            let (verdict, failure) = self.check(file)?;
-            cases.push(Case { name: file.name.clone(), time: start.elapsed(), failure });
-            Ok(verdict)
-        };
-        files.iter().map(check).collect()
+        Ok(match cases.iter().all(|case| case.problem.is_none()) {
+            true => 0,
+            false if verdicts.contains(&Verdict::Invalid) => code::WRONG,
+            false => code::FAILED,
+        })
     }
 
-    /// Refuses what cannot be played.
-    fn accept(&self, file: &TextFile) -> Result<(), String> {
+    fn case(&self, hsms: &Result<Hsms, String>, (path, error): Found) -> (Verdict, Case) {
+        let start = Instant::now();
+        let checked = hsms.as_ref().map_err(String::clone).and_then(|hsms| {
+            let file = error.map_or_else(|| TextFile::read(&path), Err);
+            let checked = file.and_then(|file| self.check(hsms, &file));
+            checked.inspect_err(|error| console::report(&format!("{PROGRAM}: {error}")))
+        });
+        let (verdict, problem) = match checked {
+            Ok((verdict, report)) => (verdict, report.map(Problem::Failure)),
+            Err(error) => (Verdict::Invalid, Some(Problem::Error(error))),
+        };
+        (verdict, Case { name: path.display().to_string(), time: start.elapsed(), problem })
+    }
+
+    /// Returns the verdict, and the explanation of a bad one.
+    fn check(&self, hsms: &Hsms, file: &TextFile) -> Result<(Verdict, Option<String>), String> {
+        let played = self.play(hsms, file)?;
+        let diff = played.diff(&file.name);
+        crate::print(&diff);
+        let mut report = file.report(&played.unplayed);
+        if !played.has_run {
+            report += &reported(file.error("it runs no command"));
+        }
+        if report.is_empty() && diff.is_empty() {
+            return Ok((Verdict::Passed, None));
+        }
+        if !self.update {
+            return Ok((Verdict::Differs, Some(report + &diff)));
+        }
+        let failures =
+            file.report_failures(played.failures.iter().filter(|it| it.novelty != Novelty::Expected));
+        if !self.accept_failures
+            && played.failures.iter().any(|failure| failure.novelty == Novelty::Regression)
+        {
+            report += &(failures + &reported(file.error(NEWLY_FAILS)));
+        }
+        if !report.is_empty() {
+            return Ok((Verdict::Kept, Some(report + &diff)));
+        }
+        file.write(&played.text).map(|()| (Verdict::Updated, None))
+    }
+
+    fn play(&self, hsms: &Hsms, file: &TextFile) -> Result<Played, String> {
+        let text = &file.saved.text;
         match file.saved.kind() {
-            Kind::Transcript => {
-                let masked = transcript::masked_passwords(&file.saved.text);
-                if masked.is_empty() { Ok(()) } else { Err(file.errors(&masked, MASKED)) }
+            Kind::Transcript => match transcript::masked_passwords(text).as_slice() {
+                [] => hsms.run(file, |testbed| transcript::replay(text, testbed)),
+                masked => Err(file.errors(masked, MASKED)),
+            },
+            Kind::Script if self.update => {
+                refuse_passwords(&self.hsms, file)?;
+                record(hsms, file, &[], SessionOptions::default())
             }
-            Kind::Script if self.update => Ok(()),
             Kind::Script => Err(file.error(SCRIPT)),
             Kind::Other => Err(file.error("neither a session with its prompts nor a script of commands")),
         }
     }
-
-    /// The verdict, and the explanation of a bad one.
-    fn check(&self, file: &TextFile) -> Result<(Verdict, Option<String>), String> {
-        let expected = &file.saved.text;
-        let (unplayed, printed) = match file.saved.kind() {
-            Kind::Script => {
-                let played = record(&self.hsms, file, &[], SessionOptions::default())?;
-                (played.unplayed, Saved::read(&played.text).text)
-            }
-            Kind::Transcript | Kind::Other => {
-                let played = transcript::replay(expected, &self.hsms.prepare(expected)?);
-                let played = played.map_err(|error| file.error(&error))?;
-                (played.unplayed, transcript::as_saved(expected, &Saved::read(&played.text).text))
-            }
-        };
-        let report = file.report(&unplayed);
-        match (printed == *expected, unplayed.is_empty(), self.update) {
-            (true, true, _) => return Ok((Verdict::Passed, None)),
-            (false, true, true) => return file.write(&printed).map(|()| (Verdict::Updated, None)),
-            // What follows from a line that was not played cannot be known.
-            (_, false, true) => return Ok((Verdict::Kept, Some(report))),
-            (_, _, false) => {}
-        }
-        let diff = transcript::diff(expected, &printed, &file.name);
-        crate::print(&diff);
-        Ok((Verdict::Differs, Some(report + &diff)))
-    }
 }
+
+/// Prints a line on standard error, and returns it for the JUnit report.
+fn reported(line: String) -> String {
+    console::report(&line);
+    line + "\n"
+}
+
+const NEWLY_FAILS: &str = "not updated, as a command newly fails; --accept-failures accepts that";
 
 const MASKED: &str = "this password is masked; write it out, or use -env NAME in its place";
 
@@ -138,6 +166,7 @@ fn summary(verdicts: &[Verdict]) -> String {
         (Verdict::Updated, "updated"),
         (Verdict::Kept, "not updated"),
         (Verdict::Differs, "differs"),
+        (Verdict::Invalid, "invalid"),
     ];
     let mut parts: Vec<String> = Vec::new();
     for (verdict, word) in words {

@@ -11,50 +11,51 @@ use quick_xml::events::{BytesDecl, BytesText, Event};
 pub(crate) struct Case {
     pub(crate) name: String,
     pub(crate) time: Duration,
+    pub(crate) problem: Option<Problem>,
+}
+
+/// Why a transcript did not pass.
+pub(crate) enum Problem {
     /// The diff, and the lines that were not run.
-    pub(crate) failure: Option<String>,
+    Failure(String),
+    /// It could not be played.
+    Error(String),
 }
 
 const SUITE: &str = "transcripts";
 
-/// Writes the report. An error that ended the run is a case of its own.
-pub(crate) fn write(path: &Path, cases: &[Case], error: Option<&String>) -> Result<(), String> {
-    let written = report(cases, error).and_then(|xml| fs::write(path, xml));
+/// Writes the report.
+pub(crate) fn write(path: &Path, cases: &[Case]) -> Result<(), String> {
+    let written = report(cases).and_then(|xml| fs::write(path, xml));
     written.map_err(|error| files::unreadable(path)(error).to_string())
 }
 
-fn report(cases: &[Case], error: Option<&String>) -> io::Result<Vec<u8>> {
-    let failures = cases.iter().filter(|case| case.failure.is_some()).count();
-    let errors = usize::from(error.is_some());
-    let counts = [cases.len().saturating_add(errors), failures, errors].map(|count| count.to_string());
+fn report(cases: &[Case]) -> io::Result<Vec<u8>> {
+    let failures = cases.iter().filter(|case| matches!(case.problem, Some(Problem::Failure(_)))).count();
+    let errors = cases.iter().filter(|case| matches!(case.problem, Some(Problem::Error(_)))).count();
+    let counts = [cases.len(), failures, errors].map(|count| count.to_string());
     let counts = ["tests", "failures", "errors"].into_iter().zip(counts.iter().map(String::as_str));
     let mut xml = Writer::new_with_indent(Vec::new(), ' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     xml.create_element("testsuite")
         .with_attribute(("name", SUITE))
         .with_attributes(counts)
-        .write_inner_content(|xml| {
-            for Case { name, time, failure } in cases {
-                case(xml, name, *time, failure.as_ref().map(|text| ("failure", text)))?;
-            }
-            error.iter().try_for_each(|text| case(xml, "check", Duration::ZERO, Some(("error", text))))
-        })?;
+        .write_inner_content(|xml| cases.iter().try_for_each(|it| case(xml, it)))?;
     Ok(xml.into_inner())
 }
 
-fn case(
-    xml: &mut Writer<Vec<u8>>,
-    name: &str,
-    time: Duration,
-    problem: Option<(&str, &String)>,
-) -> io::Result<()> {
+fn case(xml: &mut Writer<Vec<u8>>, Case { name, time, problem }: &Case) -> io::Result<()> {
     let (name, time) = (allowed(name), format!("{:.3}", time.as_secs_f64()));
     let element = xml.create_element("testcase").with_attributes([
         ("classname", SUITE),
         ("name", &name),
         ("time", &time),
     ]);
-    let Some((kind, text)) = problem else { return element.write_empty().map(drop) };
+    let (kind, text) = match problem {
+        None => return element.write_empty().map(drop),
+        Some(Problem::Failure(text)) => ("failure", text),
+        Some(Problem::Error(text)) => ("error", text),
+    };
     let inner = |xml: &mut Writer<_>| {
         xml.create_element(kind).write_text_content(BytesText::new(&allowed(text))).map(drop)
     };

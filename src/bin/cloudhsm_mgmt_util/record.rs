@@ -4,19 +4,21 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use cloudhsm::console;
-use cloudhsm::shell::{OnError, code};
+use cloudhsm::shell::{OnError, Tool, code};
 use cloudhsm::testbed::SessionOptions;
 use cloudhsm::transcript::{self, Kind, Played, Saved};
 use hsmd::faults::Direction;
 
 use crate::arguments::ScriptArguments;
-use crate::hsms::Hsms;
+use crate::hsms::{HsmArguments, Hsms};
 use crate::text_file::TextFile;
 
 /// Run a script of commands and print its session as a transcript, which check can replay
 ///
 /// A script has one command per line; the next line answers a command's prompt. It runs as it would from a pipe, and its
-/// comments are kept. To keep a password out of the transcript, write -env NAME in its place; --config requires that.
+/// comments are kept. Values that differ from run to run become wildcards, and failed commands are named on standard error.
+/// To keep a password out of the transcript, write -env NAME in its place, or set CLOUDHSM_PIN for cloudhsm-cli; --config
+/// requires that.
 #[derive(Args)]
 #[command(after_help = EXIT_CODES)]
 pub(crate) struct RecordArguments {
@@ -25,10 +27,14 @@ pub(crate) struct RecordArguments {
     script: PathBuf,
 
     #[command(flatten)]
-    hsms: Hsms,
+    hsms: HsmArguments,
 
     #[command(flatten)]
     options: ScriptArguments,
+
+    /// After the set-up, start a clone of the development cluster with N HSMs
+    #[arg(long, value_name = "N", conflicts_with = "config")]
+    clone: Option<u32>,
 
     /// Inject a fault before the session starts, such as 'server 1 refuses'; can be repeated
     #[arg(long = "fault", value_name = "FAULT", conflicts_with = "config")]
@@ -38,7 +44,7 @@ pub(crate) struct RecordArguments {
 const EXIT_CODES: &str = "\
 Exit codes:
   0  the whole script is in the transcript, including commands that failed
-  1  some of its lines were not run
+  1  some of its lines were not run, or a fault never fired
   2  wrong usage, configuration or script";
 
 impl RecordArguments {
@@ -54,37 +60,49 @@ impl RecordArguments {
             Kind::Transcript => return Err(file.error("a transcript already; `check --update` renews it")),
             Kind::Other => return Err(file.error("not a script: its first line is no command")),
         }
-        let played = record(&self.hsms, &file, &self.faults, self.options.options(OnError::Continue))?;
+        refuse_passwords(&self.hsms, &file)?;
+        let clone = self.clone.map(|nodes| format!("clone {nodes}"));
+        let directives: Vec<String> =
+            clone.into_iter().chain(self.faults.iter().map(ToString::to_string)).collect();
+        let played = record(&self.hsms.load()?, &file, &directives, self.options.options(OnError::Continue))?;
         crate::print(&Saved::read(&played.text).text);
+        file.report_failures(played.failures.iter());
         file.report(&played.unplayed);
         Ok(if played.unplayed.is_empty() { 0 } else { code::FAILED })
     }
 }
 
-/// Plays a script, and returns its session as a transcript.
+/// Fails if the transcript would have a password of HSMs that stay.
+pub(crate) fn refuse_passwords(hsms: &HsmArguments, script: &TextFile) -> Result<(), String> {
+    let passwords = transcript::typed_passwords(&script.saved.text);
+    if passwords.is_empty() {
+        return Ok(());
+    }
+    let instead = if Tool::of(&script.saved.text) == Tool::Cli { "CLOUDHSM_PIN" } else { "-env NAME" };
+    if hsms.are_kept() {
+        let reason = format!("a password, which would stand in the transcript; use {instead}");
+        return Err(script.errors(&passwords, &reason));
+    }
+    console::report(
+        &script.error(&format!("its passwords stand in the transcript; {instead} keeps them out")),
+    );
+    Ok(())
+}
+
+/// Plays a script after some directives, and returns all that as a transcript.
 pub(crate) fn record(
     hsms: &Hsms,
     script: &TextFile,
-    faults: &[Direction],
+    directives: &[String],
     options: SessionOptions,
 ) -> Result<Played, String> {
-    let text = &script.saved.text;
-    let passwords = transcript::typed_passwords(text);
-    if hsms.are_kept() && !passwords.is_empty() {
-        return Err(
-            script.errors(&passwords, "a password, which would stand in the transcript; use -env NAME")
-        );
-    }
-    let directives: String = faults.iter().map(|fault| format!("#! {fault}\n")).collect();
-    let testbed = hsms.prepare(&format!("{directives}{text}"))?;
-    for fault in faults {
-        testbed.obey(&fault.to_string()).map_err(|error| format!("--fault {fault}: {error}"))?;
-    }
-    let mut played =
-        transcript::record_script(text, &testbed, options).map_err(|error| script.error(&error))?;
-    played.text.insert_str(0, &directives);
-    if !passwords.is_empty() {
-        console::report(&script.error("its passwords stand in the transcript; -env NAME keeps them out"));
-    }
+    let mut played = hsms.run(script, |testbed| {
+        for directive in directives {
+            testbed.obey(directive).map_err(|error| format!("{directive}: {error}"))?;
+        }
+        transcript::record_script(&script.saved.text, testbed, options)
+    })?;
+    let lines = hsms.directive(script).into_iter().chain(directives.iter().map(|it| format!("#! {it}")));
+    played.prepend(&lines.map(|line| line + "\n").collect::<String>());
     Ok(played)
 }

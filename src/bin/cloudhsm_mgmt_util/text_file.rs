@@ -4,11 +4,15 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use cloudhsm::console;
-use cloudhsm::transcript::{Saved, Unplayed};
+use cloudhsm::plural::counted;
+use cloudhsm::transcript::{Failure, Saved, Unplayed};
 use files::{Text, unreadable};
 
-/// How many lines that were not played are named.
+/// How many lines a report names.
 const NAMED: usize = 10;
+
+/// A path, and the error if it is a directory without files.
+pub(crate) type Found = (PathBuf, Option<String>);
 
 pub(crate) struct TextFile {
     path: PathBuf,
@@ -25,18 +29,22 @@ impl TextFile {
         Ok(Self { path: path.to_owned(), name: path.display().to_string(), saved, original })
     }
 
-    /// Reads a file, or those with this extension below a directory, in the order of their paths.
-    pub(crate) fn read_all(path: &Path, extension: &str) -> Result<Vec<Self>, String> {
+    /// Returns a file, or those with this extension below a directory in the order of their paths. A directory that cannot
+    /// be searched is among them.
+    pub(crate) fn find(path: &Path, extension: &str) -> Vec<Found> {
         if !path.is_dir() {
-            return Ok(vec![Self::read(path)?]);
+            return vec![(path.to_owned(), None)];
         }
         let mut found = Vec::new();
-        search(path, extension, &mut found).map_err(|error| unreadable(path)(error).to_string())?;
+        search(path, extension, &mut found);
         if found.is_empty() {
-            return Err(format!("{}: no *.{extension} file in this directory", path.display()));
+            found.push((
+                path.to_owned(),
+                Some(format!("{}: no *.{extension} file in this directory", path.display())),
+            ));
         }
         found.sort();
-        found.iter().map(|path| Self::read(path)).collect()
+        found
     }
 
     /// Gives the file another text, in the form in which it was saved.
@@ -57,27 +65,40 @@ impl TextFile {
 
     /// Names the lines that were not played on standard error, and returns that text.
     pub(crate) fn report(&self, unplayed: &[Unplayed]) -> String {
-        let named =
-            |Unplayed { number, line }: &Unplayed| format!("{}:{number}: not played: {line}", self.name);
-        let more = match unplayed.len().saturating_sub(NAMED) {
-            0 => None,
-            1 => Some(self.error("1 more line was not played")),
-            more => Some(self.error(&format!("{more} more lines were not played"))),
-        };
-        let lines = unplayed.iter().take(NAMED).map(named).chain(more);
-        lines.inspect(|line| console::report(line)).map(|line| line + "\n").collect()
+        self.report_lines(
+            unplayed.iter().map(|it| (it.number, format!("{}: {}", it.reason, it.line))),
+            "not played",
+        )
+    }
+
+    /// Names failed commands on standard error, and returns that text.
+    pub(crate) fn report_failures<'a>(&self, failures: impl Iterator<Item = &'a Failure>) -> String {
+        self.report_lines(failures.map(|it| (it.number, it.reason.clone())), "failed")
+    }
+
+    fn report_lines(&self, mut lines: impl Iterator<Item = (usize, String)>, what: &str) -> String {
+        let named = |(number, text)| format!("{}:{number}: {text}", self.name);
+        let mut report: Vec<String> = lines.by_ref().take(NAMED).map(named).collect();
+        let more = lines.count();
+        report.extend((more > 0).then(|| self.error(&format!("{} {what}", counted(more, "more line")))));
+        report.into_iter().inspect(|line| console::report(line)).map(|line| line + "\n").collect()
     }
 }
 
 /// Adds the files with this extension below a directory. Links to directories are not followed.
-fn search(directory: &Path, extension: &str, found: &mut Vec<PathBuf>) -> io::Result<()> {
-    for entry in fs::read_dir(directory)? {
-        let entry = entry?;
-        if entry.file_type()?.is_dir() {
-            search(&entry.path(), extension, found)?;
+fn search(directory: &Path, extension: &str, found: &mut Vec<Found>) {
+    let entries = fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+    let entries = match entries {
+        Ok(entries) => entries,
+        Err(error) => {
+            return found.push((directory.to_owned(), Some(unreadable(directory)(error).to_string())));
+        }
+    };
+    for entry in entries {
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            search(&entry.path(), extension, found);
         } else if entry.path().extension().is_some_and(|own| own == extension) {
-            found.push(entry.path());
+            found.push((entry.path(), None));
         }
     }
-    Ok(())
 }

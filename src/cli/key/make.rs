@@ -5,6 +5,7 @@ use clap::Args;
 use super::view::{Key, Names, view};
 use crate::cli::answer::Failure;
 use crate::cli::session::Session;
+use crate::outcome::Effect;
 use client::ops::{NewKey, Usage};
 use client::{Connection, Error};
 use protocol::Refusal;
@@ -128,6 +129,7 @@ pub(super) fn make<const N: usize>(
         let server = session.cluster().name(number);
         session.console.advise(&format!("{server} lacks the new key until it replicates it"));
     }
+    session.result.effects.extend(keys.iter().map(|key| Effect::KeyCreated(key.handle)));
     keys.iter()
         .map(|key| view(session, &names, key)?.ok_or_else(|| Failure::new("No HSM has the key any more")))
         .collect()

@@ -285,6 +285,13 @@ pub(super) fn view(
     let use_quorum =
         if m > 1 { session.wait(async |cluster| cluster.use_quorum(key).await) } else { Ok(None) };
     let Some(use_quorum) = unless_gone(use_quorum)? else { return Ok(None) };
+    if let Some(Shown { check_value, modulus, ec_point, .. }) =
+        copies.first().map(|copy| Shown::from(&copy.attributes))
+    {
+        for (name, value) in [("kcv", check_value), ("modulus", modulus), ("point", ec_point)] {
+            session.result.random(name, &value.unwrap_or_default());
+        }
+    }
     Ok(copies.first().map(|Copy { attributes, .. }| Key {
         key_reference: reference(key.handle),
         key_info: Info {

@@ -73,6 +73,8 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Ans
     }
     let (payload_key_reference, wrapping_key_reference) = (reference(handle), reference(wrapping));
     let wrapped_key_data = BASE64.encode(&bytes);
+    session.result.random("wrapped", &wrapped_key_data);
+    session.result.random("iv", &HEXLOWER.encode(&iv));
     if is_by_rsa {
         return done(WrappedByRsa { payload_key_reference, wrapping_key_reference, wrapped_key_data });
     }

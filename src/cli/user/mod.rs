@@ -13,6 +13,7 @@ use super::approval::Approved;
 use super::login::{Role, User};
 use super::password;
 use super::session::Session;
+use crate::outcome::Effect;
 use protocol::masked::{Existing, ExtractUser, InsertUser};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserRow, is_name};
 use protocol::{Refusal, Secret};
@@ -158,6 +159,7 @@ impl Create {
             must_have_password(session, number, user, &password)?;
         }
         let (user_type, name) = (self.user.role.user_type(), self.user.username.to_lowercase());
+        session.result.account(Effect::UserCreated, user_type, &name, &password);
         session.change(&holding, CreateUser { user_type, name, password, second_factor: None })?;
         done(self.user.shown())
     }
@@ -194,6 +196,7 @@ impl ChangeOfPassword {
         let password = password::new(session, self.password)?;
         self.approved.hand_in(session)?;
         let (user_type, name) = (self.user.role.user_type(), self.user.username.clone());
+        session.result.account(Effect::PasswordChanged, user_type, &name, &password);
         change_password_of(session, ChangePassword { user_type, name, password, second_factor: None })?;
         done(self.user.shown())
     }

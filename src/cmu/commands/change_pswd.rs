@@ -7,6 +7,7 @@ use crate::cmu::rules::{check_password, check_type};
 use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Action, Command, Row, Session, Stop};
 use crate::command::Permission;
+use crate::outcome::Effect;
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::user::{self, UserType};
 
@@ -37,6 +38,7 @@ impl Action for ChangePswd {
         let password = password.chosen(session, "Enter new password: ", "Re-enter new password: ")?;
         check_password(session, &password)?;
         confirm(session)?;
+        session.result.account(Effect::PasswordChanged, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::ChangePassword { user_type, name: name.clone(), password, second_factor: None };
         let again = format!("changePswd {type_word} {name} -hpswd{option}");

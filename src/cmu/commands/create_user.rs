@@ -7,6 +7,7 @@ use crate::cmu::rules::{check_name, check_password, check_type};
 use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
+use crate::outcome::Effect;
 use protocol::Refusal;
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::user::{self, UserType};
@@ -40,6 +41,7 @@ impl Action for CreateUser {
         let password = password.chosen(session, "Enter password: ", "Re-enter password: ")?;
         check_password(session, &password)?;
         confirm(session)?;
+        session.result.account(Effect::UserCreated, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::CreateUser { user_type, name: name.clone(), password, second_factor: None };
         let again = format!("createUser {type_word} {name} -hpswd{option}");

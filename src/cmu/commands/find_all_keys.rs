@@ -2,6 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use data_encoding::HEXLOWER;
+
 use crate::cmu::arguments::{OUTPUT_FILE, USER_ID};
 use crate::cmu::read::{keep_some, success};
 use crate::cmu::report::Report;
@@ -81,6 +83,9 @@ impl Action for FindAllKeys {
             lists.question(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;
         let answers = scope.iter().copied().zip(session.perform(&scope, &question)).collect();
         let answers = keep_some::<ListKeys>(session, answers, keep);
+        for hash in answers.iter().filter_map(|(_, list)| list.as_ref().ok()?.hash) {
+            session.result.random("hash", &HEXLOWER.encode(&hash));
+        }
         Report { name: COMMAND.name, between, file }
             .show(session, answers, |server, keys| Ok(format!("{}{}", show(server, &keys), success(server))))
     }
@@ -94,7 +99,7 @@ fn show(server: &Server, KeyList { keys, hash }: &KeyList) -> String {
         handles.join(",")
     );
     if let Some(hash) = hash {
-        let digits: String = hash.iter().map(|byte| format!("{byte:02x}")).collect();
+        let digits = HEXLOWER.encode(hash);
         text.push_str(&format!("Key Hash:\n{digits}\n\n"));
     }
     text

@@ -2,10 +2,11 @@
 
 use crate::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
 use crate::cmu::attribute::{ATTRIBUTE, Wanted, wanted};
+use crate::cmu::read::ask_all;
 use crate::cmu::report::Report;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
-use crate::common::{OutputFile, in_lines, printed};
+use crate::common::{OutputFile, in_lines, printed, random_attributes};
 use crate::foreign::shown;
 use client::cluster::Server;
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, Value};
@@ -37,8 +38,13 @@ impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { handle, wanted, file } = *self;
         let report = Report { name: COMMAND.name, between: "\n", file };
-        report
-            .read(session, ReadAttributes { handle }, |server, attributes| show(server, wanted, &attributes))
+        let answers = ask_all(session, ReadAttributes { handle })?;
+        for attributes in answers.iter().filter_map(|(_, answer)| answer.as_ref().ok()) {
+            for (name, _, value) in random_attributes(attributes) {
+                session.result.random(name, &stored(&value));
+            }
+        }
+        report.show(session, answers, |server, attributes| show(server, wanted, &attributes))
     }
 }
 

@@ -25,6 +25,7 @@ struct ListTokens;
 
 impl Action for ListTokens {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        session.result.measured("Token Validity");
         let mut result = Ok(());
         for (number, answer) in ask_all(session, quorum::ListTokens)? {
             match (answer, session.server(number)) {

@@ -5,6 +5,7 @@ use crate::cmu::read::{Answers, ask_all, list, success};
 use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
+use crate::outcome::Effect;
 use crate::signing::authdata::AuthData;
 use client::cluster::Failure;
 use protocol::second_factor::{GetDigest, Purpose, SignedDigests};
@@ -38,6 +39,7 @@ impl Action for LoginHsm {
             None => None,
             Some(file) => Some(signed(session, &file, user_type, &name)?),
         };
+        session.result.account(Effect::LoggedIn, user_type, &name, &password);
         let login = Login { user_type, name, password, second_factor };
         let success = success(session, COMMAND.name);
         let answers = ask_all(session, login.clone())?;

@@ -111,6 +111,7 @@ impl Action for AesWrapUnwrap {
         }
         let result = result?;
         self.write(out, &result)?;
+        session.result.random("data", &dump(&result));
         let written = format!("\nresult written to file {out}\n");
         Ok(format!("result data:\n{}", *dump(&result))
             + &written

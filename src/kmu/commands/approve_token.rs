@@ -56,5 +56,5 @@ impl Action for ApproveToken {
 
 fn not_taken(build: Build, approver: &Approver, states: &[State]) -> Stop {
     let about = line(&format!("Approval of {} ({})", approver.name, approver.file));
-    Stop::Failed(about + &build.returned(CALL, Code::of_all(states)) + &build.status(states))
+    Stop::of_nodes(states, about + &build.returned(CALL, Code::of_all(states)) + &build.status(states))
 }

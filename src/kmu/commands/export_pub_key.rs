@@ -35,7 +35,7 @@ impl Action for ExportPubKey {
         // Any node's answer will do: they all hold the same key.
         let answers = session.perform(&session.everywhere(), ReadPublicKey { handle: self.handle });
         let PublicKeyInfo(der) =
-            first(answers).map_err(|code| Stop::Failed(session.build.returned(CALL, code)))?;
+            first(answers).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         write_public(&self.out, key_file::encode("PUBLIC KEY", &der).as_bytes())?;
         let about = format!("\nPEM formatted public key is written to {}\n", self.out);
         Ok(about + &session.build.returned(CALL, Code::SUCCESS))

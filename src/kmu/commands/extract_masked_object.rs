@@ -38,7 +38,8 @@ impl Action for ExtractMaskedObject {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         // Any node's object will do: they all hold the same key.
         let answers = session.perform(&session.everywhere(), ExtractKey { handle: self.handle });
-        let object = first(answers).map_err(|code| Stop::Failed(session.build.returned(CALL, code)))?;
+        let object =
+            first(answers).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         write(&self.file, &object.0, Readers::Everybody).map_err(|reason| {
             let failed = "\n\tFailed to write masked object to a file. \n";
             Stop::failed(failed.to_owned() + &line(&format!("{}: {reason}", self.file)))

@@ -50,7 +50,8 @@ impl Action for GenEccKeyPair {
 /// unavailable. "This does not typically indicate a problem with the HSMs", its guide says.
 fn not_allowed(session: &Session<'_>) -> Stop {
     let maker = by_login(&session.cluster).first().map(|node| (*node, Code::UNAVAILABLE));
-    Stop::Failed(
+    Stop::returned(
+        Refusal::PolicyViolation.into(),
         session.build.returned(CALL, Refusal::PolicyViolation.into())
             + &session.build.status(maker.as_slice()),
     )

@@ -3,7 +3,7 @@
 use data_encoding::HEXLOWER;
 
 use crate::command::{Argument, Kind, Permission};
-use crate::common::printed;
+use crate::common::{printed, random_attributes};
 use crate::foreign::shown;
 use crate::kmu::attest::{ATTEST, attest};
 use crate::kmu::session::first;
@@ -48,10 +48,13 @@ impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         let answers = session.perform(&session.everywhere(), ReadAttributes { handle: self.handle });
         let build = session.build;
-        let failed = |code| Stop::Failed(build.returned(CALL, code));
+        let failed = |code| Stop::returned(code, build.returned(CALL, code));
         let attributes = first(answers).map_err(failed)?;
         let dump =
             dump(build, &attributes, self.number).ok_or_else(|| failed(Refusal::InvalidInput.into()))?;
+        for (name, attribute, value) in random_attributes(&attributes) {
+            session.result.random(name, &stored(build, &value, attribute));
+        }
         let Dump { summary, text } = dump;
         write(&self.file, text.as_bytes(), Readers::Everybody)
             .map_err(|reason| Stop::Failed(format!("\n\tError: {}: {reason}\n", self.file)))?;

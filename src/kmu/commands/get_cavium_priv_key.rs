@@ -36,7 +36,7 @@ impl Action for GetCaviumPrivKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         must_be_writable(&self.out)?;
         let answers = session.perform(&session.everywhere(), ReadAttributes { handle: self.handle });
-        let failed = |code| Stop::Failed(session.build.returned(COMMAND.name, code));
+        let failed = |code| Stop::returned(code, session.build.returned(COMMAND.name, code));
         let attributes = first(answers).map_err(failed)?;
         let is_private = attributes.class == KeyClass::Private;
         let text = fake_pem::encode(self.handle, &attributes).filter(|_| is_private);

@@ -26,7 +26,8 @@ struct GetKeyInfo {
 impl Action for GetKeyInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         let answers = session.perform(&session.everywhere(), DescribeKey { handle: self.handle });
-        let key = first(answers).map_err(|code| Stop::Failed(session.build.returned("GetKey", code)))?;
+        let key =
+            first(answers).map_err(|code| Stop::returned(code, session.build.returned("GetKey", code)))?;
         Ok(session.build.returned("GetKey", Code::SUCCESS) + &show(session.build, &key))
     }
 }

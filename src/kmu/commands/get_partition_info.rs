@@ -22,6 +22,7 @@ struct GetPartitionInfo;
 impl Action for GetPartitionInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         let answers = session.perform(&session.everywhere(), DescribePartition);
+        session.result.measured("SessionCount");
         let mut text = String::new();
         for (node, partition) in &answers {
             if let Ok(partition) = partition {

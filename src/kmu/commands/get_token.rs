@@ -71,7 +71,7 @@ impl Action for GetToken {
         let shown: String = tokens.iter().map(|token| show(&token.about)).collect();
         let text = session.build.returned(CALL, code) + &shown + &session.build.status(&states);
         if tokens.is_empty() {
-            return Err(Stop::Failed(text));
+            return Err(Stop::returned(code, text));
         }
         session.print(&text);
         token_file::write(&file, &tokens).map_err(cannot_write)?;

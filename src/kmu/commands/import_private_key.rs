@@ -57,6 +57,7 @@ impl Action for ImportPrivateKey {
                 return Err(not_read(&file, &reason));
             }
         };
+        session.result.measured("BER encoded key length is");
         session.print(&format!("BER encoded key length is {}\n", value.len()));
         let (class, made) = (KeyClass::Private, session.build.imported());
         Import { value, class, key_type, wrapping, local, template }.run(session, made)

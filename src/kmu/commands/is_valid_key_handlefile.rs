@@ -41,7 +41,7 @@ impl Action for IsValidKeyHandlefile {
                 Ok(format!("\nInput file has key handle: {handle}\n"))
             }
             Err(code) if !absent.contains(&code) => {
-                Err(Stop::failed(session.build.returned("FindKey", code)))
+                Err(Stop::returned(code, session.build.returned("FindKey", code)))
             }
             Ok(_) | Err(_) => Err(Stop::failed(format!("\nInput file has invalid key handle: {handle}\n"))),
         }

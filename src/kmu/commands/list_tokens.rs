@@ -23,6 +23,7 @@ struct ListTokens;
 
 impl Action for ListTokens {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+        session.result.measured("Token Validity");
         let answers = session.perform(&session.everywhere(), quorum::ListTokens);
         let states = states(&answers);
         let tokens: Vec<_> = answers.into_iter().filter_map(|(_, answer)| answer.ok()).flatten().collect();

@@ -24,7 +24,8 @@ const CALL: &str = "ListUsers";
 impl Action for ListUsers {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         let answers = session.perform(&session.everywhere(), user::ListUsers);
-        let users = first(answers).map_err(|code| Stop::Failed(session.build.returned(CALL, code)))?;
+        let users =
+            first(answers).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         Ok(show(&users) + &session.build.returned(CALL, Code::SUCCESS))
     }
 }

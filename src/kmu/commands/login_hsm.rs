@@ -1,10 +1,14 @@
 //! `loginHSM`
 
+use std::env;
+
 use crate::command::{Argument, Given, Kind, PROMPT, Permission, Usage};
 use crate::console::{Input, ask_password};
+use crate::kmu::frame::line;
 use crate::kmu::session::{Answers, states};
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::{Action, Code, Command, Session};
+use crate::outcome::Effect;
 use client::cluster::Failure;
 use client::login::{log_in, outcome};
 use protocol::session::Login;
@@ -25,7 +29,9 @@ const USER_TYPE: Argument =
     Argument::flag("-u", "user type", Kind::UserType, "User type").help("type of the user: CU");
 const PASSWORD: Argument = Argument::flag("-p", "password", Kind::Password, "Password")
     .help("password, in plain text")
-    .or(&[PROMPT]);
+    .or(&[PROMPT, ENV]);
+const ENV: Argument = Argument::flag("-env", "NAME", Kind::Text, "Environment variable")
+    .help("environment variable that holds the password");
 const USER_NAME: Argument =
     Argument::flag("-s", "username", Kind::UserName, "Username").help("name of the user");
 
@@ -34,6 +40,8 @@ struct LoginHsm {
     name: String,
     /// `None` if the operator must be asked for it.
     password: Option<Secret>,
+    /// The environment variable that has the password instead.
+    variable: Option<String>,
 }
 
 impl LoginHsm {
@@ -46,7 +54,11 @@ impl LoginHsm {
         if password.is_some() && given.has(&PROMPT) {
             return Err(Usage::Wrong("The password is given twice, by -p and -hpswd."));
         }
-        Ok(Self { user_type, name: given.text(&USER_NAME)?, password })
+        let variable = given.maybe(&ENV, Given::text)?;
+        if variable.is_some() && (password.is_some() || given.has(&PROMPT)) {
+            return Err(Usage::Wrong("The password is given twice, by -env and another option."));
+        }
+        Ok(Self { user_type, name: given.text(&USER_NAME)?, password, variable })
     }
 }
 
@@ -54,20 +66,31 @@ impl Action for LoginHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         // Checked here, not by the HSMs: they let a CO and the AU log in, too.
         if !session.logins.include(self.user_type) {
-            return Err(Stop::Failed(session.build.returned(CALL, Code::INVALID_USER_TYPE)));
+            return Err(Stop::returned(
+                Code::INVALID_USER_TYPE,
+                session.build.returned(CALL, Code::INVALID_USER_TYPE),
+            ));
         }
-        let password = match self.password {
-            Some(password) => password,
-            None => match ask_password(session.console, "Enter password: ") {
+        let password = match (self.password, self.variable) {
+            (Some(password), _) => password,
+            (None, Some(variable)) => from_environment(&variable)?,
+            (None, None) => match ask_password(session.console, "Enter password: ") {
                 Input::Given(password) => password,
                 Input::Interrupted | Input::Ended => return Err(Stop::NoAnswer),
             },
         };
+        session.result.account(Effect::LoggedIn, self.user_type, &self.name, &password);
         let login = Login { user_type: self.user_type, name: self.name, password, second_factor: None };
         let everywhere = session.everywhere();
         let answers = session.asked(&everywhere, async |cluster| log_in(cluster, login).await);
         session.build.ended(CALL, result(&answers), &states(&answers))
     }
+}
+
+fn from_environment(variable: &str) -> Result<Secret, Stop> {
+    let password = env::var(variable).ok().filter(|password| !password.is_empty());
+    let unset = || line(&format!("Error: environment variable {variable} is unset, empty or not UTF-8"));
+    password.map(Secret::new).ok_or_else(|| Stop::failed(unset()))
 }
 
 const CALL: &str = "LoginHSM";

@@ -63,7 +63,10 @@ impl Action for Sign {
         let states = states(&answers);
         let code = Code::of_all(&states);
         let Ok(key::Signature(signature)) = first(answers) else {
-            return Err(Stop::Failed(session.build.returned(CALL, code) + &session.build.status(&states)));
+            return Err(Stop::returned(
+                code,
+                session.build.returned(CALL, code) + &session.build.status(&states),
+            ));
         };
         let written = write(&self.out, &signature, Readers::Everybody);
         let about = match &written {
@@ -71,7 +74,7 @@ impl Action for Sign {
             Err(reason) => format!("Failed to write the signature to file {}: {reason}", self.out),
         };
         let text = session.build.signed(&about, code, &states);
-        if written.is_ok() { ended(code, text) } else { Err(Stop::Failed(text)) }
+        if written.is_ok() { ended(code, text) } else { Err(Stop::Reported { reason: about, text }) }
     }
 }
 

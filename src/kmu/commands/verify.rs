@@ -61,9 +61,9 @@ impl Action for Verify {
             // The original has the text on a line of its own here.
             Err(code) if code == Refusal::BadSignature.into() => {
                 let number = format!("Cfm3{CALL} returned: 0x{:02x}", code.0);
-                Err(Stop::failed(line(&number) + &line(code.meaning())))
+                Err(Stop::returned(code, line(&number) + &line(code.meaning())))
             }
-            Err(code) => Err(Stop::failed(session.build.returned(CALL, code))),
+            Err(code) => Err(Stop::returned(code, session.build.returned(CALL, code))),
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, Wanted
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::attribute::Attributes;
 use protocol::flags::Flags;
-use protocol::key::KeyHandle;
+use protocol::key::{KeyClass, KeyHandle};
 use protocol::wrap::{WrapKey as Operation, WrappedBytes};
 use protocol::wrapped_file::{Header, WrappedFile};
 use protocol::wrapping::WrapMechanism;
@@ -87,6 +87,10 @@ impl Action for WrapKey {
         let (handle, wrapping) = (self.handle, self.wrapping);
         let wrap = Operation { handle, wrapping, mechanism: mechanism.clone() };
         let (_, wrapped) = quiet_step(session, CALL, &nodes, wrap)?;
+        if described.as_ref().is_none_or(|key| key.class == KeyClass::Private) {
+            // The DER of a private key is shorter if one of its numbers happens to be.
+            session.result.measured("\" length");
+        }
         let content = match (&self.form, described) {
             (Form::Bare { iv_file }, _) => bare(wrapped, iv_file.as_deref())?,
             (Form::WithHeader, Some(key)) => with_header(mechanism, key, wrapped)?,

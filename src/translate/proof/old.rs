@@ -1,14 +1,13 @@
 //! Runs the old lines through the old tools.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::io::{self, Write};
+use std::io;
 
 use super::ProofError;
 use super::preparation::PreparedCluster;
 use crate::cmu::Caution;
 use crate::command::PROMPTED;
-use crate::command_log::{handles, is_masked};
+use crate::command_log::is_masked;
 use crate::console::{EchoedBy, Script};
 use crate::outcome::Outcome;
 use crate::shell::{self, Shell, Tool};
@@ -21,7 +20,7 @@ use protocol::user::UserId;
 
 /// What a command did.
 pub(super) struct Run {
-    /// The telling line of its output, if it failed.
+    /// The tool's reason, if it failed.
     pub(super) failure: Option<String>,
     pub(super) handles: Vec<u32>,
     /// The users before it.
@@ -47,8 +46,7 @@ fn run_session(
     let is_run = |command: &Command| !command.is_comment() && !command.observed.has_failed;
     let steps = session.commands.iter().zip(&translated.steps).filter(|(command, _)| is_run(command));
     let input: String = steps.map(|(command, step)| typed(session.tool, command, step, prepared)).collect();
-    let printed = RefCell::default();
-    let console = Script::new(input.as_bytes(), Shared(&printed), session.tool.redact(), EchoedBy::Console);
+    let console = Script::new(input.as_bytes(), io::sink(), session.tool.redact(), EchoedBy::Console);
     let mut console = console.skipping(session.tool.is_answer());
     let caution = if session.is_confirmed { Caution::Taken } else { Caution::Asked };
     let work = |mut shell: Option<&mut dyn Shell>| {
@@ -56,14 +54,15 @@ fn run_session(
             let hsm = prepared.testbed.snapshots().into_iter().next()?;
             let users =
                 hsm.users().map(|(id, user)| (id, (user.user_type, user.name.as_str().to_owned()))).collect();
-            printed.take();
-            let outcome = shell::step(*shell.as_mut()?)?;
-            let printed = String::from_utf8_lossy(&printed.take()).into_owned();
+            let result = shell::next_result(*shell.as_mut()?)?;
+            let outcome = result.outcome;
             if outcome == Outcome::Quit {
                 shell.take()?.say_goodbye();
             }
-            let failure = (!matches!(outcome, Outcome::Done | Outcome::Quit)).then(|| reason(&printed));
-            Some(Run { failure, handles: handles(&printed), users })
+            let reason =
+                || result.error.as_ref().map_or("it was not confirmed".to_owned(), ToString::to_string);
+            let handles = result.new_keys().map(|handle| handle.0).collect();
+            Some(Run { failure: (!outcome.is_success()).then(reason), handles, users })
         };
         let runs = session.commands.iter().map(|command| is_run(command).then(&mut step).flatten()).collect();
         shell.into_iter().for_each(Shell::say_goodbye);
@@ -90,7 +89,7 @@ fn typed(tool: Tool, command: &Command, step: &Step, prepared: &PreparedCluster)
     match source.filter(|_| matches!(step.name, Some("loginHSM" | "createUser" | "changePswd"))) {
         Some(at) => {
             let is_flag = words.get(at).is_some_and(|word| !is_masked(word));
-            let start = at.saturating_sub(usize::from(tool == Tool::Keys));
+            let start = at.saturating_sub(usize::from(tool == Tool::Keys && !is_flag));
             let end = at.saturating_add(usize::from(is_flag));
             let kept =
                 words.iter().enumerate().filter(|(at, _)| !(start..=end).contains(at)).map(|(_, word)| *word);
@@ -102,24 +101,4 @@ fn typed(tool: Tool, command: &Command, step: &Step, prepared: &PreparedCluster)
         }
     }
     [line].iter().chain(&inputs).chain(&command.answers).flat_map(|line| [line, "\n"]).collect()
-}
-
-fn reason(printed: &str) -> String {
-    let lines = || printed.lines().map(str::trim);
-    let telling =
-        lines().find(|line| line.contains("Error")).or_else(|| lines().rfind(|line| line.contains("failed")));
-    telling.unwrap_or("it was not confirmed").to_owned()
-}
-
-/// Output that is read while the console still writes to it.
-struct Shared<'a>(&'a RefCell<Vec<u8>>);
-
-impl Write for Shared<'_> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.borrow_mut().write(bytes)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
 }

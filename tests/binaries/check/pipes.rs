@@ -102,7 +102,9 @@ fn assert_same(script: &str, options: &[&str]) -> String {
     if recorded.code == Some(0) {
         check(&["--dev", "2", Kept::new(&recorded.stdout).path()]).with_code(0);
     } else {
-        assert!(piped.code != Some(0) && recorded.stderr.contains("not played"), "{}", recorded.stderr);
+        let has_stopped = piped.code != Some(0) && recorded.stderr.contains("not played");
+        let is_unfired = [&piped, &recorded].iter().all(|ended| ended.stderr.contains("never fired"));
+        assert!(has_stopped || is_unfired, "{}", recorded.stderr);
     }
     recorded.stdout
 }

@@ -5,7 +5,9 @@
 use std::path::Path;
 use std::{env, fs};
 
-use cloudhsm::transcript::with_wildcards;
+use cloudhsm::console::{Console, Input};
+use cloudhsm::testbed::Testbed;
+use cloudhsm::transcript::{Stage, Strictness, replay_with};
 use tempfile::tempdir;
 use testutils::cluster::Cluster;
 
@@ -21,17 +23,17 @@ fn play(name: &str) {
     let daemon = cluster.run();
     let desk = Desk { cluster, home: tempdir().unwrap(), _daemon: daemon };
     let mut session = desk.session();
-    let mut printed = String::new();
-    for line in expected.lines() {
-        if let Some(command) = line.strip_prefix(PROMPT) {
+    let testbed = Testbed::existing(Vec::new());
+    let played = replay_with(&expected, &testbed, &desk, Strictness::Exact, |player, _| {
+        while let Input::Given(command) = player.line(PROMPT) {
             session.0.send(&format!("{command}\n"));
-            printed += &format!("{line}\n{}\n}}\n", session.0.wait_for("\n}\n"));
-        } else if line.starts_with('#') {
-            printed += &format!("{line}\n");
-            direct(&desk, line);
+            player.print(&format!("{}\n}}\n", session.0.wait_for("\n}\n")));
         }
-    }
-    let printed = with_wildcards(&expected, &printed);
+        Ok(())
+    });
+    let played = played.unwrap();
+    assert!(played.unplayed.is_empty());
+    let printed = played.text;
     if env::var("TRANSCRIPTS").is_ok_and(|value| value == "overwrite") {
         fs::write(path, printed).unwrap();
     } else {
@@ -39,14 +41,15 @@ fn play(name: &str) {
     }
 }
 
-fn direct(desk: &Desk, line: &str) {
-    let words: Vec<&str> = line.split(' ').collect();
-    match words[..] {
-        ["#!", "equip", name] => desk.equip(name),
-        ["#!", "sign", file, name, role] => desk.sign(file, name, role),
-        ["#!", "ca"] => make_ca(desk.home.path(), "clients"),
-        ["#!", ..] => panic!("{line}"),
-        _ => {}
+impl Stage for &Desk {
+    fn direct(&mut self, directive: &str) -> Result<String, String> {
+        match directive.split(' ').collect::<Vec<_>>()[..] {
+            ["equip", name] => self.equip(name),
+            ["sign", file, name, role] => self.sign(file, name, role),
+            ["ca"] => make_ca(self.home.path(), "clients"),
+            _ => return Err("no such directive".to_owned()),
+        }
+        Ok(String::new())
     }
 }
 

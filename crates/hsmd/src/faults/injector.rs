@@ -106,6 +106,12 @@ impl Injector {
         self.send(FaultRequest::Report)
     }
 
+    /// Closes all connections, and returns once the HSM has ended their sessions.
+    pub fn close_connections(&self) {
+        // An HSM that has stopped has none.
+        let _ = self.send(FaultRequest::Inject("server all restarts".to_owned(), None));
+    }
+
     fn inject(&self, fault: &FaultSpec, id: Option<FaultId>) -> Result<(), InjectError> {
         match (self.send(FaultRequest::Inject(fault.to_string(), id)), fault.what.condition()) {
             // A daemon of an earlier release supports only conditions.

@@ -1,0 +1,47 @@
+//! `#! file PATH`: a file as a transcript shows it.
+
+use std::path::Path;
+
+use aws_lc_rs::digest::{SHA256, digest};
+use data_encoding::HEXLOWER;
+
+use files::{UnreadableFile, unreadable};
+
+/// The largest file, in bytes.
+const LIMIT: u64 = 1_000_000;
+
+/// A word of this many hexadecimal or Base64 digits is key material or a token, and no ordinary text.
+const SHORTEST_RANDOM: usize = 24;
+
+/// The lines that stand for a file.
+pub(crate) struct ShownFile {
+    pub(crate) text: String,
+    /// The words in them that may differ from run to run.
+    pub(crate) random: Vec<String>,
+}
+
+impl ShownFile {
+    /// Text is shown as it is. Of binary data and PEM only a digest is: their length may vary, and they may be secret.
+    pub(crate) fn read(path: &str) -> Result<Self, UnreadableFile> {
+        let content = files::read(path, LIMIT).map_err(unreadable(Path::new(path)))?;
+        let is_text =
+            |text: &&str| text.chars().all(|letter| !letter.is_control() || letter.is_ascii_whitespace());
+        let text = str::from_utf8(&content).ok().filter(is_text);
+        let labels = text.into_iter().flat_map(str::lines).filter(|line| line.starts_with("-----BEGIN "));
+        let labels: String = labels.flat_map(|line| [line, "\n"]).collect();
+        let Some(text) = text.filter(|_| labels.is_empty()) else {
+            let hash = HEXLOWER.encode(digest(&SHA256, &content).as_ref());
+            return Ok(Self { text: format!("{labels}sha256:{hash}\n"), random: vec![hash] });
+        };
+        let words = text.split(|letter| !is_encoded(letter));
+        let is_random = |word: &&str| word.len() >= SHORTEST_RANDOM;
+        let random = words.filter(is_random).map(str::to_owned).collect();
+        let lines = text.split(['\n', '\r']).filter(|line| !line.is_empty());
+        Ok(Self { text: lines.flat_map(|line| [line, "\n"]).collect(), random })
+    }
+}
+
+/// Returns whether hexadecimal or Base64 has this letter.
+pub(crate) fn is_encoded(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || matches!(letter, '+' | '/' | '=')
+}

@@ -1,0 +1,102 @@
+//! Hides passwords in reports. A report may quote any line of a file, also one that is not understood.
+
+use std::collections::HashSet;
+
+use super::line::{answer, asks_for_password, redacted};
+use crate::shell::masked;
+
+/// The same for every password, so that it tells no length.
+const STARS: &str = "********";
+
+/// No HSM takes a shorter password.
+const SHORTEST: usize = 7;
+
+/// The passwords of one file.
+pub(super) struct Mask(HashSet<String>);
+
+impl Mask {
+    pub(super) fn of(transcript: &str) -> Self {
+        let mut passwords = HashSet::new();
+        for line in transcript.lines() {
+            let hidden = hidden(line);
+            let differing =
+                line.split_whitespace().zip(hidden.split_whitespace()).filter(|(word, shown)| word != shown);
+            let typed = answer(line)
+                .filter(|(question, _)| asks_for_password(question))
+                .map(|(_, typed)| typed.trim());
+            let words = differing
+                .map(|(word, shown)| word.get(shown.find('*').unwrap_or(word.len())..).unwrap_or(word));
+            passwords.extend(words.chain(typed).map(|word| word.trim_matches(['"', '\'']).to_owned()));
+        }
+        // The factory's password is no secret, and an ordinary word.
+        passwords.retain(|word| word.len() >= SHORTEST && word != "password");
+        Self(passwords)
+    }
+
+    /// Returns a line without the file's passwords, and without whatever stands where a command has one.
+    pub(super) fn line(&self, line: &str) -> String {
+        let is_separator = |letter: char| letter.is_whitespace() || matches!(letter, '"' | '\'' | '=');
+        let mask = |piece: &str| {
+            let word = piece.trim_end_matches(is_separator);
+            // The frame of a banner is no password.
+            let is_starred = word.contains('*') && word.trim_matches('*').is_empty() && !line.contains(word);
+            if is_starred || self.0.contains(word) {
+                piece.replacen(word, STARS, 1)
+            } else {
+                piece.to_owned()
+            }
+        };
+        hidden(line).split_inclusive(is_separator).map(mask).collect()
+    }
+}
+
+fn hidden(line: &str) -> String {
+    let is_answer = answer(line).is_some();
+    let line = if is_answer { masked(line) } else { masked(&redacted(line)) };
+    // The prompt for a password may be indented, or follow other text.
+    let prompt = ["nter password:", "new password:", "Confirm password:"].into_iter().find_map(|prompt| {
+        let (before, typed) = line.split_once(prompt)?;
+        (!typed.trim().is_empty()).then(|| format!("{before}{prompt} {STARS}"))
+    });
+    prompt.unwrap_or(line)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Mask;
+
+    #[test]
+    fn passwords_are_hidden_wherever_they_stand() {
+        let mask = Mask::of("aws-cloudhsm>loginHSM CO admin officer123\nEnter password: typed1234\n");
+        for line in [
+            "aws-cloudhsm>createUser CU alice secret123",
+            "cloudhsm>loginHSM CO admin secret123",
+            "  aws-cloudhsm>createUsr CU alice secret123",
+            "Command:  loginHSM -u CU -s alice -p secret123",
+            "$ key_mgmt_util singlecmd loginHSM -u CU -s alice -p secret123 findKey",
+            "aws-cloudhsm > login --username a --pasword secret123",
+            "> --password=secret123",
+            "# was: changePswd CU alice secret123",
+            "#! setup user create --username a --role admin --password 'secret123'",
+            "#! stup createUser CU alice secret123",
+            "#!setup loginHSM admin secret123",
+            "Confirm password:secret123",
+            "  Enter password: secret123",
+            "error: unexpected argument 'officer123' found",
+            "typed1234",
+        ] {
+            let shown = mask.line(line);
+            assert!(!shown.contains("123"), "{shown}");
+        }
+        for line in [
+            "loginHSM success on server 0(127.0.1.1)",
+            "         1\t\tCO\t\tadmin                           \t NO               0\t\t  NO",
+            "Changing password for admin(PRECO) on 2 nodes",
+            "****************************************************************",
+            "aws-cloudhsm>deleteUser CU alice",
+            "loginHSM CO admin -hpswd",
+        ] {
+            assert_eq!(mask.line(line), line);
+        }
+    }
+}

@@ -1,0 +1,149 @@
+//! The wildcards of an expected line: `[..]` matches any text, `[=name]` the same text everywhere, and `[\]` no text.
+
+use std::collections::HashMap;
+
+/// Matches no text. It keeps output that looks like a comment, a prompt or a wildcard from being read as one.
+pub(super) const ESCAPE: &str = "[\\]";
+
+pub(super) const ANY: &str = "[..]";
+
+/// The value of each name, which the first line that has the name gives.
+#[derive(Default)]
+pub(super) struct Bindings {
+    values: HashMap<String, String>,
+    /// The names in the order of their binding.
+    order: Vec<String>,
+}
+
+enum Token<'a> {
+    Text(&'a str),
+    Any,
+    Named(&'a str),
+}
+
+impl Bindings {
+    /// Returns whether a line is the pattern with some text for each wildcard, and binds the new names if so.
+    pub(super) fn matches(&mut self, pattern: &str, line: &str) -> bool {
+        pattern.contains('[') && self.attempt(|bindings| bindings.bind(&tokens(pattern), line).is_some())
+    }
+
+    /// Keeps the names that `work` binds only if it succeeds.
+    pub(super) fn attempt(&mut self, work: impl FnOnce(&mut Self) -> bool) -> bool {
+        let before = self.order.len();
+        let has_succeeded = work(self);
+        if !has_succeeded {
+            for name in self.order.split_off(before) {
+                self.values.remove(&name);
+            }
+        }
+        has_succeeded
+    }
+
+    /// Returns each name with its value, in the order of their binding.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.order.iter().filter_map(|name| Some((name.as_str(), self.values.get(name)?.as_str())))
+    }
+
+    /// A wildcard takes as little as it can: that leaves most for the others, so nothing is tried twice.
+    fn bind(&mut self, mut tokens: &[Token<'_>], mut line: &str) -> Option<()> {
+        while let Some((first, rest)) = tokens.split_first() {
+            if let Some(text) = self.known(first) {
+                line = line.strip_prefix(text)?;
+                tokens = rest;
+                continue;
+            }
+            let known: Vec<&str> = rest.iter().map_while(|token| self.known(token)).collect();
+            tokens = rest.get(known.len()..)?;
+            let following = known.concat();
+            let (value, behind) = match tokens {
+                [] => (line.strip_suffix(&following)?, ""),
+                _ => line.split_once(&following)?,
+            };
+            if let Token::Named(name) = first {
+                self.values.insert((*name).to_owned(), value.to_owned());
+                self.order.push((*name).to_owned());
+            }
+            line = behind;
+        }
+        line.is_empty().then_some(())
+    }
+
+    fn known<'a>(&'a self, token: &Token<'a>) -> Option<&'a str> {
+        match token {
+            Token::Text(text) => Some(text),
+            Token::Any => None,
+            Token::Named(name) => self.values.get(*name).map(String::as_str),
+        }
+    }
+}
+
+/// Returns the pattern that matches exactly this text.
+pub(super) fn literal(text: &str) -> String {
+    let mut pieces = text.split('[');
+    let first = pieces.next().unwrap_or_default().to_owned();
+    pieces.fold(first, |pattern, piece| {
+        let is_syntax = ["..]", "=", "\\]", "caution]"].iter().any(|syntax| piece.starts_with(syntax));
+        pattern + "[" + if is_syntax { ESCAPE } else { "" } + piece
+    })
+}
+
+fn tokens(pattern: &str) -> Vec<Token<'_>> {
+    let mut pieces = pattern.split('[');
+    let mut tokens = vec![Token::Text(pieces.next().unwrap_or_default())];
+    for piece in pieces {
+        tokens.extend(match piece.split_once(']') {
+            Some(("..", rest)) => [Token::Any, Token::Text(rest)],
+            Some(("\\", rest)) => [Token::Text(""), Token::Text(rest)],
+            Some((inner, rest)) if inner.starts_with('=') => {
+                [Token::Named(inner.trim_start_matches('=')), Token::Text(rest)]
+            }
+            Some(_) | None => [Token::Text("["), Token::Text(piece)],
+        });
+    }
+    tokens
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Bindings, literal};
+
+    #[test]
+    fn wildcards_stand_for_text_within_a_line() {
+        for (pattern, line, fits) in [
+            ("0x[..]\n", "0x1a4b31\n", true),
+            ("0x[..]\n", "1a4b31\n", false),
+            ("a[..]b[..]c\n", "a1b2b3c\n", true),
+            ("a[..]c\n", "a1b\n", false),
+            ("[..]\n", "\n", true),
+            ("ab[..]bc\n", "abc\n", false),
+            ("[=a] [..] [=b],[=a]\n", "1 x 2,1\n", true),
+            ("[=a] [..] [=b],[=a]\n", "1 x 2,2\n", false),
+            ("[..] has [=a] and [=a]", "it has 1 and 1", true),
+            ("\"mfa\": [], [..]", "\"mfa\": [], x", true),
+            ("[\\]#1", "#1", true),
+            ("[=k\n", "x\n", false),
+            // Hours, if all places of all pieces were tried.
+            (&("[..]a".repeat(30) + "b\n"), &("a".repeat(60) + "\n"), false),
+        ] {
+            assert_eq!(Bindings::default().matches(pattern, line), fits, "{pattern:?} {line:?}");
+        }
+    }
+
+    #[test]
+    fn a_line_that_does_not_match_binds_no_name() {
+        let mut bindings = Bindings::default();
+        assert!(!bindings.matches("[=a],[=b].", "1,2"));
+        assert!(bindings.matches("[=a]", "3") && !bindings.matches("[=a]", "1"));
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn a_literal_matches_only_its_text(text in r"\[(\[|\]|\.\.|=|\\|a|caution){0,8}", other in "[a=]{1,2}") {
+            let pattern = literal(&text);
+            assert!(Bindings::default().matches(&pattern, &text));
+            for changed in [format!("{text}{other}"), text.replacen('[', &other, 1)] {
+                assert!(!Bindings::default().matches(&pattern, &changed), "{pattern} {changed}");
+            }
+        }
+    }
+}

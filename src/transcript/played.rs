@@ -1,0 +1,235 @@
+//! The verdict on a run: what differs, what was not played, and which commands failed.
+
+use std::collections::HashMap;
+use std::fmt;
+
+use super::compare::{Change, Comparison, new_text};
+use super::diff::unified;
+use super::journal::{Command, Entry, Log};
+use super::mask::Mask;
+use super::part::Strictness;
+use super::stable::Wildcards;
+use super::{line, signs};
+use crate::outcome::{CommandResult, Unstable};
+use hsmd::faults::Direction;
+
+/// A file that was played.
+#[derive(Default)]
+pub struct Played {
+    /// The transcript as it should read: what matched is unchanged, and what is new has wildcards for unstable values.
+    pub text: String,
+    /// The lines that should have had an effect, and had none.
+    pub unplayed: Vec<Unplayed>,
+    /// The commands that failed.
+    pub failures: Vec<Failure>,
+    /// Whether the run checked anything: a command, a file, or a tool that gave up at startup.
+    pub has_run: bool,
+    pub(super) changes: Vec<Change>,
+}
+
+/// A line that had no effect.
+pub struct Unplayed {
+    /// Counts from 1.
+    pub number: usize,
+    /// Why it had none.
+    pub reason: UnplayedReason,
+    /// The line without its password.
+    pub line: String,
+}
+
+/// Why a line had no effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UnplayedReason {
+    /// Its prompt did not appear, or no command followed its directive.
+    NotPlayed,
+    /// It is a command without its prompt, and so was taken for output.
+    NoPrompt,
+    /// No request or connection met its fault.
+    NeverFired,
+}
+
+/// A command that failed.
+pub struct Failure {
+    /// The number of its line.
+    pub number: usize,
+    /// The tool's reason, without passwords.
+    pub reason: String,
+    /// What the transcript said about it.
+    pub novelty: Novelty,
+}
+
+/// How a failure relates to the transcript.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Novelty {
+    /// The transcript shows it, perhaps in other words.
+    Expected,
+    /// The file has no output yet, and so expects nothing.
+    FirstRun,
+    /// The transcript expected the command to succeed, or to fail on fewer servers.
+    Regression,
+}
+
+/// Whether the handles of new keys are the same in the next run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Handles {
+    /// They are, as each run has a new cluster.
+    Repeatable,
+    Unstable,
+}
+
+impl fmt::Display for UnplayedReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::NotPlayed => "not played",
+            Self::NoPrompt => "not played, as it lacks its prompt",
+            Self::NeverFired => "never fired",
+        })
+    }
+}
+
+impl Played {
+    /// Compares the output of a run with the transcript, which is empty for a script.
+    pub(super) fn judge(mut log: Log, transcript: &str, strictness: Strictness, handles: Handles) -> Self {
+        let mut comparison = Comparison::new(transcript, strictness);
+        let compare = |entry: &Entry| match entry {
+            Entry::Kept(line) => vec![Change::Same(line.clone())],
+            Entry::Output { expected, printed, .. } => {
+                let unstable = result_of(entry, &log).map(|result| result.unstable.as_slice());
+                comparison.changes(expected, printed, unstable.unwrap_or_default())
+            }
+        };
+        let compared: Vec<Vec<Change>> = log.entries.iter().map(compare).collect();
+        let mut unplayed = std::mem::take(&mut log.unplayed);
+        unplayed.extend(never_fired(&log));
+        unplayed.extend(log.entries.iter().zip(&compared).flat_map(without_prompts));
+        unplayed.sort_by_key(|line| line.number);
+        let failures = failures(&log, &compared);
+        // Only now: a new line takes the name that a later line has for the same value.
+        let mut wildcards = Wildcards::new(&comparison.bindings);
+        let mut changes = Vec::new();
+        for (entry, compared) in log.entries.iter().zip(compared) {
+            if let Some(result) = result_of(entry, &log) {
+                wildcards.begin(&unstable(result, handles));
+            }
+            changes.extend(stabilized(compared, &mut wildcards));
+        }
+        let has_run = !log.commands.is_empty() || log.has_given_up;
+        let mut played = Self { text: new_text(&changes), unplayed, failures, has_run, changes };
+        let mask = Mask::of(&played.text);
+        played.unplayed.iter_mut().for_each(|it| it.line = mask.line(&it.line));
+        played.failures.iter_mut().for_each(|it| it.reason = mask.line(&it.reason));
+        played
+    }
+
+    /// Adds lines above the transcript.
+    pub fn prepend(&mut self, lines: &str) {
+        self.text.insert_str(0, lines);
+        self.changes.insert(0, Change::Added(lines.to_owned()));
+    }
+
+    /// Returns whether the output differs from what the transcript expected.
+    #[must_use]
+    pub fn differs(&self) -> bool {
+        !self.changes.iter().all(|change| matches!(change, Change::Same(_)))
+    }
+
+    /// Returns the unified diff from the transcript to [`text`](Self::text), without passwords.
+    #[must_use]
+    pub fn diff(&self, name: &str) -> String {
+        if !self.differs() {
+            return String::new();
+        }
+        let mask = Mask::of(&self.text);
+        unified(&self.changes, name, |line| mask.line(line))
+    }
+}
+
+/// Returns the result of the command that printed an entry.
+fn result_of<'l>(entry: &Entry, log: &'l Log) -> Option<&'l CommandResult> {
+    let Entry::Output { command, .. } = entry else { return None };
+    Some(&log.commands.get((*command)?)?.result)
+}
+
+fn unstable(result: &CommandResult, handles: Handles) -> Vec<Unstable> {
+    let mut unstable = result.unstable.clone();
+    for handle in result.new_keys().filter(|_| handles == Handles::Unstable) {
+        unstable.push(Unstable::Random { name: "reference", text: format!("{:016x}", handle.0) });
+        unstable.extend(["Key Handle", "key handle"].map(Unstable::Measured));
+    }
+    unstable
+}
+
+/// Gives the added lines their wildcards. A comment in the midst of output moves to its end.
+fn stabilized(changes: Vec<Change>, wildcards: &mut Wildcards) -> Vec<Change> {
+    let mut comments = Vec::new();
+    let stabilize = |change| match change {
+        Change::Added(text) => {
+            Change::Added(text.split_inclusive('\n').map(|line| wildcards.expected(line)).collect())
+        }
+        Change::Removed(line) if line.starts_with("# ") => {
+            comments.push(Change::Added(line.clone()));
+            Change::Removed(line)
+        }
+        other => other,
+    };
+    let mut changes: Vec<Change> = changes.into_iter().map(stabilize).collect();
+    changes.append(&mut comments);
+    changes
+}
+
+fn never_fired(log: &Log) -> Vec<Unplayed> {
+    let mut faults: Vec<&(usize, Direction)> = log.faults.iter().collect();
+    let locate = |fault: &Direction| {
+        let at = faults.iter().rposition(|(_, injected)| injected == fault);
+        // A fault of the set-up file has no line here.
+        let number = at.map_or(1, |at| faults.remove(at).0);
+        Unplayed { number, reason: UnplayedReason::NeverFired, line: format!("#! {fault}") }
+    };
+    log.unfired.iter().flatten().map(locate).collect()
+}
+
+/// Returns the commands among the expected lines that were not printed: an update would drop them.
+fn without_prompts((entry, changes): (&Entry, &Vec<Change>)) -> Vec<Unplayed> {
+    let Entry::Output { expected, number, .. } = entry else { return Vec::new() };
+    let mut found = Vec::new();
+    let mut number = *number;
+    for change in changes {
+        let (Change::Same(text) | Change::Removed(text)) = change else { continue };
+        if matches!(change, Change::Removed(_))
+            && line::lacks_prompt(text)
+            && !super::advice::lists(expected, text)
+        {
+            found.push(Unplayed { number, reason: UnplayedReason::NoPrompt, line: text.trim().to_owned() });
+        }
+        number += text.lines().count();
+    }
+    found
+}
+
+fn failures(log: &Log, compared: &[Vec<Change>]) -> Vec<Failure> {
+    // The expected and the printed text of each command, and whether they differ.
+    let mut texts: HashMap<usize, (String, String, bool)> = HashMap::new();
+    for (entry, changes) in log.entries.iter().zip(compared) {
+        let Entry::Output { expected, printed, command: Some(command), .. } = entry else { continue };
+        let (all_expected, all_printed, differs) = texts.entry(*command).or_default();
+        all_expected.push_str(expected);
+        all_printed.push_str(printed);
+        *differs |= !changes.iter().all(|change| matches!(change, Change::Same(_)));
+    }
+    // Prompts without any output are a script in another form, which expects nothing.
+    let expects_output = texts.values().any(|(expected, ..)| !expected.trim().is_empty());
+    let failure = |(index, Command { number, result }): (usize, &Command)| {
+        let is_worse = |(expected, printed, differs): &(String, String, bool)| {
+            *differs && signs::is_worse(expected, printed)
+        };
+        let reason =
+            result.error.as_ref().map_or_else(|| "the command failed".to_owned(), ToString::to_string);
+        let novelty = match texts.get(&index).is_some_and(is_worse) {
+            _ if !expects_output => Novelty::FirstRun,
+            true => Novelty::Regression,
+            false => Novelty::Expected,
+        };
+        Failure { number: *number, reason, novelty }
+    };
+    log.commands.iter().enumerate().filter(|(_, it)| !it.result.outcome.is_success()).map(failure).collect()
+}

@@ -1,0 +1,31 @@
+//! How a saved command ended. A transcript has only its text, in the words of whichever build printed it.
+
+use super::part::{Strictness, expected_parts};
+
+const FAILURE: [&str; 9] = [
+    " failed",
+    "Failed ",
+    "Error:",
+    "ERROR",
+    "error: ",
+    "\"error_code\": 1",
+    "Not confirmed",
+    "No password",
+    "Unknown command",
+];
+
+const SUCCESS: [&str; 3] = [" success", "SUCCESS", "\"error_code\": 0"];
+
+/// Returns whether a command that has failed now did better when the transcript was saved. In doubt it did.
+pub(super) fn is_worse(expected: &str, printed: &str) -> bool {
+    let failures = count(expected, &FAILURE);
+    failures == 0
+        || count(printed, &FAILURE) > failures
+        || count(printed, &SUCCESS) < count(expected, &SUCCESS)
+}
+
+/// The banner before a change has the word `failed`, and does not count.
+fn count(text: &str, signs: &[&str]) -> usize {
+    let parts = expected_parts(text, Strictness::AsSaved);
+    parts.iter().filter(|part| signs.iter().any(|sign| part.key.contains(sign))).count()
+}

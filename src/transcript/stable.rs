@@ -1,0 +1,145 @@
+//! Writes printed lines as expected lines that the next run matches, too: with wildcards for the values that commands
+//! have named as unstable, and with nothing that could be read as syntax.
+
+use std::collections::{HashMap, HashSet};
+
+use super::line::{answer, asks_for_password, command, is_remark};
+use super::pattern::{ANY, Bindings, ESCAPE, literal};
+use super::release::without_release;
+use crate::outcome::Unstable;
+use crate::testbed::is_encoded;
+
+/// Shorter random values, such as the last line of a long one, are often equal by chance, and get no name.
+const SHORTEST_NAMED: usize = 6;
+
+/// Chooses the wildcards of one transcript.
+#[derive(Default)]
+pub(super) struct Wildcards {
+    /// What each random value of the run is.
+    kinds: HashMap<String, &'static str>,
+    /// The name of each value that has one.
+    names: HashMap<String, String>,
+    taken: HashSet<String>,
+    /// The last number in a name of each kind.
+    numbers: HashMap<&'static str, usize>,
+    /// The random values that are too short for a name.
+    short: HashSet<String>,
+    /// The labels of the current command's measured numbers.
+    labels: Vec<&'static str>,
+}
+
+impl Wildcards {
+    /// Continues with the names that the transcript has.
+    pub(super) fn new(bindings: &Bindings) -> Self {
+        let mut wildcards = Self::default();
+        for (name, value) in bindings.iter() {
+            wildcards.taken.insert(name.to_owned());
+            wildcards.names.entry(value.to_owned()).or_insert_with(|| name.to_owned());
+        }
+        wildcards
+    }
+
+    /// Begins the output of a command. Its random values stay known: a file may show them later.
+    pub(super) fn begin(&mut self, unstable: &[Unstable]) {
+        self.labels.clear();
+        for value in unstable {
+            match value {
+                Unstable::Random { name, text } => {
+                    self.add_random(name, &joined(text));
+                    text.lines().for_each(|line| self.add_random(name, line.trim()));
+                }
+                Unstable::Measured(label) => self.labels.push(label),
+            }
+        }
+    }
+
+    fn add_random(&mut self, kind: &'static str, value: &str) {
+        if value.len() < SHORTEST_NAMED {
+            self.short.insert(value.to_owned());
+        } else {
+            self.kinds.entry(value.to_owned()).or_insert(kind);
+        }
+    }
+
+    /// Returns the expected line for a printed one.
+    pub(super) fn expected(&mut self, printed: &str) -> String {
+        if let Some(line) = without_release(printed) {
+            return line;
+        }
+        let whole = printed.trim();
+        if self.short.contains(whole) {
+            return printed.replacen(whole, ANY, 1);
+        }
+        if let Some(wildcard) = self.wildcard(whole) {
+            return printed.replacen(whole, &wildcard, 1);
+        }
+        let escape = if is_syntax(printed) { ESCAPE } else { "" };
+        let line = escape.to_owned() + &self.with_names(&literal(printed));
+        self.labels.iter().fold(line, |line, label| without_numbers(&line, label))
+    }
+
+    fn with_names(&mut self, line: &str) -> String {
+        let is_separator = |letter: char| !is_encoded(letter);
+        let mut named = String::with_capacity(line.len());
+        for piece in line.split_inclusive(is_separator) {
+            let (word, separator) = piece.split_at(piece.trim_end_matches(is_separator).len());
+            let (prefix, value) = word.split_at(if word.starts_with("0x") { 2 } else { 0 });
+            // Base64 may begin with 0x, too.
+            let wildcard = self.wildcard(word).or_else(|| Some(prefix.to_owned() + &self.wildcard(value)?));
+            named.extend([wildcard.as_deref().unwrap_or(word), separator]);
+        }
+        named
+    }
+
+    fn wildcard(&mut self, value: &str) -> Option<String> {
+        let kind = *self.kinds.get(value)?;
+        let name = self.names.entry(value.to_owned()).or_insert_with(|| {
+            let number = self.numbers.entry(kind).or_default();
+            loop {
+                *number += 1;
+                let name = format!("{kind}-{number}");
+                if !self.taken.contains(&name) {
+                    return name;
+                }
+            }
+        });
+        Some(format!("[={name}]"))
+    }
+}
+
+/// Returns the printed text with each random value on one line, so that one wildcard matches it however long it is. A value
+/// that the transcript spells out keeps its lines.
+pub(super) fn with_joined_values(expected: &str, printed: &str, unstable: &[Unstable]) -> String {
+    unstable.iter().fold(printed.to_owned(), |printed, value| match value {
+        Unstable::Random { text, .. }
+            if text.split_once('\n').is_some_and(|(first, _)| !expected.contains(first.trim())) =>
+        {
+            printed.replace(text, &joined(text))
+        }
+        Unstable::Random { .. } | Unstable::Measured(_) => printed,
+    })
+}
+
+fn joined(text: &str) -> String {
+    text.replace('\n', "")
+}
+
+/// The other questions are missing here: the console prints them with the answer that an option gave, to be typed next time.
+fn is_syntax(line: &str) -> bool {
+    is_remark(line.trim_start())
+        || command(line).is_some()
+        || answer(line).is_some_and(|(question, _)| asks_for_password(question))
+}
+
+fn without_numbers(line: &str, label: &str) -> String {
+    let mut pieces = line.split(label);
+    let first = pieces.next().unwrap_or_default().to_owned();
+    pieces.fold(first, |line, piece| {
+        let number = piece.trim_start_matches([' ', ':', '"']);
+        let behind = number.trim_start_matches(|letter: char| letter.is_ascii_digit());
+        match piece.strip_suffix(number).filter(|_| behind != number) {
+            Some(gap) => line + label + gap + ANY + behind,
+            None => line + label + piece,
+        }
+    })
+}
