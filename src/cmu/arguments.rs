@@ -11,7 +11,7 @@ pub(super) const SERVER: Argument = Argument::word("server-number", Kind::Server
 pub(super) const SERVICE: Argument = Argument::word("service", Kind::Service);
 pub(super) const OUTPUT_FILE: Argument = Argument::word("output-file", Kind::File).optional();
 
-/// Reads [`SERVICE`].
+/// Parses the [`SERVICE`] argument.
 pub(super) fn service(given: &Given<'_>) -> Result<Service, Usage> {
     let word = given.word(&SERVICE)?;
     let service = word.parse().ok().and_then(Service::numbered);

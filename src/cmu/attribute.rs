@@ -1,4 +1,4 @@
-//! The argument `<attribute-id>`: an attribute by its number or its name.
+//! The `<attribute-id>` argument, which is an attribute's number or name.
 
 use crate::command::{Argument, Given, Kind, Usage};
 use protocol::attribute::{ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, Attribute};
@@ -9,26 +9,26 @@ pub(super) const ATTRIBUTE: Argument = Argument::word("attribute-id", Kind::Attr
 /// An attribute that can be set.
 pub(super) const SETTABLE: Argument = Argument::word("attribute-id", Kind::SettableAttribute);
 
-/// The attributes that getAttribute was asked for.
+/// The attributes that `getAttribute` should show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Wanted {
     One(Attribute),
     All,
 }
 
-/// Reads [`ATTRIBUTE`].
+/// Parses the [`ATTRIBUTE`] argument.
 pub(super) fn wanted(given: &Given<'_>) -> Result<Wanted, Usage> {
     let is_all =
         given.word(&ATTRIBUTE)? == ALL_ATTRIBUTES_NAME || given.number(&ATTRIBUTE) == Ok(ALL_ATTRIBUTES);
-    if is_all { Ok(Wanted::All) } else { one(given, &ATTRIBUTE).map(Wanted::One) }
+    if is_all { Ok(Wanted::All) } else { parse_single(given, &ATTRIBUTE).map(Wanted::One) }
 }
 
-/// Reads [`SETTABLE`]; the HSM says whether it can be set.
+/// Parses the [`SETTABLE`] argument. The HSM decides whether the attribute can really be set.
 pub(super) fn settable(given: &Given<'_>) -> Result<Attribute, Usage> {
-    one(given, &SETTABLE)
+    parse_single(given, &SETTABLE)
 }
 
-fn one(given: &Given<'_>, argument: &Argument) -> Result<Attribute, Usage> {
+fn parse_single(given: &Given<'_>, argument: &Argument) -> Result<Attribute, Usage> {
     let word = given.word(argument)?;
     let numbered = || Attribute::numbered(given.number(argument).ok()?);
     let expected = "the number or name of one attribute (see listAttributes)";
@@ -50,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn an_attribute_has_two_names() {
+    fn an_attribute_is_given_by_name_or_number() {
         for expected in Attribute::ALL {
             for word in [expected.name().to_owned(), expected.number().to_string()] {
                 assert_eq!(set(&word), Ok(*expected), "{word}");
@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn all_of_them_are_wanted_only_where_they_can_be_had() {
+    fn all_attributes_can_be_read_but_not_set() {
         for word in [ALL_ATTRIBUTES_NAME.to_owned(), ALL_ATTRIBUTES.to_string()] {
             assert_eq!(get(&word), Ok(Wanted::All));
             assert!(set(&word).is_err());
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_else_is_one() {
+    fn other_words_are_rejected() {
         for word in ["obj_attr_label", "OBJ_ATTR_LABE", "LABEL", "+3", "4", "4294967296", ""] {
             assert!(set(word).is_err(), "{word}");
             assert!(get(word).is_err(), "{word}");

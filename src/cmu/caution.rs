@@ -1,9 +1,9 @@
-//! The original's banner before a change, and the question that follows it.
+//! The banner and confirmation prompt that AWS's CMU shows before a change.
 
 use super::question::{CONTINUE, Confirmed, Unanswered};
 use super::{Caution, Session, Stop};
 
-/// The trailing blanks are the original's.
+/// The banner, including the trailing spaces that AWS's CMU prints.
 const CAUTION: &str = "\
 *************************CAUTION********************************
 This is a CRITICAL operation, should be done on all nodes in the
@@ -14,9 +14,9 @@ ensure this operation is executed on all nodes in the cluster.  \n\
 
 ";
 
-/// Shows the banner and asks whether to continue. End of input means no.
+/// Shows the banner and prompts for confirmation. The end of input counts as no.
 pub(super) fn confirm(session: &mut Session<'_>) -> Result<(), Stop> {
-    // Ctrl-C has ended a query that the command needs.
+    // Ctrl-C has already interrupted a query that the command depends on.
     if session.interrupt.is_raised() {
         return Err(Stop::not_confirmed("interrupted"));
     }
@@ -24,7 +24,7 @@ pub(super) fn confirm(session: &mut Session<'_>) -> Result<(), Stop> {
     confirmed(session)
 }
 
-/// Asks whether to continue. End of input means no.
+/// Prompts for confirmation without the banner. The end of input counts as no.
 pub(super) fn confirmed(session: &mut Session<'_>) -> Result<(), Stop> {
     let (console, tally) = (&mut *session.core.console, &mut session.tally);
     let confirmed = match session.caution {
@@ -42,7 +42,7 @@ pub(super) fn confirmed(session: &mut Session<'_>) -> Result<(), Stop> {
         }
         Err(Unanswered::NotExpected) => Err(Stop::NotExpected),
         Err(Unanswered::Interrupted) => Err(Stop::Interrupted),
-        // A signal that ends the program ends the input, too.
+        // A terminating signal also ends the input.
         Err(Unanswered::Ended) if session.interrupt.is_raised() => Err(Stop::not_confirmed("interrupted")),
         Err(Unanswered::Ended) => Err(Stop::not_confirmed("the input has ended")),
     }

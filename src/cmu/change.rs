@@ -1,4 +1,5 @@
-//! A command that makes one lasting change on every server: rehearsed everywhere, then performed.
+//! Runs a command that makes one persistent change on every server: first as a dry run on all of them, then as a
+//! commit.
 
 use std::collections::BTreeSet;
 
@@ -13,62 +14,63 @@ use client::cluster::{Agreement, Changed, Cluster, Failure, Question};
 use protocol::Operation;
 
 impl Change {
-    /// Rehearses on every server in scope, then performs on those that agreed, unless the operator stops.
+    /// Does a dry run on every server in scope, and commits on those that accept it, unless the operator aborts.
     pub(super) fn run<O: Operation>(self, session: &mut Session<'_>, operation: O) -> Result<(), Stop> {
-        let mut run = Run::new(session, self);
+        let mut run = PendingChange::new(session, self);
         let question = Question::new(operation)?;
         let scope = run.start();
         let changed =
-            run.with(async |cluster, supervisor| cluster.change(&scope, &question, supervisor).await);
+            run.supervised(async |cluster, supervisor| cluster.change(&scope, &question, supervisor).await);
         run.finish::<O>(&changed)
     }
 
-    /// As [`run`](Self::run), for a change that needs signatures for the servers that make it. `complete` has them
-    /// made and returns the complete change.
+    /// Like [`run`](Self::run), for a change that needs a signature for each server. `complete` obtains the signatures
+    /// and returns the full operation.
     pub(super) fn run_completed<O: Operation>(
         self,
         session: &mut Session<'_>,
         operation: O,
         complete: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<O, Stop>,
     ) -> Result<(), Stop> {
-        // Rehearsed before anybody signs, so that nobody signs for a change that is refused.
+        // The dry run comes first, so that nobody signs a change that would be rejected.
         self.run_prepared(session, operation, |session, servers| {
             Ok(Question::new(complete(session, servers)?)?)
         })
     }
 
-    /// As [`run`](Self::run), for a change that depends on the servers that make it. The dry run of `probe` settles
-    /// which servers these are, and then `prepare` builds the request for them.
+    /// Like [`run`](Self::run), for a change that depends on which servers take part. A dry run of `probe` determines
+    /// those servers, and `prepare` then builds the request for them.
     pub(super) fn run_prepared<P: Operation, O: Operation>(
         self,
         session: &mut Session<'_>,
         probe: P,
         prepare: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<Question<O>, Stop>,
     ) -> Result<(), Stop> {
-        let mut run = Run::new(session, self);
+        let mut run = PendingChange::new(session, self);
         let probe = Question::new(probe)?;
         let scope = run.start();
-        let incomplete = run.agree(&scope, &probe);
-        if incomplete.willing().is_empty() {
+        let probed = run.dry_run(&scope, &probe);
+        if probed.willing().is_empty() {
             return run.finish::<O>(&Changed::default());
         }
-        let question = prepare(run.session, incomplete.willing()).map_err(|stop| run.explain(stop))?;
-        // Rehearsed again: signing takes a person minutes, and the signatures themselves may be refused.
-        let agreement = run.agree(incomplete.willing(), &question).after(incomplete);
-        let changed =
-            run.with(async |cluster, supervisor| cluster.carry_out(agreement, &question, supervisor).await);
+        let question = prepare(run.session, probed.willing()).map_err(|stop| run.note_interrupt(stop))?;
+        // Repeat the dry run, because signing can take minutes and the signatures themselves may be rejected.
+        let agreement = run.dry_run(probed.willing(), &question).after(probed);
+        let changed = run.supervised(async |cluster, supervisor| {
+            cluster.carry_out(agreement, &question, supervisor).await
+        });
         run.finish::<O>(&changed)
     }
 }
 
-/// A change under way.
-struct Run<'a, 'b> {
+/// A change in progress.
+struct PendingChange<'a, 'b> {
     session: &'a mut Session<'b>,
     change: Change,
     asking: Asking,
 }
 
-impl<'a, 'b> Run<'a, 'b> {
+impl<'a, 'b> PendingChange<'a, 'b> {
     fn new(session: &'a mut Session<'b>, change: Change) -> Self {
         let asking = Asking {
             on_refusal: session.on_refusal,
@@ -80,7 +82,7 @@ impl<'a, 'b> Run<'a, 'b> {
         Self { session, change, asking }
     }
 
-    /// Connects to the servers in scope, which it returns, and prints the heading.
+    /// Reconnects to the servers in scope, prints the heading, and returns their numbers.
     fn start(&mut self) -> Vec<usize> {
         let scope = self.session.scope();
         self.session.reconnect(&scope);
@@ -90,12 +92,12 @@ impl<'a, 'b> Run<'a, 'b> {
         scope
     }
 
-    fn agree<O: Operation>(&mut self, scope: &[usize], question: &Question<O>) -> Agreement {
-        self.with(async |cluster, supervisor| cluster.agree(scope, question, supervisor).await)
+    fn dry_run<O: Operation>(&mut self, scope: &[usize], question: &Question<O>) -> Agreement {
+        self.supervised(async |cluster, supervisor| cluster.agree(scope, question, supervisor).await)
     }
 
-    /// Runs the work on the cluster; the operator decides about failures.
-    fn with<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster, &mut Supervision<'_, '_>) -> T) -> T {
+    /// Runs `work` on the cluster, with a supervisor that lets the operator decide about failures.
+    fn supervised<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster, &mut Supervision<'_, '_>) -> T) -> T {
         let success = success(self.session, self.change.name);
         let is_pinned = self.session.pinned.is_some();
         let (change, asking) = (&self.change, &mut self.asking);
@@ -115,15 +117,15 @@ impl<'a, 'b> Run<'a, 'b> {
         })
     }
 
-    /// Adds, after an interrupt, that nothing was changed: the operator could not know.
-    fn explain(&self, stop: Stop) -> Stop {
+    /// After an interrupt, adds a note that nothing was changed, which the operator could not otherwise know.
+    fn note_interrupt(&self, stop: Stop) -> Stop {
         match self.session.interrupt.is_raised() {
             true => stop.with_hint(NOTHING_CHANGED),
             false => stop,
         }
     }
 
-    /// Reports which servers made the change, if not all did, or if some may have.
+    /// Reports which servers made the change, if only some did or if any outcome is unknown.
     fn finish<O: Operation>(&mut self, changed: &Changed) -> Result<(), Stop> {
         let missing: Vec<usize> = changed
             .missing

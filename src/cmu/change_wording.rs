@@ -1,46 +1,46 @@
-//! The texts and questions around a change.
+//! The messages and the prompt that belong to a change.
 
 use super::failure::{Context, usual_context};
 use super::question::{self, RETRY_IGNORE_ABORT};
 use client::cluster::Choice;
 use protocol::Refusal;
 
-/// The texts of one change.
+/// The description of a change, for its messages.
 pub(super) struct Change {
     pub(super) name: &'static str,
-    /// Printed in global mode, followed by ` on 3 nodes`; not all commands have one.
+    /// The heading in global mode, to which ` on 3 nodes` is appended. Not all commands have one.
     pub(super) heading: Option<String>,
-    /// Names the server where the command failed.
+    /// Formats the line that names the server on which the command failed.
     pub(super) context: Context,
-    /// Asked after a failure.
+    /// The prompt after a failure.
     pub(super) question: &'static question::Question<Choice>,
-    /// The command line that makes the same change on a server that was left out.
+    /// The command line that repeats the change on a server that missed it.
     pub(super) again: String,
     /// The command that shows whether a server has the change.
     pub(super) shown_by: &'static str,
-    /// The refusals of a server that has the change already: there is nothing to repair there.
+    /// The errors with which a server says that it already has the change, and so needs no repair.
     pub(super) already_done: Option<AlreadyDone>,
 }
 
-/// The refusals of a server that has the change already.
+/// The errors that mean a server already has the change.
 #[derive(Clone, Copy)]
 pub(super) struct AlreadyDone {
-    /// Another command made it, perhaps with another password.
+    /// A different command made the change, perhaps with another password.
     pub(super) by_another: Refusal,
-    /// An equal command made it. In server mode that is a success, as it is the repair of a change that was in doubt; to
-    /// repeat a command on all servers fails, as in the original.
+    /// An identical command made the change. In server mode this counts as success, because it resolves a change whose
+    /// outcome was unknown. In global mode a repeated command fails, as in AWS's CMU.
     pub(super) by_this: Refusal,
 }
 
 impl AlreadyDone {
-    /// Whether the server has the change already.
+    /// Returns whether the error means that the server already has the change.
     pub(super) fn is(self, refusal: Refusal) -> bool {
         refusal == self.by_another || refusal.is_of_repetition()
     }
 }
 
 impl Change {
-    /// A change with the texts that most commands use.
+    /// Creates a description with the wording that most commands use.
     pub(super) fn new(name: &'static str, again: String, shown_by: &'static str) -> Self {
         Self {
             name,

@@ -1,16 +1,16 @@
-//! The type of a command here.
+//! The console's command type.
 
 use super::{Session, Stop};
 
 /// A command, registered in [`COMMANDS`](super::COMMANDS).
 pub type Command = crate::command::Command<dyn Action>;
 
-/// A command with its arguments, ready to run.
+/// A command with parsed arguments, ready to run.
 pub trait Action {
-    /// Runs it, and prints what it has to say.
+    /// Runs the command and prints its output.
     ///
     /// # Errors
     ///
-    /// If it did not do all it was asked; [`Session::run`] prints why.
+    /// Fails if the command did not complete. [`Session::run`] prints the reason.
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop>;
 }

@@ -7,13 +7,13 @@ use crate::command::{Argument, Given, Kind, Usage};
 
 pub(super) const ARGUMENTS: &[Argument] = &[USER_TYPE, USER_NAME, PASSWORD, AUTH_FILE];
 
-/// The same for a user who does not exist yet: Tab offers no name that is taken.
+/// The arguments for a user who does not exist yet, for which Tab must not offer existing names.
 pub(super) const OF_A_NEW_USER: &[Argument] =
     &[USER_TYPE, Argument { kind: Kind::Text, ..USER_NAME }, PASSWORD, AUTH_FILE];
 
-/// A user and the password.
+/// A user and the user's password.
 pub(super) struct Credentials {
-    /// As typed: the HSM says which types it takes, after the caution, as the original does.
+    /// The type as typed. As in AWS's CMU, it is the HSM that validates it, after the confirmation prompt.
     pub(super) type_word: String,
     pub(super) name: String,
     pub(super) password: Password,
@@ -21,7 +21,7 @@ pub(super) struct Credentials {
 }
 
 impl Credentials {
-    /// Reads all arguments of a command.
+    /// Parses all arguments of a command.
     pub(super) fn parse(given: &Given<'_>) -> Result<Self, Usage> {
         Ok(Self {
             type_word: given.text(&USER_TYPE)?,

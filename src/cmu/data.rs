@@ -1,6 +1,7 @@
-//! Replies as data: the `data` of `--output json`, whose names and types are a promise.
+//! Converts HSM responses to the `data` field of `--output json`.
 //!
-//! It is written out, not derived: wire names may change.
+//! The field names and types are a stable interface. They are written out instead of derived, so that renaming a field
+//! of the protocol cannot change them.
 
 use data_encoding::HEXLOWER;
 use serde_json::{Map, Value, json};
@@ -24,7 +25,7 @@ use protocol::user::{UserId, UserRow};
 use protocol::wrap::{Sealed, WrappedBytes};
 use protocol::{Reply, Visit};
 
-/// The data of a reply; `null` if it says no more than yes.
+/// Returns the data of a response, or `null` if it is a bare acknowledgement.
 pub(super) fn data(reply: &Reply) -> Value {
     reply.visit(&Json)
 }
@@ -48,7 +49,7 @@ trait Data {
 impl Data for () {}
 impl Data for protocol::fence::Fenced {}
 
-// Files hold these, not reports.
+// These are written to files, and not reported.
 impl Data for MaskedObject {}
 impl Data for Digest {}
 impl Data for Signature {}
@@ -59,7 +60,7 @@ impl Data for Attestation {}
 impl Data for Ticket {}
 impl Data for RandomBytes {}
 
-// No command asks for these.
+// No console command requests these.
 impl Data for Vec<CertificateId> {}
 impl Data for Box<StoredCertificate> {}
 impl Data for KeyTemplates {}
@@ -67,7 +68,7 @@ impl Data for protocol::key_properties::KeyProperties {}
 impl Data for protocol::amendment::KeyDetails {}
 impl Data for Vec<KeyRef> {}
 
-// The commands that ask for these report what came of all of them.
+// The commands that request these report an aggregated result instead.
 impl Data for UserPrints {}
 impl Data for KeyPrints {}
 impl Data for protocol::key_summary::KeySummaries {}
@@ -171,7 +172,7 @@ impl Data for KeyDescription {
 }
 
 impl Data for Attributes {
-    /// By their names; those that a key of this kind does not have are left out.
+    /// Maps attribute names to values, and omits the attributes that this kind of key does not have.
     fn data(&self) -> Value {
         let named = |attribute: &Attribute| {
             let value = match self.value(*attribute)? {
@@ -202,17 +203,17 @@ impl Data for KeyList {
 
 impl Data for Inserted<KeyHandle> {
     fn data(&self) -> Value {
-        json!({ "copy": became(self), "key_handle": self.id().0 })
+        json!({ "copy": copy_result(self), "key_handle": self.id().0 })
     }
 }
 
 impl Data for Inserted<UserId> {
     fn data(&self) -> Value {
-        json!({ "copy": became(self), "user_id": self.id().0 })
+        json!({ "copy": copy_result(self), "user_id": self.id().0 })
     }
 }
 
-fn became<I>(inserted: &Inserted<I>) -> &'static str {
+fn copy_result<I>(inserted: &Inserted<I>) -> &'static str {
     match inserted {
         Inserted::Created(_) => "created",
         Inserted::Equal(_) => "equal",
@@ -241,7 +242,7 @@ impl Data for MutualTls {
     }
 }
 
-/// An M value.
+/// A quorum's M value.
 impl Data for u8 {
     fn data(&self) -> Value {
         json!({ "m": self })

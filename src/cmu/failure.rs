@@ -1,14 +1,14 @@
-//! The lines that report a failure, the same for all commands.
+//! The failure messages that all commands share.
 
 use std::fmt::Display;
 
 use super::Session;
 use client::cluster::Server;
 
-/// How a command names the server on which it failed. The original's wording differs from command to command.
+/// Formats the line that names the server on which a command failed. AWS's wording differs from command to command.
 pub(super) type Context = fn(&str, &Server) -> String;
 
-/// `listUsers failed on server 0(10.0.0.1)`.
+/// Returns a line such as `listUsers failed on server 0(10.0.0.1)`.
 pub(super) fn usual_context(command: &str, server: &Server) -> String {
     format!("{command} failed on {server}")
 }
@@ -19,13 +19,13 @@ pub(super) fn print_failure(session: &mut Session<'_>, command: &str, number: us
     session.console.print(&text);
 }
 
-/// Why a command failed, and on which server if `place` is given.
+/// Formats the reason why a command failed, and the server if one is given.
 pub(super) fn failure_lines(
     command: &str,
     context: Context,
-    place: Option<&Server>,
+    server: Option<&Server>,
     failure: &impl Display,
 ) -> String {
-    let place = place.map(|server| format!("{}\n", context(command, server)));
-    format!("{command} failed: {failure}\n{}", place.unwrap_or_default())
+    let location = server.map(|server| format!("{}\n", context(command, server)));
+    format!("{command} failed: {failure}\n{}", location.unwrap_or_default())
 }

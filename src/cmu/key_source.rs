@@ -1,7 +1,7 @@
-//! The keys that Tab completes.
+//! Lists keys for Tab completion.
 //!
-//! Listing keys needs the login, so the session lends its connections while a line is typed. A request that takes too
-//! long is not cancelled, which would end the login: it goes on, and the next command waits for it.
+//! Listing keys needs the login, so the session lends out its connections while a line is typed. A slow request is not
+//! cancelled, because that would end the login. It keeps running, and the next command waits for it.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ use protocol::key::KeyHandle;
 use protocol::key_summary::{KeySummaries, SummarizeKeys};
 use wire::Limits;
 
-/// How long Tab waits for the keys.
+/// The time that Tab waits for the keys.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Lists keys on behalf of the line editor. Clones share their state.
@@ -33,11 +33,11 @@ pub(super) struct KeySource {
 struct State {
     /// The session's cluster and the servers in scope, while a line is typed.
     loan: Option<(Cluster, Vec<usize>)>,
-    overdue: BTreeMap<usize, Request>,
+    overdue: BTreeMap<usize, PendingRequest>,
 }
 
 /// A request in flight, which owns its server's connection.
-type Request = JoinHandle<Vec<Called<KeySummaries>>>;
+type PendingRequest = JoinHandle<Vec<Called<KeySummaries>>>;
 
 impl KeySource {
     pub(super) fn new(runtime: Rc<Runtime>) -> Self {
@@ -55,7 +55,7 @@ impl KeySource {
         result
     }
 
-    /// Returns the keys of the first server in scope that has a login, as far as they arrive in time.
+    /// Returns the key labels from the first server in scope that has a login, or as many as arrive in time.
     pub(super) fn labels(&self) -> BTreeMap<KeyHandle, String> {
         let mut labels = BTreeMap::new();
         let State { loan: Some((cluster, scope)), overdue } = &mut *self.state.borrow_mut() else {
@@ -70,13 +70,13 @@ impl KeySource {
         };
         let deadline = Instant::now() + TIMEOUT;
         let mut next = Some(SummarizeKeys { after: None });
-        while let Some(question) = next.take().and_then(|operation| Question::new(operation).ok()) {
-            let mut request = self.runtime.spawn(cluster.start(&[(number, question)]));
-            let Ok(called) = self.runtime.block_on(async { timeout_at(deadline, &mut request).await }) else {
-                overdue.insert(number, request);
+        while let Some(request) = next.take().and_then(|operation| Question::new(operation).ok()) {
+            let mut task = self.runtime.spawn(cluster.start(&[(number, request)]));
+            let Ok(responses) = self.runtime.block_on(async { timeout_at(deadline, &mut task).await }) else {
+                overdue.insert(number, task);
                 break;
             };
-            for page in cluster.finish(called.unwrap_or_default()).into_iter().flatten() {
+            for page in cluster.finish(responses.unwrap_or_default()).into_iter().flatten() {
                 next = page.next();
                 labels.extend(page.keys.into_iter().map(|key| (key.handle, key.label)));
             }
@@ -84,8 +84,8 @@ impl KeySource {
         labels
     }
 
-    /// Takes the requests to these servers that Tab has given up on.
-    pub(super) fn take_overdue(&self, scope: &[usize]) -> Vec<Request> {
+    /// Takes the requests to these servers that Tab has stopped waiting for.
+    pub(super) fn take_overdue(&self, scope: &[usize]) -> Vec<PendingRequest> {
         let overdue = &mut self.state.borrow_mut().overdue;
         scope.iter().filter_map(|number| overdue.remove(number)).collect()
     }

@@ -1,7 +1,8 @@
-//! Warnings about the members of a cluster that a command has not reached.
+//! Warns about cluster members that a command has not reached.
 //!
-//! AWS's procedure for clones lists one HSM of each cluster. HSMs replicate keys but not users, and an HSM that lacks a
-//! key's owner never gets the key. So a command can succeed on every server and still leave a cluster half synchronized.
+//! AWS's procedure for cloned clusters lists one HSM of each cluster. HSMs replicate keys but not users, and an HSM
+//! that lacks a key's owner never receives the key. A command can therefore succeed on every configured server and
+//! still leave a cluster half synchronized.
 
 use std::path::Path;
 use std::time::Duration;
@@ -18,12 +19,12 @@ use protocol::masked::Inserted;
 use protocol::message::PORT;
 use protocol::user::{ListUsers, UserId, UserRow};
 
-/// How long a warning waits for a member.
+/// The time to wait for a member before warning without its response.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Names the members that are not among the servers. `verdict` says what the command has not done with them.
+/// Warns about members that are not in the configuration. `verdict` says what the command has not done on them.
 pub(super) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str) {
-    if !should_look(session) {
+    if !should_check(session) {
         return;
     }
     let config = configured(session);
@@ -45,14 +46,15 @@ pub(super) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str) {
     }
 }
 
-/// Names the other members of the destination's cluster that still lack a user who was copied. `id` is the source's.
+/// Warns about other members of the destination's cluster that still lack a copied user. `id` is the user's ID on the
+/// source.
 pub(super) fn warn_of_missing_user(
     session: &mut Session<'_>,
     route: Route,
     id: UserId,
     inserted: &Inserted<UserId>,
 ) {
-    if !should_look(session) {
+    if !should_check(session) {
         return;
     }
     let config = configured(session);
@@ -84,7 +86,7 @@ pub(super) fn warn_of_missing_user(
         let state = match (has, inserted) {
             (Some(false), _) => "is still missing",
             (None, _) => "may be missing",
-            // Credentials are compared only after a login.
+            // Comparing the credentials would need a login.
             (Some(true), Inserted::Replaced(_)) => "may have other credentials",
             (Some(true), Inserted::Created(_) | Inserted::Equal(_) | Inserted::Differs(..)) => continue,
         };
@@ -97,19 +99,19 @@ pub(super) fn warn_of_missing_user(
     }
 }
 
-fn should_look(session: &Session<'_>) -> bool {
+fn should_check(session: &Session<'_>) -> bool {
     session.console.has_diagnostics() && !session.interrupt.is_raised()
 }
 
-/// Returns whether each HSM has the user; `None` if it does not answer. Separate connections are used, so that a member
-/// that hangs costs neither the call timeout nor a login.
+/// Returns whether each HSM has the user, or `None` if it does not respond. This uses separate connections, so that a
+/// hung member costs neither the request timeout nor a login.
 fn presence(session: &mut Session<'_>, dials: &[Dial], user: &UserRef) -> Vec<Option<bool>> {
     let lists = session.watched(async |_| proven_users(dials, TIMEOUT).await);
     let has = |users: Vec<UserRow>| user.find(&users).is_some();
     lists.into_iter().map(|users| users.map(has)).collect()
 }
 
-/// Returns the addresses of the session's servers. An entry that the file disables is not among them.
+/// Returns the addresses of the session's servers, which exclude entries that the file disables.
 fn configured(session: &Session<'_>) -> Config {
     let dials = session.cluster.servers().iter().map(Server::dial);
     Config::of(dials.map(|dial| ServerConfig::new(&dial.hostname, dial.port, Path::new(""))))

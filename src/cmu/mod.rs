@@ -1,9 +1,11 @@
-//! The console's commands: one file each, one line each in [`COMMANDS`].
+//! The commands of `cloudhsm_mgmt_util`. Each has its own file, and an entry in [`COMMANDS`].
 //!
-//! A command says what it is called, what it takes and what it does ([`Command`]); help, Tab, redaction
-//! of secrets and usage errors only read that. Most are one operation on every server in scope: `read`
-//! shows what each server answers, `report` may write it to a file, `change` rehearses and performs. A command that
-//! stops early returns why as a [`Stop`], which [`Session::run`] prints.
+//! A [`Command`] declares its name, arguments and action. Help, completion, redaction and usage errors are all derived
+//! from that declaration.
+//!
+//! Most commands send one operation to every server in scope: `read` prints each server's response, `report` can also
+//! write them to a file, and `change` does a dry run and then commits. A command that ends early returns a [`Stop`],
+//! which [`Session::run`] prints.
 
 mod advice;
 mod arguments;

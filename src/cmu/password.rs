@@ -1,5 +1,5 @@
-//! Passwords: typed in the line, asked for without echo, or read from a place that no transcript or process list
-//! shows.
+//! Password arguments. A password is given on the command line, at a prompt, or from a source that appears in no
+//! transcript or process list.
 
 use std::collections::BTreeMap;
 use std::env;
@@ -16,24 +16,24 @@ const ENV: Argument = Argument::flag("-env", "NAME", Kind::Text, "name of the en
 const FILE: Argument = Argument::flag("-file", "PATH", Kind::File, "path of the password file");
 const FD: Argument = Argument::flag("-fd", "N", Kind::Number, "number of the open file");
 
-/// Where a password comes from.
+/// The source of a password.
 pub(super) enum Password {
     /// Typed in the command line.
     Typed(Secret),
-    /// Asked for without echo.
+    /// Entered at a prompt, without echo.
     Prompted,
     /// Read from the environment variable of this name.
     Env(String),
     /// Read from the first line of this file.
     File(String),
-    /// Read from the next line of this open file, so that one descriptor can hold several passwords.
+    /// Read from the next line of this file descriptor, so that one descriptor can supply several passwords.
     Fd(u32),
 }
 
 /// The offset of the next line in each open file, by descriptor number.
 pub(super) type NextLines = BTreeMap<u32, u64>;
 
-/// Why a password cannot be read.
+/// An error in reading a password.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum NoPassword {
     #[error("environment variable {0} is unset, empty or not UTF-8")]
@@ -49,7 +49,7 @@ pub(super) enum NoPassword {
 }
 
 impl Password {
-    /// Reads [`PASSWORD`] or what is given instead of it.
+    /// Parses [`PASSWORD`] or one of its alternatives.
     pub(super) fn parse(given: &Given<'_>) -> Result<Self, Usage> {
         Ok(if given.has(&PROMPT) {
             Self::Prompted
@@ -64,30 +64,35 @@ impl Password {
         })
     }
 
-    /// The password of an existing user; if prompted, asked for once.
+    /// Obtains an existing user's password, prompting once if necessary.
     pub(super) fn given(self, session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
         match self {
-            Self::Prompted => asked(session, prompt),
+            Self::Prompted => prompt_for(session, prompt),
             other => {
                 let secret = other.read(session)?;
-                // Only if it is refused: the user may really have this password.
-                session.remark = remark(&secret);
+                // The note is shown only if the command fails, because the password may well be correct.
+                session.remark = whitespace_note(&secret);
                 Ok(secret)
             }
         }
     }
 
-    /// A new password; if prompted, asked for twice.
-    pub(super) fn chosen(self, session: &mut Session<'_>, prompt: &str, again: &str) -> Result<Secret, Stop> {
+    /// Obtains a new password, prompting twice if necessary.
+    pub(super) fn chosen(
+        self,
+        session: &mut Session<'_>,
+        prompt: &str,
+        repeat_prompt: &str,
+    ) -> Result<Secret, Stop> {
         let Self::Prompted = self else {
             let secret = self.read(session)?;
-            if let Some(remark) = remark(&secret) {
+            if let Some(remark) = whitespace_note(&secret) {
                 session.console.advise(&remark);
             }
             return Ok(secret);
         };
-        let secret = asked(session, prompt)?;
-        let repeated = asked(session, again)?;
+        let secret = prompt_for(session, prompt)?;
+        let repeated = prompt_for(session, repeat_prompt)?;
         if secret.expose() == repeated.expose() { Ok(secret) } else { Err(Stop::unequal_passwords()) }
     }
 
@@ -99,18 +104,17 @@ impl Password {
                 Ok(password) if !password.is_empty() => Ok(Secret::new(password)),
                 Ok(_) | Err(_) => Err(NoPassword::Env(name).into()),
             },
-            // The console reads standard input, too, and buffers it: a password read there would be taken out of the
-            // commands at an unpredictable place.
+            // The console buffers standard input, so reading a password there would take an unpredictable line of the
+            // script.
             Self::File(path) if session.console.reads_standard_input() && is_standard_input(&path) => {
                 Err(NoPassword::StandardInput.into())
             }
-            Self::File(path) => Ok(line_of(session, path, 0)?.0),
+            Self::File(path) => Ok(read_password_line(session, path, 0)?.0),
             Self::Fd(0) if session.console.reads_standard_input() => Err(NoPassword::StandardInput.into()),
             Self::Fd(number) => {
                 let start = session.next_lines.get(&number).copied().unwrap_or_default();
-                // Opening `/dev/fd/N` starts at the beginning of a file, so the place of the next line is remembered
-                // here.
-                let (line, next) = line_of(session, format!("/dev/fd/{number}"), start)?;
+                // Opening `/dev/fd/N` starts at the beginning of a regular file, so track the offset here.
+                let (line, next) = read_password_line(session, format!("/dev/fd/{number}"), start)?;
                 session.next_lines.insert(number, next);
                 Ok(line)
             }
@@ -118,24 +122,28 @@ impl Password {
     }
 }
 
-/// Reads one line of a file. A pipe blocks until another program writes to it, and a blocking read cannot be
-/// interrupted: therefore on a separate thread.
-fn line_of(session: &mut Session<'_>, path: String, start: u64) -> Result<(Secret, u64), NoPassword> {
-    let named = path.clone();
-    match session.on_a_thread(&path, move || read_line(&named, start)) {
+/// Reads one line of a file. This runs on a separate thread, because reading a pipe can block and must remain
+/// interruptible.
+fn read_password_line(
+    session: &mut Session<'_>,
+    path: String,
+    start: u64,
+) -> Result<(Secret, u64), NoPassword> {
+    let owned_path = path.clone();
+    match session.on_a_thread(&path, move || read_line(&owned_path, start)) {
         Some(Ok((line, next))) => Ok((Secret::new(line.into()), next)),
         Some(Err(reason)) => Err(NoPassword::File { path, reason }),
         None => Err(NoPassword::Interrupted),
     }
 }
 
-/// Remarks on a character that nobody sees in a file. It stays a part of the password, which may end so.
-fn remark(secret: &Secret) -> Option<String> {
-    let ends_so = secret.expose().ends_with(char::is_whitespace);
-    ends_so.then(|| "The password ends with white space, which is a part of it.".to_owned())
+/// Returns a note if the password ends in whitespace, which is invisible in a file but is not stripped.
+fn whitespace_note(secret: &Secret) -> Option<String> {
+    let ends_in_whitespace = secret.expose().ends_with(char::is_whitespace);
+    ends_in_whitespace.then(|| "The password ends with whitespace, which is part of the password.".to_owned())
 }
 
-fn asked(session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
+fn prompt_for(session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
     match ask_password(session.console, prompt) {
         Input::Given(secret) => Ok(secret),
         Input::Interrupted => Err(Stop::Interrupted),

@@ -1,33 +1,33 @@
-//! Questions with few answers, and who gives one: an option beforehand, a person, or the next line of a script.
+//! Multiple-choice prompts. The answer comes from a command-line option, a person, or the next line of a script.
 
 use super::{COMMANDS, Tally};
 use crate::console::{Console, Input};
 use client::cluster::Choice;
 
-/// A question with few answers, each of which means a `T`.
-pub(super) struct Question<T: 'static> {
+/// A prompt with a fixed set of answers, each of which maps to a `T`.
+pub(super) struct Prompt<T: 'static> {
     text: &'static str,
-    answers: &'static [Answer<T>],
-    /// The answer for a script that has none.
-    safe: Answer<T>,
-    /// Printed for anything else.
-    complaint: &'static str,
+    answers: &'static [PromptAnswer<T>],
+    /// The answer that changes nothing, which applies if a script gives none.
+    safe: PromptAnswer<T>,
+    /// The message for an invalid answer.
+    invalid_message: &'static str,
 }
 
-/// An answer: its letter is enough.
+/// An answer, which can be given as its letter or its word.
 #[derive(Clone, Copy)]
-struct Answer<T> {
+struct PromptAnswer<T> {
     letter: &'static str,
     word: &'static str,
-    means: T,
+    value: T,
 }
 
-/// Why a question has no answer.
+/// The reason why a prompt got no answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unanswered {
     /// The next line of the script is a command.
     NotExpected,
-    /// Ctrl-C, or a line that is not text.
+    /// Ctrl-C, or a line that is not valid text.
     Interrupted,
     /// The end of input.
     Ended,
@@ -38,78 +38,80 @@ pub(super) enum Unanswered {
 pub(super) enum By {
     /// A person or a line of a script.
     Input,
-    /// An option of the program.
+    /// A command-line option.
     Option,
-    /// Nobody, so the safe answer was taken.
+    /// Nobody answered, so the safe answer applied.
     Nobody,
 }
 
-/// Whether to go on with a change.
+/// The answer to a confirmation prompt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Confirmed {
     Yes,
     No,
 }
 
-pub(super) const CONTINUE: Question<Confirmed> = Question {
+pub(super) const CONTINUE: Prompt<Confirmed> = Prompt {
     text: "Do you want to continue(y/n)?",
     answers: &[YES, NO],
     safe: NO,
-    complaint: "Invalid option, please type 'y' or 'n'\n\n",
+    invalid_message: "Invalid option, please type 'y' or 'n'\n\n",
 };
 
-pub(super) const RETRY_IGNORE_ABORT: Question<Choice> = Question {
+pub(super) const RETRY_IGNORE_ABORT: Prompt<Choice> = Prompt {
     text: "Retry/Ignore/Abort?(R/I/A):",
     answers: &[RETRY, IGNORE, ABORT],
     safe: ABORT,
-    complaint: "Invalid option, please type 'R', 'I' or 'A'\n\n",
+    invalid_message: "Invalid option, please type 'R', 'I' or 'A'\n\n",
 };
 
-pub(super) const RETRY_ROLL_BACK_IGNORE: Question<Choice> = Question {
+pub(super) const RETRY_ROLL_BACK_IGNORE: Prompt<Choice> = Prompt {
     text: "Retry/rollBack/Ignore?(R/B/I):",
-    // A rollback and an abort are the same here, and every other prompt takes `A`.
+    // A rollback is the same as an abort here, and every other prompt accepts `A`.
     answers: &[RETRY, ROLL_BACK, IGNORE, ABORT],
     safe: ROLL_BACK,
-    complaint: "Invalid option, please type 'R', 'B' or 'I'\n\n",
+    invalid_message: "Invalid option, please type 'R', 'B' or 'I'\n\n",
 };
 
-const YES: Answer<Confirmed> = Answer { letter: "y", word: "yes", means: Confirmed::Yes };
-const NO: Answer<Confirmed> = Answer { letter: "n", word: "no", means: Confirmed::No };
-const RETRY: Answer<Choice> = Answer { letter: "R", word: "retry", means: Choice::Retry };
-const IGNORE: Answer<Choice> = Answer { letter: "I", word: "ignore", means: Choice::LeaveOut };
-const ABORT: Answer<Choice> = Answer { letter: "A", word: "abort", means: Choice::Stop };
-const ROLL_BACK: Answer<Choice> = Answer { letter: "B", word: "rollback", means: Choice::Stop };
+const YES: PromptAnswer<Confirmed> = PromptAnswer { letter: "y", word: "yes", value: Confirmed::Yes };
+const NO: PromptAnswer<Confirmed> = PromptAnswer { letter: "n", word: "no", value: Confirmed::No };
+const RETRY: PromptAnswer<Choice> = PromptAnswer { letter: "R", word: "retry", value: Choice::Retry };
+const IGNORE: PromptAnswer<Choice> = PromptAnswer { letter: "I", word: "ignore", value: Choice::LeaveOut };
+const ABORT: PromptAnswer<Choice> = PromptAnswer { letter: "A", word: "abort", value: Choice::Stop };
+const ROLL_BACK: PromptAnswer<Choice> = PromptAnswer { letter: "B", word: "rollback", value: Choice::Stop };
 
-impl<T: Copy + PartialEq> Question<T> {
-    /// Asks until there is an answer.
+impl<T: Copy + PartialEq> Prompt<T> {
+    /// Repeats the prompt until it gets a valid answer.
     pub(super) fn ask(&self, console: &mut dyn Console, tally: &mut Tally) -> Result<T, Unanswered> {
         loop {
-            match console.choose(self.text, &|line| self.read(line).is_some()) {
+            match console.choose(self.text, &|line| self.parse(line).is_some()) {
                 None => {
-                    // As if the script had the answer: its output can be played again.
+                    // Print the safe answer as if the script had given it, so that the output can be replayed.
                     console.print(&format!("{}\n", self.safe.letter));
                     tally.asked(self.text, self.safe.letter, By::Nobody);
                     return Err(Unanswered::NotExpected);
                 }
-                Some(Input::Given(line)) => match self.read(&line) {
+                Some(Input::Given(line)) => match self.parse(&line) {
                     Some(answer) => {
                         tally.asked(self.text, answer.letter, By::Input);
-                        return Ok(answer.means);
+                        return Ok(answer.value);
                     }
-                    None => console.print(self.complaint),
+                    None => console.print(self.invalid_message),
                 },
-                Some(Input::Interrupted) => return Err(self.dropped(tally, Unanswered::Interrupted)),
-                Some(Input::Ended) => return Err(self.dropped(tally, Unanswered::Ended)),
+                Some(Input::Interrupted) => {
+                    return Err(self.record_unanswered(tally, Unanswered::Interrupted));
+                }
+                Some(Input::Ended) => return Err(self.record_unanswered(tally, Unanswered::Ended)),
             }
         }
     }
 
-    /// Prints the question with an answer that was given beforehand, as when an operator gives it.
-    pub(super) fn settle(&self, means: T, console: &mut dyn Console, tally: &mut Tally) -> T {
-        let answer = self.answers.iter().find(|answer| answer.means == means).unwrap_or(&self.safe);
+    /// Prints the prompt with an answer that an option has given, as if the operator had typed it.
+    pub(super) fn settle(&self, value: T, console: &mut dyn Console, tally: &mut Tally) -> T {
+        let answer = self.answers.iter().find(|answer| answer.value == value).unwrap_or(&self.safe);
         console.print(&format!("{}{}\n", self.text, answer.letter));
         tally.asked(self.text, answer.letter, By::Option);
-        answer.means
+        answer.value
     }
 
     /// Returns the letter of the answer that changes nothing.
@@ -117,23 +119,23 @@ impl<T: Copy + PartialEq> Question<T> {
         self.safe.letter
     }
 
-    fn dropped(&self, tally: &mut Tally, why: Unanswered) -> Unanswered {
+    fn record_unanswered(&self, tally: &mut Tally, error: Unanswered) -> Unanswered {
         tally.asked(self.text, self.safe.letter, By::Nobody);
-        why
+        error
     }
 
-    fn read(&self, line: &str) -> Option<&Answer<T>> {
+    fn parse(&self, line: &str) -> Option<&PromptAnswer<T>> {
         let is = |text: &str| line.trim().eq_ignore_ascii_case(text);
         self.answers.iter().find(|answer| is(answer.letter) || is(answer.word))
     }
 }
 
-/// Whether a line answers one of the questions, and is no command.
+/// Returns whether a line is an answer to one of the prompts, and not also a command.
 #[must_use]
 pub fn is_answer(line: &str) -> bool {
-    let answers = CONTINUE.read(line).is_some()
-        || RETRY_IGNORE_ABORT.read(line).is_some()
-        || RETRY_ROLL_BACK_IGNORE.read(line).is_some();
+    let answers = CONTINUE.parse(line).is_some()
+        || RETRY_IGNORE_ABORT.parse(line).is_some()
+        || RETRY_ROLL_BACK_IGNORE.parse(line).is_some();
     answers && COMMANDS.find(line.trim()).is_err()
 }
 
@@ -143,7 +145,7 @@ mod tests {
 
     #[test]
     fn letters_and_words_are_answers() {
-        let confirmed = |line| CONTINUE.read(line).map(|answer| answer.means);
+        let confirmed = |line| CONTINUE.parse(line).map(|answer| answer.value);
         for (line, expected) in [
             ("y", Some(Confirmed::Yes)),
             (" Yes ", Some(Confirmed::Yes)),
@@ -155,8 +157,8 @@ mod tests {
         ] {
             assert_eq!(confirmed(line), expected, "{line}");
         }
-        assert_eq!(RETRY_IGNORE_ABORT.read("b").map(|answer| answer.means), None);
-        assert_eq!(RETRY_ROLL_BACK_IGNORE.read("rollBack").map(|answer| answer.means), Some(Choice::Stop));
+        assert_eq!(RETRY_IGNORE_ABORT.parse("b").map(|answer| answer.value), None);
+        assert_eq!(RETRY_ROLL_BACK_IGNORE.parse("rollBack").map(|answer| answer.value), Some(Choice::Stop));
     }
 
     #[test]

@@ -1,14 +1,14 @@
-//! A command that sends one operation to every server and makes no lasting change.
+//! Runs a command that sends one operation to every server and makes no persistent change.
 //!
-//! It needs no rehearsal: a server that fails leaves the others as they were. So it takes one round trip, however many
-//! servers there are.
+//! No dry run is needed, because a failure on one server does not affect the others. The command takes one round trip,
+//! however many servers there are.
 
 use super::failure::{failure_lines, usual_context};
 use super::{Session, Stop};
 use client::cluster::{Answer, Question, Server};
 use protocol::Operation;
 
-/// Asks every server in scope, and prints each reply or failure, in the order of the servers.
+/// Sends the operation to every server in scope, and prints each response or failure in server order.
 pub(super) fn read<O: Operation>(
     session: &mut Session<'_>,
     command: &str,
@@ -19,7 +19,7 @@ pub(super) fn read<O: Operation>(
     list(session, command, answers, show)
 }
 
-/// Prints each reply or failure, in the order of the servers.
+/// Prints each response or failure in server order.
 pub(super) fn list<R>(
     session: &mut Session<'_>,
     command: &str,
@@ -41,10 +41,10 @@ pub(super) fn list<R>(
     result
 }
 
-/// The answers of the servers in scope, with their numbers.
+/// The responses of the servers in scope, each with its server's number.
 pub(super) type Answers<R> = Vec<(usize, Answer<R>)>;
 
-/// Reconnects the servers in scope that lost their connection, and asks all of them.
+/// Sends the operation to all servers in scope, after reconnecting any that have lost their connection.
 pub(super) fn ask_all<O: Operation>(
     session: &mut Session<'_>,
     operation: O,
@@ -56,7 +56,7 @@ pub(super) fn ask_all<O: Operation>(
     Ok(scope.into_iter().zip(answers).collect())
 }
 
-/// Keeps only a part of each reply. `--output json` has the same part.
+/// Filters each response in place, so that `--output json` shows the same subset as the text.
 pub(super) fn keep_some<O: Operation>(
     session: &mut Session<'_>,
     mut answers: Answers<O::Reply>,
@@ -71,7 +71,7 @@ pub(super) fn keep_some<O: Operation>(
     answers
 }
 
-/// The line that reports success, with the server's name in global mode.
+/// Returns a function that formats the success line, which names the server in global mode.
 pub(super) fn success(session: &Session<'_>, command: &str) -> impl Fn(&Server) -> String + use<> {
     let (command, is_global) = (command.to_owned(), session.pinned.is_none());
     move |server| {

@@ -1,4 +1,4 @@
-//! The line of `--output json` for one command: one object.
+//! Builds the JSON object that `--output json` prints for each command.
 
 use serde_json::{Value, json};
 
@@ -17,14 +17,14 @@ impl Session<'_> {
             Some(number) => json!({ "server": number }),
         };
         let contacts_hsms = COMMANDS.find(command).is_ok_and(|command| command.permission.is_some());
-        // A command that contacts HSMs has a row for each server, even if it stopped before it asked any.
+        // A command that contacts HSMs has a row for each server, even if it stopped before sending anything.
         let servers = if contacts_hsms || !self.tally.is_empty() { self.rows() } else { Vec::new() };
-        let (line, more) = (COMMANDS.redact(line), self.tally.take_more());
+        let (line, extra) = (COMMANDS.redact(line), self.tally.take_more());
         self.console.record(&mut |text| {
             let ok = matches!(outcome, Outcome::Done | Outcome::Quit);
-            // The text for people is left out if the rows contain all of it.
-            let is_well = |row: &Value| row.get("outcome").is_some_and(|outcome| outcome == "ok");
-            let text = if ok && !servers.is_empty() && servers.iter().all(is_well) { "" } else { text };
+            // The human-readable text is omitted if the rows contain all of its information.
+            let is_ok = |row: &Value| row.get("outcome").is_some_and(|outcome| outcome == "ok");
+            let text = if ok && !servers.is_empty() && servers.iter().all(is_ok) { "" } else { text };
             let mut object = json!({
                 "command": command,
                 "line": line.trim(),
@@ -35,14 +35,14 @@ impl Session<'_> {
                 "text": text.lines().collect::<Vec<_>>(),
             });
             if let Value::Object(object) = &mut object {
-                object.extend(more.clone());
+                object.extend(extra.clone());
             }
             format!("{object}\n")
         });
     }
 
     /// Prints a JSON line for the start of a session, if it failed.
-    pub fn record_start(&mut self, begins: bool) {
+    pub fn record_start(&mut self, has_started: bool) {
         let row = |server: &Server| {
             let (outcome, text) = match server.is_connected() {
                 true => ("ok", ""),
@@ -67,33 +67,33 @@ impl Session<'_> {
                 "servers": servers,
                 "text": text.lines().collect::<Vec<_>>(),
             });
-            if begins { String::new() } else { format!("{object}\n") }
+            if has_started { String::new() } else { format!("{object}\n") }
         });
     }
 
-    /// One row for each server that the command asked or should have asked.
+    /// Returns one row for each server that the command contacted or should have contacted.
     fn rows(&self) -> Vec<Value> {
         let scope = self.scope();
-        let is_meant =
+        let is_relevant =
             |server: &&Server| scope.contains(&server.number()) || self.tally.row(server.number()).is_some();
-        let servers = self.cluster.servers().iter().filter(is_meant);
+        let servers = self.cluster.servers().iter().filter(is_relevant);
         servers.map(|server| row(server, self.tally.row(server.number()))).collect()
     }
 }
 
 fn row(server: &Server, row: Option<&Row>) -> Value {
     let mut object = json!({ "server": server.number(), "name": server.name(), "hsm_id": server.hsm_id() });
-    let more = match row {
+    let extra = match row {
         None | Some(Row::NotAttempted) => json!({ "outcome": "not_attempted" }),
         Some(Row::Done(reply)) => {
             json!({ "outcome": "ok", "data": reply.as_ref().map_or(Value::Null, data) })
         }
         Some(Row::Known(data)) => json!({ "outcome": "ok", "data": data }),
         Some(Row::Failed(failure) | Row::Excused(failure)) => failed(failure),
-        Some(Row::Missing(data, why)) => json!({ "outcome": "not_reached", "text": why, "data": data }),
+        Some(Row::Missing(data, reason)) => json!({ "outcome": "not_reached", "text": reason, "data": data }),
     };
-    if let (Value::Object(object), Value::Object(more)) = (&mut object, more) {
-        object.extend(more);
+    if let (Value::Object(object), Value::Object(extra)) = (&mut object, extra) {
+        object.extend(extra);
     }
     object
 }

@@ -1,4 +1,4 @@
-//! A command that reads from every server and prints the answers or writes them to a file.
+//! Runs a command that reads from every server, and prints the responses or writes them to a file.
 
 use super::failure::{failure_lines, usual_context};
 use super::read::{Answers, ask_all};
@@ -7,17 +7,17 @@ use crate::common::OutputFile;
 use client::cluster::Server;
 use protocol::Operation;
 
-/// The way to show the answers.
+/// The presentation of a command's responses.
 pub(super) struct Report {
     pub(super) name: &'static str,
-    /// Printed between the answers of two servers.
+    /// The text between the responses of two servers.
     pub(super) between: &'static str,
-    /// Written instead of printing the answers.
+    /// The file that receives the responses instead of the console.
     pub(super) file: Option<OutputFile>,
 }
 
 impl Report {
-    /// Asks every server in scope, and shows the answers.
+    /// Sends the operation to every server in scope, and shows the responses.
     pub(super) fn read<O: Operation>(
         self,
         session: &mut Session<'_>,
@@ -28,9 +28,9 @@ impl Report {
         self.show(session, answers, show)
     }
 
-    /// Prints or writes the answers. Failures are always printed; the file is written if any server answered.
+    /// Prints or writes the responses. Failures are always printed, and the file is written if any server responded.
     ///
-    /// `show` fails if an answer does not contain what was asked for.
+    /// `show` fails if a response lacks the requested information.
     pub(super) fn show<R>(
         self,
         session: &mut Session<'_>,
@@ -62,7 +62,7 @@ impl Report {
             }
         }
         session.console.list(&printed);
-        // Without an answer, the file keeps its previous content.
+        // If no server responded, the file keeps its previous contents.
         if let Some(file) = self.file.filter(|_| !written.is_empty()) {
             session.console.print(&file.write(&written)?);
         }

@@ -1,4 +1,4 @@
-//! The option `-2fa <authdata>`: a second factor. The console waits while the user signs elsewhere.
+//! The `-2fa <authdata>` option for two-factor authentication. The console waits while the user signs elsewhere.
 
 use std::fmt::Display;
 
@@ -12,19 +12,19 @@ use client::cluster::Question;
 use protocol::Operation;
 use protocol::second_factor::{Digest, GetDigest, NewSecondFactor};
 
-/// The option that asks for a second factor.
+/// The option that enables a second factor.
 pub(super) const AUTH_FILE: Argument =
     Argument::option(OPTION, "/path/to/authdata", Kind::File, "path of the authentication data");
 
 const OPTION: &str = "-2fa";
 
-/// The path of the authentication data, which carries the digests out and the signatures back.
+/// The path of the authentication data file, which passes the digests to the user and the signatures back.
 #[derive(Clone)]
 pub(super) struct AuthFile {
     path: String,
 }
 
-/// The original's text.
+/// The instructions that AWS's CMU prints.
 const HOW_TO_SIGN: &str = "\
 Generate Base64-encoded signatures for SHA256 digests in the authentication data
 file. \n\
@@ -35,10 +35,10 @@ the file path below.
 Leave this field blank to use the path initially provided.
 ";
 
-const QUESTION: &str = "Enter filename:";
+const FILE_PROMPT: &str = "Enter filename:";
 
 impl AuthFile {
-    /// Reads [`AUTH_FILE`].
+    /// Parses the [`AUTH_FILE`] option.
     pub(super) fn parse(given: &Given<'_>, argument: &Argument) -> Result<Self, Usage> {
         given.text(argument).map(|path| Self { path })
     }
@@ -48,7 +48,8 @@ impl AuthFile {
         format!(" {OPTION} {}", self.path)
     }
 
-    /// Makes a change with a second factor, which is signed once every server has agreed to the change without it.
+    /// Makes a change that registers a second factor. The user signs only after the servers have accepted a dry run
+    /// without it.
     pub(super) fn run<O: Operation + Clone>(
         &self,
         session: &mut Session<'_>,
@@ -58,14 +59,14 @@ impl AuthFile {
         add: impl FnOnce(&mut O, NewSecondFactor),
     ) -> Result<(), Stop> {
         let command = change.name;
-        change.run_completed(session, operation.clone(), |session, willing| {
-            let new = self.sign(session, command, willing, digest, AuthData::new_second_factor)?;
+        change.run_completed(session, operation.clone(), |session, accepting| {
+            let new = self.sign(session, command, accepting, digest, AuthData::new_second_factor)?;
             add(&mut operation, new);
             Ok(operation)
         })
     }
 
-    /// Writes the digests of these servers to the file, waits for the operator to sign them, and reads the file with
+    /// Writes these servers' digests to the file, waits for the operator to sign them, and extracts the result with
     /// `read`.
     pub(super) fn sign<R>(
         &self,
@@ -83,7 +84,7 @@ impl AuthFile {
         session
             .console
             .advise(&format!("In another terminal: cloudhsm_mgmt_util sign --key <private key> {path}"));
-        let answer = match session.console.choose(QUESTION, &is_path) {
+        let answer = match session.console.choose(FILE_PROMPT, &is_path) {
             Some(Input::Given(answer)) => answer,
             Some(Input::Interrupted | Input::Ended) => return Err(Stop::failed("nothing was signed")),
             None => {
@@ -92,18 +93,18 @@ impl AuthFile {
             }
         };
         let path = if answer.trim().is_empty() { path } else { answer.trim() };
-        // A misspelt command may contain a password.
+        // The answer may be a misspelled command that contains a password.
         let failed = |error| Stop::failed(format!("{}: {error}", COMMANDS.redact(path)));
         AuthData::load(path).and_then(|data| read(&data)).map_err(failed)
     }
 
-    /// Refuses a path that cannot be written, or that holds something else.
+    /// Rejects a path that cannot be written, or that holds another kind of file.
     pub(super) fn must_be_free(&self) -> Result<(), Stop> {
         must_be_free(&self.path).map_err(|reason| cannot_write(&self.path, &reason))
     }
 }
 
-/// Whether a line is the path of authentication data, or nothing, rather than a command.
+/// Returns whether a line is empty or a path, and not a command.
 fn is_path(line: &str) -> bool {
     split(line).is_none_or(|(word, _)| COMMANDS.find(word).is_err()) || AuthData::load(line.trim()).is_ok()
 }
@@ -112,8 +113,8 @@ fn cannot_write(path: &str, reason: &impl Display) -> Stop {
     Stop::failed(format!("cannot write {path}: {reason}"))
 }
 
-/// The digests of the servers that return one. The command itself reports the failures of the others when it reaches
-/// them, unless no server returns a digest.
+/// Returns the digests of the servers that supply one. Failures are printed only if all servers fail; otherwise the
+/// command reports them when it reaches those servers.
 fn digests(
     session: &mut Session<'_>,
     command: &str,
@@ -122,9 +123,9 @@ fn digests(
 ) -> Result<Vec<(String, Digest)>, Stop> {
     let answers = session.query(scope, &Question::new(digest)?);
     let (mut digests, mut failures) = (Vec::new(), Vec::new());
-    for (number, answer) in scope.iter().copied().zip(answers) {
+    for (number, response) in scope.iter().copied().zip(answers) {
         let hsm_id = session.server(number).and_then(|server| server.hsm_id()).unwrap_or_default();
-        match answer {
+        match response {
             Ok(digest) => digests.push((hsm_id.to_owned(), digest)),
             Err(failure) => failures.push((number, failure)),
         }

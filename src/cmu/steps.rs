@@ -1,13 +1,13 @@
-//! Command lines that the console advises, with the `server` and `exit` lines that they need in the current mode.
+//! Builds suggested command lines, with the `server` and `exit` lines that the current mode requires.
 
 use super::Session;
 use client::cluster::{LoggedIn, Server};
 use protocol::user::UserType;
 
-/// Lines to enter one after another. They end in the mode in which they began.
+/// A sequence of lines to enter, which ends in the mode in which it began.
 pub(super) struct Steps {
     start: Option<usize>,
-    /// The pinned server after the lines so far.
+    /// The selected server after the lines so far, or `None` in global mode.
     mode: Option<usize>,
     lines: Vec<String>,
 }
@@ -17,20 +17,20 @@ impl Steps {
         Self { start: session.pinned, mode: session.pinned, lines: Vec::new() }
     }
 
-    /// Adds a line that runs in the server mode of `pinned`, or in global mode for `None`.
-    pub(super) fn in_mode(mut self, pinned: Option<usize>, line: impl Into<String>) -> Self {
-        self.switch(pinned);
+    /// Appends a line that runs in the server mode of `server`, or in global mode for `None`.
+    pub(super) fn in_mode(mut self, server: Option<usize>, line: impl Into<String>) -> Self {
+        self.switch(server);
         self.lines.push(line.into());
         self
     }
 
-    /// Adds a line that must reach these servers, and does no harm on others.
+    /// Appends a line that must reach these servers, and is harmless on others.
     pub(super) fn reaching(self, servers: &[usize], line: impl Into<String>) -> Self {
-        let pinned = match servers {
+        let server = match servers {
             [only] if self.mode.is_some() => Some(*only),
             _ => None,
         };
-        self.in_mode(pinned, line)
+        self.in_mode(server, line)
     }
 
     /// Returns all lines.
@@ -39,15 +39,15 @@ impl Steps {
         self.lines
     }
 
-    /// Returns the lines as a part of a sentence.
+    /// Joins the lines for use in a sentence.
     pub(super) fn text(self) -> String {
         self.lines().join(", then ")
     }
 
-    fn switch(&mut self, pinned: Option<usize>) {
-        if pinned != self.mode {
-            self.lines.push(pinned.map_or_else(|| "exit".to_owned(), |number| format!("server {number}")));
-            self.mode = pinned;
+    fn switch(&mut self, server: Option<usize>) {
+        if server != self.mode {
+            self.lines.push(server.map_or_else(|| "exit".to_owned(), |number| format!("server {number}")));
+            self.mode = server;
         }
     }
 }
@@ -86,8 +86,8 @@ pub(super) fn has_login(session: &Session<'_>, number: usize, user_type: UserTyp
     current_user(session, number).is_some_and(|user| user.user_type == user_type)
 }
 
-/// Returns a user of this type, or of any, who is logged in on some server, or was until its connection was lost. The
-/// servers in scope come first.
+/// Returns a user, of this type if one is given, who is logged in on some server or was until its connection was lost.
+/// Servers in scope are preferred.
 pub(super) fn suitable_user(session: &Session<'_>, user_type: Option<UserType>) -> Option<LoggedIn> {
     let numbers = session.scope().into_iter().chain(session.cluster.everywhere());
     let user =
@@ -95,7 +95,8 @@ pub(super) fn suitable_user(session: &Session<'_>, user_type: Option<UserType>) 
     numbers.filter_map(user).find(|user| user_type.is_none_or(|user_type| user.user_type == user_type))
 }
 
-/// Returns the line that logs in a user, or somebody of a type. It prompts for the password, which no advice shows.
+/// Returns the login line for a user, or with placeholders for any user of a type. It prompts for the password, which
+/// advice never shows.
 pub(super) fn login_line(user: Option<&LoggedIn>, user_type: Option<UserType>) -> String {
     match (user, user_type) {
         (Some(user), _) => format!("loginHSM {} {} -hpswd", user.user_type, user.name),

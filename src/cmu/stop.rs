@@ -1,4 +1,4 @@
-//! The reasons why a command did not do all it was asked.
+//! The ways in which a command can end without completing.
 
 use std::borrow::Cow;
 use std::fmt::Display;
@@ -13,25 +13,25 @@ use protocol::Refusal;
 /// Why a command stopped. [`Session::run`](super::Session::run) prints what has not been printed yet.
 #[derive(Debug)]
 pub enum Stop {
-    /// The operator answered no to the question whether to continue, which is not a failure.
+    /// The operator answered no at the confirmation prompt. This is not a failure.
     Declined,
-    /// A script has no answer to the question whether to continue.
+    /// A script did not answer the confirmation prompt.
     NotExpected,
-    /// The operator pressed Ctrl-C at a question.
+    /// The operator pressed Ctrl-C at a prompt.
     Interrupted,
     /// The command failed as a whole.
     Failed(CommandError),
-    /// It failed on servers; each of them has been reported already.
+    /// The command failed on some servers, and each failure has already been printed.
     Servers,
-    /// As [`Servers`](Self::Servers), and it changed nothing anywhere.
+    /// Like [`Servers`](Self::Servers), but no server was changed.
     Unchanged,
-    /// It compared servers, and they differ.
+    /// The command compared servers and found differences.
     Different,
     /// The session is over.
     Quit,
 }
 
-/// Why a command failed, with a hint for the operator.
+/// The reason why a command failed, with an optional hint for the operator.
 #[derive(Debug, thiserror::Error)]
 #[error("{}{}", one_line(.reason), .hint.as_ref().map(|hint| format!(". {hint}")).unwrap_or_default())]
 pub struct CommandError {
@@ -48,7 +48,7 @@ enum Reason {
     #[error("No password: {0}")]
     Password(#[from] NoPassword),
     #[error("The passwords are not the same.")]
-    Unequal,
+    PasswordMismatch,
     #[error("Not confirmed: {0}")]
     NotConfirmed(&'static str),
     /// The argument of `help` is not a command.
@@ -57,24 +57,24 @@ enum Reason {
 }
 
 impl Stop {
-    /// A failure of the whole command, such as a file that cannot be read.
+    /// Creates a failure of the whole command, such as an unreadable file.
     pub(super) fn failed(reason: impl Display) -> Self {
         Reason::Command(reason.to_string()).into()
     }
 
-    /// Refuses something that no HSM accepts, in the HSMs' words, with the rule.
+    /// Creates a failure for input that no HSM accepts, with the HSM's error text and the rule as a hint.
     pub(super) fn refused(refusal: Refusal, rule: impl Into<Cow<'static, str>>) -> Self {
         Self::failed(refusal.text()).with_hint(rule)
     }
 
-    /// The operator typed two different passwords.
+    /// Creates the failure for a new password that was not repeated correctly.
     pub(super) fn unequal_passwords() -> Self {
-        Reason::Unequal.into()
+        Reason::PasswordMismatch.into()
     }
 
-    /// The question whether to continue was not answered.
-    pub(super) fn not_confirmed(why: &'static str) -> Self {
-        Reason::NotConfirmed(why).into()
+    /// Creates the failure for an unanswered confirmation prompt.
+    pub(super) fn not_confirmed(reason: &'static str) -> Self {
+        Reason::NotConfirmed(reason).into()
     }
 
     /// Adds a line below the reason.
@@ -93,7 +93,7 @@ impl Stop {
         }
     }
 
-    /// How the command ended; [`Tally::refine`](super::Tally::refine) adds what the servers' answers say about it.
+    /// Returns the command's outcome, which [`Tally::refine`](super::Tally::refine) refines with the servers' results.
     pub(super) fn outcome(&self) -> Outcome {
         match self {
             Self::Declined => Outcome::Done,
@@ -110,7 +110,7 @@ impl Stop {
         let Self::Failed(CommandError { reason, hint }) = self else { return String::new() };
         let mut text = match reason {
             Reason::Command(reason) => format!("{command} failed: {reason}\n"),
-            Reason::Password(_) | Reason::Unequal | Reason::NotConfirmed(_) | Reason::Unknown(_) => {
+            Reason::Password(_) | Reason::PasswordMismatch | Reason::NotConfirmed(_) | Reason::Unknown(_) => {
                 format!("{reason}\n")
             }
         };
@@ -122,7 +122,7 @@ impl Stop {
     }
 }
 
-/// The first line says what is wrong.
+/// Returns the first line of the reason, which states the problem.
 fn one_line(reason: &Reason) -> String {
     reason.to_string().lines().next().unwrap_or_default().to_owned()
 }

@@ -1,4 +1,4 @@
-//! The operator's view of a change: each server's answer, and the decision about a failure.
+//! Shows the operator each server's response to a change, and prompts for what to do about failures.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,7 @@ use client::cluster::{Choice, Failure, LoggedIn, Reconnected, Server, Supervisor
 use client::interrupt::Interrupt;
 use protocol::{Operation, Refusal};
 
-/// Reports each server's answer, and has failures decided.
+/// The [`Supervisor`] of a change in the console.
 pub(super) struct Supervision<'a, 'b> {
     pub(super) console: &'a RefCell<&'b mut dyn Console>,
     pub(super) tally: &'a mut Tally,
@@ -26,10 +26,10 @@ pub(super) struct Supervision<'a, 'b> {
     pub(super) refusals: Refusals,
 }
 
-/// How the question after a failure is answered, and was so far.
+/// The state of the failure prompt, which lasts for all rounds of one change.
 pub(super) struct Asking {
     pub(super) on_refusal: OnRefusal,
-    /// The operator has aborted, or cannot answer: no more questions are asked.
+    /// Set once the operator has aborted or cannot answer. No more prompts are shown.
     pub(super) is_stopped: bool,
     pub(super) has_failed: bool,
     /// The servers for which the operator has answered Retry.
@@ -38,28 +38,28 @@ pub(super) struct Asking {
     pub(super) login: String,
 }
 
-/// The answers to the rehearsal. If all servers refuse for one reason, one answer is enough.
+/// The results of the dry run. If all servers reject it for the same reason, the operator is prompted only once.
 #[derive(Default)]
 pub(super) struct Refusals {
-    /// By server: the reason and the lines that report it, or `None` if it agreed.
-    heard: BTreeMap<usize, Option<(Failure, String)>>,
-    /// Decisions for servers that have not been dealt with.
+    /// Each server's failure and the lines that report it, or `None` if it accepted.
+    results: BTreeMap<usize, Option<(Failure, String)>>,
+    /// The decisions already made for servers whose turn has not come yet.
     decided: BTreeMap<usize, Choice>,
 }
 
 impl<O: Operation> Supervisor<O> for Supervision<'_, '_> {
     fn rehearsed(&mut self, server: &Server, answer: Result<(), &Failure>) {
-        let heard = match answer {
+        let results = match answer {
             Ok(()) => {
                 self.tally.willing(server.number());
                 None
             }
             Err(failure) => {
-                self.count(server, failure);
+                self.record(server, failure);
                 Some((self.as_shown(failure), self.lines(server, failure)))
             }
         };
-        self.refusals.heard.insert(server.number(), heard);
+        self.refusals.results.insert(server.number(), results);
     }
 
     fn done(&mut self, server: &Server, reply: O::Reply) {
@@ -76,7 +76,7 @@ impl<O: Operation> Supervisor<O> for Supervision<'_, '_> {
     }
 
     fn failed(&mut self, server: &Server, failure: &Failure) -> Choice {
-        self.count(server, failure);
+        self.record(server, failure);
         if self.was_done(failure) {
             self.print(&format!("This server has done this already.\n{}", (self.success)(server)));
             return Choice::LeaveOut;
@@ -103,64 +103,64 @@ impl Supervision<'_, '_> {
         if !self.is_pinned && self.tally.goes_without(failure) {
             return Choice::LeaveOut;
         }
-        let alike = self.alike(server, failure);
-        for (_, lines) in &alike {
+        let same_failures = self.same_failures(server, failure);
+        for (_, lines) in &same_failures {
             self.print(lines);
         }
-        if let Some(advice) = self.dead_end(server, failure) {
+        if let Some(advice) = self.futile_retry_advice(server, failure) {
             self.console.borrow_mut().hint(&advice);
         }
-        let choice = self.choose();
-        self.refusals.decided.extend(alike.into_iter().map(|(number, _)| (number, choice)));
+        let choice = self.prompt_operator();
+        self.refusals.decided.extend(same_failures.into_iter().map(|(number, _)| (number, choice)));
         choice
     }
 
-    /// Returns the way out if a retry has failed for a reason that lies in this session, so that no other retry can succeed.
-    fn dead_end(&self, server: &Server, failure: &Failure) -> Option<String> {
+    /// Returns advice if a retry has failed for a reason within this session, so that no further retry can succeed.
+    fn futile_retry_advice(&self, server: &Server, failure: &Failure) -> Option<String> {
         let Failure::Refused(refusal) = failure else { return None };
         let (reason, next) = match refusal {
             _ if !self.asking.retried.contains(&server.number()) => return None,
             Refusal::NotLoggedIn => ("The console cannot log in by itself", self.asking.login.clone()),
-            Refusal::NotAuthorized => ("This user may not do it", format!("help {}", self.change.name)),
+            Refusal::NotAuthorized => ("This user is not authorized", format!("help {}", self.change.name)),
             Refusal::MxnAuthFailed => ("This session lacks the approvals", "help getToken".to_owned()),
             Refusal::DigestUnknown => {
                 ("The signatures were for an earlier connection", self.change.again.clone())
             }
             _ => return None,
         };
-        let letter = self.change.question.safe_letter();
+        let letter = self.change.prompt.safe_letter();
         Some(format!("{reason}, so only aborting helps: {letter}, then {next}"))
     }
 
-    /// The other servers, if all refuse for this reason and have not been dealt with, and the lines that report it.
-    fn alike(&self, server: &Server, failure: &Failure) -> Vec<(usize, String)> {
+    /// If all servers failed for this reason, returns those still to be handled, each with the lines that report it.
+    fn same_failures(&self, server: &Server, failure: &Failure) -> Vec<(usize, String)> {
         if self.console.borrow().expects_the_original() {
             return Vec::new();
         }
         let reason = self.as_shown(failure);
-        let mut alike = Vec::new();
-        for (number, heard) in &self.refusals.heard {
-            match heard {
+        let mut same_failures = Vec::new();
+        for (number, results) in &self.refusals.results {
+            match results {
                 Some((other, _)) if self.tally.goes_without(other) => {}
-                Some((other, lines)) if *other == reason => alike.push((*number, lines.clone())),
+                Some((other, lines)) if *other == reason => same_failures.push((*number, lines.clone())),
                 Some(_) | None => return Vec::new(),
             }
         }
-        // Those before this one have been dealt with.
-        alike.retain(|(number, _)| *number > server.number());
-        alike
+        // Servers are handled in order, so the earlier ones are done.
+        same_failures.retain(|(number, _)| *number > server.number());
+        same_failures
     }
 
-    fn choose(&mut self) -> Choice {
-        // An interrupt answers this question and all that would follow, but does not skip the report: servers that
-        // were asked to perform may have made the change.
+    fn prompt_operator(&mut self) -> Choice {
+        // An interrupt answers this prompt and all later ones. It does not skip the report, because servers that
+        // received the commit may have made the change.
         if !self.asking.is_stopped && !self.interrupt.is_raised() {
             self.print("\n");
-            let (question, console) = (self.change.question, &mut **self.console.borrow_mut());
+            let (prompt, console) = (self.change.prompt, &mut **self.console.borrow_mut());
             let answer = match self.asking.on_refusal {
-                OnRefusal::Ask => question.ask(console, self.tally).unwrap_or(Choice::Stop),
-                OnRefusal::Abort => question.settle(Choice::Stop, console, self.tally),
-                OnRefusal::Ignore => question.settle(Choice::LeaveOut, console, self.tally),
+                OnRefusal::Ask => prompt.ask(console, self.tally).unwrap_or(Choice::Stop),
+                OnRefusal::Abort => prompt.settle(Choice::Stop, console, self.tally),
+                OnRefusal::Ignore => prompt.settle(Choice::LeaveOut, console, self.tally),
             };
             if answer != Choice::Stop {
                 return answer;
@@ -170,7 +170,7 @@ impl Supervision<'_, '_> {
         Choice::Stop
     }
 
-    fn count(&mut self, server: &Server, failure: &Failure) {
+    fn record(&mut self, server: &Server, failure: &Failure) {
         if self.was_done(failure) {
             self.tally.known(server.number(), Value::Null);
         } else {
@@ -178,19 +178,20 @@ impl Supervision<'_, '_> {
         }
     }
 
-    /// Whether this is a repair of what was done.
+    /// Returns whether this is a repair in server mode of a change that the server has already made.
     fn was_done(&self, failure: &Failure) -> bool {
         self.is_pinned
             && matches!((failure, self.change.already_done), (Failure::Refused(refusal), Some(already)) if *refusal == already.by_this)
     }
 
-    /// Whether the server has the change, and whoever asked for it said beforehand that this is fine.
+    /// Returns whether the server already has the change, and the operator has chosen in advance to ignore that.
     fn is_excused(&self, failure: &Failure) -> bool {
         self.asking.on_refusal == OnRefusal::Ignore
             && matches!((failure, self.change.already_done), (Failure::Refused(refusal), Some(already)) if already.is(*refusal))
     }
 
-    /// Unless this is a repair, who made the change makes no difference.
+    /// Maps the error for a repeated change to the one that AWS's CMU shows. Which command made the change matters only
+    /// in a repair.
     fn as_shown(&self, failure: &Failure) -> Failure {
         match (failure, self.change.already_done) {
             (Failure::Refused(refusal), Some(already)) if refusal.is_of_repetition() => {

@@ -1,7 +1,7 @@
-//! Copying from the pinned server to another one of the configuration: what syncKey and syncUser have in common.
+//! Copies an object from the selected server to another configured one, for `syncKey` and `syncUser`.
 //!
-//! The source only masks the object, which changes nothing there. The destination is the only server that changes, so
-//! there is nothing to rehearse: it makes the copy or refuses it.
+//! The source only extracts a masked object, which changes nothing there. As the destination is the only server that
+//! changes, no dry run is needed.
 
 use super::caution::confirmed;
 use super::failure::{failure_lines, usual_context};
@@ -16,14 +16,14 @@ use protocol::key::{DescribeKey, KeyHandle, ListKeys};
 use protocol::masked::{Difference, Existing, Inserted, KeyCopy, MaskedObject, Rows};
 use protocol::user::{ListUsers, UserRow, UserType};
 
-/// A command that copies one object, and its words.
+/// A command that copies one object, and the wording of its messages.
 pub(super) trait SyncCommand {
-    /// The kind of object that it copies.
+    /// The kind of object that the command copies.
     type Kind: Copyable;
 
     fn command(&self) -> &'static str;
 
-    /// The object's name on the source.
+    /// Returns the object's ID or handle on the source.
     fn id(&self) -> <Self::Kind as Copyable>::Id;
 
     /// The command line that makes the same copy.
@@ -32,40 +32,40 @@ pub(super) trait SyncCommand {
     /// The command that shows whether the destination has it.
     fn shown_by(&self) -> &'static str;
 
-    /// The object's name for the operator.
+    /// Returns the object's name as shown to the operator.
     fn name(&self, session: &mut Session<'_>, route: Route) -> String;
 
-    /// Prints how one half of the copying went. The original does so for syncUser only.
+    /// Prints the result of one phase. AWS's CMU does that only for `syncUser`.
     fn print_half(&self, _session: &mut Session<'_>, _half: Half, _failure: Option<&Failure>) {}
 
-    /// Prints, after a failure, what to do first.
+    /// Prints what to do about a failure.
     fn print_advice(&self, _session: &mut Session<'_>, _route: Route, _failure: &Failure) {}
 }
 
-/// The two halves of copying.
+/// The two phases of a copy.
 #[derive(Clone, Copy)]
 pub(super) enum Half {
     Extract,
     Insert,
 }
 
-/// Where a copy comes from and goes to.
+/// The source and destination of a copy.
 #[derive(Clone, Copy)]
 pub(super) struct Route {
     pub(super) source: usize,
     pub(super) destination: usize,
 }
 
-/// Copies an object, prints how that went, and returns what the destination did with it.
+/// Copies an object, prints the result, and returns what the destination did with it.
 pub(super) fn copy<T: SyncCommand>(
     session: &mut Session<'_>,
     route: Route,
     command: &T,
 ) -> Result<Inserted<<T::Kind as Copyable>::Id>, Stop> {
     let object = query(session, route.source, T::Kind::extract(&[command.id()]));
-    let object = one(T::Kind::extracted(object, 1));
+    let object = single(T::Kind::extracted(object, 1));
     let object = route.finish(session, command, Half::Extract, object)?;
-    // The destination compares first: the object is encrypted, so only an HSM can tell whether it differs.
+    // Let the destination compare first: the object is encrypted, so only an HSM can tell whether it differs.
     let mut inserted = route.insert::<T::Kind>(session, &object, Existing::Compare);
     if let Ok(Inserted::Differs(_, differences)) = &inserted {
         let name = command.name(session, route);
@@ -75,15 +75,15 @@ pub(super) fn copy<T: SyncCommand>(
     let inserted = route.finish(session, command, Half::Insert, inserted)?;
     if let Inserted::Equal(_) = inserted {
         let name = command.name(session, route);
-        let place = session.server(route.destination).map(ToString::to_string).unwrap_or_default();
-        session.console.print(&format!("{name} is already on {place} and identical\n"));
+        let server = session.server(route.destination).map(ToString::to_string).unwrap_or_default();
+        session.console.print(&format!("{name} is already on {server} and identical\n"));
     }
     session.console.print(&format!("{} success\n", command.command()));
     Ok(inserted)
 }
 
 impl Route {
-    /// The route from the pinned server to another one; reconnects to both.
+    /// Creates the route from the selected server to `destination`, and reconnects to both.
     pub(super) fn new(session: &mut Session<'_>, destination: usize) -> Result<Self, Stop> {
         let Some(source) = session.pinned else {
             return Err(Stop::failed("not in server mode; use server <server-number> to enter it"));
@@ -98,9 +98,9 @@ impl Route {
         Ok(Self { source, destination })
     }
 
-    /// Returns the owner and the sharers of a key whom the destination lacks.
+    /// Returns the key's owner and the users it is shared with, as far as the destination lacks them.
     pub(super) fn missing_users(self, session: &mut Session<'_>, handle: KeyHandle) -> Vec<UserRow> {
-        let (Some(here), Some(there)) =
+        let (Some(source_users), Some(destination_users)) =
             (session.reply(self.source, ListUsers), session.reply(self.destination, ListUsers))
         else {
             return Vec::new();
@@ -108,14 +108,16 @@ impl Route {
         let key = session.reply(self.source, DescribeKey { handle });
         let mut holds_key = |user: &UserRow| match &key {
             Some(key) => key.owner == user.id || key.shared_with.contains(&user.id),
-            // A CO may not ask for the key itself, only for the keys of each user.
+            // A CO may not describe a key, but may list the keys of each user.
             None => {
                 let list = session.reply(self.source, ListKeys { user: Some(user.id), hash: false });
                 list.is_some_and(|list| list.keys.iter().any(|(held, _)| *held == handle))
             }
         };
-        let is_missing = |user: &UserRow| UserRef::exactly(user.user_type, &user.name).find(&there).is_none();
-        here.into_iter()
+        let is_missing =
+            |user: &UserRow| UserRef::exactly(user.user_type, &user.name).find(&destination_users).is_none();
+        source_users
+            .into_iter()
             .filter(|user| user.user_type == UserType::Cu && is_missing(user) && holds_key(user))
             .collect()
     }
@@ -127,13 +129,13 @@ impl Route {
         existing: Existing,
     ) -> Answer<Inserted<K::Id>> {
         let Some(insert) = K::insert(vec![KeyCopy { object: object.clone(), existing }]) else {
-            return not_asked();
+            return not_sent();
         };
-        let answers = session.perform(&[self.destination], &question(insert)?);
-        one(K::inserted(answers.into_iter().next().unwrap_or_else(not_asked), 1))
+        let answers = session.perform(&[self.destination], &request(insert)?);
+        single(K::inserted(answers.into_iter().next().unwrap_or_else(not_sent), 1))
     }
 
-    /// Takes the reply of one half, or reports its failure.
+    /// Returns the response of one phase, or reports its failure.
     fn finish<R>(
         self,
         session: &mut Session<'_>,
@@ -147,39 +149,39 @@ impl Route {
                 Half::Extract => self.source,
                 Half::Insert => self.destination,
             };
-            // In server mode, too, the lines name the server: two take part.
-            let place = session.server(number);
-            let text = failure_lines(command.command(), usual_context, place, &failure);
+            // Name the server even in server mode, because two servers take part.
+            let server = session.server(number);
+            let text = failure_lines(command.command(), usual_context, server, &failure);
             session.console.print(&text);
             command.print_advice(session, self, &failure);
             if let (Half::Insert, Failure::NoAnswer(_)) = (half, &failure) {
-                let text = self.in_doubt(session, command);
+                let text = self.unknown_outcome(session, command);
                 session.console.print(&text);
             }
             Stop::Servers
         })
     }
 
-    /// As after any change whose answer was lost.
-    fn in_doubt(self, session: &Session<'_>, command: &impl SyncCommand) -> String {
+    /// Returns the repair instructions for a copy whose response was lost.
+    fn unknown_outcome(self, session: &Session<'_>, command: &impl SyncCommand) -> String {
         let Self { source, destination } = self;
-        let place = session.server(destination).map(ToString::to_string).unwrap_or_default();
+        let server = session.server(destination).map(ToString::to_string).unwrap_or_default();
         let (name, shown_by) = (command.command(), command.shown_by());
         let repair = repair(session, destination, source, &command.again(destination));
-        format!("\n{name} may have been done on {place}\nUse {shown_by} to see what is there.\n{repair}")
+        format!("\n{name} may have been done on {server}\nUse {shown_by} to see what is there.\n{repair}")
     }
 
-    /// Asks whether to replace a copy that differs.
+    /// Prompts whether to replace an existing copy that differs.
     fn confirm_replacing(
         self,
         session: &mut Session<'_>,
         name: &str,
         differences: &[Difference],
     ) -> Result<(), Stop> {
-        let place = session.server(self.destination).map(ToString::to_string).unwrap_or_default();
-        let differences: Vec<&str> = differences.iter().map(|difference| word(*difference)).collect();
+        let server = session.server(self.destination).map(ToString::to_string).unwrap_or_default();
+        let differences: Vec<&str> = differences.iter().map(|difference| describe(*difference)).collect();
         session.console.print(&format!(
-            "{name} is already on {place} with different {}, which would be replaced\n\n",
+            "{name} is already on {server} with different {}, which would be replaced\n\n",
             differences.join(" and ")
         ));
         confirmed(session)
@@ -187,23 +189,23 @@ impl Route {
 }
 
 fn query<O: Operation>(session: &mut Session<'_>, number: usize, operation: O) -> Answer<O::Reply> {
-    session.query(&[number], &question(operation)?).pop().unwrap_or_else(not_asked)
+    session.query(&[number], &request(operation)?).pop().unwrap_or_else(not_sent)
 }
 
-fn question<O: Operation>(operation: O) -> Result<Question<O>, Failure> {
+fn request<O: Operation>(operation: O) -> Result<Question<O>, Failure> {
     Question::new(operation).map_err(|error| Failure::NotReached(error.to_string()))
 }
 
-/// The result for the only object.
-fn one<R>(rows: Answer<Rows<R>>) -> Answer<R> {
-    rows?.pop().map_or_else(not_asked, |row| row.map_err(Failure::Refused))
+/// Returns the result for the only object of a batch.
+fn single<R>(rows: Answer<Rows<R>>) -> Answer<R> {
+    rows?.pop().map_or_else(not_sent, |row| row.map_err(Failure::Refused))
 }
 
-fn not_asked<R>() -> Answer<R> {
+fn not_sent<R>() -> Answer<R> {
     Err(Failure::NotReached("not asked".to_owned()))
 }
 
-fn word(difference: Difference) -> &'static str {
+fn describe(difference: Difference) -> &'static str {
     match difference {
         Difference::Password => "credentials",
         Difference::Owner => "owner",

@@ -1,5 +1,5 @@
-//! The results of the current command, server by server, and the questions meanwhile: for exit codes, for the failures
-//! on standard error, and for `--output json`.
+//! Collects the current command's results on each server, and its prompts. They determine the exit code, the summary on
+//! standard error, and `--output json`.
 
 use std::collections::BTreeMap;
 
@@ -10,27 +10,27 @@ use crate::outcome::Outcome;
 use client::cluster::Failure;
 use protocol::{Operation, Reply};
 
-/// One row for each server that the command has asked, or knows something about.
+/// The current command's results, with one row for each server that it has contacted or has information about.
 #[derive(Default)]
 pub struct Tally {
     rows: BTreeMap<usize, Row>,
-    /// Reports of the command besides the rows of servers.
-    more: Map<String, Value>,
-    questions: Vec<Value>,
-    /// Why a reply is of no use, such as a key without the attribute.
+    /// Additional fields for the command's JSON object.
+    extra: Map<String, Value>,
+    prompts: Vec<Value>,
+    /// The reasons why responses were unusable, such as a key that lacks the requested attribute.
     useless: BTreeMap<usize, String>,
     keeps: Keeps,
     unreachable: Unreachable,
 }
 
-/// The choice about a server that cannot be reached.
+/// The policy for servers that cannot be reached.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Unreachable {
-    /// At the start, give up, as the original does: nobody should change part of a cluster unknowingly. Later, it is a
-    /// failure.
+    /// Exit at startup, as AWS's CMU does, so that nobody changes part of a cluster unknowingly. Later, an unreachable
+    /// server makes a command fail.
     #[default]
     GiveUp,
-    /// Go on without it; every command names it.
+    /// Continue without the server, and name it in every command.
     GoOn,
 }
 
@@ -46,17 +46,17 @@ pub enum Keeps {
 
 /// The result on one server.
 pub enum Row {
-    /// It did what it was asked. With its reply, if replies are kept.
+    /// The server succeeded. Its response is included if responses are kept.
     Done(Option<Reply>),
-    /// It was not asked: the console knows this about it.
+    /// The server was not contacted, and this is what the console knows about it.
     Known(Value),
-    /// It agreed, and was not asked to perform.
+    /// The server accepted the dry run, but received no commit.
     NotAttempted,
-    /// It refused or did not answer.
+    /// The server rejected the request or did not respond.
     Failed(Failure),
-    /// It refused a change that it has already, which whoever asked takes for a success.
+    /// The server rejected a change that it already has, which the operator has chosen to count as success.
     Excused(Failure),
-    /// It was not asked: the console knows this about it, and why it is not connected.
+    /// The server is not connected. The values are what the console knows about it, and the reason.
     Missing(Value, String),
 }
 
@@ -66,12 +66,12 @@ impl Tally {
         self.keeps = Keeps::Replies;
     }
 
-    /// Goes on without servers that cannot be reached.
+    /// Makes commands continue without servers that cannot be reached.
     pub fn go_without_unreachable(&mut self) {
         self.unreachable = Unreachable::GoOn;
     }
 
-    /// Whether this failure is no reason to give up.
+    /// Returns whether commands continue despite this failure.
     pub(super) fn goes_without(&self, failure: &Failure) -> bool {
         self.unreachable == Unreachable::GoOn && matches!(failure, Failure::NotReached(_))
     }
@@ -84,58 +84,58 @@ impl Tally {
     /// Forgets the previous command.
     pub(super) fn clear(&mut self) {
         self.rows.clear();
-        self.more.clear();
-        self.questions.clear();
+        self.extra.clear();
+        self.prompts.clear();
         self.useless.clear();
     }
 
-    /// The result on a server; `None` if the command did not get to it.
+    /// Returns the result on a server, or `None` if the command did not reach it.
     #[must_use]
     pub fn row(&self, number: usize) -> Option<&Row> {
         self.rows.get(&number)
     }
 
-    /// Whether the command has asked no server.
+    /// Returns whether the command has no result on any server.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
 
-    /// Records that a server performed the command's operation.
+    /// Records that a server completed the command's operation.
     pub(super) fn done<O: Operation>(&mut self, number: usize, reply: &O::Reply) {
         let kept = self.keeps_replies().then(|| O::wrap(reply.clone()));
         self.rows.insert(number, Row::Done(kept));
     }
 
-    /// Records that a server agreed, until it is asked to perform.
+    /// Records that a server accepted the dry run.
     pub(super) fn willing(&mut self, number: usize) {
         self.rows.insert(number, Row::NotAttempted);
     }
 
-    /// Records that a server failed, even if only at a query that the command needs.
+    /// Records that a server failed, even if only in a preliminary query.
     pub(super) fn failed(&mut self, number: usize, failure: &Failure) {
         self.rows.insert(number, Row::Failed(failure.clone()));
     }
 
-    /// Records that a server refused a change that it has already, and that this is no failure.
+    /// Records that a server rejected a change that it already has, and that this counts as success.
     pub(super) fn excused(&mut self, number: usize, failure: &Failure) {
         self.rows.insert(number, Row::Excused(failure.clone()));
     }
 
-    /// Records why a server's reply is of no use.
-    pub(super) fn useless(&mut self, number: usize, why: &str) {
-        self.useless.insert(number, why.to_owned());
+    /// Records why a server's response is unusable.
+    pub(super) fn useless(&mut self, number: usize, reason: &str) {
+        self.useless.insert(number, reason.to_owned());
     }
 
-    /// Records a question and its answer.
-    pub(super) fn asked(&mut self, question: &str, answer: &str, by: By) {
+    /// Records a prompt and its answer.
+    pub(super) fn asked(&mut self, prompt: &str, answer: &str, by: By) {
         let by = match by {
             By::Input => "input",
             By::Option => "option",
             By::Nobody => "nobody",
         };
         if self.keeps_replies() {
-            self.questions.push(json!({ "question": question, "answer": answer, "answered_by": by }));
+            self.prompts.push(json!({ "question": prompt, "answer": answer, "answered_by": by }));
         }
     }
 
@@ -145,47 +145,47 @@ impl Tally {
     }
 
     /// Records what the console knows about a server that is not connected.
-    pub(super) fn missing(&mut self, number: usize, data: Value, why: &str) {
-        self.rows.insert(number, Row::Missing(data, why.to_owned()));
+    pub(super) fn missing(&mut self, number: usize, data: Value, reason: &str) {
+        self.rows.insert(number, Row::Missing(data, reason.to_owned()));
     }
 
-    /// Records what the command reports besides the rows of servers, if replies are kept.
+    /// Adds a field to the command's JSON object, if responses are kept.
     pub(super) fn report(&mut self, name: &str, value: impl FnOnce() -> Value) {
         if self.keeps_replies() {
-            self.more.insert(name.to_owned(), value());
+            self.extra.insert(name.to_owned(), value());
         }
     }
 
-    /// Takes the reports besides the rows of servers.
+    /// Takes the additional fields for the command's JSON object.
     pub(super) fn take_more(&mut self) -> Map<String, Value> {
-        let questions = std::mem::take(&mut self.questions);
-        if !questions.is_empty() {
-            self.more.insert("questions".to_owned(), questions.into());
+        let prompts = std::mem::take(&mut self.prompts);
+        if !prompts.is_empty() {
+            self.extra.insert("questions".to_owned(), prompts.into());
         }
-        std::mem::take(&mut self.more)
+        std::mem::take(&mut self.extra)
     }
 
-    /// Why servers failed, each reason with the servers that gave it.
+    /// Returns each distinct reason for failure, with the servers that it applies to.
     pub(super) fn failures(&self) -> Vec<(String, Vec<usize>)> {
         let mut failures: Vec<(String, Vec<usize>)> = Vec::new();
         for (number, row) in &self.rows {
-            let why = match row {
+            let reason = match row {
                 Row::Failed(failure) => failure.to_string(),
-                Row::Missing(_, why) => why.clone(),
+                Row::Missing(_, reason) => reason.clone(),
                 Row::Done(_) | Row::Known(_) | Row::Excused(_) | Row::NotAttempted => {
-                    let Some(why) = self.useless.get(number) else { continue };
-                    why.clone()
+                    let Some(reason) = self.useless.get(number) else { continue };
+                    reason.clone()
                 }
             };
-            match failures.iter_mut().find(|(reason, _)| *reason == why) {
+            match failures.iter_mut().find(|(known, _)| *known == reason) {
                 Some((_, numbers)) => numbers.push(*number),
-                None => failures.push((why, vec![*number])),
+                None => failures.push((reason, vec![*number])),
             }
         }
         failures
     }
 
-    /// Refines a failure: only some servers may have failed, or none may have been reached.
+    /// Refines a failed outcome, depending on whether only some servers failed or none was reached.
     #[must_use]
     pub(super) fn refine(&self, outcome: Outcome, scope: &[usize]) -> Outcome {
         if outcome != Outcome::Failed || self.rows.is_empty() {
@@ -193,10 +193,10 @@ impl Tally {
         }
         let (done, others): (Vec<_>, Vec<_>) =
             scope.iter().map(|number| self.rows.get(number)).partition(|row| row.is_some_and(Row::is_done));
-        // A script may simply repeat a command that reached no server, but not one that some servers performed.
+        // A script can safely repeat a command that reached no server, but not one that succeeded on some.
         match (done.len(), others.len()) {
             (0, _) if self.rows.values().all(Row::is_unreached) => Outcome::Unreached,
-            // Every server did it, and then something else failed, such as writing a file.
+            // Either no server succeeded, or all did and a later step failed, such as writing a file.
             (0, _) | (_, 0) => Outcome::Failed,
             _ if self.unreachable == Unreachable::GoOn
                 && others.iter().all(|row| row.is_some_and(Row::is_unreached)) =>

@@ -1,4 +1,4 @@
-//! A user in a command line: by ID, as AWS's tool has it, or by name.
+//! A user in a command line, given by ID as in AWS's CMU, or by name.
 //!
 //! Each HSM assigns its own IDs, so a name is resolved on each server.
 
@@ -11,28 +11,28 @@ use client::cluster::Question;
 use protocol::user::{ListUsers, UserId, UserRow, UserType, is_name};
 use protocol::{Operation, Refusal};
 
-/// The ID that stands for a user whom a server does not have. IDs count from 1, so the server refuses it.
-const NOBODY: UserId = UserId(0);
+/// The ID that stands for a user whom a server does not have. IDs start at 1, so the server rejects it.
+const MISSING_USER: UserId = UserId(0);
 
 /// A user as typed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum UserRef {
     /// A number, which always means an ID.
     Id(UserId),
-    /// `bob`, or with the type `bob(CU)`.
+    /// A name such as `bob`, optionally with a type, as in `bob(CU)`.
     Name(String, Option<UserType>),
 }
 
-/// The users of the servers that answered, by server.
+/// The user lists of the servers that responded, each with its server's number.
 pub(super) struct UserLists(pub(super) Vec<(usize, Vec<UserRow>)>);
 
 impl UserRef {
-    /// Reads an argument that names one user.
+    /// Parses an argument that names one user.
     pub(super) fn parse(given: &Given<'_>, argument: &Argument) -> Result<Self, Usage> {
         Self::parse_word(given, argument, given.word(argument)?)
     }
 
-    /// Reads an argument that names users, separated by commas.
+    /// Parses an argument that is a comma-separated list of users.
     pub(super) fn parse_list(given: &Given<'_>, argument: &Argument) -> Result<Vec<Self>, Usage> {
         given.word(argument)?.split(',').map(|word| Self::parse_word(given, argument, word)).collect()
     }
@@ -50,7 +50,7 @@ impl UserRef {
         }
     }
 
-    /// Returns the shortest name that means only this user among `users`.
+    /// Returns the shortest reference by name that is unambiguous among `users`.
     pub(super) fn naming(user: &UserRow, users: &[UserRow]) -> Self {
         let bare = Self::Name(user.name.clone(), None);
         let is_unique = users.iter().filter(|other| bare.matches(other)).count() == 1;
@@ -63,7 +63,7 @@ impl UserRef {
         Self::Name(name.to_owned(), Some(user_type))
     }
 
-    /// Makes a name without a type mean a user of this type.
+    /// Adds this type to a name that has none.
     pub(super) fn or_of_type(self, user_type: UserType) -> Self {
         match self {
             Self::Name(name, None) => Self::Name(name, Some(user_type)),
@@ -71,7 +71,7 @@ impl UserRef {
         }
     }
 
-    /// Returns the user among those of one server.
+    /// Finds the user in one server's list.
     pub(super) fn find<'u>(&self, users: &'u [UserRow]) -> Option<&'u UserRow> {
         users.iter().find(|user| self.matches(user))
     }
@@ -80,7 +80,7 @@ impl UserRef {
     pub(super) fn id_in(&self, users: &[UserRow]) -> UserId {
         match self {
             Self::Id(id) => *id,
-            Self::Name(..) => self.find(users).map_or(NOBODY, |user| user.id),
+            Self::Name(..) => self.find(users).map_or(MISSING_USER, |user| user.id),
         }
     }
 
@@ -116,23 +116,23 @@ impl fmt::Display for UserRef {
 }
 
 impl UserLists {
-    /// Lists the users of these servers. The command itself reports a server that does not answer.
+    /// Lists the users of these servers. Failures are ignored here, because the command itself reports them.
     pub(super) fn read(session: &mut Session<'_>, scope: &[usize]) -> Self {
         Self(session.replies(scope, ListUsers))
     }
 
-    /// Returns the users of one server; none if it did not answer.
+    /// Returns the users of one server, or an empty list if it did not respond.
     pub(super) fn of(&self, number: usize) -> &[UserRow] {
         self.0.iter().find(|(other, _)| *other == number).map_or(&[], |(_, users)| users)
     }
 
-    /// Refuses a name that no server has, or that users of different types have.
+    /// Rejects a name that no server has, or that users of different types share.
     pub(super) fn check(&self, user: &UserRef) -> Result<(), Stop> {
         let UserRef::Name(name, _) = user else { return Ok(()) };
         let found = self.0.iter().flat_map(|(_, users)| users).filter(|row| user.matches(row));
-        let meanings: BTreeSet<_> =
+        let candidates: BTreeSet<_> =
             found.map(|row| UserRef::exactly(row.user_type, name).to_string()).collect();
-        match meanings.len() {
+        match candidates.len() {
             0 if !self.0.is_empty() => Err(Stop::refused(
                 Refusal::NoSuchUser,
                 format!("There is no user {user}; listUsers shows the users."),
@@ -140,12 +140,12 @@ impl UserLists {
             0 | 1 => Ok(()),
             _ => Err(Stop::failed(format!(
                 "{name} is ambiguous; use {}",
-                Vec::from_iter(meanings).join(" or ")
+                Vec::from_iter(candidates).join(" or ")
             ))),
         }
     }
 
-    /// Returns a request whose operation `make` builds from the users of each server.
+    /// Builds a request with a separate operation for each server, which `make` creates from that server's users.
     pub(super) fn question<O: Operation>(&self, make: impl Fn(&[UserRow]) -> O) -> Result<Question<O>, Stop> {
         let mut question = Question::new(make(&[]))?;
         for (number, users) in &self.0 {

@@ -42,7 +42,7 @@ fn blanks_at_the_end_of_a_password_count_and_are_mentioned() {
     fs::write(&blank, "crypto12 \n").unwrap();
     fs::write(&bare, "crypto12\n").unwrap();
     let (blank, bare) = (utf8(&blank), utf8(&bare));
-    let words = "The password ends with white space, which is a part of it.\n";
+    let words = "The password ends with whitespace, which is part of the password.\n";
     let create = |name: &str, file: &str| {
         cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU {name} -file {file}\ny\n"))
     };

@@ -10,17 +10,17 @@ use crate::command::Permission;
 use crate::foreign::shown;
 use protocol::user::{ChangePassword, DeleteUser, ListUsers, UserRow, UserType};
 
-/// After a command about a user whom these servers do not have.
+/// Returns advice for a user whom these servers do not have.
 pub(super) fn missing(session: &mut Session<'_>, asked: &Asked<'_>, lacking: &[usize]) -> String {
     let Some((user_type, name)) = asked.user else {
-        // An ID means nobody in particular on another server.
+        // An ID may belong to a different user on another server, so only names can be followed up.
         let names: Vec<_> =
             asked.users.iter().filter(|user| matches!(user, UserRef::Name(..))).cloned().collect();
-        return copy_users(session, &names, lacking).unwrap_or_else(|| "listUsers shows the ids".to_owned());
+        return copy_users(session, &names, lacking).unwrap_or_else(|| "listUsers shows the IDs".to_owned());
     };
     let users =
         UserLists::read(session, lacking).0.into_iter().next().map(|(_, users)| users).unwrap_or_default();
-    if let Some(first) = not_activated(&users) {
+    if let Some(first) = unactivated_user(&users) {
         let lines = [format!("loginHSM PRECO {first} password"), format!("changePswd PRECO {first} -hpswd")];
         return format!("The HSM is not activated yet: {}", on_each(session, lacking, &lines));
     }
@@ -38,15 +38,15 @@ pub(super) fn missing(session: &mut Session<'_>, asked: &Asked<'_>, lacking: &[u
         .unwrap_or_else(|| "listUsers shows the users".to_owned())
 }
 
-/// The first user of an HSM that has no CO.
-fn not_activated(users: &[UserRow]) -> Option<String> {
+/// Returns the PRECO's name if the HSM has not been activated.
+fn unactivated_user(users: &[UserRow]) -> Option<String> {
     let first = |user_type| users.iter().find(|user| user.user_type == user_type);
     first(UserType::PreCo)
         .filter(|_| first(UserType::Co).is_none())
         .map(|user| shown(&user.name).into_owned())
 }
 
-/// After a change of a user who is logged in on these servers.
+/// Returns advice for a change that failed because the user is logged in on these servers.
 pub(super) fn close_sessions(
     session: &mut Session<'_>,
     asked: &Asked<'_>,
@@ -62,7 +62,7 @@ pub(super) fn close_sessions(
     };
     let own = current_user(session, *refusing.first()?)?;
     let is_own = own.user_type == user_type && own.name.eq_ignore_ascii_case(&name);
-    // Only a change of one's own password tolerates one's own session.
+    // Only a change of one's own password is allowed while one's own session is open.
     if is_own && asked.command.permission != Some(Permission::of::<ChangePassword>()) {
         let steps = Steps::new(session).reaching(refusing, "loginHSM CO <user-name> -hpswd");
         return Some(format!("Another CO has to do this: {}", steps.text()));

@@ -1,4 +1,4 @@
-//! How an operation gets the approvals that it lacks.
+//! Advice for an operation that lacks quorum approvals.
 
 use super::asked::Asked;
 use crate::cmu::Session;
@@ -8,9 +8,9 @@ use crate::foreign::shown;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{GetMValue, ListTokens, Service};
 
-/// How many approvals a server wants, how many there are, and the next command.
+/// Returns how many approvals the server requires, how many it has, and the next command.
 pub(super) fn needed(session: &mut Session<'_>, asked: &Asked<'_>, server: usize) -> Option<String> {
-    // A command without a service of its own copies users among other things, which others approve.
+    // A command without a service of its own, such as syncHSM, needs approvals when it copies users.
     let service = asked.command.permission.and_then(|permission| permission.service);
     let service = service.unwrap_or(Service::UserManagement);
     let key = asked.key.filter(|_| service.is_of_key());
@@ -24,7 +24,7 @@ pub(super) fn needed(session: &mut Session<'_>, asked: &Asked<'_>, server: usize
     let key = key.map(|key| format!(" {key}")).unwrap_or_default();
     let get_token = format!("getToken {} {name} <token-file>{key}", service.number());
     let approvals = approvals.unwrap_or(Approvals::none_of(m));
-    // The destination of a copy needs a token of its own.
-    let there = |line: &str| Steps::new(session).reaching(&[server], line).text();
-    Some(approvals.advice(&there(&get_token), &there("approveToken <approval-file>")))
+    // The destination of a copy needs its own token.
+    let on_server = |line: &str| Steps::new(session).reaching(&[server], line).text();
+    Some(approvals.advice(&on_server(&get_token), &on_server("approveToken <approval-file>")))
 }

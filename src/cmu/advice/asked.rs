@@ -1,4 +1,4 @@
-//! The subject of the line that failed.
+//! The users, key and server that a failed command line refers to.
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVER, USER_NAME, USER_TYPE};
 use crate::cmu::user_ref::UserRef;
@@ -8,20 +8,20 @@ use protocol::Access;
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
 
-/// A command, with what its arguments name.
+/// A failed command, and the objects that its arguments name.
 pub(super) struct Asked<'l> {
     pub(super) command: &'l Command,
-    /// The type and the name, if the command takes both.
+    /// The user's type and name, if the command takes both.
     pub(super) user: Option<(UserType, &'l str)>,
     pub(super) key: Option<KeyHandle>,
-    /// The users that it names by ID or by name alone, such as those that a key is to be shared with.
+    /// The users given by ID or by name alone, such as those to share a key with.
     pub(super) users: Vec<UserRef>,
-    /// The server that it copies to.
+    /// The server that the command copies to.
     pub(super) destination: Option<usize>,
 }
 
 impl<'l> Asked<'l> {
-    /// Reads a line that the command has understood.
+    /// Parses arguments that the command has already accepted.
     pub(super) fn read(command: &'l Command, arguments: &'l str) -> Self {
         let given = Given::read(COMMANDS.layout, command.arguments, arguments).ok();
         let word = |argument: &Argument| {
@@ -37,14 +37,14 @@ impl<'l> Asked<'l> {
         Self { command, user, key, users: users.unwrap_or_default(), destination }
     }
 
-    /// The line to type if it was about this user; a password is asked for.
+    /// Returns the command line for a different user, with a prompt in place of the password.
     pub(super) fn about(&self, user_type: UserType, name: &str) -> String {
         let takes_password = self.command.arguments.iter().any(|argument| argument.kind == Kind::Password);
         let password = if takes_password { " -hpswd" } else { "" };
         format!("{} {user_type} {name}{password}", self.command.name)
     }
 
-    /// Returns the one type of user that the command is for, if there is only one.
+    /// Returns the type of user that may run the command, if there is only one.
     pub(super) fn user_type(&self) -> Option<UserType> {
         match self.command.permission?.access {
             Access::Officer | Access::Overseer => Some(UserType::Co),

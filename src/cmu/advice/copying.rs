@@ -7,8 +7,8 @@ use crate::cmu::sync::Route;
 use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Row, Session};
 
-/// Returns the way to copy users to those of these servers that lack them. `None` if none does, or if no other server
-/// has the users.
+/// Returns the steps that copy users to the candidates that lack them. Returns `None` if none does, or if no server has
+/// the users.
 pub(super) fn copy_users(
     session: &mut Session<'_>,
     users: &[UserRef],
@@ -36,7 +36,7 @@ pub(super) fn copy_users(
         .then(|| format!("{} {verb} missing on {}: {}", names.join(", "), servers(&lacking), steps.text()))
 }
 
-/// After the copy of a key whose users the destination lacks.
+/// Returns advice for a key copy that failed because the destination lacks the key's users.
 pub(super) fn owner_first(
     session: &mut Session<'_>,
     asked: &Asked<'_>,
@@ -48,7 +48,7 @@ pub(super) fn owner_first(
     copy_users(session, &missing, &[destination])
 }
 
-/// After a command about a key that these servers do not have.
+/// Returns advice for a key that these servers do not have.
 pub(super) fn missing_key(session: &Session<'_>, asked: &Asked<'_>, lacking: &[usize]) -> String {
     let has_key =
         |number: &usize| matches!(session.tally.row(*number), Some(Row::Done(_) | Row::NotAttempted));
@@ -60,7 +60,7 @@ pub(super) fn missing_key(session: &Session<'_>, asked: &Asked<'_>, lacking: &[u
     format!("Key {handle} is missing on {}: {}", servers(lacking), steps.text())
 }
 
-/// After the copy of a key whose handle is another key's on the destination.
+/// Returns advice for a key copy whose handle belongs to another key on the destination.
 pub(super) fn handle_taken(session: &Session<'_>) -> String {
     format!("To see both keys: {}", Steps::new(session).in_mode(None, "listKeys").text())
 }

@@ -14,9 +14,9 @@ use protocol::Access;
 use protocol::session::Login;
 use protocol::user::UserType;
 
-/// After a command that needs a login on these servers.
+/// Returns advice for a command that needs a login on these servers.
 pub(super) fn log_in(session: &mut Session<'_>, asked: &Asked<'_>, refusing: &[usize]) -> String {
-    // A copy stops at the source, before the destination can refuse.
+    // A copy fails at the source first, so check the destination's login as well.
     let destination = asked.destination.filter(|number| current_user(session, *number).is_none());
     let mut needing: Vec<usize> = refusing.iter().copied().chain(destination).collect();
     needing.sort_unstable();
@@ -35,7 +35,7 @@ pub(super) fn log_in(session: &mut Session<'_>, asked: &Asked<'_>, refusing: &[u
     }
 }
 
-/// After a command that the user who is logged in on these servers may not run.
+/// Returns advice for a command that the logged-in user may not run.
 pub(super) fn log_in_as_another(
     session: &Session<'_>,
     asked: &Asked<'_>,
@@ -46,14 +46,14 @@ pub(super) fn log_in_as_another(
     let user = current_user(session, first)?;
     if user.user_type == UserType::PreCo {
         let steps = on_each(session, refusing, &[format!("changePswd PRECO {} -hpswd", user.name)]);
-        return Some(format!("A new password makes a CO of this user: {steps}"));
+        return Some(format!("Change the password to make this user a CO: {steps}"));
     }
     let is_for_officer =
         asked.command.permission.is_some_and(|permission| permission.access == Access::OfficerOrSelf);
     let wanted = asked.user_type().or(is_for_officer.then_some(UserType::Co));
-    // Which users may, the service, the attribute or the file decides.
+    // The permission depends on the service, the attribute or the file.
     let Some(wanted) = wanted.filter(|wanted| *wanted != user.user_type) else {
-        return Some(format!("help {name} says who may do this"));
+        return Some(format!("help {name} shows who may do this"));
     };
     let mut needing = refusing.to_vec();
     needing.extend(
@@ -66,18 +66,14 @@ pub(super) fn log_in_as_another(
     Some(format!("{name} is for {}, and {user} is logged in{place}: {steps}", who(asked.command.permission)))
 }
 
-/// After a login, or another command that brings a signature.
+/// Returns advice for a rejected password or signature.
 pub(super) fn after_login(session: &mut Session<'_>, asked: &Asked<'_>, servers: &[usize]) -> Option<String> {
     if asked.command.permission != Some(Permission::of::<Login>()) {
-        return Some(
-            "Sign the file as it is now, with the registered key: cloudhsm_mgmt_util sign".to_owned(),
-        );
+        return Some("Sign the current file, with the registered key: cloudhsm_mgmt_util sign".to_owned());
     }
     let (user_type, name) = asked.user?;
     if user_type == UserType::Au {
-        return Some(
-            "Nobody can log in as the AU, which has no password; a CO may do all that it may".to_owned(),
-        );
+        return Some("The AU has no password and cannot log in; a CO has all of its permissions".to_owned());
     }
     let lists: Vec<_> = UserLists::read(session, servers).0.into_iter().map(|(_, users)| users).collect();
     common::after_login(&lists, user_type, name, "")

@@ -1,9 +1,10 @@
-//! Advice after a failure. The original leaves that to its guide.
+//! Advice after a failure, which AWS's CMU leaves to its user guide.
 //!
-//! Advice follows from the refusal, the servers that gave it, and the mode. [`refusals`] has each refusal of an HSM with
-//! its way out, and [`Steps`](super::steps::Steps) adds the changes of mode that its lines need. Some of them depend on what the HSMs hold, and these are
-//! asked for it: only questions that change nothing and that the same person could ask by a command. Nobody logs in for
-//! it, so it never costs a try.
+//! The advice depends on the error, the servers that returned it, and the mode. [`remedy`](mod@remedy) maps each HSM
+//! error to a remedy, and [`Steps`](super::steps::Steps) adds the mode changes that the suggested lines need.
+//!
+//! Some advice depends on the HSMs' contents. It is gathered with read-only requests that the same user could send with
+//! a command. It never involves a login, so it cannot use up a login attempt.
 
 mod account;
 mod approvals;
@@ -21,23 +22,23 @@ use self::refusals::{WayOut, way_out};
 use super::{Command, Row, Session};
 use client::cluster::Failure;
 
-/// Names the way out of the failure that has just been printed; `None` if the text says it already.
+/// Returns advice for the failure that has just been printed, or `None` if the message needs none.
 pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {
-    // Whoever interrupts does not want to wait for more.
+    // After Ctrl-C, the user does not want to wait for more requests.
     if session.interrupt.is_raised() {
         return None;
     }
     let asked = Asked::read(command, arguments);
     let Some((failure, servers)) = first_failure(session) else { return of_scope(session) };
     match failure {
-        Failure::Refused(refusal) => after(session, &asked, way_out(refusal), &servers),
+        Failure::Refused(refusal) => for_remedy(session, &asked, way_out(refusal), &servers),
         Failure::Limited => owner::needed(session, *servers.first()?),
-        // The next command connects again by itself.
+        // The next command reconnects by itself.
         Failure::NotReached(_) | Failure::Interrupted | Failure::NoAnswer(_) => None,
     }
 }
 
-/// The first refusal, or else the first failure, and the servers that have the same.
+/// Returns the first HSM error, or else the first failure, with all servers that failed in the same way.
 fn first_failure(session: &Session<'_>) -> Option<(Failure, Vec<usize>)> {
     let failure = |number: usize| match session.tally.row(number) {
         Some(Row::Failed(failure)) => Some((number, failure)),
@@ -50,12 +51,17 @@ fn first_failure(session: &Session<'_>) -> Option<(Failure, Vec<usize>)> {
     Some(((*first).clone(), same))
 }
 
-fn after(session: &mut Session<'_>, asked: &Asked<'_>, way_out: WayOut, servers: &[usize]) -> Option<String> {
+fn for_remedy(
+    session: &mut Session<'_>,
+    asked: &Asked<'_>,
+    way_out: WayOut,
+    servers: &[usize],
+) -> Option<String> {
     match way_out {
         WayOut::Said => None,
         WayOut::Line(line) => Some(line.to_owned()),
         WayOut::Help => sharing::obstacle(session, asked, servers)
-            .or_else(|| Some(format!("help {} says what it takes", asked.command.name))),
+            .or_else(|| Some(format!("help {} describes its arguments", asked.command.name))),
         WayOut::LogIn => Some(login::log_in(session, asked, servers)),
         WayOut::LogInAsAnother => login::log_in_as_another(session, asked, servers),
         WayOut::Account => login::after_login(session, asked, servers),

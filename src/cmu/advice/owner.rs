@@ -1,4 +1,5 @@
-//! The way out of limited commands mode: by the cluster's owner, or by the owner's certificate.
+//! Advice for leaving limited commands mode, which needs the cluster to have an owner and the console to have the
+//! owner's certificate.
 
 use crate::cmu::Session;
 use client::cluster::{Failure, Limitation, Owner};
@@ -6,7 +7,7 @@ use protocol::Refusal;
 use protocol::certificate::{CertificateKind, GetCertificate};
 use wire::certificate::Distrust;
 
-/// For a command that has asked no server, such as `enable_e2e`.
+/// Returns advice for the first limited server in scope, after a command that sent no request, such as `enable_e2e`.
 pub(in crate::cmu) fn of_scope(session: &mut Session<'_>) -> Option<String> {
     let is_limited = |number: &usize| {
         session.server(*number).is_some_and(|server| server.is_connected() && server.limitation().is_some())
@@ -15,11 +16,11 @@ pub(in crate::cmu) fn of_scope(session: &mut Session<'_>) -> Option<String> {
     needed(session, limited)
 }
 
-/// Names the step after which the console can trust a server.
+/// Returns the step after which the console can trust a server.
 pub(super) fn needed(session: &mut Session<'_>, server: usize) -> Option<String> {
-    // Without an owner there is no certificate that could be copied anywhere.
-    let question = GetCertificate { kind: CertificateKind::CustomerRoot };
-    let answers = session.watched(async |cluster| cluster.read(&[server], question).await).ok()?;
+    // An uninitialized cluster has no CA certificate to copy.
+    let operation = GetCertificate { kind: CertificateKind::CustomerRoot };
+    let answers = session.watched(async |cluster| cluster.read(&[server], operation).await).ok()?;
     if answers.contains(&Err(Failure::Refused(Refusal::NotInitialized))) {
         return Some("The cluster has no owner yet: hsmd cluster initialize --help".to_owned());
     }
@@ -29,7 +30,7 @@ pub(super) fn needed(session: &mut Session<'_>, server: usize) -> Option<String>
         Limitation::NoAnchor(_) | Limitation::Distrust(Distrust::Signature | Distrust::Issuer) => {
             Some(format!("Copy the cluster's customerCA.crt to {}, then run enable_e2e", path.display()))
         }
-        // It is the certificate of the cluster that has to change.
+        // The problem lies in the cluster's own certificate.
         Limitation::Distrust(_) => None,
     }
 }

@@ -1,39 +1,39 @@
-//! Each refusal of an HSM, with its way out. A new refusal does not compile without one.
+//! Maps each HSM error to a remedy. The match is exhaustive, so a new error does not compile without one.
 
 use protocol::Refusal;
 
-/// How people get on after a refusal.
+/// The way to recover from an HSM error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WayOut {
-    /// Its own text says it, or there is none.
+    /// No advice: the error message is enough, or nothing can be done.
     Said,
-    /// The same whatever the HSMs hold.
+    /// Fixed advice, which does not depend on the HSMs' contents.
     Line(&'static str),
-    /// The command's help says what it takes.
+    /// The command's help describes the valid input.
     Help,
-    /// Somebody has to log in.
+    /// A user has to log in.
     LogIn,
-    /// Somebody else has to log in.
+    /// A different user has to log in.
     LogInAsAnother,
-    /// The password or the second factor was wrong: a few tries are left, or somebody has to unlock the user.
+    /// The password or the second factor was wrong. Either some attempts remain, or the user has to be unlocked.
     Account,
-    /// Another user is meant, or the HSM has no users yet but its first one.
+    /// The user is misspelled or has to be copied, or the HSM is not activated.
     User,
     /// The user has to log out, or to be logged out.
     Sessions,
-    /// Another key is meant, or it has to be copied.
+    /// The handle is wrong, or the key has to be copied.
     Key,
-    /// The key's owner and sharers have to be copied first.
+    /// The key's owner and the users it is shared with have to be copied first.
     UsersOfKey,
-    /// The handle is another key's.
+    /// The handle belongs to another key.
     OtherKey,
-    /// The cluster needs an owner.
+    /// The cluster has to be initialized.
     Owner,
-    /// Others have to approve it.
+    /// The operation needs quorum approvals.
     Approvals,
 }
 
-/// The way out of a refusal.
+/// Returns the remedy for an HSM error.
 #[expect(clippy::too_many_lines, reason = "a table with a line for each refusal")]
 pub(super) fn way_out(refusal: Refusal) -> WayOut {
     use Refusal as R;
@@ -53,28 +53,28 @@ pub(super) fn way_out(refusal: Refusal) -> WayOut {
         R::KeyAccessDenied => Line("Only the key's owner may do this, or let others use the key: shareKey"),
         R::UserOwnsKeys => Line("Delete the keys first, as that user in key_mgmt_util: findKey, deleteKey"),
         R::MaskedObjectForeign => {
-            Line("What moves: users by createUser, keys by wrapKey and unWrapKey in key_mgmt_util")
+            Line("Recreate users with createUser, and move keys with wrapKey and unWrapKey in key_mgmt_util")
         }
         R::MaskedOwnerMissing => WayOut::UsersOfKey,
         R::HandleTaken => WayOut::OtherKey,
 
         R::PublicKeyInvalid => Line("cloudhsm_mgmt_util sign --public-key writes the right file"),
         R::PublicKeyTaken => Line("Each user needs a key of their own: openssl genrsa -out <file> 2048"),
-        R::NoMValue => Line("Services 3 and 4 have one; a key gets its own when it is made"),
+        R::NoMValue => Line("Only services 3 and 4 have an M value; a key's is set when the key is created"),
         R::OfficerNeeded => Line("Another CO has to register a key first: registerQuorumPubKey"),
-        R::TooManyTokens => Line("delToken -all deletes yours"),
+        R::TooManyTokens => Line("delToken -all deletes all of your tokens"),
         R::TokenForeign | R::TokenGone | R::TokenOfAnother | R::TokenOfAnotherSession | R::TokenExpired => {
             Line("Get a new token in this session, and have it signed: getToken")
         }
-        R::AlreadyApproved => Line("Somebody else has to sign, too"),
-        R::ApproverNotRegistered => Line("The approver registers a key first: registerQuorumPubKey"),
-        R::NotAnApprover => Line("COs approve services 3 and 4; who may use a key approves its use"),
+        R::AlreadyApproved => Line("A different user has to sign as well"),
+        R::ApproverNotRegistered => Line("The approver has to register a key first: registerQuorumPubKey"),
+        R::NotAnApprover => Line("COs approve services 3 and 4; a key's users approve its use"),
         R::DigestUnknown => Line("Repeat the command: it writes new digests to sign"),
-        R::DigestUnsigned => Line("Sign the file as it is now: cloudhsm_mgmt_util sign"),
-        R::OlderRelease => Line("Update the program of the HSM, and start it again"),
+        R::DigestUnsigned => Line("Sign the current file: cloudhsm_mgmt_util sign"),
+        R::OlderRelease => Line("Upgrade hsmd, and restart it"),
         R::KeySuperseded | R::ReservationExpired => Line("Repeat the command"),
         R::Reserved => Line("Repeat the command when the other client is done"),
-        R::ShuttingDown => Line("Repeat the command when the HSM runs again"),
+        R::ShuttingDown => Line("Repeat the command when the HSM is running again"),
 
         R::UserExists
         | R::PasswordChanged
@@ -133,14 +133,14 @@ mod tests {
     use protocol::Refusal;
 
     #[test]
-    fn every_command_that_a_line_names_exists_and_the_line_says_where() {
+    fn advice_names_only_existing_commands() {
         for refusal in Refusal::ALL {
             let WayOut::Line(line) = way_out(*refusal) else { continue };
-            let (here, there) = line.split_once(" in key_mgmt_util").unwrap_or((line, ""));
+            let (before, after) = line.split_once(" in key_mgmt_util").unwrap_or((line, ""));
             let is_command =
                 |word: &&str| word.starts_with(char::is_lowercase) && word.contains(char::is_uppercase);
             let words = |text: &'static str| text.split(|at: char| !at.is_alphanumeric()).filter(is_command);
-            for word in words(here).chain(words(there)) {
+            for word in words(before).chain(words(after)) {
                 let is_known = cmu::COMMANDS.find(word).is_ok_and(|command| command.name == word)
                     || (line.contains("key_mgmt_util") && kmu::COMMANDS.find(word).is_ok());
                 assert!(is_known, "{refusal:?}: {word}");

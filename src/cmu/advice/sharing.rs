@@ -1,4 +1,4 @@
-//! Why `shareKey` was rejected. The HSM says only that its input is invalid.
+//! Explains why `shareKey` was rejected, because the HSM reports only that the input is invalid.
 
 use super::copying::copy_users;
 use super::{Asked, Session};
@@ -6,25 +6,26 @@ use crate::cmu::user_ref::UserRef;
 use protocol::key::{DescribeKey, KeyClass, ReadAttributes};
 use protocol::user::{ListUsers, UserType};
 
+/// Returns the reason why the key cannot be shared with these users, or `None` for other commands.
 pub(super) fn obstacle(session: &mut Session<'_>, asked: &Asked<'_>, servers: &[usize]) -> Option<String> {
     let handle = asked.key.filter(|_| !asked.users.is_empty())?;
     let server = *servers.first()?;
     let attributes = session.reply(server, ReadAttributes { handle })?;
     let owner = session.reply(server, DescribeKey { handle })?.owner;
     let users = session.reply(server, ListUsers)?;
-    let sharers: Vec<_> = asked.users.iter().map(|user| user.clone().or_of_type(UserType::Cu)).collect();
+    let recipients: Vec<_> = asked.users.iter().map(|user| user.clone().or_of_type(UserType::Cu)).collect();
     let is_crypto_user =
         |user: &UserRef| user.find(&users).is_some_and(|user| user.user_type == UserType::Cu);
     Some(if attributes.class == KeyClass::Public {
         format!("Key {handle} is a public key, which every CU can use already; share its private key")
     } else if !attributes.token {
         format!("Key {handle} is a session key; only token keys can be shared")
-    } else if let Some(user) = sharers.iter().find(|user| user.id_in(&users) == owner) {
+    } else if let Some(user) = recipients.iter().find(|user| user.id_in(&users) == owner) {
         format!("User {user} owns key {handle}; name only other CUs")
-    } else if let Some(user) = sharers.iter().find(|user| !is_crypto_user(user)) {
+    } else if let Some(user) = recipients.iter().find(|user| !is_crypto_user(user)) {
         let copy =
             user.find(&users).is_none().then(|| copy_users(session, std::slice::from_ref(user), servers));
-        copy.flatten().unwrap_or_else(|| format!("User {user} is not a CU; listUsers shows the ids"))
+        copy.flatten().unwrap_or_else(|| format!("User {user} is not a CU; listUsers shows the IDs"))
     } else {
         format!("Share a key with 8 users at most, and unshare it only from those in getKeyInfo {handle}")
     })

@@ -34,7 +34,7 @@ which way; with full, it names them all, as it does for scripts.
 
 Credentials are compared by keyed hashes of their hashes. The key is the clone family's and never leaves an HSM, so
 that nobody can try passwords, and HSMs of another family cannot be compared. Passwords that an earlier release has
-hashed, or HSMs with another cost, count as different (hashed apart) until they are changed or copied. A CO compares
+hashed, or HSMs with another cost, count as different (different hash parameters) until they are changed or copied. A CO compares
 all users and keys, a CU their own keys. Stored certificates, trust anchors and user IDs are compared, too. The exit
 code is 4 if anything but a user ID differs.",
     example: "compareHSM 0",

@@ -1,4 +1,4 @@
-//! A summary of hundreds of differences, for a person with one screen.
+//! Condenses hundreds of differences to fit one screen.
 
 use std::cmp::Reverse;
 
@@ -6,11 +6,11 @@ use super::difference::{Alike, Difference, alike, text};
 use super::plan::Items;
 use crate::console::{Screen, rows};
 
-/// The most characters that may be spent on the names of what differs in one way.
-const NAMES: usize = 48;
+/// The maximum length of a list of names. A longer one is replaced by a count.
+const MAX_NAMES_LENGTH: usize = 48;
 
-/// The differences as [`text`] has them or, if they do not fit, how many users and keys differ in which way, the most common
-/// way first.
+/// Formats the differences as [`text`] does if they fit the screen. Otherwise it counts the users and keys for each
+/// kind of difference, with the most common kind first.
 pub(in crate::cmu) fn brief(differences: &[Difference], screen: Screen) -> String {
     let whole = text(differences);
     if rows(&whole, screen.columns) <= screen.rows {
@@ -21,7 +21,7 @@ pub(in crate::cmu) fn brief(differences: &[Difference], screen: Screen) -> Strin
     let (mut brief, mut rest) = (String::new(), 0_usize);
     for Alike { items, groups } in kinds {
         let line = format!("{}: {groups}\n", items.brief());
-        // The last two rows are for what does not fit.
+        // Reserve the last two rows for the note about omitted lines.
         let taken = rows(&format!("{brief}{line}"), screen.columns).saturating_add(2);
         if rest == 0 && taken <= screen.rows {
             brief.push_str(&line);
@@ -36,10 +36,10 @@ pub(in crate::cmu) fn brief(differences: &[Difference], screen: Screen) -> Strin
 }
 
 impl Items {
-    /// Their names if those are short, otherwise their number.
+    /// Returns the names if they are short, and otherwise a count.
     pub(in crate::cmu) fn brief(&self) -> String {
         let text = self.text();
-        if text.chars().count() <= NAMES {
+        if text.chars().count() <= MAX_NAMES_LENGTH {
             return text;
         }
         match self {

@@ -1,4 +1,4 @@
-//! Differences between servers, grouped by the servers that agree.
+//! Finds the differences between servers, and groups the servers that agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +13,9 @@ use protocol::key::KeyHandle;
 /// A user or a key that is not the same on all servers.
 pub(in crate::cmu) struct Difference {
     subject: Subject,
-    /// The states and their servers: servers that agree are together, in the order of the first of each.
+    /// Each distinct state with the servers that have it, ordered by the first server of each group.
     groups: Vec<(Vec<usize>, State)>,
-    /// HSMs of one cluster, which bring each other's keys up to date, leave this key to a person.
+    /// Whether replication cannot reconcile this key, so that it needs manual repair.
     is_unordered: bool,
 }
 
@@ -24,7 +24,7 @@ enum Subject {
     Key(KeyHandle),
 }
 
-/// A respect in which servers differ, as JSON and as people read it.
+/// One property in which servers can differ, as JSON and as text.
 #[derive(Clone, PartialEq)]
 struct Aspect {
     name: &'static str,
@@ -32,42 +32,43 @@ struct Aspect {
     text: String,
 }
 
-const UNORDERED: &str = "changed on both sides of a cut: it stays so until syncKey or syncHSM";
+const UNORDERED: &str = "changed on both sides of a network partition: repair it with syncKey or syncHSM";
 
-/// Only the aspects that are not the same everywhere.
+/// The properties of a user or key on one server, reduced to those that differ between servers.
 type State = Vec<Aspect>;
 
-/// All that differs: users first, then keys, in order.
+/// Returns all differences: users first, then keys, each in order.
 pub(in crate::cmu) fn differences(all: &[&Holdings]) -> Vec<Difference> {
     let mut differences = Vec::new();
     if all.iter().all(|one| one.shows_users()) {
         let names: BTreeSet<&Name> = all.iter().flat_map(|one| one.users.keys()).collect();
-        differences.extend(names.into_iter().filter_map(|name| of_user(all, name)));
+        differences.extend(names.into_iter().filter_map(|name| user_difference(all, name)));
     }
-    let mut rest: Vec<_> = all.iter().map(|one| one.keys.iter().peekable()).collect();
-    let numbers: Vec<Numbers> = all.iter().map(|one| Numbers::of(one, all)).collect();
+    let mut cursors: Vec<_> = all.iter().map(|one| one.keys.iter().peekable()).collect();
+    let user_ids: Vec<UserIds> = all.iter().map(|one| UserIds::of(one, all)).collect();
     let mut keys = Vec::new();
-    while let Some(handle) = rest.iter_mut().filter_map(|keys| keys.peek()).map(|key| key.handle).min() {
+    // Each server's keys are sorted by handle, so merge the lists instead of building a map of all keys.
+    while let Some(handle) = cursors.iter_mut().filter_map(|keys| keys.peek()).map(|key| key.handle).min() {
         keys.clear();
-        keys.extend(rest.iter_mut().map(|keys| keys.next_if(|key| key.handle == handle)));
-        if !is_same_everywhere(all, &numbers, &keys) {
-            differences.extend(of_key(all, handle, &keys));
+        keys.extend(cursors.iter_mut().map(|keys| keys.next_if(|key| key.handle == handle)));
+        if !is_same_everywhere(all, &user_ids, &keys) {
+            differences.extend(key_difference(all, handle, &keys));
         }
     }
     differences
 }
 
-fn of_user(all: &[&Holdings], name: &Name) -> Option<Difference> {
+fn user_difference(all: &[&Holdings], name: &Name) -> Option<Difference> {
     let users: Vec<Option<&UserPrint>> = all.iter().map(|one| one.users.get(name)).collect();
-    // Most users are the same everywhere; saying so must be quick.
+    // Fast path: most users are the same everywhere.
     let mut details = users.iter().map(|user| user.and_then(|user| user.details.as_ref()));
     let first = details.next().flatten();
     if first.is_some() && details.all(|other| other == first) {
         return None;
     }
     let mut letters = Letters::default();
-    let has_one_method = users.iter().flatten().filter_map(|user| Some(user.details.as_ref()?.method));
-    let is_comparable = has_one_method.collect::<BTreeSet<_>>().len() < 2;
+    let methods = users.iter().flatten().filter_map(|user| Some(user.details.as_ref()?.method));
+    let is_comparable = methods.collect::<BTreeSet<_>>().len() < 2;
     let states = all.iter().zip(&users).map(|(one, user)| {
         let Some(user) = user else {
             return vec![missing(one.users.keys().find(|other| name.is_namesake(other)))];
@@ -75,8 +76,8 @@ fn of_user(all: &[&Holdings], name: &Name) -> Option<Difference> {
         let mut state = vec![present()];
         if let Some(details) = &user.details {
             let credentials = letters.of("credentials", &details.password);
-            let doubt = if is_comparable { "" } else { " (hashed apart)" };
-            let text = format!("credentials {credentials}{doubt}");
+            let caveat = if is_comparable { "" } else { " (different hash parameters)" };
+            let text = format!("credentials {credentials}{caveat}");
             state.push(aspect("credentials", json!(credentials), text));
             if !is_comparable {
                 state.push(aspect("comparable", json!(false), String::new()));
@@ -96,48 +97,51 @@ fn of_user(all: &[&Holdings], name: &Name) -> Option<Difference> {
     grouped(Subject::User(name.clone()), all, states)
 }
 
-/// Most keys are; saying so must be quick.
-fn is_same_everywhere(all: &[&Holdings], numbers: &[Numbers], keys: &[Option<&KeyPrint>]) -> bool {
-    let (Some(first), Some(Some(told))) = (all.first(), keys.first()) else { return false };
-    all.iter().zip(numbers).zip(keys).skip(1).all(|((one, numbers), key)| {
+/// Returns whether a key is identical on all servers. This is the fast path for most keys.
+fn is_same_everywhere(all: &[&Holdings], user_ids: &[UserIds], keys: &[Option<&KeyPrint>]) -> bool {
+    let (Some(first), Some(Some(reference))) = (all.first(), keys.first()) else { return false };
+    all.iter().zip(user_ids).zip(keys).skip(1).all(|((one, user_ids), key)| {
         key.is_some_and(|key| {
-            let is_alike = (key.value, key.attributes, key.m_value, key.approved)
-                == (told.value, told.attributes, told.m_value, told.approved);
-            is_alike
-                && match numbers {
-                    Numbers::AsOnTheFirst => (key.owner, &key.shared_with) == (told.owner, &told.shared_with),
-                    Numbers::Others => {
-                        one.owner(key) == first.owner(told) && one.sharers(key) == first.sharers(told)
+            let is_equal = (key.value, key.attributes, key.m_value, key.approved)
+                == (reference.value, reference.attributes, reference.m_value, reference.approved);
+            is_equal
+                && match user_ids {
+                    UserIds::SameAsFirst => {
+                        (key.owner, &key.shared_with) == (reference.owner, &reference.shared_with)
+                    }
+                    UserIds::Different => {
+                        one.owner(key) == first.owner(reference)
+                            && one.sharers(key) == first.sharers(reference)
                     }
                 }
         })
     })
 }
 
-/// The numbers that a server has for users. If the first has the same, names need not be looked up for each key.
-enum Numbers {
-    AsOnTheFirst,
-    Others,
+/// Whether a server has the same user IDs as the first. If so, owners can be compared without looking up their names.
+enum UserIds {
+    SameAsFirst,
+    Different,
 }
 
-impl Numbers {
+impl UserIds {
     fn of(one: &Holdings, all: &[&Holdings]) -> Self {
         if all.first().is_some_and(|first| one.has_numbers_of(first)) {
-            Self::AsOnTheFirst
+            Self::SameAsFirst
         } else {
-            Self::Others
+            Self::Different
         }
     }
 }
 
-fn of_key(all: &[&Holdings], handle: KeyHandle, keys: &[Option<&KeyPrint>]) -> Option<Difference> {
+fn key_difference(all: &[&Holdings], handle: KeyHandle, keys: &[Option<&KeyPrint>]) -> Option<Difference> {
     let mut letters = Letters::default();
     let states = all.iter().zip(keys).map(|(one, key)| match key {
         None => vec![missing(None)],
         Some(key) => key_state(one, key, &mut letters),
     });
     let mut states: Vec<State> = states.collect();
-    // Attributes of two different keys say nothing about each other.
+    // Comparing the attributes of two different keys would be meaningless.
     if letters.count("key") > 1 {
         states.iter_mut().for_each(|state| state.retain(|aspect| aspect.name != "attributes"));
     }
@@ -175,19 +179,19 @@ fn present() -> Aspect {
 }
 
 fn missing(namesake: Option<&Name>) -> Aspect {
-    let but = namesake.map(|name| format!(", but there is {name}"));
-    aspect("present", json!(false), format!("missing{}", but.unwrap_or_default()))
+    let remark = namesake.map(|name| format!(", but there is {name}"));
+    aspect("present", json!(false), format!("missing{}", remark.unwrap_or_default()))
 }
 
-/// `None` if all states are the same.
+/// Groups the servers by state. Returns `None` if all states are equal.
 fn grouped(subject: Subject, all: &[&Holdings], mut states: Vec<State>) -> Option<Difference> {
-    let is_there = |state: &&State| state.first().is_some_and(|first| first.value == json!(true));
-    let there: Vec<State> = states.iter().filter(is_there).cloned().collect();
+    let exists = |state: &&State| state.first().is_some_and(|first| first.value == json!(true));
+    let existing: Vec<State> = states.iter().filter(exists).cloned().collect();
     let varies = |aspect: &Aspect| {
         let same = |state: &State| {
             state.iter().any(|other| other.name == aspect.name && other.value == aspect.value)
         };
-        aspect.name == "comparable" || !there.iter().all(same)
+        aspect.name == "comparable" || !existing.iter().all(same)
     };
     for state in &mut states {
         let is_present = state.len() > 1;
@@ -209,15 +213,15 @@ fn grouped(subject: Subject, all: &[&Holdings], mut states: Vec<State>) -> Optio
     (groups.len() > 1).then_some(Difference { subject, groups, is_unordered: false })
 }
 
-/// Letters for values that are not shown.
+/// Assigns letters to fingerprints, so that equal values can be recognized without being shown.
 #[derive(Default)]
 struct Letters(BTreeMap<&'static str, Vec<Print>>);
 
 impl Letters {
-    fn of(&mut self, kind: &'static str, print: &Print) -> String {
+    fn of(&mut self, kind: &'static str, fingerprint: &Print) -> String {
         let known = self.0.entry(kind).or_default();
-        let at = known.iter().position(|other| other == print).unwrap_or_else(|| {
-            known.push(*print);
+        let at = known.iter().position(|other| other == fingerprint).unwrap_or_else(|| {
+            known.push(*fingerprint);
             known.len().saturating_sub(1)
         });
         let letter = u32::try_from(at).ok().and_then(|at| char::from_u32(u32::from(b'A').saturating_add(at)));
@@ -261,26 +265,26 @@ impl Difference {
     }
 }
 
-/// `server 1` or `servers 0-2,5`.
+/// Formats server numbers as `server 1` or `servers 0-2,5`.
 pub(in crate::cmu) fn servers(numbers: &[usize]) -> String {
     let word = if numbers.len() == 1 { "server" } else { "servers" };
     format!("{word} {}", ranges(numbers.iter().copied()))
 }
 
-/// All that differs in the same way.
+/// The users or keys that differ in the same way.
 pub(super) struct Alike {
     pub(super) items: Items,
-    /// The states and their servers.
+    /// The description of the states and their servers.
     pub(super) groups: String,
 }
 
-/// The differences in the order of the first of each kind.
+/// Groups the differences by kind, in order of first occurrence.
 pub(super) fn alike(differences: &[Difference]) -> Vec<Alike> {
-    let (mut places, mut kinds) = (BTreeMap::new(), Vec::<(String, Vec<&Subject>)>::new());
+    let (mut indexes, mut kinds) = (BTreeMap::new(), Vec::<(String, Vec<&Subject>)>::new());
     for difference in differences {
         let groups = difference.groups_text();
         let kind = matches!(difference.subject, Subject::User(_));
-        let at = *places.entry((kind, groups.clone())).or_insert_with(|| {
+        let at = *indexes.entry((kind, groups.clone())).or_insert_with(|| {
             kinds.push((groups, Vec::new()));
             kinds.len().saturating_sub(1)
         });
@@ -291,7 +295,7 @@ pub(super) fn alike(differences: &[Difference]) -> Vec<Alike> {
     kinds.into_iter().map(|(groups, subjects)| Alike { items: items(&subjects), groups }).collect()
 }
 
-/// Subjects of one kind.
+/// Collects subjects that are all users or all keys.
 fn items(subjects: &[&Subject]) -> Items {
     let (mut users, mut keys) = (Vec::new(), Vec::new());
     for subject in subjects {
@@ -303,13 +307,13 @@ fn items(subjects: &[&Subject]) -> Items {
     if users.is_empty() { Items::Keys(keys) } else { Items::Users(users) }
 }
 
-/// A line for all that differs in the same way.
+/// Formats one line for each kind of difference.
 pub(in crate::cmu) fn text(differences: &[Difference]) -> String {
     let line = |Alike { items, groups }: &Alike| format!("{}: {groups}\n", items.text());
     alike(differences).iter().map(line).collect()
 }
 
-/// The rows for JSON.
+/// Returns the differences as JSON rows.
 pub(in crate::cmu) fn rows(differences: &[Difference]) -> Vec<Value> {
     differences.iter().map(Difference::row).collect()
 }

@@ -1,4 +1,4 @@
-//! Asking servers what they hold.
+//! Fetches the fingerprints of each server's users and keys.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +9,13 @@ use protocol::Refusal;
 use protocol::compare::{KeyPrints, PrintKeys, PrintUsers};
 use protocol::user::UserType;
 
-/// The content of several servers.
+/// The contents of several servers.
 pub(in crate::cmu) struct Gathered {
-    /// The servers of one clone family, in the order of their numbers.
+    /// The contents of the servers of one clone family, in server order.
     pub(in crate::cmu) holdings: Vec<Holdings>,
-    /// Servers that cannot be compared with them, and why.
+    /// The servers that cannot be compared with them, each with the reason.
     pub(in crate::cmu) missing: Vec<(usize, Failure)>,
-    /// If a CU asked: only the keys of this user were compared.
+    /// The logged-in user, if that is a CU. Only this user's keys are compared.
     pub(in crate::cmu) only: Option<Name>,
 }
 
@@ -25,7 +25,8 @@ impl Gathered {
     }
 }
 
-/// Asks these servers, all at once. Those of another clone family than `source`, or than most, cannot be compared.
+/// Fetches the contents of these servers concurrently. Servers outside the clone family of `source`, or by default of
+/// the majority, cannot be compared.
 pub(in crate::cmu) fn gather(
     session: &mut Session<'_>,
     scope: &[usize],
@@ -41,9 +42,9 @@ pub(in crate::cmu) fn gather(
         }
     }
     let family = family(&found, source);
-    let strangers: Vec<_> =
+    let unrelated: Vec<_> =
         found.values().filter(|one| Some(one.family) != family).map(|one| one.number).collect();
-    for number in strangers {
+    for number in unrelated {
         found.remove(&number);
         let failure = Failure::Refused(Refusal::MaskedObjectForeign);
         session.tally.failed(number, &failure);
@@ -63,17 +64,17 @@ fn login(session: &Session<'_>, number: usize) -> Option<Name> {
     (who.user_type == UserType::Cu).then(|| Name::new(who.user_type, &who.name))
 }
 
-/// The source's, or the one that most servers belong to.
+/// Returns the source's clone family, or else the one that most servers belong to.
 fn family(found: &BTreeMap<usize, Holdings>, source: Option<usize>) -> Option<[u8; 16]> {
     if let Some(source) = source.and_then(|source| found.get(&source)) {
         return Some(source.family);
     }
     let count = |family: [u8; 16]| found.values().filter(|one| one.family == family).count();
-    // Of several, the last one that is greatest: that of the first server.
+    // `max_by_key` returns the last maximum, so reversing breaks a tie in favour of the first server.
     found.values().rev().map(|one| one.family).max_by_key(|family| count(*family))
 }
 
-/// Adds the keys, page by page. A server that fails is removed and returned.
+/// Fetches the keys page by page. Servers that fail are removed from `found` and returned.
 fn add_keys(
     session: &mut Session<'_>,
     found: &mut BTreeMap<usize, Holdings>,

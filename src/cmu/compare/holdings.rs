@@ -1,4 +1,4 @@
-//! The content of one server, with users by name: their ids differ from server to server.
+//! The contents of one server. Users are identified by name, because their IDs differ between servers.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
@@ -10,7 +10,7 @@ use protocol::compare::{KeyFingerprint, UserFingerprint, UserFingerprints};
 use protocol::key::KeyHandle;
 use protocol::user::{UserId, UserType};
 
-/// A user's type and name. Case does not count.
+/// A user's type and case-folded name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::cmu) struct Name {
     pub(in crate::cmu) user_type: UserType,
@@ -22,35 +22,35 @@ impl Name {
         Self { user_type, folded: name.to_ascii_lowercase() }
     }
 
-    /// The name alone.
+    /// Returns the name without the type.
     pub(in crate::cmu) fn word(&self) -> String {
         shown(&self.folded).into_owned()
     }
 
-    /// For JSON.
+    /// Returns the user as JSON.
     pub(super) fn value(&self) -> Value {
         json!({ "type": self.user_type.to_string(), "name": self.word() })
     }
 
-    /// A row for JSON: why it was not copied.
+    /// Returns a JSON row that says why the user was not copied.
     pub(in crate::cmu) fn row(&self, why: &str) -> Value {
         json!({ "user": self.value(), "text": why })
     }
 
-    /// Whether another one has the same name, whatever its type.
+    /// Returns whether both users have the same name, regardless of type.
     pub(super) fn is_namesake(&self, other: &Self) -> bool {
         self.folded == other.folded
     }
 }
 
-/// As `loginHSM` has it: `alice(CU)`.
+/// Formats the user as `alice(CU)`.
 impl fmt::Display for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}({})", shown(&self.folded), self.user_type)
     }
 }
 
-/// Keys in the order of their handles, in pages as the server gave them: a list of all would have to be copied.
+/// Keys in handle order. They stay in the pages that the server sent, which avoids copying them into one list.
 #[derive(Default)]
 pub(in crate::cmu) struct Keys(pub(super) Vec<Vec<KeyFingerprint>>);
 
@@ -68,12 +68,12 @@ impl Keys {
 pub(in crate::cmu) struct Holdings {
     pub(in crate::cmu) number: usize,
     pub(in crate::cmu) family: [u8; 16],
-    /// Without the AU, which each HSM has of its own.
+    /// All users except the AU, which is specific to each HSM.
     pub(in crate::cmu) users: BTreeMap<Name, UserFingerprint>,
     pub(in crate::cmu) keys: Keys,
-    /// Keys that this HSM and another one of its cluster leave as they are.
+    /// The keys that replication cannot reconcile with another HSM of this cluster.
     pub(super) unordered: BTreeSet<KeyHandle>,
-    /// Looked up for each key, several times.
+    /// An index by ID, because each key needs several lookups.
     names: HashMap<UserId, Name>,
 }
 
@@ -86,22 +86,22 @@ impl Holdings {
         Self { number, family, users, keys: Keys::default(), unordered: BTreeSet::new(), names }
     }
 
-    /// Whether users can be compared: the HSM says more than their names to a CO only.
+    /// Returns whether users can be compared. The HSM reveals more than their names only to a CO.
     pub(in crate::cmu) fn shows_users(&self) -> bool {
         self.users.values().all(|user| user.details.is_some())
     }
 
-    /// The name of a user; `None` of one who came after the users were asked for.
+    /// Returns a user's name, or `None` if the user was created after the list was fetched.
     pub(in crate::cmu) fn name(&self, id: UserId) -> Option<&Name> {
         self.names.get(&id)
     }
 
-    /// Whether each user has the same number there.
+    /// Returns whether every user has the same ID on both servers.
     pub(super) fn has_numbers_of(&self, other: &Self) -> bool {
         self.names == other.names
     }
 
-    /// Users of all types.
+    /// Returns the number of users, including the AU.
     pub(super) fn user_count(&self) -> usize {
         self.names.len()
     }
@@ -110,14 +110,14 @@ impl Holdings {
         self.name(key.owner)
     }
 
-    /// In alphabetical order.
+    /// Returns the users that a key is shared with, sorted by name.
     pub(super) fn sharers(&self, key: &KeyFingerprint) -> Vec<&Name> {
         let mut sharers: Vec<_> = key.shared_with.iter().filter_map(|id| self.name(*id)).collect();
         sharers.sort();
         sharers
     }
 
-    /// Forgets the keys of all other users.
+    /// Drops the keys of all other users.
     pub(super) fn keep_keys_of(&mut self, owner: &Name) {
         let names = &self.names;
         self.keys.0.iter_mut().for_each(|page| page.retain(|key| names.get(&key.owner) == Some(owner)));

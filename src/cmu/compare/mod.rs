@@ -1,5 +1,5 @@
-//! Comparing servers: what each has (`holdings`), where they differ (`difference`, `brief`), and what makes them alike
-//! (`plan`).
+//! Compares servers: their contents (`inventory`), their differences (`difference`, `brief`), and the copies that would
+//! make them equal (`plan`).
 
 mod brief;
 mod difference;

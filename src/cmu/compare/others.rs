@@ -1,4 +1,4 @@
-//! Differences that syncHSM does not repair: certificates, mutual TLS, and the ids of users.
+//! Finds the differences that `syncHSM` does not repair: certificates, mutual TLS settings, and user IDs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,46 +14,52 @@ use protocol::mutual_tls::DescribeMutualTls;
 use protocol::stored_certificate::{ListCertificates, ReadCertificate};
 use protocol::{Operation, Refusal};
 
-/// Something that is not the same on all servers.
+/// A setting or object that is not the same on all servers.
 pub(in crate::cmu) struct Other {
-    what: String,
-    /// Each of its values, and the servers that have that.
+    subject: String,
+    /// Each distinct value, with the servers that have it.
     values: Vec<(String, Vec<usize>)>,
 }
 
 impl Other {
     pub(in crate::cmu) fn line(&self) -> String {
         let values: Vec<_> =
-            self.values.iter().map(|(value, on)| format!("{value} on {}", servers(on))).collect();
-        format!("{}: {}\n", self.what, values.join("; "))
+            self.values.iter().map(|(value, numbers)| format!("{value} on {}", servers(numbers))).collect();
+        format!("{}: {}\n", self.subject, values.join("; "))
     }
 
     pub(in crate::cmu) fn row(&self) -> Value {
-        let values: Vec<_> =
-            self.values.iter().map(|(value, on)| json!({ "value": value, "servers": on })).collect();
-        json!({ "what": self.what, "values": values })
+        let values: Vec<_> = self
+            .values
+            .iter()
+            .map(|(value, numbers)| json!({ "value": value, "servers": numbers }))
+            .collect();
+        json!({ "what": self.subject, "values": values })
     }
 
-    /// `None` if all are equal. `name` gets each value with a letter of its own.
+    /// Groups the servers by value, or returns `None` if all are equal. `name` formats a value, given a unique letter.
     fn of<T: PartialEq>(
-        what: String,
+        subject: String,
         all: impl Iterator<Item = (usize, T)>,
         name: impl Fn(T, char) -> String,
     ) -> Option<Self> {
         let mut groups: Vec<(T, Vec<usize>)> = Vec::new();
         for (number, value) in all {
             match groups.iter_mut().find(|(known, _)| *known == value) {
-                Some((_, on)) => on.push(number),
+                Some((_, numbers)) => numbers.push(number),
                 None => groups.push((value, vec![number])),
             }
         }
-        let values: Vec<_> =
-            groups.into_iter().zip('A'..).map(|((value, on), letter)| (name(value, letter), on)).collect();
-        (values.len() > 1).then_some(Self { what, values })
+        let values: Vec<_> = groups
+            .into_iter()
+            .zip('A'..)
+            .map(|((value, numbers), letter)| (name(value, letter), numbers))
+            .collect();
+        (values.len() > 1).then_some(Self { subject, values })
     }
 }
 
-/// Users with several ids. That does no harm, except that shareKey takes an id.
+/// Finds the users whose IDs differ between servers. That is harmless, except that `shareKey` takes an ID.
 pub(in crate::cmu) fn user_ids(gathered: &Gathered) -> Vec<Other> {
     let mut ids = BTreeMap::<_, Vec<_>>::new();
     for one in gathered.holdings.iter().filter(|one| one.shows_users()) {
@@ -66,7 +72,7 @@ pub(in crate::cmu) fn user_ids(gathered: &Gathered) -> Vec<Other> {
         .collect()
 }
 
-/// Stored certificates, trust anchors, and whether clients need a certificate.
+/// Compares stored certificates, trust anchors, and whether clients need a certificate.
 pub(in crate::cmu) fn certificates(
     session: &mut Session<'_>,
     gathered: &mut Gathered,
@@ -102,7 +108,8 @@ fn lettered<T>(value: Option<T>, letter: char) -> String {
     value.map_or_else(|| "missing".to_owned(), |_| format!("content {letter}"))
 }
 
-/// `None` for a server that has no such thing. One that fails is no longer compared.
+/// Reads one object from each server, with `None` where it does not exist. A server that fails is excluded from the
+/// comparison.
 fn read<O: Operation>(
     session: &mut Session<'_>,
     gathered: &mut Gathered,

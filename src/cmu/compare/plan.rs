@@ -1,4 +1,4 @@
-//! A plan of copies that make one server like another, and of what is left to a person.
+//! Plans the copies that make one server match another, and lists what needs manual repair.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,7 +11,7 @@ use protocol::key::KeyHandle;
 use protocol::masked::Existing;
 use protocol::user::UserId;
 
-/// The part of a server to copy.
+/// The part of a server's contents to copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::cmu) enum Part {
     Everything,
@@ -21,36 +21,36 @@ pub(in crate::cmu) enum Part {
     KeysOf(Name),
 }
 
-/// The copies that make one server like the source.
+/// The copies that make one server match the source.
 #[derive(Default)]
 pub(in crate::cmu) struct Plan {
     pub(in crate::cmu) destination: usize,
     pub(in crate::cmu) users: Vec<(UserId, Name, Existing)>,
-    /// In the order of their handles, with the most bytes that each takes.
+    /// The keys to copy in handle order, each with an upper bound on its size in bytes.
     pub(in crate::cmu) keys: Vec<(KeyHandle, Existing, u32)>,
     pub(in crate::cmu) left: Vec<Left>,
 }
 
-/// An object that the plan leaves as it is, and the reason.
+/// Objects that the plan does not touch, and the reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::cmu) struct Left {
     pub(in crate::cmu) what: Items,
     pub(in crate::cmu) why: Why,
 }
 
-/// Why a plan leaves something as it is.
+/// The reason why a plan skips an object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::cmu) enum Why {
-    /// The source does not have it, and nothing is deleted.
+    /// Only the destination has the object, and a plan never deletes anything.
     OnlyThere,
-    /// The servers remain different.
+    /// The object cannot be copied safely, so the servers remain different.
     Conflict(String),
 }
 
 impl fmt::Display for Why {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::OnlyThere => f.write_str("only there, and nothing is deleted"),
+            Self::OnlyThere => f.write_str("only on the destination, and not deleted"),
             Self::Conflict(why) => f.write_str(why),
         }
     }
@@ -63,11 +63,11 @@ pub(in crate::cmu) enum Items {
     Keys(Vec<KeyHandle>),
 }
 
-/// Users and keys that an HSM holds.
+/// The capacity of an HSM.
 const MAX_USERS: usize = 1024;
 const MAX_KEYS: usize = 16_666;
 
-/// Compares a destination with the source. `login` is who is logged in there by this console.
+/// Plans the copies from `source` to `destination`. `login` is this console's user on the destination.
 pub(in crate::cmu) fn plan(
     source: &Holdings,
     destination: &Holdings,
@@ -79,8 +79,8 @@ pub(in crate::cmu) fn plan(
         destination,
         login,
         plan: Plan { destination: destination.number, ..Plan::default() },
-        users_left: BTreeMap::new(),
-        keys_left: BTreeMap::new(),
+        skipped_users: BTreeMap::new(),
+        skipped_keys: BTreeMap::new(),
     };
     let has_users = source.shows_users() && destination.shows_users();
     if has_users && matches!(part, Part::Everything | Part::Users) {
@@ -99,8 +99,8 @@ struct Planner<'a> {
     destination: &'a Holdings,
     login: Option<&'a Name>,
     plan: Plan,
-    users_left: BTreeMap<Why, Vec<Name>>,
-    keys_left: BTreeMap<Why, Vec<KeyHandle>>,
+    skipped_users: BTreeMap<Why, Vec<Name>>,
+    skipped_keys: BTreeMap<Why, Vec<KeyHandle>>,
 }
 
 impl Planner<'_> {
@@ -108,108 +108,116 @@ impl Planner<'_> {
         let (source, destination) = (self.source, self.destination);
         let mut count = destination.user_count();
         for (name, user) in &source.users {
-            let there = destination.users.get(name);
-            match self.existing(name, user, there) {
+            let theirs = destination.users.get(name);
+            match self.user_action(name, user, theirs) {
                 Ok(None) => {}
                 Ok(Some(Existing::Compare)) if count >= MAX_USERS => {
-                    self.leave_user(name, Why::Conflict("the server holds no more users".to_owned()));
+                    self.skip_user(
+                        name,
+                        Why::Conflict("the server has no capacity for more users".to_owned()),
+                    );
                 }
                 Ok(Some(existing)) => {
-                    count = count.saturating_add(usize::from(there.is_none()));
+                    count = count.saturating_add(usize::from(theirs.is_none()));
                     self.plan.users.push((user.id, name.clone(), existing));
                 }
-                Err(why) => self.leave_user(name, Why::Conflict(why)),
+                Err(why) => self.skip_user(name, Why::Conflict(why)),
             }
         }
         let extra = destination.users.keys().filter(|name| !source.users.contains_key(name));
         for name in extra {
-            self.leave_user(name, Why::OnlyThere);
+            self.skip_user(name, Why::OnlyThere);
         }
     }
 
-    /// How a user is to be copied, if at all.
-    fn existing(
+    /// Decides how to copy a user. Returns `None` if no copy is needed, and an error for a conflict.
+    fn user_action(
         &self,
         name: &Name,
         user: &UserPrint,
-        there: Option<&UserPrint>,
+        theirs: Option<&UserPrint>,
     ) -> Result<Option<Existing>, String> {
-        let (Some(here), there) = (&user.details, there.map(|user| user.details.as_ref())) else {
+        let (Some(ours), theirs) = (&user.details, theirs.map(|user| user.details.as_ref())) else {
             return Ok(None);
         };
         let taken = |other: &UserPrint| {
-            other.details.as_ref().is_some_and(|other| other.quorum_key == here.quorum_key)
+            other.details.as_ref().is_some_and(|other| other.quorum_key == ours.quorum_key)
         };
-        let is_taken = here.quorum_key.is_some()
+        let is_taken = ours.quorum_key.is_some()
             && self.destination.users.iter().any(|(other, user)| other != name && taken(user));
-        match there {
-            Some(Some(there)) if is_alike(here, there) => {
-                let is_locked = !here.locked && there.locked;
+        match theirs {
+            Some(Some(theirs)) if is_equal(ours, theirs) => {
+                let is_locked = !ours.locked && theirs.locked;
                 if is_locked {
-                    Err("locked there: changePswd lets them in again".to_owned())
+                    Err("locked on the destination: unlock with changePswd".to_owned())
                 } else {
                     Ok(None)
                 }
             }
-            _ if is_taken => Err("another user there has the same registered key".to_owned()),
+            _ if is_taken => Err("another user on the destination has the same registered key".to_owned()),
             Some(_) if self.login == Some(name) => {
-                Err("this console is logged in there as this user: log in as another CO".to_owned())
+                Err("this console is logged in to the destination as this user: log in as another CO"
+                    .to_owned())
             }
             Some(_) => Ok(Some(Existing::Replace)),
             None => Ok(Some(Existing::Compare)),
         }
     }
 
-    fn plan_keys(&mut self, is_meant: impl Fn(&Name) -> bool) {
+    fn plan_keys(&mut self, is_selected: impl Fn(&Name) -> bool) {
         let (source, destination) = (self.source, self.destination);
-        let there: BTreeMap<KeyHandle, &KeyPrint> =
+        let theirs: BTreeMap<KeyHandle, &KeyPrint> =
             destination.keys.iter().map(|key| (key.handle, key)).collect();
-        let here: BTreeSet<KeyHandle> = source.keys.iter().map(|key| key.handle).collect();
+        let source_handles: BTreeSet<KeyHandle> = source.keys.iter().map(|key| key.handle).collect();
         let mut names: BTreeSet<&Name> = destination.users.keys().collect();
-        let coming = self.plan.users.iter().map(|(_, name, _)| name.clone()).collect::<Vec<_>>();
-        names.extend(coming.iter());
+        let planned = self.plan.users.iter().map(|(_, name, _)| name.clone()).collect::<Vec<_>>();
+        names.extend(planned.iter());
         let mut count = destination.keys.len();
-        for key in source.keys.iter().filter(|key| source.owner(key).is_some_and(&is_meant)) {
-            match self.existing_key(key, there.get(&key.handle).copied(), &names) {
+        for key in source.keys.iter().filter(|key| source.owner(key).is_some_and(&is_selected)) {
+            match self.key_action(key, theirs.get(&key.handle).copied(), &names) {
                 Ok(None) => {}
                 Ok(Some(Existing::Compare)) if count >= MAX_KEYS => {
-                    self.leave_key(key.handle, Why::Conflict("the server holds no more keys".to_owned()));
+                    self.skip_key(
+                        key.handle,
+                        Why::Conflict("the server has no capacity for more keys".to_owned()),
+                    );
                 }
                 Ok(Some(existing)) => {
                     count = count.saturating_add(usize::from(existing == Existing::Compare));
                     self.plan.keys.push((key.handle, existing, key.size));
                 }
-                Err(why) => self.leave_key(key.handle, Why::Conflict(why)),
+                Err(why) => self.skip_key(key.handle, Why::Conflict(why)),
             }
         }
-        for key in destination.keys.iter().filter(|key| destination.owner(key).is_some_and(&is_meant)) {
-            if !here.contains(&key.handle) {
-                self.leave_key(key.handle, Why::OnlyThere);
+        for key in destination.keys.iter().filter(|key| destination.owner(key).is_some_and(&is_selected)) {
+            if !source_handles.contains(&key.handle) {
+                self.skip_key(key.handle, Why::OnlyThere);
             }
         }
     }
 
-    fn existing_key(
+    /// Decides how to copy a key. `names` are the users that the destination will have by then.
+    fn key_action(
         &self,
         key: &KeyPrint,
-        there: Option<&KeyPrint>,
+        theirs: Option<&KeyPrint>,
         names: &BTreeSet<&Name>,
     ) -> Result<Option<Existing>, String> {
         let (source, destination) = (self.source, self.destination);
         let owner = source.owner(key);
-        if let Some(there) = there {
-            if there.value != key.value {
-                return Err("another key has this handle there: a person has to decide".to_owned());
+        if let Some(theirs) = theirs {
+            if theirs.value != key.value {
+                return Err("another key has this handle on the destination: repair it manually".to_owned());
             }
-            let is_alike = (there.attributes, there.m_value, there.approved)
+            let is_equal = (theirs.attributes, theirs.m_value, theirs.approved)
                 == (key.attributes, key.m_value, key.approved)
-                && destination.owner(there) == owner
-                && destination.sharers(there) == source.sharers(key);
-            if is_alike {
+                && destination.owner(theirs) == owner
+                && destination.sharers(theirs) == source.sharers(key);
+            if is_equal {
                 return Ok(None);
             }
-            if key.m_value > 1 && key.approved < there.approved {
-                return Err("the copy there has an approved change that this one lacks".to_owned());
+            if key.m_value > 1 && key.approved < theirs.approved {
+                return Err("the destination's copy has an approved change that the source lacks".to_owned());
             }
         }
         let users = owner.into_iter().chain(source.sharers(key));
@@ -217,29 +225,31 @@ impl Planner<'_> {
             users.filter(|name| !names.contains(name)).map(ToString::to_string).collect();
         if !absent.is_empty() {
             let absent = absent.into_iter().collect::<Vec<_>>().join(", ");
-            return Err(format!("its users are missing there: {absent}"));
+            return Err(format!("its users are missing on the destination: {absent}"));
         }
-        Ok(Some(if there.is_some() { Existing::Replace } else { Existing::Compare }))
+        Ok(Some(if theirs.is_some() { Existing::Replace } else { Existing::Compare }))
     }
 
-    fn leave_user(&mut self, name: &Name, why: Why) {
-        self.users_left.entry(why).or_default().push(name.clone());
+    fn skip_user(&mut self, name: &Name, why: Why) {
+        self.skipped_users.entry(why).or_default().push(name.clone());
     }
 
-    fn leave_key(&mut self, handle: KeyHandle, why: Why) {
-        self.keys_left.entry(why).or_default().push(handle);
+    fn skip_key(&mut self, handle: KeyHandle, why: Why) {
+        self.skipped_keys.entry(why).or_default().push(handle);
     }
 
     fn finish(self) -> Plan {
-        let users = self.users_left.into_iter().map(|(why, names)| Left { what: Items::Users(names), why });
-        let keys = self.keys_left.into_iter().map(|(why, handles)| Left { what: Items::Keys(handles), why });
+        let users =
+            self.skipped_users.into_iter().map(|(why, names)| Left { what: Items::Users(names), why });
+        let keys =
+            self.skipped_keys.into_iter().map(|(why, handles)| Left { what: Items::Keys(handles), why });
         Plan { left: users.chain(keys).collect(), ..self.plan }
     }
 }
 
-fn is_alike(here: &UserDetails, there: &UserDetails) -> bool {
-    (here.password, here.quorum_key, here.second_factor)
-        == (there.password, there.quorum_key, there.second_factor)
+fn is_equal(ours: &UserDetails, theirs: &UserDetails) -> bool {
+    (ours.password, ours.quorum_key, ours.second_factor)
+        == (theirs.password, theirs.quorum_key, theirs.second_factor)
 }
 
 impl Plan {
@@ -247,12 +257,12 @@ impl Plan {
         self.users.is_empty() && self.keys.is_empty()
     }
 
-    /// Whether the destination has all that it should have.
+    /// Returns whether the destination already has everything that the source has.
     pub(in crate::cmu) fn is_fulfilled(&self) -> bool {
         self.is_empty() && self.left.iter().all(|left| left.why == Why::OnlyThere)
     }
 
-    /// The command lines, in an order that works.
+    /// Returns the command lines, with users before the keys that depend on them.
     pub(in crate::cmu) fn lines(&self) -> Vec<String> {
         let destination = self.destination;
         let users = self.users.iter().map(|(id, ..)| format!("syncUser {id} {destination}"));
@@ -260,7 +270,7 @@ impl Plan {
         users.chain(keys).collect()
     }
 
-    /// A row for JSON.
+    /// Returns the plan as a JSON row.
     pub(in crate::cmu) fn row(&self) -> Value {
         let left: Vec<Value> = self.left.iter().flat_map(Left::rows).collect();
         json!({ "server": self.destination, "lines": self.lines(), "left": left })
@@ -268,7 +278,7 @@ impl Plan {
 }
 
 impl Left {
-    /// A row for each, for JSON.
+    /// Returns one JSON row for each object.
     pub(in crate::cmu) fn rows(&self) -> Vec<Value> {
         let why = self.why.to_string();
         match &self.what {
@@ -281,7 +291,7 @@ impl Left {
 }
 
 impl Items {
-    /// `Keys 6-9,12`.
+    /// Formats the objects as, for example, `Keys 6-9,12`.
     pub(in crate::cmu) fn text(&self) -> String {
         match self {
             Self::Users(names) => {
@@ -313,10 +323,10 @@ mod tests {
     use protocol::user::{UserId, UserType};
 
     fn user(id: u32, name: &str, password: u8) -> UserPrint {
-        let print = [password; 16];
+        let fingerprint = [password; 16];
         let details = UserDetails {
             method: [0; 16],
-            password: print,
+            password: fingerprint,
             quorum_key: None,
             second_factor: false,
             locked: false,
@@ -366,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_copy_would_destroy_is_left_to_a_person() {
+    fn destructive_copies_are_left_for_manual_repair() {
         let users = || vec![user(3, "alice", 1), user(4, "bob", 1)];
         let approved = |approved| KeyPrint { m_value: 2, approved, ..key(7, 3, 1) };
         let from = holdings(0, users(), vec![key(6, 3, 1), approved(1), key(8, 4, 1)]);
@@ -376,20 +386,20 @@ mod tests {
         assert_eq!(
             plan.left,
             [
-                conflict(6, "another key has this handle there: a person has to decide"),
-                conflict(7, "the copy there has an approved change that this one lacks"),
+                conflict(6, "another key has this handle on the destination: repair it manually"),
+                conflict(7, "the destination's copy has an approved change that the source lacks"),
             ]
         );
         let alone = holdings(1, vec![user(3, "alice", 1)], Vec::new());
         let plan = super::plan(&from, &alone, &Part::Keys, None);
-        assert_eq!(plan.left, [conflict(8, "its users are missing there: bob(CU)")]);
+        assert_eq!(plan.left, [conflict(8, "its users are missing on the destination: bob(CU)")]);
         assert!(!plan.is_fulfilled());
         let bob = Part::KeysOf(Name::new(UserType::Cu, "bob"));
         assert_eq!(super::plan(&from, &to, &bob, None).lines(), ["syncKey 8 1"]);
     }
 
     #[test]
-    fn nobody_is_replaced_who_makes_the_copies() {
+    fn the_logged_in_user_is_not_replaced() {
         let (from, to) =
             (holdings(0, vec![user(3, "alice", 1)], vec![]), holdings(1, vec![user(3, "alice", 2)], vec![]));
         let alice = Name::new(UserType::Cu, "alice");

@@ -1,6 +1,6 @@
-//! Many numbers in few words.
+//! Formats lists of numbers as ranges.
 
-/// Ascending numbers as `0-2,5`.
+/// Formats ascending numbers as, for example, `0-2,5`.
 pub(in crate::cmu) fn ranges(numbers: impl IntoIterator<Item = usize>) -> String {
     let mut runs: Vec<(usize, usize)> = Vec::new();
     for number in numbers {
@@ -22,7 +22,7 @@ mod tests {
     use super::ranges;
 
     #[test]
-    fn numbers_in_a_row_are_a_range() {
+    fn consecutive_numbers_form_a_range() {
         assert_eq!(ranges([0, 1, 2, 5, 7, 8]), "0-2,5,7,8");
         assert_eq!(ranges([]), "");
     }

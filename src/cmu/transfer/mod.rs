@@ -1,4 +1,4 @@
-//! syncHSM's copying: users first, then their keys.
+//! Makes the copies for `syncHSM`: users first, then their keys.
 
 mod progress;
 
@@ -13,21 +13,21 @@ use protocol::user::UserId;
 
 pub(super) use progress::Progress;
 
-/// The copies for one server, and their result.
+/// The result of the copies to one server.
 pub(super) struct Lane {
     pub(super) destination: usize,
     planned: usize,
     pub(super) copied: Counts,
-    /// There already, the same in everything.
+    /// The number of objects that were already there and identical.
     pub(super) equal: usize,
     pub(super) bytes: u64,
     pub(super) failed_users: Vec<(Name, String)>,
     pub(super) failed_keys: Vec<(KeyHandle, String)>,
-    /// Why it got no more.
+    /// The failure that ended copying to this server, if any.
     pub(super) lost: Option<Failure>,
 }
 
-/// Users and keys.
+/// The numbers of users and of keys.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Counts {
     pub(super) users: usize,
@@ -35,12 +35,12 @@ pub(super) struct Counts {
 }
 
 impl Lane {
-    /// Before anything is copied.
+    /// Creates the result of a plan from which nothing has been copied yet.
     pub(super) fn new(plan: &Plan) -> Self {
-        Self::after(plan, users_of(plan), keys_of(plan))
+        Self::from_results(plan, user_copies(plan), key_copies(plan))
     }
 
-    fn after(plan: &Plan, users: Destination<UserId>, keys: Destination<KeyHandle>) -> Self {
+    fn from_results(plan: &Plan, users: Destination<UserId>, keys: Destination<KeyHandle>) -> Self {
         let name =
             |id: UserId| plan.users.iter().find(|(other, ..)| *other == id).map(|(_, name, _)| name.clone());
         let failed_users = users.failed.into_iter();
@@ -50,13 +50,13 @@ impl Lane {
             copied: Counts { users: users.copied.len(), keys: keys.copied.len() },
             equal: users.equal.len().saturating_add(keys.equal.len()),
             bytes: users.bytes.saturating_add(keys.bytes),
-            failed_users: failed_users.filter_map(|(id, why)| Some((name(id)?, text(&why)))).collect(),
-            failed_keys: keys.failed.into_iter().map(|(handle, why)| (handle, text(&why))).collect(),
+            failed_users: failed_users.filter_map(|(id, reason)| Some((name(id)?, text(&reason)))).collect(),
+            failed_keys: keys.failed.into_iter().map(|(handle, reason)| (handle, text(&reason))).collect(),
             lost: users.lost.or(keys.lost),
         }
     }
 
-    /// How many it has not got.
+    /// Returns the number of planned copies that were never attempted.
     pub(super) fn open(&self) -> usize {
         let settled = [
             self.copied.users,
@@ -69,7 +69,7 @@ impl Lane {
     }
 }
 
-/// Copies what the plans say. Returns a lane for each, and why the source gave no more, if it was lost.
+/// Executes the plans. Returns the result of each, and the source's failure if it was lost on the way.
 pub(super) async fn transfer(
     cluster: &mut Cluster,
     source: usize,
@@ -79,37 +79,38 @@ pub(super) async fn transfer(
 ) -> Result<(Vec<Lane>, Option<Failure>), Unaskable> {
     let control =
         Control { after_failure: AfterFailure::GoOn, interrupt, progress: &|count| progress.add(count) };
-    let mut users: Vec<_> = plans.iter().map(users_of).collect();
-    let ids: BTreeSet<UserId> = users.iter().flat_map(|one| one.wanted.keys().copied()).collect();
+    let mut users: Vec<_> = plans.iter().map(user_copies).collect();
+    let ids: BTreeSet<UserId> = users.iter().flat_map(|copies| copies.wanted.keys().copied()).collect();
     let one_by_one = ids.into_iter().map(|id| vec![id]).collect();
     let mut lost = copy::<User>(cluster, source, &mut users, one_by_one, &control).await?;
-    let mut keys: Vec<_> = plans.iter().map(keys_of).collect();
+    let mut keys: Vec<_> = plans.iter().map(key_copies).collect();
     for (keys, users) in keys.iter_mut().zip(&users) {
         keys.lost.clone_from(&users.lost);
     }
-    if lost.is_none() && !keys.iter().all(|one| one.lost.is_some()) {
+    if lost.is_none() && !keys.iter().all(|copies| copies.lost.is_some()) {
         let sizes = plans.iter().flat_map(|plan| &plan.keys).map(|(handle, _, size)| (*handle, *size));
         let batches = batches(sizes.collect::<BTreeMap<_, _>>());
         lost = copy::<Keys>(cluster, source, &mut keys, batches, &control).await?;
     }
-    let lanes = plans.iter().zip(users).zip(keys).map(|((plan, users), keys)| Lane::after(plan, users, keys));
+    let lanes =
+        plans.iter().zip(users).zip(keys).map(|((plan, users), keys)| Lane::from_results(plan, users, keys));
     Ok((lanes.collect(), lost))
 }
 
-fn users_of(plan: &Plan) -> Destination<UserId> {
+fn user_copies(plan: &Plan) -> Destination<UserId> {
     let wanted = plan.users.iter().map(|(id, _, existing)| (*id, *existing));
     Destination::new(plan.destination, wanted.collect())
 }
 
-fn keys_of(plan: &Plan) -> Destination<KeyHandle> {
+fn key_copies(plan: &Plan) -> Destination<KeyHandle> {
     let wanted = plan.keys.iter().map(|(handle, existing, _)| (*handle, *existing));
     Destination::new(plan.destination, wanted.collect())
 }
 
-fn text(why: &NotCopied) -> String {
-    match why {
+fn text(reason: &NotCopied) -> String {
+    match reason {
         NotCopied::Differs => {
-            "it was made there after the servers were compared; run syncHSM again".to_owned()
+            "it was created on the destination after the servers were compared; run syncHSM again".to_owned()
         }
         NotCopied::Failed(failure) => failure.to_string(),
     }

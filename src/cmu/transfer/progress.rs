@@ -1,9 +1,9 @@
-//! How far the copying is, for a person who waits.
+//! The progress of a transfer, for the status line.
 
 use std::cell::Cell;
 use std::time::Duration;
 
-/// Copies done, of a number that is known.
+/// The number of completed copies out of a known total.
 pub(in crate::cmu) struct Progress {
     done: Cell<usize>,
     total: usize,
@@ -18,7 +18,7 @@ impl Progress {
         self.done.set(self.done.get().saturating_add(count));
     }
 
-    /// `1200 of 16666 copies, 8000 a second, 2 s left`.
+    /// Formats the progress as, for example, `1200 of 16666 copies, 8000 a second, 2 s left`.
     pub(in crate::cmu) fn text(&self, elapsed: Duration) -> String {
         let (done, total) = (self.done.get(), self.total);
         let millis = usize::try_from(elapsed.as_millis()).unwrap_or(usize::MAX).max(1);
