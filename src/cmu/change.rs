@@ -160,7 +160,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             }
         }
         if self.asking.is_stopped && !done.is_empty() {
-            text.push_str("What was done stays done.\n");
+            text.push_str("Completed changes are not rolled back.\n");
         }
         if !unknown.is_empty() {
             text.push_str(&format!("Use {shown_by} to see what is there.\n"));

@@ -146,11 +146,11 @@ impl UserLists {
     }
 
     /// Builds a request with a separate operation for each server, which `make` creates from that server's users.
-    pub(super) fn question<O: Operation>(&self, make: impl Fn(&[UserRow]) -> O) -> Result<Question<O>, Stop> {
-        let mut question = Question::new(make(&[]))?;
+    pub(super) fn request<O: Operation>(&self, make: impl Fn(&[UserRow]) -> O) -> Result<Question<O>, Stop> {
+        let mut request = Question::new(make(&[]))?;
         for (number, users) in &self.0 {
-            question = question.with_variant(*number, make(users))?;
+            request = request.with_variant(*number, make(users))?;
         }
-        Ok(question)
+        Ok(request)
     }
 }

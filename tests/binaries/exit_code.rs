@@ -54,7 +54,7 @@ fn four_if_servers_differ_which_is_said() {
     let _daemon = cluster.run();
     let change = format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\n{CREATE}\ny\nexit\n");
     let played = cluster.play(&format!("{change}compareHSM\n")).with_code(4);
-    let advice = "To make the others like server <number>: server <number>, then syncHSM all, then exit\n";
+    let advice = "To make the others match server <number>: server <number>, then syncHSM all, then exit\n";
     assert_eq!(played.stderr, format!("{advice}stdin:6: compareHSM found differences\n"));
 }
 

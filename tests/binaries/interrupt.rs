@@ -129,7 +129,7 @@ fn a_change_under_way_is_accounted_for() {
     let [one, other] = [0, 1].map(|node| format!("server {node}({})", cluster.address(node)));
     let expected = format!(
         "createUser success on {one}\ncreateUser failed: {LATE}\ncreating user on {other} failed\n\n\
-         createUser was done on {one}\ncreateUser may have been done on {other}\nWhat was done stays done.\n"
+         createUser was done on {one}\ncreateUser may have been done on {other}\nCompleted changes are not rolled back.\n"
     );
     assert!(told.starts_with(&expected), "{told}");
     assert!(

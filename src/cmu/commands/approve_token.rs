@@ -1,4 +1,4 @@
-//! `approveToken`
+//! The `approveToken` command.
 
 use crate::cmu::read::success;
 use crate::cmu::{Action, Command, Session, Stop};
@@ -13,11 +13,12 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[FILE],
     summary: "Submit the approvals of a token",
     description: "\
-Submits the signatures that an approval file names to every server, or in server mode to that one, for the token
-that was issued in this session. The file names the token file, the number of approvals and, for each approval, the
-approver's type (2 for CO, 1 for CU), name and signature (openssl dgst -sha256 -sign of the token file, or
-cloudhsm_mgmt_util sign, which also writes the approval file). The user who got the token may approve it, too.
-Nothing is submitted unless every server accepts every approval.",
+Submits the signatures listed in an approval file, for a token that was issued in this session. They go to every
+server, or in server mode to the selected one. Nothing is submitted unless every server accepts every approval.
+
+The approval file names the token file and the number of approvals. For each approval it gives the approver's type
+(2 for CO, 1 for CU), name and signature file. Sign the token file with openssl dgst -sha256 -sign, or with
+cloudhsm_mgmt_util sign, which also writes the approval file. The user who requested the token may approve it too.",
     example: "approveToken approval.txt",
     permission: Some(Permission::of::<quorum::ApproveToken>()),
     build: |given| Ok(Box::new(ApproveToken { file: given.text(&FILE)? })),
@@ -31,8 +32,8 @@ struct ApproveToken {
 
 impl Action for ApproveToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let unreadable = |error| Stop::failed(format!("{}: {error}", self.file));
-        let approvals = Approvals::load(&self.file).map_err(unreadable)?;
+        let file_error = |error| Stop::failed(format!("{}: {error}", self.file));
+        let approvals = Approvals::load(&self.file).map_err(file_error)?;
         let scope = session.scope();
         session.reconnect(&scope);
         let Submission { rehearsed, performed } =
@@ -43,7 +44,7 @@ impl Action for ApproveToken {
             .last()
             .into_iter()
             .flatten()
-            .filter(|(_, answer)| answer.is_ok())
+            .filter(|(_, response)| response.is_ok())
             .map(|(number, _)| *number)
             .collect();
         let success = success(session, COMMAND.name);
@@ -56,18 +57,19 @@ impl Action for ApproveToken {
     }
 }
 
-/// Names the approval even in server mode: there may be several.
+/// Records and prints the failures of one round. Each message names its approval, because there may be several.
 fn report(session: &mut Session<'_>, approvals: &Approvals, round: &[Answers<()>]) {
     for ((approver, _), answers) in approvals.signed.iter().zip(round) {
         let name = format!("approval of {} by {} ({})", approvals.token_file, approver.name, approver.file);
-        for (number, answer) in answers {
-            let Err(failure) = answer else {
+        for (number, response) in answers {
+            let Err(failure) = response else {
                 session.tally.willing(*number);
                 continue;
             };
             session.tally.failed(*number, failure);
-            let place = session.place(*number).map(|server| format!(" on {server}")).unwrap_or_default();
-            session.console.print(&format!("approveToken failed: {failure}\n{name} failed{place}\n"));
+            let location =
+                session.location(*number).map(|server| format!(" on {server}")).unwrap_or_default();
+            session.console.print(&format!("approveToken failed: {failure}\n{name} failed{location}\n"));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `changePswd`
+//! The `changePswd` command.
 
 use crate::cmu::caution::confirm;
 use crate::cmu::change::Change;
@@ -16,11 +16,14 @@ pub(super) static COMMAND: Command = Command {
     arguments: credentials::ARGUMENTS,
     summary: "Change a user's password",
     description: "\
-Changes the password of a user on every server, or in server mode on that one, and resets the count of failed
-logins, which unlocks the user. Any user may change their own password, a CO that of any user. The user must not be
-logged in anywhere else. Changing the password of the PRECO of a new HSM makes this user a CO and activates the
-HSM. With -2fa, a CO also gets a new second factor, as described for createUser. Without it, a user who has a
-second factor loses it, and with it the key that is registered for approvals.",
+Changes a user's password on every server, or in server mode on the selected one. This also resets the count of
+failed logins, which unlocks the user. Users can change their own password, and a CO can change anyone's. The user
+must not be logged in anywhere else.
+
+Changing the PRECO's password on a new HSM makes that user a CO, and activates the HSM.
+
+With -2fa, a CO also gets a new second factor, as described for createUser. Without -2fa, any existing second factor
+is removed, along with the key that is registered for approvals.",
     example: "changePswd PRECO admin -hpswd",
     permission: Some(Permission::of::<user::ChangePassword>()),
     build: |given| Ok(Box::new(ChangePswd(Credentials::parse(given)?))),
@@ -32,7 +35,7 @@ impl Action for ChangePswd {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Credentials { type_word, name, password, second_factor } = self.0;
         let user_type = UserType::parse(&type_word);
-        // Before the operator types a password for a command that cannot succeed.
+        // Check first, so that the operator does not type a password for a command that cannot succeed.
         check_type(session, user_type)?;
         second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
         let password = password.chosen(session, "Enter new password: ", "Re-enter new password: ")?;

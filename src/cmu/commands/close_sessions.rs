@@ -1,4 +1,4 @@
-//! `closeSessions`
+//! The `closeSessions` command.
 
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::cmu::change::Change;
@@ -11,9 +11,11 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[USER_TYPE, USER_NAME],
     summary: "Log a user out everywhere",
     description: "\
-Logs a user out of every session on every server, or in server mode on that one, but not out of yours. Session keys
-of those sessions are deleted. Then changePswd and deleteUser, which refuse while the user is logged in, can follow:
-the way to lock out somebody who has stolen a password. The original has no such command.",
+Logs a user out of all sessions except your own, on every server, or in server mode on the selected one. The session
+keys of those sessions are deleted.
+
+changePswd and deleteUser fail while the user is logged in, so run this command first to lock out someone who has
+stolen a password. AWS's CMU does not have this command.",
     example: "closeSessions CU alice",
     permission: Some(Permission::of::<EndSessions>()),
     build: |given| {

@@ -1,4 +1,4 @@
-//! `compareHSM`
+//! The `compareHSM` command.
 
 use serde_json::{Value, json};
 
@@ -22,21 +22,26 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[FULL, SOURCE, OUTPUT_FILE],
     summary: "Show how the users and keys of the HSMs differ",
     description: "\
-Compares the users and keys of all servers and shows what is not the same everywhere, and where: users with other
-credentials, second factor or registered key, or locked; keys with another owner, sharing, attributes or quorum, or
-another key under the same handle. Letters stand for values that are not shown. HSMs of one cluster bring each other's
-keys and certificates up to date. A handle that they cannot merge is marked, and stays so until a person decides, by
-deleteKey, syncKey or syncHSM. Nothing is changed. With a source server, the command also prints the lines
-that make the others like it, owners before their keys, and what they leave to a person; they delete nothing. With an
-output file, these lines are written there. Run them with --yes, after loginHSM: a syncUser or syncKey that replaces
-something asks first. If more differs than fits a person's screen, the command shows how many users and keys differ in
-which way; with full, it names them all, as it does for scripts.
+Compares the users and keys of all servers, and shows what differs and where. Nothing is changed. A CO compares all
+users and keys; a CU compares only their own keys.
 
-Credentials are compared by keyed hashes of their hashes. The key is the clone family's and never leaves an HSM, so
-that nobody can try passwords, and HSMs of another family cannot be compared. Passwords that an earlier release has
-hashed, or HSMs with another cost, count as different (different hash parameters) until they are changed or copied. A CO compares
-all users and keys, a CU their own keys. Stored certificates, trust anchors and user IDs are compared, too. The exit
-code is 4 if anything but a user ID differs.",
+Users are compared by credentials, second factor, registered key and lock state. Keys are compared by value, owner,
+sharing, attributes and quorum. Stored certificates, trust anchors and user IDs are compared too. Letters stand for
+values that are not shown. If the differences do not fit the screen, they are summarized; add full to list them all.
+Scripts always get the full list.
+
+With a source server, the command also prints the commands that make the other servers match it, and lists what
+needs manual repair. These commands delete nothing. With an output file, they are written to that file. Run them
+after loginHSM and with --yes, because syncUser and syncKey prompt before they replace anything.
+
+The HSMs of one cluster replicate keys and certificates automatically. A key that they cannot merge is marked until
+you repair it with deleteKey, syncKey or syncHSM.
+
+Credentials are compared by keyed hashes, whose key never leaves the HSMs, so they cannot be used to guess
+passwords. Only HSMs of the same clone family share that key and can be compared. A password that was hashed by an
+earlier release or with another cost counts as different (different hash parameters) until it is changed or copied.
+
+The exit code is 4 if anything other than a user ID differs.",
     example: "compareHSM 0",
     permission: Some(Permission::of::<PrintKeys>()),
     build: |given| {
@@ -49,7 +54,7 @@ const FULL: Argument = Argument::switch("full");
 const SOURCE: Argument = Argument { name: "source-server", what: "source-server", ..SERVER }.optional();
 
 struct CompareHsm {
-    /// Whether a person wants all differences, too. Scripts always get all.
+    /// Whether to list all differences even if they do not fit the screen. Scripts always get all of them.
     is_full: bool,
     source: Option<usize>,
     file: Option<OutputFile>,
@@ -68,7 +73,7 @@ impl Action for CompareHsm {
         let mut gathered = gather(session, &scope, source)?;
         let certificates = others::certificates(session, &mut gathered)?;
         let screen = session.console.screen().filter(|_| !self.is_full).map(|screen| Screen {
-            // The other part is for the plan, or for what else is said.
+            // Leave the rest of the screen for the plan, or for the other messages.
             rows: if source.is_some() { screen.rows / 2 } else { screen.rows.saturating_sub(8) },
             ..screen
         });
@@ -78,7 +83,7 @@ impl Action for CompareHsm {
             let plans = plans(session, &gathered, source)?;
             session.tally.report("plan", || plans.iter().map(Plan::row).collect());
             let text = match (self.file, screen) {
-                // In a file that is run, remarks are comments.
+                // The file is meant to be run, so its remarks become comments.
                 (Some(file), _) => file.write(&plan_text(source, &plans, "# "))?,
                 (None, Some(screen)) => format!("\n{}", brief_plan(source, &plans, screen)),
                 (None, None) => format!("\n{}", plan_text(source, &plans, "")),
@@ -86,12 +91,12 @@ impl Action for CompareHsm {
             session.console.list(&text);
             next_source = useful_source(source, &plans);
         }
-        // Without a source, only the operator knows which server is right.
-        let right =
+        // Without a source, only the operator knows which server is correct.
+        let suggested =
             next_source.map(|number| number.to_string()).or(source.is_none().then(|| "<number>".to_owned()));
-        if let (Err(Stop::Different), Some(right)) = (&result, right) {
-            let steps = format!("server {right}, then syncHSM all, then exit");
-            session.console.hint(&format!("To make the others like server {right}: {steps}"));
+        if let (Err(Stop::Different), Some(suggested)) = (&result, suggested) {
+            let steps = format!("server {suggested}, then syncHSM all, then exit");
+            session.console.hint(&format!("To make the others match server {suggested}: {steps}"));
         }
         warn_of_unlisted(session, "Not compared");
         if certificates.is_empty() {
@@ -102,7 +107,7 @@ impl Action for CompareHsm {
     }
 }
 
-/// Compares all servers, and prints how they differ: in full, or as much as fits a screen.
+/// Compares all servers and prints their differences, summarized if `screen` is too small for them.
 fn compare(
     session: &mut Session<'_>,
     gathered: &Gathered,
@@ -120,15 +125,15 @@ fn compare(
         session.tally.report("other_differences", || others.iter().map(|other| other.row()).collect());
     }
     for (number, failure) in &gathered.missing {
-        let place = session.server(*number).map(ToString::to_string).unwrap_or_default();
+        let location = session.server(*number).map(ToString::to_string).unwrap_or_default();
         let why = match failure {
             Failure::Refused(Refusal::MaskedObjectForeign) => "it belongs to another clone family".to_owned(),
             other => other.to_string(),
         };
-        session.console.print(&format!("Not compared: {place}: {why}\n"));
+        session.console.print(&format!("Not compared: {location}: {why}\n"));
     }
     if gathered.only.is_some() {
-        session.console.print("Users and the keys of others were not compared: only a CO can do that.\n");
+        session.console.print("Users and other users' keys were not compared: only a CO can do that.\n");
     }
     session.tally.report("differences", || json!(compare::rows(&differences)));
     for one in &gathered.holdings {
@@ -146,36 +151,38 @@ fn compare(
 fn summary(Gathered { holdings, only, .. }: &Gathered, different: usize) -> String {
     let numbers: Vec<usize> = holdings.iter().map(|one| one.number).collect();
     let Some(first) = holdings.first() else { return "compareHSM: no server was compared\n".to_owned() };
-    let place = servers(&numbers);
+    let location = servers(&numbers);
     if numbers.len() == 1 {
-        return format!("compareHSM: there is nothing to compare {place} with\n");
+        return format!("compareHSM: there is nothing to compare {location} with\n");
     }
     if different > 0 {
         let verb = if different == 1 { "differs" } else { "differ" };
         return format!(
-            "compareHSM: {} {verb} on {place}\n",
+            "compareHSM: {} {verb} on {location}\n",
             count(different, "user or key", "users and keys")
         );
     }
     let keys = count(first.keys.len(), "key", "keys");
     match only {
-        Some(name) => format!("compareHSM: {keys} of {name} {} the same on {place}\n", is(first.keys.len())),
+        Some(name) => {
+            format!("compareHSM: {keys} of {name} {} the same on {location}\n", is_or_are(first.keys.len()))
+        }
         None => {
             let users = count(first.users.len(), "user", "users");
-            format!("compareHSM: {users} and {keys} are the same on {place}\n")
+            format!("compareHSM: {users} and {keys} are the same on {location}\n")
         }
     }
 }
 
-fn is(count: usize) -> &'static str {
+fn is_or_are(count: usize) -> &'static str {
     if count == 1 { "is" } else { "are" }
 }
 
-fn count(number: usize, one: &str, several: &str) -> String {
-    format!("{number} {}", if number == 1 { one } else { several })
+fn count(number: usize, singular: &str, plural: &str) -> String {
+    format!("{number} {}", if number == 1 { singular } else { plural })
 }
 
-/// Plans the copies that make the other servers like the source.
+/// Plans the copies that make the other servers match the source.
 fn plans(session: &Session<'_>, gathered: &Gathered, source: usize) -> Result<Vec<Plan>, Stop> {
     let Some(from) = gathered.of(source) else {
         return Err(Stop::failed(format!("server {source}, the source, was not compared")));
@@ -189,8 +196,8 @@ fn plans(session: &Session<'_>, gathered: &Gathered, source: usize) -> Result<Ve
     Ok(planned.collect())
 }
 
-/// Returns the source if it has anything to copy. Otherwise another `syncHSM` from it would change nothing, and it is
-/// a server with users or keys that the source lacks.
+/// Returns the best source for the next `syncHSM`. That is `source` if it has anything to copy, and otherwise a server
+/// with users or keys that `source` lacks.
 fn useful_source(source: usize, plans: &[Plan]) -> Option<usize> {
     if !plans.iter().all(Plan::is_empty) {
         return Some(source);
@@ -199,31 +206,31 @@ fn useful_source(source: usize, plans: &[Plan]) -> Option<usize> {
     plans.iter().find(has_more).map(|plan| plan.destination)
 }
 
-/// As [`plan_text`], or what does the same in fewer lines.
+/// Like [`plan_text`], but suggests `syncHSM all` if the full plan does not fit the screen.
 fn brief_plan(source: usize, plans: &[Plan], screen: Screen) -> String {
     let text = plan_text(source, plans, "");
     if rows(&text, screen.columns) <= screen.rows {
         return text;
     }
-    let left = left(plans, "", Items::brief);
-    format!("To make the other servers like server {source}:\nserver {source}\nsyncHSM all\nexit\n{left}")
+    let left = skipped_lines(plans, "", Items::brief);
+    format!("To make the other servers match server {source}:\nserver {source}\nsyncHSM all\nexit\n{left}")
 }
 
-/// The lines to run, and remarks on them, each after `mark`.
+/// Formats the commands to run, with each remark prefixed by `mark`.
 fn plan_text(source: usize, plans: &[Plan], mark: &str) -> String {
     let mut text =
-        format!("{mark}To make the other servers like server {source}, after loginHSM, with --yes:\n");
+        format!("{mark}To make the other servers match server {source}, after loginHSM, with --yes:\n");
     let lines: Vec<String> = plans.iter().flat_map(Plan::lines).collect();
     if lines.is_empty() {
         text.push_str(&format!("{mark}There is nothing to copy.\n"));
     } else {
         text.push_str(&format!("server {source}\n{}\nexit\n", lines.join("\n")));
     }
-    text + &left(plans, mark, Items::text)
+    text + &skipped_lines(plans, mark, Items::text)
 }
 
-/// The lines about what is left to a person.
-fn left(plans: &[Plan], mark: &str, name: fn(&Items) -> String) -> String {
+/// Formats the lines about objects that need manual repair.
+fn skipped_lines(plans: &[Plan], mark: &str, name: fn(&Items) -> String) -> String {
     let line =
         |to: usize, Left { what, why }: &Left| format!("{mark}Left on server {to}: {}: {why}\n", name(what));
     plans.iter().flat_map(|plan| plan.left.iter().map(move |left| line(plan.destination, left))).collect()

@@ -1,4 +1,4 @@
-//! `createUser`
+//! The `createUser` command.
 
 use crate::cmu::caution::confirm;
 use crate::cmu::change::{AlreadyDone, Change};
@@ -17,12 +17,15 @@ pub(super) static COMMAND: Command = Command {
     arguments: credentials::OF_A_NEW_USER,
     summary: "Create a user",
     description: "\
-Creates a CO or a CU on every server, or in server mode on that one. A PRECO or preCO becomes a CO once its password
-is changed; PCO is an old word for CO. A name has up to 31 letters, digits and underscores; a password has 7 to 32
-characters. -hpswd asks for the password twice without showing it. Nothing is created unless every server agrees.
-With -2fa, for a CO, the command writes digests to a file and waits until they
-are signed and the public key is in the file (cloudhsm_mgmt_util sign does both). From then on every login needs
-such signatures, and the key is registered for quorum approvals.",
+Creates a CO or a CU on every server, or in server mode on the selected one. Nothing is created unless every server
+accepts the user. A PRECO (or preCO) becomes a CO when its password is changed; PCO is an old name for CO.
+
+A name has up to 31 letters, digits and underscores. A password has 7 to 32 characters. -hpswd prompts for the
+password twice, without showing it.
+
+With -2fa, a new CO gets a second factor. The command writes digests to the file, and waits until you have signed
+them and added the public key (cloudhsm_mgmt_util sign does both). Every later login needs such signatures, and the
+key is also registered for quorum approvals.",
     example: "createUser CU alice -hpswd",
     permission: Some(Permission::of::<user::CreateUser>()),
     build: |given| Ok(Box::new(CreateUser(Credentials::parse(given)?))),
@@ -34,7 +37,7 @@ impl Action for CreateUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Credentials { type_word, name, password, second_factor } = self.0;
         let user_type = UserType::parse(&type_word);
-        // Before the operator types a password for a command that cannot succeed.
+        // Check first, so that the operator does not type a password for a command that cannot succeed.
         check_type(session, user_type)?;
         check_name(session, &name)?;
         second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;

@@ -1,4 +1,4 @@
-//! `delToken`
+//! The `delToken` command.
 
 use crate::cmu::read::{read, success};
 use crate::cmu::{Action, Command, Session, Stop};
@@ -11,14 +11,14 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[FILE],
     summary: "Delete one of your tokens, or all of them",
     description: "\
-Deletes the tokens in a file that getToken wrote from every server, or in server mode from that one. With -all,
-deletes all tokens of the user who is logged in, including those of other sessions. The file itself is kept.",
+Deletes the tokens in a file written by getToken from every server, or in server mode from the selected one. The
+file itself is kept. With -all, deletes all of your tokens, including those of other sessions.",
     example: "delToken officer1.token",
     permission: Some(Permission::of::<DeleteTokens>()),
     build: |given| {
-        let which =
-            if given.has(&ALL) { Which::All } else { Which::OfFile(given.text(&FILE)?) };
-        Ok(Box::new(DelToken { which }))
+        let selection =
+            if given.has(&ALL) { TokenSelection::All } else { TokenSelection::InFile(given.text(&FILE)?) };
+        Ok(Box::new(DelToken { selection }))
     },
 };
 
@@ -26,19 +26,19 @@ const FILE: Argument = Argument::word("token-file", Kind::File).or(&[ALL]);
 const ALL: Argument = Argument::switch("-all");
 
 struct DelToken {
-    which: Which,
+    selection: TokenSelection,
 }
 
-enum Which {
-    OfFile(String),
+enum TokenSelection {
+    InFile(String),
     All,
 }
 
 impl Action for DelToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let operation = match self.which {
-            Which::All => DeleteTokens::All,
-            Which::OfFile(path) => match token_file::load(&path) {
+        let operation = match self.selection {
+            TokenSelection::All => DeleteTokens::All,
+            TokenSelection::InFile(path) => match token_file::load(&path) {
                 Ok(tokens) => DeleteTokens::OfFile(tokens),
                 Err(reason) => return Err(Stop::failed(format!("{path}: {reason}"))),
             },

@@ -1,4 +1,4 @@
-//! `deleteUser`
+//! The `deleteUser` command.
 
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::cmu::change::{AlreadyDone, Change};
@@ -14,8 +14,9 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[USER_TYPE, USER_NAME],
     summary: "Delete a user",
     description: "\
-Deletes a CO, a PRECO or a CU from every server, or in server mode from that one. A user who is logged in cannot be
-deleted. The command does not ask for confirmation, but deletes nothing unless every server agrees.",
+Deletes a CO, a PRECO or a CU from every server, or in server mode from the selected one. A user who is logged in
+cannot be deleted. The command does not prompt for confirmation, but deletes nothing unless every server accepts the
+change.",
     example: "deleteUser CU alice",
     permission: Some(Permission::of::<user::DeleteUser>()),
     build: |given| {
@@ -31,7 +32,7 @@ struct DeleteUser {
 
 impl Action for DeleteUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        // No banner: the original's guide shows none for deleteUser, and another question after a failure.
+        // According to AWS's guide, deleteUser has no confirmation banner, and uses a different prompt after a failure.
         let Self { type_word, name } = *self;
         let user_type = UserType::parse(&type_word);
         check_type(session, user_type)?;

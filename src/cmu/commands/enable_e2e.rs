@@ -1,4 +1,4 @@
-//! `enable_e2e`
+//! The `enable_e2e` command.
 
 use crate::cmu::{Action, Command, Session, Stop};
 use client::cluster::{Limitation, Opened, Server};
@@ -7,11 +7,13 @@ use wire::anchor::AnchorError;
 pub(super) static COMMAND: Command = Command {
     name: "enable_e2e",
     arguments: &[],
-    summary: "Make the servers prove that they belong to the cluster",
+    summary: "Authenticate the servers as members of the cluster",
     description: "\
-Ends limited commands mode: reads the CA certificate that the configuration names (owner_cert_path) again and
-reconnects to each server that has not proved that it holds the cluster's key. This also happens at start-up;
-repeating it does no harm. A user who was logged in on a connection that is replaced has to log in again.",
+Ends limited commands mode. The command rereads the CA certificate (owner_cert_path in the configuration), and
+reconnects to each server that has not yet proved that it belongs to the cluster. If a connection is replaced, you
+have to log in on it again.
+
+The console does this at startup too, and repeating it is harmless.",
     example: "enable_e2e",
     permission: None,
     build: |_| Ok(Box::new(EnableE2e)),
@@ -26,7 +28,7 @@ impl Action for EnableE2e {
         let mut text = String::new();
         let untrusted: Vec<usize> =
             scope.iter().copied().filter(|number| !is_trusted(session, *number)).collect();
-        // Only these get a new connection: on the others it would end the login.
+        // Reconnect only the untrusted servers, because a new connection ends the login.
         let mut failures = session.watched(async |cluster| {
             let mut failures = Vec::new();
             cluster.open(&untrusted, |_| (), |server, opened| failures.extend(failure(server, opened))).await;

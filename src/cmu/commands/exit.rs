@@ -1,4 +1,4 @@
-//! `exit`
+//! The `exit` command.
 
 use crate::cmu::{Action, Command, Session, Stop};
 
@@ -6,7 +6,8 @@ pub(super) static COMMAND: Command = Command {
     name: "exit",
     arguments: &[],
     summary: "Leave server mode",
-    description: "Ends server mode: commands go to every server again. To end the program, use quit.",
+    description: "\
+Leaves server mode, so that commands go to every server again. To end the program, use quit.",
     example: "exit",
     permission: None,
     build: |_| Ok(Box::new(Exit)),

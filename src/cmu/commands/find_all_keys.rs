@@ -1,4 +1,4 @@
-//! `findAllKeys`
+//! The `findAllKeys` command.
 
 use std::ops::RangeInclusive;
 
@@ -20,19 +20,22 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[USER_ID, HASH, HANDLES, OUTPUT_FILE],
     summary: "List the keys of a user, or of all users",
     description: "\
-Lists the handles of the keys that a user owns (o) or that are shared with the user (s), as each server has them;
-the user is given by id or name, and id 0 means all users. Public keys are listed for their owner only, session keys not at all. With a key hash of
-1, the command also shows a hash of the keys of all users, their owners and sharers, if the user has keys. Servers
-that show the same hash have the same keys, owners and sharers; attributes are not part of it. With -k, the lists have
-only these keys, written as compareHSM shows them, such as 6-9,131078. With an output file, the lists are written
-there; its previous content is lost.",
+Lists, for each server, the handles of the keys that a user owns (o) or that are shared with the user (s). Give the
+user by ID or name; ID 0 means all users. Public keys are listed only for their owner, and session keys are not
+listed.
+
+If key-hash is 1 and the user has keys, the command also shows a hash over the keys of all users. Servers with the
+same hash have the same keys, owners and sharing. Attributes are not part of the hash.
+
+-k restricts the lists to the given handles, such as 6-9,131078. With an output file, the lists are written to that
+file, replacing its contents.",
     example: "findAllKeys 3 1",
     permission: Some(Permission::of::<ListKeys>()),
     build: |given| {
         let user = Some(UserRef::parse(given, &USER_ID)?).filter(|user| *user != UserRef::Id(UserId(0)));
         let hash = given.is_one(&HASH)?;
-        let only = given.maybe(&HANDLES, handles)?;
-        Ok(Box::new(FindAllKeys { user, hash, only, file: given.maybe(&OUTPUT_FILE, OutputFile::parse)? }))
+        let handle_filter = given.maybe(&HANDLES, handles)?;
+        Ok(Box::new(FindAllKeys { user, hash, handle_filter, file: given.maybe(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 
@@ -40,7 +43,7 @@ const HASH: Argument = Argument { what: "key-hash", ..Argument::word("key-hash (
 
 const HANDLES: Argument = Argument::option("-k", "key-handles", Kind::Handle, "key-handles");
 
-/// Reads single handles and ranges of them, separated by commas.
+/// Parses a comma-separated list of handles and handle ranges.
 fn handles(given: &Given<'_>, argument: &Argument) -> Result<Handles, Usage> {
     let word = given.word(argument)?;
     let range = |part: &str| {
@@ -54,23 +57,23 @@ fn handles(given: &Given<'_>, argument: &Argument) -> Result<Handles, Usage> {
 type Handles = Vec<RangeInclusive<KeyHandle>>;
 
 struct FindAllKeys {
-    /// All users if it is not given.
+    /// The user, or `None` for all users.
     user: Option<UserRef>,
     hash: bool,
-    /// All keys if it is not given.
-    only: Option<Handles>,
+    /// The handles to list, or `None` for all keys.
+    handle_filter: Option<Handles>,
     file: Option<OutputFile>,
 }
 
 impl Action for FindAllKeys {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let Self { user, hash, only, file } = *self;
+        let Self { user, hash, handle_filter, file } = *self;
         let success = success(session, COMMAND.name);
-        // With hashes, the original prints its blank line after each hash instead.
+        // With hashes, AWS's CMU prints its blank line after each hash instead.
         let between = if hash { "" } else { "\n" };
         let keep = |list: &mut KeyList| {
-            let Some(only) = &only else { return };
-            list.keys.retain(|(handle, _)| only.iter().any(|range| range.contains(handle)));
+            let Some(handle_filter) = &handle_filter else { return };
+            list.keys.retain(|(handle, _)| handle_filter.iter().any(|range| range.contains(handle)));
         };
         let scope = session.scope();
         session.reconnect(&scope);
@@ -79,9 +82,9 @@ impl Action for FindAllKeys {
             lists = UserLists::read(session, &scope);
             lists.check(name)?;
         }
-        let question =
-            lists.question(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;
-        let answers = scope.iter().copied().zip(session.perform(&scope, &question)).collect();
+        let request =
+            lists.request(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;
+        let answers = scope.iter().copied().zip(session.perform(&scope, &request)).collect();
         let answers = keep_some::<ListKeys>(session, answers, keep);
         for hash in answers.iter().filter_map(|(_, list)| list.as_ref().ok()?.hash) {
             session.result.random("hash", &HEXLOWER.encode(&hash));

@@ -1,4 +1,4 @@
-//! `getAttribute`
+//! The `getAttribute` command.
 
 use crate::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
 use crate::cmu::attribute::{ATTRIBUTE, Wanted, wanted};
@@ -17,9 +17,9 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[KEY_HANDLE, ATTRIBUTE, OUTPUT_FILE],
     summary: "Show an attribute of a key, or all of them",
     description: "\
-Shows the value of an attribute of a key, as each server has it. The attribute is given by its number or its name,
-as in listAttributes; 512 (OBJ_ATTR_ALL) shows all attributes that the key has. The key must be yours, shared with
-you, or public. With an output file, the values are written there; its previous content is lost.",
+Shows an attribute of a key on each server. Give the attribute by number or name, as in listAttributes; 512
+(OBJ_ATTR_ALL) shows all of the key's attributes. The key must be yours, shared with you, or public. With an output
+file, the values are written to that file, replacing its contents.",
     example: "getAttribute 262170 354",
     permission: Some(Permission::of::<ReadAttributes>()),
     build: |given| {
@@ -52,30 +52,30 @@ fn show(server: &Server, wanted: Wanted, attributes: &Attributes) -> Result<Stri
     let values = match wanted {
         Wanted::All => dump(attributes),
         Wanted::One(attribute) => match printed(attributes, attribute) {
-            Some(value) => format!("{}\n{}\n", attribute.name(), single(&value)),
+            Some(value) => format!("{}\n{}\n", attribute.name(), format_single(&value)),
             None => return Err(format!("the key has no {}", attribute.name())),
         },
     };
     Ok(format!("Attribute Value on {server}:\n{values}"))
 }
 
-/// All attributes that the key has, in the order of the original's dump.
+/// Formats all attributes of the key, in the order that AWS's CMU uses.
 fn dump(attributes: &Attributes) -> String {
     let present =
         Attribute::DUMPED.iter().filter_map(|attribute| Some((attribute, printed(attributes, *attribute)?)));
-    present.map(|(attribute, value)| format!("{}\n{}\n", attribute.name(), stored(&value))).collect()
+    present.map(|(attribute, value)| format!("{}\n{}\n", attribute.name(), format_listed(&value))).collect()
 }
 
-/// The only value of the output: the original prints bytes as wide as numbers.
-fn single(value: &Value) -> String {
+/// Formats a value that is shown on its own. AWS's CMU then pads a byte to the width of a number.
+fn format_single(value: &Value) -> String {
     match value {
         Value::Byte(byte) => format!("{byte:#010x}"),
-        Value::Number(_) | Value::Text(_) | Value::Bytes(_) => stored(value),
+        Value::Number(_) | Value::Text(_) | Value::Bytes(_) => format_listed(value),
     }
 }
 
-/// One of all values: as wide as the HSM stores it.
-fn stored(value: &Value) -> String {
+/// Formats a value in a list of all attributes, at the width in which the HSM stores it.
+fn format_listed(value: &Value) -> String {
     match value {
         Value::Byte(byte) => format!("{byte:#04x}"),
         Value::Number(number) => format!("{number:#010x}"),
@@ -90,10 +90,10 @@ fn hex(bytes: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Attribute, Attributes, Value, dump, single, stored};
+    use super::{Attribute, Attributes, Value, dump, format_listed, format_single};
     use protocol::key::{KeyClass, KeyType};
 
-    /// From the guide's page on genRSAKeyPair.
+    /// The example from the guide's page on genRSAKeyPair.
     const GUIDE: &str = "\
 OBJ_ATTR_CLASS\n0x02\nOBJ_ATTR_KEY_TYPE\n0x00\nOBJ_ATTR_TOKEN\n0x01\nOBJ_ATTR_PRIVATE\n0x01\n\
 OBJ_ATTR_ENCRYPT\n0x01\nOBJ_ATTR_DECRYPT\n0x00\nOBJ_ATTR_WRAP\n0x01\nOBJ_ATTR_UNWRAP\n0x00\n\
@@ -155,13 +155,13 @@ OBJ_ATTR_NEVER_EXTRACTABLE\n0x00\n";
             (Value::Bytes(vec![1, 0, 1]), "0x010001", "0x010001"),
             (Value::Text("aes256".to_owned()), "aes256", "aes256"),
         ] {
-            assert_eq!((single(&value).as_str(), stored(&value).as_str()), (alone, among_all));
+            assert_eq!((format_single(&value).as_str(), format_listed(&value).as_str()), (alone, among_all));
         }
     }
 
     #[test]
     fn a_modulus_is_broken_every_80_characters() {
-        let lines = stored(&Value::Bytes(vec![0xbb; 256]));
+        let lines = format_listed(&Value::Bytes(vec![0xbb; 256]));
         let widths: Vec<_> = lines.lines().map(str::len).collect();
         assert_eq!(widths, [80, 80, 80, 80, 80, 80, 34]);
         assert!(lines.starts_with("0xbbbb"));

@@ -1,4 +1,4 @@
-//! `getCert`
+//! The `getCert` command.
 
 use crate::cmu::failure::print_failure;
 use crate::cmu::read::ask_all;
@@ -12,10 +12,20 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[FILE, TYPE],
     summary: "Write an HSM's certificate to a file (server mode)",
     description: "\
-Writes a certificate of the server to a file, in PEM, replacing its content. The types are 1, the manufacturer's
-CA; 2, the HSM's hardware, signed by 1; 4, the owner's CA (customerCA.crt); 8, the cluster's key, signed by 4; and
-16, the cluster's key, signed by 2. An HSM whose cluster is not initialized has neither 4 nor 8. In limited
-commands mode the origin of the certificate is not proved. The manufacturer is whoever made the cluster with hsmd.",
+Writes one of the server's certificates to a file in PEM, replacing its contents. The types are:
+
+1: the manufacturer's CA, which hsmd creates with the cluster
+
+2: the HSM's hardware, signed by 1
+
+4: the owner's CA (customerCA.crt)
+
+8: the cluster's key, signed by 4
+
+16: the cluster's key, signed by 2
+
+An HSM in an uninitialized cluster has neither 4 nor 8. In limited commands mode, the server that sends the
+certificate is not authenticated.",
     example: "getCert /tmp/PO.crt 4",
     permission: Some(Permission::of::<GetCertificate>()),
     build: |given| {
@@ -37,8 +47,8 @@ impl Action for GetCert {
         if session.pinned.is_none() {
             return Err(Stop::failed("not in server mode; use server <server-number> to enter it"));
         }
-        for (number, answer) in ask_all(session, GetCertificate { kind: self.kind })? {
-            match answer {
+        for (number, response) in ask_all(session, GetCertificate { kind: self.kind })? {
+            match response {
                 Ok(certificate) => {
                     let certificate =
                         certificate.checked().map_err(|error| Stop::failed(error.to_string()))?;

@@ -1,4 +1,4 @@
-//! `getClusterInfo`
+//! The `getClusterInfo` command.
 
 use crate::cmu::read::read;
 use crate::cmu::{Action, Command, Session, Stop};
@@ -12,8 +12,8 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[],
     summary: "Show which HSMs form the cluster, as each HSM sees it",
     description: "\
-Shows the node id, host name and port of every HSM of the cluster, as each server knows them. Compare them with the
-servers in the configuration file: changes do not reach a member that is not in the file.",
+Shows the node ID, host name and port of every HSM in the cluster, as reported by each server. Compare them with the
+configuration file, because changes do not reach a member that is not listed there.",
     example: "getClusterInfo",
     permission: Some(Permission::of::<ListMembers>()),
     build: |_| Ok(Box::new(GetClusterInfo)),

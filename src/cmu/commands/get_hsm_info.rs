@@ -1,4 +1,4 @@
-//! `getHSMInfo`
+//! The `getHSMInfo` command.
 
 use crate::cmu::read::read;
 use crate::cmu::{Action, Command, Session, Stop};
@@ -11,7 +11,7 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[],
     summary: "Show each HSM's serial number, memory and firmware",
     description: "\
-Shows what each server reports about itself. Label, model and device numbers are those of the original hardware;
+Shows what each server reports about itself. The label, model and device numbers are those of AWS's hardware; the
 serial number, memory and firmware are the HSM's own.",
     example: "getHSMInfo",
     permission: Some(Permission::of::<DescribeHsm>()),

@@ -1,4 +1,4 @@
-//! `getKeyInfo`
+//! The `getKeyInfo` command.
 
 use crate::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
 use crate::cmu::report::Report;
@@ -13,10 +13,9 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[FLAG, KEY_HANDLE, OUTPUT_FILE],
     summary: "Show who owns a key and whom it is shared with",
     description: "\
-Shows, as each server has it, whether a key is kept or ends with its session, the id of the user who owns it, the
-ids of the users with whom it is shared, and how many users must approve its use, if more than one. The key must be
-yours, shared with you, or public. With an output file, the answers are written there; its previous content is
-lost.",
+Shows, for each server, whether a key is a token key or a session key, the ID of its owner, the IDs of the users it
+is shared with, and how many users must approve its use, if more than one. The key must be yours, shared with you,
+or public. With an output file, the results are written to that file, replacing its contents.",
     example: "getKeyInfo -k 262177",
     permission: Some(Permission::of::<DescribeKey>()),
     build: |given| {
@@ -25,7 +24,7 @@ lost.",
     },
 };
 
-/// The handle is the same with it and without.
+/// An optional flag before the handle, which has no effect.
 const FLAG: Argument = Argument::switch("-k");
 
 struct GetKeyInfo {
@@ -36,7 +35,7 @@ struct GetKeyInfo {
 impl Action for GetKeyInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { handle, file } = *self;
-        // The original reports success only in server mode.
+        // AWS's CMU reports success only in server mode.
         let end = session.pinned.map(|_| format!("{} success\n", COMMAND.name)).unwrap_or_default();
         let report = Report { name: COMMAND.name, between: "", file };
         report.read(session, DescribeKey { handle }, |server, key| Ok(format!("{}{end}", show(server, &key))))
@@ -49,9 +48,9 @@ fn show(server: &Server, key: &KeyDescription) -> String {
         Lifetime::Session => "Session",
     };
     let mut text = format!("Key Info on {server}:\n\n\t{lifetime} Key,\n\n\tOwned by user {}\n", key.owner);
-    let sharers = key.shared_with.len();
-    if sharers > 0 {
-        text.push_str(&format!("\n\talso, shared to following {sharers} user(s):\n"));
+    let share_count = key.shared_with.len();
+    if share_count > 0 {
+        text.push_str(&format!("\n\talso, shared to following {share_count} user(s):\n"));
     }
     key.shared_with.iter().for_each(|user| text.push_str(&format!("\n\t\t {user}")));
     text.push_str(&approval(key));
@@ -59,7 +58,8 @@ fn show(server: &Server, key: &KeyDescription) -> String {
     text
 }
 
-/// The line about approvals. If sharing has ended since the key was made, too few users may be left to approve.
+/// Returns the line about approvals. If the key has been unshared since its creation, too few users may be left to
+/// approve.
 fn approval(key: &KeyDescription) -> String {
     let needed = usize::from(key.m_value);
     let users = key.shared_with.len().saturating_add(1);

@@ -1,4 +1,4 @@
-//! `getMValue`
+//! The `getMValue` command.
 
 use crate::cmu::arguments::{SERVICE, service};
 use crate::cmu::read::read;
@@ -11,9 +11,9 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[SERVICE],
     summary: "Show how many COs must approve a service's operations",
     description: "\
-Shows, for each server, how many COs must approve an operation of the service; 1 means that no approval is needed.
-The services are 3 (USER_MGMT: createUser, deleteUser, changePswd of another user, syncUser) and 4 (MISC_CO:
-setMValue). A key has an M value of its own, which getKeyInfo shows.",
+Shows, for each server, how many COs must approve an operation of the service. 1 means that no approval is needed.
+The services are 3 (USER_MGMT: createUser, deleteUser, syncUser, and changePswd for another user) and 4 (MISC_CO:
+setMValue). Each key has its own M value, which getKeyInfo shows.",
     example: "getMValue 3",
     permission: Some(Permission::of::<quorum::GetMValue>()),
     build: |given| Ok(Box::new(GetMValue(quorum::GetMValue { service: service(given)? }))),

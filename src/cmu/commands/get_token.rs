@@ -1,4 +1,4 @@
-//! `getToken`
+//! The `getToken` command.
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVICE, USER_NAME, service};
 use crate::cmu::failure::print_failure;
@@ -17,11 +17,14 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[SERVICE, USER_NAME, FILE, KEY],
     summary: "Get a token that others sign to approve an operation",
     description: "\
-Gets a token for one operation of the service from every server, or in server mode from that one, and writes the
-tokens to one file, which the approvers sign; it holds those of 32 servers at most. A CO gets tokens of services 3
-(USER_MGMT) and 4 (MISC_CO), a CU of services 5 (USE_KEY) and 6 (MANAGE_KEY), with the handle of a key that needs
-approvals. The user name is your own. A token is valid for one operation in this session, until logoutHSM, and for ten
-minutes. The file may already hold tokens or the registration token; they are overwritten.",
+Gets a token for one operation of the service from every server, or in server mode from the selected one. The tokens
+of up to 32 servers are written to one file, which the approvers then sign. An existing token file or registration
+token is overwritten.
+
+A CO can get tokens for services 3 (USER_MGMT) and 4 (MISC_CO). A CU can get tokens for services 5 (USE_KEY) and 6
+(MANAGE_KEY), with the handle of a key that needs approvals. The user name must be your own.
+
+A token is valid for one operation in this session. It expires at logoutHSM, or after ten minutes.",
     example: "getToken 3 officer1 officer1.token",
     permission: Some(Permission::of::<quorum::GetToken>()),
     build: |given| {
@@ -37,7 +40,7 @@ minutes. The file may already hold tokens or the registration token; they are ov
 };
 
 const FILE: Argument = Argument::word("token-file", Kind::File);
-/// The key, for the services that are about one.
+/// The key's handle, for the services that concern a key.
 const KEY: Argument = KEY_HANDLE.optional();
 
 struct GetToken {
@@ -49,7 +52,7 @@ impl Action for GetToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { operation, file } = *self;
         let cannot_write = |reason: NoTokenFile| Stop::failed(format!("cannot write {file}: {reason}"));
-        // Before the servers issue tokens for which there is no file.
+        // Check first, so that the servers do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.scope().len()).map_err(cannot_write)?;
         let (success, scope) = (success(session, COMMAND.name), session.scope());
         session.reconnect(&scope);
@@ -84,7 +87,7 @@ impl Action for GetToken {
     }
 }
 
-/// Shows the purpose of a token, as the original does.
+/// Formats the description of a token as AWS's CMU does.
 pub(super) fn show(about: &TokenAbout) -> String {
     let TokenAbout { id, service, node, key, user } = about;
     let (service, user) = (service.number(), shown(user));

@@ -1,4 +1,4 @@
-//! `help`
+//! The `help` command.
 
 use crate::cmu::{Action, COMMANDS, Command, Session, Stop};
 use crate::command::{Argument, Given, Group, Kind, Permission, Unknown};
@@ -10,7 +10,9 @@ pub(in crate::cmu) static COMMAND: Command = Command {
     name: "help",
     arguments: &[WORD],
     summary: "List the commands, or explain one",
-    description: "Works without a connection.",
+    description: "\
+Without an argument, lists all commands. With a command's name, explains that command. With any other word, lists
+the commands that mention it. No connection is needed.",
     example: "help createUser",
     permission: None,
     build: |given| Ok(Box::new(Help { word: given.maybe(&WORD, Given::text)? })),
@@ -18,7 +20,7 @@ pub(in crate::cmu) static COMMAND: Command = Command {
 
 const WORD: Argument = Argument::word("command", Kind::Command).optional();
 
-/// The width of the usual terminal.
+/// The width to which help is wrapped.
 const COLUMNS: usize = 80;
 
 struct Help {
@@ -33,14 +35,14 @@ impl Action for Help {
     }
 }
 
-/// The list of commands, the page of one, or the commands that are about a word.
+/// Returns the list of all commands, one command's page, or the commands that mention a word.
 ///
 /// # Errors
 ///
-/// If the word is not the name of a command, and none is about it.
+/// Fails if the word is not a command, and no command mentions it.
 pub fn help(word: Option<&str>) -> Result<String, Unknown> {
     let Some(word) = word else { return Ok(list()) };
-    COMMANDS.find(word).map(page).or_else(|unknown| about(word).ok_or(unknown))
+    COMMANDS.find(word).map(page).or_else(|unknown| search(word).ok_or(unknown))
 }
 
 fn list() -> String {
@@ -59,26 +61,26 @@ fn row(command: &Command) -> String {
     fold(&line, COLUMNS, width.saturating_add(6))
 }
 
-/// The commands whose name or summary has the word, and then those whose description has it.
-fn about(word: &str) -> Option<String> {
+/// Lists the commands that have the word in their name or summary, followed by those that have it in their description.
+fn search(word: &str) -> Option<String> {
     let word = word.to_lowercase();
     let has = |text: &str| text.to_lowercase().contains(&word);
-    let in_short = |command: &&Command| has(command.name) || has(command.summary);
-    let (first, others): (Vec<&Command>, Vec<&Command>) = COMMANDS.iter().partition(in_short);
+    let is_in_summary = |command: &&Command| has(command.name) || has(command.summary);
+    let (first, others): (Vec<&Command>, Vec<&Command>) = COMMANDS.iter().partition(is_in_summary);
     let others = others.into_iter().filter(|command| has(command.description));
     let rows: String = first.into_iter().chain(others).map(row).collect();
-    // One letter is in all of them.
+    // A single letter would match every command.
     (word.len() > 1 && !rows.is_empty()).then(|| format!("\n{rows}\nhelp <command> explains one.\n\n"))
 }
 
-/// The page of one command.
+/// Returns the help page of a command.
 #[must_use]
 pub fn page(command: &Command) -> String {
     let page = format!(
         "\n{summary}\n\nDescription\n===========\n{description}\n\nSyntax: {syntax}\n\
          Example: {example}\n{demands}{today}\n",
         summary = command.summary,
-        description = fold(&command.description.replace('\n', " "), COLUMNS, 0),
+        description = fold(&command.paragraphs().join("\n\n"), COLUMNS, 0),
         syntax = command.syntax(),
         example = command.example,
         demands = match command.name {
@@ -109,7 +111,7 @@ fn recorded_reason(name: &str) -> Option<&'static str> {
     })
 }
 
-/// The same in `cloudhsm-cli`.
+/// Returns the line that names the command's equivalent in `cloudhsm-cli`.
 #[must_use]
 pub fn today(name: &str) -> String {
     match successor(name) {
@@ -119,7 +121,7 @@ pub fn today(name: &str) -> String {
     }
 }
 
-/// Names the users who may run a command, and the approvals that it needs.
+/// Returns the lines that say who may run a command, and which approvals it needs.
 #[must_use]
 pub fn demands(permission: Option<Permission>) -> String {
     format!("Who: {}\n{}", who(permission), approvals(permission))
@@ -132,7 +134,7 @@ fn approvals(permission: Option<Permission>) -> String {
     format!("Approvals: service {number} ({name}), {when}\n")
 }
 
-/// Names the users who may run a command. The AU is left out: it is AWS's own, and nobody can log in as it.
+/// Describes the users who may run a command. The AU is omitted, because it belongs to AWS and nobody can log in as it.
 pub(in crate::cmu) fn who(permission: Option<Permission>) -> &'static str {
     match permission.map(|permission| permission.access) {
         None => "anyone; no HSM is contacted",
@@ -154,7 +156,7 @@ mod tests {
     use super::{COMMANDS, help, list, page};
 
     #[test]
-    fn a_word_finds_the_commands_that_are_about_it() {
+    fn a_word_finds_the_commands_that_mention_it() {
         let found = |word| -> Vec<&str> {
             let text = help(Some(word)).unwrap_or_default();
             let names = COMMANDS.iter().map(|command| command.name);

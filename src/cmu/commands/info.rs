@@ -1,4 +1,4 @@
-//! `info`
+//! The `info` command.
 
 use serde_json::{Value, json};
 
@@ -13,8 +13,8 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[NUMBER],
     summary: "Show how servers are reached, and who is logged in",
     description: "\
-Shows the name, address, connection and HSM id (partition) of a configured server, or of all of them, and the user
-who is logged in there from this console.",
+Shows the name, address, connection state and HSM ID (partition) of one configured server, or of all of them, and
+the user who is logged in there from this console.",
     example: "info server 0",
     permission: None,
     build: |given| match given.surplus() {
@@ -26,7 +26,7 @@ who is logged in there from this console.",
 const NUMBER: Argument = Argument { flag: Some("server"), ..SERVER }.optional();
 
 struct Info {
-    /// `None` means every server.
+    /// The server to show, or `None` for all of them.
     number: Option<usize>,
 }
 
@@ -59,7 +59,7 @@ impl Action for Info {
 
 fn data(server: &Server) -> Value {
     let dial = server.dial();
-    // Without a connection this is the login of the lost one.
+    // A disconnected server still remembers the login of its lost connection.
     let login = server.login().filter(|_| server.is_connected());
     json!({
         "hostname": dial.hostname,

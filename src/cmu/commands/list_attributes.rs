@@ -1,4 +1,4 @@
-//! `listAttributes`
+//! The `listAttributes` command.
 
 use super::help::page;
 use crate::cmu::{Action, Command, Session, Stop};
@@ -10,8 +10,8 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[HELP],
     summary: "List the attributes of keys, with their numbers",
     description: "\
-Lists the names and numbers of attributes; getAttribute and setAttribute take either. 512 (OBJ_ATTR_ALL) means all
-attributes, in getAttribute only.",
+Lists the names and numbers of the attributes; getAttribute and setAttribute accept either. In getAttribute, 512
+(OBJ_ATTR_ALL) means all attributes.",
     example: "listAttributes",
     permission: None,
     build: |given| Ok(Box::new(ListAttributes { is_help: given.has(&HELP) })),

@@ -1,4 +1,4 @@
-//! `listKeys`
+//! The `listKeys` command.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -19,10 +19,12 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[WORD],
     summary: "List keys with their labels, owners and sharing",
     description: "\
-Shows one table for all servers, or in server mode for that one: each key's handle, type, owner and label, the users
-it is shared with, and the servers that lack it. A CU sees its own keys, keys shared with it, and public keys; a CO
-sees all keys. Session keys are not listed. A key that differs between servers has a row for each version. With a
-word, the command shows only the keys whose labels contain it. AWS's tool has no such command.",
+Shows one table for all servers, or in server mode for the selected one. Each row has a key's handle, type, owner
+and label, the users it is shared with, and the servers that lack it. A key that differs between servers has one row
+for each version. With a word, only keys whose labels contain it are shown.
+
+A CU sees their own keys, keys shared with them, and public keys; a CO sees all keys. Session keys are not listed.
+AWS's CMU does not have this command.",
     example: "listKeys",
     permission: Some(Permission::of::<SummarizeKeys>()),
     build: |given| Ok(Box::new(ListKeys { word: given.maybe(&WORD, Given::text)? })),
@@ -40,21 +42,21 @@ impl Action for ListKeys {
         session.reconnect(&scope);
         let keys = session.query_pages(&scope, SummarizeKeys { after: None }, KeySummaries::next)?;
         let users = session.query(&scope, &Question::new(ListUsers)?);
-        let mut inventory = Inventory::default();
+        let mut key_table = KeyTable::default();
         let mut failures = Vec::new();
         for ((number, keys), users) in scope.into_iter().zip(keys).zip(users) {
             match keys.and_then(|keys| Ok((keys, users?))) {
                 Ok((pages, users)) => {
-                    inventory.add(number, pages, &users);
+                    key_table.add(number, pages, &users);
                     session.tally.known(number, Value::Null);
                 }
                 Err(failure) => failures.push((number, failure)),
             }
         }
-        if !inventory.servers.is_empty() {
-            let rows = inventory.rows(&self.word.unwrap_or_default());
-            session.tally.report("keys", || rows.iter().map(Row::data).collect());
-            session.console.list(&table(&inventory.servers, &rows));
+        if !key_table.servers.is_empty() {
+            let rows = key_table.rows(&self.word.unwrap_or_default());
+            session.tally.report("keys", || rows.iter().map(KeyRow::data).collect());
+            session.console.list(&table(&key_table.servers, &rows));
         }
         for (number, failure) in &failures {
             print_failure(session, COMMAND.name, *number, failure);
@@ -63,17 +65,17 @@ impl Action for ListKeys {
     }
 }
 
-/// The keys of the servers that answered.
+/// The keys of the servers that responded.
 #[derive(Default)]
-struct Inventory {
+struct KeyTable {
     servers: Vec<usize>,
     /// The versions under each handle, with the servers that have them.
-    keys: BTreeMap<KeyHandle, Vec<(Version, Vec<usize>)>>,
+    keys: BTreeMap<KeyHandle, Vec<(KeyVersion, Vec<usize>)>>,
 }
 
-/// A key as one server has it. Users are named, because their IDs differ between servers.
+/// A key as one server has it. Users are given by name, because their IDs differ between servers.
 #[derive(PartialEq)]
-struct Version {
+struct KeyVersion {
     identity: [u8; 16],
     class: KeyClass,
     key_type: KeyType,
@@ -83,9 +85,9 @@ struct Version {
 }
 
 /// One row of the table.
-struct Row<'a> {
+struct KeyRow<'a> {
     handle: KeyHandle,
-    key: &'a Version,
+    key: &'a KeyVersion,
     /// The servers that have this version.
     servers: &'a [usize],
     /// The servers that have no version of this key.
@@ -94,7 +96,7 @@ struct Row<'a> {
     differs: bool,
 }
 
-impl Inventory {
+impl KeyTable {
     fn add(&mut self, number: usize, pages: Vec<KeySummaries>, users: &[UserRow]) {
         self.servers.push(number);
         let names: HashMap<u32, &str> = users.iter().map(|user| (user.id.0, user.name.as_str())).collect();
@@ -104,7 +106,7 @@ impl Inventory {
             pages.into_iter().flat_map(|page| page.keys)
         {
             let shared_with = shared_with.into_iter().map(name).collect();
-            let version = Version { identity, class, key_type, label, owner: name(owner), shared_with };
+            let version = KeyVersion { identity, class, key_type, label, owner: name(owner), shared_with };
             let versions = self.keys.entry(handle).or_default();
             match versions.iter_mut().find(|(known, _)| *known == version) {
                 Some((_, servers)) => servers.push(number),
@@ -113,8 +115,8 @@ impl Inventory {
         }
     }
 
-    /// Returns the rows of the keys whose labels contain a word, in any case.
-    fn rows(&self, word: &str) -> Vec<Row<'_>> {
+    /// Returns the rows of the keys whose labels contain a word, ignoring letter case.
+    fn rows(&self, word: &str) -> Vec<KeyRow<'_>> {
         let word = word.to_lowercase();
         let mut rows = Vec::new();
         for (handle, versions) in &self.keys {
@@ -128,15 +130,15 @@ impl Inventory {
                         .any(|(other, servers)| other.identity == key.identity && servers.contains(number))
                 };
                 let missing = self.servers.iter().copied().filter(|number| !has_key(number)).collect();
-                rows.push(Row { handle: *handle, key, servers, missing, differs: versions.len() > 1 });
+                rows.push(KeyRow { handle: *handle, key, servers, missing, differs: versions.len() > 1 });
             }
         }
         rows
     }
 }
 
-impl Row<'_> {
-    /// The label is last, so that its text cannot be taken for another column.
+impl KeyRow<'_> {
+    /// Returns the row's cells. The label comes last, so that its text cannot be mistaken for another column.
     fn cells(&self) -> [String; 6] {
         let or_dash = |text: String| if text.is_empty() { "-".to_owned() } else { shown(&text).into_owned() };
         let class = match self.key.class {
@@ -172,16 +174,16 @@ impl Row<'_> {
     }
 }
 
-fn table(servers: &[usize], rows: &[Row<'_>]) -> String {
+fn table(servers: &[usize], rows: &[KeyRow<'_>]) -> String {
     let handles: BTreeSet<_> = rows.iter().map(|row| row.handle).collect();
-    let place = compare::servers(servers);
-    let mut text = format!("Keys on {place}:\nNumber of keys found:{}\n", handles.len());
+    let location = compare::servers(servers);
+    let mut text = format!("Keys on {location}:\nNumber of keys found:{}\n", handles.len());
     if rows.is_empty() {
         return text;
     }
     text.push('\n');
     let header = ["Handle", "Type", "Owner", "Shared with", "Missing on", "Label"].map(str::to_owned);
-    let lines: Vec<_> = [header].into_iter().chain(rows.iter().map(Row::cells)).collect();
+    let lines: Vec<_> = [header].into_iter().chain(rows.iter().map(KeyRow::cells)).collect();
     let mut widths = [0; 6];
     for cells in &lines {
         widths.iter_mut().zip(cells).for_each(|(width, cell)| *width = cell.len().max(*width));

@@ -1,4 +1,4 @@
-//! `listTokens`
+//! The `listTokens` command.
 
 use super::get_token::show;
 use crate::cmu::failure::print_failure;
@@ -14,8 +14,8 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[],
     summary: "List the tokens of each HSM, and who has approved them",
     description: "\
-Shows all tokens that each server holds: what each is for, whose it is, how long it is valid, how many approvals it
-needs and who has approved it. A token that was used is gone.",
+Shows all tokens on each server, with their service, owner, remaining validity, required number of approvals, and
+approvers so far. A token disappears once it has been used.",
     example: "listTokens",
     permission: Some(Permission::of::<quorum::ListTokens>()),
     build: |_| Ok(Box::new(ListTokens)),
@@ -27,10 +27,10 @@ impl Action for ListTokens {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         session.result.measured("Token Validity");
         let mut result = Ok(());
-        for (number, answer) in ask_all(session, quorum::ListTokens)? {
-            match (answer, session.server(number)) {
+        for (number, response) in ask_all(session, quorum::ListTokens)? {
+            match (response, session.server(number)) {
                 (Ok(tokens), Some(server)) => {
-                    let text = block(server, &tokens);
+                    let text = format_server(server, &tokens);
                     session.console.print(&text);
                 }
                 (Ok(_), None) => {}
@@ -47,14 +47,14 @@ impl Action for ListTokens {
     }
 }
 
-fn block(server: &Server, tokens: &[TokenRow]) -> String {
+fn format_server(server: &Server, tokens: &[TokenRow]) -> String {
     let line = "=".repeat(21);
     let title = format!("Server {}({})", server.number(), server.name());
-    let tokens_shown: String = tokens.iter().enumerate().map(|(at, token)| token_shown(at, token)).collect();
-    format!("\n{line}\n    {title}\n{line}\n{tokens_shown}Num of tokens = {}\n", tokens.len())
+    let entries: String = tokens.iter().enumerate().map(|(at, token)| format_token(at, token)).collect();
+    format!("\n{line}\n    {title}\n{line}\n{entries}Num of tokens = {}\n", tokens.len())
 }
 
-fn token_shown(at: usize, token: &TokenRow) -> String {
+fn format_token(at: usize, token: &TokenRow) -> String {
     let TokenRow { about, validity, required, approvers } = token;
     let mut text = format!("-------- Token - {at} ----------\n{}", show(about));
     text.push_str(&format!(

@@ -1,4 +1,4 @@
-//! `listUsers`
+//! The `listUsers` command.
 
 use crate::cmu::read::{ask_all, keep_some, list, read};
 use crate::cmu::{Action, Command, Session, Stop};
@@ -12,10 +12,12 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[WORD],
     summary: "List the users of each HSM",
     description: "\
-Shows the users of each server: id, type and name, whether a quorum key is registered, the number of failed logins
-since the last successful one, and whether a second factor is needed. Users are not synchronized between HSMs:
-compare the lists. With a word, the command shows only the users of that type, such as CU, or those with the word
-in their name.",
+Shows the users of each server: ID, type, name, whether a quorum key is registered, the number of failed logins
+since the last successful one, and whether a second factor is required. HSMs do not synchronize their users, so
+compare the lists.
+
+With a user type such as CU, only users of that type are shown. With any other word, only users whose names contain
+it are shown.",
     example: "listUsers",
     permission: Some(Permission::of::<user::ListUsers>()),
     build: |given| Ok(Box::new(ListUsers { word: given.maybe(&WORD, Given::text)? })),
@@ -30,14 +32,16 @@ struct ListUsers {
 impl Action for ListUsers {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         if let Some(word) = self.word {
-            let keep = |users: &mut Vec<UserRow>| users.retain(|user| is_meant(user, &word));
+            let keep = |users: &mut Vec<UserRow>| users.retain(|user| matches(user, &word));
             let answers = ask_all(session, user::ListUsers)?;
             let answers = keep_some::<user::ListUsers>(session, answers, keep);
-            let is_there =
-                answers.iter().any(|(_, answer)| answer.as_ref().is_ok_and(|users| !users.is_empty()));
+            let has_match =
+                answers.iter().any(|(_, response)| response.as_ref().is_ok_and(|users| !users.is_empty()));
             list(session, COMMAND.name, answers, |server, users| show(server, &users))?;
-            if !is_there {
-                session.console.advise("No type or name has this word; listUsers alone shows all users");
+            if !has_match {
+                session.console.advise(
+                    "No user type or name matches; run listUsers without an argument to see all users",
+                );
             }
             return Ok(());
         }
@@ -51,8 +55,9 @@ impl Action for ListUsers {
     }
 }
 
-/// Whether the word is the user's type or, if it is no type, a part of the name. Case does not count.
-fn is_meant(user: &UserRow, word: &str) -> bool {
+/// Returns whether the word is the user's type or, if it is not a type, part of the user's name. Letter case is
+/// ignored.
+fn matches(user: &UserRow, word: &str) -> bool {
     match UserType::parse(&word.to_ascii_uppercase()) {
         UserType::Unknown => user.name.to_ascii_lowercase().contains(&word.to_ascii_lowercase()),
         user_type => user.user_type == user_type,
@@ -67,7 +72,8 @@ fn show(server: &Server, users: &[UserRow]) -> String {
     text
 }
 
-/// Without `format!`, which pads with blanks one by one: a cluster has many HSMs with up to a thousand users each.
+/// Appends a user's row. This avoids `format!`, which pads one space at a time, because each of many HSMs may have a
+/// thousand users.
 fn add_row(text: &mut String, user: &UserRow) {
     add_right(text, &user.id.0.to_string(), 10);
     text.push_str("\t\t");
@@ -84,19 +90,19 @@ fn add_row(text: &mut String, user: &UserRow) {
 
 fn add_left(text: &mut String, cell: &str, columns: usize) {
     text.push_str(cell);
-    text.push_str(blanks(cell, columns));
+    text.push_str(padding(cell, columns));
 }
 
-/// Right-aligned in this many columns.
+/// Appends a right-aligned cell.
 fn add_right(text: &mut String, cell: &str, columns: usize) {
-    text.push_str(blanks(cell, columns));
+    text.push_str(padding(cell, columns));
     text.push_str(cell);
 }
 
-/// The blanks that pad a cell to this many columns.
-fn blanks(cell: &str, columns: usize) -> &'static str {
-    const BLANKS: &str = "                                ";
-    BLANKS.get(..columns.saturating_sub(cell.chars().count())).unwrap_or_default()
+/// Returns the spaces that pad a cell to this many columns.
+fn padding(cell: &str, columns: usize) -> &'static str {
+    const SPACES: &str = "                                ";
+    SPACES.get(..columns.saturating_sub(cell.chars().count())).unwrap_or_default()
 }
 
 fn yes_or_no(yes: bool) -> &'static str {

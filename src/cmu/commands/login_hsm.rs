@@ -1,4 +1,4 @@
-//! `loginHSM`
+//! The `loginHSM` command.
 
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::read::{Answers, ask_all, list, success};
@@ -17,12 +17,15 @@ pub(super) static COMMAND: Command = Command {
     arguments: credentials::ARGUMENTS,
     summary: "Log in to the HSMs",
     description: "\
-Logs in to every server, or in server mode to that one. The types are PRECO, CO and CU. Type and password are
-case-sensitive, the name is not. -hpswd asks for the password without showing it; -env, -file and -fd read it from
-an environment variable, the first line of a file, or the next line of an open file. Five wrong passwords lock the
-user on the HSM that counted them; changePswd by a CO unlocks the user. A login replaces an earlier one. With -2fa,
-the command writes digests to a file, to be signed with the key that is the second factor (cloudhsm_mgmt_util
-sign), and then asks for the file; an empty line means the same file.",
+Logs in to every server, or in server mode to the selected one, and replaces any earlier login. The type must be
+PRECO, CO or CU. The type and password are case-sensitive; the name is not.
+
+-hpswd prompts for the password without showing it. -env reads it from an environment variable, -file from the first
+line of a file, and -fd from the next line of an open file descriptor. Five wrong passwords lock the user on the HSM
+that received them, until a CO runs changePswd.
+
+With -2fa, the command writes digests to the file, for you to sign with your second-factor key (cloudhsm_mgmt_util
+sign). It then prompts for the signed file; an empty line means the same file.",
     example: "loginHSM CO admin -hpswd",
     permission: Some(Permission::of::<Login>()),
     build: |given| Ok(Box::new(LoginHsm(Credentials::parse(given)?))),
@@ -37,23 +40,24 @@ impl Action for LoginHsm {
         let user_type = UserType::parse(&type_word);
         let second_factor = match second_factor {
             None => None,
-            Some(file) => Some(signed(session, &file, user_type, &name)?),
+            Some(file) => Some(sign_digests(session, &file, user_type, &name)?),
         };
         session.result.account(Effect::LoggedIn, user_type, &name, &password);
         let login = Login { user_type, name, password, second_factor };
         let success = success(session, COMMAND.name);
         let answers = ask_all(session, login.clone())?;
-        keep(session, &login, &answers);
+        remember_login(session, &login, &answers);
         list(session, COMMAND.name, answers, |server, ()| success(server))
     }
 }
 
-/// Keeps the login for Retry: on the servers that accepted it and, if there are any, on those that were not reached.
-fn keep(session: &mut Session<'_>, login: &Login, answers: &Answers<()>) {
-    let is_accepted = answers.iter().any(|(_, answer)| answer.is_ok());
-    for (number, answer) in answers {
-        match answer {
-            // An earlier login still holds there.
+/// Remembers the credentials, so that Retry can log in again. They are kept for the servers that accepted them and, if
+/// any did, for those that were not reached.
+fn remember_login(session: &mut Session<'_>, login: &Login, answers: &Answers<()>) {
+    let is_accepted = answers.iter().any(|(_, response)| response.is_ok());
+    for (number, response) in answers {
+        match response {
+            // The earlier login is still in effect on this server.
             Err(Failure::Refused(_) | Failure::Limited) => {}
             _ if is_accepted => session.cluster.keep_login(*number, login),
             _ => session.cluster.forget_login(*number),
@@ -61,8 +65,8 @@ fn keep(session: &mut Session<'_>, login: &Login, answers: &Answers<()>) {
     }
 }
 
-/// The second factor. A user who needs none leaves the digests unsigned, and the HSM ignores them.
-fn signed(
+/// Obtains the signed digests. A user without a second factor can leave them unsigned, because the HSM ignores them.
+fn sign_digests(
     session: &mut Session<'_>,
     file: &AuthFile,
     user_type: UserType,

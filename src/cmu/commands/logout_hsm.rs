@@ -1,4 +1,4 @@
-//! `logoutHSM`
+//! The `logoutHSM` command.
 
 use crate::cmu::read::{read, success};
 use crate::cmu::{Action, Command, Session, Stop};
@@ -9,7 +9,8 @@ pub(super) static COMMAND: Command = Command {
     name: "logoutHSM",
     arguments: &[],
     summary: "Log out of the HSMs",
-    description: "Ends the login on every server, or in server mode on that one. The connections are kept.",
+    description: "\
+Logs out of every server, or in server mode out of the selected one. The connections stay open.",
     example: "logoutHSM",
     permission: Some(Permission::of::<Logout>()),
     build: |_| Ok(Box::new(LogoutHsm)),

@@ -1,4 +1,4 @@
-//! The commands, one file each, and the table of all.
+//! The console's commands, each in its own file, and the table that lists them.
 
 mod approve_token;
 mod change_pswd;

@@ -1,4 +1,4 @@
-//! `quit`
+//! The `quit` command.
 
 use crate::cmu::{Action, Command, Session, Stop};
 
@@ -6,7 +6,7 @@ pub(super) static COMMAND: Command = Command {
     name: "quit",
     arguments: &[],
     summary: "Disconnect from the servers and end the program",
-    description: "Ends the program, in both modes. Ctrl-D on an empty line does the same.",
+    description: "Ends the program, in global mode or server mode. Ctrl-D on an empty line does the same.",
     example: "quit",
     permission: None,
     build: |_| Ok(Box::new(Quit)),

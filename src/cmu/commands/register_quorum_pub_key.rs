@@ -1,4 +1,4 @@
-//! `registerQuorumPubKey`
+//! The `registerQuorumPubKey` command.
 
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::cmu::caution::confirm;
@@ -15,10 +15,12 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[USER_TYPE, USER_NAME, TOKEN, SIGNATURE, PUBLIC_KEY],
     summary: "Register the public key for your approvals",
     description: "\
-Registers a public key (RSA with 2048 bits, PEM) for the user who is logged in on every server, or in server mode
-on that one, and replaces an earlier one. The registration token is a file of 1 to 245 bytes of your choice. Its
-signature (openssl dgst -sha256 -sign, or cloudhsm_mgmt_util sign) proves that you have the private key. No two
-users may have the same key. To change the key of a second factor, use changePswd -2fa instead.",
+Registers a public key (2048-bit RSA, in PEM) for the logged-in user on every server, or in server mode on the
+selected one. It replaces any earlier key. No two users may have the same key. To change the key of a second factor,
+use changePswd -2fa instead.
+
+The registration token is any file of 1 to 245 bytes. Its signature proves that you have the private key; create it
+with openssl dgst -sha256 -sign, or with cloudhsm_mgmt_util sign.",
     example: "registerQuorumPubKey CO officer1 officer1.token officer1.token.sig officer1.pub",
     permission: Some(Permission::of::<RegisterQuorumKey>()),
     build: |given| {
@@ -70,18 +72,18 @@ impl RegisterQuorumPubKey {
     }
 }
 
-fn registration_token(path: &str) -> Result<Vec<u8>, NoRegistrationToken> {
+fn registration_token(path: &str) -> Result<Vec<u8>, RegistrationTokenError> {
     let limit = u64::try_from(MAX_REGISTRATION_TOKEN).unwrap_or(u64::MAX);
     match read(path, limit)? {
-        token if token.is_empty() => Err(NoRegistrationToken::Empty),
-        token if Token::begins(&token) => Err(NoRegistrationToken::Token),
+        token if token.is_empty() => Err(RegistrationTokenError::Empty),
+        token if Token::begins(&token) => Err(RegistrationTokenError::Token),
         token => Ok(token),
     }
 }
 
-/// The fault of a registration token.
+/// An error in a registration token file.
 #[derive(Debug, thiserror::Error)]
-enum NoRegistrationToken {
+enum RegistrationTokenError {
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
     #[error("empty; a registration token has 1 to {MAX_REGISTRATION_TOKEN} bytes")]

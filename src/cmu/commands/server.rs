@@ -1,4 +1,4 @@
-//! `server`
+//! The `server` command.
 
 use crate::cmu::arguments::SERVER;
 use crate::cmu::session::no_such_server;
@@ -9,9 +9,10 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[SERVER],
     summary: "Send commands to one server only (server mode)",
     description: "\
-Enters server mode: the prompt shows the server's number, and commands go to that server only, until exit. Logins
-are kept for each server, in both modes. A change in server mode makes HSMs differ: use it only for repairs. If the
-server is not connected, the prompt still shows its number, and commands go to no other server.",
+Enters server mode: the prompt shows the server's number, and commands go only to that server until you run exit.
+This applies even if the server is not connected. Each server keeps its login in both modes.
+
+A change in server mode makes the HSMs differ, so use it only for repairs.",
     example: "server 0",
     permission: None,
     build: |given| Ok(Box::new(EnterServerMode { number: given.number(&SERVER)? })),
@@ -27,8 +28,8 @@ impl Action for EnterServerMode {
             return Err(no_such_server(session, self.number));
         }
         session.reconnect(&[self.number]);
-        // Even if the server is not connected: the commands that follow are meant for it and must not go to all
-        // others.
+        // Select the server even if it is not connected: the following commands are meant for it, and must not go to
+        // all the others.
         session.pinned = Some(self.number);
         let mode = match session.server(self.number) {
             Some(server) if !server.is_connected() => {

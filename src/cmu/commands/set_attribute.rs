@@ -1,4 +1,4 @@
-//! `setAttribute`
+//! The `setAttribute` command.
 
 use crate::cmu::arguments::KEY_HANDLE;
 use crate::cmu::attribute::{SETTABLE, settable};
@@ -14,10 +14,12 @@ pub(in crate::cmu) static COMMAND: Command = Command {
     arguments: &[KEY_HANDLE, SETTABLE, VALUE],
     summary: "Change an attribute of a key",
     description: "\
-Changes an attribute of a key on every server, or in server mode on that one: the label (3) to another word of at most
-128 bytes, a flag to 0 or 1. The owner of the key can also set 260 to 264, 266, 268, 370 and 528, a CO only whether the
-key is trusted (134). listAttributes shows the numbers, and the names that can be used instead. Nothing is changed
-unless every server agrees.",
+Changes an attribute of a key on every server, or in server mode on the selected one. Nothing is changed unless
+every server accepts the change.
+
+The key's owner can set the label (3) to a word of at most 128 bytes, and the flags 260 to 264, 266, 268, 370 and
+528 to 0 or 1. A CO can set only the trusted flag (134). listAttributes shows the numbers, and the names that can be
+used instead.",
     example: "setAttribute 14 261 0",
     permission: Some(Permission::of::<attribute::SetAttribute>()),
     build: |given| {
@@ -29,7 +31,7 @@ unless every server agrees.",
     },
 };
 
-/// The HSM says whether the attribute can have it.
+/// The new value, which the HSM validates.
 const VALUE: Argument = Argument::word("value", Kind::Text);
 
 struct SetAttribute {

@@ -1,4 +1,4 @@
-//! `setMValue`
+//! The `setMValue` command.
 
 use crate::cmu::arguments::{SERVICE, service};
 use crate::cmu::caution::confirm;
@@ -12,15 +12,17 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[SERVICE, M],
     summary: "Set how many COs must approve a service's operations",
     description: "\
-Sets how many COs must approve each operation of service 3 (USER_MGMT) or 4 (MISC_CO): 2 to 8, and no more than
-there are COs. Until as many of them have registered a key (listUsers: MofnPubKey), nothing can be approved. It
-cannot be turned off again. The value of service 3 can be changed only once that of service 4 is set, which must
-never be below that of service 3. From then on setMValue needs an approved token of service 4.",
+Sets how many COs must approve each operation of service 3 (USER_MGMT) or 4 (MISC_CO). M must be 2 to 8 and no more
+than the number of COs. Nothing can be approved until that many COs have registered a key (MofnPubKey in listUsers).
+Approvals cannot be turned off again.
+
+The value of service 3 can be changed only after that of service 4 has been set, and service 4's value must never be
+lower than service 3's. Once it is set, setMValue needs an approved token for service 4.",
     example: "setMValue 3 2",
     permission: Some(Permission::of::<quorum::SetMValue>()),
     build: |given| {
         let service = service(given)?;
-        // The HSM says which it takes.
+        // The HSM validates the range.
         let m = given.number::<u32>(&M)?.try_into().unwrap_or(u8::MAX);
         Ok(Box::new(SetMValue(quorum::SetMValue { service, m })))
     },

@@ -1,4 +1,4 @@
-//! `shareKey`
+//! The `shareKey` command.
 
 use crate::cmu::arguments::KEY_HANDLE;
 use crate::cmu::caution::confirm;
@@ -16,10 +16,12 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[KEY_HANDLE, USERS, SHARING],
     summary: "Share a key with other users, or stop sharing it",
     description: "\
-Shares one of your keys with other CUs (1), or stops sharing it (0), on every server, or in server mode on that
-one. The users are given by their ids or names, separated by commas; listUsers shows them. A public key can be used by
-everyone and is not shared. A user with whom a key is shared may use it, but not change, share or delete it.
-Nothing is changed unless every server agrees.",
+Shares one of your keys with other CUs (1), or stops sharing it (0), on every server, or in server mode on the
+selected one. Nothing is changed unless every server accepts the change. Give the users by ID or name, separated by
+commas; listUsers shows them.
+
+Those users can use the key, but cannot change, share or delete it. Public keys need no sharing, because every user
+can use them.",
     example: "shareKey 262177 4,6 1",
     permission: Some(Permission::of::<key::ShareKey>()),
     build: |given| {
@@ -42,14 +44,14 @@ struct ShareKey {
 impl Action for ShareKey {
     fn run(mut self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let change = Change::new(COMMAND.name, self.line(), "getKeyInfo");
-        // Keys are shared only with CUs, so a CO of the same name makes nothing ambiguous.
+        // Keys are shared only with CUs, so a CO with the same name causes no ambiguity.
         self.users = self.users.into_iter().map(|user| user.or_of_type(UserType::Cu)).collect();
         let scope = session.scope();
         session.reconnect(&scope);
         let lists = UserLists::read(session, &scope);
         for user in &self.users {
             match user {
-                UserRef::Id(id) => must_be_the_same_user(&lists, *id).inspect_err(|_| {
+                UserRef::Id(id) => check_same_user(&lists, *id).inspect_err(|_| {
                     session.remark = Some("A name in place of the ID is resolved on each server".to_owned());
                 })?,
                 UserRef::Name(..) => lists.check(user)?,
@@ -59,9 +61,10 @@ impl Action for ShareKey {
         if self.users.iter().all(|user| matches!(user, UserRef::Id(_))) {
             return change.run(session, self.operation(&[]));
         }
-        // Retry may bring back a server whose IDs are not known yet. The probe is any request that needs a login.
+        // Retry may bring back a server whose user IDs are not known yet, so resolve the names after the dry run. Any
+        // request that needs a login would do as the probe.
         change.run_prepared(session, ListTokens, |session, servers| {
-            UserLists::read(session, servers).question(|users| self.operation(users))
+            UserLists::read(session, servers).request(|users| self.operation(users))
         })
     }
 }
@@ -83,9 +86,9 @@ impl ShareKey {
     }
 }
 
-/// In global mode an id must mean the same user everywhere. Each HSM assigns its own ids, so a user that syncUser
-/// copied may have a different one.
-fn must_be_the_same_user(lists: &UserLists, id: UserId) -> Result<(), Stop> {
+/// Checks that an ID refers to the same user on all servers. Each HSM assigns its own IDs, so a user copied by
+/// `syncUser` may have a different one.
+fn check_same_user(lists: &UserLists, id: UserId) -> Result<(), Stop> {
     let found = lists.0.iter().filter_map(|(_, users)| UserRef::Id(id).find(users));
     let mut found: Vec<_> = found.map(|user| (user.user_type, user.name.to_ascii_lowercase())).collect();
     found.dedup();

@@ -1,4 +1,4 @@
-//! `syncHSM`
+//! The `syncHSM` command.
 
 use std::collections::BTreeMap;
 
@@ -24,22 +24,25 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[DESTINATION, CHOICE],
     summary: "Copy all users and keys to other servers (server mode)",
     description: "\
-Brings another server, or all others, to the users and keys of the server that server mode is for; or only to its
-users, only to its keys, or to the keys of one user, by name or by the user's id on this server. First the servers are compared,
-as by compareHSM, and the command says how much it will copy and what it leaves to a person, and asks. Users are
-copied before their keys, as by syncUser and syncKey and by their rules. What is on the other server already is not
-copied again, so the command can be interrupted and run again. Nothing is deleted, and a key is never replaced by
-another one with the same handle. At the end the servers are compared again. The user must be logged in on all of
-these servers: a CO copies users and keys, a CU their own keys. The exit code is 4 if a server is not like this one in
-the end; users and keys that it has besides do not count.",
+Copies users and keys from the selected server to another server, or to all others. You can restrict this to users,
+to keys, or to the keys of one user, given by name or by ID on the selected server. You must be logged in on all of
+these servers. A CO can copy users and keys; a CU only their own keys.
+
+The command first compares the servers, as compareHSM does. It shows what it will copy and what needs manual repair,
+and prompts for confirmation. Users are copied before their keys, by the rules of syncUser and syncKey. Nothing is
+deleted, and a key is never replaced by a different key with the same handle. Objects that are already identical are
+skipped, so the command can be interrupted and run again.
+
+Finally the servers are compared again. The exit code is 4 if a server still differs from the selected one;
+additional users and keys on it do not count.",
     example: "syncHSM all",
     permission: Some(Permission::of::<InsertKeys>()),
     build: |given| {
         let destination = if given.has(&ALL) { None } else { Some(given.number(&SERVER)?) };
         let choice = match () {
-            () if given.has(&USERS) => Choice::Users,
-            () if given.has(&KEYS) => Choice::Keys,
-            () => given.maybe(&USER_ID, UserRef::parse)?.map_or(Choice::Everything, Choice::KeysOf),
+            () if given.has(&USERS) => SyncScope::Users,
+            () if given.has(&KEYS) => SyncScope::Keys,
+            () => given.maybe(&USER_ID, UserRef::parse)?.map_or(SyncScope::Everything, SyncScope::KeysOf),
         };
         Ok(Box::new(SyncHsm { destination, choice }))
     },
@@ -52,12 +55,12 @@ const USERS: Argument = Argument::switch("users");
 const KEYS: Argument = Argument::switch("keys");
 
 struct SyncHsm {
-    /// `None` means all other servers.
+    /// The server to copy to, or `None` for all other servers.
     destination: Option<usize>,
-    choice: Choice,
+    choice: SyncScope,
 }
 
-enum Choice {
+enum SyncScope {
     Everything,
     Users,
     Keys,
@@ -71,26 +74,26 @@ impl Action for SyncHsm {
         };
         let destinations = self.destinations(session, source)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
-        let mut work = Work { session, source, scope, part: Part::Everything };
-        let gathered = work.gather()?;
-        work.part = self.part(work.session, &gathered, source)?;
-        let plans = work.plans(&gathered);
+        let mut sync = SyncRun { session, source, scope, part: Part::Everything };
+        let gathered = sync.gather()?;
+        sync.part = self.part(sync.session, &gathered, source)?;
+        let plans = sync.plans(&gathered);
         let count = plans.len();
-        let plans = work.rehearse(plans);
-        let is_whole = gathered.missing.is_empty() && plans.len() == count;
+        let plans = sync.dry_run(plans);
+        let is_complete = gathered.missing.is_empty() && plans.len() == count;
         drop(gathered);
-        print_plans(work.session, &plans);
+        print_plans(sync.session, &plans);
         if plans.is_empty() {
             return Err(Stop::Servers);
         }
         if plans.iter().all(Plan::is_empty) {
             let lanes: Vec<Lane> = plans.iter().map(Lane::new).collect();
-            return work.finish(&lanes, &plans, is_whole);
+            return sync.finish(&lanes, &plans, is_complete);
         }
-        confirm(work.session)?;
-        let lanes = work.copy(&plans)?;
-        let verified = work.account(&lanes);
-        work.finish(&lanes, &verified, is_whole)
+        confirm(sync.session)?;
+        let lanes = sync.copy(&plans)?;
+        let verified = sync.verify(&lanes);
+        sync.finish(&lanes, &verified, is_complete)
     }
 }
 
@@ -108,34 +111,36 @@ impl SyncHsm {
 
     fn part(&self, session: &mut Session<'_>, gathered: &Gathered, source: usize) -> Result<Part, Stop> {
         let id = match (&self.choice, &gathered.only) {
-            (Choice::Users, Some(_)) => return Err(Stop::failed("only a CO can copy users")),
-            (Choice::Everything | Choice::Keys, Some(owner)) => return Ok(Part::KeysOf(owner.clone())),
-            (Choice::Everything, None) => return Ok(Part::Everything),
-            (Choice::Users, None) => return Ok(Part::Users),
-            (Choice::Keys, None) => return Ok(Part::Keys),
-            (Choice::KeysOf(user), _) => user.id_on(session, source)?,
+            (SyncScope::Users, Some(_)) => return Err(Stop::failed("only a CO can copy users")),
+            (SyncScope::Everything | SyncScope::Keys, Some(owner)) => return Ok(Part::KeysOf(owner.clone())),
+            (SyncScope::Everything, None) => return Ok(Part::Everything),
+            (SyncScope::Users, None) => return Ok(Part::Users),
+            (SyncScope::Keys, None) => return Ok(Part::Keys),
+            (SyncScope::KeysOf(user), _) => user.id_on(session, source)?,
         };
         let name = gathered.of(source).and_then(|one| one.name(id)).cloned();
-        let nobody = || Stop::failed(format!("server {source} has no user {id}"));
-        name.map(Part::KeysOf).ok_or_else(nobody)
+        let no_such_user = || Stop::failed(format!("server {source} has no user {id}"));
+        name.map(Part::KeysOf).ok_or_else(no_such_user)
     }
 }
 
-struct Work<'a, 'b> {
+/// A `syncHSM` command in progress.
+struct SyncRun<'a, 'b> {
     session: &'a mut Session<'b>,
     source: usize,
-    /// The source first.
+    /// The servers that take part, with the source first.
     scope: Vec<usize>,
     part: Part,
 }
 
-impl Work<'_, '_> {
-    /// Compares, and prints who cannot be compared. Without the source there is nothing to do.
+impl SyncRun<'_, '_> {
+    /// Fetches the servers' contents, and reports those that cannot be compared. Fails without the source or without a
+    /// destination.
     fn gather(&mut self) -> Result<Gathered, Stop> {
         let gathered = gather(self.session, &self.scope, Some(self.source))?;
         for (number, failure) in &gathered.missing {
-            let place = self.session.server(*number);
-            let text = failure_lines(COMMAND.name, usual_context, place, failure);
+            let server_name = self.session.server(*number);
+            let text = failure_lines(COMMAND.name, usual_context, server_name, failure);
             self.session.console.print(&text);
         }
         if gathered.of(self.source).is_none() || gathered.holdings.len() < 2 {
@@ -157,12 +162,13 @@ impl Work<'_, '_> {
             .collect()
     }
 
-    /// Asks each destination whether it would take a copy: it may need approvals. Those that would not are left out.
-    fn rehearse(&mut self, plans: Vec<Plan>) -> Vec<Plan> {
-        plans.into_iter().filter(|plan| self.is_willing(plan).unwrap_or(false)).collect()
+    /// Does a dry run of a copy on each destination, which may need approvals. Drops the plans whose destination
+    /// rejects it.
+    fn dry_run(&mut self, plans: Vec<Plan>) -> Vec<Plan> {
+        plans.into_iter().filter(|plan| self.accepts(plan).unwrap_or(false)).collect()
     }
 
-    fn is_willing(&mut self, plan: &Plan) -> Result<bool, Stop> {
+    fn accepts(&mut self, plan: &Plan) -> Result<bool, Stop> {
         let to = [plan.destination];
         let mut answers = match plan.keys.is_empty() {
             true => Vec::new(),
@@ -180,8 +186,8 @@ impl Work<'_, '_> {
             });
         }
         let Some(failure) = answers.into_iter().find_map(Result::err) else { return Ok(true) };
-        let place = self.session.server(plan.destination);
-        let text = failure_lines(COMMAND.name, usual_context, place, &failure);
+        let server_name = self.session.server(plan.destination);
+        let text = failure_lines(COMMAND.name, usual_context, server_name, &failure);
         self.session.console.print(&text);
         Ok(false)
     }
@@ -192,33 +198,33 @@ impl Work<'_, '_> {
         let source = self.source;
         let copied = self.session.counted(
             async |cluster| {
-                // An interrupt ends the copying after what is under way, so that all of it is accounted for.
-                let obeyed = cluster.obey(Interrupt::default());
+                // Let requests in flight complete after an interrupt, so that every copy is accounted for.
+                let previous = cluster.obey(Interrupt::default());
                 let copied = transfer(cluster, source, plans, &progress, &interrupt).await;
-                cluster.obey(obeyed);
+                cluster.obey(previous);
                 copied
             },
             |elapsed| progress.text(elapsed),
         );
         let (lanes, lost) = copied?;
         if let Some(failure) = &lost {
-            let place = self.session.server(self.source);
-            let text = failure_lines(COMMAND.name, usual_context, place, failure);
+            let server_name = self.session.server(self.source);
+            let text = failure_lines(COMMAND.name, usual_context, server_name, failure);
             self.session.console.print(&text);
         }
         Ok(lanes)
     }
 
-    /// Says what was copied, and compares again.
-    fn account(&mut self, lanes: &[Lane]) -> Vec<Plan> {
+    /// Reports what was copied, and compares the servers again.
+    fn verify(&mut self, lanes: &[Lane]) -> Vec<Plan> {
         for lane in lanes {
-            let text = account(self.session, lane);
+            let text = describe_result(self.session, lane);
             self.session.console.print(&text);
         }
         let is_interrupted = self.session.interrupt.is_raised();
-        if is_interrupted || lanes.iter().any(|lane| lane.open() > 0) {
-            let why = if is_interrupted { "Interrupted: what" } else { "What" };
-            let text = format!("{why} is copied stays. Run syncHSM again to copy the rest.\n");
+        if is_interrupted || lanes.iter().any(|lane| lane.unfinished() > 0) {
+            let start = if is_interrupted { "Interrupted: completed" } else { "Completed" };
+            let text = format!("{start} copies are kept. Run syncHSM again to copy the rest.\n");
             self.session.console.print(&text);
         }
         if is_interrupted {
@@ -227,31 +233,32 @@ impl Work<'_, '_> {
         self.gather().map(|gathered| self.plans(&gathered)).unwrap_or_default()
     }
 
-    /// Says what is still different.
-    fn finish(&mut self, lanes: &[Lane], verified: &[Plan], is_whole: bool) -> Result<(), Stop> {
-        let (mut is_alike, mut text) = (is_whole, String::new());
+    /// Reports what still differs.
+    fn finish(&mut self, lanes: &[Lane], verified: &[Plan], is_complete: bool) -> Result<(), Stop> {
+        let (mut all_match, mut text) = (is_complete, String::new());
         self.session.tally.known(self.source, Value::Null);
         for lane in lanes {
-            let place = self.session.server(lane.destination).map(ToString::to_string).unwrap_or_default();
-            let rest = verified.iter().find(|plan| plan.destination == lane.destination);
-            is_alike &= rest.is_some_and(Plan::is_fulfilled);
-            text.push_str(&verdict(&place, self.source, &self.part, rest));
-            self.session.tally.known(lane.destination, data(lane, rest));
+            let server_name =
+                self.session.server(lane.destination).map(ToString::to_string).unwrap_or_default();
+            let remaining = verified.iter().find(|plan| plan.destination == lane.destination);
+            all_match &= remaining.is_some_and(Plan::is_fulfilled);
+            text.push_str(&verdict(&server_name, self.source, &self.part, remaining));
+            self.session.tally.known(lane.destination, data(lane, remaining));
         }
-        if is_alike {
+        if all_match {
             text.push_str("syncHSM success\n");
         }
         self.session.console.print(&text);
         warn_of_unlisted(self.session, "Not synchronized");
-        if is_alike { Ok(()) } else { Err(Stop::Different) }
+        if all_match { Ok(()) } else { Err(Stop::Different) }
     }
 }
 
-/// Prints for each server what will be copied there, and what will not.
+/// Prints what will and will not be copied to each server.
 fn print_plans(session: &mut Session<'_>, plans: &[Plan]) {
     let mut text = String::new();
     for plan in plans {
-        let place = session.server(plan.destination).map(ToString::to_string).unwrap_or_default();
+        let server_name = session.server(plan.destination).map(ToString::to_string).unwrap_or_default();
         let counts = Counts { users: plan.users.len(), keys: plan.keys.len() };
         let bytes: u64 = plan.keys.iter().map(|(.., size)| u64::from(*size)).sum();
         let what = match (plan.is_empty(), plan.keys.is_empty()) {
@@ -261,9 +268,9 @@ fn print_plans(session: &mut Session<'_>, plans: &[Plan]) {
                 format!("{} to copy, at most {} kB of keys", self::counts(counts), bytes.div_ceil(1000))
             }
         };
-        text.push_str(&format!("{place}: {what}\n"));
+        text.push_str(&format!("{server_name}: {what}\n"));
         for Left { what, why } in &plan.left {
-            text.push_str(&format!("{place}: not copied: {}: {why}\n", what.text()));
+            text.push_str(&format!("{server_name}: not copied: {}: {why}\n", what.text()));
         }
     }
     session.console.print(&text);
@@ -273,50 +280,52 @@ fn counts(Counts { users, keys }: Counts) -> String {
     format!("{} and {}", counted(users, "user"), counted(keys, "key"))
 }
 
-/// Lists the copies that a destination got, and those that it did not.
-fn account(session: &Session<'_>, lane: &Lane) -> String {
-    let place = session.server(lane.destination).map(ToString::to_string).unwrap_or_default();
-    let mut text = format!("{place}: {} copied\n", counts(lane.copied));
+/// Formats the successful and failed copies to one destination.
+fn describe_result(session: &Session<'_>, lane: &Lane) -> String {
+    let server_name = session.server(lane.destination).map(ToString::to_string).unwrap_or_default();
+    let mut text = format!("{server_name}: {} copied\n", counts(lane.copied));
     let mut failed: BTreeMap<&str, (Vec<Name>, Vec<_>)> = BTreeMap::new();
     lane.failed_users.iter().for_each(|(name, why)| failed.entry(why).or_default().0.push(name.clone()));
     lane.failed_keys.iter().for_each(|(handle, why)| failed.entry(why).or_default().1.push(*handle));
     for (why, (users, keys)) in failed {
         for items in [Items::Users(users), Items::Keys(keys)].into_iter().filter(|items| items.len() > 0) {
-            text.push_str(&format!("{place}: failed: {}: {why}\n", items.text()));
+            text.push_str(&format!("{server_name}: failed: {}: {why}\n", items.text()));
         }
     }
     if let Some(failure) = &lane.lost {
-        text.push_str(&format!("{place}: {failure}\n"));
+        text.push_str(&format!("{server_name}: {failure}\n"));
     }
-    if lane.open() > 0 {
-        text.push_str(&format!("{place}: {} not copied or in doubt\n", lane.open()));
+    if lane.unfinished() > 0 {
+        text.push_str(&format!("{server_name}: {} not copied or in doubt\n", lane.unfinished()));
     }
     text
 }
 
-fn verdict(place: &str, source: usize, part: &Part, rest: Option<&Plan>) -> String {
+fn verdict(server_name: &str, source: usize, part: &Part, remaining: Option<&Plan>) -> String {
     let what = match part {
         Part::Everything => "users and keys".to_owned(),
         Part::Users => "users".to_owned(),
         Part::Keys => "keys".to_owned(),
         Part::KeysOf(name) => format!("keys of {name}"),
     };
-    match rest {
-        None => format!("Not compared afterwards: {place}\n"),
-        Some(rest) if rest.is_fulfilled() => format!("Compared: {place} has the {what} of server {source}\n"),
-        Some(rest) => {
-            let conflicts = rest.left.iter().filter(|left| left.why != Why::OnlyThere);
+    match remaining {
+        None => format!("Not compared afterwards: {server_name}\n"),
+        Some(remaining) if remaining.is_fulfilled() => {
+            format!("Compared: {server_name} has the {what} of server {source}\n")
+        }
+        Some(remaining) => {
+            let conflicts = remaining.left.iter().filter(|left| left.why != Why::OnlyThere);
             let conflicts: usize = conflicts.map(|left| left.what.len()).sum();
-            let count = rest.users.len().saturating_add(rest.keys.len()).saturating_add(conflicts);
-            format!("Compared: {place} differs from server {source} in {count} of the {what}\n")
+            let count = remaining.users.len().saturating_add(remaining.keys.len()).saturating_add(conflicts);
+            format!("Compared: {server_name} differs from server {source} in {count} of the {what}\n")
         }
     }
 }
 
-fn data(lane: &Lane, rest: Option<&Plan>) -> Value {
+fn data(lane: &Lane, remaining: Option<&Plan>) -> Value {
     let users = lane.failed_users.iter().map(|(name, why)| name.row(why));
     let keys = lane.failed_keys.iter().map(|(handle, why)| json!({ "key_handle": handle.0, "text": why }));
-    let left = rest.map(|rest| rest.left.as_slice()).unwrap_or_default();
+    let left = remaining.map(|remaining| remaining.left.as_slice()).unwrap_or_default();
     json!({
         "copied_users": lane.copied.users,
         "copied_keys": lane.copied.keys,
@@ -324,6 +333,6 @@ fn data(lane: &Lane, rest: Option<&Plan>) -> Value {
         "bytes": lane.bytes,
         "failed": users.chain(keys).collect::<Vec<_>>(),
         "left": left.iter().flat_map(Left::rows).collect::<Vec<_>>(),
-        "alike": rest.is_some_and(Plan::is_fulfilled),
+        "alike": remaining.is_some_and(Plan::is_fulfilled),
     })
 }

@@ -1,4 +1,4 @@
-//! `syncKey`
+//! The `syncKey` command.
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVER};
 use crate::cmu::sync::{Route, SyncCommand, copy};
@@ -15,10 +15,11 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[KEY_HANDLE, SERVER],
     summary: "Copy a key to another server (server mode)",
     description: "\
-Copies a key with its attributes, owner, sharers and quorum from the server that server mode is for to another one,
-where it gets the same handle. Owner and sharers are found there by type and name; syncUser copies those who are
-missing. If the other server has a copy that differs, the command asks before it replaces it. A CO can copy any
-key, a CU only their own; the user must be logged in on both servers.",
+Copies a key from the selected server to another one, with its handle, attributes, owner, sharing and quorum. Its
+users are matched by type and name; copy any missing ones with syncUser first. If the destination has a copy that
+differs, the command prompts before replacing it.
+
+You must be logged in on both servers. A CO can copy any key; a CU only their own.",
     example: "syncKey 262150 1",
     permission: Some(Permission::of::<InsertKey>()),
     build: |given| {
@@ -62,7 +63,7 @@ impl SyncCommand for SyncKey {
         format!("Key {}", self.handle)
     }
 
-    /// Prints the syncUser to run first, for each user of the key who is missing on the destination.
+    /// Prints the `syncUser` command to run first, for each of the key's users that the destination lacks.
     fn print_advice(&self, session: &mut Session<'_>, route: Route, failure: &Failure) {
         if *failure != Failure::Refused(Refusal::MaskedOwnerMissing) {
             return;

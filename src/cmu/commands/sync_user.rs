@@ -1,4 +1,4 @@
-//! `syncUser`
+//! The `syncUser` command.
 
 use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::members::warn_of_missing_user;
@@ -17,10 +17,11 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[USER_ID, SERVER],
     summary: "Copy a user to another server (server mode)",
     description: "\
-Copies the user with this id or name from the server that server mode is for to another one. Type, name and credentials
-travel encrypted. The id on the other server may differ. If the user exists there with other credentials, the
-command asks before it replaces them; it refuses while the user is logged in there. Id and keys are kept. A CO must
-be logged in on both servers.",
+Copies a user, given by ID or name, from the selected server to another one. The type, name and credentials are
+transferred encrypted. The user's ID on the destination may differ. A CO must be logged in on both servers.
+
+If the user already exists there with different credentials, the command prompts before replacing them, and the user
+keeps their ID and keys. This fails while the user is logged in there.",
     example: "syncUser 3 1",
     permission: Some(Permission::of::<InsertUser>()),
     build: |given| {
@@ -44,7 +45,7 @@ impl Action for SyncUser {
     }
 }
 
-/// The copy of the user who has this ID on the source.
+/// A copy of the user who has this ID on the source.
 struct UserCopy {
     id: UserId,
 }
@@ -68,7 +69,7 @@ impl SyncCommand for UserCopy {
         "listUsers"
     }
 
-    /// The user's type and name: on the destination the id may belong to another user.
+    /// Returns the user's type and name, because on the destination the ID may belong to someone else.
     fn name(&self, session: &mut Session<'_>, route: Route) -> String {
         let users = session.reply(route.source, ListUsers).unwrap_or_default();
         match users.iter().find(|user| user.id == self.id) {
@@ -77,7 +78,7 @@ impl SyncCommand for UserCopy {
         }
     }
 
-    /// The result code, as the original prints it. Only an HSM has one.
+    /// Prints the phase's result code as AWS's CMU does. Only a response from an HSM has one.
     fn print_half(&self, session: &mut Session<'_>, half: Half, failure: Option<&Failure>) {
         let code = match failure {
             None => 0,

@@ -57,7 +57,7 @@ impl Lane {
     }
 
     /// Returns the number of planned copies that were never attempted.
-    pub(super) fn open(&self) -> usize {
+    pub(super) fn unfinished(&self) -> usize {
         let settled = [
             self.copied.users,
             self.copied.keys,
