@@ -1,39 +1,39 @@
-//! One argument of a command.
+//! The declaration of a command's argument.
 
 use crate::console::PROMPTED;
 use protocol::user::UserType;
 
-/// Arguments of commands: each is declared once, listed in its command and read by its declaration.
+/// An argument's declaration. The same constant appears in its command's list, and is used to read the value.
 #[derive(Clone, Copy, Debug)]
 pub struct Argument {
-    /// The value, as syntax lines show it between brackets.
+    /// The value's name, which syntax lines show in angle brackets.
     pub name: &'static str,
     /// The word before the value, such as `-k` or `server`.
     pub flag: Option<&'static str>,
     /// The kind of the value.
     pub kind: Kind,
-    /// Whether it has to be given.
+    /// Whether the argument is required.
     pub need: Need,
-    /// As usage errors name it.
+    /// The argument's name in usage errors.
     pub what: &'static str,
-    /// One line for a page that lists the arguments; empty where the description explains them.
+    /// A one-line explanation for the help page, or empty if the command's description explains the argument.
     pub help: &'static str,
-    /// The arguments that may be given in its place.
+    /// The alternatives that may be given instead.
     pub instead: &'static [Self],
 }
 
-/// The kind of a value.
+/// The kind of an argument's value, which determines completion and redaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// There is no value, only the flag.
+    /// A flag without a value.
     Switch,
-    /// CO, CU and the like.
+    /// A user type, such as CO or CU.
     UserType,
-    /// The name of a user, of the type or service that is given before.
+    /// A user's name. An earlier argument gives the user's type, or a service that implies it.
     UserName,
-    /// The id of a user.
+    /// A user's ID.
     UserId,
-    /// Ids of CUs, separated by commas.
+    /// A comma-separated list of the IDs of CUs.
     UserIds,
     /// The handle of a key.
     Handle,
@@ -43,85 +43,86 @@ pub enum Kind {
     Service,
     /// The name or number of an attribute, or of all of them.
     Attribute,
-    /// The name or number of an attribute that somebody may set.
+    /// The name or number of a settable attribute.
     SettableAttribute,
     /// The name of a command.
     Command,
     /// A path.
     File,
-    /// A password, which nobody may see.
+    /// A password, which must never be shown.
     Password,
-    /// Digits.
+    /// A decimal number.
     Number,
     /// Any other word.
     Text,
 }
 
-/// Whether an argument has to be given.
+/// Whether an argument is required.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
-    /// The command does not run without it.
+    /// The argument must be given.
     Required,
-    /// The command does without.
+    /// The argument may be omitted.
     Optional,
 }
 
-/// Asks for the password.
+/// The flag that prompts for the password.
 pub const PROMPT: Argument = Argument::switch(PROMPTED).help("asks for the password without showing it");
 
 impl Argument {
-    /// A value without a flag.
+    /// Declares a required positional argument.
     #[must_use]
     pub const fn word(name: &'static str, kind: Kind) -> Self {
         Self { name, flag: None, kind, need: Need::Required, what: name, help: "", instead: &[] }
     }
 
-    /// A flag with a value; `what` names it in errors.
+    /// Declares a required flag with a value. `what` is its name in errors.
     #[must_use]
     pub const fn flag(flag: &'static str, name: &'static str, kind: Kind, what: &'static str) -> Self {
         Self { flag: Some(flag), what, ..Self::word(name, kind) }
     }
 
-    /// A flag with a value that the command does without.
+    /// Declares an optional flag with a value.
     #[must_use]
     pub const fn option(flag: &'static str, name: &'static str, kind: Kind, what: &'static str) -> Self {
         Self::flag(flag, name, kind, what).optional()
     }
 
-    /// A flag alone.
+    /// Declares an optional flag without a value.
     #[must_use]
     pub const fn switch(flag: &'static str) -> Self {
         Self::option(flag, "", Kind::Switch, "")
     }
 
-    /// The same, and the command does without.
+    /// Makes the argument optional.
     #[must_use]
     pub const fn optional(self) -> Self {
         Self { need: Need::Optional, ..self }
     }
 
-    /// The same, explained.
+    /// Sets the explanation for the help page.
     #[must_use]
     pub const fn help(self, help: &'static str) -> Self {
         Self { help, ..self }
     }
 
-    /// The same, or one of these in its place.
+    /// Sets the alternatives that may be given instead.
     #[must_use]
     pub const fn or(self, instead: &'static [Self]) -> Self {
         Self { instead, ..self }
     }
 
-    /// It and what may be given in its place.
+    /// Iterates over the argument and its alternatives.
     pub fn choices(&'static self) -> impl Iterator<Item = &'static Self> {
         [self].into_iter().chain(self.instead)
     }
 
-    /// As a syntax line shows it: `-k <key-handle>`, `[<file>]`, `<password |-hpswd>`, `{ -p <password> | -hpswd }`.
+    /// Formats the argument for a syntax line: `-k <key-handle>`, `[<file>]`, `<password |-hpswd>` or `{ -p <password>
+    /// | -hpswd }`.
     #[must_use]
     pub fn syntax(&self) -> String {
-        let instead = |joint: &str, word: fn(&Self) -> String| -> String {
-            self.instead.iter().map(|other| format!("{joint}{}", word(other))).collect()
+        let instead = |separator: &str, word: fn(&Self) -> String| -> String {
+            self.instead.iter().map(|other| format!("{separator}{}", word(other))).collect()
         };
         let syntax = match (self.flag, self.instead) {
             (_, []) => self.with_flag(&self.label()),
@@ -137,7 +138,7 @@ impl Argument {
         }
     }
 
-    /// Its value, as syntax lines show it.
+    /// Returns the value's placeholder in syntax lines.
     pub(super) fn label(&self) -> String {
         if self.kind == Kind::Switch { String::new() } else { format!("<{}>", self.name) }
     }
@@ -147,19 +148,19 @@ impl Argument {
         words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
     }
 
-    /// Whether both are one argument, however they are explained.
+    /// Returns whether both declare the same argument, ignoring their help texts.
     pub(super) fn is(&self, other: &Self) -> bool {
         (self.flag, self.name) == (other.flag, other.name)
     }
 }
 
 impl Kind {
-    /// Whether nobody may see the value.
+    /// Returns whether the value must be redacted.
     pub(super) fn is_secret(self) -> bool {
         self == Self::Password
     }
 
-    /// Whether this word may be meant as such a value. Many type user types in small letters.
+    /// Returns whether a word could be intended as a value of this kind. User types are often mistyped in lowercase.
     pub(super) fn fits(self, word: &str) -> bool {
         self != Self::UserType || UserType::parse(&word.to_ascii_uppercase()) != UserType::Unknown
     }

@@ -1,4 +1,4 @@
-//! Completion of a line, by the kind of the argument and by what the servers know.
+//! Completes a line from the kind of the next argument, and from the servers' users and keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,8 +18,8 @@ impl<A: ?Sized> Table<A> {
         let Some(first) = typed.next() else { return self.command_names() };
         let Ok(command) = self.find(first) else { return Completion::Words(Vec::new()) };
         let mut walk = Walk::new(self.layout, command.arguments);
-        let said = typed.map(|word| (walk.take(word), word)).collect();
-        Place { table: self, said, word, known }.complete(walk.next())
+        let earlier = typed.map(|word| (walk.take(word), word)).collect();
+        Cursor { table: self, earlier, word, known }.complete(walk.next())
     }
 
     fn command_names(&self) -> Completion {
@@ -27,17 +27,17 @@ impl<A: ?Sized> Table<A> {
     }
 }
 
-/// Where the cursor is.
-struct Place<'a, A: ?Sized + 'static> {
+/// The context of the word at the cursor.
+struct Cursor<'a, A: ?Sized + 'static> {
     table: &'a Table<A>,
-    /// The words before it, but for the command.
-    said: Vec<(Role, &'a str)>,
-    /// As far as it is typed.
+    /// The earlier words and their roles, without the command's name.
+    earlier: Vec<(Role, &'a str)>,
+    /// The part of the word that has been typed.
     word: &'a str,
     known: &'a Known,
 }
 
-impl<A: ?Sized> Place<'_, A> {
+impl<A: ?Sized> Cursor<'_, A> {
     fn complete(&self, next: Next) -> Completion {
         let arguments = match (next, self.table.layout) {
             (Next::Value(argument), _) => return self.values(argument.kind),
@@ -65,7 +65,7 @@ impl<A: ?Sized> Place<'_, A> {
             Kind::UserType => words(&["CO", "CU", "PRECO"]),
             Kind::UserName => names(&self.users(self.user_type())).into_iter().collect(),
             Kind::UserId => self.user_references("", None).into_iter().collect(),
-            Kind::UserIds => self.sharers(),
+            Kind::UserIds => self.share_recipients(),
             Kind::Handle => self.keys(),
             Kind::Server => (0..self.known.server_count()).map(|number| number.to_string()).collect(),
             Kind::Service => words(&["3", "4", "5", "6"]),
@@ -83,15 +83,15 @@ impl<A: ?Sized> Place<'_, A> {
         users
     }
 
-    /// User IDs with the names beside them or, once a letter is typed after `list`, the names themselves.
+    /// Offers user IDs with the names as descriptions, or the names themselves once a letter is typed after `list`.
     fn user_references(&self, list: &str, user_type: Option<UserType>) -> Vec<Candidate> {
         let users = self.users(user_type);
         let typed = self.word.strip_prefix(list).unwrap_or_default();
-        // Only the console, whose arguments are positional, takes names.
+        // Only the console, whose arguments are positional, accepts names.
         if self.table.layout == Layout::InOrder && typed.starts_with(|at: char| !at.is_ascii_digit()) {
             return names(&users).into_iter().map(Candidate::from).collect();
         }
-        // One ID may mean different users on different servers.
+        // One ID may belong to different users on different servers.
         let mut by_id = BTreeMap::<_, BTreeSet<_>>::new();
         for user in &users {
             by_id.entry(user.id).or_default().insert(format!("{} {}", user.user_type, user.name));
@@ -108,10 +108,10 @@ impl<A: ?Sized> Place<'_, A> {
         keys.map(|(handle, label)| Candidate { word: handle.to_string(), description: label }).collect()
     }
 
-    /// Type of the user whose name comes next: as it is given before or, for a token, as the service implies. `None` if
-    /// neither is there: a user of any type.
+    /// Returns the type of the user whose name comes next, as given earlier or implied by a token's service. `None`
+    /// means any type.
     fn user_type(&self) -> Option<UserType> {
-        let mut types = self.said.iter().filter_map(|(role, word)| match role {
+        let mut types = self.earlier.iter().filter_map(|(role, word)| match role {
             Role::Value(Argument { kind: Kind::UserType, .. }) => Some(UserType::parse(word)),
             Role::Value(Argument { kind: Kind::Service, .. }) => {
                 let service = word.parse().ok().and_then(Service::numbered)?;
@@ -122,16 +122,16 @@ impl<A: ?Sized> Place<'_, A> {
         types.next_back()
     }
 
-    /// The list as far as it is typed, with one more of those whom keys are shared with.
-    fn sharers(&self) -> Completion {
+    /// Offers the typed list of users to share a key with, extended by one more CU.
+    fn share_recipients(&self) -> Completion {
         let list = self.word.rfind(',').and_then(|comma| self.word.get(..=comma)).unwrap_or_default();
         let users = self.user_references(list, Some(UserType::Cu)).into_iter();
-        let others = users.filter(|user| list.split(',').all(|there| there != user.word));
+        let others = users.filter(|user| list.split(',').all(|listed| listed != user.word));
         others.map(|user| Candidate { word: format!("{list}{}", user.word), ..user }).collect()
     }
 
-    /// By their names, or by their numbers once a digit is typed. Sorted side by side, the two would read as a table that
-    /// is wrong.
+    /// Offers attribute names, or numbers once a digit is typed. Offering both in sorted columns would look like a
+    /// wrong mapping between them.
     fn attributes(&self, is_wanted: fn(&Attribute) -> bool, all: Option<(u32, &'static str)>) -> Completion {
         let wanted = Attribute::ALL.iter().copied().filter(is_wanted);
         let both = wanted.map(|attribute| (attribute.number(), attribute.name())).chain(all);
@@ -154,7 +154,7 @@ mod tests {
     use protocol::user::{UserId, UserRow, UserType};
 
     #[test]
-    fn each_place_has_its_words() {
+    fn each_position_offers_its_own_words() {
         let known = Known::default();
         known.servers(2);
         known.users(0, vec![row(1, UserType::Co, "admin"), row(3, UserType::Cu, "alice")]);
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_gone_and_what_is_no_word_is_not_offered() {
+    fn deleted_users_and_unprintable_names_are_not_offered() {
         let known = Known::default();
         let offered = || COMMANDS.complete("loginHSM CU ", &known).words().unwrap().join(" ");
         known.users(0, vec![row(3, UserType::Cu, "alice"), row(4, UserType::Cu, "\x1b[2Jbob")]);
@@ -245,7 +245,7 @@ mod tests {
         }
     }
 
-    /// A word that could be such a value.
+    /// Returns a valid value of this kind.
     fn sample(kind: Kind) -> &'static str {
         match kind {
             Kind::Switch => "",
@@ -259,7 +259,7 @@ mod tests {
         }
     }
 
-    /// The line up to the value of the last argument.
+    /// Builds a line that ends just before the last argument's value.
     fn before(name: &str, arguments: &[Argument]) -> String {
         let (last, others) = arguments.split_last().unwrap();
         let given =
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_are_offered_that_are_not_given_and_files_after_theirs() {
+    fn unused_flags_and_file_names_are_offered() {
         let offered = |line: &str| kmu::COMMANDS.complete(line, &Known::default()).words();
         assert!(offered("gen").unwrap().contains(&"genSymKey".to_owned()));
         assert_eq!(offered("deleteKey ").unwrap(), ["-k"]);

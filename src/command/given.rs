@@ -1,4 +1,4 @@
-//! The arguments of one line, read by their declarations.
+//! Parses the arguments of a line against their declarations.
 
 use std::str::FromStr;
 
@@ -7,16 +7,16 @@ use super::{Argument, Layout, Need};
 use protocol::key::KeyHandle;
 use protocol::user::UserId;
 
-/// The arguments in a line.
+/// The parsed arguments of one line.
 pub struct Given<'a> {
     layout: Layout,
     arguments: &'static [Argument],
-    /// The given arguments, each with its value, if it takes one and it is there.
+    /// The arguments that were given, each with its value if it has one.
     words: Vec<(&'static Argument, Option<&'a str>)>,
     surplus: Option<&'a str>,
 }
 
-/// A fault in the arguments, or a request for help.
+/// An error in a command's arguments, or a request for help.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Usage {
     /// A value is missing.
@@ -25,27 +25,27 @@ pub enum Usage {
     /// A required flag is missing, or its value, or the value is not a number.
     #[error("{what} ({flag}) is missing.")]
     MissingFlag {
-        /// As errors name it.
+        /// The argument's name.
         what: &'static str,
-        /// With its dash.
+        /// The flag, including its dash.
         flag: &'static str,
     },
-    /// There are too many.
+    /// There are too many arguments.
     #[error("too many arguments")]
     TooMany,
-    /// One is not what it should be.
+    /// A value is invalid.
     #[error("{word:?} is not {expected}")]
     Invalid {
         /// The typed word.
         word: String,
-        /// The words that were possible.
+        /// A description of the valid values.
         expected: &'static str,
     },
     /// A word belongs to no flag.
     #[error("Unknown argument {0}")]
     Stray(String),
-    /// A word belongs to no flag, and may be a password: it is named by the flag before it.
-    #[error("{}", after(*.0))]
+    /// A word belongs to no flag. It may be a password, so it is identified by the flag before it.
+    #[error("{}", stray_word_message(*.0))]
     StrayAfter(Option<&'static str>),
     /// The command has no such flag.
     #[error("Unknown option {0}")]
@@ -53,29 +53,29 @@ pub enum Usage {
     /// A flag is given twice.
     #[error("{0} is given twice")]
     Repeated(String),
-    /// They contradict each other, or a value is out of range.
+    /// The arguments contradict each other, or a value is out of range.
     #[error("{0}")]
     Wrong(&'static str),
-    /// [`HELP`] is given.
-    #[error("help is asked for")]
+    /// The [`HELP`] flag was given.
+    #[error("help was requested")]
     Asked,
 }
 
-fn after(flag: Option<&str>) -> String {
+fn stray_word_message(flag: Option<&str>) -> String {
     match flag {
-        Some(flag) => format!("{flag} is followed by a word too many"),
+        Some(flag) => format!("{flag} is followed by an extra word"),
         None => "The first word is not an option of this command".to_owned(),
     }
 }
 
-/// The flag that asks for a command's page, where arguments are laid out by flag.
+/// The flag that requests a command's help page, in the [`Layout::ByFlag`] layout.
 pub const HELP: &str = "-h";
 
 impl<'a> Given<'a> {
-    /// Splits a line at blanks and sorts its words by the arguments.
+    /// Splits a line at whitespace, and assigns its words to the arguments.
     ///
-    /// By flag, all words are checked here. In order, errors come when an argument is asked for: the first argument that is
-    /// wrong is reported, whether it is missing or not a number.
+    /// In the [`Layout::ByFlag`] layout, all words are checked here. In the positional layout, errors surface when a
+    /// value is read, so that the first bad argument is reported whether it is missing or malformed.
     pub(crate) fn read(layout: Layout, arguments: &'static [Argument], line: &'a str) -> Result<Self, Usage> {
         let mut given = Self { layout, arguments, words: Vec::new(), surplus: None };
         if layout == Layout::ByFlag && line.split_ascii_whitespace().any(|word| word == HELP) {
@@ -87,7 +87,7 @@ impl<'a> Given<'a> {
         }
         match layout {
             Layout::InOrder => Ok(given),
-            Layout::ByFlag => given.must_be_whole(walk.open).map(|()| given),
+            Layout::ByFlag => given.check_complete(walk.open).map(|()| given),
         }
     }
 
@@ -107,7 +107,8 @@ impl<'a> Given<'a> {
         Ok(())
     }
 
-    /// A word is named, unless it can be a password in the wrong place, or one that runs into its flag.
+    /// Returns the error for an unexpected word. The word is quoted only if it cannot be a misplaced password, or one
+    /// joined to its flag.
     fn unknown(&self, word: &str) -> Usage {
         let has_secret =
             self.arguments.iter().flat_map(Argument::choices).any(|choice| choice.kind.is_secret());
@@ -118,25 +119,25 @@ impl<'a> Given<'a> {
         }
     }
 
-    fn must_be_whole(&self, open: Option<&Argument>) -> Result<(), Usage> {
-        let is_left_out = |argument: &&'static Argument| {
+    fn check_complete(&self, open: Option<&Argument>) -> Result<(), Usage> {
+        let is_omitted = |argument: &&'static Argument| {
             argument.need == Need::Required && !argument.choices().any(|choice| self.has(choice))
         };
-        let missing = open.or_else(|| self.arguments.iter().find(is_left_out));
+        let missing = open.or_else(|| self.arguments.iter().find(is_omitted));
         missing.map_or(Ok(()), |argument| Err(self.missing(argument)))
     }
 
-    /// Whether an argument is given.
+    /// Returns whether an argument was given.
     pub(crate) fn has(&self, argument: &Argument) -> bool {
         self.find(argument).is_some()
     }
 
-    /// Whether the command has an argument.
+    /// Returns whether the command declares an argument.
     pub(crate) fn takes(&self, argument: &Argument) -> bool {
         self.arguments.iter().flat_map(Argument::choices).any(|declared| declared.is(argument))
     }
 
-    /// Reads an argument with `read`, if it is given.
+    /// Parses an optional argument with `read`.
     pub(crate) fn maybe<T>(
         &self,
         argument: &Argument,
@@ -145,33 +146,33 @@ impl<'a> Given<'a> {
         if self.has(argument) { read(self, argument).map(Some) } else { Ok(None) }
     }
 
-    /// A value as it was typed.
+    /// Returns a value as it was typed.
     pub(crate) fn word(&self, argument: &Argument) -> Result<&'a str, Usage> {
         self.find(argument).flatten().ok_or_else(|| self.missing(argument))
     }
 
-    /// A value as it was typed, to be kept.
+    /// Returns an owned copy of a value.
     pub(crate) fn text(&self, argument: &Argument) -> Result<String, Usage> {
         self.word(argument).map(str::to_owned)
     }
 
-    /// A value in decimal digits.
+    /// Parses a value as a decimal number.
     pub(crate) fn number<N: FromStr>(&self, argument: &Argument) -> Result<N, Usage> {
         self.number_in(argument, self.word(argument)?)
     }
 
-    /// The handle of a key.
+    /// Parses a value as a key handle.
     pub(crate) fn handle(&self, argument: &Argument) -> Result<KeyHandle, Usage> {
         self.number(argument).map(KeyHandle)
     }
 
-    /// User ids that are separated by commas.
+    /// Parses a value as a comma-separated list of user IDs.
     pub(crate) fn users(&self, argument: &Argument) -> Result<Vec<UserId>, Usage> {
         let words = self.word(argument)?.split(',');
         words.map(|word| self.number_in(argument, word).map(UserId)).collect()
     }
 
-    /// 1, for yes, or 0.
+    /// Parses a value that must be 0 or 1.
     pub(crate) fn is_one(&self, argument: &Argument) -> Result<bool, Usage> {
         match self.word(argument)? {
             "0" => Ok(false),
@@ -185,7 +186,7 @@ impl<'a> Given<'a> {
         self.surplus
     }
 
-    /// The error for a word that is not expected as the value of an argument.
+    /// Returns the error for an invalid value of an argument.
     pub(crate) fn invalid(&self, argument: &Argument, word: &str, expected: &'static str) -> Usage {
         match self.layout {
             Layout::InOrder => Usage::Invalid { word: word.to_owned(), expected },
@@ -193,17 +194,17 @@ impl<'a> Given<'a> {
         }
     }
 
-    /// Everything that is given, with its value.
+    /// Iterates over the given arguments that have a value.
     pub(crate) fn values(&self) -> impl Iterator<Item = (&'static Argument, &'a str)> {
         self.words.iter().filter_map(|(argument, value)| Some((*argument, (*value)?)))
     }
 
-    /// Everything that is given; a flag alone has no value.
+    /// Returns all given arguments, including flags without a value.
     pub(crate) fn all(&self) -> &[(&'static Argument, Option<&'a str>)] {
         &self.words
     }
 
-    /// A part of a value in decimal digits.
+    /// Parses a part of a value as a decimal number.
     pub(crate) fn number_in<N: FromStr>(&self, argument: &Argument, word: &str) -> Result<N, Usage> {
         let digits = Some(word).filter(|word| word.bytes().all(|byte| byte.is_ascii_digit()));
         let number = digits.and_then(|digits| digits.parse().ok());
@@ -217,7 +218,7 @@ impl<'a> Given<'a> {
         }
     }
 
-    /// An argument that is given, with its value.
+    /// Looks up an argument. The inner `None` means that it was given without a value.
     fn find(&self, argument: &Argument) -> Option<Option<&'a str>> {
         debug_assert!(self.takes(argument), "{argument:?} is not declared");
         self.words.iter().find(|(given, _)| given.is(argument)).map(|(_, value)| *value)
@@ -252,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_or_not_a_number_is_named_as_the_layout_has_it() {
+    fn missing_and_malformed_values_are_reported_in_the_style_of_the_layout() {
         let invalid = |word: &str, expected| Some(Usage::Invalid { word: word.to_owned(), expected });
         assert_eq!(in_order("").number::<u32>(&KEY), Err(Usage::Missing("key")));
         assert_eq!(in_order("7 -u").users(&USERS), Err(Usage::Missing("User ids")));
@@ -267,13 +268,13 @@ mod tests {
     }
 
     #[test]
-    fn flags_are_known_given_once_and_complete() {
-        let refused = |line| by_flag(line).map(|_| ()).err();
-        assert_eq!(refused("-o x y"), Some(Usage::Stray("y".to_owned())));
-        assert_eq!(refused("-o x -o y"), Some(Usage::Repeated("-o".to_owned())));
-        assert_eq!(refused("-u 3"), Some(Usage::MissingFlag { what: "", flag: "-o" }));
-        assert_eq!(refused("x -h"), Some(Usage::Asked));
-        assert_eq!(refused("-u 3 -o x"), None);
+    fn unknown_repeated_and_missing_flags_are_rejected() {
+        let error = |line| by_flag(line).map(|_| ()).err();
+        assert_eq!(error("-o x y"), Some(Usage::Stray("y".to_owned())));
+        assert_eq!(error("-o x -o y"), Some(Usage::Repeated("-o".to_owned())));
+        assert_eq!(error("-u 3"), Some(Usage::MissingFlag { what: "", flag: "-o" }));
+        assert_eq!(error("x -h"), Some(Usage::Asked));
+        assert_eq!(error("-u 3 -o x"), None);
     }
 
     #[test]

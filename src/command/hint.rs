@@ -1,11 +1,11 @@
-//! The hint: the part of a line that is still to be typed.
+//! Inline hints, which show the arguments that are still to be typed.
 
 use super::walk::{Next, Walk};
 use super::{Argument, Layout, Need, Table};
 
 impl<A: ?Sized> Table<A> {
-    /// The value that comes next, or the arguments that could follow, as a syntax line shows them. Behind the name of a command
-    /// that needs none, they are shown once a blank asks for them.
+    /// Returns the next value or the remaining arguments, formatted as in a syntax line. If a command needs no
+    /// arguments, its optional ones appear only once a space follows its name.
     #[must_use]
     pub fn hint(&self, line: &str) -> Option<String> {
         let mut words = line.split_ascii_whitespace();
@@ -16,12 +16,12 @@ impl<A: ?Sized> Table<A> {
             walk.take(word);
             is_name = false;
         }
-        let has_blank = line.ends_with(|at: char| at.is_ascii_whitespace());
+        let has_space = line.ends_with(|at: char| at.is_ascii_whitespace());
         let rest = match walk.next() {
             Next::Value(argument) => self.value(command.arguments, argument),
             Next::Arguments(arguments)
                 if is_name
-                    && !has_blank
+                    && !has_space
                     && arguments.iter().all(|argument| argument.need == Need::Optional) =>
             {
                 return None;
@@ -30,14 +30,15 @@ impl<A: ?Sized> Table<A> {
                 arguments.into_iter().map(Argument::syntax).collect::<Vec<_>>().join(" ")
             }
         };
-        let blank = if has_blank { "" } else { " " };
-        (!rest.is_empty()).then(|| format!("{blank}{rest}"))
+        let space = if has_space { "" } else { " " };
+        (!rest.is_empty()).then(|| format!("{space}{rest}"))
     }
 
-    /// Within brackets a value has none of its own.
+    /// Returns a value's placeholder. An alternative such as `-file PATH` has no angle brackets of its own.
     fn value(&self, arguments: &[Argument], argument: &Argument) -> String {
-        let is_within = self.layout == Layout::InOrder && !arguments.iter().any(|other| other.is(argument));
-        if is_within { argument.name.to_owned() } else { argument.label() }
+        let is_alternative =
+            self.layout == Layout::InOrder && !arguments.iter().any(|other| other.is(argument));
+        if is_alternative { argument.name.to_owned() } else { argument.label() }
     }
 }
 

@@ -1,11 +1,11 @@
-//! Finding a command by what is typed.
+//! Looks up a command by its typed name.
 
 use super::{Command, HELP, Names, Table};
 
-/// Why a word is not a command.
+/// An error in looking up a command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unknown {
-    /// Several names begin with it.
+    /// The word is a prefix of several names.
     #[error("Ambiguous command {word}: {}", .names.join(", "))]
     Ambiguous {
         /// The typed word.
@@ -13,18 +13,19 @@ pub enum Unknown {
         /// The commands that it could mean.
         names: Vec<&'static str>,
     },
-    /// No name begins with it.
+    /// No command matches the word.
     #[error("Unknown command {word}\n{}help lists all commands", suggestion(*.nearest))]
     Nothing {
         /// The typed word.
         word: String,
-        /// A name that differs by little.
+        /// A similar name, if there is one.
         nearest: Option<&'static str>,
     },
 }
 
 impl Unknown {
-    /// The reason for standard error, which is often kept: the word may be a password in the wrong place.
+    /// Describes the error without the word, which may be a misplaced password. This is for standard error, which is
+    /// often logged.
     #[must_use]
     pub fn without_word(&self) -> String {
         match self {
@@ -37,17 +38,18 @@ impl Unknown {
     }
 }
 
-/// No misspelt name is longer, in bytes. What is, such as a file pasted at the prompt, would be compared at each key.
+/// The longest word, in bytes, that is checked for typos. Longer input, such as a pasted file, would make every
+/// keystroke slow.
 pub(super) const LONGEST: usize = 64;
 
 impl<A: ?Sized> Table<A> {
-    /// The command that a word names.
+    /// Finds the command that a word names.
     ///
     /// # Errors
     ///
-    /// If there is none, or more than one.
+    /// Fails if no command matches, or more than one does.
     pub fn find(&self, word: &str) -> Result<&'static Command<A>, Unknown> {
-        // Whole names first: that is what scripts type, and each line is looked up several times.
+        // Try full names first, because scripts use them and each line is looked up several times.
         if let Some(command) = self.named(word) {
             return Ok(command);
         }
@@ -56,8 +58,8 @@ impl<A: ?Sized> Table<A> {
         }
         let matching: Vec<_> = match self.names {
             Names::Exact(aliases) => {
-                let meant = aliases.iter().filter(|(alias, _)| *alias == word);
-                meant.filter_map(|(_, name)| self.named(name)).collect()
+                let matches = aliases.iter().filter(|(alias, _)| *alias == word);
+                matches.filter_map(|(_, name)| self.named(name)).collect()
             }
             Names::Prefix => self.beginning_with(word),
         };
@@ -91,7 +93,7 @@ impl<A: ?Sized> Table<A> {
         self.iter().find(|command| command.name == name)
     }
 
-    /// In alphabetical order.
+    /// Returns the commands that start with `prefix`, in alphabetical order.
     fn beginning_with(&self, prefix: &str) -> Vec<&'static Command<A>> {
         let mut matching: Vec<_> = self.iter().filter(|command| command.name.starts_with(prefix)).collect();
         matching.sort_by_key(|command| command.name.to_lowercase());
@@ -122,7 +124,7 @@ mod tests {
     use crate::kmu;
 
     #[test]
-    fn the_originals_abbreviations_are_unique() {
+    fn the_abbreviations_in_the_aws_guide_are_unique() {
         for (word, name) in [
             ("listU", "listUsers"),
             ("logout", "logoutHSM"),
@@ -135,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_unique_and_none_begins_another() {
+    fn no_name_is_a_prefix_of_another() {
         for command in COMMANDS.iter() {
             let begun = COMMANDS.iter().filter(|other| other.name.starts_with(command.name)).count();
             assert_eq!(begun, 1, "{}", command.name);
@@ -143,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_beginning_of_several_names_is_refused_with_all_of_them() {
+    fn an_ambiguous_prefix_lists_all_matches() {
         let Err(Unknown::Ambiguous { names, .. }) = COMMANDS.find("log") else { panic!("log is ambiguous") };
         assert_eq!(names, ["loginHSM", "logoutHSM"]);
     }
@@ -159,7 +161,7 @@ mod tests {
             assert_eq!(nearest, Some(name));
         }
         assert!(matches!(COMMANDS.find("xyzzy"), Err(Unknown::Nothing { nearest: None, .. })));
-        // Minutes, if it were compared.
+        // This would take minutes if the word were checked for typos.
         assert!(COMMANDS.find(&"x".repeat(10_000_000)).is_err());
         let longest = COMMANDS.iter().map(|command| command.name.len()).max();
         assert!(longest.is_some_and(|longest| longest * 2 < LONGEST));

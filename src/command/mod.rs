@@ -1,7 +1,8 @@
-//! The grammar of command lines: what a command takes is declared once, in its list of [`Argument`]s.
+//! The grammar of command lines. Each command declares its syntax once, as a list of [`Argument`]s.
 //!
-//! Syntax lines, help, hints, Tab, redaction of secrets, recall and usage errors all read that list. The two tools differ
-//! in how a line is laid out ([`Layout`]) and in how a command is named ([`Names`]): both are properties of their [`Table`].
+//! Syntax lines, help, hints, completion, redaction, history and usage errors are all derived from that list. The two
+//! tools differ in how arguments are laid out ([`Layout`]) and how names are matched ([`Names`]), which are both
+//! properties of their [`Table`].
 
 mod argument;
 mod complete;
@@ -24,85 +25,91 @@ pub(crate) use unknown::is_like_secret;
 use protocol::quorum::Service;
 use protocol::{Access, Operation};
 
-/// One thing a person may type. `A` is what the tool calls an action: the command with its arguments, ready to run.
+/// The declaration of a command. `A` is the tool's action type, which holds the parsed arguments and can run the
+/// command.
 pub struct Command<A: ?Sized + 'static> {
-    /// As it is typed.
+    /// The command's name.
     pub name: &'static str,
-    /// In the order of its syntax line.
+    /// The arguments, in the order of the syntax line.
     pub arguments: &'static [Argument],
     /// One line for the list of commands.
     pub summary: &'static str,
-    /// Paragraphs for the command's page.
+    /// The text of the command's help page. Blank lines separate paragraphs.
     pub description: &'static str,
-    /// A line to copy.
+    /// An example command line.
     pub example: &'static str,
-    /// The HSMs' demands; `None` if the command asks no HSM.
+    /// The permission that the HSMs require, or `None` if the command contacts no HSM.
     pub permission: Option<Permission>,
-    /// Builds the action. Pure: nothing is asked, shown or sent before it has returned.
+    /// Builds the action from the arguments. It must not prompt, print or send anything.
     pub build: fn(&Given<'_>) -> Result<Box<A>, Usage>,
 }
 
-/// The HSMs' demands on whoever runs a command.
+/// The permission that the HSMs require for a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Permission {
-    /// The users who may run it.
+    /// The users who may run the command.
     pub access: Access,
-    /// The service whose quorum has to approve it.
+    /// The service whose quorum has to approve the command.
     pub service: Option<Service>,
 }
 
 impl Permission {
-    /// The permission of the operation that the command is about.
+    /// Returns the permission of the operation that a command performs.
     #[must_use]
     pub const fn of<O: Operation>() -> Self {
         Self { access: O::ACCESS, service: O::SERVICE }
     }
 }
 
-/// The commands of a tool, and how its lines are read.
+/// The commands of a tool, and the rules for parsing its lines.
 pub struct Table<A: ?Sized + 'static> {
-    /// In the order of the list of commands.
+    /// The commands, grouped as in the help.
     pub groups: &'static [Group<A>],
-    /// The command that explains others: a whole line may follow it, too.
+    /// The help command. Redaction treats it specially, because a whole command line may follow it.
     pub help: &'static Command<A>,
-    /// How a word names a command.
+    /// The rule for matching a command's name.
     pub names: Names,
-    /// How arguments are laid out.
+    /// The layout of the arguments.
     pub layout: Layout,
 }
 
-/// A part of the list of commands.
+/// A section of the list of commands.
 pub struct Group<A: ?Sized + 'static> {
-    /// The line above its commands.
+    /// The section's heading.
     pub title: &'static str,
-    /// In the order of the list.
+    /// The section's commands, in order.
     pub commands: &'static [&'static Command<A>],
 }
 
-/// How a word names a command.
+/// The rule for matching a typed word to a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Names {
-    /// In full, or by a prefix that no other command has.
+    /// The full name, or a unique prefix.
     Prefix,
-    /// In full, or by one of these other names.
+    /// The full name, or one of these aliases, each paired with the name that it stands for.
     Exact(&'static [(&'static str, &'static str)]),
 }
 
-/// How arguments are laid out.
+/// The layout of a command's arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Layout {
-    /// In the order in which they are declared.
+    /// Positional arguments, in the order of their declarations.
     InOrder,
-    /// Each after its flag, in any order.
+    /// Arguments that each follow a flag, in any order.
     ByFlag,
 }
 
 impl<A: ?Sized> Command<A> {
-    /// The line that shows how it is typed.
+    /// Returns the command's syntax line.
     #[must_use]
     pub fn syntax(&self) -> String {
         let arguments = self.arguments.iter().map(Argument::syntax);
         [self.name.to_owned()].into_iter().chain(arguments).collect::<Vec<_>>().join(" ")
+    }
+
+    /// Returns the paragraphs of the description, each as one line.
+    pub(crate) fn paragraphs(&self) -> Vec<String> {
+        self.description.split("\n\n").map(|paragraph| paragraph.replace('\n', " ")).collect()
     }
 
     fn secret(&self) -> Option<&'static Argument> {
@@ -111,12 +118,12 @@ impl<A: ?Sized> Command<A> {
 }
 
 impl<A: ?Sized> Table<A> {
-    /// Every command, in the order of the list.
+    /// Iterates over all commands, in the order of the help.
     pub fn iter(&self) -> impl Iterator<Item = &'static Command<A>> + use<A> {
         self.groups.iter().flat_map(|group| group.commands.iter().copied())
     }
 
-    /// The syntax line of each command, and the first line of its summary: a table for manual pages.
+    /// Returns each command's syntax line and the first line of its summary, for manual pages.
     #[must_use]
     pub fn at_prompt(&self) -> Vec<(String, &'static str)> {
         self.iter()
@@ -124,19 +131,19 @@ impl<A: ?Sized> Table<A> {
             .collect()
     }
 
-    /// Reads the arguments of a command.
+    /// Parses a command's arguments, and builds its action.
     ///
     /// # Errors
     ///
-    /// If they are not what the command takes.
+    /// Fails if the arguments are invalid.
     pub fn read(&self, command: &Command<A>, arguments: &str) -> Result<Box<A>, Usage> {
         let given = Given::read(self.layout, command.arguments, arguments)?;
         let action = (command.build)(&given)?;
-        // A word that is wrong says more than one too many.
+        // Check for surplus words last, because an invalid value is the more useful error.
         given.surplus().map_or(Ok(action), |_| Err(Usage::TooMany))
     }
 
-    /// The users whom the arguments name by id.
+    /// Returns the user IDs in a command's arguments.
     pub(crate) fn user_ids(&self, command: &Command<A>, arguments: &str) -> Vec<protocol::user::UserId> {
         let Ok(given) = Given::read(self.layout, command.arguments, arguments) else { return Vec::new() };
         let lists =
@@ -148,8 +155,8 @@ impl<A: ?Sized> Table<A> {
     }
 }
 
-/// Splits a line into its first word and the rest; `None` if it is blank. Lines are split at blanks only: quotes and
-/// backslashes are ordinary characters.
+/// Splits a line into its first word and the rest, or returns `None` if it is blank. Only whitespace separates words;
+/// quotes and backslashes are ordinary characters.
 #[must_use]
 pub fn split(line: &str) -> Option<(&str, &str)> {
     let line = line.trim_ascii();
@@ -162,7 +169,7 @@ mod tests {
     use super::{Argument, Layout, Need, Table, Usage, split};
     use crate::{cmu, kmu};
 
-    fn refusal<A: ?Sized>(table: &Table<A>, line: &str) -> Option<Usage> {
+    fn usage_error<A: ?Sized>(table: &Table<A>, line: &str) -> Option<Usage> {
         let (word, arguments) = split(line).unwrap();
         table.read(table.find(word).unwrap(), arguments).map(|_| ()).err()
     }
@@ -171,13 +178,13 @@ mod tests {
         for command in table.iter() {
             let (name, example) = (command.name, command.example);
             assert_eq!(split(example).unwrap().0, name);
-            assert_eq!(refusal(table, example), None, "{example}");
+            assert_eq!(usage_error(table, example), None, "{example}");
             let flags = command.arguments.iter().filter(|argument| argument.flag.is_some()).count();
             let too_many = match table.layout {
                 Layout::InOrder => format!("{example} x y z v w"),
                 Layout::ByFlag => format!("{example} x"),
             };
-            assert!(refusal(table, &too_many).is_some(), "{too_many}");
+            assert!(usage_error(table, &too_many).is_some(), "{too_many}");
             assert!(table.layout == Layout::InOrder || flags == command.arguments.len(), "{name}");
             let all: Vec<&Argument> = command.arguments.iter().flat_map(Argument::choices).collect();
             for argument in &all {
@@ -188,38 +195,38 @@ mod tests {
                 (Layout::ByFlag, Some(flag)) => Usage::MissingFlag { what: argument.what, flag },
                 _ => Usage::Missing(argument.what),
             });
-            assert_eq!(refusal(table, name), missed, "{name}");
+            assert_eq!(usage_error(table, name), missed, "{name}");
         }
     }
 
     #[test]
-    fn every_command_reads_its_example_and_refuses_too_much_or_too_little() {
+    fn every_command_accepts_its_example_and_rejects_extra_or_missing_arguments() {
         check(cmu::COMMANDS);
         check(kmu::COMMANDS);
     }
 
     #[test]
-    fn lines_are_split_at_blanks_only() {
+    fn lines_are_split_at_whitespace_only() {
         assert_eq!(split("  a \t\"b c\\ "), Some(("a", " \t\"b c\\")));
         assert_eq!(split(" \t"), None);
     }
 
     #[test]
-    fn flags_that_are_unknown_or_given_twice_are_not_understood() {
+    fn unknown_and_repeated_flags_are_rejected() {
         for command in kmu::COMMANDS.iter() {
             let (_, arguments) = split(command.example).unwrap();
             for more in [" -nonsense", " x", if arguments.is_empty() { " y" } else { arguments }] {
                 let line = format!("{} {more}", command.example);
-                let refused = refusal(kmu::COMMANDS, &line).unwrap();
-                let is_named = match &refused {
+                let error = usage_error(kmu::COMMANDS, &line).unwrap();
+                let is_named = match &error {
                     Usage::Unknown(word) | Usage::Stray(word) | Usage::Repeated(word) => line.contains(word),
                     Usage::StrayAfter(flag) => command.secret().is_some() && flag.is_some(),
                     _ => false,
                 };
-                assert!(is_named, "{line}: {refused}");
+                assert!(is_named, "{line}: {error}");
             }
             let help = format!("{} -x -h", command.name);
-            assert_eq!(refusal(kmu::COMMANDS, &help), Some(Usage::Asked));
+            assert_eq!(usage_error(kmu::COMMANDS, &help), Some(Usage::Asked));
         }
     }
 }

@@ -1,105 +1,108 @@
-//! How much of each word of a line anybody may see, as it is read.
+//! Decides, word by word, how much of a line may be shown.
 
 use super::unknown::{is_like_secret, unknown};
 use super::walk::{Role, Walk};
 use super::{Argument, Command, Kind, Layout, Table};
 
-/// The words of a line that have been seen.
+/// A state machine that consumes the words of one line.
 pub(super) struct Reader<'t, A: ?Sized + 'static> {
     table: &'t Table<A>,
-    stage: Stage,
+    state: State,
 }
 
-enum Stage {
+enum State {
     /// The next word should name a command.
     Name,
     /// A command without a secret.
     Public,
-    /// A comment, with the arguments of the command with a secret that its last word may abbreviate.
+    /// A comment. If its last word may abbreviate a command with a secret, these are that command's arguments.
     Comment(Option<&'static [Argument]>),
-    /// A command with a secret, or a misspelt one.
+    /// A command with a secret, or a misspelled command.
     Secret(Walk),
-    /// No command, and not like one with a secret: its words are shown up to a flag for a password.
+    /// An unknown command that resembles none with a secret. Its words are shown up to a password flag.
     Unknown {
-        /// Whether that flag was among the words.
+        /// Whether a password flag has been seen.
         is_secret: bool,
     },
 }
 
 impl<'t, A: ?Sized> Reader<'t, A> {
     pub(super) fn new(table: &'t Table<A>) -> Self {
-        Self { table, stage: Stage::Name }
+        Self { table, state: State::Name }
     }
 
-    /// Takes the next word, and returns how many of its characters may be shown.
+    /// Consumes the next word, and returns how many of its characters may be shown.
     pub(super) fn shown(&mut self, word: &str) -> usize {
         let all = word.chars().count();
-        match &mut self.stage {
+        match &mut self.state {
             _ if word.is_empty() => 0,
-            Stage::Name if word.starts_with('#') => {
-                self.stage = self.in_comment(word);
+            State::Name if word.starts_with('#') => {
+                self.state = self.in_comment(word);
                 all
             }
-            Stage::Comment(Some(arguments)) if is_first_argument(self.table.layout, word) => {
-                self.stage = Stage::Secret(Walk::new(self.table.layout, arguments));
+            State::Comment(Some(arguments)) if is_first_argument(self.table.layout, word) => {
+                self.state = State::Secret(Walk::new(self.table.layout, arguments));
                 self.shown(word)
             }
-            Stage::Comment(_) => {
-                self.stage = self.in_comment(word);
+            State::Comment(_) => {
+                self.state = self.in_comment(word);
                 all
             }
-            Stage::Name => {
-                self.stage = self.named(word);
+            State::Name => {
+                self.state = self.after_name(word);
                 all
             }
-            Stage::Public => {
+            State::Public => {
                 if let Some(command) = self.secret_within(word) {
-                    self.stage = Stage::Secret(Walk::new(self.table.layout, command.arguments));
+                    self.state = State::Secret(Walk::new(self.table.layout, command.arguments));
                 }
                 all
             }
-            Stage::Unknown { is_secret } => unknown(is_secret, word).unwrap_or(all),
-            Stage::Secret(walk) => match self.table.layout {
+            State::Unknown { is_secret } => unknown(is_secret, word).unwrap_or(all),
+            State::Secret(walk) => match self.table.layout {
                 Layout::InOrder => in_order(walk, word).unwrap_or(all),
                 Layout::ByFlag => by_flag(walk, word).unwrap_or(all),
             },
         }
     }
 
-    /// A misspelt command is treated as one that takes a password. Where passwords have a flag, that is only necessary
-    /// if it looks like one: its password may stand anywhere.
-    fn named(&self, word: &str) -> Stage {
-        // It may end another command than the last one of the line.
+    /// Returns the state after a command's name.
+    ///
+    /// To be safe, a misspelled command is assumed to take a password. If passwords have a flag, that is only necessary
+    /// when the name resembles a command with a password.
+    fn after_name(&self, word: &str) -> State {
+        // The name may be followed by a separator such as `;`.
         let name = word.trim_end_matches(ends_name);
         let command = match self.table.find(word).or_else(|_| self.table.find(name)) {
-            Ok(command) if std::ptr::eq(command, self.table.help) => return Stage::Name,
+            Ok(command) if std::ptr::eq(command, self.table.help) => return State::Name,
             Ok(command) => Some(command),
             Err(_) if self.table.layout == Layout::ByFlag && !is_like_secret(word) => {
-                return Stage::Unknown { is_secret: false };
+                return State::Unknown { is_secret: false };
             }
             Err(_) => self.table.iter().find(|command| command.secret().is_some()),
         };
         match command.filter(|command| command.secret().is_some()) {
-            Some(command) => Stage::Secret(Walk::new(self.table.layout, command.arguments)),
-            None => Stage::Public,
+            Some(command) => State::Secret(Walk::new(self.table.layout, command.arguments)),
+            None => State::Public,
         }
     }
 
-    /// A comment is shown, but it may be a command that was commented out. An abbreviation such as `login` is also an
-    /// ordinary word, so the next word decides.
-    fn in_comment(&self, word: &str) -> Stage {
+    /// Returns the state after a word in a comment, which may be a commented-out command. An abbreviation such as
+    /// `login` is also an ordinary word, so the next word decides.
+    fn in_comment(&self, word: &str) -> State {
         match self.secret_within(word) {
             Some(command) if word.to_lowercase().ends_with(&command.name.to_lowercase()) => {
-                Stage::Secret(Walk::new(self.table.layout, command.arguments))
+                State::Secret(Walk::new(self.table.layout, command.arguments))
             }
-            command => Stage::Comment(command.map(|command| command.arguments)),
+            command => State::Comment(command.map(|command| command.arguments)),
         }
     }
 
-    /// The command with a secret that a word behind another command names. Somebody may have joined lines with `;` or `&&`.
+    /// Returns the command with a secret that a word names in the middle of a line, as when commands are joined by `;`
+    /// or `&&`.
     fn secret_within(&self, word: &str) -> Option<&'static Command<A>> {
         let name = word.trim_end_matches(ends_name).rsplit(ends_name).next()?;
-        // Shorter words are values: no abbreviation that is in use is shorter than `login`.
+        // No abbreviation in use is shorter than `login`, so shorter words are values.
         let begins = |command: &&Command<A>| {
             name.len() >= 5
                 && command.name.get(..name.len()).is_some_and(|start| start.eq_ignore_ascii_case(name))
@@ -108,10 +111,10 @@ impl<'t, A: ?Sized> Reader<'t, A> {
     }
 
     /// Whether the next word is a password.
-    pub(super) fn awaits_secret(&self) -> bool {
-        match &self.stage {
-            Stage::Name | Stage::Public | Stage::Comment(_) | Stage::Unknown { .. } => false,
-            Stage::Secret(walk) => walk.open.is_some_and(|argument| argument.kind.is_secret()),
+    pub(super) fn expects_secret(&self) -> bool {
+        match &self.state {
+            State::Name | State::Public | State::Comment(_) | State::Unknown { .. } => false,
+            State::Secret(walk) => walk.open.is_some_and(|argument| argument.kind.is_secret()),
         }
     }
 }
@@ -124,13 +127,15 @@ fn is_first_argument(layout: Layout, word: &str) -> bool {
     }
 }
 
-/// Whether this letter is in no command's name, so that a name ends before it.
-fn ends_name(letter: char) -> bool {
-    !letter.is_ascii_alphanumeric() && letter != '_'
+/// Returns whether this character cannot be part of a command's name.
+fn ends_name(character: char) -> bool {
+    !character.is_ascii_alphanumeric() && character != '_'
 }
 
-/// How much of a word to show; `None` is all. From the password on, everything is hidden that could be part of it. A
-/// user type that is missing moves it one word forward.
+/// Returns how many characters of a positional argument to show, or `None` for all.
+///
+/// From the password on, everything that could be part of it is hidden. If the user type is missing, the password comes
+/// one word earlier.
 fn in_order(walk: &mut Walk, word: &str) -> Option<usize> {
     walk.pass_over_unless_fits(word);
     let role = walk.take(word);
@@ -138,15 +143,15 @@ fn in_order(walk: &mut Walk, word: &str) -> Option<usize> {
         _ if walk.has_secret_ahead() => None,
         Role::Flag(_) => None,
         Role::Value(argument) if argument.flag.is_some() => None,
-        Role::Value(argument) if argument.kind.is_secret() => Some(alike(argument.instead, word)),
-        Role::Value(_) | Role::Stray => Some(alike(walk.arguments, word)),
+        Role::Value(argument) if argument.kind.is_secret() => Some(flag_prefix_len(argument.instead, word)),
+        Role::Value(_) | Role::Stray => Some(flag_prefix_len(walk.arguments, word)),
     }
 }
 
-/// How much of a word to show; `None` is all. Only flags, and values of flags that take no secret, are shown.
+/// Returns how many characters of a word to show, or `None` for all. Only flags and non-secret values are shown.
 fn by_flag(walk: &mut Walk, word: &str) -> Option<usize> {
     let is_flag = word.starts_with('-');
-    // The value is missing, and the word after this flag may be the password.
+    // The previous flag's value is missing, and this flag may be followed by the password.
     if is_flag && walk.open.is_some_and(|argument| !argument.kind.is_secret()) {
         walk.open = None;
     }
@@ -161,8 +166,8 @@ fn by_flag(walk: &mut Walk, word: &str) -> Option<usize> {
     }
 }
 
-/// How many characters the word shares with the beginning of a flag.
-fn alike(arguments: &[Argument], word: &str) -> usize {
+/// Returns the length of the longest prefix that the word shares with a flag.
+fn flag_prefix_len(arguments: &[Argument], word: &str) -> usize {
     let common =
         |flag: &str| word.chars().zip(flag.chars()).take_while(|(left, right)| left == right).count();
     arguments.iter().filter_map(|argument| argument.flag).map(common).max().unwrap_or_default()

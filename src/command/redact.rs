@@ -1,51 +1,53 @@
-//! Redaction: the characters of a line that nobody may see, the lines that come back, and those that may go to a file.
+//! Keeps passwords out of the echo, the session's history and the history file.
 
-use super::reader::Reader;
+use super::redactor::Reader;
 use super::{Argument, Command, Given, Kind, Layout, PROMPTED, Table, split};
 
 impl<A: ?Sized> Table<A> {
-    /// Shows a line with a `*` for each character that may belong to a password, even in a line that is wrong.
+    /// Replaces each character that may belong to a password with `*`, even if the line is invalid.
     ///
-    /// The result has as many characters as the line, and a line can be shown as it is typed: what is shown of its
-    /// beginning does not change. The part of a hidden word that could become a flag is shown.
+    /// The result has as many characters as the line, and its beginning does not change when more is typed, so a
+    /// terminal can echo as the user types. A prefix of a hidden word that could still become a flag is shown.
     #[must_use]
     pub fn redact(&self, line: &str) -> String {
         let mut redacted = String::with_capacity(line.len());
-        let mut reader = Reader::new(self);
+        let mut redactor = Reader::new(self);
         for word in line.split_inclusive(|at: char| at.is_ascii_whitespace()) {
             let text = word.trim_end_matches(|at: char| at.is_ascii_whitespace());
-            let shown = reader.shown(text);
-            redacted
-                .extend(text.chars().enumerate().map(|(at, letter)| if at < shown { letter } else { '*' }));
+            let shown = redactor.shown(text);
+            redacted.extend(
+                text.chars().enumerate().map(|(at, character)| if at < shown { character } else { '*' }),
+            );
             redacted.push_str(word.get(text.len()..).unwrap_or_default());
         }
         redacted
     }
 
-    /// The line that arrow-up brings back: it asks for the password. With `*` instead, Enter would send those as the
-    /// password, and five wrong passwords lock the user.
+    /// Returns the line's history entry, in which `-hpswd` replaces the password. If the entry kept the `*` characters,
+    /// Enter would send them as the password, and five wrong passwords lock the user.
     #[must_use]
     pub fn recall(&self, line: &str) -> String {
-        let mut reader = Reader::new(self);
-        let (mut kept, mut place) = (Vec::new(), None);
+        let mut redactor = Reader::new(self);
+        let (mut kept, mut position) = (Vec::new(), None);
         for word in line.split_ascii_whitespace() {
-            let is_whole = reader.shown(word) == word.chars().count();
-            // Its flag goes with the password, or the next word would be taken for one.
-            if is_whole && !reader.awaits_secret() {
+            let is_whole = redactor.shown(word) == word.chars().count();
+            // Drop the password's flag too, or the next word would be taken for the password.
+            if is_whole && !redactor.expects_secret() {
                 kept.push(word);
             } else {
-                place.get_or_insert(kept.len());
+                position.get_or_insert(kept.len());
             }
         }
-        let Some(place) = place else { return line.to_owned() };
+        let Some(position) = position else { return line.to_owned() };
         if !kept.contains(&PROMPTED) {
             let end = kept.len();
-            kept.insert(if self.layout == Layout::InOrder { place } else { end }, PROMPTED);
+            kept.insert(if self.layout == Layout::InOrder { position } else { end }, PROMPTED);
         }
         kept.join(" ")
     }
 
-    /// Whether the line may be kept in a file: a command with correct arguments, none of which can be a password.
+    /// Returns whether the line may be saved in a file. It must be a valid command, none of whose arguments can be a
+    /// password.
     #[must_use]
     pub fn is_public(&self, line: &str) -> bool {
         let Some((word, arguments)) = split(line) else { return false };
@@ -57,15 +59,17 @@ impl<A: ?Sized> Table<A> {
             && !line.contains(char::is_control)
     }
 
-    /// Whether no argument can be a password in the wrong place. Where order counts, the word after `-env` or `-2fa` may be
-    /// a mistyped one, so nothing may follow the flag that asks for it. A word for a command has to name one.
+    /// Returns whether no argument can be a misplaced password.
+    ///
+    /// With positional arguments, the word after `-env` or `-2fa` may be one, so the line must end in `-hpswd`. The
+    /// argument of `help` must name a command.
     fn has_no_stray_secret(&self, command: &Command<A>, arguments: &str) -> bool {
         let Ok(given) = Given::read(self.layout, command.arguments, arguments) else { return false };
-        let is_no_name =
+        let is_not_a_command =
             |(argument, word): (&Argument, &str)| argument.kind == Kind::Command && self.find(word).is_err();
         let ends_with_prompt = arguments.split_ascii_whitespace().last() == Some(PROMPTED);
         let may_follow = self.layout == Layout::ByFlag || command.secret().is_none();
-        !given.values().any(is_no_name) && (may_follow || ends_with_prompt)
+        !given.values().any(is_not_a_command) && (may_follow || ends_with_prompt)
     }
 }
 
@@ -121,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recalled_line_asks_for_the_password() {
+    fn a_recalled_line_prompts_for_the_password() {
         assert_eq!(COMMANDS.recall("loginHSM CO admin co12345"), "loginHSM CO admin -hpswd");
         assert_eq!(COMMANDS.recall("loginHSM CO admin -hpswd"), "loginHSM CO admin -hpswd");
         assert_eq!(COMMANDS.recall("createUser  CU alice two words"), "createUser CU alice -hpswd");
@@ -193,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recalled_line_with_flags_asks_for_the_password() {
+    fn a_recalled_line_with_flags_prompts_for_the_password() {
         assert_eq!(
             kmu::COMMANDS.recall("loginHSM -u CU -p crypto12 -s alice"),
             "loginHSM -u CU -s alice -hpswd"
@@ -216,15 +220,15 @@ mod tests {
 
     const CANARY: &str = "Zq7xWvJ9";
 
-    /// Arguments with a password wherever one may be, in right lines and in wrong ones.
+    /// Generates valid and invalid argument lists, with a password in every position where one may occur.
     fn with_secret(layout: Layout, arguments: &[Argument]) -> Vec<String> {
-        let given: Vec<String> = arguments.iter().map(given).collect();
+        let words: Vec<String> = arguments.iter().map(sample).collect();
         let mut lines = Vec::new();
         for (at, argument) in arguments.iter().enumerate() {
-            let (before, after) = (given[..at].join(" "), given[at + 1..].join(" "));
-            let (this, flag) = (&given[at], argument.flag.unwrap_or_default());
+            let (before, after) = (words[..at].join(" "), words[at + 1..].join(" "));
+            let (this, flag) = (&words[at], argument.flag.unwrap_or_default());
             match (layout, argument.kind) {
-                // Nothing else can be seen to be missing.
+                // The user type is the only argument whose absence can be detected.
                 (Layout::InOrder, Kind::UserType) => lines.push(after),
                 (Layout::InOrder, _) => lines.push(format!("{before} {this}")),
                 (Layout::ByFlag, _) => {
@@ -236,17 +240,17 @@ mod tests {
         lines
     }
 
-    fn given(argument: &Argument) -> String {
+    fn sample(argument: &Argument) -> String {
         let value = match argument.kind {
             Kind::UserType => "CO".to_owned(),
-            // With a dash: it looks like a flag.
+            // The dash makes the password look like a flag.
             Kind::Password => format!("-{CANARY} {CANARY}"),
             _ => "word".to_owned(),
         };
         argument.flag.map_or(value.clone(), |flag| format!("{flag} {value}"))
     }
 
-    fn must_hide<A: ?Sized>(table: &Table<A>, line: &str) {
+    fn assert_hidden<A: ?Sized>(table: &Table<A>, line: &str) {
         let (redacted, recalled) = (table.redact(line), table.recall(line));
         assert!(!redacted.contains(CANARY) && !recalled.contains(CANARY), "{redacted}, {recalled}");
         assert!(!table.is_public(line), "{line}");
@@ -261,7 +265,7 @@ mod tests {
             assert_eq!(lines.is_empty(), command.secret().is_none(), "{}", command.name);
             for line in lines {
                 let names = [command.name, "nonsense", "help nonsense", &format!("help {}", command.name)];
-                names.iter().for_each(|name| must_hide(table, &format!("{name} {line}")));
+                names.iter().for_each(|name| assert_hidden(table, &format!("{name} {line}")));
             }
         }
     }

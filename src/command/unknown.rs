@@ -1,12 +1,12 @@
-//! The part that may be shown of a line that names no command.
+//! Redaction of a line whose command is unknown.
 
 use std::mem;
 
 use super::PROMPTED;
 use super::lookup::LONGEST;
 
-/// Whether a name may be meant for a command with a password, of this tool or of the console, where passwords have no
-/// flag.
+/// Returns whether a name may be intended as a command with a password. That includes the console's commands, whose
+/// passwords have no flag.
 pub(crate) fn is_like_secret(name: &str) -> bool {
     if name.len() > LONGEST {
         return true;
@@ -18,12 +18,13 @@ pub(crate) fn is_like_secret(name: &str) -> bool {
         || whole.iter().any(|whole| strsim::damerau_levenshtein(&name, whole) <= 2)
 }
 
-/// How much of a word to show; `None` is all. What is attached to a flag for a password is hidden, and all that follows.
+/// Returns how many characters of a word to show, or `None` for all. Everything after a password flag is hidden,
+/// including text attached to it.
 pub(super) fn unknown(is_secret: &mut bool, word: &str) -> Option<usize> {
     let flag = SECRET_FLAGS.iter().find(|flag| word.to_lowercase().starts_with(**flag));
     let was_secret = mem::replace(is_secret, *is_secret || flag.is_some());
     if was_secret { Some(0) } else { flag.map(|flag| flag.len()) }
 }
 
-/// As they begin, in lower case.
+/// The lowercase prefixes of password flags.
 const SECRET_FLAGS: [&str; 3] = ["-p", "--p", PROMPTED];

@@ -1,12 +1,12 @@
-//! A walk along a line, which tells the argument of each word, and those that could come next.
+//! Steps through the words of a line, assigning each to an argument and tracking which arguments may follow.
 
 use super::{Argument, Kind, Layout, Need};
 
-/// The words of a line that have been read so far.
+/// The parser's state after the words consumed so far.
 pub(super) struct Walk {
     layout: Layout,
     pub(super) arguments: &'static [Argument],
-    /// The arguments that could still come; where order does not count, all.
+    /// The arguments that may still follow. If their order is free, that is all of them.
     rest: &'static [Argument],
     /// The argument whose flag was the last word, and whose value comes next.
     pub(super) open: Option<&'static Argument>,
@@ -26,7 +26,7 @@ pub(super) enum Role {
 pub(super) enum Next {
     /// The value of this argument.
     Value(&'static Argument),
-    /// The first of these, or where order does not count any of them.
+    /// The first of these arguments or, if their order is free, any of them.
     Arguments(Vec<&'static Argument>),
 }
 
@@ -35,19 +35,21 @@ impl Walk {
         Self { layout, arguments, rest: arguments, open: None, given: Vec::new() }
     }
 
+    /// Consumes the next word, and returns its role.
     pub(super) fn take(&mut self, word: &str) -> Role {
         if let Some(argument) = self.open.take() {
-            // Not a value that was forgotten, such as the file in `-out -wk`. A password may look like a flag.
-            let is_forgotten = self.layout == Layout::ByFlag
+            // A flag in place of a value, as in `-out -wk`, means that the value was omitted. A password, however, may
+            // look like a flag.
+            let is_omitted = self.layout == Layout::ByFlag
                 && !argument.kind.is_secret()
-                && matches!(flagged(self.arguments, word), Role::Flag(_));
-            if !is_forgotten {
+                && matches!(find_flag(self.arguments, word), Role::Flag(_));
+            if !is_omitted {
                 return Role::Value(argument);
             }
         }
         let role = match self.layout {
             Layout::InOrder => self.take_in_order(word),
-            Layout::ByFlag => flagged(self.arguments, word),
+            Layout::ByFlag => find_flag(self.arguments, word),
         };
         match role {
             Role::Flag(argument) => {
@@ -60,11 +62,11 @@ impl Walk {
         role
     }
 
-    /// Passes over a flag that is left out.
+    /// Assigns a word to the next positional argument, skipping omitted flags.
     fn take_in_order(&mut self, word: &str) -> Role {
         while let Some((argument, rest)) = self.rest.split_first() {
             self.rest = rest;
-            match (flagged(std::slice::from_ref(argument), word), argument.flag) {
+            match (find_flag(std::slice::from_ref(argument), word), argument.flag) {
                 (Role::Flag(argument), _) => return Role::Flag(argument),
                 (_, None) => return Role::Value(argument),
                 (_, Some(_)) => {}
@@ -86,12 +88,12 @@ impl Walk {
         }
     }
 
-    /// Whether an argument is given, or another in its place.
+    /// Returns whether an argument or one of its alternatives has been given.
     fn has(&self, argument: &'static Argument) -> bool {
         argument.choices().any(|choice| self.given.iter().any(|given| given.is(choice)))
     }
 
-    /// Leaves the next argument out if the word cannot be meant as its value.
+    /// Skips the next argument if the word cannot be its value.
     pub(super) fn pass_over_unless_fits(&mut self, word: &str) {
         if let (None, Some((argument, rest))) = (self.open, self.rest.split_first())
             && argument.flag.is_none()
@@ -101,14 +103,14 @@ impl Walk {
         }
     }
 
-    /// Whether a secret could still come.
+    /// Returns whether a secret may still follow.
     pub(super) fn has_secret_ahead(&self) -> bool {
         self.rest.iter().any(|argument| argument.kind.is_secret())
     }
 }
 
-/// The argument, or its alternative, that has this flag.
-fn flagged(arguments: &'static [Argument], word: &str) -> Role {
+/// Looks up a flag among the arguments and their alternatives.
+fn find_flag(arguments: &'static [Argument], word: &str) -> Role {
     let mut choices = arguments.iter().flat_map(Argument::choices);
     choices.find(|choice| choice.flag == Some(word)).map_or(Role::Stray, Role::Flag)
 }
@@ -127,7 +129,7 @@ mod tests {
 
     const FD: Argument = Argument::flag("-fd", "N", Kind::Number, "");
 
-    /// The argument of each word, with an `=` before a value and a `?` for none.
+    /// Describes the role of each word, with `=` before a value and `?` for a stray word.
     fn walked(layout: Layout, line: &str) -> (String, Walk) {
         let mut walk = Walk::new(layout, LIST);
         let roles = line.split_ascii_whitespace().map(|word| match walk.take(word) {
@@ -139,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flag_that_is_left_out_is_passed_over() {
+    fn an_omitted_flag_is_skipped() {
         for (line, expected) in [
             ("-k 7 secret server 0", "-k =key =password server =number"),
             ("7 secret server 0", "=key =password server =number"),

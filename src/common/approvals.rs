@@ -1,46 +1,46 @@
-//! How far the approvals are that an operation lacks.
+//! Describes the progress of the quorum approvals that an operation still needs.
 
 use protocol::key::KeyHandle;
 use protocol::quorum::{Service, TokenAbout, TokenRow};
 
-/// A token that a session got, with the file to sign.
+/// A token that this session has obtained, and the file to sign.
 pub(crate) type GotToken = (TokenAbout, String);
 
-/// The approvals of an operation that was refused without them.
+/// The approval status of an operation that was rejected for lack of approvals.
 pub(crate) struct Approvals<'a> {
     count: usize,
     required: u8,
-    /// The file that others have to sign; `None` if there is no token yet.
+    /// The file that the approvers have to sign, or `None` if there is no token yet.
     file: Option<&'a str>,
 }
 
 impl<'a> Approvals<'a> {
-    /// The approvals of the session's own token for this service and key. `tokens` are all that the HSM holds: those of
-    /// other sessions do not count, not even of the same user.
+    /// Returns the status of this session's token for a service and key. `tokens` are all tokens on the HSM; those of
+    /// other sessions do not count, even if they belong to the same user.
     pub(crate) fn of_token(
         tokens: &[TokenRow],
-        got: &'a [GotToken],
+        issued: &'a [GotToken],
         (service, key): (Service, KeyHandle),
     ) -> Option<Self> {
         tokens.iter().filter(|token| token.validity > 0).find_map(|token| {
-            let (_, file) = got.iter().rev().find(|(about, _)| *about == token.about)?;
+            let (_, file) = issued.iter().rev().find(|(about, _)| *about == token.about)?;
             let is_for_this = (token.about.service, token.about.key) == (service, key);
             let (count, required) = (token.approvers.len(), token.required);
             is_for_this.then_some(Self { count, required, file: Some(file) })
         })
     }
 
-    /// None yet, of so many.
+    /// Returns the status of an operation that has no token yet.
     pub(crate) fn none_of(required: u8) -> Self {
         Self { count: 0, required, file: None }
     }
 
-    /// Whether there are too few.
+    /// Returns whether more approvals are needed.
     pub(crate) fn are_missing(&self) -> bool {
         self.count < usize::from(self.required)
     }
 
-    /// How many there are, and what comes next, by the tool's lines that get a token and hand in signatures.
+    /// Describes the status and the next step, given the tool's commands for getting a token and submitting signatures.
     pub(crate) fn advice(&self, get_token: &str, approve_token: &str) -> String {
         let Self { count, required, file } = self;
         let next = match file {
@@ -63,16 +63,19 @@ mod tests {
     }
 
     #[test]
-    fn only_a_valid_token_of_this_session_for_this_counts() {
+    fn only_a_valid_matching_token_of_this_session_counts() {
         let (wanted, other) = (Service::UserManagement, Service::MiscCo);
         let hsm = [token(1, other, 9), token(2, wanted, 0), token(3, wanted, 9), token(4, wanted, 9)];
-        let got = |ids: &[u32]| -> Vec<_> {
+        let issued = |ids: &[u32]| -> Vec<_> {
             let own = hsm.iter().filter(|token| ids.contains(&token.about.id));
             own.map(|token| (token.about.clone(), format!("{}.token", token.about.id))).collect()
         };
         let advice = |ids: &[u32]| {
-            let got = got(ids);
-            Some(Approvals::of_token(&hsm, &got, (wanted, KeyHandle(0)))?.advice("getToken", "approveToken"))
+            let issued = issued(ids);
+            Some(
+                Approvals::of_token(&hsm, &issued, (wanted, KeyHandle(0)))?
+                    .advice("getToken", "approveToken"),
+            )
         };
         assert_eq!(advice(&[1, 2]), None);
         let signed =

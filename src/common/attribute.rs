@@ -1,9 +1,9 @@
-//! Attributes of keys as both consoles print them.
+//! Formats key attributes as both old tools print them.
 
 use protocol::attribute::{Attribute, Attributes, Value};
 use protocol::key::Curve;
 
-/// The value of an attribute. For the size of an EC key, the original has OpenSSL's number of the curve.
+/// Returns the value to print for an attribute. As the size of an EC key, AWS's tools show OpenSSL's NID of its curve.
 pub(crate) fn printed(attributes: &Attributes, attribute: Attribute) -> Option<Value> {
     let curve = attributes.curve().filter(|_| attribute == Attribute::ModulusBits);
     curve.map(|curve| Value::Number(openssl_number(curve))).or_else(|| attributes.value(attribute))
@@ -21,7 +21,7 @@ fn openssl_number(curve: Curve) -> u32 {
     }
 }
 
-/// Broken into lines of the length that the original uses for a modulus.
+/// Wraps digits at the line length that AWS's tools use for a modulus.
 pub(crate) fn in_lines(digits: &str) -> String {
     let characters: Vec<char> = digits.chars().collect();
     let lines: Vec<String> = characters.chunks(80).map(|line| line.iter().collect()).collect();

@@ -1,9 +1,9 @@
-//! The certificates that `getCert` can ask for.
+//! The certificate type argument of `getCert`.
 
 use crate::command::{Argument, Given, Usage};
 use protocol::certificate::CertificateKind;
 
-/// Reads the number of a certificate.
+/// Parses a certificate type by its number.
 pub(crate) fn certificate_kind(given: &Given<'_>, argument: &Argument) -> Result<CertificateKind, Usage> {
     let word = given.word(argument)?;
     let kind = word.parse().ok().and_then(CertificateKind::of_number);

@@ -1,18 +1,18 @@
-//! An HSM's report about itself. Label, model and device numbers are those of the original hardware.
+//! Formats the output of `getHSMInfo`. The label, model and device numbers are those of AWS's hardware.
 
 use crate::foreign::shown;
 use protocol::ClusterType;
 use protocol::device::HsmDescription;
 
-/// The lines of one HSM below a title that names it.
-pub(crate) fn hsm_info(place: &str, hsm: &HsmDescription, cluster_type: ClusterType) -> String {
+/// Formats one HSM's information, under a title that contains `name`.
+pub(crate) fn hsm_info(name: &str, hsm: &HsmDescription, cluster_type: ClusterType) -> String {
     let fields = |fields: &[(&str, &str)]| -> String {
         fields.iter().map(|(label, value)| format!("\t{label:<21}:{value}\n")).collect()
     };
     let (total, free) = (hsm.total_public_memory.to_string(), hsm.free_public_memory.to_string());
     let (major, minor) = (hsm.firmware.0.to_string(), format!("{:02}", hsm.firmware.1));
     [
-        format!("\t\t*** {place} HSM Info ***\n"),
+        format!("\t\t*** {name} HSM Info ***\n"),
         fields(&[("Label", "cavium"), ("Model", cluster_type.model())]),
         fields(&[
             ("Serial Number", &shown(&hsm.serial_number)),

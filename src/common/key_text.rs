@@ -1,10 +1,10 @@
-//! Labels and ids of keys.
+//! The length limit on the labels and IDs of keys.
 
 use protocol::key::MAX_TEXT;
 
-/// Explains why HSMs refuse this label or id: they say the same of all invalid input.
+/// Returns an explanation if this label or ID is too long. The HSMs report only that the input is invalid.
 pub(crate) fn too_long(text: &str) -> Option<String> {
     let length = text.len();
     let is_too_long = length > MAX_TEXT;
-    is_too_long.then(|| format!("The label or id of a key has {MAX_TEXT} bytes at most, not {length}."))
+    is_too_long.then(|| format!("The label or ID of a key has at most {MAX_TEXT} bytes, not {length}."))
 }

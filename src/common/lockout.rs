@@ -1,13 +1,13 @@
-//! Advice after a refused login: how many tries are left, and who unlocks.
+//! Advice after a rejected login: how many attempts remain, and who can unlock the user.
 //!
-//! No HSM says more for it than `listUsers` shows to anyone, as the original does: the failed logins of each user. Whoever
-//! guesses the password of another learns nothing new, and gets no more tries. The user learns in time to stop.
+//! The advice uses only the count of failed logins, which `listUsers` shows to anyone, as it does on AWS's HSMs. An
+//! attacker learns nothing new and gets no extra attempts, while the user learns in time to stop.
 
 use crate::foreign::shown;
 use protocol::user::{LOCKOUT, UserRow, UserType};
 
-/// The line about a user whose login these HSMs refused, by the users that each of them has. `console` says where a CO
-/// types the command that unlocks. `None` if no HSM has the user.
+/// Returns advice for a user whose login was rejected, given each HSM's users, or `None` if no HSM has the user.
+/// `console` names the tool in which a CO runs the unlock command.
 pub(crate) fn after_login(
     hsms: &[Vec<UserRow>],
     user_type: UserType,
@@ -17,23 +17,25 @@ pub(crate) fn after_login(
     let (users, user) = nearest_to_lockout(hsms, user_type, name)?;
     let who = format!("{user_type} {}", shown(&user.name));
     Some(tries_left(user, &who).unwrap_or_else(|| {
-        let how = unlocking(users, user, &who, console);
+        let how = unlock_advice(users, user, &who, console);
         format!("{who} is locked out; {how}")
     }))
 }
 
-/// The user where most logins failed. Each HSM counts for itself, and the one that locks first ends the logins on all.
+/// Returns the user's entry on the HSM with the most failed logins. Each HSM counts separately, and the first lockout
+/// prevents logins to the cluster.
 pub(crate) fn nearest_to_lockout<'a>(
     hsms: &'a [Vec<UserRow>],
     user_type: UserType,
     name: &str,
 ) -> Option<(&'a [UserRow], &'a UserRow)> {
-    let is_meant = |user: &&UserRow| user.user_type == user_type && user.name.eq_ignore_ascii_case(name);
-    let found = hsms.iter().filter_map(|users| Some((users.as_slice(), users.iter().find(is_meant)?)));
+    let matches = |user: &&UserRow| user.user_type == user_type && user.name.eq_ignore_ascii_case(name);
+    let found = hsms.iter().filter_map(|users| Some((users.as_slice(), users.iter().find(matches)?)));
     found.max_by_key(|(_, user)| user.login_failures)
 }
 
-/// How often a user may still be wrong; `None` if the user is locked out. `who` is the user's name for the reader.
+/// Describes the remaining login attempts, or returns `None` if the user is locked out. `who` is the user's display
+/// name.
 pub(crate) fn tries_left(user: &UserRow, who: &str) -> Option<String> {
     match LOCKOUT.saturating_sub(user.login_failures) {
         0 => None,
@@ -42,13 +44,13 @@ pub(crate) fn tries_left(user: &UserRow, who: &str) -> Option<String> {
     }
 }
 
-fn unlocking(users: &[UserRow], user: &UserRow, who: &str, console: &str) -> String {
+fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, console: &str) -> String {
     let is_officer = |other: &&UserRow| other.user_type == UserType::Co && other.login_failures < LOCKOUT;
-    // The password of the AU is nobody's to change.
+    // No CO can change the AU's password.
     if user.user_type != UserType::Au && users.iter().any(|other| is_officer(&other)) {
         return format!("a CO unlocks{console}: changePswd {who} -hpswd");
     }
-    format!("the owner of each HSM unlocks: hsmd unlock <HSM's folder> {who}")
+    format!("the owner of each HSM unlocks: hsmd unlock <HSM's directory> {who}")
 }
 
 #[cfg(test)]
@@ -76,15 +78,16 @@ mod tests {
     }
 
     #[test]
-    fn whoever_no_officer_can_unlock_needs_the_owner() {
+    fn the_owner_unlocks_a_user_if_no_officer_can() {
         let locked = |user_type, officer_failures| {
             let users = vec![user(UserType::Co, "admin", officer_failures), user(user_type, "x", LOCKOUT)];
             after_login(&[users], user_type, "x", " in cloudhsm_mgmt_util").unwrap()
         };
-        let by_owner = "CO x is locked out; the owner of each HSM unlocks: hsmd unlock <HSM's folder> CO x";
+        let by_owner =
+            "CO x is locked out; the owner of each HSM unlocks: hsmd unlock <HSM's directory> CO x";
         let by_officer = "CO x is locked out; a CO unlocks in cloudhsm_mgmt_util: changePswd CO x -hpswd";
         assert_eq!(locked(UserType::Co, LOCKOUT), by_owner);
         assert_eq!(locked(UserType::Co, LOCKOUT - 1), by_officer);
-        assert!(locked(UserType::Au, 0).ends_with("hsmd unlock <HSM's folder> AU x"));
+        assert!(locked(UserType::Au, 0).ends_with("hsmd unlock <HSM's directory> AU x"));
     }
 }

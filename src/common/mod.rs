@@ -1,4 +1,4 @@
-//! Parts that the commands of both tools have in common.
+//! Code that the commands of `cloudhsm_mgmt_util` and `key_mgmt_util` share.
 
 mod approvals;
 mod attribute;

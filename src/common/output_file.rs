@@ -1,14 +1,14 @@
-//! A file for a command's output, instead of the console.
+//! A file that receives a command's output instead of the console.
 
 use crate::command::{Argument, Given, Usage};
 use files::{Readers, Unreadable, write};
 
-/// The path. The file's previous content is lost without a question, as in the original.
+/// The path of an output file. As in AWS's tools, an existing file is overwritten without a prompt.
 pub(crate) struct OutputFile {
     path: String,
 }
 
-/// Why the output could not be written.
+/// An error in writing an output file.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot write {path}: {reason}")]
 pub(crate) struct Unwritable {
@@ -17,7 +17,7 @@ pub(crate) struct Unwritable {
 }
 
 impl OutputFile {
-    /// Reads the argument that names the file.
+    /// Parses the argument that names the file.
     pub(crate) fn parse(given: &Given<'_>, argument: &Argument) -> Result<Self, Usage> {
         given.text(argument).map(|path| Self { path })
     }

@@ -1,6 +1,6 @@
-//! The reasons of failures in short.
+//! Shortens error messages for summaries.
 
-/// Without the words that the original puts before most reasons.
+/// Strips the prefix that AWS's tools put before most error messages.
 pub(crate) fn without_kind(reason: &str) -> &str {
     let kinds = ["HSM Error: ", "HSM CLUSTER ERROR: "];
     kinds.iter().find_map(|kind| reason.strip_prefix(kind)).unwrap_or(reason)

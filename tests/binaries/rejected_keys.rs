@@ -76,7 +76,7 @@ fn a_label_that_is_too_long_is_named() {
     kept.single(&format!("genSymKey -t 31 -s 32 -l {}", "x".repeat(128))).with_code(0);
     let refused = kept.single(&format!("genSymKey -t 31 -s 32 -l {}", "x".repeat(129)));
     assert!(refused.stdout.contains("returned: 0x10002"), "{}", refused.stdout);
-    let cause = "The label or id of a key has 128 bytes at most, not 129.\n";
+    let cause = "The label or ID of a key has at most 128 bytes, not 129.\n";
     assert!(refused.stderr.contains(cause), "{}", refused.stderr);
     let change = format!("loginHSM CU alice crypto12\nsetAttribute 6 3 {}\ny\n", "x".repeat(129));
     let refused = run(&mut console(&["--dev", "--dev-dir", &kept.dir()]), &change).with_code(1);

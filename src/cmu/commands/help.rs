@@ -88,27 +88,10 @@ pub fn page(command: &Command) -> String {
             "enable_e2e" | "info" | "server" => "Who: anyone, even in limited commands mode\n".to_owned(),
             _ => demands(command.permission),
         },
-        today = recorded_reason(command.name)
-            .map_or_else(|| today(command.name), |why| format!("Not in cloudhsm-cli: {why}\n")),
+        // Unlike the `exit` of key_mgmt_util, this one only leaves server mode.
+        today = today(if command.name == "exit" { "server" } else { command.name }),
     );
     fold(&page, COLUMNS, 8)
-}
-
-/// Why a command has no successor, in the wording that users' transcripts of `help` compare.
-fn recorded_reason(name: &str) -> Option<&'static str> {
-    Some(match name {
-        "approveToken" => "the command that needs the approvals takes them: --approval <token-file>",
-        "closeSessions" => "cloudhsm-cli ends no sessions of others",
-        "compareHSM" => "user list and key list --verbose call inconsistent what differs",
-        // Unlike the `exit` of key_mgmt_util, this one only leaves server mode.
-        "exit" | "getClusterInfo" | "info" | "server" => "no command is for one server",
-        "getCert" => "aws cloudhsmv2 describe-clusters has the certificates",
-        "listAttributes" => "its manual lists them",
-        "syncHSM" | "syncKey" | "syncUser" => {
-            "a command that failed is repeated; to a clone: user replicate, key replicate"
-        }
-        _ => return None,
-    })
 }
 
 /// Returns the line that names the command's equivalent in `cloudhsm-cli`.
