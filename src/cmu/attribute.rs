@@ -11,16 +11,20 @@ pub(super) const SETTABLE: Argument = Argument::word("attribute-id", Kind::Setta
 
 /// The attributes that `getAttribute` should show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Wanted {
+pub(super) enum AttributeSelection {
     One(Attribute),
     All,
 }
 
 /// Parses the [`ATTRIBUTE`] argument.
-pub(super) fn wanted(given: &Given<'_>) -> Result<Wanted, Usage> {
+pub(super) fn wanted(given: &Given<'_>) -> Result<AttributeSelection, Usage> {
     let is_all =
         given.word(&ATTRIBUTE)? == ALL_ATTRIBUTES_NAME || given.number(&ATTRIBUTE) == Ok(ALL_ATTRIBUTES);
-    if is_all { Ok(Wanted::All) } else { parse_single(given, &ATTRIBUTE).map(Wanted::One) }
+    if is_all {
+        Ok(AttributeSelection::All)
+    } else {
+        parse_single(given, &ATTRIBUTE).map(AttributeSelection::One)
+    }
 }
 
 /// Parses the [`SETTABLE`] argument. The HSM decides whether the attribute can really be set.
@@ -37,7 +41,9 @@ fn parse_single(given: &Given<'_>, argument: &Argument) -> Result<Attribute, Usa
 
 #[cfg(test)]
 mod tests {
-    use super::{ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, ATTRIBUTE, Attribute, Given, SETTABLE, Wanted};
+    use super::{
+        ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, ATTRIBUTE, Attribute, AttributeSelection, Given, SETTABLE,
+    };
     use super::{settable, wanted};
     use crate::command::{Layout, Usage};
 
@@ -45,7 +51,7 @@ mod tests {
         settable(&Given::read(Layout::InOrder, &[SETTABLE], word)?)
     }
 
-    fn get(word: &str) -> Result<Wanted, Usage> {
+    fn get(word: &str) -> Result<AttributeSelection, Usage> {
         wanted(&Given::read(Layout::InOrder, &[ATTRIBUTE], word)?)
     }
 
@@ -54,7 +60,7 @@ mod tests {
         for expected in Attribute::ALL {
             for word in [expected.name().to_owned(), expected.number().to_string()] {
                 assert_eq!(set(&word), Ok(*expected), "{word}");
-                assert_eq!(get(&word), Ok(Wanted::One(*expected)), "{word}");
+                assert_eq!(get(&word), Ok(AttributeSelection::One(*expected)), "{word}");
             }
         }
     }
@@ -62,7 +68,7 @@ mod tests {
     #[test]
     fn all_attributes_can_be_read_but_not_set() {
         for word in [ALL_ATTRIBUTES_NAME.to_owned(), ALL_ATTRIBUTES.to_string()] {
-            assert_eq!(get(&word), Ok(Wanted::All));
+            assert_eq!(get(&word), Ok(AttributeSelection::All));
             assert!(set(&word).is_err());
         }
     }

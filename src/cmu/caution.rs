@@ -1,6 +1,6 @@
 //! The banner and confirmation prompt that AWS's CMU shows before a change.
 
-use super::question::{CONTINUE, Confirmed, Unanswered};
+use super::prompt::{CONTINUE, Confirmed, PromptError};
 use super::{Caution, Session, Stop};
 
 /// The banner, including the trailing spaces that AWS's CMU prints.
@@ -26,10 +26,11 @@ pub(super) fn confirm(session: &mut Session<'_>) -> Result<(), Stop> {
 
 /// Prompts for confirmation without the banner. The end of input counts as no.
 pub(super) fn confirmed(session: &mut Session<'_>) -> Result<(), Stop> {
-    let (console, tally) = (&mut *session.core.console, &mut session.tally);
+    let console = &mut *session.core.console;
+    let tally = &mut session.tally;
     let confirmed = match session.caution {
-        Caution::Taken => Ok(CONTINUE.settle(Confirmed::Yes, console, tally)),
-        Caution::Asked => CONTINUE.ask(console, tally),
+        Caution::Taken => Ok(CONTINUE.answer_with(Confirmed::Yes, console, tally)),
+        Caution::FailedCommand => CONTINUE.ask(console, tally),
     };
     match confirmed {
         Ok(Confirmed::Yes) => {
@@ -40,10 +41,10 @@ pub(super) fn confirmed(session: &mut Session<'_>) -> Result<(), Stop> {
             session.log.note("Do you want to continue(y/n)?n");
             Err(Stop::Declined)
         }
-        Err(Unanswered::NotExpected) => Err(Stop::NotExpected),
-        Err(Unanswered::Interrupted) => Err(Stop::Interrupted),
+        Err(PromptError::NotExpected) => Err(Stop::NotExpected),
+        Err(PromptError::Interrupted) => Err(Stop::Interrupted),
         // A terminating signal also ends the input.
-        Err(Unanswered::Ended) if session.interrupt.is_raised() => Err(Stop::not_confirmed("interrupted")),
-        Err(Unanswered::Ended) => Err(Stop::not_confirmed("the input has ended")),
+        Err(PromptError::Ended) if session.interrupt.is_raised() => Err(Stop::not_confirmed("interrupted")),
+        Err(PromptError::Ended) => Err(Stop::not_confirmed("the input has ended")),
     }
 }

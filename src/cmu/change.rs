@@ -8,19 +8,19 @@ use super::read::success;
 use super::repair::{approvals, repair};
 use super::session::NOTHING_CHANGED;
 use super::steps::{login_line, suitable_user};
-use super::supervision::{Asking, Refusals, Supervision};
+use super::supervision::{ChangeSupervisor, DryRunResults, PromptState};
 use super::{Session, Stop};
-use client::cluster::{Agreement, Changed, Cluster, Failure, Question};
+use client::cluster::{ChangeOutcome, Cluster, PreparedChange, PreparedRequest, ServerError};
 use protocol::Operation;
 
 impl Change {
     /// Does a dry run on every server in scope, and commits on those that accept it, unless the operator aborts.
     pub(super) fn run<O: Operation>(self, session: &mut Session<'_>, operation: O) -> Result<(), Stop> {
         let mut run = PendingChange::new(session, self);
-        let question = Question::new(operation)?;
+        let request = PreparedRequest::new(operation)?;
         let scope = run.start();
         let changed =
-            run.supervised(async |cluster, supervisor| cluster.change(&scope, &question, supervisor).await);
+            run.supervised(async |cluster, supervisor| cluster.change(&scope, &request, supervisor).await);
         run.finish::<O>(&changed)
     }
 
@@ -34,7 +34,7 @@ impl Change {
     ) -> Result<(), Stop> {
         // The dry run comes first, so that nobody signs a change that would be rejected.
         self.run_prepared(session, operation, |session, servers| {
-            Ok(Question::new(complete(session, servers)?)?)
+            Ok(PreparedRequest::new(complete(session, servers)?)?)
         })
     }
 
@@ -44,21 +44,20 @@ impl Change {
         self,
         session: &mut Session<'_>,
         probe: P,
-        prepare: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<Question<O>, Stop>,
+        prepare: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<PreparedRequest<O>, Stop>,
     ) -> Result<(), Stop> {
         let mut run = PendingChange::new(session, self);
-        let probe = Question::new(probe)?;
+        let probe = PreparedRequest::new(probe)?;
         let scope = run.start();
         let probed = run.dry_run(&scope, &probe);
-        if probed.willing().is_empty() {
-            return run.finish::<O>(&Changed::default());
+        if probed.servers().is_empty() {
+            return run.finish::<O>(&ChangeOutcome::default());
         }
-        let question = prepare(run.session, probed.willing()).map_err(|stop| run.note_interrupt(stop))?;
+        let request = prepare(run.session, probed.servers()).map_err(|stop| run.note_interrupt(stop))?;
         // Repeat the dry run, because signing can take minutes and the signatures themselves may be rejected.
-        let agreement = run.dry_run(probed.willing(), &question).after(probed);
-        let changed = run.supervised(async |cluster, supervisor| {
-            cluster.carry_out(agreement, &question, supervisor).await
-        });
+        let agreement = run.dry_run(probed.servers(), &request).after(probed);
+        let changed =
+            run.supervised(async |cluster, supervisor| cluster.commit(agreement, &request, supervisor).await);
         run.finish::<O>(&changed)
     }
 }
@@ -67,19 +66,19 @@ impl Change {
 struct PendingChange<'a, 'b> {
     session: &'a mut Session<'b>,
     change: Change,
-    asking: Asking,
+    prompt_state: PromptState,
 }
 
 impl<'a, 'b> PendingChange<'a, 'b> {
     fn new(session: &'a mut Session<'b>, change: Change) -> Self {
-        let asking = Asking {
+        let prompt_state = PromptState {
             on_refusal: session.on_refusal,
             is_stopped: false,
             has_failed: false,
             retried: BTreeSet::new(),
             login: login_line(suitable_user(session, None).as_ref(), None),
         };
-        Self { session, change, asking }
+        Self { session, change, prompt_state }
     }
 
     /// Reconnects to the servers in scope, prints the heading, and returns their numbers.
@@ -92,26 +91,31 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         scope
     }
 
-    fn dry_run<O: Operation>(&mut self, scope: &[usize], question: &Question<O>) -> Agreement {
-        self.supervised(async |cluster, supervisor| cluster.agree(scope, question, supervisor).await)
+    fn dry_run<O: Operation>(&mut self, scope: &[usize], request: &PreparedRequest<O>) -> PreparedChange {
+        self.supervised(async |cluster, supervisor| cluster.prepare(scope, request, supervisor).await)
     }
 
     /// Runs `work` on the cluster, with a supervisor that lets the operator decide about failures.
-    fn supervised<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster, &mut Supervision<'_, '_>) -> T) -> T {
+    fn supervised<T>(
+        &mut self,
+        work: impl AsyncFnOnce(&mut Cluster, &mut ChangeSupervisor<'_, '_>) -> T,
+    ) -> T {
         let success = success(self.session, self.change.name);
         let is_pinned = self.session.pinned.is_some();
-        let (change, asking) = (&self.change, &mut self.asking);
-        let (interrupt, tally) = (self.session.interrupt.clone(), &mut self.session.tally);
+        let change = &self.change;
+        let prompt_state = &mut self.prompt_state;
+        let interrupt = self.session.interrupt.clone();
+        let tally = &mut self.session.tally;
         self.session.core.watched_with_console(async |cluster, console| {
-            let mut supervision = Supervision {
+            let mut supervision = ChangeSupervisor {
                 console,
                 tally,
                 interrupt: &interrupt,
                 change,
                 success: &success,
                 is_pinned,
-                asking,
-                refusals: Refusals::default(),
+                prompt_state,
+                refusals: DryRunResults::default(),
             };
             work(cluster, &mut supervision).await
         })
@@ -126,29 +130,29 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     }
 
     /// Reports which servers made the change, if only some did or if any outcome is unknown.
-    fn finish<O: Operation>(&mut self, changed: &Changed) -> Result<(), Stop> {
+    fn finish<O: Operation>(&mut self, changed: &ChangeOutcome) -> Result<(), Stop> {
         let missing: Vec<usize> = changed
             .missing
             .iter()
             .filter(|(_, failure)| {
-                !matches!(failure, Failure::Refused(refusal) if self.change.already_done.is_some_and(|already| already.is(*refusal)))
+                !matches!(failure, ServerError::Refused(refusal) if self.change.already_done.is_some_and(|already| already.is(*refusal)))
             })
             .map(|(number, _)| *number)
             .collect();
-        let Changed { done, unknown, .. } = changed;
+        let ChangeOutcome { done, unknown, .. } = changed;
         if done.is_empty() && unknown.is_empty() && self.session.interrupt.is_raised() {
             self.session.console.print(&format!("{NOTHING_CHANGED}\n"));
         } else if !unknown.is_empty() || !(done.is_empty() || missing.is_empty()) {
             let text = self.summary::<O>(done, &missing, unknown);
             self.session.console.print(&text);
-        } else if self.asking.has_failed && done.is_empty() {
+        } else if self.prompt_state.has_failed && done.is_empty() {
             return Err(Stop::Unchanged);
         }
-        if self.asking.has_failed { Err(Stop::Servers) } else { Ok(()) }
+        if self.prompt_state.has_failed { Err(Stop::Servers) } else { Ok(()) }
     }
 
     fn summary<O: Operation>(&self, done: &[usize], missing: &[usize], unknown: &[usize]) -> String {
-        let (session, Change { name, again, shown_by, .. }) = (&*self.session, &self.change);
+        let (session, Change { name, repeat_line, verify_command, .. }) = (&*self.session, &self.change);
         let mut text = String::from("\n");
         for (numbers, state) in
             [(done, "was done on"), (missing, "was NOT done on"), (unknown, "may have been done on")]
@@ -159,17 +163,17 @@ impl<'a, 'b> PendingChange<'a, 'b> {
                 text.push_str(&format!("{name} {state} {}\n", names.join(", ")));
             }
         }
-        if self.asking.is_stopped && !done.is_empty() {
+        if self.prompt_state.is_stopped && !done.is_empty() {
             text.push_str("Completed changes are not rolled back.\n");
         }
         if !unknown.is_empty() {
-            text.push_str(&format!("Use {shown_by} to see what is there.\n"));
+            text.push_str(&format!("Use {verify_command} to see what is there.\n"));
         }
         for number in missing.iter().chain(unknown) {
-            text.push_str(&repair(session, *number, *number, again));
+            text.push_str(&repair(session, *number, *number, repeat_line));
         }
         if let Some(service) = O::SERVICE {
-            text.push_str(&approvals(service, name, again));
+            text.push_str(&approvals(service, name, repeat_line));
         }
         text
     }

@@ -1,7 +1,7 @@
 //! The messages and the prompt that belong to a change.
 
-use super::failure::{Context, usual_context};
-use super::question::{self, RETRY_IGNORE_ABORT};
+use super::failure::{FailureContext, default_context};
+use super::prompt::{self, RETRY_IGNORE_ABORT};
 use client::cluster::Choice;
 use protocol::Refusal;
 
@@ -11,13 +11,13 @@ pub(super) struct Change {
     /// The heading in global mode, to which ` on 3 nodes` is appended. Not all commands have one.
     pub(super) heading: Option<String>,
     /// Formats the line that names the server on which the command failed.
-    pub(super) context: Context,
+    pub(super) context: FailureContext,
     /// The prompt after a failure.
-    pub(super) question: &'static question::Question<Choice>,
+    pub(super) prompt: &'static prompt::Prompt<Choice>,
     /// The command line that repeats the change on a server that missed it.
-    pub(super) again: String,
+    pub(super) repeat_line: String,
     /// The command that shows whether a server has the change.
-    pub(super) shown_by: &'static str,
+    pub(super) verify_command: &'static str,
     /// The errors with which a server says that it already has the change, and so needs no repair.
     pub(super) already_done: Option<AlreadyDone>,
 }
@@ -26,29 +26,29 @@ pub(super) struct Change {
 #[derive(Clone, Copy)]
 pub(super) struct AlreadyDone {
     /// A different command made the change, perhaps with another password.
-    pub(super) by_another: Refusal,
+    pub(super) by_other_command: Refusal,
     /// An identical command made the change. In server mode this counts as success, because it resolves a change whose
     /// outcome was unknown. In global mode a repeated command fails, as in AWS's CMU.
-    pub(super) by_this: Refusal,
+    pub(super) by_same_command: Refusal,
 }
 
 impl AlreadyDone {
     /// Returns whether the error means that the server already has the change.
     pub(super) fn is(self, refusal: Refusal) -> bool {
-        refusal == self.by_another || refusal.is_of_repetition()
+        refusal == self.by_other_command || refusal.is_of_repetition()
     }
 }
 
 impl Change {
     /// Creates a description with the wording that most commands use.
-    pub(super) fn new(name: &'static str, again: String, shown_by: &'static str) -> Self {
+    pub(super) fn new(name: &'static str, repeat_line: String, verify_command: &'static str) -> Self {
         Self {
             name,
             heading: None,
-            context: usual_context,
-            question: &RETRY_IGNORE_ABORT,
-            again,
-            shown_by,
+            context: default_context,
+            prompt: &RETRY_IGNORE_ABORT,
+            repeat_line,
+            verify_command,
             already_done: None,
         }
     }

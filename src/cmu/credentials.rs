@@ -8,7 +8,7 @@ use crate::command::{Argument, Given, Kind, Usage};
 pub(super) const ARGUMENTS: &[Argument] = &[USER_TYPE, USER_NAME, PASSWORD, AUTH_FILE];
 
 /// The arguments for a user who does not exist yet, for which Tab must not offer existing names.
-pub(super) const OF_A_NEW_USER: &[Argument] =
+pub(super) const NEW_USER_ARGUMENTS: &[Argument] =
     &[USER_TYPE, Argument { kind: Kind::Text, ..USER_NAME }, PASSWORD, AUTH_FILE];
 
 /// A user and the user's password.
@@ -27,7 +27,7 @@ impl Credentials {
             type_word: given.text(&USER_TYPE)?,
             name: given.text(&USER_NAME)?,
             password: Password::parse(given)?,
-            second_factor: given.maybe(&AUTH_FILE, AuthFile::parse)?,
+            second_factor: given.optional_value(&AUTH_FILE, AuthFile::parse)?,
         })
     }
 }

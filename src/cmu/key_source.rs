@@ -13,7 +13,7 @@ use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
 
-use client::cluster::{Called, Cluster, Question};
+use client::cluster::{Cluster, CompletedCall, PreparedRequest};
 use client::interrupt::Interrupt;
 use protocol::key::KeyHandle;
 use protocol::key_summary::{KeySummaries, SummarizeKeys};
@@ -37,7 +37,7 @@ struct State {
 }
 
 /// A request in flight, which owns its server's connection.
-type PendingRequest = JoinHandle<Vec<Called<KeySummaries>>>;
+type PendingRequest = JoinHandle<Vec<CompletedCall<KeySummaries>>>;
 
 impl KeySource {
     pub(super) fn new(runtime: Rc<Runtime>) -> Self {
@@ -70,7 +70,7 @@ impl KeySource {
         };
         let deadline = Instant::now() + TIMEOUT;
         let mut next = Some(SummarizeKeys { after: None });
-        while let Some(request) = next.take().and_then(|operation| Question::new(operation).ok()) {
+        while let Some(request) = next.take().and_then(|operation| PreparedRequest::new(operation).ok()) {
             let mut task = self.runtime.spawn(cluster.start(&[(number, request)]));
             let Ok(responses) = self.runtime.block_on(async { timeout_at(deadline, &mut task).await }) else {
                 overdue.insert(number, task);

@@ -13,7 +13,7 @@ use super::Session;
 use super::compare::servers;
 use super::sync::Route;
 use super::user_ref::UserRef;
-use client::cluster::{Dial, Peers, Server, all_unlisted, peers, proven_users};
+use client::cluster::{Dial, Peers, Server, all_unlisted, authenticated_users, peers};
 use files::config::{Config, ServerConfig};
 use protocol::masked::Inserted;
 use protocol::message::PORT;
@@ -106,7 +106,7 @@ fn should_check(session: &Session<'_>) -> bool {
 /// Returns whether each HSM has the user, or `None` if it does not respond. This uses separate connections, so that a
 /// hung member costs neither the request timeout nor a login.
 fn presence(session: &mut Session<'_>, dials: &[Dial], user: &UserRef) -> Vec<Option<bool>> {
-    let lists = session.watched(async |_| proven_users(dials, TIMEOUT).await);
+    let lists = session.watched(async |_| authenticated_users(dials, TIMEOUT).await);
     let has = |users: Vec<UserRow>| user.find(&users).is_some();
     lists.into_iter().map(|users| users.map(has)).collect()
 }

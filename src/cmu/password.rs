@@ -31,11 +31,11 @@ pub(super) enum Password {
 }
 
 /// The offset of the next line in each open file, by descriptor number.
-pub(super) type NextLines = BTreeMap<u32, u64>;
+pub(super) type FdOffsets = BTreeMap<u32, u64>;
 
 /// An error in reading a password.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum NoPassword {
+pub(super) enum PasswordError {
     #[error("environment variable {0} is unset, empty or not UTF-8")]
     Env(String),
     #[error("{path}: {reason}")]
@@ -78,7 +78,7 @@ impl Password {
     }
 
     /// Obtains a new password, prompting twice if necessary.
-    pub(super) fn chosen(
+    pub(super) fn read_new(
         self,
         session: &mut Session<'_>,
         prompt: &str,
@@ -99,23 +99,23 @@ impl Password {
     fn read(self, session: &mut Session<'_>) -> Result<Secret, Stop> {
         match self {
             Self::Typed(secret) => Ok(secret),
-            Self::Prompted => Err(NoPassword::Ended.into()),
+            Self::Prompted => Err(PasswordError::Ended.into()),
             Self::Env(name) => match env::var(&name) {
                 Ok(password) if !password.is_empty() => Ok(Secret::new(password)),
-                Ok(_) | Err(_) => Err(NoPassword::Env(name).into()),
+                Ok(_) | Err(_) => Err(PasswordError::Env(name).into()),
             },
             // The console buffers standard input, so reading a password there would take an unpredictable line of the
             // script.
             Self::File(path) if session.console.reads_standard_input() && is_standard_input(&path) => {
-                Err(NoPassword::StandardInput.into())
+                Err(PasswordError::StandardInput.into())
             }
             Self::File(path) => Ok(read_password_line(session, path, 0)?.0),
-            Self::Fd(0) if session.console.reads_standard_input() => Err(NoPassword::StandardInput.into()),
+            Self::Fd(0) if session.console.reads_standard_input() => Err(PasswordError::StandardInput.into()),
             Self::Fd(number) => {
-                let start = session.next_lines.get(&number).copied().unwrap_or_default();
+                let start = session.fd_offsets.get(&number).copied().unwrap_or_default();
                 // Opening `/dev/fd/N` starts at the beginning of a regular file, so track the offset here.
                 let (line, next) = read_password_line(session, format!("/dev/fd/{number}"), start)?;
-                session.next_lines.insert(number, next);
+                session.fd_offsets.insert(number, next);
                 Ok(line)
             }
         }
@@ -128,12 +128,12 @@ fn read_password_line(
     session: &mut Session<'_>,
     path: String,
     start: u64,
-) -> Result<(Secret, u64), NoPassword> {
+) -> Result<(Secret, u64), PasswordError> {
     let owned_path = path.clone();
     match session.on_a_thread(&path, move || read_line(&owned_path, start)) {
         Some(Ok((line, next))) => Ok((Secret::new(line.into()), next)),
-        Some(Err(reason)) => Err(NoPassword::File { path, reason }),
-        None => Err(NoPassword::Interrupted),
+        Some(Err(reason)) => Err(PasswordError::File { path, reason }),
+        None => Err(PasswordError::Interrupted),
     }
 }
 
@@ -147,7 +147,7 @@ fn prompt_for(session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
     match ask_password(session.console, prompt) {
         Input::Given(secret) => Ok(secret),
         Input::Interrupted => Err(Stop::Interrupted),
-        Input::Ended if session.interrupt.is_raised() => Err(NoPassword::Interrupted.into()),
-        Input::Ended => Err(NoPassword::Ended.into()),
+        Input::Ended if session.interrupt.is_raised() => Err(PasswordError::Interrupted.into()),
+        Input::Ended => Err(PasswordError::Ended.into()),
     }
 }

@@ -3,9 +3,9 @@
 //! No dry run is needed, because a failure on one server does not affect the others. The command takes one round trip,
 //! however many servers there are.
 
-use super::failure::{failure_lines, usual_context};
+use super::failure::{default_context, failure_lines};
 use super::{Session, Stop};
-use client::cluster::{Answer, Question, Server};
+use client::cluster::{PreparedRequest, Server, ServerResult};
 use protocol::Operation;
 
 /// Sends the operation to every server in scope, and prints each response or failure in server order.
@@ -15,24 +15,30 @@ pub(super) fn read<O: Operation>(
     operation: O,
     show: impl Fn(&Server, O::Reply) -> String,
 ) -> Result<(), Stop> {
-    let answers = ask_all(session, operation)?;
-    list(session, command, answers, show)
+    let responses = send_to_all(session, operation)?;
+    list(session, command, responses, show)
 }
 
 /// Prints each response or failure in server order.
 pub(super) fn list<R>(
     session: &mut Session<'_>,
     command: &str,
-    answers: Answers<R>,
+    responses: Responses<R>,
     show: impl Fn(&Server, R) -> String,
 ) -> Result<(), Stop> {
-    let (mut result, mut text) = (Ok(()), String::new());
-    for (number, answer) in answers {
-        match (answer, session.server(number)) {
+    let mut result = Ok(());
+    let mut text = String::new();
+    for (number, response) in responses {
+        match (response, session.server(number)) {
             (Ok(reply), Some(server)) => text.push_str(&show(server, reply)),
             (Ok(_), None) => {}
             (Err(failure), _) => {
-                text.push_str(&failure_lines(command, usual_context, session.place(number), &failure));
+                text.push_str(&failure_lines(
+                    command,
+                    default_context,
+                    session.server_to_name(number),
+                    &failure,
+                ));
                 result = Err(Stop::Servers);
             }
         }
@@ -42,38 +48,39 @@ pub(super) fn list<R>(
 }
 
 /// The responses of the servers in scope, each with its server's number.
-pub(super) type Answers<R> = Vec<(usize, Answer<R>)>;
+pub(super) type Responses<R> = Vec<(usize, ServerResult<R>)>;
 
 /// Sends the operation to all servers in scope, after reconnecting any that have lost their connection.
-pub(super) fn ask_all<O: Operation>(
+pub(super) fn send_to_all<O: Operation>(
     session: &mut Session<'_>,
     operation: O,
-) -> Result<Answers<O::Reply>, Stop> {
-    let question = Question::new(operation)?;
+) -> Result<Responses<O::Reply>, Stop> {
+    let request = PreparedRequest::new(operation)?;
     let scope = session.scope();
     session.reconnect(&scope);
-    let answers = session.perform(&scope, &question);
-    Ok(scope.into_iter().zip(answers).collect())
+    let responses = session.execute(&scope, &request);
+    Ok(scope.into_iter().zip(responses).collect())
 }
 
 /// Filters each response in place, so that `--output json` shows the same subset as the text.
-pub(super) fn keep_some<O: Operation>(
+pub(super) fn filter_responses<O: Operation>(
     session: &mut Session<'_>,
-    mut answers: Answers<O::Reply>,
+    mut responses: Responses<O::Reply>,
     keep: impl Fn(&mut O::Reply),
-) -> Answers<O::Reply> {
-    for (number, answer) in &mut answers {
-        if let Ok(reply) = answer {
+) -> Responses<O::Reply> {
+    for (number, response) in &mut responses {
+        if let Ok(reply) = response {
             keep(reply);
             session.tally.done::<O>(*number, reply);
         }
     }
-    answers
+    responses
 }
 
 /// Returns a function that formats the success line, which names the server in global mode.
 pub(super) fn success(session: &Session<'_>, command: &str) -> impl Fn(&Server) -> String + use<> {
-    let (command, is_global) = (command.to_owned(), session.pinned.is_none());
+    let command = command.to_owned();
+    let is_global = session.pinned.is_none();
     move |server| {
         if is_global { format!("{command} success on {server}\n") } else { format!("{command} success\n") }
     }

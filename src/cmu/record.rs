@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::data::data;
 use super::{COMMANDS, Outcome, Row, Session};
-use client::cluster::{Failure, Server};
+use client::cluster::{Server, ServerError};
 
 impl Session<'_> {
     /// Prints the JSON line of a command that has ended. Does nothing in text mode.
@@ -19,7 +19,8 @@ impl Session<'_> {
         let contacts_hsms = COMMANDS.find(command).is_ok_and(|command| command.permission.is_some());
         // A command that contacts HSMs has a row for each server, even if it stopped before sending anything.
         let servers = if contacts_hsms || !self.tally.is_empty() { self.rows() } else { Vec::new() };
-        let (line, extra) = (COMMANDS.redact(line), self.tally.take_more());
+        let line = COMMANDS.redact(line);
+        let extra = self.tally.take_extra();
         self.console.record(&mut |text| {
             let ok = matches!(outcome, Outcome::Done | Outcome::Quit);
             // The human-readable text is omitted if the rows contain all of its information.
@@ -46,7 +47,7 @@ impl Session<'_> {
         let row = |server: &Server| {
             let (outcome, text) = match server.is_connected() {
                 true => ("ok", ""),
-                false => ("not_reached", server.why_down()),
+                false => ("not_reached", server.down_reason()),
             };
             json!({
                 "server": server.number(),
@@ -98,13 +99,17 @@ fn row(server: &Server, row: Option<&Row>) -> Value {
     object
 }
 
-fn failed(failure: &Failure) -> Value {
+fn failed(failure: &ServerError) -> Value {
     let text = failure.to_string();
     match failure {
-        Failure::Refused(refusal) => json!({ "outcome": "refused", "code": refusal.code(), "text": text }),
-        Failure::NotReached(_) => json!({ "outcome": "not_reached", "text": text }),
-        Failure::NoAnswer(_) => json!({ "outcome": "no_answer", "text": text }),
-        Failure::Interrupted | Failure::Limited => json!({ "outcome": "not_attempted", "text": text }),
+        ServerError::Refused(refusal) => {
+            json!({ "outcome": "refused", "code": refusal.code(), "text": text })
+        }
+        ServerError::NotReached(_) => json!({ "outcome": "not_reached", "text": text }),
+        ServerError::NoAnswer(_) => json!({ "outcome": "no_answer", "text": text }),
+        ServerError::Interrupted | ServerError::Limited => {
+            json!({ "outcome": "not_attempted", "text": text })
+        }
     }
 }
 

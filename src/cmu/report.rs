@@ -1,7 +1,7 @@
 //! Runs a command that reads from every server, and prints the responses or writes them to a file.
 
-use super::failure::{failure_lines, usual_context};
-use super::read::{Answers, ask_all};
+use super::failure::{default_context, failure_lines};
+use super::read::{Responses, send_to_all};
 use super::{Session, Stop};
 use crate::common::OutputFile;
 use client::cluster::Server;
@@ -24,8 +24,8 @@ impl Report {
         operation: O,
         show: impl Fn(&Server, O::Reply) -> Result<String, String>,
     ) -> Result<(), Stop> {
-        let answers = ask_all(session, operation)?;
-        self.show(session, answers, show)
+        let responses = send_to_all(session, operation)?;
+        self.show(session, responses, show)
     }
 
     /// Prints or writes the responses. Failures are always printed, and the file is written if any server responded.
@@ -34,12 +34,14 @@ impl Report {
     pub(super) fn show<R>(
         self,
         session: &mut Session<'_>,
-        answers: Answers<R>,
+        responses: Responses<R>,
         show: impl Fn(&Server, R) -> Result<String, String>,
     ) -> Result<(), Stop> {
-        let (mut written, mut printed, mut result) = (String::new(), String::new(), Ok(()));
-        for (number, answer) in answers {
-            let text = match (answer, session.server(number)) {
+        let mut written = String::new();
+        let mut printed = String::new();
+        let mut result = Ok(());
+        for (number, response) in responses {
+            let text = match (response, session.server(number)) {
                 (Ok(reply), Some(server)) => show(server, reply),
                 (Ok(_), None) => continue,
                 (Err(failure), _) => Err(failure.to_string()),
@@ -54,9 +56,9 @@ impl Report {
                     written.push_str(&text);
                 }
                 Err(failure) => {
-                    session.tally.useless(number, &failure);
-                    let place = session.place(number);
-                    printed.push_str(&failure_lines(self.name, usual_context, place, &failure));
+                    session.tally.unusable(number, &failure);
+                    let location = session.server_to_name(number);
+                    printed.push_str(&failure_lines(self.name, default_context, location, &failure));
                     result = Err(Stop::Servers);
                 }
             }

@@ -8,7 +8,7 @@ use super::{COMMANDS, Session, Stop};
 use crate::command::{Argument, Given, Kind, Usage, split};
 use crate::console::Input;
 use crate::signing::authdata::{AuthData, BadAuthData, must_be_free};
-use client::cluster::Question;
+use client::cluster::PreparedRequest;
 use protocol::Operation;
 use protocol::second_factor::{Digest, GetDigest, NewSecondFactor};
 
@@ -43,7 +43,7 @@ impl AuthFile {
         given.text(argument).map(|path| Self { path })
     }
 
-    /// The option as it was typed.
+    /// Returns the option as it was typed.
     pub(super) fn words(&self) -> String {
         format!(" {OPTION} {}", self.path)
     }
@@ -121,9 +121,10 @@ fn digests(
     scope: &[usize],
     digest: GetDigest,
 ) -> Result<Vec<(String, Digest)>, Stop> {
-    let answers = session.query(scope, &Question::new(digest)?);
-    let (mut digests, mut failures) = (Vec::new(), Vec::new());
-    for (number, response) in scope.iter().copied().zip(answers) {
+    let responses = session.query(scope, &PreparedRequest::new(digest)?);
+    let mut digests = Vec::new();
+    let mut failures = Vec::new();
+    for (number, response) in scope.iter().copied().zip(responses) {
         let hsm_id = session.server(number).and_then(|server| server.hsm_id()).unwrap_or_default();
         match response {
             Ok(digest) => digests.push((hsm_id.to_owned(), digest)),

@@ -1,4 +1,4 @@
-//! The session that commands work with: the cluster, the console, and the servers in scope.
+//! The session in which commands run: the cluster, the console, and the servers in scope.
 
 use std::borrow::Cow;
 use std::ops::{Deref, DerefMut};
@@ -8,62 +8,63 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 
 use super::advice::advice;
-use super::blame::blame;
 use super::commands::enable_e2e::limited_lines;
+use super::failure_summary::summarize_failure;
 use super::key_source::KeySource;
-use super::password::{NextLines, PASSWORD};
+use super::password::{FdOffsets, PASSWORD};
 use super::{COMMANDS, Command, Outcome, Stop, Tally};
 use crate::command::{Known, PROMPTED, Usage};
-use crate::common::GotToken;
+use crate::common::IssuedToken;
 use crate::console::{Console, Input};
 use crate::outcome::ErrorKind;
 use crate::session::SessionCore;
-use client::cluster::{Answer, Cluster, Dial, Question, Reconnected, Server, Unaskable};
+use client::cluster::{Cluster, Dial, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult};
 use client::interrupt::Interrupt;
 use protocol::Operation;
 
-/// Ctrl-C is meant for a server that hangs. One that responds within this time keeps its connection and its login.
+/// The time that requests get to finish after Ctrl-C, which is meant for a hung server. A server that responds in time
+/// keeps its connection and its login.
 const INTERRUPT_GRACE: Duration = Duration::from_secs(1);
 
-/// How the question whether to continue with a change is answered.
+/// The source of the answer to the confirmation prompt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Caution {
-    /// By the operator.
-    Asked,
-    /// With yes: `--yes`.
+    /// The operator answers.
+    FailedCommand,
+    /// The answer is yes, because of `--yes`.
     Taken,
 }
 
-/// How the question after a refusal is answered.
+/// The source of the answer to the prompt after a server has rejected a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OnRefusal {
-    /// By the operator.
+    /// The operator answers.
     Ask,
     /// The command ends, and changes nothing.
     Abort,
-    /// The change is made without the servers that refuse. It is no failure if they have it already.
+    /// The change is made without the servers that reject it. That is not a failure if they already have it.
     Ignore,
 }
 
 /// A console session.
 pub struct Session<'a> {
-    /// HSMs and console.
+    /// The cluster and the console.
     pub core: SessionCore<'a>,
     /// In server mode, the number of the server that commands go to.
     pub pinned: Option<usize>,
     /// The result of the current command on each server.
     pub tally: Tally,
-    /// The words that Tab can complete.
+    /// The servers, users and keys that Tab can complete.
     pub known: Known,
-    /// How the question whether to continue with a change is answered.
+    /// The source of the answer to the confirmation prompt.
     pub caution: Caution,
-    /// How the question after a refusal is answered.
+    /// The source of the answer to the prompt after a rejection.
     pub on_refusal: OnRefusal,
-    /// Where the next password begins in each open file.
-    pub(super) next_lines: NextLines,
-    /// The tokens that this session got, each with the file that was written.
-    pub(super) tokens: Vec<GotToken>,
-    /// A fact that the user should know if the current command fails.
+    /// The offset of the next password in each file descriptor.
+    pub(super) fd_offsets: FdOffsets,
+    /// The tokens that this session has obtained, each with the file that was written.
+    pub(super) tokens: Vec<IssuedToken>,
+    /// A note to show if the current command fails.
     pub(super) remark: Option<String>,
     /// Lists keys for Tab.
     key_source: KeySource,
@@ -84,7 +85,7 @@ impl<'a> DerefMut for Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    /// A session in global mode; `runtime` drives the connections.
+    /// Creates a session in global mode. `runtime` drives the connections.
     pub fn new(
         console: &'a mut dyn Console,
         mut cluster: Cluster,
@@ -99,15 +100,15 @@ impl<'a> Session<'a> {
             pinned: None,
             tally: Tally::default(),
             known: Known::default(),
-            caution: Caution::Asked,
+            caution: Caution::FailedCommand,
             on_refusal: OnRefusal::Ask,
-            next_lines: NextLines::default(),
+            fd_offsets: FdOffsets::default(),
             tokens: Vec::new(),
             remark: None,
         }
     }
 
-    /// `aws-cloudhsm>`, or in server mode `server0>`.
+    /// Returns the prompt, which is `aws-cloudhsm>`, or for example `server0>` in server mode.
     #[must_use]
     pub fn prompt(&self) -> String {
         match self.pinned {
@@ -116,79 +117,79 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// The servers that a command goes to.
+    /// Returns the servers that a command goes to.
     #[must_use]
     pub fn scope(&self) -> Vec<usize> {
         match self.pinned {
-            None => self.cluster.everywhere(),
+            None => self.cluster.server_numbers(),
             Some(number) => vec![number],
         }
     }
 
-    /// Makes these servers perform the command's operation.
-    pub(super) fn perform<O: Operation>(
+    /// Executes the command's operation on these servers, and records the results.
+    pub(super) fn execute<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
-    ) -> Vec<Answer<O::Reply>> {
-        let answers = self.watched(async |cluster| cluster.perform(scope, question).await);
-        for (number, answer) in scope.iter().zip(&answers) {
-            match answer {
+        request: &PreparedRequest<O>,
+    ) -> Vec<ServerResult<O::Reply>> {
+        let responses = self.watched(async |cluster| cluster.execute(scope, request).await);
+        for (number, response) in scope.iter().zip(&responses) {
+            match response {
                 Ok(reply) => self.tally.done::<O>(*number, reply),
                 Err(failure) => self.tally.failed(*number, failure),
             }
         }
-        answers
+        responses
     }
 
-    /// Asks these servers whether they would perform the command's operation.
-    pub(super) fn rehearse<O: Operation>(
+    /// Does a dry run of the command's operation on these servers, and records the results.
+    pub(super) fn dry_run<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
-    ) -> Vec<Answer<()>> {
-        let answers = self.watched(async |cluster| cluster.rehearse(scope, question).await);
-        for (number, answer) in scope.iter().zip(&answers) {
-            match answer {
-                Ok(()) => self.tally.willing(*number),
+        request: &PreparedRequest<O>,
+    ) -> Vec<ServerResult<()>> {
+        let responses = self.watched(async |cluster| cluster.dry_run(scope, request).await);
+        for (number, response) in scope.iter().zip(&responses) {
+            match response {
+                Ok(()) => self.tally.accepted(*number),
                 Err(failure) => self.tally.failed(*number, failure),
             }
         }
-        answers
+        responses
     }
 
-    /// Queries these servers for information that the command needs; a reply is not the command's result.
+    /// Sends a preliminary request to these servers. Only failures are recorded as the command's result.
     pub(super) fn query<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &Question<O>,
-    ) -> Vec<Answer<O::Reply>> {
-        let answers = self.watched(async |cluster| cluster.perform(scope, question).await);
-        for (number, answer) in scope.iter().zip(&answers) {
-            if let Err(failure) = answer {
+        request: &PreparedRequest<O>,
+    ) -> Vec<ServerResult<O::Reply>> {
+        let responses = self.watched(async |cluster| cluster.execute(scope, request).await);
+        for (number, response) in scope.iter().zip(&responses) {
+            if let Err(failure) = response {
                 self.tally.failed(*number, failure);
             }
         }
-        answers
+        responses
     }
 
-    /// As [`query`](Self::query), page after page.
+    /// Like [`query`](Self::query), for a paginated request.
     pub(super) fn query_pages<O: Operation>(
         &mut self,
         scope: &[usize],
         first: O,
         next: impl Fn(&O::Reply) -> Option<O>,
-    ) -> Result<Vec<Answer<Vec<O::Reply>>>, Unaskable> {
-        let answers = self.watched(async |cluster| cluster.read_pages(scope, first, next).await)?;
-        for (number, answer) in scope.iter().zip(&answers) {
-            if let Err(failure) = answer {
+    ) -> Result<Vec<ServerResult<Vec<O::Reply>>>, PrepareError> {
+        let responses = self.watched(async |cluster| cluster.read_pages(scope, first, next).await)?;
+        for (number, response) in scope.iter().zip(&responses) {
+            if let Err(failure) = response {
                 self.tally.failed(*number, failure);
             }
         }
-        Ok(answers)
+        Ok(responses)
     }
 
-    /// Completes lines with `known` from now on.
+    /// Connects `known` to this session, so that Tab can complete its servers and keys.
     pub fn complete_for(&mut self, known: Known) {
         known.servers(self.cluster.servers().len());
         let source = self.key_source.clone();
@@ -204,18 +205,17 @@ impl<'a> Session<'a> {
         self.key_source.lend(cluster, scope, || console.line(prompt))
     }
 
-    /// Called when a command begins: forgets the previous one, and its interrupt.
+    /// Starts a command, by clearing the previous one's results and any interrupt.
     pub fn begin(&mut self) {
         self.interrupt.clear();
         self.tally.clear();
         self.remark = None;
     }
 
-    /// Runs a command with its arguments, prints the reason of a failure that has not been printed yet, and returns
-    /// how the command ended.
+    /// Runs a command with its arguments, prints any failure that has not been printed yet, and returns the outcome.
     pub fn run(&mut self, command: &Command, arguments: &str) -> Outcome {
         let name = command.name;
-        let arguments = &*self.completed(command, arguments);
+        let arguments = &*self.with_password_prompt(command, arguments);
         let stop = match COMMANDS.read(command, arguments) {
             Ok(action) => action.run(self).err(),
             Err(usage) => {
@@ -227,7 +227,7 @@ impl<'a> Session<'a> {
         let Some(stop) = stop else { return Outcome::Done };
         self.console.print(&stop.text(name));
         let outcome = self.tally.refine(stop.outcome(), &self.scope());
-        for line in blame(name, &stop, outcome, &self.tally) {
+        for line in summarize_failure(name, &stop, outcome, &self.tally) {
             self.fail(ErrorKind::Execution, &line);
         }
         if matches!(stop, Stop::Unchanged) {
@@ -242,15 +242,15 @@ impl<'a> Session<'a> {
         outcome
     }
 
-    /// Names the way out of limited commands mode, if the session has started in it.
+    /// Explains how to leave limited commands mode, if the session has started in it.
     pub fn hint_at_limited_mode(&mut self) {
-        if let Some(advice) = super::advice::of_scope(self) {
+        if let Some(advice) = super::advice::for_limited_server(self) {
             self.console.hint(&advice);
         }
     }
 
-    /// The arguments, and if only the password is missing, the flag that has a person asked for it.
-    fn completed<'l>(&self, command: &Command, arguments: &'l str) -> Cow<'l, str> {
+    /// Appends `-hpswd` to the arguments if only the password is missing and a person is typing.
+    fn with_password_prompt<'l>(&self, command: &Command, arguments: &'l str) -> Cow<'l, str> {
         match COMMANDS.read(command, arguments) {
             Err(Usage::Missing(what)) if what == PASSWORD.what && self.console.has_person() => {
                 format!("{arguments} {PROMPTED}").into()
@@ -259,7 +259,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Reconnects to the servers among these that lost their connection, and prints who has to log in again.
+    /// Reconnects to those of these servers that have lost their connection, and prints who has to log in again.
     pub fn reconnect(&mut self, scope: &[usize]) {
         self.await_tab_requests(scope);
         let lost = self.wait(async |cluster, _| cluster.lost(scope).await);
@@ -272,56 +272,57 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Waits for the requests that Tab has given up on: they still have the connections of their servers.
+    /// Waits for the requests that Tab has abandoned, because they still hold their servers' connections.
     fn await_tab_requests(&mut self, scope: &[usize]) {
         for request in self.key_source.take_overdue(scope) {
             self.watched(async |cluster| drop(cluster.finish(request.await.unwrap_or_default())));
         }
     }
 
-    /// Returns the replies of these servers, without those that fail. Nothing of it counts as the command's result.
+    /// Returns the successful responses of these servers. Nothing is recorded as the command's result.
     pub(super) fn replies<O: Operation>(&mut self, scope: &[usize], operation: O) -> Vec<(usize, O::Reply)> {
-        let answers = self.watched(async |cluster| cluster.read(scope, operation).await).unwrap_or_default();
-        scope.iter().zip(answers).filter_map(|(number, answer)| Some((*number, answer.ok()?))).collect()
+        let responses =
+            self.watched(async |cluster| cluster.read(scope, operation).await).unwrap_or_default();
+        scope.iter().zip(responses).filter_map(|(number, response)| Some((*number, response.ok()?))).collect()
     }
 
-    /// As [`replies`](Self::replies), from one server.
+    /// Like [`replies`](Self::replies), for one server.
     pub(super) fn reply<O: Operation>(&mut self, number: usize, operation: O) -> Option<O::Reply> {
         self.replies(&[number], operation).pop().map(|(_, reply)| reply)
     }
 
-    /// A server as success and failure lines name it.
+    /// Returns the server with this number.
     #[must_use]
     pub fn server(&self, number: usize) -> Option<&Server> {
         self.cluster.servers().get(number)
     }
 
-    /// The server for a failure line; `None` in server mode, where the prompt names it.
-    pub(super) fn place(&self, number: usize) -> Option<&Server> {
+    /// Returns the server to name in a failure line, or `None` in server mode, where the prompt names it.
+    pub(super) fn server_to_name(&self, number: usize) -> Option<&Server> {
         if self.pinned.is_some() { None } else { self.server(number) }
     }
 }
 
-/// Said where the operator could not know.
+/// The note for failures after which the operator could not tell otherwise.
 pub(super) const NOTHING_CHANGED: &str = "Nothing was changed on any server.";
 
-/// The failure of a command that names a server which the configuration does not have.
+/// Returns the error for a server number that is not in the configuration.
 pub(super) fn no_such_server(session: &Session<'_>, number: usize) -> Stop {
     let last = session.cluster.servers().len().saturating_sub(1);
     Stop::failed(format!("there is no server {number}; servers are numbered 0 to {last}"))
 }
 
-/// The lines about a new connection; `None` if there is no connection, which the command itself reports.
-pub(super) fn reconnected_lines(server: &Server, how: Reconnected) -> Option<String> {
+/// Returns the lines about a new connection, or `None` if there is none, which the command itself reports.
+pub(super) fn reconnected_lines(server: &Server, how: ReconnectOutcome) -> Option<String> {
     Some(match (how, server.limitation()) {
-        (Reconnected::No, _) => return None,
-        (Reconnected::Limited, Some(limitation)) => {
+        (ReconnectOutcome::No, _) => return None,
+        (ReconnectOutcome::Limited, Some(limitation)) => {
             format!("Reconnected to {server}\n{}", limited_lines(server, limitation))
         }
-        (Reconnected::Limited, None) | (Reconnected::Trusted { was: None }, _) => {
+        (ReconnectOutcome::Limited, None) | (ReconnectOutcome::Trusted { was: None }, _) => {
             format!("Reconnected to {server}\n")
         }
-        (Reconnected::Trusted { was: Some(who) }, _) => {
+        (ReconnectOutcome::Trusted { was: Some(who) }, _) => {
             format!("Reconnected to {server}: {who} is no longer logged in; use loginHSM again\n")
         }
     })

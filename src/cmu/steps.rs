@@ -1,7 +1,7 @@
 //! Builds suggested command lines, with the `server` and `exit` lines that the current mode requires.
 
 use super::Session;
-use client::cluster::{LoggedIn, Server};
+use client::cluster::{LoggedInUser, Server};
 use protocol::user::UserType;
 
 /// A sequence of lines to enter, which ends in the mode in which it began.
@@ -78,7 +78,7 @@ pub(super) fn on_each(session: &Session<'_>, servers: &[usize], lines: &[String]
 }
 
 /// Returns the user who is logged in on a server's current connection.
-pub(super) fn current_user<'s>(session: &'s Session<'_>, number: usize) -> Option<&'s LoggedIn> {
+pub(super) fn current_user<'s>(session: &'s Session<'_>, number: usize) -> Option<&'s LoggedInUser> {
     session.server(number).filter(|server| server.is_connected()).and_then(Server::login)
 }
 
@@ -88,8 +88,8 @@ pub(super) fn has_login(session: &Session<'_>, number: usize, user_type: UserTyp
 
 /// Returns a user, of this type if one is given, who is logged in on some server or was until its connection was lost.
 /// Servers in scope are preferred.
-pub(super) fn suitable_user(session: &Session<'_>, user_type: Option<UserType>) -> Option<LoggedIn> {
-    let numbers = session.scope().into_iter().chain(session.cluster.everywhere());
+pub(super) fn suitable_user(session: &Session<'_>, user_type: Option<UserType>) -> Option<LoggedInUser> {
+    let numbers = session.scope().into_iter().chain(session.cluster.server_numbers());
     let user =
         |number| session.server(number)?.login().cloned().or_else(|| session.cluster.kept_login(number));
     numbers.filter_map(user).find(|user| user_type.is_none_or(|user_type| user.user_type == user_type))
@@ -97,7 +97,7 @@ pub(super) fn suitable_user(session: &Session<'_>, user_type: Option<UserType>) 
 
 /// Returns the login line for a user, or with placeholders for any user of a type. It prompts for the password, which
 /// advice never shows.
-pub(super) fn login_line(user: Option<&LoggedIn>, user_type: Option<UserType>) -> String {
+pub(super) fn login_line(user: Option<&LoggedInUser>, user_type: Option<UserType>) -> String {
     match (user, user_type) {
         (Some(user), _) => format!("loginHSM {} {} -hpswd", user.user_type, user.name),
         (None, Some(user_type)) => format!("loginHSM {user_type} <user-name> -hpswd"),

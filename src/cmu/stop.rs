@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 use std::fmt::Display;
 
-use super::password::NoPassword;
+use super::password::PasswordError;
 use crate::command::Unknown;
 use crate::common::Unwritable;
 use crate::outcome::Outcome;
-use client::cluster::Unaskable;
+use client::cluster::PrepareError;
 use protocol::Refusal;
 
 /// Why a command stopped. [`Session::run`](super::Session::run) prints what has not been printed yet.
@@ -46,7 +46,7 @@ enum Reason {
     #[error("{0}")]
     Command(String),
     #[error("No password: {0}")]
-    Password(#[from] NoPassword),
+    Password(#[from] PasswordError),
     #[error("The passwords are not the same.")]
     PasswordMismatch,
     #[error("Not confirmed: {0}")]
@@ -105,7 +105,7 @@ impl Stop {
         }
     }
 
-    /// The text that has not been printed yet.
+    /// Returns the text that has not been printed yet.
     pub(super) fn text(&self, command: &str) -> String {
         let Self::Failed(CommandError { reason, hint }) = self else { return String::new() };
         let mut text = match reason {
@@ -133,8 +133,8 @@ impl From<Reason> for Stop {
     }
 }
 
-impl From<NoPassword> for Stop {
-    fn from(reason: NoPassword) -> Self {
+impl From<PasswordError> for Stop {
+    fn from(reason: PasswordError) -> Self {
         Reason::from(reason).into()
     }
 }
@@ -145,8 +145,8 @@ impl From<Unknown> for Stop {
     }
 }
 
-impl From<Unaskable> for Stop {
-    fn from(reason: Unaskable) -> Self {
+impl From<PrepareError> for Stop {
+    fn from(reason: PrepareError) -> Self {
         Self::failed(reason)
     }
 }

@@ -10,24 +10,24 @@ use super::failure::failure_lines;
 use super::session::reconnected_lines;
 use super::{OnRefusal, Tally};
 use crate::console::Console;
-use client::cluster::{Choice, Failure, LoggedIn, Reconnected, Server, Supervisor};
+use client::cluster::{Choice, LoggedInUser, ReconnectOutcome, Server, ServerError, Supervisor};
 use client::interrupt::Interrupt;
 use protocol::{Operation, Refusal};
 
 /// The [`Supervisor`] of a change in the console.
-pub(super) struct Supervision<'a, 'b> {
+pub(super) struct ChangeSupervisor<'a, 'b> {
     pub(super) console: &'a RefCell<&'b mut dyn Console>,
     pub(super) tally: &'a mut Tally,
     pub(super) interrupt: &'a Interrupt,
     pub(super) change: &'a Change,
     pub(super) success: &'a dyn Fn(&Server) -> String,
     pub(super) is_pinned: bool,
-    pub(super) asking: &'a mut Asking,
-    pub(super) refusals: Refusals,
+    pub(super) prompt_state: &'a mut PromptState,
+    pub(super) refusals: DryRunResults,
 }
 
 /// The state of the failure prompt, which lasts for all rounds of one change.
-pub(super) struct Asking {
+pub(super) struct PromptState {
     pub(super) on_refusal: OnRefusal,
     /// Set once the operator has aborted or cannot answer. No more prompts are shown.
     pub(super) is_stopped: bool,
@@ -40,18 +40,18 @@ pub(super) struct Asking {
 
 /// The results of the dry run. If all servers reject it for the same reason, the operator is prompted only once.
 #[derive(Default)]
-pub(super) struct Refusals {
+pub(super) struct DryRunResults {
     /// Each server's failure and the lines that report it, or `None` if it accepted.
-    results: BTreeMap<usize, Option<(Failure, String)>>,
+    results: BTreeMap<usize, Option<(ServerError, String)>>,
     /// The decisions already made for servers whose turn has not come yet.
     decided: BTreeMap<usize, Choice>,
 }
 
-impl<O: Operation> Supervisor<O> for Supervision<'_, '_> {
-    fn rehearsed(&mut self, server: &Server, answer: Result<(), &Failure>) {
-        let results = match answer {
+impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
+    fn rehearsed(&mut self, server: &Server, response: Result<(), &ServerError>) {
+        let results = match response {
             Ok(()) => {
-                self.tally.willing(server.number());
+                self.tally.accepted(server.number());
                 None
             }
             Err(failure) => {
@@ -67,15 +67,15 @@ impl<O: Operation> Supervisor<O> for Supervision<'_, '_> {
         self.print(&(self.success)(server));
     }
 
-    fn reconnected(&mut self, server: &Server, how: Reconnected) {
+    fn reconnected(&mut self, server: &Server, how: ReconnectOutcome) {
         self.print(&reconnected_lines(server, how).unwrap_or_default());
     }
 
-    fn logged_in_again(&mut self, server: &Server, user: &LoggedIn) {
+    fn logged_in_again(&mut self, server: &Server, user: &LoggedInUser) {
         self.console.borrow_mut().hint(&format!("Logged in again as {user} on {server}"));
     }
 
-    fn failed(&mut self, server: &Server, failure: &Failure) -> Choice {
+    fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self.record(server, failure);
         if self.was_done(failure) {
             self.print(&format!("This server has done this already.\n{}", (self.success)(server)));
@@ -86,21 +86,21 @@ impl<O: Operation> Supervisor<O> for Supervision<'_, '_> {
             None => self.decide(server, failure),
         };
         if choice == Choice::Retry {
-            self.asking.retried.insert(server.number());
+            self.prompt_state.retried.insert(server.number());
         }
         if choice == Choice::LeaveOut && self.is_excused(failure) {
             self.tally.excused(server.number(), &self.as_shown(failure));
         } else {
-            self.asking.has_failed |= choice != Choice::Retry;
+            self.prompt_state.has_failed |= choice != Choice::Retry;
         }
         choice
     }
 }
 
-impl Supervision<'_, '_> {
-    fn decide(&mut self, server: &Server, failure: &Failure) -> Choice {
+impl ChangeSupervisor<'_, '_> {
+    fn decide(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self.print(&self.lines(server, failure));
-        if !self.is_pinned && self.tally.goes_without(failure) {
+        if !self.is_pinned && self.tally.can_skip(failure) {
             return Choice::LeaveOut;
         }
         let same_failures = self.same_failures(server, failure);
@@ -116,15 +116,15 @@ impl Supervision<'_, '_> {
     }
 
     /// Returns advice if a retry has failed for a reason within this session, so that no further retry can succeed.
-    fn futile_retry_advice(&self, server: &Server, failure: &Failure) -> Option<String> {
-        let Failure::Refused(refusal) = failure else { return None };
+    fn futile_retry_advice(&self, server: &Server, failure: &ServerError) -> Option<String> {
+        let ServerError::Refused(refusal) = failure else { return None };
         let (reason, next) = match refusal {
-            _ if !self.asking.retried.contains(&server.number()) => return None,
-            Refusal::NotLoggedIn => ("The console cannot log in by itself", self.asking.login.clone()),
+            _ if !self.prompt_state.retried.contains(&server.number()) => return None,
+            Refusal::NotLoggedIn => ("The console cannot log in by itself", self.prompt_state.login.clone()),
             Refusal::NotAuthorized => ("This user is not authorized", format!("help {}", self.change.name)),
             Refusal::MxnAuthFailed => ("This session lacks the approvals", "help getToken".to_owned()),
             Refusal::DigestUnknown => {
-                ("The signatures were for an earlier connection", self.change.again.clone())
+                ("The signatures were for an earlier connection", self.change.repeat_line.clone())
             }
             _ => return None,
         };
@@ -133,7 +133,7 @@ impl Supervision<'_, '_> {
     }
 
     /// If all servers failed for this reason, returns those still to be handled, each with the lines that report it.
-    fn same_failures(&self, server: &Server, failure: &Failure) -> Vec<(usize, String)> {
+    fn same_failures(&self, server: &Server, failure: &ServerError) -> Vec<(usize, String)> {
         if self.console.borrow().expects_the_original() {
             return Vec::new();
         }
@@ -141,7 +141,7 @@ impl Supervision<'_, '_> {
         let mut same_failures = Vec::new();
         for (number, results) in &self.refusals.results {
             match results {
-                Some((other, _)) if self.tally.goes_without(other) => {}
+                Some((other, _)) if self.tally.can_skip(other) => {}
                 Some((other, lines)) if *other == reason => same_failures.push((*number, lines.clone())),
                 Some(_) | None => return Vec::new(),
             }
@@ -154,23 +154,24 @@ impl Supervision<'_, '_> {
     fn prompt_operator(&mut self) -> Choice {
         // An interrupt answers this prompt and all later ones. It does not skip the report, because servers that
         // received the commit may have made the change.
-        if !self.asking.is_stopped && !self.interrupt.is_raised() {
+        if !self.prompt_state.is_stopped && !self.interrupt.is_raised() {
             self.print("\n");
-            let (prompt, console) = (self.change.prompt, &mut **self.console.borrow_mut());
-            let answer = match self.asking.on_refusal {
+            let prompt = self.change.prompt;
+            let console = &mut **self.console.borrow_mut();
+            let answer = match self.prompt_state.on_refusal {
                 OnRefusal::Ask => prompt.ask(console, self.tally).unwrap_or(Choice::Stop),
-                OnRefusal::Abort => prompt.settle(Choice::Stop, console, self.tally),
-                OnRefusal::Ignore => prompt.settle(Choice::LeaveOut, console, self.tally),
+                OnRefusal::Abort => prompt.answer_with(Choice::Stop, console, self.tally),
+                OnRefusal::Ignore => prompt.answer_with(Choice::LeaveOut, console, self.tally),
             };
             if answer != Choice::Stop {
                 return answer;
             }
         }
-        self.asking.is_stopped = true;
+        self.prompt_state.is_stopped = true;
         Choice::Stop
     }
 
-    fn record(&mut self, server: &Server, failure: &Failure) {
+    fn record(&mut self, server: &Server, failure: &ServerError) {
         if self.was_done(failure) {
             self.tally.known(server.number(), Value::Null);
         } else {
@@ -179,32 +180,32 @@ impl Supervision<'_, '_> {
     }
 
     /// Returns whether this is a repair in server mode of a change that the server has already made.
-    fn was_done(&self, failure: &Failure) -> bool {
+    fn was_done(&self, failure: &ServerError) -> bool {
         self.is_pinned
-            && matches!((failure, self.change.already_done), (Failure::Refused(refusal), Some(already)) if *refusal == already.by_this)
+            && matches!((failure, self.change.already_done), (ServerError::Refused(refusal), Some(already)) if *refusal == already.by_same_command)
     }
 
     /// Returns whether the server already has the change, and the operator has chosen in advance to ignore that.
-    fn is_excused(&self, failure: &Failure) -> bool {
-        self.asking.on_refusal == OnRefusal::Ignore
-            && matches!((failure, self.change.already_done), (Failure::Refused(refusal), Some(already)) if already.is(*refusal))
+    fn is_excused(&self, failure: &ServerError) -> bool {
+        self.prompt_state.on_refusal == OnRefusal::Ignore
+            && matches!((failure, self.change.already_done), (ServerError::Refused(refusal), Some(already)) if already.is(*refusal))
     }
 
     /// Maps the error for a repeated change to the one that AWS's CMU shows. Which command made the change matters only
     /// in a repair.
-    fn as_shown(&self, failure: &Failure) -> Failure {
+    fn as_shown(&self, failure: &ServerError) -> ServerError {
         match (failure, self.change.already_done) {
-            (Failure::Refused(refusal), Some(already)) if refusal.is_of_repetition() => {
-                Failure::Refused(already.by_another)
+            (ServerError::Refused(refusal), Some(already)) if refusal.is_of_repetition() => {
+                ServerError::Refused(already.by_other_command)
             }
             _ => failure.clone(),
         }
     }
 
-    fn lines(&self, server: &Server, failure: &Failure) -> String {
+    fn lines(&self, server: &Server, failure: &ServerError) -> String {
         // In server mode the prompt names the server.
-        let place = (!self.is_pinned).then_some(server);
-        failure_lines(self.change.name, self.change.context, place, &self.as_shown(failure))
+        let location = (!self.is_pinned).then_some(server);
+        failure_lines(self.change.name, self.change.context, location, &self.as_shown(failure))
     }
 
     fn print(&self, text: &str) {

@@ -4,12 +4,12 @@
 //! changes, no dry run is needed.
 
 use super::caution::confirmed;
-use super::failure::{failure_lines, usual_context};
+use super::failure::{default_context, failure_lines};
 use super::repair::repair;
 use super::session::no_such_server;
 use super::user_ref::UserRef;
 use super::{Session, Stop};
-use client::cluster::{Answer, Failure, Question};
+use client::cluster::{PreparedRequest, ServerError, ServerResult};
 use client::copying::Copyable;
 use protocol::Operation;
 use protocol::key::{DescribeKey, KeyHandle, ListKeys};
@@ -26,25 +26,25 @@ pub(super) trait SyncCommand {
     /// Returns the object's ID or handle on the source.
     fn id(&self) -> <Self::Kind as Copyable>::Id;
 
-    /// The command line that makes the same copy.
-    fn again(&self, destination: usize) -> String;
+    /// Returns the command line that makes the same copy.
+    fn repeat_line(&self, destination: usize) -> String;
 
-    /// The command that shows whether the destination has it.
-    fn shown_by(&self) -> &'static str;
+    /// Returns the command that shows whether the destination has it.
+    fn verify_command(&self) -> &'static str;
 
     /// Returns the object's name as shown to the operator.
     fn name(&self, session: &mut Session<'_>, route: Route) -> String;
 
     /// Prints the result of one phase. AWS's CMU does that only for `syncUser`.
-    fn print_half(&self, _session: &mut Session<'_>, _half: Half, _failure: Option<&Failure>) {}
+    fn print_phase(&self, _session: &mut Session<'_>, _half: CopyPhase, _failure: Option<&ServerError>) {}
 
     /// Prints what to do about a failure.
-    fn print_advice(&self, _session: &mut Session<'_>, _route: Route, _failure: &Failure) {}
+    fn print_advice(&self, _session: &mut Session<'_>, _route: Route, _failure: &ServerError) {}
 }
 
 /// The two phases of a copy.
 #[derive(Clone, Copy)]
-pub(super) enum Half {
+pub(super) enum CopyPhase {
     Extract,
     Insert,
 }
@@ -64,7 +64,7 @@ pub(super) fn copy<T: SyncCommand>(
 ) -> Result<Inserted<<T::Kind as Copyable>::Id>, Stop> {
     let object = query(session, route.source, T::Kind::extract(&[command.id()]));
     let object = single(T::Kind::extracted(object, 1));
-    let object = route.finish(session, command, Half::Extract, object)?;
+    let object = route.finish(session, command, CopyPhase::Extract, object)?;
     // Let the destination compare first: the object is encrypted, so only an HSM can tell whether it differs.
     let mut inserted = route.insert::<T::Kind>(session, &object, Existing::Compare);
     if let Ok(Inserted::Differs(_, differences)) = &inserted {
@@ -72,7 +72,7 @@ pub(super) fn copy<T: SyncCommand>(
         route.confirm_replacing(session, &name, differences)?;
         inserted = route.insert::<T::Kind>(session, &object, Existing::Replace);
     }
-    let inserted = route.finish(session, command, Half::Insert, inserted)?;
+    let inserted = route.finish(session, command, CopyPhase::Insert, inserted)?;
     if let Inserted::Equal(_) = inserted {
         let name = command.name(session, route);
         let server = session.server(route.destination).map(ToString::to_string).unwrap_or_default();
@@ -127,12 +127,12 @@ impl Route {
         session: &mut Session<'_>,
         object: &MaskedObject,
         existing: Existing,
-    ) -> Answer<Inserted<K::Id>> {
+    ) -> ServerResult<Inserted<K::Id>> {
         let Some(insert) = K::insert(vec![KeyCopy { object: object.clone(), existing }]) else {
             return not_sent();
         };
-        let answers = session.perform(&[self.destination], &request(insert)?);
-        single(K::inserted(answers.into_iter().next().unwrap_or_else(not_sent), 1))
+        let responses = session.execute(&[self.destination], &request(insert)?);
+        single(K::inserted(responses.into_iter().next().unwrap_or_else(not_sent), 1))
     }
 
     /// Returns the response of one phase, or reports its failure.
@@ -140,21 +140,21 @@ impl Route {
         self,
         session: &mut Session<'_>,
         command: &impl SyncCommand,
-        half: Half,
-        answer: Answer<R>,
+        phase: CopyPhase,
+        response: ServerResult<R>,
     ) -> Result<R, Stop> {
-        command.print_half(session, half, answer.as_ref().err());
-        answer.map_err(|failure| {
-            let number = match half {
-                Half::Extract => self.source,
-                Half::Insert => self.destination,
+        command.print_phase(session, phase, response.as_ref().err());
+        response.map_err(|failure| {
+            let number = match phase {
+                CopyPhase::Extract => self.source,
+                CopyPhase::Insert => self.destination,
             };
             // Name the server even in server mode, because two servers take part.
             let server = session.server(number);
-            let text = failure_lines(command.command(), usual_context, server, &failure);
+            let text = failure_lines(command.command(), default_context, server, &failure);
             session.console.print(&text);
             command.print_advice(session, self, &failure);
-            if let (Half::Insert, Failure::NoAnswer(_)) = (half, &failure) {
+            if let (CopyPhase::Insert, ServerError::NoAnswer(_)) = (phase, &failure) {
                 let text = self.unknown_outcome(session, command);
                 session.console.print(&text);
             }
@@ -166,9 +166,12 @@ impl Route {
     fn unknown_outcome(self, session: &Session<'_>, command: &impl SyncCommand) -> String {
         let Self { source, destination } = self;
         let server = session.server(destination).map(ToString::to_string).unwrap_or_default();
-        let (name, shown_by) = (command.command(), command.shown_by());
-        let repair = repair(session, destination, source, &command.again(destination));
-        format!("\n{name} may have been done on {server}\nUse {shown_by} to see what is there.\n{repair}")
+        let name = command.command();
+        let verify_command = command.verify_command();
+        let repair = repair(session, destination, source, &command.repeat_line(destination));
+        format!(
+            "\n{name} may have been done on {server}\nUse {verify_command} to see what is there.\n{repair}"
+        )
     }
 
     /// Prompts whether to replace an existing copy that differs.
@@ -188,21 +191,21 @@ impl Route {
     }
 }
 
-fn query<O: Operation>(session: &mut Session<'_>, number: usize, operation: O) -> Answer<O::Reply> {
+fn query<O: Operation>(session: &mut Session<'_>, number: usize, operation: O) -> ServerResult<O::Reply> {
     session.query(&[number], &request(operation)?).pop().unwrap_or_else(not_sent)
 }
 
-fn request<O: Operation>(operation: O) -> Result<Question<O>, Failure> {
-    Question::new(operation).map_err(|error| Failure::NotReached(error.to_string()))
+fn request<O: Operation>(operation: O) -> Result<PreparedRequest<O>, ServerError> {
+    PreparedRequest::new(operation).map_err(|error| ServerError::NotReached(error.to_string()))
 }
 
 /// Returns the result for the only object of a batch.
-fn single<R>(rows: Answer<Rows<R>>) -> Answer<R> {
-    rows?.pop().map_or_else(not_sent, |row| row.map_err(Failure::Refused))
+fn single<R>(rows: ServerResult<Rows<R>>) -> ServerResult<R> {
+    rows?.pop().map_or_else(not_sent, |row| row.map_err(ServerError::Refused))
 }
 
-fn not_sent<R>() -> Answer<R> {
-    Err(Failure::NotReached("not asked".to_owned()))
+fn not_sent<R>() -> ServerResult<R> {
+    Err(ServerError::NotReached("not asked".to_owned()))
 }
 
 fn describe(difference: Difference) -> &'static str {

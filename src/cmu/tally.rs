@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use super::question::By;
+use super::prompt::AnswerSource;
 use crate::outcome::Outcome;
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use protocol::{Operation, Reply};
 
 /// The current command's results, with one row for each server that it has contacted or has information about.
@@ -18,7 +18,7 @@ pub struct Tally {
     extra: Map<String, Value>,
     prompts: Vec<Value>,
     /// The reasons why responses were unusable, such as a key that lacks the requested attribute.
-    useless: BTreeMap<usize, String>,
+    unusable: BTreeMap<usize, String>,
     keeps: Keeps,
     unreachable: Unreachable,
 }
@@ -53,9 +53,9 @@ pub enum Row {
     /// The server accepted the dry run, but received no commit.
     NotAttempted,
     /// The server rejected the request or did not respond.
-    Failed(Failure),
+    Failed(ServerError),
     /// The server rejected a change that it already has, which the operator has chosen to count as success.
-    Excused(Failure),
+    Excused(ServerError),
     /// The server is not connected. The values are what the console knows about it, and the reason.
     Missing(Value, String),
 }
@@ -72,11 +72,11 @@ impl Tally {
     }
 
     /// Returns whether commands continue despite this failure.
-    pub(super) fn goes_without(&self, failure: &Failure) -> bool {
-        self.unreachable == Unreachable::GoOn && matches!(failure, Failure::NotReached(_))
+    pub(super) fn can_skip(&self, failure: &ServerError) -> bool {
+        self.unreachable == Unreachable::GoOn && matches!(failure, ServerError::NotReached(_))
     }
 
-    /// Whether replies are kept.
+    /// Returns whether replies are kept.
     pub(super) fn keeps_replies(&self) -> bool {
         self.keeps == Keeps::Replies
     }
@@ -86,7 +86,7 @@ impl Tally {
         self.rows.clear();
         self.extra.clear();
         self.prompts.clear();
-        self.useless.clear();
+        self.unusable.clear();
     }
 
     /// Returns the result on a server, or `None` if the command did not reach it.
@@ -108,31 +108,31 @@ impl Tally {
     }
 
     /// Records that a server accepted the dry run.
-    pub(super) fn willing(&mut self, number: usize) {
+    pub(super) fn accepted(&mut self, number: usize) {
         self.rows.insert(number, Row::NotAttempted);
     }
 
     /// Records that a server failed, even if only in a preliminary query.
-    pub(super) fn failed(&mut self, number: usize, failure: &Failure) {
+    pub(super) fn failed(&mut self, number: usize, failure: &ServerError) {
         self.rows.insert(number, Row::Failed(failure.clone()));
     }
 
     /// Records that a server rejected a change that it already has, and that this counts as success.
-    pub(super) fn excused(&mut self, number: usize, failure: &Failure) {
+    pub(super) fn excused(&mut self, number: usize, failure: &ServerError) {
         self.rows.insert(number, Row::Excused(failure.clone()));
     }
 
     /// Records why a server's response is unusable.
-    pub(super) fn useless(&mut self, number: usize, reason: &str) {
-        self.useless.insert(number, reason.to_owned());
+    pub(super) fn unusable(&mut self, number: usize, reason: &str) {
+        self.unusable.insert(number, reason.to_owned());
     }
 
     /// Records a prompt and its answer.
-    pub(super) fn asked(&mut self, prompt: &str, answer: &str, by: By) {
+    pub(super) fn record_prompt(&mut self, prompt: &str, answer: &str, by: AnswerSource) {
         let by = match by {
-            By::Input => "input",
-            By::Option => "option",
-            By::Nobody => "nobody",
+            AnswerSource::Input => "input",
+            AnswerSource::Option => "option",
+            AnswerSource::Nobody => "nobody",
         };
         if self.keeps_replies() {
             self.prompts.push(json!({ "question": prompt, "answer": answer, "answered_by": by }));
@@ -157,7 +157,7 @@ impl Tally {
     }
 
     /// Takes the additional fields for the command's JSON object.
-    pub(super) fn take_more(&mut self) -> Map<String, Value> {
+    pub(super) fn take_extra(&mut self) -> Map<String, Value> {
         let prompts = std::mem::take(&mut self.prompts);
         if !prompts.is_empty() {
             self.extra.insert("questions".to_owned(), prompts.into());
@@ -173,7 +173,7 @@ impl Tally {
                 Row::Failed(failure) => failure.to_string(),
                 Row::Missing(_, reason) => reason.clone(),
                 Row::Done(_) | Row::Known(_) | Row::Excused(_) | Row::NotAttempted => {
-                    let Some(reason) = self.useless.get(number) else { continue };
+                    let Some(reason) = self.unusable.get(number) else { continue };
                     reason.clone()
                 }
             };
@@ -218,7 +218,7 @@ impl Row {
 
     fn is_unreached(&self) -> bool {
         match self {
-            Self::Failed(failure) => matches!(failure, Failure::NotReached(_)),
+            Self::Failed(failure) => matches!(failure, ServerError::NotReached(_)),
             Self::Missing(..) => true,
             Self::Done(_) | Self::Known(_) | Self::Excused(_) | Self::NotAttempted => false,
         }

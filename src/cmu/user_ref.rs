@@ -7,7 +7,7 @@ use std::fmt;
 
 use super::{Session, Stop};
 use crate::command::{Argument, Given, Usage};
-use client::cluster::Question;
+use client::cluster::PreparedRequest;
 use protocol::user::{ListUsers, UserId, UserRow, UserType, is_name};
 use protocol::{Operation, Refusal};
 
@@ -146,8 +146,11 @@ impl UserLists {
     }
 
     /// Builds a request with a separate operation for each server, which `make` creates from that server's users.
-    pub(super) fn request<O: Operation>(&self, make: impl Fn(&[UserRow]) -> O) -> Result<Question<O>, Stop> {
-        let mut request = Question::new(make(&[]))?;
+    pub(super) fn request<O: Operation>(
+        &self,
+        make: impl Fn(&[UserRow]) -> O,
+    ) -> Result<PreparedRequest<O>, Stop> {
+        let mut request = PreparedRequest::new(make(&[]))?;
         for (number, users) in &self.0 {
             request = request.with_variant(*number, make(users))?;
         }

@@ -269,7 +269,8 @@ mod tests {
     }
 
     fn check<A: ?Sized>(table: &Table<A>, command: &Command<A>, arguments: &[Argument], known: &Known) {
-        let (line, argument) = (before(command.name, arguments), arguments.last().unwrap());
+        let line = before(command.name, arguments);
+        let argument = arguments.last().unwrap();
         let offered = table.complete(&line, known).words();
         match argument.kind {
             Kind::File => assert_eq!(offered, None, "{line}"),

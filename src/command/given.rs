@@ -87,7 +87,7 @@ impl<'a> Given<'a> {
         }
         match layout {
             Layout::InOrder => Ok(given),
-            Layout::ByFlag => given.check_complete(walk.open).map(|()| given),
+            Layout::ByFlag => given.check_complete(walk.pending).map(|()| given),
         }
     }
 
@@ -119,11 +119,11 @@ impl<'a> Given<'a> {
         }
     }
 
-    fn check_complete(&self, open: Option<&Argument>) -> Result<(), Usage> {
+    fn check_complete(&self, pending: Option<&Argument>) -> Result<(), Usage> {
         let is_omitted = |argument: &&'static Argument| {
             argument.need == Need::Required && !argument.choices().any(|choice| self.has(choice))
         };
-        let missing = open.or_else(|| self.arguments.iter().find(is_omitted));
+        let missing = pending.or_else(|| self.arguments.iter().find(is_omitted));
         missing.map_or(Ok(()), |argument| Err(self.missing(argument)))
     }
 
@@ -138,7 +138,7 @@ impl<'a> Given<'a> {
     }
 
     /// Parses an optional argument with `read`.
-    pub(crate) fn maybe<T>(
+    pub(crate) fn optional_value<T>(
         &self,
         argument: &Argument,
         read: fn(&Self, &Argument) -> Result<T, Usage>,
@@ -173,7 +173,7 @@ impl<'a> Given<'a> {
     }
 
     /// Parses a value that must be 0 or 1.
-    pub(crate) fn is_one(&self, argument: &Argument) -> Result<bool, Usage> {
+    pub(crate) fn boolean(&self, argument: &Argument) -> Result<bool, Usage> {
         match self.word(argument)? {
             "0" => Ok(false),
             "1" => Ok(true),
@@ -181,7 +181,7 @@ impl<'a> Given<'a> {
         }
     }
 
-    /// The first word that belongs to no argument.
+    /// Returns the first word that belongs to no argument.
     pub(crate) fn surplus(&self) -> Option<&'a str> {
         self.surplus
     }
@@ -249,7 +249,7 @@ mod tests {
         assert_eq!(given.number(&KEY), Ok(7));
         assert_eq!(given.users(&USERS), Ok(vec![UserId(3), UserId(4)]));
         assert_eq!(given.surplus(), Some("more"));
-        assert_eq!(by_flag("-o x").unwrap().maybe(&USERS, Given::users), Ok(None));
+        assert_eq!(by_flag("-o x").unwrap().optional_value(&USERS, Given::users), Ok(None));
     }
 
     #[test]
@@ -261,7 +261,7 @@ mod tests {
             assert_eq!(in_order(word).number::<u32>(&KEY).err(), invalid(word, "a number"), "{word}");
         }
         assert_eq!(in_order("7 -u 3,x").users(&USERS).err(), invalid("x", "a number"));
-        assert_eq!(in_order("2").is_one(&KEY).err(), invalid("2", "0 or 1"));
+        assert_eq!(in_order("2").boolean(&KEY).err(), invalid("2", "0 or 1"));
         let missing = Err(Usage::MissingFlag { what: "User ids", flag: "-u" });
         assert_eq!(by_flag("-o x -u 3,x").unwrap().users(&USERS), missing);
         assert_eq!(by_flag("-o x -u").map(|_| ()).err(), missing.err());

@@ -82,7 +82,7 @@ impl Known {
         users.filter(|user| user.name.bytes().all(|byte| byte.is_ascii_graphic())).cloned().collect()
     }
 
-    /// The keys that the logged-in user can see.
+    /// Returns the keys that the logged-in user can see.
     pub(super) fn keys(&self) -> Labels {
         let Cache { keys, list_keys, .. } = &mut *self.0.borrow_mut();
         if let Some(list) = list_keys.as_ref().filter(|_| keys.is_empty()) {

@@ -40,7 +40,7 @@ impl Unknown {
 
 /// The longest word, in bytes, that is checked for typos. Longer input, such as a pasted file, would make every
 /// keystroke slow.
-pub(super) const LONGEST: usize = 64;
+pub(super) const MAX_WORD_LENGTH: usize = 64;
 
 impl<A: ?Sized> Table<A> {
     /// Finds the command that a word names.
@@ -101,7 +101,7 @@ impl<A: ?Sized> Table<A> {
     }
 
     fn nearest(&self, word: &str) -> Option<&'static str> {
-        if word.len() > LONGEST {
+        if word.len() > MAX_WORD_LENGTH {
             return None;
         }
         let word = word.to_lowercase();
@@ -119,7 +119,7 @@ fn suggestion(nearest: Option<&str>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{LONGEST, Unknown};
+    use super::{MAX_WORD_LENGTH, Unknown};
     use crate::cmu::COMMANDS;
     use crate::kmu;
 
@@ -164,7 +164,7 @@ mod tests {
         // This would take minutes if the word were checked for typos.
         assert!(COMMANDS.find(&"x".repeat(10_000_000)).is_err());
         let longest = COMMANDS.iter().map(|command| command.name.len()).max();
-        assert!(longest.is_some_and(|longest| longest * 2 < LONGEST));
+        assert!(longest.is_some_and(|longest| longest * 2 < MAX_WORD_LENGTH));
     }
 
     #[test]

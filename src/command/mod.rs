@@ -10,8 +10,8 @@ mod given;
 mod hint;
 mod known;
 mod lookup;
-mod reader;
 mod redact;
+mod redactor;
 mod unknown;
 mod walk;
 
@@ -176,7 +176,8 @@ mod tests {
 
     fn check<A: ?Sized>(table: &Table<A>) {
         for command in table.iter() {
-            let (name, example) = (command.name, command.example);
+            let name = command.name;
+            let example = command.example;
             assert_eq!(split(example).unwrap().0, name);
             assert_eq!(usage_error(table, example), None, "{example}");
             let flags = command.arguments.iter().filter(|argument| argument.flag.is_some()).count();

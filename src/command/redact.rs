@@ -1,6 +1,6 @@
 //! Keeps passwords out of the echo, the session's history and the history file.
 
-use super::redactor::Reader;
+use super::redactor::Redactor;
 use super::{Argument, Command, Given, Kind, Layout, PROMPTED, Table, split};
 
 impl<A: ?Sized> Table<A> {
@@ -11,7 +11,7 @@ impl<A: ?Sized> Table<A> {
     #[must_use]
     pub fn redact(&self, line: &str) -> String {
         let mut redacted = String::with_capacity(line.len());
-        let mut redactor = Reader::new(self);
+        let mut redactor = Redactor::new(self);
         for word in line.split_inclusive(|at: char| at.is_ascii_whitespace()) {
             let text = word.trim_end_matches(|at: char| at.is_ascii_whitespace());
             let shown = redactor.shown(text);
@@ -27,8 +27,9 @@ impl<A: ?Sized> Table<A> {
     /// Enter would send them as the password, and five wrong passwords lock the user.
     #[must_use]
     pub fn recall(&self, line: &str) -> String {
-        let mut redactor = Reader::new(self);
-        let (mut kept, mut position) = (Vec::new(), None);
+        let mut redactor = Redactor::new(self);
+        let mut kept = Vec::new();
+        let mut position = None;
         for word in line.split_ascii_whitespace() {
             let is_whole = redactor.shown(word) == word.chars().count();
             // Drop the password's flag too, or the next word would be taken for the password.
@@ -225,8 +226,10 @@ mod tests {
         let words: Vec<String> = arguments.iter().map(sample).collect();
         let mut lines = Vec::new();
         for (at, argument) in arguments.iter().enumerate() {
-            let (before, after) = (words[..at].join(" "), words[at + 1..].join(" "));
-            let (this, flag) = (&words[at], argument.flag.unwrap_or_default());
+            let before = words[..at].join(" ");
+            let after = words[at + 1..].join(" ");
+            let this = &words[at];
+            let flag = argument.flag.unwrap_or_default();
             match (layout, argument.kind) {
                 // The user type is the only argument whose absence can be detected.
                 (Layout::InOrder, Kind::UserType) => lines.push(after),
@@ -251,7 +254,8 @@ mod tests {
     }
 
     fn assert_hidden<A: ?Sized>(table: &Table<A>, line: &str) {
-        let (redacted, recalled) = (table.redact(line), table.recall(line));
+        let redacted = table.redact(line);
+        let recalled = table.recall(line);
         assert!(!redacted.contains(CANARY) && !recalled.contains(CANARY), "{redacted}, {recalled}");
         assert!(!table.is_public(line), "{line}");
         assert!(table.hint(line).is_none_or(|hint| !hint.contains(CANARY)), "{line}");

@@ -3,12 +3,12 @@
 use std::mem;
 
 use super::PROMPTED;
-use super::lookup::LONGEST;
+use super::lookup::MAX_WORD_LENGTH;
 
 /// Returns whether a name may be intended as a command with a password. That includes the console's commands, whose
 /// passwords have no flag.
 pub(crate) fn is_like_secret(name: &str) -> bool {
-    if name.len() > LONGEST {
+    if name.len() > MAX_WORD_LENGTH {
         return true;
     }
     let name = name.to_lowercase();

@@ -9,7 +9,7 @@ pub(super) struct Walk {
     /// The arguments that may still follow. If their order is free, that is all of them.
     rest: &'static [Argument],
     /// The argument whose flag was the last word, and whose value comes next.
-    pub(super) open: Option<&'static Argument>,
+    pub(super) pending: Option<&'static Argument>,
     given: Vec<&'static Argument>,
 }
 
@@ -32,12 +32,12 @@ pub(super) enum Next {
 
 impl Walk {
     pub(super) fn new(layout: Layout, arguments: &'static [Argument]) -> Self {
-        Self { layout, arguments, rest: arguments, open: None, given: Vec::new() }
+        Self { layout, arguments, rest: arguments, pending: None, given: Vec::new() }
     }
 
     /// Consumes the next word, and returns its role.
     pub(super) fn take(&mut self, word: &str) -> Role {
-        if let Some(argument) = self.open.take() {
+        if let Some(argument) = self.pending.take() {
             // A flag in place of a value, as in `-out -wk`, means that the value was omitted. A password, however, may
             // look like a flag.
             let is_omitted = self.layout == Layout::ByFlag
@@ -53,7 +53,7 @@ impl Walk {
         };
         match role {
             Role::Flag(argument) => {
-                self.open = Some(argument).filter(|argument| argument.kind != Kind::Switch);
+                self.pending = Some(argument).filter(|argument| argument.kind != Kind::Switch);
                 self.given.push(argument);
             }
             Role::Value(argument) => self.given.push(argument),
@@ -76,7 +76,7 @@ impl Walk {
     }
 
     pub(super) fn next(&self) -> Next {
-        match (self.open, self.layout) {
+        match (self.pending, self.layout) {
             (Some(argument), _) => Next::Value(argument),
             (None, Layout::InOrder) => Next::Arguments(self.rest.iter().collect()),
             (None, Layout::ByFlag) => {
@@ -94,8 +94,8 @@ impl Walk {
     }
 
     /// Skips the next argument if the word cannot be its value.
-    pub(super) fn pass_over_unless_fits(&mut self, word: &str) {
-        if let (None, Some((argument, rest))) = (self.open, self.rest.split_first())
+    pub(super) fn skip_unless_fits(&mut self, word: &str) {
+        if let (None, Some((argument, rest))) = (self.pending, self.rest.split_first())
             && argument.flag.is_none()
             && !argument.kind.fits(word)
         {

@@ -4,7 +4,7 @@ use protocol::key::KeyHandle;
 use protocol::quorum::{Service, TokenAbout, TokenRow};
 
 /// A token that this session has obtained, and the file to sign.
-pub(crate) type GotToken = (TokenAbout, String);
+pub(crate) type IssuedToken = (TokenAbout, String);
 
 /// The approval status of an operation that was rejected for lack of approvals.
 pub(crate) struct Approvals<'a> {
@@ -19,13 +19,14 @@ impl<'a> Approvals<'a> {
     /// other sessions do not count, even if they belong to the same user.
     pub(crate) fn of_token(
         tokens: &[TokenRow],
-        issued: &'a [GotToken],
+        issued: &'a [IssuedToken],
         (service, key): (Service, KeyHandle),
     ) -> Option<Self> {
         tokens.iter().filter(|token| token.validity > 0).find_map(|token| {
             let (_, file) = issued.iter().rev().find(|(about, _)| *about == token.about)?;
             let is_for_this = (token.about.service, token.about.key) == (service, key);
-            let (count, required) = (token.approvers.len(), token.required);
+            let count = token.approvers.len();
+            let required = token.required;
             is_for_this.then_some(Self { count, required, file: Some(file) })
         })
     }
@@ -64,7 +65,8 @@ mod tests {
 
     #[test]
     fn only_a_valid_matching_token_of_this_session_counts() {
-        let (wanted, other) = (Service::UserManagement, Service::MiscCo);
+        let wanted = Service::UserManagement;
+        let other = Service::MiscCo;
         let hsm = [token(1, other, 9), token(2, wanted, 0), token(3, wanted, 9), token(4, wanted, 9)];
         let issued = |ids: &[u32]| -> Vec<_> {
             let own = hsm.iter().filter(|token| ids.contains(&token.about.id));

@@ -22,7 +22,7 @@ fn openssl_number(curve: Curve) -> u32 {
 }
 
 /// Wraps digits at the line length that AWS's tools use for a modulus.
-pub(crate) fn in_lines(digits: &str) -> String {
+pub(crate) fn wrap_digits(digits: &str) -> String {
     let characters: Vec<char> = digits.chars().collect();
     let lines: Vec<String> = characters.chunks(80).map(|line| line.iter().collect()).collect();
     lines.join("\n")

@@ -9,8 +9,10 @@ pub(crate) fn hsm_info(name: &str, hsm: &HsmDescription, cluster_type: ClusterTy
     let fields = |fields: &[(&str, &str)]| -> String {
         fields.iter().map(|(label, value)| format!("\t{label:<21}:{value}\n")).collect()
     };
-    let (total, free) = (hsm.total_public_memory.to_string(), hsm.free_public_memory.to_string());
-    let (major, minor) = (hsm.firmware.0.to_string(), format!("{:02}", hsm.firmware.1));
+    let total = hsm.total_public_memory.to_string();
+    let free = hsm.free_public_memory.to_string();
+    let major = hsm.firmware.0.to_string();
+    let minor = format!("{:02}", hsm.firmware.1);
     [
         format!("\t\t*** {name} HSM Info ***\n"),
         fields(&[("Label", "cavium"), ("Model", cluster_type.model())]),

@@ -59,7 +59,8 @@ mod tests {
     use protocol::user::UserId;
 
     fn user(user_type: UserType, name: &str, login_failures: u32) -> UserRow {
-        let (id, name) = (UserId(1), name.to_owned());
+        let id = UserId(1);
+        let name = name.to_owned();
         UserRow { id, user_type, name, quorum_key: false, login_failures, second_factor: false }
     }
 

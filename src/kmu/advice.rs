@@ -1,4 +1,4 @@
-//! Advice after a refusal. The original leaves that to its guide.
+//! Advice after an HSM error, which AWS's KMU leaves to its user guide.
 
 use super::{COMMANDS, Command, Session};
 use crate::command::{Given, Kind};
@@ -8,7 +8,7 @@ use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{ListTokens, Service};
 use protocol::user::{ListUsers, UserType};
 
-/// Names the way out of the failure that has just been printed; `None` if the text says it already.
+/// Returns advice for the failure that has just been printed, or `None` if the message needs none.
 pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {
     let (refusal, nodes) = session.refused.take().filter(|_| !session.interrupt.is_raised())?;
     let given = Given::read(COMMANDS.layout, command.arguments, arguments).ok()?;
@@ -16,10 +16,11 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
     match refusal {
         Refusal::NotLoggedIn => Some("Log in first: loginHSM -u CU -s <username> -hpswd".to_owned()),
         Refusal::NoSuchUser | Refusal::LoginFailure | Refusal::UserLockedOut => {
-            let (user_type, name) = (UserType::parse(value(Kind::UserType)?), value(Kind::UserName)?);
-            let users: Vec<_> = replies(session.perform(&nodes, ListUsers));
-            let known = after_login(&users, user_type, name, " in cloudhsm_mgmt_util");
-            Some(known.unwrap_or("A CO creates users in cloudhsm_mgmt_util: createUser".to_owned()))
+            let user_type = UserType::parse(value(Kind::UserType)?);
+            let name = value(Kind::UserName)?;
+            let users: Vec<_> = replies(session.execute(&nodes, ListUsers));
+            let advice = after_login(&users, user_type, name, " in cloudhsm_mgmt_util");
+            Some(advice.unwrap_or("A CO creates users in cloudhsm_mgmt_util: createUser".to_owned()))
         }
         Refusal::MxnAuthFailed => {
             let handles = given.values().filter(|(argument, _)| argument.kind == Kind::Handle);
@@ -30,7 +31,7 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
     }
 }
 
-/// For a key that needs approvals, if it lacks them.
+/// Returns advice if this key needs approvals that the session lacks.
 fn approvals(
     session: &mut Session<'_>,
     command: &Command,
@@ -39,8 +40,8 @@ fn approvals(
 ) -> Option<String> {
     let node = nodes.get(..1)?;
     let service = command.permission.and_then(|permission| permission.service).unwrap_or(Service::UseKey);
-    let m = replies(session.perform(node, DescribeKey { handle: key })).pop()?.m_value;
-    let tokens = replies(session.perform(node, ListTokens)).pop()?;
+    let m = replies(session.execute(node, DescribeKey { handle: key })).pop()?.m_value;
+    let tokens = replies(session.execute(node, ListTokens)).pop()?;
     let approvals = Approvals::of_token(&tokens, &session.tokens, (service, key));
     let approvals = approvals.unwrap_or(Approvals::none_of(m));
     let get_token = format!("getToken -s {} -k {key} -f <token-file>", service.number());
@@ -48,6 +49,6 @@ fn approvals(
         .then(|| approvals.advice(&get_token, "approveToken -f <approval-file>"))
 }
 
-fn replies<R>(answers: super::Answers<R>) -> Vec<R> {
-    answers.into_iter().filter_map(|(_, answer)| answer.ok()).collect()
+fn replies<R>(responses: super::Answers<R>) -> Vec<R> {
+    responses.into_iter().filter_map(|(_, response)| response.ok()).collect()
 }

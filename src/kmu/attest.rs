@@ -1,4 +1,4 @@
-//! `-attest`: whether the HSMs that have a key prove what they state about it.
+//! The `-attest` option, which verifies the HSMs' signed statements about a key.
 
 use super::Session;
 use super::frame::line;
@@ -12,7 +12,7 @@ pub(super) use client::attestation::AsExpected;
 pub(super) const ATTEST: Argument =
     Argument::switch("-attest").help("verifies the HSM's signed statement about the key");
 
-/// The result of the check.
+/// The result of an attestation check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Pass,
@@ -20,15 +20,15 @@ pub(super) enum Verdict {
 }
 
 impl Verdict {
-    /// Ends a command with this text.
-    pub(super) fn ended(self, text: String) -> Printed {
+    /// Finishes a command with this text, as a failure if the check failed.
+    pub(super) fn finish(self, text: String) -> Printed {
         match self {
             Self::Pass => Ok(text),
             Self::Fail => Err(Stop::Reported { reason: self.line().trim().to_owned(), text }),
         }
     }
 
-    /// The line that reports it.
+    /// Returns the line that reports the result.
     pub(super) fn line(self) -> String {
         let word = match self {
             Self::Pass => "PASS",
@@ -38,7 +38,7 @@ impl Verdict {
     }
 }
 
-/// Checks the proofs of all these nodes.
+/// Verifies the attestations of all these nodes.
 pub(super) fn attest(
     session: &mut Session<'_>,
     nodes: &[usize],
@@ -48,7 +48,7 @@ pub(super) fn attest(
     let proof =
         session.watched(async |cluster| attestation::attest(cluster, nodes, handles, as_expected).await);
     if let Err(Unproved::Silent(node, failure)) = &proof {
-        session.note([(*node, failure)].into_iter());
+        session.record_errors([(*node, failure)].into_iter());
     }
     if proof.is_ok() { Verdict::Pass } else { Verdict::Fail }
 }

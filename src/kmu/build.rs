@@ -1,25 +1,25 @@
-//! The wording of the original's builds: where two builds differ, the words of both are here.
+//! The messages that differ between the two known builds of AWS's KMU.
 
 use super::code::State;
 use super::frame::line;
-use super::stop::ended;
+use super::stop::finish;
 use super::{Code, Printed};
-use crate::common::in_lines;
+use crate::common::wrap_digits;
 use protocol::key::KeyHandle;
 use protocol::user::UserId;
 
-/// A build of the original. Scripts look for the words of one of them.
+/// A build of AWS's KMU. Scripts match the wording of one or the other.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Build {
-    /// The one of the guide.
+    /// The build that the CloudHSM user guide shows.
     #[default]
     A,
-    /// The one of sessions from December 2020 on.
+    /// The build seen in sessions since December 2020.
     B,
 }
 
-/// Calls of the original's library, and how their result lines begin in either build. That of any other call begins with
-/// `Cfm3<call> returned`.
+/// Calls of AWS's library, and how their result lines start in builds A and B. All other calls use `Cfm3<call>
+/// returned`.
 const CALLS: &[(&str, [&str; 2])] = &[
     ("ExportWrapKey", ["Cfm3WrapKey returned", "Cfm3ExportWrapKey returned"]),
     ("ExportUnwrapKey", ["Cfm3UnWrapHostKey returned", "Cfm3ExportUnwrapKey returned"]),
@@ -31,12 +31,12 @@ const CALLS: &[(&str, [&str; 2])] = &[
     // These have kept the prefix of an older library.
     ("Cfm2WrapKey", ["Cfm2WrapKey returned"; 2]),
     ("Cfm2UnWrapWithTemplate3", ["Cfm2UnWrapWithTemplate3 returned"; 2]),
-    // A command, not a call.
+    // This is a command's name, not a library call.
     ("getCaviumPrivKey", ["getCaviumPrivKey returned"; 2]),
 ];
 
 impl Build {
-    /// The build of this name.
+    /// Parses a build's name.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
         match name {
@@ -46,23 +46,23 @@ impl Build {
         }
     }
 
-    /// The result line of a call: `Cfm3DeleteKey returned: 0x00 : HSM Return: SUCCESS`.
+    /// Formats the result line of a call, such as `Cfm3DeleteKey returned: 0x00 : HSM Return: SUCCESS`.
     pub(super) fn returned(self, call: &str, code: Code) -> String {
         let named = CALLS.iter().find(|(name, _)| *name == call);
-        let begin = match (named, self) {
-            (Some((_, [of_a, _])), Self::A) => (*of_a).to_owned(),
-            (Some((_, [_, of_b])), Self::B) => (*of_b).to_owned(),
+        let prefix = match (named, self) {
+            (Some((_, [in_a, _])), Self::A) => (*in_a).to_owned(),
+            (Some((_, [_, in_b])), Self::B) => (*in_b).to_owned(),
             (None, _) => format!("Cfm3{call} returned"),
         };
         match self {
             Self::B if code != Code::SUCCESS => {
-                line(&format!("{begin}: 0x{:02x} ", code.0)) + &line(code.meaning())
+                line(&format!("{prefix}: 0x{:02x} ", code.0)) + &line(code.meaning())
             }
-            Self::A | Self::B => line(&format!("{begin}: 0x{:02x} : {}", code.0, code.meaning())),
+            Self::A | Self::B => line(&format!("{prefix}: 0x{:02x} : {}", code.0, code.meaning())),
         }
     }
 
-    /// The status block: one line for each node.
+    /// Formats the status block, which has one line for each node.
     pub(super) fn status(self, states: &[State]) -> String {
         let (title, verb) = match self {
             Self::A => ("Cluster Error Status", "and err state"),
@@ -75,34 +75,34 @@ impl Build {
         block
     }
 
-    /// Ends a command as most do, with the result line and the status block.
-    pub(super) fn ended(self, call: &str, code: Code, states: &[State]) -> Printed {
-        ended(code, self.returned(call, code) + &self.status(states))
+    /// Finishes a command in the usual way, with the result line and the status block.
+    pub(super) fn finish(self, call: &str, code: Code, states: &[State]) -> Printed {
+        finish(code, self.returned(call, code) + &self.status(states))
     }
 
-    /// The end of `sign`; `written` says what became of the signature's file.
+    /// Formats the output of `sign`. `written` reports whether the signature file was written.
     pub(super) fn signed(self, written: &str, code: Code, states: &[State]) -> String {
         match self {
             Self::A => self.returned("Sign", code) + &format!("\n{written}\n") + &self.status(states),
             Self::B => {
                 let text =
                     line("Signature creation successful") + &line(written) + &self.returned("Sign", code);
-                // Without a failure there is no status block.
+                // This build prints the status block only after a failure.
                 if code == Code::SUCCESS { text } else { text + &self.status(states) }
             }
         }
     }
 
-    /// The text of `verify` about a good signature.
+    /// Returns the message of `verify` for a valid signature.
     pub(super) fn verified(self) -> String {
         match self {
             Self::A => "\nSignature verification successful\n".to_owned(),
-            // The original's spelling.
+            // The misspelling is AWS's.
             Self::B => line("Signature verifition successful"),
         }
     }
 
-    /// The text of `importPrivateKey` about the new key.
+    /// Returns the function that formats the new key's line for `importPrivateKey`.
     pub(super) fn imported(self) -> fn(&[KeyHandle]) -> String {
         match self {
             Self::A => |handles| private_key(handles, "Unwrapped"),
@@ -110,7 +110,7 @@ impl Build {
         }
     }
 
-    /// The handles that `findKey` has found.
+    /// Formats the handles that `findKey` has found.
     pub(super) fn found(self, handles: &[KeyHandle]) -> String {
         let total = match self {
             Self::A => format!("\nTotal number of keys present {}\n", handles.len()),
@@ -120,18 +120,18 @@ impl Build {
         total
             + &match self {
                 Self::A => {
-                    let lines = fifteen_a_line(handles, ",\n");
+                    let lines = format_handles(handles, ",\n");
                     format!("\n number of keys matched from start index 0::{last}\n{lines}\n")
                 }
                 Self::B => {
-                    let lines = fifteen_a_line(handles, ",\n\t");
+                    let lines = format_handles(handles, ",\n\t");
                     line(&format!("Number of matching keys from start index 0::{last}"))
                         + &line(&format!("Handles of matching keys:\n\t{lines}"))
                 }
             }
     }
 
-    /// The lines of `getKeyInfo` about the owner, and about this number of other users.
+    /// Formats the lines of `getKeyInfo` about the owner, and about the number of users that the key is shared with.
     pub(super) fn users(self, owner: UserId, others: usize) -> String {
         let (owner, shared) = match self {
             Self::A => {
@@ -144,45 +144,45 @@ impl Build {
         if others == 0 { line(&owner) } else { line(&owner) + &line(&shared) }
     }
 
-    /// How many kinds of attributes a dump of all has, and the bytes that its size counts beside theirs.
+    /// Returns the number of attributes in a full dump, and the overhead in bytes that its reported size includes.
     pub(super) fn dump(self) -> (usize, usize) {
         match self {
-            // Up to the public exponent.
+            // This build's dump ends at the public exponent.
             Self::A => (20, 32),
             Self::B => (26, 48),
         }
     }
 
-    /// The text of `getAttribute` about a dump of all.
-    pub(super) fn dumped(self, size: usize, count: usize) -> String {
+    /// Formats the summary that `getAttribute` prints for a full dump.
+    pub(super) fn dump_summary(self, size: usize, count: usize) -> String {
         match self {
             Self::A => format!("\ngot all attributes of size {size} attr cnt {count}\n"),
             Self::B => format!("\nAttribute size: {size}, count: {count}\n"),
         }
     }
 
-    /// The text of `getAttribute` about its file.
-    pub(super) fn dumped_into(self, file: &str) -> String {
+    /// Formats the line in which `getAttribute` names its output file.
+    pub(super) fn dump_file_line(self, file: &str) -> String {
         match self {
             Self::A => format!("Attributes dumped into {file} file\n"),
             Self::B => format!("Written to: {file} file\n"),
         }
     }
 
-    /// A modulus, or the point of an EC key, in the file of `getAttribute`.
+    /// Formats a modulus or an EC point for the output file of `getAttribute`.
     pub(super) fn modulus(self, digits: &str) -> String {
         match self {
             Self::A => digits.to_owned(),
-            Self::B => in_lines(&format!("0x{digits}")),
+            Self::B => wrap_digits(&format!("0x{digits}")),
         }
     }
 }
 
-fn private_key(handles: &[KeyHandle], what: &str) -> String {
-    handles.iter().map(|handle| line(&format!("Private Key {what}.  Key Handle: {handle}"))).collect()
+fn private_key(handles: &[KeyHandle], verb: &str) -> String {
+    handles.iter().map(|handle| line(&format!("Private Key {verb}.  Key Handle: {handle}"))).collect()
 }
 
-fn fifteen_a_line(handles: &[KeyHandle], separator: &str) -> String {
+fn format_handles(handles: &[KeyHandle], separator: &str) -> String {
     let lines = handles.chunks(15).map(|line| line.iter().map(ToString::to_string).collect::<Vec<_>>());
     lines.map(|line| line.join(", ")).collect::<Vec<_>>().join(separator)
 }
@@ -194,7 +194,7 @@ mod tests {
     use protocol::key::KeyHandle;
 
     #[test]
-    fn fifteen_handles_are_in_a_line() {
+    fn handles_are_listed_fifteen_to_a_line() {
         let handles: Vec<KeyHandle> = (6..22).map(KeyHandle).collect();
         let first = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20,";
         let build_a = Build::A.found(&handles);

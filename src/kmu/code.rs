@@ -1,4 +1,4 @@
-//! Result codes of calls and node states, with their texts.
+//! The result codes of calls and nodes, and their messages.
 
 use client::cluster::ServerError;
 use client::copying::NotCopied;
@@ -8,10 +8,10 @@ use protocol::Refusal;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Code(pub u32);
 
-/// A node's number and its result.
+/// A node's number and its result code.
 pub type State = (usize, Code);
 
-/// The codes that are not an HSM's refusal. Those from 0x30010000 do not exist in the original.
+/// The codes that do not come from an HSM. Those from 0x30010000 on are our own.
 const TEXTS: &[(Code, &str)] = &[
     (Code::SUCCESS, "HSM Return: SUCCESS"),
     (Code::INVALID_USER_TYPE, "HSM Error: Invalid User Type."),
@@ -26,31 +26,31 @@ const TEXTS: &[(Code, &str)] = &[
 ];
 
 impl Code {
-    /// The node did what it was asked; or all nodes did.
+    /// The operation succeeded on this node, or on all nodes.
     pub const SUCCESS: Self = Self(0);
     /// The user type may not log in with this tool.
     pub const INVALID_USER_TYPE: Self = Self(0xdb);
     /// The node has no such user.
     pub const NO_SUCH_USER: Self = Self(0x9d);
-    /// Some nodes did it and others did not.
+    /// The operation succeeded on some nodes but not on others.
     pub const INCOMPLETE: Self = Self(0x3000_0080);
-    /// The node was not reached; nothing happened there.
+    /// The node was not reached, so nothing happened there.
     pub const UNAVAILABLE: Self = Self(0x3000_0085);
-    /// The original's client returns this when an HSM refuses a login with 0xa3.
+    /// The code that AWS's client returns when an HSM rejects a login with 0xa3.
     pub const WRONG_PASSWORD: Self = Self(0x4000_0049);
-    /// The node was asked to make a change and did not answer.
+    /// The node received a change but did not respond.
     pub const UNKNOWN_OUTCOME: Self = Self(0x3001_0001);
-    /// The node is in limited commands mode: only public questions are sent to it.
+    /// The node is in limited commands mode, and receives only public requests.
     pub const NOT_PROVED: Self = Self(0x3001_0002);
-    /// The node issued a token that nobody asked for. Nobody must sign it.
+    /// The node issued a different token than was requested. That token must not be signed.
     pub const FOREIGN_TOKEN: Self = Self(0x3001_0003);
 
-    /// The code of a node's answer.
-    pub fn of<R>(answer: &Result<R, ServerError>) -> Self {
-        answer.as_ref().map_or_else(Self::from, |_| Self::SUCCESS)
+    /// Returns the code for a node's response.
+    pub fn of<R>(response: &Result<R, ServerError>) -> Self {
+        response.as_ref().map_or_else(Self::from, |_| Self::SUCCESS)
     }
 
-    /// The code of a node that should have got a copy of a key.
+    /// Returns the code for a node that should have received a copy of a key.
     pub(super) fn of_copy(copied: &Result<(), NotCopied>) -> Self {
         match copied {
             Ok(()) => Self::SUCCESS,
@@ -59,7 +59,7 @@ impl Code {
         }
     }
 
-    /// The code's text; `None` for an unknown code.
+    /// Returns the code's message, or `None` if the code is unknown.
     #[must_use]
     pub fn text(self) -> Option<&'static str> {
         let own = TEXTS.iter().find(|(code, _)| *code == self).map(|(_, text)| *text);
@@ -67,13 +67,13 @@ impl Code {
         own.or_else(|| refusal().map(|refusal| refusal.text()))
     }
 
-    /// The code's text, or that it has none.
+    /// Returns the code's message, or a placeholder if the code is unknown.
     #[must_use]
     pub fn meaning(self) -> &'static str {
         self.text().unwrap_or("Unknown error code")
     }
 
-    /// The result of a change that all of these nodes should have made.
+    /// Returns the overall result of a change that all of these nodes should have made.
     #[must_use]
     pub fn of_all(states: &[State]) -> Self {
         if states.iter().all(|(_, code)| *code == Self::SUCCESS) && !states.is_empty() {
@@ -85,18 +85,18 @@ impl Code {
         }
     }
 
-    /// The result of a call that failed on all of these nodes: a refusal, if there is one, says more than an HSM that
-    /// was not reached.
+    /// Returns the overall result of a call that failed on all of these nodes. An HSM's error is preferred, because it
+    /// says more than an unreachable node.
     #[must_use]
     pub fn of_none(states: &[State]) -> Self {
         let codes = || states.iter().map(|(_, code)| *code).filter(|code| *code != Self::SUCCESS);
         codes().find(|code| !code.is_of_cluster()).or(codes().next()).unwrap_or(Self::UNAVAILABLE)
     }
 
-    /// Whether the code describes the state of a node, not the answer to the request.
+    /// Returns whether the code describes a node's state, and not an HSM's response.
     #[must_use]
     pub fn is_of_cluster(self) -> bool {
-        // The original numbers the states of cluster and nodes from 0x30000000.
+        // AWS numbers cluster and node states from 0x30000000.
         self.0 >> 28 == 3
     }
 }
@@ -131,7 +131,7 @@ mod tests {
     use protocol::Refusal;
 
     #[test]
-    fn every_refusal_has_its_words_and_0xdb_this_tools() {
+    fn every_hsm_error_has_a_message_and_0xdb_has_the_kmu_wording() {
         for refusal in Refusal::ALL.iter().filter(|refusal| **refusal != Refusal::InvalidUserType) {
             assert_eq!(Code::from(refusal).text(), Some(refusal.text()));
         }
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_outweighs_silence_and_a_success_makes_the_rest_incomplete() {
+    fn an_hsm_error_outranks_an_unreachable_node_and_partial_success_is_incomplete() {
         let refused = Code::from(Refusal::KeyAccessDenied);
         assert_eq!(Code::of_all(&[(0, Code::UNAVAILABLE), (1, refused)]), refused);
         assert_eq!(Code::of_all(&[(0, Code::SUCCESS), (1, refused)]), Code::INCOMPLETE);

@@ -1,16 +1,16 @@
-//! The type of a command here.
+//! The command type of `key_mgmt_util`.
 
 use super::{Printed, Session};
 
 /// A command, registered in [`COMMANDS`](super::COMMANDS).
 pub type Command = crate::command::Command<dyn Action>;
 
-/// A command with its arguments, ready to run.
+/// A command with parsed arguments, ready to run.
 pub trait Action {
-    /// Runs it, and returns what is left to print.
+    /// Runs the command, and returns the output that it has not printed yet.
     ///
     /// # Errors
     ///
-    /// If it did not do all it was asked.
+    /// Fails if the command did not complete.
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed;
 }

@@ -1,4 +1,4 @@
-//! The tool's output while the client layer makes keys.
+//! Creates keys through the client library, and reports the progress as AWS's KMU does.
 
 use super::attest::{AsExpected, Verdict, attest};
 use super::frame::line;
@@ -9,65 +9,68 @@ use client::keys::{Copies, Created, NotCreated, Progress, Reach, create as creat
 use protocol::Operation;
 use protocol::key::KeyHandle;
 
-/// How a new key is reported.
+/// The format in which a new key is reported.
 #[derive(Clone, Copy)]
 pub(super) struct Report {
-    /// The name in the result line.
+    /// The name of the call in the result line.
     pub(super) call: &'static str,
-    /// The text that follows that line if the key is kept.
+    /// Formats the text after that line, if the key is kept.
     pub(super) details: fn(&[KeyHandle]) -> String,
 }
 
 /// The conditions for keeping a new key.
 pub(super) struct Conditions<'a> {
     pub(super) reach: Reach,
-    /// The properties that the HSMs have to prove, with `-attest`.
+    /// The check of the attested attributes, if `-attest` is given.
     pub(super) attested: Option<AsExpected<'a>>,
 }
 
-/// Makes a key or a pair with this operation, on one of these nodes, and returns the text to print.
+/// Creates a key or a key pair on one of these nodes, copies it to the others, and returns the text to print.
 pub(super) fn create<O: Operation>(
     session: &mut Session<'_>,
-    makers: &[usize],
+    candidates: &[usize],
     operation: O,
     handles: fn(&O::Reply) -> Vec<KeyHandle>,
     conditions: &Conditions<'_>,
     Report { call, details }: Report,
 ) -> Printed {
-    let (build, reach) = (session.build, conditions.reach);
+    let build = session.build;
+    let reach = conditions.reach;
     let created = session.core.watched_with_console(async |cluster, console| {
         let mut report = |progress: Progress<'_>| {
             console.borrow_mut().print(&progress_lines(build, call, reach, &progress));
         };
-        create_keys(cluster, makers, operation, handles, reach, &mut report).await
+        create_keys(cluster, candidates, operation, handles, reach, &mut report).await
     });
-    let Created { handles, copies } = created.map_err(|reason| not_created(session, call, reason))?;
+    let Created { handles, copies } = created.map_err(|reason| creation_error(session, call, reason))?;
     session.result.effects.extend(handles.iter().copied().map(Effect::KeyCreated));
-    session.note_copies(&copies);
-    let (states, holders) = (states(&copies), copies.holders());
+    session.record_copy_errors(&copies);
+    let states = states(&copies);
+    let holders = copies.holders();
     let verdict = conditions.attested.map(|expected| attest(session, &holders, &handles, expected));
     let attested = verdict.map(Verdict::line).unwrap_or_default();
     let text = build.returned(call, Code::SUCCESS) + &details(&handles) + &attested + &build.status(&states);
-    // The result is the original's: the key is there. But a script must learn that a node lacks it, or that there is no
-    // proof.
+    // The result line shows success, as AWS's does, because the key exists. The command still fails if a node lacks the
+    // key or attestation failed, so that scripts notice.
     match verdict {
-        Some(Verdict::Fail) => Verdict::Fail.ended(text),
+        Some(Verdict::Fail) => Verdict::Fail.finish(text),
         Some(Verdict::Pass) | None if Code::of_all(&states) == Code::SUCCESS => Ok(text),
         Some(Verdict::Pass) | None => Err(Stop::of_nodes(&states, text)),
     }
 }
 
-/// The state of each node after copying.
+/// Returns the state of each node after copying.
 pub(super) fn states(copies: &Copies) -> Vec<State> {
     copies.iter().map(|(node, copied)| (node, Code::of_copy(copied))).collect()
 }
 
-/// The original's lines while it waits, or before it deletes keys that too few nodes have.
+/// Formats the lines that AWS's KMU prints while it retries, or before it rolls back a key that too few nodes have.
 fn progress_lines(build: Build, call: &str, reach: Reach, progress: &Progress<'_>) -> String {
     match progress {
         Progress::Retrying { elapsed, handles, copies } => {
             let kinds: &[&str] = if handles.len() > 1 { &["private key", "public key"] } else { &["key"] };
-            let (seconds, status) = (elapsed.as_secs(), build.status(&states(copies)));
+            let seconds = elapsed.as_secs();
+            let status = build.status(&states(copies));
             let checked = kinds
                 .iter()
                 .map(|kind| line(&format!("Checking {kind} status ({seconds} seconds)..")) + &status);
@@ -87,11 +90,11 @@ fn progress_lines(build: Build, call: &str, reach: Reach, progress: &Progress<'_
     }
 }
 
-fn not_created(session: &mut Session<'_>, call: &str, reason: NotCreated) -> Stop {
+fn creation_error(session: &mut Session<'_>, call: &str, reason: NotCreated) -> Stop {
     let build = session.build;
     let (code, mut text, hints): (Code, String, Vec<String>) = match reason {
         NotCreated::NotMade(reason) => {
-            let states = session.note_not_done(&reason);
+            let states = session.record_operation_error(&reason);
             let in_doubt = states.iter().filter(|(_, code)| *code == Code::UNKNOWN_OUTCOME);
             let hint = |(node, _): &State| {
                 format!("If node id {node} did this, findKey lists a key that no other node has")
@@ -103,8 +106,8 @@ fn not_created(session: &mut Session<'_>, call: &str, reason: NotCreated) -> Sto
             )
         }
         NotCreated::TooFew { copies, deleted, left } => {
-            session.note_copies(&copies);
-            let states = super::session::states(&session.noted(deleted));
+            session.record_copy_errors(&copies);
+            let states = super::session::states(&session.with_errors_recorded(deleted));
             let hint = |(node, handle)| {
                 format!("Key handle {handle} may be left on node id {node}; deleteKey -k {handle} removes it")
             };
@@ -116,9 +119,9 @@ fn not_created(session: &mut Session<'_>, call: &str, reason: NotCreated) -> Sto
     Stop::returned(code, text)
 }
 
-/// Ends a command because no node did what one of them had to do.
-pub(super) fn not_done(session: &mut Session<'_>, call: &str, reason: &NotDone) -> Stop {
-    let states = session.note_not_done(reason);
+/// Returns the failure for an operation that no node completed.
+pub(super) fn operation_error(session: &mut Session<'_>, call: &str, reason: &NotDone) -> Stop {
+    let states = session.record_operation_error(reason);
     let code = Code::of_none(&states);
     Stop::returned(code, session.build.returned(call, code) + &session.build.status(&states))
 }

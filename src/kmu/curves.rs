@@ -1,8 +1,8 @@
-//! The curves that have a number in the original.
+//! The curves that have an ID in AWS's KMU.
 
 use protocol::key::Curve;
 
-/// Number, name, and the curve. HSMs make keys only on those that have a value here.
+/// Each curve's ID and name, and its value if keys can be generated on it.
 pub(super) const CURVES: &[(u32, &str, Option<Curve>)] = &[
     (1, "NID_X9_62_prime192v1", None),
     (2, "NID_X9_62_prime256v1", Some(Curve::P256)),

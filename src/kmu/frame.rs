@@ -1,6 +1,6 @@
-//! The line that all commands build their output from.
+//! The line format that all commands use for their output.
 
-/// An indented line after an empty one.
+/// Formats text as an indented line, preceded by an empty one.
 pub(super) fn line(text: &str) -> String {
     format!("\n\t{text}\n")
 }

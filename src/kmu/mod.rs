@@ -1,18 +1,18 @@
-//! The commands of `key_mgmt_util`: one file each, one line each in [`COMMANDS`].
+//! The commands of `key_mgmt_util`. Each has its own file, and an entry in [`COMMANDS`].
 //!
-//! A command says what it is called, what it takes and what it does ([`Command`]); help, Tab, redaction of secrets and
-//! usage errors only read that. `build` has the lines that all output is made of. How a key gets to
-//! every HSM, [`client::keys`] tells.
+//! A [`Command`] declares its name, arguments and action. Help, completion, redaction and usage errors are all derived
+//! from that declaration. [`Build`] formats the result lines and status blocks, and [`client::keys`] explains how a new
+//! key reaches every HSM.
 
 mod advice;
 mod attest;
-mod blame;
 mod build;
 mod code;
 mod command;
 mod commands;
 mod create;
 mod curves;
+mod failure_summary;
 mod frame;
 mod run;
 mod session;

@@ -1,21 +1,21 @@
-//! Running one line.
+//! Runs one command line.
 
 use super::advice::advice;
-use super::blame::blame;
 use super::commands::help::{list, page};
+use super::failure_summary::summarize_failure;
 use super::{COMMANDS, Session};
 use crate::command::{Usage, split};
 use crate::outcome::{ErrorKind, Outcome};
 
-/// Runs a line. An unknown command is named above the list of commands; wrong arguments print the command's page.
+/// Runs a line. An unknown command prints the list of commands, and invalid arguments print the command's help page.
 pub fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
     let outcome = run(session, line);
     if session.log.is_on()
         && let Some((word, arguments)) = split(line)
         && let Ok(command) = COMMANDS.find(word)
     {
-        let (line, ids) =
-            (format!("Command:  {}", COMMANDS.redact(line)), COMMANDS.user_ids(command, arguments));
+        let line = format!("Command:  {}", COMMANDS.redact(line));
+        let ids = COMMANDS.user_ids(command, arguments);
         session.log_command(command.name, &line, outcome, (0, &ids));
     }
     outcome
@@ -26,7 +26,7 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
     let command = match COMMANDS.find(word) {
         Ok(command) => command,
         Err(unknown) => {
-            // The original prints only the list, and a log does not say what failed.
+            // AWS's KMU prints only the list, which would not show in a log what went wrong.
             let line = COMMANDS.redact(line.trim_ascii());
             session.console.list(&format!("\n\tError: Unknown command: {line}\n{}", list()));
             session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
@@ -46,11 +46,12 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
                     Outcome::Done
                 }
                 Err(stop) => {
-                    let blame = blame(command.name, session, &stop);
-                    let (outcome, text) = (stop.outcome(), stop.into_text());
+                    let summary = summarize_failure(command.name, session, &stop);
+                    let outcome = stop.outcome();
+                    let text = stop.into_text();
                     session.print(&text);
                     if outcome == Outcome::Failed {
-                        session.fail(ErrorKind::Execution, &blame);
+                        session.fail(ErrorKind::Execution, &summary);
                     }
                     if let Some(advice) = advice(session, command, arguments) {
                         session.console.hint(&advice);

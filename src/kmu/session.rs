@@ -1,4 +1,4 @@
-//! The session that commands work with: the cluster, the console, and settings.
+//! The session in which commands run: the cluster, the console, and settings.
 
 use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
@@ -6,7 +6,7 @@ use std::rc::Rc;
 use tokio::runtime::Runtime;
 
 use super::{Build, Code, State};
-use crate::common::GotToken;
+use crate::common::IssuedToken;
 use crate::console::Console;
 use crate::session::SessionCore;
 use client::ask::{self, NotDone, Unchanged};
@@ -20,20 +20,20 @@ use protocol::{Operation, Refusal};
 
 pub use client::ask::Answers;
 
-/// A session of this tool.
+/// A session of `key_mgmt_util`.
 pub struct Session<'a> {
-    /// HSMs and console.
+    /// The cluster and the console.
     pub core: SessionCore<'a>,
-    /// The number of nodes that must hold a new token key; with fewer it is deleted again.
+    /// The number of nodes that must hold a new token key. With fewer, the key is deleted again.
     pub minimum_nodes: usize,
     /// The users who may log in.
     pub logins: Logins,
-    /// The build whose wording the commands have.
+    /// The build of AWS's KMU whose wording is used.
     pub build: Build,
-    /// The last refusal of the current command, and the nodes that it came from.
+    /// The current command's last HSM error, and the nodes that returned it.
     pub(super) refused: Option<(Refusal, Vec<usize>)>,
-    /// The tokens that this session got.
-    pub(super) tokens: Vec<GotToken>,
+    /// The tokens that this session has obtained.
+    pub(super) tokens: Vec<IssuedToken>,
 }
 
 impl<'a> Deref for Session<'a> {
@@ -53,14 +53,14 @@ impl<'a> DerefMut for Session<'a> {
 /// The users who may log in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Logins {
-    /// CUs, as in the original.
+    /// Only CUs, as in AWS's KMU.
     CryptoUsers,
-    /// COs and the AU, too, for a single command that they may run.
+    /// Also COs and the AU, for a single command that they may run.
     Everybody,
 }
 
 impl Logins {
-    /// Whether users of this type may log in.
+    /// Returns whether users of this type may log in.
     #[must_use]
     pub fn include(self, user_type: UserType) -> bool {
         match user_type {
@@ -72,7 +72,7 @@ impl Logins {
 }
 
 impl<'a> Session<'a> {
-    /// A session; `runtime` drives the connections.
+    /// Creates a session. `runtime` drives the connections.
     pub fn new(
         console: &'a mut dyn Console,
         cluster: Cluster,
@@ -80,81 +80,85 @@ impl<'a> Session<'a> {
         interrupt: Interrupt,
         runtime: Rc<Runtime>,
     ) -> Self {
-        let (logins, build) = (Logins::CryptoUsers, Build::default());
-        let (refused, tokens) = (None, Vec::new());
+        let logins = Logins::CryptoUsers;
+        let build = Build::default();
+        let refused = None;
+        let tokens = Vec::new();
         let name = |number, dial: &Dial| format!("node id {number}({})", dial.name);
         let core = SessionCore::new(console, cluster, interrupt, runtime, name);
         Self { core, minimum_nodes, logins, build, refused, tokens }
     }
 
-    /// Prints a part of the session's text.
+    /// Writes text to the session's output.
     pub fn print(&mut self, text: &str) {
         self.console.print(text);
     }
 
-    /// The numbers of all nodes.
+    /// Returns the numbers of all nodes.
     #[must_use]
     pub fn everywhere(&self) -> Vec<usize> {
         self.cluster.server_numbers()
     }
 
-    /// Makes every node of a scope do this.
-    pub(super) fn perform<O: Operation>(&mut self, scope: &[usize], operation: O) -> Answers<O::Reply> {
-        self.asked(scope, async |cluster| ask::ask(cluster, scope, operation).await)
+    /// Sends an operation to every node in `scope`.
+    pub(super) fn execute<O: Operation>(&mut self, scope: &[usize], operation: O) -> Answers<O::Reply> {
+        self.call_client(scope, async |cluster| ask::ask(cluster, scope, operation).await)
     }
 
-    /// The answers of these nodes to a question of the client layer.
-    pub(super) fn asked<R>(
+    /// Runs a function of the client library on these nodes, and records the last HSM error in its responses.
+    pub(super) fn call_client<R>(
         &mut self,
         scope: &[usize],
-        question: impl AsyncFnOnce(&mut Cluster) -> Result<Answers<R>, PrepareError>,
+        request: impl AsyncFnOnce(&mut Cluster) -> Result<Answers<R>, PrepareError>,
     ) -> Answers<R> {
-        match self.watched(question) {
-            Ok(answers) => self.noted(answers),
-            Err(error) => unaskable(scope, &error),
+        match self.watched(request) {
+            Ok(responses) => self.with_errors_recorded(responses),
+            Err(error) => not_sent(scope, &error),
         }
     }
 
-    /// Makes a change on every node of a scope, unless one of them refuses. This tool has no question about a node
-    /// that is not reached: the change is made without it, and the status block shows that.
+    /// Makes a change on every node in `scope`, unless one of them rejects it. This tool does not prompt about an
+    /// unreachable node: the change is made without it, as the status block shows.
     pub(super) fn change<O: Operation>(
         &mut self,
         scope: &[usize],
         operation: O,
     ) -> Result<Answers<O::Reply>, Refused> {
         match self.watched(async |cluster| ask::change(cluster, scope, operation).await) {
-            Ok(answers) => Ok(answers),
-            Err(Unchanged::Unaskable(error)) => Ok(unaskable(scope, &error)),
-            Err(Unchanged::Refused(answers)) => Err(Refused(states(&self.noted(answers)))),
+            Ok(responses) => Ok(responses),
+            Err(Unchanged::Unaskable(error)) => Ok(not_sent(scope, &error)),
+            Err(Unchanged::Refused(responses)) => Err(Refused(states(&self.with_errors_recorded(responses)))),
         }
     }
 
-    /// The same answers, and the last refusal among them is kept.
-    pub(super) fn noted<R>(&mut self, answers: Answers<R>) -> Answers<R> {
-        self.note(answers.iter().filter_map(|(node, answer)| Some((*node, answer.as_ref().err()?))));
-        answers
+    /// Records the last HSM error among the responses, and passes them on.
+    pub(super) fn with_errors_recorded<R>(&mut self, responses: Answers<R>) -> Answers<R> {
+        self.record_errors(
+            responses.iter().filter_map(|(node, response)| Some((*node, response.as_ref().err()?))),
+        );
+        responses
     }
 
-    /// Keeps the last refusal of copying.
-    pub(super) fn note_copies(&mut self, copies: &Copies) {
-        self.note(copies.iter().filter_map(|(node, copied)| match copied {
+    /// Records the last HSM error among the copies of a key.
+    pub(super) fn record_copy_errors(&mut self, copies: &Copies) {
+        self.record_errors(copies.iter().filter_map(|(node, copied)| match copied {
             Err(NotCopied::Failed(failure)) => Some((node, failure)),
             Err(NotCopied::Differs) | Ok(()) => None,
         }));
     }
 
-    /// Keeps the last refusal of the nodes that were asked one after another, and returns their states.
-    pub(super) fn note_not_done(&mut self, reason: &NotDone) -> Vec<State> {
+    /// Records the last HSM error of the nodes that were tried in turn, and returns their states.
+    pub(super) fn record_operation_error(&mut self, reason: &NotDone) -> Vec<State> {
         match reason {
             NotDone::Unaskable(error) => vec![(0, error.refusal().into())],
             NotDone::Failed(failures) => {
-                self.note(failures.iter().map(|(node, failure)| (*node, failure)));
+                self.record_errors(failures.iter().map(|(node, failure)| (*node, failure)));
                 failures.iter().map(|(node, failure)| (*node, failure.into())).collect()
             }
         }
     }
 
-    pub(super) fn note<'f>(&mut self, failures: impl Iterator<Item = (usize, &'f ServerError)>) {
+    pub(super) fn record_errors<'f>(&mut self, failures: impl Iterator<Item = (usize, &'f ServerError)>) {
         let refusals = failures.filter_map(|(node, failure)| match failure {
             ServerError::Refused(refusal) => Some((node, *refusal)),
             ServerError::NotReached(_)
@@ -169,7 +173,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// The nodes that have this key and let the user use it.
+    /// Returns the nodes that have this key and let the user use it.
     pub(super) fn holders(&mut self, handle: KeyHandle) -> Vec<usize> {
         self.watched(async |cluster| ask::holders(cluster, handle).await)
     }
@@ -187,44 +191,44 @@ impl<'a> Session<'a> {
     }
 }
 
-/// A change that was not made because at least one node refused it, with the state of every node.
+/// A change that at least one node rejected, with the state of every node.
 pub(super) struct Refused(pub(super) Vec<State>);
 
 impl Refused {
-    /// The nodes that refused; all of them if the change was interrupted and none did.
-    pub(super) fn against(self) -> Vec<State> {
+    /// Returns the nodes that rejected the change, or all nodes if it was interrupted before any did.
+    pub(super) fn rejections(self) -> Vec<State> {
         let is_refusal = |(_, code): &&State| *code != Code::SUCCESS && !code.is_of_cluster();
         let refusals: Vec<State> = self.0.iter().filter(is_refusal).copied().collect();
         if refusals.is_empty() { self.0 } else { refusals }
     }
 }
 
-/// The state of every node, whether it answered or not.
-pub(super) fn states<R>(answers: &Answers<R>) -> Vec<State> {
-    answers.iter().map(|(node, answer)| (*node, Code::of(answer))).collect()
+/// Returns the state of every node, whether or not it responded.
+pub(super) fn states<R>(responses: &Answers<R>) -> Vec<State> {
+    responses.iter().map(|(node, response)| (*node, Code::of(response))).collect()
 }
 
-/// The result of a question for which one answer is enough.
-pub(super) fn answered<R>(answers: &Answers<R>) -> Code {
-    let is_answered = answers.iter().any(|(_, answer)| answer.is_ok());
-    if is_answered { Code::SUCCESS } else { Code::of_none(&states(answers)) }
+/// Returns the result of a request for which one successful response is enough.
+pub(super) fn any_success<R>(responses: &Answers<R>) -> Code {
+    let has_success = responses.iter().any(|(_, response)| response.is_ok());
+    if has_success { Code::SUCCESS } else { Code::of_none(&states(responses)) }
 }
 
-/// The first reply, or else the most informative refusal; "no such key" is the least informative one.
-pub(super) fn first<R>(answers: Answers<R>) -> Result<R, Code> {
-    let states = states(&answers);
+/// Returns the first successful response, or else the most informative error. "No such key" is the least informative.
+pub(super) fn first<R>(responses: Answers<R>) -> Result<R, Code> {
+    let states = states(&responses);
     let no_key = Code::from(Refusal::InvalidHandle);
     let refused = states.iter().copied().filter(|(_, code)| *code != no_key).collect::<Vec<_>>();
     let unknown = || Code::of_none(&states);
-    let known = answers.into_iter().find_map(|(_, answer)| answer.ok());
-    known.ok_or_else(|| match Code::of_none(&refused) {
+    let success = responses.into_iter().find_map(|(_, response)| response.ok());
+    success.ok_or_else(|| match Code::of_none(&refused) {
         Code::UNAVAILABLE => unknown(),
         code => code,
     })
 }
 
-fn unaskable<R>(scope: &[usize], error: &PrepareError) -> Answers<R> {
-    // This tool reports results as codes only.
-    tracing::debug!(%error, "not asked");
+fn not_sent<R>(scope: &[usize], error: &PrepareError) -> Answers<R> {
+    // This tool reports results only as codes.
+    tracing::debug!(%error, "request not sent");
     scope.iter().map(|number| (*number, Err(ServerError::Refused(error.refusal())))).collect()
 }

@@ -1,4 +1,4 @@
-//! Parts that sign and verify have in common: the mechanisms' numbers, and the hash of a file.
+//! Code shared by `sign` and `verify`: the mechanism numbers, and hashing a file.
 
 use std::io::{self, Read};
 
@@ -8,7 +8,7 @@ use crypto::digest::algorithm;
 use super::Session;
 use super::frame::line;
 use super::stop::Stop;
-use super::transport::{attributes, not_read};
+use super::transport::{attributes, read_error};
 use crate::command::{Argument, Given, Kind, Usage};
 use files::without_number;
 use protocol::attribute::Attributes;
@@ -20,7 +20,7 @@ pub(super) const MECHANISM: Argument =
 const MECHANISMS: &str = "RSA PKCS #1: 0 SHA1, 1 SHA256, 2 SHA384, 3 SHA512, 4 SHA224; RSA PSS: 5 to 9, in this order; \
                           ECDSA: 15 SHA1, 16 SHA224, 17 SHA256, 18 SHA384, 19 SHA512";
 
-/// As [`MECHANISM`] numbers them.
+/// The mechanisms, by their numbers in [`MECHANISM`].
 const NUMBERS: [(u32, SignScheme, Hash); 15] = [
     (0, SignScheme::RsaPkcs, Hash::Sha1),
     (1, SignScheme::RsaPkcs, Hash::Sha256),
@@ -39,15 +39,15 @@ const NUMBERS: [(u32, SignScheme, Hash); 15] = [
     (19, SignScheme::Ecdsa, Hash::Sha512),
 ];
 
-/// Reads [`MECHANISM`]; `None` if no mechanism has the number.
+/// Parses [`MECHANISM`]. Returns `None` if no mechanism has that number.
 pub(super) fn mechanism(given: &Given<'_>) -> Result<Option<SignMechanism>, Usage> {
     let number: u32 = given.number(&MECHANISM)?;
     let known = NUMBERS.iter().find(|(known, ..)| *known == number);
     Ok(known.map(|(_, scheme, hash)| SignMechanism { scheme: *scheme, hash: *hash }))
 }
 
-/// The mechanism, if there is one and it fits the key. A key that no HSM describes is left to the HSMs to refuse.
-pub(super) fn fitting(
+/// Returns the mechanism if it exists and suits the key. If no HSM describes the key, the check is left to the HSMs.
+pub(super) fn checked_mechanism(
     session: &mut Session<'_>,
     mechanism: Option<SignMechanism>,
     key: KeyHandle,
@@ -60,19 +60,19 @@ pub(super) fn fitting(
     if fits { Ok(mechanism) } else { Err(unsupported()) }
 }
 
-/// The hash of a file, which is all that the HSM needs: so the file may be of any size.
+/// Hashes a file. Only the hash is sent to the HSM, so the file can be of any size.
 pub(super) fn hash(path: &str, hash: Hash) -> Result<Vec<u8>, Stop> {
-    digest(path, hash).map_err(|error| not_read(path, &without_number(&error)))
+    digest(path, hash).map_err(|error| read_error(path, &without_number(&error)))
 }
 
 fn digest(path: &str, hash: Hash) -> io::Result<Vec<u8>> {
     let mut file = files::open(path)?;
     let mut context = Context::new(algorithm(hash));
-    let mut part = [0; 64 * 1024];
+    let mut buffer = [0; 64 * 1024];
     loop {
-        match file.read(&mut part)? {
+        match file.read(&mut buffer)? {
             0 => return Ok(context.finish().as_ref().to_vec()),
-            length => context.update(part.get(..length).unwrap_or_default()),
+            length => context.update(buffer.get(..length).unwrap_or_default()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `singlecmd`: one command from the program's command line, with the login that it needs.
+//! The `singlecmd` mode, which runs one command from the program's arguments, optionally after a login.
 
 use super::{COMMANDS, Logins, Session, run_line};
 use crate::command::PROMPTED;
@@ -12,29 +12,29 @@ pub struct Single {
     command: Vec<String>,
 }
 
-/// Why the words cannot be run.
+/// An error in the arguments of `singlecmd`.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SingleError {
     /// There is no command after `singlecmd`, or after the login.
     #[error("singlecmd: a command is missing")]
     Nothing,
-    /// The words are joined into a line, which is split at blanks: this word would not come out as it went in.
-    #[error("singlecmd: {0:?} is empty or contains a blank; words are split at blanks")]
+    /// A word is empty or contains whitespace, so it would not survive being joined into a line and split again.
+    #[error("singlecmd: {0:?} is empty or contains whitespace, which separates words")]
     Blank(String),
 }
 
-/// The number of words of a login: its name, and three options with their values.
-const LOGIN: usize = 7;
+/// The number of words in a login: the command, and three options with their values.
+const LOGIN_WORDS: usize = 7;
 
-/// The number with `-hpswd`, which has no value: the password is asked for, so that no process list shows it.
-const LOGIN_PROMPTED: usize = 6;
+/// The number of words in a login with `-hpswd`, which has no value.
+const PROMPTED_LOGIN_WORDS: usize = 6;
 
 impl Single {
-    /// Reads the words after `singlecmd`.
+    /// Parses the words after `singlecmd`.
     ///
     /// # Errors
     ///
-    /// If there is no command, or a word would not survive being part of a line.
+    /// Fails if there is no command, or if a word is empty or contains whitespace.
     pub fn parse(words: &[String]) -> Result<Self, SingleError> {
         let is_split = |word: &&String| word.is_empty() || word.contains(|at: char| at.is_ascii_whitespace());
         if let Some(word) = words.iter().find(is_split) {
@@ -48,12 +48,12 @@ impl Single {
         Ok(Self { login, command: command.to_vec() })
     }
 
-    /// The login, if there is one, and the command.
+    /// Returns the login line, if there is one, and then the command line.
     pub(crate) fn lines(&self) -> impl Iterator<Item = String> {
         self.login.iter().chain([&self.command]).map(|words| words.join(" "))
     }
 
-    /// Logs in and runs the command; `None` if the login failed.
+    /// Logs in and runs the command. Returns `None` if the login failed.
     pub fn run(self, session: &mut Session<'_>) -> Option<Outcome> {
         session.logins = self.logins();
         if let Some(login) = self.login {
@@ -66,8 +66,8 @@ impl Single {
         Some(run_line(session, &self.command.join(" ")))
     }
 
-    /// The users who may log in: in the original only CUs, but a command that other users may run is of no use if
-    /// they cannot log in for it.
+    /// Returns the users who may log in. AWS's KMU allows only CUs, which would make the commands for other users
+    /// useless.
     fn logins(&self) -> Logins {
         let command = self.command.first().and_then(|word| COMMANDS.find(word).ok());
         match command.and_then(|command| command.permission).map(|permission| permission.access) {
@@ -77,10 +77,11 @@ impl Single {
     }
 }
 
-/// How many of these words are the login: zero if there is no command after it, because the login is the command then.
+/// Returns how many of these words form the login. That is zero if no command follows, because the login is then the
+/// command.
 fn login_words(words: &[String]) -> usize {
-    let is_prompted = words.iter().take(LOGIN_PROMPTED).any(|word| word == PROMPTED);
-    let count = if is_prompted { LOGIN_PROMPTED } else { LOGIN };
+    let is_prompted = words.iter().take(PROMPTED_LOGIN_WORDS).any(|word| word == PROMPTED);
+    let count = if is_prompted { PROMPTED_LOGIN_WORDS } else { LOGIN_WORDS };
     let is_login = |word: &String| COMMANDS.find(word).is_ok_and(|command| command.name == "loginHSM");
     if words.first().is_some_and(is_login) && words.len() > count { count } else { 0 }
 }

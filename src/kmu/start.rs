@@ -1,4 +1,4 @@
-//! The start of a session: connecting, and the text before the first prompt.
+//! Starts a session: connects to the nodes, and prints the text before the first prompt.
 
 use std::fmt::Display;
 
@@ -13,14 +13,15 @@ const INITIALIZED: &str = "
 
 \tCurrent FIPS mode is: ";
 
-/// Connects to all nodes. `false` if the session must not begin, because no node can be trusted or two are the same
-/// HSM.
+/// Connects to all nodes. Returns `false` if the session must not start, because no node is trusted, two are the same
+/// HSM, or they belong to different clusters.
 ///
-/// One trusted node is enough: a node that is not reached shows in the status block of every command.
+/// One trusted node is enough. An unreachable node appears in the status block of every command.
 pub fn start_up(session: &mut Session<'_>) -> bool {
     let scope = session.everywhere();
-    let (mut trusted, mut problems) = (0_usize, String::new());
-    let after = |server: &Server, opened: &OpenOutcome| match opened {
+    let mut trusted = 0_usize;
+    let mut problems = String::new();
+    let on_opened = |server: &Server, opened: &OpenOutcome| match opened {
         OpenOutcome::Trusted(_) => trusted = trusted.saturating_add(1),
         OpenOutcome::Limited(_, Limitation::NoAnchor(error)) => problems.push_str(&problem(server, error)),
         OpenOutcome::Limited(_, Limitation::Distrust(reason)) => {
@@ -28,18 +29,18 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         }
         OpenOutcome::Failed(reason) => problems.push_str(&problem(server, reason)),
     };
-    session.wait(async |cluster, _| cluster.open(&scope, |_| (), after).await);
+    session.wait(async |cluster, _| cluster.open(&scope, |_| (), on_opened).await);
     session.print(&problems);
     if let Some(remedy) = session.cluster.servers().iter().find_map(|server| server.limitation()?.remedy()) {
         session.console.hint(&remedy);
     }
-    // A copy would go to the HSM that made the key, and count as a second node that holds it.
-    let twice = session.cluster.duplicate_servers().map(|(one, other)| format!("{one} and {other}"));
-    if let Some(both) = twice {
+    // A copy would go back to the HSM that created the key, and count as a second holder.
+    let duplicate = session.cluster.duplicate_servers().map(|(one, other)| format!("{one} and {other}"));
+    if let Some(both) = duplicate {
         session.print(&format!("\n{both} are the same HSM, exiting...\n"));
         return false;
     }
-    // A key would be copied from one cluster to the other.
+    // Otherwise keys would be copied from one cluster to another.
     if let Err(mixed) = session.cluster.pin() {
         session.print(&format!("\n{mixed}, exiting...\n"));
         return false;
@@ -54,7 +55,7 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
     true
 }
 
-/// Prints the list of commands, with which a session at the prompt begins.
+/// Prints the list of commands, with which an interactive session starts.
 pub fn list_commands(session: &mut Session<'_>) {
     session.print(&list());
 }

@@ -1,4 +1,4 @@
-//! The reasons why a command did not do all it was asked.
+//! The ways in which a command can end without completing.
 
 use super::{Code, Session, State};
 use crate::common::without_kind;
@@ -7,32 +7,32 @@ use crate::outcome::Outcome;
 /// Why a command stopped.
 #[derive(Debug)]
 pub enum Stop {
-    /// The command failed. The text, which has not been printed yet, says why.
+    /// The command failed. The text gives the reason, and has not been printed yet.
     Failed(String),
-    /// The HSMs did not do it all. The text, which has not been printed yet, is their report.
+    /// The operation failed on some or all HSMs. `text` is the report, which has not been printed yet.
     #[expect(missing_docs, reason = "the names say it")]
     Reported { reason: String, text: String },
-    /// The operator did not answer a question.
+    /// The operator did not answer a prompt.
     NoAnswer,
     /// The session is over.
     Quit,
 }
 
-/// The text that a command has left to print: of a success, or in [`Stop::Failed`] of a failure.
+/// A command's result, with the text that remains to be printed.
 pub type Printed = Result<String, Stop>;
 
 impl Stop {
-    /// A failure; `text` says why.
+    /// Creates a failure whose reason is given by `text`.
     pub(super) fn failed(text: impl Into<String>) -> Self {
         Self::Failed(text.into())
     }
 
-    /// A failure with the result code that `text` shows.
+    /// Creates a failure with the result code that `text` shows.
     pub(super) fn returned(code: Code, text: String) -> Self {
         Self::Reported { reason: without_kind(code.meaning()).to_owned(), text }
     }
 
-    /// A failure on some of these nodes.
+    /// Creates a failure on some of these nodes.
     pub(super) fn of_nodes(states: &[State], text: String) -> Self {
         match states.iter().find(|(_, code)| *code != Code::SUCCESS) {
             Some((node, code)) => {
@@ -54,8 +54,8 @@ impl Stop {
         }
     }
 
-    /// Prints the text of a failure, and then the cause, which only people need: the HSM's words are the original's.
-    pub(super) fn explained(self, session: &mut Session<'_>, cause: Option<String>) -> Self {
+    /// Prints the failure's text, followed by the cause as a hint. The text itself must stay as AWS's KMU prints it.
+    pub(super) fn with_cause(self, session: &mut Session<'_>, cause: Option<String>) -> Self {
         match (self, cause) {
             (Self::Failed(text) | Self::Reported { text, .. }, Some(cause)) => {
                 session.print(&text);
@@ -81,7 +81,7 @@ impl Stop {
     }
 }
 
-/// Ends a command with this text; the code decides whether it succeeded.
-pub(super) fn ended(code: Code, text: String) -> Printed {
+/// Finishes a command with this text. The code determines whether it succeeded.
+pub(super) fn finish(code: Code, text: String) -> Printed {
     if code == Code::SUCCESS { Ok(text) } else { Err(Stop::returned(code, text)) }
 }

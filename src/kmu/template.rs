@@ -1,4 +1,4 @@
-//! The options that the commands that make keys share.
+//! The options that all commands for creating keys share.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use super::attest::{ATTEST, AsExpected};
 use super::create::{Conditions, Report, create};
 use super::{Code, Printed, Session, Stop, frame};
 use crate::command::{Argument, Given, Kind, Usage};
-use crate::common::too_long;
+use crate::common::length_advice;
 use client::ask::by_login;
 use client::keys::{Minimum, Reach};
 use protocol::Operation;
@@ -15,24 +15,24 @@ use protocol::key::{self, GenerateKey, KeyClass, KeyHandle, KeySpec, Lifetime};
 use protocol::user::UserId;
 
 pub(super) const LABEL: Argument = Argument::flag("-l", "label", Kind::Text, "Key label")
-    .help("label of the key, of both keys of a pair; at most 128 bytes");
+    .help("label of the key, or of both keys of a pair; at most 128 bytes");
 pub(super) const ID: Argument = Argument::option("-id", "key ID", Kind::Text, "Key ID")
-    .help("id of the key, of both keys of a pair; at most 128 bytes");
+    .help("ID of the key, or of both keys of a pair; at most 128 bytes");
 pub(super) const MINIMUM: Argument =
     Argument::option("-min_srv", "number of servers", Kind::Number, "Minimum servers")
-        .help("the key is deleted again if fewer servers have it");
+        .help("the key is deleted again if it reaches fewer servers");
 pub(super) const M_VALUE: Argument = Argument::option("-m_value", "0..8", Kind::Number, "m_value")
     .help("how many users must approve the use of the key");
 pub(super) const NEX: Argument =
     Argument::switch("-nex").help("makes the secret or private key non-extractable");
-pub(super) const SESSION: Argument =
-    Argument::switch("-sess").help("makes a session key on one HSM, deleted when the session ends");
+pub(super) const SESSION: Argument = Argument::switch("-sess")
+    .help("creates a session key on one HSM, which is deleted when the session ends");
 pub(super) const TIMEOUT: Argument = Argument::option("-timeout", "seconds", Kind::Number, "Timeout")
-    .help("with -min_srv: how long copying is tried again before the key is deleted");
+    .help("with -min_srv: how long copying is retried before the key is deleted");
 pub(super) const USERS: Argument = Argument::option("-u", "user-ids", Kind::UserIds, "User ids")
-    .help("comma-separated ids of CUs with whom the secret or private key is shared");
+    .help("comma-separated IDs of the CUs to share the secret or private key with");
 
-/// The options for a new key, whatever its kind.
+/// The options for a new key of any type.
 pub(super) struct Template {
     label: String,
     id: String,
@@ -40,32 +40,32 @@ pub(super) struct Template {
     lifetime: Lifetime,
     shared_with: Vec<UserId>,
     m_value: u8,
-    minimum: WantedMinimum,
+    minimum: MinimumOptions,
     is_attested: bool,
 }
 
 impl Template {
     pub(super) fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        let minimum = WantedMinimum::parse(given)?;
-        let shared_with = wanted(given, &USERS, Given::users)?.unwrap_or_default();
+        let minimum = MinimumOptions::parse(given)?;
+        let shared_with = declared_option(given, &USERS, Given::users)?.unwrap_or_default();
         let lifetime = if given.has(&SESSION) { Lifetime::Session } else { Lifetime::Token };
         if lifetime == Lifetime::Session && !shared_with.is_empty() {
             return Err(Usage::Wrong("sharing session keys is not allowed"));
         }
         Ok(Self {
-            label: given.maybe(&LABEL, Given::text)?.unwrap_or_default(),
-            id: given.maybe(&ID, Given::text)?.unwrap_or_default(),
+            label: given.optional_value(&LABEL, Given::text)?.unwrap_or_default(),
+            id: given.optional_value(&ID, Given::text)?.unwrap_or_default(),
             extractable: !(given.takes(&NEX) && given.has(&NEX)),
             lifetime,
             shared_with,
-            m_value: m_value(wanted(given, &M_VALUE, Given::number)?)?,
+            m_value: m_value(declared_option(given, &M_VALUE, Given::number)?)?,
             minimum,
             is_attested: given.takes(&ATTEST) && given.has(&ATTEST),
         })
     }
 
-    /// Fills in label and id where no option gave them.
-    pub(super) fn complete(&mut self, label: String, id: String) {
+    /// Sets the label and the ID, unless options have given them.
+    pub(super) fn fill_defaults(&mut self, label: String, id: String) {
         if self.label.is_empty() {
             self.label = label;
         }
@@ -74,17 +74,17 @@ impl Template {
         }
     }
 
-    /// Makes a key, or a pair, of this kind.
-    pub(super) fn make(self, session: &mut Session<'_>, spec: KeySpec, report: Report) -> Printed {
-        let makers = by_login(&session.cluster);
-        self.run(session, &makers, |template| GenerateKey { spec, template }, Vec::clone, report)
+    /// Generates a key or a key pair.
+    pub(super) fn generate(self, session: &mut Session<'_>, spec: KeySpec, report: Report) -> Printed {
+        let candidates = by_login(&session.cluster);
+        self.run(session, &candidates, |template| GenerateKey { spec, template }, Vec::clone, report)
     }
 
-    /// Makes keys, on one of these nodes first, with the operation that this template makes complete.
+    /// Creates keys on one of these nodes, with the operation that `operation` builds from this template.
     pub(super) fn run<O: Operation>(
         self,
         session: &mut Session<'_>,
-        makers: &[usize],
+        candidates: &[usize],
         operation: impl FnOnce(key::Template) -> O,
         handles: fn(&O::Reply) -> Vec<KeyHandle>,
         report: Report,
@@ -102,13 +102,13 @@ impl Template {
             m_value: self.m_value,
         };
         let expected = template.clone();
-        let as_expected = |attributes: &Attributes| is_made_so(&expected, attributes);
+        let as_expected = |attributes: &Attributes| matches_template(&expected, attributes);
         let attested: Option<AsExpected<'_>> = if self.is_attested { Some(&as_expected) } else { None };
         let conditions = Conditions { reach, attested };
-        let cause = too_long(&expected.label).or_else(|| too_long(&expected.id));
-        let mut text = create(session, makers, operation(template), handles, &conditions, report)
-            .map_err(|stop| stop.explained(session, cause))?;
-        if self.minimum.is_more_than_there_are(session) {
+        let cause = length_advice(&expected.label).or_else(|| length_advice(&expected.id));
+        let mut text = create(session, candidates, operation(template), handles, &conditions, report)
+            .map_err(|stop| stop.with_cause(session, cause))?;
+        if self.minimum.exceeds_cluster(session) {
             let nodes = session.everywhere().len();
             text.push_str(&format!(
                 "\n Key generation succesful in all servers {nodes} present in the cluster\n"
@@ -118,35 +118,35 @@ impl Template {
     }
 }
 
-/// Whether a new key is as its maker wanted it. A public key is extractable, whatever is wanted of the private one.
-fn is_made_so(wanted: &key::Template, made: &Attributes) -> bool {
-    made.label == wanted.label
-        && made.id == wanted.id
-        && made.token == (wanted.lifetime == Lifetime::Token)
-        && (made.class == KeyClass::Public || made.extractable == wanted.extractable)
+/// Returns whether a new key matches its template. A public key is always extractable.
+fn matches_template(wanted: &key::Template, actual: &Attributes) -> bool {
+    actual.label == wanted.label
+        && actual.id == wanted.id
+        && actual.token == (wanted.lifetime == Lifetime::Token)
+        && (actual.class == KeyClass::Public || actual.extractable == wanted.extractable)
 }
 
-/// Reads an option that not every command has.
-fn wanted<'a, T>(
+/// Parses an option that only some commands declare.
+fn declared_option<'a, T>(
     given: &Given<'a>,
     option: &Argument,
     read: fn(&Given<'a>, &Argument) -> Result<T, Usage>,
 ) -> Result<Option<T>, Usage> {
-    if given.takes(option) { given.maybe(option, read) } else { Ok(None) }
+    if given.takes(option) { given.optional_value(option, read) } else { Ok(None) }
 }
 
 /// The values of [`MINIMUM`] and [`TIMEOUT`].
 #[derive(Clone, Copy)]
-pub(super) struct WantedMinimum {
+pub(super) struct MinimumOptions {
     nodes: Option<usize>,
     timeout: Option<Duration>,
 }
 
-impl WantedMinimum {
-    /// There is no timeout without a minimum.
+impl MinimumOptions {
+    /// Parses both options. A timeout is valid only with a minimum.
     pub(super) fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        let nodes = given.maybe(&MINIMUM, Given::number::<u32>)?;
-        let timeout = given.maybe(&TIMEOUT, Given::number::<u32>)?;
+        let nodes = given.optional_value(&MINIMUM, Given::number::<u32>)?;
+        let timeout = given.optional_value(&TIMEOUT, Given::number::<u32>)?;
         if timeout.is_some() && nodes.is_none() {
             return Err(Usage::Wrong("Minimum servers (-min_srv) option is missing"));
         }
@@ -154,12 +154,13 @@ impl WantedMinimum {
         Ok(Self { nodes, timeout: timeout.map(|seconds| Duration::from_secs(seconds.into())) })
     }
 
-    /// On how many nodes a new key has to be. More than there are is reported, and means all.
+    /// Returns the number of nodes that must hold a new key. A number above the cluster's size is reported, and means
+    /// all nodes.
     pub(super) fn on(self, session: &mut Session<'_>) -> Minimum {
         let timeout = self.timeout;
         let nodes = match self.nodes {
             None => session.minimum_nodes,
-            Some(wanted) if !self.is_more_than_there_are(session) => wanted,
+            Some(wanted) if !self.exceeds_cluster(session) => wanted,
             Some(_) => {
                 session.print(
                     "\n Not a valid min_srv count, please check the number of servers in cluster !!\n",
@@ -170,18 +171,18 @@ impl WantedMinimum {
         Minimum { hsms: nodes, timeout }
     }
 
-    fn is_more_than_there_are(self, session: &Session<'_>) -> bool {
+    fn exceeds_cluster(self, session: &Session<'_>) -> bool {
         self.nodes.is_some_and(|wanted| wanted > session.everywhere().len())
     }
 }
 
-/// Refuses a kind of key that no HSM makes, without asking one.
-pub(super) fn not_allowed(session: &Session<'_>, call: &str, code: Code) -> Printed {
+/// Rejects a kind of key that no HSM supports, without sending a request.
+pub(super) fn unsupported_key(session: &Session<'_>, call: &str, code: Code) -> Printed {
     Err(Stop::returned(code, session.build.returned(call, code)))
 }
 
-/// The line that reports a new pair.
-pub(super) fn pair_made(handles: &[KeyHandle]) -> String {
+/// Formats the line that reports a new key pair.
+pub(super) fn pair_details(handles: &[KeyHandle]) -> String {
     match handles {
         [public, private] => frame::line(&format!(
             "Cfm3GenerateKeyPair:    public key handle: {public}    private key handle: {private}"
@@ -191,6 +192,6 @@ pub(super) fn pair_made(handles: &[KeyHandle]) -> String {
 }
 
 fn m_value(number: Option<u32>) -> Result<u8, Usage> {
-    let wrong = Usage::Wrong("Invalid m_value.\n\tValid m_value range is 1 to 8");
-    u8::try_from(number.unwrap_or_default()).ok().filter(|m_value| *m_value <= 8).ok_or(wrong)
+    let error = Usage::Wrong("Invalid m_value.\n\tValid m_value range is 1 to 8");
+    u8::try_from(number.unwrap_or_default()).ok().filter(|m_value| *m_value <= 8).ok_or(error)
 }

@@ -1,8 +1,8 @@
-//! How wrapKey and unWrapKey name the mechanisms, and what belongs to each.
+//! The mechanism options of `wrapKey` and `unWrapKey`.
 
 use super::frame::line;
 use super::stop::Stop;
-use super::transport::not_read;
+use super::transport::read_error;
 use crate::command::{Argument, Given, Kind, Usage};
 use files::read;
 use protocol::key::Hash;
@@ -20,17 +20,17 @@ pub(super) const TAG_SIZE: Argument =
     Argument::option("-tag_size", "number of tag bytes", Kind::Number, "Tag size")
         .help("for AES_GCM and CLOUDHSM_AES_GCM: 8 to 16 (default)");
 pub(super) const NO_HEADER: Argument =
-    Argument::switch("-noheader").help("the file holds the wrapped bytes alone");
+    Argument::switch("-noheader").help("the file contains only the wrapped bytes");
 
 const MECHANISMS: &str = "4 AES wrap (default), 5 unpadded, 6 RFC 5649, 7 RSA_AES, 8 RSA_OAEP, 10 AES_GCM, \
                           11 CLOUDHSM_AES_GCM, 12 RSA_PKCS";
 
-/// The only IV of AES key wrap here: an HSM takes none from a caller.
+/// The default IV of AES key wrap. The HSMs accept no other.
 pub(super) const DEFAULT_IV: [u8; 8] = [0xA6; 8];
 
-/// A mechanism as the options name it.
+/// The options that select a wrapping mechanism and its parameters.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Wanted {
+pub(super) struct WrapOptions {
     kind: Option<MechanismKind>,
     hash: Option<Hash>,
     tag: Option<TagLength>,
@@ -51,7 +51,7 @@ enum MechanismKind {
     RsaPkcs,
 }
 
-/// As [`MECHANISM`] numbers them.
+/// The mechanisms, by their numbers in [`MECHANISM`].
 const NUMBERS: [(u32, MechanismKind); 8] = [
     (4, MechanismKind::AesWrapPkcs5),
     (5, MechanismKind::AesWrap),
@@ -63,31 +63,31 @@ const NUMBERS: [(u32, MechanismKind); 8] = [
     (12, MechanismKind::RsaPkcs),
 ];
 
-/// As [`HASH`] numbers them.
+/// The hash functions, by their numbers in [`HASH`].
 const HASHES: [(u32, Hash); 5] =
     [(2, Hash::Sha1), (3, Hash::Sha256), (4, Hash::Sha384), (5, Hash::Sha512), (6, Hash::Sha224)];
 
-impl Wanted {
+impl WrapOptions {
     pub(super) fn parse(given: &Given<'_>) -> Result<Self, Usage> {
         Ok(Self {
-            kind: chosen(given, &MECHANISM, &NUMBERS, "Invalid wrapping mechanism specified.")?,
-            hash: chosen(given, &HASH, &HASHES, "Invalid hash type specified.")?,
-            tag: given.maybe(&TAG_SIZE, tag_length)?,
-            aad: given.maybe(&AAD, Given::text)?,
-            has_iv: given.maybe(&IV, default_iv)?.is_some(),
+            kind: parse_choice(given, &MECHANISM, &NUMBERS, "Invalid wrapping mechanism specified.")?,
+            hash: parse_choice(given, &HASH, &HASHES, "Invalid hash type specified.")?,
+            tag: given.optional_value(&TAG_SIZE, tag_length)?,
+            aad: given.optional_value(&AAD, Given::text)?,
+            has_iv: given.optional_value(&IV, default_iv)?.is_some(),
         })
     }
 
-    /// The mechanism of a new wrapped key, or of wrapped bytes without a header.
-    pub(super) fn alone(&self) -> Result<WrapMechanism, Stop> {
+    /// Returns the mechanism that the options select, for wrapping a key or for a file without a header.
+    pub(super) fn selected(&self) -> Result<WrapMechanism, Stop> {
         self.with(self.kind.unwrap_or(MechanismKind::AesWrapPkcs5))
     }
 
-    /// The mechanism of a file with a header. The options must agree with it.
-    pub(super) fn of_header(self, header: &WrapMechanism) -> Result<WrapMechanism, Stop> {
+    /// Returns the mechanism of a file with a header, and checks that the options agree with it.
+    pub(super) fn for_header(self, header: &WrapMechanism) -> Result<WrapMechanism, Stop> {
         let (kind, hash, tag) = parts(header);
-        let given = Self { hash: self.hash.or(hash), tag: self.tag.or(tag), ..self };
-        let mechanism = given.with(given.kind.unwrap_or(kind))?;
+        let merged = Self { hash: self.hash.or(hash), tag: self.tag.or(tag), ..self };
+        let mechanism = merged.with(merged.kind.unwrap_or(kind))?;
         if parts(&mechanism) == (kind, hash, tag) {
             Ok(mechanism)
         } else {
@@ -126,13 +126,13 @@ impl Wanted {
     }
 
     fn gcm(&self) -> Result<Gcm, Stop> {
-        let content = |path: &String| read(path, MAX_AAD).map_err(|reason| not_read(path, &reason));
+        let content = |path: &String| read(path, MAX_AAD).map_err(|reason| read_error(path, &reason));
         let aad = self.aad.as_ref().map(content).transpose()?.unwrap_or_default();
         Ok(Gcm { aad, tag: self.tag.unwrap_or_default() })
     }
 }
 
-/// More than a request has room for, in bytes.
+/// The maximum size of the AAD file, in bytes, which is more than fits in a request.
 const MAX_AAD: u64 = 16 * 1024;
 
 fn parts(mechanism: &WrapMechanism) -> (MechanismKind, Option<Hash>, Option<TagLength>) {
@@ -152,16 +152,16 @@ fn number(kind: MechanismKind) -> u32 {
     NUMBERS.iter().find(|(_, other)| *other == kind).map_or(0, |(number, _)| *number)
 }
 
-/// Reads a number that stands for one of these.
-pub(super) fn chosen<T: Copy>(
+/// Parses an option whose number selects one of `choices`.
+pub(super) fn parse_choice<T: Copy>(
     given: &Given<'_>,
     option: &Argument,
     choices: &[(u32, T)],
-    wrong: &'static str,
+    message: &'static str,
 ) -> Result<Option<T>, Usage> {
-    let Some(number) = given.maybe(option, Given::number::<u32>)? else { return Ok(None) };
+    let Some(number) = given.optional_value(option, Given::number::<u32>)? else { return Ok(None) };
     let choice = choices.iter().find(|(choice, _)| *choice == number).map(|(_, choice)| *choice);
-    choice.map(Some).ok_or(Usage::Wrong(wrong))
+    choice.map(Some).ok_or(Usage::Wrong(message))
 }
 
 fn tag_length(given: &Given<'_>, option: &Argument) -> Result<TagLength, Usage> {
@@ -170,7 +170,7 @@ fn tag_length(given: &Given<'_>, option: &Argument) -> Result<TagLength, Usage> 
         .map_err(|_| Usage::Wrong("Invalid tag size specified.\n\tValid tag size range is 8 to 16"))
 }
 
-/// Accepts the default IV only.
+/// Checks that the option gives the default IV.
 pub(super) fn default_iv(given: &Given<'_>, option: &Argument) -> Result<(), Usage> {
     let word = given.word(option)?;
     let digits = word.strip_prefix("0x").unwrap_or(word).as_bytes();

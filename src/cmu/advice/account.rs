@@ -1,7 +1,7 @@
 //! Advice about the user whom a command names.
 
-use super::asked::Asked;
 use super::copying::copy_users;
+use super::failed_command::FailedCommand;
 use crate::cmu::Session;
 use crate::cmu::compare::servers;
 use crate::cmu::steps::{Steps, as_officer, current_user, on_each};
@@ -11,11 +11,11 @@ use crate::foreign::shown;
 use protocol::user::{ChangePassword, DeleteUser, ListUsers, UserRow, UserType};
 
 /// Returns advice for a user whom these servers do not have.
-pub(super) fn missing(session: &mut Session<'_>, asked: &Asked<'_>, lacking: &[usize]) -> String {
-    let Some((user_type, name)) = asked.user else {
+pub(super) fn missing(session: &mut Session<'_>, failed: &FailedCommand<'_>, lacking: &[usize]) -> String {
+    let Some((user_type, name)) = failed.user else {
         // An ID may belong to a different user on another server, so only names can be followed up.
         let names: Vec<_> =
-            asked.users.iter().filter(|user| matches!(user, UserRef::Name(..))).cloned().collect();
+            failed.users.iter().filter(|user| matches!(user, UserRef::Name(..))).cloned().collect();
         return copy_users(session, &names, lacking).unwrap_or_else(|| "listUsers shows the IDs".to_owned());
     };
     let users =
@@ -25,13 +25,13 @@ pub(super) fn missing(session: &mut Session<'_>, asked: &Asked<'_>, lacking: &[u
         return format!("The HSM is not activated yet: {}", on_each(session, lacking, &lines));
     }
     let others: Vec<_> = session.scope().into_iter().filter(|number| !lacking.contains(number)).collect();
-    if asked.command.permission == Some(Permission::of::<DeleteUser>()) && !others.is_empty() {
-        let steps = on_each(session, &others, &[asked.about(user_type, name)]);
+    if failed.command.permission == Some(Permission::of::<DeleteUser>()) && !others.is_empty() {
+        let steps = on_each(session, &others, &[failed.about(user_type, name)]);
         return format!("Only {} can have the user: {steps}", servers(&others));
     }
     if let Some(other) = users.iter().find(|user| user.name.eq_ignore_ascii_case(name)) {
         let name = shown(&other.name);
-        let steps = on_each(session, lacking, &[asked.about(other.user_type, &name)]);
+        let steps = on_each(session, lacking, &[failed.about(other.user_type, &name)]);
         return format!("There is a {} {name}: {steps}", other.user_type);
     }
     copy_users(session, &[UserRef::exactly(user_type, name)], lacking)
@@ -49,24 +49,25 @@ fn unactivated_user(users: &[UserRow]) -> Option<String> {
 /// Returns advice for a change that failed because the user is logged in on these servers.
 pub(super) fn close_sessions(
     session: &mut Session<'_>,
-    asked: &Asked<'_>,
-    refusing: &[usize],
+    failed: &FailedCommand<'_>,
+    rejecting: &[usize],
 ) -> Option<String> {
-    let (user_type, name) = match asked.user {
+    let (user_type, name) = match failed.user {
         Some((user_type, name)) => (user_type, name.to_owned()),
         None => {
             let users = session.reply(session.pinned?, ListUsers)?;
-            let user = asked.users.first()?.find(&users)?;
+            let user = failed.users.first()?.find(&users)?;
             (user.user_type, shown(&user.name).into_owned())
         }
     };
-    let own = current_user(session, *refusing.first()?)?;
+    let own = current_user(session, *rejecting.first()?)?;
     let is_own = own.user_type == user_type && own.name.eq_ignore_ascii_case(&name);
     // Only a change of one's own password is allowed while one's own session is open.
-    if is_own && asked.command.permission != Some(Permission::of::<ChangePassword>()) {
-        let steps = Steps::new(session).reaching(refusing, "loginHSM CO <user-name> -hpswd");
+    if is_own && failed.command.permission != Some(Permission::of::<ChangePassword>()) {
+        let steps = Steps::new(session).reaching(rejecting, "loginHSM CO <user-name> -hpswd");
         return Some(format!("Another CO has to do this: {}", steps.text()));
     }
-    let steps = as_officer(session, refusing).reaching(refusing, format!("closeSessions {user_type} {name}"));
+    let steps =
+        as_officer(session, rejecting).reaching(rejecting, format!("closeSessions {user_type} {name}"));
     Some(format!("Log the user out first: {}", steps.text()))
 }

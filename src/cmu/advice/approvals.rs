@@ -1,6 +1,6 @@
 //! Advice for an operation that lacks quorum approvals.
 
-use super::asked::Asked;
+use super::failed_command::FailedCommand;
 use crate::cmu::Session;
 use crate::cmu::steps::Steps;
 use crate::common::Approvals;
@@ -9,11 +9,11 @@ use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{GetMValue, ListTokens, Service};
 
 /// Returns how many approvals the server requires, how many it has, and the next command.
-pub(super) fn needed(session: &mut Session<'_>, asked: &Asked<'_>, server: usize) -> Option<String> {
+pub(super) fn needed(session: &mut Session<'_>, failed: &FailedCommand<'_>, server: usize) -> Option<String> {
     // A command without a service of its own, such as syncHSM, needs approvals when it copies users.
-    let service = asked.command.permission.and_then(|permission| permission.service);
+    let service = failed.command.permission.and_then(|permission| permission.service);
     let service = service.unwrap_or(Service::UserManagement);
-    let key = asked.key.filter(|_| service.is_of_key());
+    let key = failed.key.filter(|_| service.is_of_key());
     let tokens = session.reply(server, ListTokens)?;
     let m = match key {
         Some(handle) => session.reply(server, DescribeKey { handle })?.m_value,

@@ -1,6 +1,6 @@
 //! Advice about users and keys that some servers have and others lack.
 
-use super::asked::Asked;
+use super::failed_command::FailedCommand;
 use crate::cmu::compare::servers;
 use crate::cmu::steps::{Steps, as_officer};
 use crate::cmu::sync::Route;
@@ -14,12 +14,12 @@ pub(super) fn copy_users(
     users: &[UserRef],
     candidates: &[usize],
 ) -> Option<String> {
-    let everywhere = session.cluster.everywhere();
-    let lists = UserLists::read(session, &everywhere);
+    let all_servers = session.cluster.server_numbers();
+    let lists = UserLists::read(session, &all_servers);
     let has_all = |rows: &[_]| users.iter().all(|user| user.find(rows).is_some());
     let lacking = lists.0.iter().filter(|(number, rows)| candidates.contains(number) && !has_all(rows));
     let lacking: Vec<usize> = lacking.map(|(number, _)| *number).collect();
-    let source = session.pinned.into_iter().chain(everywhere).find(|number| has_all(lists.of(*number)))?;
+    let source = session.pinned.into_iter().chain(all_servers).find(|number| has_all(lists.of(*number)))?;
     let rows = lists.of(source);
     let mut steps = as_officer(session, &[&[source], lacking.as_slice()].concat());
     let mut names = Vec::new();
@@ -39,20 +39,20 @@ pub(super) fn copy_users(
 /// Returns advice for a key copy that failed because the destination lacks the key's users.
 pub(super) fn owner_first(
     session: &mut Session<'_>,
-    asked: &Asked<'_>,
+    failed: &FailedCommand<'_>,
     destination: usize,
 ) -> Option<String> {
     let route = Route { source: session.pinned?, destination };
-    let missing = route.missing_users(session, asked.key?);
+    let missing = route.missing_users(session, failed.key?);
     let missing: Vec<_> = missing.iter().map(|user| UserRef::exactly(user.user_type, &user.name)).collect();
     copy_users(session, &missing, &[destination])
 }
 
 /// Returns advice for a key that these servers do not have.
-pub(super) fn missing_key(session: &Session<'_>, asked: &Asked<'_>, lacking: &[usize]) -> String {
+pub(super) fn missing_key(session: &Session<'_>, failed: &FailedCommand<'_>, lacking: &[usize]) -> String {
     let has_key =
         |number: &usize| matches!(session.tally.row(*number), Some(Row::Done(_) | Row::NotAttempted));
-    let Some((source, handle)) = session.scope().into_iter().find(has_key).zip(asked.key) else {
+    let Some((source, handle)) = session.scope().into_iter().find(has_key).zip(failed.key) else {
         return "To see the keys and their handles: listKeys".to_owned();
     };
     let copy = |steps: Steps, number| steps.in_mode(Some(source), format!("syncKey {handle} {number}"));

@@ -1,7 +1,7 @@
 //! Advice about who has to log in, and where.
 
-use super::asked::Asked;
 use super::copying::copy_users;
+use super::failed_command::FailedCommand;
 use crate::cmu::Session;
 use crate::cmu::commands::help::who;
 use crate::cmu::compare::servers;
@@ -9,25 +9,25 @@ use crate::cmu::steps::{Steps, current_user, has_login, login_line, on_each, sui
 use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::command::Permission;
 use crate::common;
-use client::cluster::LoggedIn;
+use client::cluster::LoggedInUser;
 use protocol::Access;
 use protocol::session::Login;
 use protocol::user::UserType;
 
 /// Returns advice for a command that needs a login on these servers.
-pub(super) fn log_in(session: &mut Session<'_>, asked: &Asked<'_>, refusing: &[usize]) -> String {
+pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, rejecting: &[usize]) -> String {
     // A copy fails at the source first, so check the destination's login as well.
-    let destination = asked.destination.filter(|number| current_user(session, *number).is_none());
-    let mut needing: Vec<usize> = refusing.iter().copied().chain(destination).collect();
+    let destination = failed.destination.filter(|number| current_user(session, *number).is_none());
+    let mut needing: Vec<usize> = rejecting.iter().copied().chain(destination).collect();
     needing.sort_unstable();
     needing.dedup();
-    let user = suitable_user(session, asked.user_type());
-    if let Some(LoggedIn { user_type: UserType::Cu, name }) = &user
+    let user = suitable_user(session, failed.user_type());
+    if let Some(LoggedInUser { user_type: UserType::Cu, name }) = &user
         && let Some(advice) = copy_users(session, &[UserRef::exactly(UserType::Cu, name)], &needing)
     {
         return advice;
     }
-    let steps = Steps::new(session).reaching(&needing, login_line(user.as_ref(), asked.user_type())).text();
+    let steps = Steps::new(session).reaching(&needing, login_line(user.as_ref(), failed.user_type())).text();
     if needing == session.scope() {
         format!("Log in first: {steps}")
     } else {
@@ -38,40 +38,49 @@ pub(super) fn log_in(session: &mut Session<'_>, asked: &Asked<'_>, refusing: &[u
 /// Returns advice for a command that the logged-in user may not run.
 pub(super) fn log_in_as_another(
     session: &Session<'_>,
-    asked: &Asked<'_>,
-    refusing: &[usize],
+    failed: &FailedCommand<'_>,
+    rejecting: &[usize],
 ) -> Option<String> {
-    let name = asked.command.name;
-    let first = *refusing.first()?;
+    let name = failed.command.name;
+    let first = *rejecting.first()?;
     let user = current_user(session, first)?;
     if user.user_type == UserType::PreCo {
-        let steps = on_each(session, refusing, &[format!("changePswd PRECO {} -hpswd", user.name)]);
+        let steps = on_each(session, rejecting, &[format!("changePswd PRECO {} -hpswd", user.name)]);
         return Some(format!("Change the password to make this user a CO: {steps}"));
     }
     let is_for_officer =
-        asked.command.permission.is_some_and(|permission| permission.access == Access::OfficerOrSelf);
-    let wanted = asked.user_type().or(is_for_officer.then_some(UserType::Co));
+        failed.command.permission.is_some_and(|permission| permission.access == Access::OfficerOrSelf);
+    let wanted = failed.user_type().or(is_for_officer.then_some(UserType::Co));
     // The permission depends on the service, the attribute or the file.
     let Some(wanted) = wanted.filter(|wanted| *wanted != user.user_type) else {
         return Some(format!("help {name} shows who may do this"));
     };
-    let mut needing = refusing.to_vec();
+    let mut needing = rejecting.to_vec();
     needing.extend(
-        asked.destination.filter(|number| !refusing.contains(number) && !has_login(session, *number, wanted)),
+        failed
+            .destination
+            .filter(|number| !rejecting.contains(number) && !has_login(session, *number, wanted)),
     );
     let other = suitable_user(session, Some(wanted));
     let steps = Steps::new(session).reaching(&needing, login_line(other.as_ref(), Some(wanted))).text();
-    let place =
-        if refusing == session.scope() { String::new() } else { format!(" on {}", servers(refusing)) };
-    Some(format!("{name} is for {}, and {user} is logged in{place}: {steps}", who(asked.command.permission)))
+    let location =
+        if rejecting == session.scope() { String::new() } else { format!(" on {}", servers(rejecting)) };
+    Some(format!(
+        "{name} is for {}, and {user} is logged in{location}: {steps}",
+        who(failed.command.permission)
+    ))
 }
 
 /// Returns advice for a rejected password or signature.
-pub(super) fn after_login(session: &mut Session<'_>, asked: &Asked<'_>, servers: &[usize]) -> Option<String> {
-    if asked.command.permission != Some(Permission::of::<Login>()) {
+pub(super) fn after_login(
+    session: &mut Session<'_>,
+    failed: &FailedCommand<'_>,
+    servers: &[usize],
+) -> Option<String> {
+    if failed.command.permission != Some(Permission::of::<Login>()) {
         return Some("Sign the current file, with the registered key: cloudhsm_mgmt_util sign".to_owned());
     }
-    let (user_type, name) = asked.user?;
+    let (user_type, name) = failed.user?;
     if user_type == UserType::Au {
         return Some("The AU has no password and cannot log in; a CO has all of its permissions".to_owned());
     }

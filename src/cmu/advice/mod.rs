@@ -8,19 +8,19 @@
 
 mod account;
 mod approvals;
-mod asked;
 mod copying;
+mod failed_command;
 mod login;
 mod owner;
-mod refusals;
+mod remedy;
 mod sharing;
 
-pub(super) use self::owner::of_scope;
+pub(super) use self::owner::for_limited_server;
 
-use self::asked::Asked;
-use self::refusals::{WayOut, way_out};
+use self::failed_command::FailedCommand;
+use self::remedy::{Remedy, remedy};
 use super::{Command, Row, Session};
-use client::cluster::Failure;
+use client::cluster::ServerError;
 
 /// Returns advice for the failure that has just been printed, or `None` if the message needs none.
 pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {
@@ -28,49 +28,50 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
     if session.interrupt.is_raised() {
         return None;
     }
-    let asked = Asked::read(command, arguments);
-    let Some((failure, servers)) = first_failure(session) else { return of_scope(session) };
+    let failed = FailedCommand::read(command, arguments);
+    let Some((failure, servers)) = first_failure(session) else { return for_limited_server(session) };
     match failure {
-        Failure::Refused(refusal) => for_remedy(session, &asked, way_out(refusal), &servers),
-        Failure::Limited => owner::needed(session, *servers.first()?),
+        ServerError::Refused(refusal) => for_remedy(session, &failed, remedy(refusal), &servers),
+        ServerError::Limited => owner::needed(session, *servers.first()?),
         // The next command reconnects by itself.
-        Failure::NotReached(_) | Failure::Interrupted | Failure::NoAnswer(_) => None,
+        ServerError::NotReached(_) | ServerError::Interrupted | ServerError::NoAnswer(_) => None,
     }
 }
 
 /// Returns the first HSM error, or else the first failure, with all servers that failed in the same way.
-fn first_failure(session: &Session<'_>) -> Option<(Failure, Vec<usize>)> {
+fn first_failure(session: &Session<'_>) -> Option<(ServerError, Vec<usize>)> {
     let failure = |number: usize| match session.tally.row(number) {
         Some(Row::Failed(failure)) => Some((number, failure)),
         Some(Row::Done(_) | Row::Known(_) | Row::Excused(_) | Row::NotAttempted | Row::Missing(..))
         | None => None,
     };
-    let failures: Vec<_> = session.cluster.everywhere().into_iter().filter_map(failure).collect();
-    let (_, first) = failures.iter().min_by_key(|(_, failure)| !matches!(failure, Failure::Refused(_)))?;
+    let failures: Vec<_> = session.cluster.server_numbers().into_iter().filter_map(failure).collect();
+    let (_, first) =
+        failures.iter().min_by_key(|(_, failure)| !matches!(failure, ServerError::Refused(_)))?;
     let same = failures.iter().filter(|(_, failure)| failure == first).map(|(number, _)| *number).collect();
     Some(((*first).clone(), same))
 }
 
 fn for_remedy(
     session: &mut Session<'_>,
-    asked: &Asked<'_>,
-    way_out: WayOut,
+    failed: &FailedCommand<'_>,
+    remedy: Remedy,
     servers: &[usize],
 ) -> Option<String> {
-    match way_out {
-        WayOut::Said => None,
-        WayOut::Line(line) => Some(line.to_owned()),
-        WayOut::Help => sharing::obstacle(session, asked, servers)
-            .or_else(|| Some(format!("help {} describes its arguments", asked.command.name))),
-        WayOut::LogIn => Some(login::log_in(session, asked, servers)),
-        WayOut::LogInAsAnother => login::log_in_as_another(session, asked, servers),
-        WayOut::Account => login::after_login(session, asked, servers),
-        WayOut::User => Some(account::missing(session, asked, servers)),
-        WayOut::Sessions => account::close_sessions(session, asked, servers),
-        WayOut::Key => Some(copying::missing_key(session, asked, servers)),
-        WayOut::UsersOfKey => copying::owner_first(session, asked, *servers.first()?),
-        WayOut::OtherKey => Some(copying::handle_taken(session)),
-        WayOut::Owner => owner::needed(session, *servers.first()?),
-        WayOut::Approvals => approvals::needed(session, asked, *servers.first()?),
+    match remedy {
+        Remedy::NoAdvice => None,
+        Remedy::Line(line) => Some(line.to_owned()),
+        Remedy::Help => sharing::diagnose(session, failed, servers)
+            .or_else(|| Some(format!("help {} describes its arguments", failed.command.name))),
+        Remedy::LogIn => Some(login::log_in(session, failed, servers)),
+        Remedy::LogInAsAnother => login::log_in_as_another(session, failed, servers),
+        Remedy::Account => login::after_login(session, failed, servers),
+        Remedy::User => Some(account::missing(session, failed, servers)),
+        Remedy::Sessions => account::close_sessions(session, failed, servers),
+        Remedy::Key => Some(copying::missing_key(session, failed, servers)),
+        Remedy::UsersOfKey => copying::owner_first(session, failed, *servers.first()?),
+        Remedy::OtherKey => Some(copying::handle_taken(session)),
+        Remedy::Owner => owner::needed(session, *servers.first()?),
+        Remedy::Approvals => approvals::needed(session, failed, *servers.first()?),
     }
 }

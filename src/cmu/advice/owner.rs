@@ -2,13 +2,13 @@
 //! owner's certificate.
 
 use crate::cmu::Session;
-use client::cluster::{Failure, Limitation, Owner};
+use client::cluster::{Limitation, Owner, ServerError};
 use protocol::Refusal;
 use protocol::certificate::{CertificateKind, GetCertificate};
 use wire::certificate::Distrust;
 
 /// Returns advice for the first limited server in scope, after a command that sent no request, such as `enable_e2e`.
-pub(in crate::cmu) fn of_scope(session: &mut Session<'_>) -> Option<String> {
+pub(in crate::cmu) fn for_limited_server(session: &mut Session<'_>) -> Option<String> {
     let is_limited = |number: &usize| {
         session.server(*number).is_some_and(|server| server.is_connected() && server.limitation().is_some())
     };
@@ -20,8 +20,8 @@ pub(in crate::cmu) fn of_scope(session: &mut Session<'_>) -> Option<String> {
 pub(super) fn needed(session: &mut Session<'_>, server: usize) -> Option<String> {
     // An uninitialized cluster has no CA certificate to copy.
     let operation = GetCertificate { kind: CertificateKind::CustomerRoot };
-    let answers = session.watched(async |cluster| cluster.read(&[server], operation).await).ok()?;
-    if answers.contains(&Err(Failure::Refused(Refusal::NotInitialized))) {
+    let responses = session.watched(async |cluster| cluster.read(&[server], operation).await).ok()?;
+    if responses.contains(&Err(ServerError::Refused(Refusal::NotInitialized))) {
         return Some("The cluster has no owner yet: hsmd cluster initialize --help".to_owned());
     }
     let server = session.server(server)?;

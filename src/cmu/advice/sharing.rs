@@ -1,19 +1,23 @@
 //! Explains why `shareKey` was rejected, because the HSM reports only that the input is invalid.
 
 use super::copying::copy_users;
-use super::{Asked, Session};
+use super::{FailedCommand, Session};
 use crate::cmu::user_ref::UserRef;
 use protocol::key::{DescribeKey, KeyClass, ReadAttributes};
 use protocol::user::{ListUsers, UserType};
 
 /// Returns the reason why the key cannot be shared with these users, or `None` for other commands.
-pub(super) fn obstacle(session: &mut Session<'_>, asked: &Asked<'_>, servers: &[usize]) -> Option<String> {
-    let handle = asked.key.filter(|_| !asked.users.is_empty())?;
+pub(super) fn diagnose(
+    session: &mut Session<'_>,
+    failed: &FailedCommand<'_>,
+    servers: &[usize],
+) -> Option<String> {
+    let handle = failed.key.filter(|_| !failed.users.is_empty())?;
     let server = *servers.first()?;
     let attributes = session.reply(server, ReadAttributes { handle })?;
     let owner = session.reply(server, DescribeKey { handle })?.owner;
     let users = session.reply(server, ListUsers)?;
-    let recipients: Vec<_> = asked.users.iter().map(|user| user.clone().or_of_type(UserType::Cu)).collect();
+    let recipients: Vec<_> = failed.users.iter().map(|user| user.clone().or_of_type(UserType::Cu)).collect();
     let is_crypto_user =
         |user: &UserRef| user.find(&users).is_some_and(|user| user.user_type == UserType::Cu);
     Some(if attributes.class == KeyClass::Public {

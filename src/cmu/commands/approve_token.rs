@@ -59,11 +59,11 @@ impl Action for ApproveToken {
 
 /// Records and prints the failures of one round. Each message names its approval, because there may be several.
 fn report(session: &mut Session<'_>, approvals: &Approvals, round: &[Answers<()>]) {
-    for ((approver, _), answers) in approvals.signed.iter().zip(round) {
+    for ((approver, _), responses) in approvals.signed.iter().zip(round) {
         let name = format!("approval of {} by {} ({})", approvals.token_file, approver.name, approver.file);
-        for (number, response) in answers {
+        for (number, response) in responses {
             let Err(failure) = response else {
-                session.tally.willing(*number);
+                session.tally.accepted(*number);
                 continue;
             };
             session.tally.failed(*number, failure);

@@ -38,19 +38,19 @@ impl Action for ChangePswd {
         // Check first, so that the operator does not type a password for a command that cannot succeed.
         check_type(session, user_type)?;
         second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
-        let password = password.chosen(session, "Enter new password: ", "Re-enter new password: ")?;
+        let password = password.read_new(session, "Enter new password: ", "Re-enter new password: ")?;
         check_password(session, &password)?;
         confirm(session)?;
         session.result.account(Effect::PasswordChanged, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::ChangePassword { user_type, name: name.clone(), password, second_factor: None };
-        let again = format!("changePswd {type_word} {name} -hpswd{option}");
+        let repeat_line = format!("changePswd {type_word} {name} -hpswd{option}");
         let change = Change {
             heading: Some(format!("Changing password for {name}({type_word})")),
             context: |_, server| {
                 format!("Changing password on node {}({}) failed", server.number(), server.name())
             },
-            ..Change::new(COMMAND.name, again, "listUsers")
+            ..Change::new(COMMAND.name, repeat_line, "listUsers")
         };
         let digest = GetDigest { purpose: Purpose::ChangePassword, user_type, name };
         let result = match &second_factor {

@@ -19,7 +19,8 @@ stolen a password. AWS's CMU does not have this command.",
     example: "closeSessions CU alice",
     permission: Some(Permission::of::<EndSessions>()),
     build: |given| {
-        let (type_word, name) = (given.text(&USER_TYPE)?, given.text(&USER_NAME)?);
+        let type_word = given.text(&USER_TYPE)?;
+        let name = given.text(&USER_NAME)?;
         Ok(Box::new(CloseSessions { type_word, name }))
     },
 };
@@ -32,8 +33,8 @@ struct CloseSessions {
 impl Action for CloseSessions {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { type_word, name } = *self;
-        let again = format!("closeSessions {type_word} {name}");
+        let repeat_line = format!("closeSessions {type_word} {name}");
         let operation = EndSessions { user_type: UserType::parse(&type_word), name };
-        Change::new(COMMAND.name, again, "listUsers").run(session, operation)
+        Change::new(COMMAND.name, repeat_line, "listUsers").run(session, operation)
     }
 }

@@ -3,9 +3,10 @@
 use serde_json::{Value, json};
 
 use crate::cmu::arguments::{OUTPUT_FILE, SERVER};
-use crate::cmu::compare::others::{self, Other};
+use crate::cmu::compare::others::{self, OtherDifference};
 use crate::cmu::compare::{
-    self, Gathered, Items, Left, Name, Part, Plan, Why, brief, differences, gather, plan, servers, text,
+    self, Inventories, Items, Name, Plan, Selection, SkipReason, Skipped, brief, differences, gather, plan,
+    servers, text,
 };
 use crate::cmu::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
@@ -13,7 +14,7 @@ use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Given, Permission};
 use crate::common::OutputFile;
 use crate::console::{Screen, rows};
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::compare::PrintKeys;
 
@@ -45,8 +46,9 @@ The exit code is 4 if anything other than a user ID differs.",
     example: "compareHSM 0",
     permission: Some(Permission::of::<PrintKeys>()),
     build: |given| {
-        let (is_full, source) = (given.has(&FULL), given.maybe(&SOURCE, Given::number)?);
-        Ok(Box::new(CompareHsm { is_full, source, file: given.maybe(&OUTPUT_FILE, OutputFile::parse)? }))
+        let is_full = given.has(&FULL);
+        let source = given.optional_value(&SOURCE, Given::number)?;
+        Ok(Box::new(CompareHsm { is_full, source, file: given.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 
@@ -70,17 +72,17 @@ impl Action for CompareHsm {
             return Err(no_such_server(session, number));
         }
         let scope = session.scope();
-        let mut gathered = gather(session, &scope, source)?;
-        let certificates = others::certificates(session, &mut gathered)?;
+        let mut inventories = gather(session, &scope, source)?;
+        let certificates = others::certificates(session, &mut inventories)?;
         let screen = session.console.screen().filter(|_| !self.is_full).map(|screen| Screen {
             // Leave the rest of the screen for the plan, or for the other messages.
             rows: if source.is_some() { screen.rows / 2 } else { screen.rows.saturating_sub(8) },
             ..screen
         });
-        let result = compare(session, &gathered, &certificates, screen);
+        let result = compare(session, &inventories, &certificates, screen);
         let mut next_source = source;
         if let Some(source) = source {
-            let plans = plans(session, &gathered, source)?;
+            let plans = plans(session, &inventories, source)?;
             session.tally.report("plan", || plans.iter().map(Plan::row).collect());
             let text = match (self.file, screen) {
                 // The file is meant to be run, so its remarks become comments.
@@ -110,47 +112,52 @@ impl Action for CompareHsm {
 /// Compares all servers and prints their differences, summarized if `screen` is too small for them.
 fn compare(
     session: &mut Session<'_>,
-    gathered: &Gathered,
-    certificates: &[Other],
+    inventories: &Inventories,
+    certificates: &[OtherDifference],
     screen: Option<Screen>,
 ) -> Result<(), Stop> {
-    let all: Vec<_> = gathered.holdings.iter().collect();
+    let all: Vec<_> = inventories.inventory.iter().collect();
     let differences = differences(&all);
     let text = screen.map_or_else(|| text(&differences), |screen| brief(&differences, screen));
     session.console.list(&text);
-    let ids = others::user_ids(gathered);
+    let ids = others::user_ids(inventories);
     let others: Vec<_> = certificates.iter().chain(&ids).collect();
     if !others.is_empty() {
         session.console.list(&others.iter().map(|other| other.line()).collect::<String>());
         session.tally.report("other_differences", || others.iter().map(|other| other.row()).collect());
     }
-    for (number, failure) in &gathered.missing {
+    for (number, failure) in &inventories.missing {
         let location = session.server(*number).map(ToString::to_string).unwrap_or_default();
-        let why = match failure {
-            Failure::Refused(Refusal::MaskedObjectForeign) => "it belongs to another clone family".to_owned(),
+        let reason = match failure {
+            ServerError::Refused(Refusal::MaskedObjectForeign) => {
+                "it belongs to another clone family".to_owned()
+            }
             other => other.to_string(),
         };
-        session.console.print(&format!("Not compared: {location}: {why}\n"));
+        session.console.print(&format!("Not compared: {location}: {reason}\n"));
     }
-    if gathered.only.is_some() {
+    if inventories.only.is_some() {
         session.console.print("Users and other users' keys were not compared: only a CO can do that.\n");
     }
     session.tally.report("differences", || json!(compare::rows(&differences)));
-    for one in &gathered.holdings {
-        let users = if one.shows_users() { json!(one.users.len()) } else { Value::Null };
-        session.tally.known(one.number, json!({ "compared_users": users, "compared_keys": one.keys.len() }));
+    for inventory in &inventories.inventory {
+        let users = if inventory.shows_users() { json!(inventory.users.len()) } else { Value::Null };
+        session.tally.known(
+            inventory.number,
+            json!({ "compared_users": users, "compared_keys": inventory.keys.len() }),
+        );
     }
-    session.console.print(&summary(gathered, differences.len()));
-    match (gathered.missing.is_empty(), differences.is_empty()) {
+    session.console.print(&summary(inventories, differences.len()));
+    match (inventories.missing.is_empty(), differences.is_empty()) {
         (false, _) => Err(Stop::Servers),
         (true, false) => Err(Stop::Different),
         (true, true) => Ok(()),
     }
 }
 
-fn summary(Gathered { holdings, only, .. }: &Gathered, different: usize) -> String {
-    let numbers: Vec<usize> = holdings.iter().map(|one| one.number).collect();
-    let Some(first) = holdings.first() else { return "compareHSM: no server was compared\n".to_owned() };
+fn summary(Inventories { inventory, only, .. }: &Inventories, different: usize) -> String {
+    let numbers: Vec<usize> = inventory.iter().map(|inventory| inventory.number).collect();
+    let Some(first) = inventory.first() else { return "compareHSM: no server was compared\n".to_owned() };
     let location = servers(&numbers);
     if numbers.len() == 1 {
         return format!("compareHSM: there is nothing to compare {location} with\n");
@@ -183,15 +190,15 @@ fn count(number: usize, singular: &str, plural: &str) -> String {
 }
 
 /// Plans the copies that make the other servers match the source.
-fn plans(session: &Session<'_>, gathered: &Gathered, source: usize) -> Result<Vec<Plan>, Stop> {
-    let Some(from) = gathered.of(source) else {
+fn plans(session: &Session<'_>, inventories: &Inventories, source: usize) -> Result<Vec<Plan>, Stop> {
+    let Some(from) = inventories.of(source) else {
         return Err(Stop::failed(format!("server {source}, the source, was not compared")));
     };
-    let others = gathered.holdings.iter().filter(|one| one.number != source);
-    let planned = others.map(|one| {
-        let login = session.server(one.number).and_then(|server| server.login());
+    let others = inventories.inventory.iter().filter(|inventory| inventory.number != source);
+    let planned = others.map(|inventory| {
+        let login = session.server(inventory.number).and_then(|server| server.login());
         let login = login.map(|who| Name::new(who.user_type, &who.name));
-        plan(from, one, &Part::Everything, login.as_ref())
+        plan(from, inventory, &Selection::Everything, login.as_ref())
     });
     Ok(planned.collect())
 }
@@ -202,7 +209,8 @@ fn useful_source(source: usize, plans: &[Plan]) -> Option<usize> {
     if !plans.iter().all(Plan::is_empty) {
         return Some(source);
     }
-    let has_more = |plan: &&Plan| plan.left.iter().any(|left| left.why == Why::OnlyThere);
+    let has_more =
+        |plan: &&Plan| plan.skipped.iter().any(|skipped| skipped.reason == SkipReason::OnlyOnDestination);
     plans.iter().find(has_more).map(|plan| plan.destination)
 }
 
@@ -212,8 +220,8 @@ fn brief_plan(source: usize, plans: &[Plan], screen: Screen) -> String {
     if rows(&text, screen.columns) <= screen.rows {
         return text;
     }
-    let left = skipped_lines(plans, "", Items::brief);
-    format!("To make the other servers match server {source}:\nserver {source}\nsyncHSM all\nexit\n{left}")
+    let skipped = skipped_lines(plans, "", Items::brief);
+    format!("To make the other servers match server {source}:\nserver {source}\nsyncHSM all\nexit\n{skipped}")
 }
 
 /// Formats the commands to run, with each remark prefixed by `mark`.
@@ -231,7 +239,11 @@ fn plan_text(source: usize, plans: &[Plan], mark: &str) -> String {
 
 /// Formats the lines about objects that need manual repair.
 fn skipped_lines(plans: &[Plan], mark: &str, name: fn(&Items) -> String) -> String {
-    let line =
-        |to: usize, Left { what, why }: &Left| format!("{mark}Left on server {to}: {}: {why}\n", name(what));
-    plans.iter().flat_map(|plan| plan.left.iter().map(move |left| line(plan.destination, left))).collect()
+    let line = |to: usize, Skipped { items, reason }: &Skipped| {
+        format!("{mark}Left on server {to}: {}: {reason}\n", name(items))
+    };
+    plans
+        .iter()
+        .flat_map(|plan| plan.skipped.iter().map(move |skipped| line(plan.destination, skipped)))
+        .collect()
 }

@@ -14,7 +14,7 @@ use protocol::user::{self, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "createUser",
-    arguments: credentials::OF_A_NEW_USER,
+    arguments: credentials::NEW_USER_ARGUMENTS,
     summary: "Create a user",
     description: "\
 Creates a CO or a CU on every server, or in server mode on the selected one. Nothing is created unless every server
@@ -41,25 +41,25 @@ impl Action for CreateUser {
         check_type(session, user_type)?;
         check_name(session, &name)?;
         second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
-        let password = password.chosen(session, "Enter password: ", "Re-enter password: ")?;
+        let password = password.read_new(session, "Enter password: ", "Re-enter password: ")?;
         check_password(session, &password)?;
         confirm(session)?;
         session.result.account(Effect::UserCreated, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::CreateUser { user_type, name: name.clone(), password, second_factor: None };
-        let again = format!("createUser {type_word} {name} -hpswd{option}");
+        let repeat_line = format!("createUser {type_word} {name} -hpswd{option}");
         let change = Change {
             heading: Some(format!("Creating User {name}({type_word})")),
             context: |_, server| format!("creating user on {server} failed"),
             // A server that already has the user needs no repair.
             already_done: Some(AlreadyDone {
-                by_another: Refusal::UserExists,
-                by_this: match second_factor {
+                by_other_command: Refusal::UserExists,
+                by_same_command: match second_factor {
                     None => Refusal::CreatedAlready,
                     Some(_) => Refusal::CreatedWithSecondFactor,
                 },
             }),
-            ..Change::new(COMMAND.name, again, "listUsers")
+            ..Change::new(COMMAND.name, repeat_line, "listUsers")
         };
         let digest = GetDigest { purpose: Purpose::CreateUser, user_type, name };
         match second_factor {

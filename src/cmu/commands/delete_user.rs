@@ -2,7 +2,7 @@
 
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::cmu::change::{AlreadyDone, Change};
-use crate::cmu::question::RETRY_ROLL_BACK_IGNORE;
+use crate::cmu::prompt::RETRY_ROLL_BACK_IGNORE;
 use crate::cmu::rules::check_type;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
@@ -20,7 +20,8 @@ change.",
     example: "deleteUser CU alice",
     permission: Some(Permission::of::<user::DeleteUser>()),
     build: |given| {
-        let (type_word, name) = (given.text(&USER_TYPE)?, given.text(&USER_NAME)?);
+        let type_word = given.text(&USER_TYPE)?;
+        let name = given.text(&USER_NAME)?;
         Ok(Box::new(DeleteUser { type_word, name }))
     },
 };
@@ -36,16 +37,16 @@ impl Action for DeleteUser {
         let Self { type_word, name } = *self;
         let user_type = UserType::parse(&type_word);
         check_type(session, user_type)?;
-        let again = format!("deleteUser {type_word} {name}");
+        let repeat_line = format!("deleteUser {type_word} {name}");
         let operation = user::DeleteUser { user_type, name: name.clone() };
         Change {
             heading: Some(format!("Deleting user {name}({type_word})")),
-            question: &RETRY_ROLL_BACK_IGNORE,
+            prompt: &RETRY_ROLL_BACK_IGNORE,
             already_done: Some(AlreadyDone {
-                by_another: Refusal::NoSuchUser,
-                by_this: Refusal::DeletedAlready,
+                by_other_command: Refusal::NoSuchUser,
+                by_same_command: Refusal::DeletedAlready,
             }),
-            ..Change::new(COMMAND.name, again, "listUsers")
+            ..Change::new(COMMAND.name, repeat_line, "listUsers")
         }
         .run(session, operation)
     }

@@ -1,7 +1,7 @@
 //! The `enable_e2e` command.
 
 use crate::cmu::{Action, Command, Session, Stop};
-use client::cluster::{Limitation, Opened, Server};
+use client::cluster::{Limitation, OpenOutcome, Server};
 use wire::anchor::AnchorError;
 
 pub(super) static COMMAND: Command = Command {
@@ -46,13 +46,13 @@ impl Action for EnableE2e {
     }
 }
 
-/// The line for a server that has proved that it belongs to the cluster.
+/// Returns the line for a server that has proved that it belongs to the cluster.
 #[must_use]
 pub fn trusted_lines(server: &Server) -> String {
     format!("E2E enabled on {server}\n")
 }
 
-/// The lines for a server that is now in limited commands mode.
+/// Returns the lines for a server that is now in limited commands mode.
 #[must_use]
 pub fn limited_lines(server: &Server, limitation: &Limitation) -> String {
     let reason = match limitation {
@@ -68,11 +68,11 @@ pub fn limited_lines(server: &Server, limitation: &Limitation) -> String {
     )
 }
 
-fn failure(server: &Server, opened: &Opened) -> Option<(usize, String)> {
+fn failure(server: &Server, opened: &OpenOutcome) -> Option<(usize, String)> {
     let text = match opened {
-        Opened::Trusted(_) => return None,
-        Opened::Limited(_, limitation) => limited_lines(server, limitation),
-        Opened::Failed(reason) => format!("Enabling E2E failed on {server}: {reason}\n"),
+        OpenOutcome::Trusted(_) => return None,
+        OpenOutcome::Limited(_, limitation) => limited_lines(server, limitation),
+        OpenOutcome::Failed(reason) => format!("Enabling E2E failed on {server}: {reason}\n"),
     };
     Some((server.number(), text))
 }

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use data_encoding::HEXLOWER;
 
 use crate::cmu::arguments::{OUTPUT_FILE, USER_ID};
-use crate::cmu::read::{keep_some, success};
+use crate::cmu::read::{filter_responses, success};
 use crate::cmu::report::Report;
 use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Action, Command, Session, Stop};
@@ -33,9 +33,9 @@ file, replacing its contents.",
     permission: Some(Permission::of::<ListKeys>()),
     build: |given| {
         let user = Some(UserRef::parse(given, &USER_ID)?).filter(|user| *user != UserRef::Id(UserId(0)));
-        let hash = given.is_one(&HASH)?;
-        let handle_filter = given.maybe(&HANDLES, handles)?;
-        Ok(Box::new(FindAllKeys { user, hash, handle_filter, file: given.maybe(&OUTPUT_FILE, OutputFile::parse)? }))
+        let hash = given.boolean(&HASH)?;
+        let handle_filter = given.optional_value(&HANDLES, handles)?;
+        Ok(Box::new(FindAllKeys { user, hash, handle_filter, file: given.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 
@@ -84,13 +84,14 @@ impl Action for FindAllKeys {
         }
         let request =
             lists.request(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;
-        let answers = scope.iter().copied().zip(session.perform(&scope, &request)).collect();
-        let answers = keep_some::<ListKeys>(session, answers, keep);
-        for hash in answers.iter().filter_map(|(_, list)| list.as_ref().ok()?.hash) {
+        let responses = scope.iter().copied().zip(session.execute(&scope, &request)).collect();
+        let responses = filter_responses::<ListKeys>(session, responses, keep);
+        for hash in responses.iter().filter_map(|(_, list)| list.as_ref().ok()?.hash) {
             session.result.random("hash", &HEXLOWER.encode(&hash));
         }
-        Report { name: COMMAND.name, between, file }
-            .show(session, answers, |server, keys| Ok(format!("{}{}", show(server, &keys), success(server))))
+        Report { name: COMMAND.name, between, file }.show(session, responses, |server, keys| {
+            Ok(format!("{}{}", show(server, &keys), success(server)))
+        })
     }
 }
 

@@ -1,12 +1,12 @@
 //! The `getAttribute` command.
 
 use crate::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
-use crate::cmu::attribute::{ATTRIBUTE, Wanted, wanted};
-use crate::cmu::read::ask_all;
+use crate::cmu::attribute::{ATTRIBUTE, AttributeSelection, wanted};
+use crate::cmu::read::send_to_all;
 use crate::cmu::report::Report;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
-use crate::common::{OutputFile, in_lines, printed, random_attributes};
+use crate::common::{OutputFile, printed, random_attributes, wrap_digits};
 use crate::foreign::shown;
 use client::cluster::Server;
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, Value};
@@ -23,14 +23,15 @@ file, the values are written to that file, replacing its contents.",
     example: "getAttribute 262170 354",
     permission: Some(Permission::of::<ReadAttributes>()),
     build: |given| {
-        let (handle, wanted) = (given.handle(&KEY_HANDLE)?, wanted(given)?);
-        Ok(Box::new(GetAttribute { handle, wanted, file: given.maybe(&OUTPUT_FILE, OutputFile::parse)? }))
+        let handle = given.handle(&KEY_HANDLE)?;
+        let wanted = wanted(given)?;
+        Ok(Box::new(GetAttribute { handle, wanted, file: given.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 
 struct GetAttribute {
     handle: KeyHandle,
-    wanted: Wanted,
+    wanted: AttributeSelection,
     file: Option<OutputFile>,
 }
 
@@ -38,20 +39,20 @@ impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { handle, wanted, file } = *self;
         let report = Report { name: COMMAND.name, between: "\n", file };
-        let answers = ask_all(session, ReadAttributes { handle })?;
-        for attributes in answers.iter().filter_map(|(_, answer)| answer.as_ref().ok()) {
+        let responses = send_to_all(session, ReadAttributes { handle })?;
+        for attributes in responses.iter().filter_map(|(_, response)| response.as_ref().ok()) {
             for (name, _, value) in random_attributes(attributes) {
                 session.result.random(name, &stored(&value));
             }
         }
-        report.show(session, answers, |server, attributes| show(server, wanted, &attributes))
+        report.show(session, responses, |server, attributes| show(server, wanted, &attributes))
     }
 }
 
-fn show(server: &Server, wanted: Wanted, attributes: &Attributes) -> Result<String, String> {
+fn show(server: &Server, wanted: AttributeSelection, attributes: &Attributes) -> Result<String, String> {
     let values = match wanted {
-        Wanted::All => dump(attributes),
-        Wanted::One(attribute) => match printed(attributes, attribute) {
+        AttributeSelection::All => dump(attributes),
+        AttributeSelection::One(attribute) => match printed(attributes, attribute) {
             Some(value) => format!("{}\n{}\n", attribute.name(), format_single(&value)),
             None => return Err(format!("the key has no {}", attribute.name())),
         },
@@ -80,7 +81,7 @@ fn format_listed(value: &Value) -> String {
         Value::Byte(byte) => format!("{byte:#04x}"),
         Value::Number(number) => format!("{number:#010x}"),
         Value::Text(text) => shown(text).into_owned(),
-        Value::Bytes(bytes) => in_lines(&format!("0x{}", hex(bytes))),
+        Value::Bytes(bytes) => wrap_digits(&format!("0x{}", hex(bytes))),
     }
 }
 

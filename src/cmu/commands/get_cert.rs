@@ -1,7 +1,7 @@
 //! The `getCert` command.
 
 use crate::cmu::failure::print_failure;
-use crate::cmu::read::ask_all;
+use crate::cmu::read::send_to_all;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::common::{OutputFile, certificate_kind};
@@ -29,7 +29,8 @@ certificate is not authenticated.",
     example: "getCert /tmp/PO.crt 4",
     permission: Some(Permission::of::<GetCertificate>()),
     build: |given| {
-        let (file, kind) = (OutputFile::parse(given, &FILE)?, certificate_kind(given, &TYPE)?);
+        let file = OutputFile::parse(given, &FILE)?;
+        let kind = certificate_kind(given, &TYPE)?;
         Ok(Box::new(GetCert { file, kind }))
     },
 };
@@ -47,7 +48,7 @@ impl Action for GetCert {
         if session.pinned.is_none() {
             return Err(Stop::failed("not in server mode; use server <server-number> to enter it"));
         }
-        for (number, response) in ask_all(session, GetCertificate { kind: self.kind })? {
+        for (number, response) in send_to_all(session, GetCertificate { kind: self.kind })? {
             match response {
                 Ok(certificate) => {
                     let certificate =

@@ -20,7 +20,7 @@ or public. With an output file, the results are written to that file, replacing 
     permission: Some(Permission::of::<DescribeKey>()),
     build: |given| {
         let handle = given.handle(&KEY_HANDLE)?;
-        Ok(Box::new(GetKeyInfo { handle, file: given.maybe(&OUTPUT_FILE, OutputFile::parse)? }))
+        Ok(Box::new(GetKeyInfo { handle, file: given.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 

@@ -24,7 +24,8 @@ struct GetMValue(quorum::GetMValue);
 impl Action for GetMValue {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let service = self.0.service;
-        let (number, name) = (service.number(), service.name());
+        let number = service.number();
+        let name = service.name();
         read(session, COMMAND.name, self.0, |server, m| {
             format!("MValue of service {number}[{name}] on server {} : [{m}]\n", server.number())
         })

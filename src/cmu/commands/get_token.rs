@@ -7,7 +7,7 @@ use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission, Usage};
 use crate::foreign::shown;
 use crate::signing::token_file::{self, NoTokenFile};
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use client::tokens::{NoToken, get_tokens};
 use protocol::key::KeyHandle;
 use protocol::quorum::{self, TokenAbout};
@@ -29,7 +29,8 @@ A token is valid for one operation in this session. It expires at logoutHSM, or 
     permission: Some(Permission::of::<quorum::GetToken>()),
     build: |given| {
         let service = service(given)?;
-        let (name, file) = (given.text(&USER_NAME)?, given.text(&FILE)?);
+        let name = given.text(&USER_NAME)?;
+        let file = given.text(&FILE)?;
         let key = match (service.is_of_key(), given.has(&KEY)) {
             (true, _) => given.handle(&KEY)?,
             (false, true) => return Err(Usage::TooMany),
@@ -54,16 +55,18 @@ impl Action for GetToken {
         let cannot_write = |reason: NoTokenFile| Stop::failed(format!("cannot write {file}: {reason}"));
         // Check first, so that the servers do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.scope().len()).map_err(cannot_write)?;
-        let (success, scope) = (success(session, COMMAND.name), session.scope());
+        let success = success(session, COMMAND.name);
+        let scope = session.scope();
         session.reconnect(&scope);
         let issued = session.watched(async |cluster| get_tokens(cluster, &scope, &operation).await)?;
-        let (mut tokens, mut result) = (Vec::new(), Ok(()));
+        let mut tokens = Vec::new();
+        let mut result = Ok(());
         for (number, issued) in issued {
             match &issued {
                 Ok(token) => session.tally.done::<quorum::GetToken>(number, token),
                 Err(NoToken::Failed(failure)) => session.tally.failed(number, failure),
                 Err(reason @ NoToken::Foreign) => {
-                    session.tally.failed(number, &Failure::NoAnswer(reason.to_string()));
+                    session.tally.failed(number, &ServerError::NoAnswer(reason.to_string()));
                 }
             }
             match (issued, session.server(number)) {
@@ -90,6 +93,7 @@ impl Action for GetToken {
 /// Formats the description of a token as AWS's CMU does.
 pub(super) fn show(about: &TokenAbout) -> String {
     let TokenAbout { id, service, node, key, user } = about;
-    let (service, user) = (service.number(), shown(user));
+    let service = service.number();
+    let user = shown(user);
     format!("Token:\nId:{id}\nService:{service}\nNode:{node}\nKey Handle:{key}\nUser:{user}\n")
 }

@@ -15,7 +15,7 @@ Without an argument, lists all commands. With a command's name, explains that co
 the commands that mention it. No connection is needed.",
     example: "help createUser",
     permission: None,
-    build: |given| Ok(Box::new(Help { word: given.maybe(&WORD, Given::text)? })),
+    build: |given| Ok(Box::new(Help { word: given.optional_value(&WORD, Given::text)? })),
 };
 
 const WORD: Argument = Argument::word("command", Kind::Command).optional();
@@ -112,7 +112,8 @@ pub fn demands(permission: Option<Permission>) -> String {
 
 fn approvals(permission: Option<Permission>) -> String {
     let Some(service) = permission.and_then(|permission| permission.service) else { return String::new() };
-    let (number, name) = (service.number(), service.name());
+    let number = service.number();
+    let name = service.name();
     let when = if service.is_of_key() { "if the key has an M value" } else { "once its M value is set" };
     format!("Approvals: service {number} ({name}), {when}\n")
 }

@@ -19,7 +19,7 @@ the user who is logged in there from this console.",
     permission: None,
     build: |given| match given.surplus() {
         Some(word) if !given.has(&NUMBER) => Err(given.invalid(&NUMBER, word, "the word server")),
-        Some(_) | None => Ok(Box::new(Info { number: given.maybe(&NUMBER, Given::number)? })),
+        Some(_) | None => Ok(Box::new(Info { number: given.optional_value(&NUMBER, Given::number)? })),
     },
 };
 
@@ -33,7 +33,7 @@ struct Info {
 impl Action for Info {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let numbers = match self.number {
-            None => session.cluster.everywhere(),
+            None => session.cluster.server_numbers(),
             Some(number) if session.server(number).is_none() => {
                 return Err(no_such_server(session, number));
             }
@@ -48,7 +48,7 @@ impl Action for Info {
             if server.is_connected() {
                 session.tally.known(number, data(server));
             } else {
-                session.tally.missing(number, data(server), server.why_down());
+                session.tally.missing(number, data(server), server.down_reason());
                 result = Err(Stop::Servers);
             }
         }

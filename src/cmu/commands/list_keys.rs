@@ -9,7 +9,7 @@ use crate::cmu::failure::print_failure;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Given, Kind, Permission};
 use crate::foreign::shown;
-use client::cluster::Question;
+use client::cluster::PreparedRequest;
 use protocol::key::{KeyClass, KeyHandle, KeyType};
 use protocol::key_summary::{KeySummaries, KeySummary, SummarizeKeys};
 use protocol::user::{ListUsers, UserId, UserRow};
@@ -27,7 +27,7 @@ A CU sees their own keys, keys shared with them, and public keys; a CO sees all 
 AWS's CMU does not have this command.",
     example: "listKeys",
     permission: Some(Permission::of::<SummarizeKeys>()),
-    build: |given| Ok(Box::new(ListKeys { word: given.maybe(&WORD, Given::text)? })),
+    build: |given| Ok(Box::new(ListKeys { word: given.optional_value(&WORD, Given::text)? })),
 };
 
 const WORD: Argument = Argument::word("word", Kind::Text).optional();
@@ -41,7 +41,7 @@ impl Action for ListKeys {
         let scope = session.scope();
         session.reconnect(&scope);
         let keys = session.query_pages(&scope, SummarizeKeys { after: None }, KeySummaries::next)?;
-        let users = session.query(&scope, &Question::new(ListUsers)?);
+        let users = session.query(&scope, &PreparedRequest::new(ListUsers)?);
         let mut key_table = KeyTable::default();
         let mut failures = Vec::new();
         for ((number, keys), users) in scope.into_iter().zip(keys).zip(users) {

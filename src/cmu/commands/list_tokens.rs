@@ -2,7 +2,7 @@
 
 use super::get_token::show;
 use crate::cmu::failure::print_failure;
-use crate::cmu::read::ask_all;
+use crate::cmu::read::send_to_all;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::foreign::shown;
@@ -27,7 +27,7 @@ impl Action for ListTokens {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         session.result.measured("Token Validity");
         let mut result = Ok(());
-        for (number, response) in ask_all(session, quorum::ListTokens)? {
+        for (number, response) in send_to_all(session, quorum::ListTokens)? {
             match (response, session.server(number)) {
                 (Ok(tokens), Some(server)) => {
                     let text = format_server(server, &tokens);

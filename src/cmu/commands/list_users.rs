@@ -1,6 +1,6 @@
 //! The `listUsers` command.
 
-use crate::cmu::read::{ask_all, keep_some, list, read};
+use crate::cmu::read::{filter_responses, list, read, send_to_all};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Given, Kind, Permission};
 use crate::foreign::shown;
@@ -20,7 +20,7 @@ With a user type such as CU, only users of that type are shown. With any other w
 it are shown.",
     example: "listUsers",
     permission: Some(Permission::of::<user::ListUsers>()),
-    build: |given| Ok(Box::new(ListUsers { word: given.maybe(&WORD, Given::text)? })),
+    build: |given| Ok(Box::new(ListUsers { word: given.optional_value(&WORD, Given::text)? })),
 };
 
 const WORD: Argument = Argument::word("word", Kind::UserName).optional();
@@ -33,11 +33,11 @@ impl Action for ListUsers {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         if let Some(word) = self.word {
             let keep = |users: &mut Vec<UserRow>| users.retain(|user| matches(user, &word));
-            let answers = ask_all(session, user::ListUsers)?;
-            let answers = keep_some::<user::ListUsers>(session, answers, keep);
+            let responses = send_to_all(session, user::ListUsers)?;
+            let responses = filter_responses::<user::ListUsers>(session, responses, keep);
             let has_match =
-                answers.iter().any(|(_, response)| response.as_ref().is_ok_and(|users| !users.is_empty()));
-            list(session, COMMAND.name, answers, |server, users| show(server, &users))?;
+                responses.iter().any(|(_, response)| response.as_ref().is_ok_and(|users| !users.is_empty()));
+            list(session, COMMAND.name, responses, |server, users| show(server, &users))?;
             if !has_match {
                 session.console.advise(
                     "No user type or name matches; run listUsers without an argument to see all users",

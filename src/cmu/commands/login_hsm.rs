@@ -1,13 +1,13 @@
 //! The `loginHSM` command.
 
 use crate::cmu::credentials::{self, Credentials};
-use crate::cmu::read::{Answers, ask_all, list, success};
+use crate::cmu::read::{Responses, list, send_to_all, success};
 use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::outcome::Effect;
 use crate::signing::authdata::AuthData;
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use protocol::second_factor::{GetDigest, Purpose, SignedDigests};
 use protocol::session::Login;
 use protocol::user::UserType;
@@ -45,20 +45,20 @@ impl Action for LoginHsm {
         session.result.account(Effect::LoggedIn, user_type, &name, &password);
         let login = Login { user_type, name, password, second_factor };
         let success = success(session, COMMAND.name);
-        let answers = ask_all(session, login.clone())?;
-        remember_login(session, &login, &answers);
-        list(session, COMMAND.name, answers, |server, ()| success(server))
+        let responses = send_to_all(session, login.clone())?;
+        remember_login(session, &login, &responses);
+        list(session, COMMAND.name, responses, |server, ()| success(server))
     }
 }
 
 /// Remembers the credentials, so that Retry can log in again. They are kept for the servers that accepted them and, if
 /// any did, for those that were not reached.
-fn remember_login(session: &mut Session<'_>, login: &Login, answers: &Answers<()>) {
-    let is_accepted = answers.iter().any(|(_, response)| response.is_ok());
-    for (number, response) in answers {
+fn remember_login(session: &mut Session<'_>, login: &Login, responses: &Responses<()>) {
+    let is_accepted = responses.iter().any(|(_, response)| response.is_ok());
+    for (number, response) in responses {
         match response {
             // The earlier login is still in effect on this server.
-            Err(Failure::Refused(_) | Failure::Limited) => {}
+            Err(ServerError::Refused(_) | ServerError::Limited) => {}
             _ if is_accepted => session.cluster.keep_login(*number, login),
             _ => session.cluster.forget_login(*number),
         }

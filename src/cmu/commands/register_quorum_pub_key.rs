@@ -52,8 +52,8 @@ impl Action for RegisterQuorumPubKey {
         let operation = self.read().map_err(Stop::failed)?;
         confirm(session)?;
         let Self { type_word, name, token, signature, public_key } = *self;
-        let again = format!("{} {type_word} {name} {token} {signature} {public_key}", COMMAND.name);
-        Change::new(COMMAND.name, again, "listUsers").run(session, operation)
+        let repeat_line = format!("{} {type_word} {name} {token} {signature} {public_key}", COMMAND.name);
+        Change::new(COMMAND.name, repeat_line, "listUsers").run(session, operation)
     }
 }
 

@@ -6,7 +6,7 @@ use crate::cmu::caution::confirm;
 use crate::cmu::change::Change;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
-use crate::common::too_long;
+use crate::common::length_advice;
 use protocol::attribute::{self, Attribute, Value};
 
 pub(in crate::cmu) static COMMAND: Command = Command {
@@ -23,10 +23,11 @@ used instead.",
     example: "setAttribute 14 261 0",
     permission: Some(Permission::of::<attribute::SetAttribute>()),
     build: |given| {
-        let (handle, attribute) = (given.handle(&KEY_HANDLE)?, settable(given)?);
+        let handle = given.handle(&KEY_HANDLE)?;
+        let attribute = settable(given)?;
         let is_text = matches!(attribute, Attribute::Label | Attribute::Id);
         let value =
-            if is_text { Value::Text(given.text(&VALUE)?) } else { Value::Byte(given.is_one(&VALUE)?.into()) };
+            if is_text { Value::Text(given.text(&VALUE)?) } else { Value::Byte(given.boolean(&VALUE)?.into()) };
         Ok(Box::new(SetAttribute { operation: attribute::SetAttribute { handle, attribute, value } }))
     },
 };
@@ -43,14 +44,14 @@ impl Action for SetAttribute {
         let Self { operation } = *self;
         confirm(session)?;
         if let Value::Text(text) = &operation.value {
-            session.remark = too_long(text);
+            session.remark = length_advice(text);
         }
-        let again = again(&operation);
-        Change::new(COMMAND.name, again, "getAttribute").run(session, operation)
+        let repeat_line = repeat_line(&operation);
+        Change::new(COMMAND.name, repeat_line, "getAttribute").run(session, operation)
     }
 }
 
-fn again(operation: &attribute::SetAttribute) -> String {
+fn repeat_line(operation: &attribute::SetAttribute) -> String {
     let value = match &operation.value {
         Value::Text(text) => text.clone(),
         Value::Byte(byte) => byte.to_string(),

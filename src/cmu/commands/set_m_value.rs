@@ -38,10 +38,10 @@ impl Action for SetMValue {
         confirm(session)?;
         let quorum::SetMValue { service, m } = self.0;
         let number = service.number();
-        let again = format!("{} {number} {m}", COMMAND.name);
+        let repeat_line = format!("{} {number} {m}", COMMAND.name);
         Change {
             heading: Some(format!("Setting M Value({m}) for {number}")),
-            ..Change::new(COMMAND.name, again, "getMValue")
+            ..Change::new(COMMAND.name, repeat_line, "getMValue")
         }
         .run(session, self.0)
     }

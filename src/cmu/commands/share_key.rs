@@ -25,8 +25,9 @@ can use them.",
     example: "shareKey 262177 4,6 1",
     permission: Some(Permission::of::<key::ShareKey>()),
     build: |given| {
-        let (handle, users) = (given.handle(&KEY_HANDLE)?, UserRef::parse_list(given, &USERS)?);
-        let sharing = if given.is_one(&SHARING)? { Sharing::Share } else { Sharing::Unshare };
+        let handle = given.handle(&KEY_HANDLE)?;
+        let users = UserRef::parse_list(given, &USERS)?;
+        let sharing = if given.boolean(&SHARING)? { Sharing::Share } else { Sharing::Unshare };
         Ok(Box::new(ShareKey { handle, users, sharing }))
     },
 };

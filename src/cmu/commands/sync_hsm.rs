@@ -6,16 +6,16 @@ use serde_json::{Value, json};
 
 use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::caution::confirm;
-use crate::cmu::compare::{Gathered, Items, Left, Name, Part, Plan, Why, gather, plan};
-use crate::cmu::failure::{failure_lines, usual_context};
+use crate::cmu::compare::{Inventories, Items, Name, Plan, Selection, SkipReason, Skipped, gather, plan};
+use crate::cmu::failure::{default_context, failure_lines};
 use crate::cmu::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
-use crate::cmu::transfer::{Counts, Lane, Progress, transfer};
+use crate::cmu::transfer::{Counts, Progress, TransferResult, transfer};
 use crate::cmu::user_ref::UserRef;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Permission};
 use crate::plural::counted;
-use client::cluster::Question;
+use client::cluster::PreparedRequest;
 use client::interrupt::Interrupt;
 use protocol::masked::{ExtractUser, InsertKeys, InsertUser};
 
@@ -42,7 +42,7 @@ additional users and keys on it do not count.",
         let choice = match () {
             () if given.has(&USERS) => SyncScope::Users,
             () if given.has(&KEYS) => SyncScope::Keys,
-            () => given.maybe(&USER_ID, UserRef::parse)?.map_or(SyncScope::Everything, SyncScope::KeysOf),
+            () => given.optional_value(&USER_ID, UserRef::parse)?.map_or(SyncScope::Everything, SyncScope::KeysOf),
         };
         Ok(Box::new(SyncHsm { destination, choice }))
     },
@@ -74,33 +74,35 @@ impl Action for SyncHsm {
         };
         let destinations = self.destinations(session, source)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
-        let mut sync = SyncRun { session, source, scope, part: Part::Everything };
-        let gathered = sync.gather()?;
-        sync.part = self.part(sync.session, &gathered, source)?;
-        let plans = sync.plans(&gathered);
+        let mut sync = SyncRun { session, source, scope, selection: Selection::Everything };
+        let inventories = sync.gather()?;
+        sync.selection = self.selection(sync.session, &inventories, source)?;
+        let plans = sync.plans(&inventories);
         let count = plans.len();
         let plans = sync.dry_run(plans);
-        let is_complete = gathered.missing.is_empty() && plans.len() == count;
-        drop(gathered);
+        let is_complete = inventories.missing.is_empty() && plans.len() == count;
+        drop(inventories);
         print_plans(sync.session, &plans);
         if plans.is_empty() {
             return Err(Stop::Servers);
         }
         if plans.iter().all(Plan::is_empty) {
-            let lanes: Vec<Lane> = plans.iter().map(Lane::new).collect();
-            return sync.finish(&lanes, &plans, is_complete);
+            let results: Vec<TransferResult> = plans.iter().map(TransferResult::new).collect();
+            return sync.finish(&results, &plans, is_complete);
         }
         confirm(sync.session)?;
-        let lanes = sync.copy(&plans)?;
-        let verified = sync.verify(&lanes);
-        sync.finish(&lanes, &verified, is_complete)
+        let results = sync.copy(&plans)?;
+        let verified = sync.verify(&results);
+        sync.finish(&results, &verified, is_complete)
     }
 }
 
 impl SyncHsm {
     fn destinations(&self, session: &Session<'_>, source: usize) -> Result<Vec<usize>, Stop> {
         match self.destination {
-            None => Ok(session.cluster.everywhere().into_iter().filter(|number| *number != source).collect()),
+            None => {
+                Ok(session.cluster.server_numbers().into_iter().filter(|number| *number != source).collect())
+            }
             Some(number) if session.server(number).is_none() => Err(no_such_server(session, number)),
             Some(number) if number == source => {
                 Err(Stop::failed(format!("server {source} is the source itself")))
@@ -109,18 +111,25 @@ impl SyncHsm {
         }
     }
 
-    fn part(&self, session: &mut Session<'_>, gathered: &Gathered, source: usize) -> Result<Part, Stop> {
-        let id = match (&self.choice, &gathered.only) {
+    fn selection(
+        &self,
+        session: &mut Session<'_>,
+        inventories: &Inventories,
+        source: usize,
+    ) -> Result<Selection, Stop> {
+        let id = match (&self.choice, &inventories.only) {
             (SyncScope::Users, Some(_)) => return Err(Stop::failed("only a CO can copy users")),
-            (SyncScope::Everything | SyncScope::Keys, Some(owner)) => return Ok(Part::KeysOf(owner.clone())),
-            (SyncScope::Everything, None) => return Ok(Part::Everything),
-            (SyncScope::Users, None) => return Ok(Part::Users),
-            (SyncScope::Keys, None) => return Ok(Part::Keys),
+            (SyncScope::Everything | SyncScope::Keys, Some(owner)) => {
+                return Ok(Selection::KeysOf(owner.clone()));
+            }
+            (SyncScope::Everything, None) => return Ok(Selection::Everything),
+            (SyncScope::Users, None) => return Ok(Selection::Users),
+            (SyncScope::Keys, None) => return Ok(Selection::Keys),
             (SyncScope::KeysOf(user), _) => user.id_on(session, source)?,
         };
-        let name = gathered.of(source).and_then(|one| one.name(id)).cloned();
+        let name = inventories.of(source).and_then(|inventory| inventory.name(id)).cloned();
         let no_such_user = || Stop::failed(format!("server {source} has no user {id}"));
-        name.map(Part::KeysOf).ok_or_else(no_such_user)
+        name.map(Selection::KeysOf).ok_or_else(no_such_user)
     }
 }
 
@@ -130,34 +139,34 @@ struct SyncRun<'a, 'b> {
     source: usize,
     /// The servers that take part, with the source first.
     scope: Vec<usize>,
-    part: Part,
+    selection: Selection,
 }
 
 impl SyncRun<'_, '_> {
     /// Fetches the servers' contents, and reports those that cannot be compared. Fails without the source or without a
     /// destination.
-    fn gather(&mut self) -> Result<Gathered, Stop> {
-        let gathered = gather(self.session, &self.scope, Some(self.source))?;
-        for (number, failure) in &gathered.missing {
+    fn gather(&mut self) -> Result<Inventories, Stop> {
+        let inventories = gather(self.session, &self.scope, Some(self.source))?;
+        for (number, failure) in &inventories.missing {
             let server_name = self.session.server(*number);
-            let text = failure_lines(COMMAND.name, usual_context, server_name, failure);
+            let text = failure_lines(COMMAND.name, default_context, server_name, failure);
             self.session.console.print(&text);
         }
-        if gathered.of(self.source).is_none() || gathered.holdings.len() < 2 {
+        if inventories.of(self.source).is_none() || inventories.inventory.len() < 2 {
             Err(Stop::Servers)
         } else {
-            Ok(gathered)
+            Ok(inventories)
         }
     }
 
-    fn plans(&self, gathered: &Gathered) -> Vec<Plan> {
-        let Some(from) = gathered.of(self.source) else { return Vec::new() };
-        let others = gathered.holdings.iter().filter(|one| one.number != self.source);
+    fn plans(&self, inventories: &Inventories) -> Vec<Plan> {
+        let Some(from) = inventories.of(self.source) else { return Vec::new() };
+        let others = inventories.inventory.iter().filter(|inventory| inventory.number != self.source);
         others
-            .map(|one| {
-                let login = self.session.server(one.number).and_then(|server| server.login());
+            .map(|inventory| {
+                let login = self.session.server(inventory.number).and_then(|server| server.login());
                 let login = login.map(|who| Name::new(who.user_type, &who.name));
-                plan(from, one, &self.part, login.as_ref())
+                plan(from, inventory, &self.selection, login.as_ref())
             })
             .collect()
     }
@@ -170,59 +179,61 @@ impl SyncRun<'_, '_> {
 
     fn accepts(&mut self, plan: &Plan) -> Result<bool, Stop> {
         let to = [plan.destination];
-        let mut answers = match plan.keys.is_empty() {
+        let mut responses = match plan.keys.is_empty() {
             true => Vec::new(),
-            false => self.session.rehearse(&to, &Question::new(InsertKeys { copies: Vec::new() })?),
+            false => self.session.dry_run(&to, &PreparedRequest::new(InsertKeys { copies: Vec::new() })?),
         };
         if let Some((id, _, existing)) = plan.users.first() {
-            let object = self.session.query(&[self.source], &Question::new(ExtractUser { id: *id })?).pop();
-            answers.extend(match object {
+            let object =
+                self.session.query(&[self.source], &PreparedRequest::new(ExtractUser { id: *id })?).pop();
+            responses.extend(match object {
                 Some(Ok(object)) => {
                     let insert = InsertUser { object, existing: *existing };
-                    self.session.rehearse(&to, &Question::new(insert)?)
+                    self.session.dry_run(&to, &PreparedRequest::new(insert)?)
                 }
                 Some(Err(failure)) => vec![Err(failure)],
                 None => Vec::new(),
             });
         }
-        let Some(failure) = answers.into_iter().find_map(Result::err) else { return Ok(true) };
+        let Some(failure) = responses.into_iter().find_map(Result::err) else { return Ok(true) };
         let server_name = self.session.server(plan.destination);
-        let text = failure_lines(COMMAND.name, usual_context, server_name, &failure);
+        let text = failure_lines(COMMAND.name, default_context, server_name, &failure);
         self.session.console.print(&text);
         Ok(false)
     }
 
-    fn copy(&mut self, plans: &[Plan]) -> Result<Vec<Lane>, Stop> {
+    fn copy(&mut self, plans: &[Plan]) -> Result<Vec<TransferResult>, Stop> {
         let total = plans.iter().map(|plan| plan.users.len().saturating_add(plan.keys.len())).sum();
-        let (progress, interrupt) = (Progress::new(total), self.session.interrupt.clone());
+        let progress = Progress::new(total);
+        let interrupt = self.session.interrupt.clone();
         let source = self.source;
         let copied = self.session.counted(
             async |cluster| {
                 // Let requests in flight complete after an interrupt, so that every copy is accounted for.
-                let previous = cluster.obey(Interrupt::default());
+                let previous = cluster.set_interrupt(Interrupt::default());
                 let copied = transfer(cluster, source, plans, &progress, &interrupt).await;
-                cluster.obey(previous);
+                cluster.set_interrupt(previous);
                 copied
             },
             |elapsed| progress.text(elapsed),
         );
-        let (lanes, lost) = copied?;
+        let (results, lost) = copied?;
         if let Some(failure) = &lost {
             let server_name = self.session.server(self.source);
-            let text = failure_lines(COMMAND.name, usual_context, server_name, failure);
+            let text = failure_lines(COMMAND.name, default_context, server_name, failure);
             self.session.console.print(&text);
         }
-        Ok(lanes)
+        Ok(results)
     }
 
     /// Reports what was copied, and compares the servers again.
-    fn verify(&mut self, lanes: &[Lane]) -> Vec<Plan> {
-        for lane in lanes {
-            let text = describe_result(self.session, lane);
+    fn verify(&mut self, results: &[TransferResult]) -> Vec<Plan> {
+        for result in results {
+            let text = describe_result(self.session, result);
             self.session.console.print(&text);
         }
         let is_interrupted = self.session.interrupt.is_raised();
-        if is_interrupted || lanes.iter().any(|lane| lane.unfinished() > 0) {
+        if is_interrupted || results.iter().any(|result| result.unfinished() > 0) {
             let start = if is_interrupted { "Interrupted: completed" } else { "Completed" };
             let text = format!("{start} copies are kept. Run syncHSM again to copy the rest.\n");
             self.session.console.print(&text);
@@ -230,20 +241,26 @@ impl SyncRun<'_, '_> {
         if is_interrupted {
             return Vec::new();
         }
-        self.gather().map(|gathered| self.plans(&gathered)).unwrap_or_default()
+        self.gather().map(|inventories| self.plans(&inventories)).unwrap_or_default()
     }
 
     /// Reports what still differs.
-    fn finish(&mut self, lanes: &[Lane], verified: &[Plan], is_complete: bool) -> Result<(), Stop> {
-        let (mut all_match, mut text) = (is_complete, String::new());
+    fn finish(
+        &mut self,
+        results: &[TransferResult],
+        verified: &[Plan],
+        is_complete: bool,
+    ) -> Result<(), Stop> {
+        let mut all_match = is_complete;
+        let mut text = String::new();
         self.session.tally.known(self.source, Value::Null);
-        for lane in lanes {
+        for result in results {
             let server_name =
-                self.session.server(lane.destination).map(ToString::to_string).unwrap_or_default();
-            let remaining = verified.iter().find(|plan| plan.destination == lane.destination);
+                self.session.server(result.destination).map(ToString::to_string).unwrap_or_default();
+            let remaining = verified.iter().find(|plan| plan.destination == result.destination);
             all_match &= remaining.is_some_and(Plan::is_fulfilled);
-            text.push_str(&verdict(&server_name, self.source, &self.part, remaining));
-            self.session.tally.known(lane.destination, data(lane, remaining));
+            text.push_str(&verdict(&server_name, self.source, &self.selection, remaining));
+            self.session.tally.known(result.destination, data(result, remaining));
         }
         if all_match {
             text.push_str("syncHSM success\n");
@@ -261,16 +278,16 @@ fn print_plans(session: &mut Session<'_>, plans: &[Plan]) {
         let server_name = session.server(plan.destination).map(ToString::to_string).unwrap_or_default();
         let counts = Counts { users: plan.users.len(), keys: plan.keys.len() };
         let bytes: u64 = plan.keys.iter().map(|(.., size)| u64::from(*size)).sum();
-        let what = match (plan.is_empty(), plan.keys.is_empty()) {
+        let items = match (plan.is_empty(), plan.keys.is_empty()) {
             (true, _) => "nothing to copy".to_owned(),
             (false, true) => format!("{} to copy", self::counts(counts)),
             (false, false) => {
                 format!("{} to copy, at most {} kB of keys", self::counts(counts), bytes.div_ceil(1000))
             }
         };
-        text.push_str(&format!("{server_name}: {what}\n"));
-        for Left { what, why } in &plan.left {
-            text.push_str(&format!("{server_name}: not copied: {}: {why}\n", what.text()));
+        text.push_str(&format!("{server_name}: {items}\n"));
+        for Skipped { items, reason } in &plan.skipped {
+            text.push_str(&format!("{server_name}: not copied: {}: {reason}\n", items.text()));
         }
     }
     session.console.print(&text);
@@ -281,58 +298,63 @@ fn counts(Counts { users, keys }: Counts) -> String {
 }
 
 /// Formats the successful and failed copies to one destination.
-fn describe_result(session: &Session<'_>, lane: &Lane) -> String {
-    let server_name = session.server(lane.destination).map(ToString::to_string).unwrap_or_default();
-    let mut text = format!("{server_name}: {} copied\n", counts(lane.copied));
+fn describe_result(session: &Session<'_>, result: &TransferResult) -> String {
+    let server_name = session.server(result.destination).map(ToString::to_string).unwrap_or_default();
+    let mut text = format!("{server_name}: {} copied\n", counts(result.copied));
     let mut failed: BTreeMap<&str, (Vec<Name>, Vec<_>)> = BTreeMap::new();
-    lane.failed_users.iter().for_each(|(name, why)| failed.entry(why).or_default().0.push(name.clone()));
-    lane.failed_keys.iter().for_each(|(handle, why)| failed.entry(why).or_default().1.push(*handle));
-    for (why, (users, keys)) in failed {
+    result
+        .failed_users
+        .iter()
+        .for_each(|(name, reason)| failed.entry(reason).or_default().0.push(name.clone()));
+    result.failed_keys.iter().for_each(|(handle, reason)| failed.entry(reason).or_default().1.push(*handle));
+    for (reason, (users, keys)) in failed {
         for items in [Items::Users(users), Items::Keys(keys)].into_iter().filter(|items| items.len() > 0) {
-            text.push_str(&format!("{server_name}: failed: {}: {why}\n", items.text()));
+            text.push_str(&format!("{server_name}: failed: {}: {reason}\n", items.text()));
         }
     }
-    if let Some(failure) = &lane.lost {
+    if let Some(failure) = &result.lost {
         text.push_str(&format!("{server_name}: {failure}\n"));
     }
-    if lane.unfinished() > 0 {
-        text.push_str(&format!("{server_name}: {} not copied or in doubt\n", lane.unfinished()));
+    if result.unfinished() > 0 {
+        text.push_str(&format!("{server_name}: {} not copied or in doubt\n", result.unfinished()));
     }
     text
 }
 
-fn verdict(server_name: &str, source: usize, part: &Part, remaining: Option<&Plan>) -> String {
-    let what = match part {
-        Part::Everything => "users and keys".to_owned(),
-        Part::Users => "users".to_owned(),
-        Part::Keys => "keys".to_owned(),
-        Part::KeysOf(name) => format!("keys of {name}"),
+fn verdict(server_name: &str, source: usize, selection: &Selection, remaining: Option<&Plan>) -> String {
+    let items = match selection {
+        Selection::Everything => "users and keys".to_owned(),
+        Selection::Users => "users".to_owned(),
+        Selection::Keys => "keys".to_owned(),
+        Selection::KeysOf(name) => format!("keys of {name}"),
     };
     match remaining {
         None => format!("Not compared afterwards: {server_name}\n"),
         Some(remaining) if remaining.is_fulfilled() => {
-            format!("Compared: {server_name} has the {what} of server {source}\n")
+            format!("Compared: {server_name} has the {items} of server {source}\n")
         }
         Some(remaining) => {
-            let conflicts = remaining.left.iter().filter(|left| left.why != Why::OnlyThere);
-            let conflicts: usize = conflicts.map(|left| left.what.len()).sum();
+            let conflicts =
+                remaining.skipped.iter().filter(|skipped| skipped.reason != SkipReason::OnlyOnDestination);
+            let conflicts: usize = conflicts.map(|skipped| skipped.items.len()).sum();
             let count = remaining.users.len().saturating_add(remaining.keys.len()).saturating_add(conflicts);
-            format!("Compared: {server_name} differs from server {source} in {count} of the {what}\n")
+            format!("Compared: {server_name} differs from server {source} in {count} of the {items}\n")
         }
     }
 }
 
-fn data(lane: &Lane, remaining: Option<&Plan>) -> Value {
-    let users = lane.failed_users.iter().map(|(name, why)| name.row(why));
-    let keys = lane.failed_keys.iter().map(|(handle, why)| json!({ "key_handle": handle.0, "text": why }));
-    let left = remaining.map(|remaining| remaining.left.as_slice()).unwrap_or_default();
+fn data(result: &TransferResult, remaining: Option<&Plan>) -> Value {
+    let users = result.failed_users.iter().map(|(name, reason)| name.row(reason));
+    let keys =
+        result.failed_keys.iter().map(|(handle, reason)| json!({ "key_handle": handle.0, "text": reason }));
+    let skipped = remaining.map(|remaining| remaining.skipped.as_slice()).unwrap_or_default();
     json!({
-        "copied_users": lane.copied.users,
-        "copied_keys": lane.copied.keys,
-        "equal": lane.equal,
-        "bytes": lane.bytes,
+        "copied_users": result.copied.users,
+        "copied_keys": result.copied.keys,
+        "equal": result.equal,
+        "bytes": result.bytes,
         "failed": users.chain(keys).collect::<Vec<_>>(),
-        "left": left.iter().flat_map(Left::rows).collect::<Vec<_>>(),
+        "left": skipped.iter().flat_map(Skipped::rows).collect::<Vec<_>>(),
         "alike": remaining.is_some_and(Plan::is_fulfilled),
     })
 }

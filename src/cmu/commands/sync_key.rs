@@ -4,7 +4,7 @@ use crate::cmu::arguments::{KEY_HANDLE, SERVER};
 use crate::cmu::sync::{Route, SyncCommand, copy};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use client::copying::Key;
 use protocol::Refusal;
 use protocol::key::KeyHandle;
@@ -23,7 +23,8 @@ You must be logged in on both servers. A CO can copy any key; a CU only their ow
     example: "syncKey 262150 1",
     permission: Some(Permission::of::<InsertKey>()),
     build: |given| {
-        let (handle, destination) = (given.handle(&KEY_HANDLE)?, given.number(&SERVER)?);
+        let handle = given.handle(&KEY_HANDLE)?;
+        let destination = given.number(&SERVER)?;
         Ok(Box::new(SyncKey { handle, destination }))
     },
 };
@@ -51,11 +52,11 @@ impl SyncCommand for SyncKey {
         self.handle
     }
 
-    fn again(&self, destination: usize) -> String {
+    fn repeat_line(&self, destination: usize) -> String {
         format!("syncKey {} {destination}", self.handle)
     }
 
-    fn shown_by(&self) -> &'static str {
+    fn verify_command(&self) -> &'static str {
         "findAllKeys"
     }
 
@@ -64,8 +65,8 @@ impl SyncCommand for SyncKey {
     }
 
     /// Prints the `syncUser` command to run first, for each of the key's users that the destination lacks.
-    fn print_advice(&self, session: &mut Session<'_>, route: Route, failure: &Failure) {
-        if *failure != Failure::Refused(Refusal::MaskedOwnerMissing) {
+    fn print_advice(&self, session: &mut Session<'_>, route: Route, failure: &ServerError) {
+        if *failure != ServerError::Refused(Refusal::MaskedOwnerMissing) {
             return;
         }
         for user in route.missing_users(session, self.handle) {

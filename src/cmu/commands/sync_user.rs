@@ -2,12 +2,12 @@
 
 use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::members::warn_of_missing_user;
-use crate::cmu::sync::{Half, Route, SyncCommand, copy};
+use crate::cmu::sync::{CopyPhase, Route, SyncCommand, copy};
 use crate::cmu::user_ref::UserRef;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::foreign::shown;
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use client::copying::User;
 use protocol::masked::InsertUser;
 use protocol::user::{ListUsers, UserId};
@@ -61,11 +61,11 @@ impl SyncCommand for UserCopy {
         self.id
     }
 
-    fn again(&self, destination: usize) -> String {
+    fn repeat_line(&self, destination: usize) -> String {
         format!("syncUser {} {destination}", self.id)
     }
 
-    fn shown_by(&self) -> &'static str {
+    fn verify_command(&self) -> &'static str {
         "listUsers"
     }
 
@@ -79,18 +79,23 @@ impl SyncCommand for UserCopy {
     }
 
     /// Prints the phase's result code as AWS's CMU does. Only a response from an HSM has one.
-    fn print_half(&self, session: &mut Session<'_>, half: Half, failure: Option<&Failure>) {
+    fn print_phase(&self, session: &mut Session<'_>, phase: CopyPhase, failure: Option<&ServerError>) {
         let code = match failure {
             None => 0,
-            Some(Failure::Refused(refusal)) => refusal.code(),
-            Some(Failure::NotReached(_) | Failure::Interrupted | Failure::NoAnswer(_) | Failure::Limited) => {
+            Some(ServerError::Refused(refusal)) => refusal.code(),
+            Some(
+                ServerError::NotReached(_)
+                | ServerError::Interrupted
+                | ServerError::NoAnswer(_)
+                | ServerError::Limited,
+            ) => {
                 return;
             }
         };
-        let half = match half {
-            Half::Extract => "ExtractMaskedObject",
-            Half::Insert => "InsertMaskedObject",
+        let phase = match phase {
+            CopyPhase::Extract => "ExtractMaskedObject",
+            CopyPhase::Insert => "InsertMaskedObject",
         };
-        session.console.print(&format!("{half}: {code:#x} !\n"));
+        session.console.print(&format!("{phase}: {code:#x} !\n"));
     }
 }

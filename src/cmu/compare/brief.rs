@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use super::difference::{Alike, Difference, alike, text};
+use super::difference::{Difference, DifferenceKind, alike, text};
 use super::plan::Items;
 use crate::console::{Screen, rows};
 
@@ -18,8 +18,9 @@ pub(in crate::cmu) fn brief(differences: &[Difference], screen: Screen) -> Strin
     }
     let mut kinds = alike(differences);
     kinds.sort_by_key(|kind| Reverse(kind.items.len()));
-    let (mut brief, mut rest) = (String::new(), 0_usize);
-    for Alike { items, groups } in kinds {
+    let mut brief = String::new();
+    let mut rest = 0_usize;
+    for DifferenceKind { items, groups } in kinds {
         let line = format!("{}: {groups}\n", items.brief());
         // Reserve the last two rows for the note about omitted lines.
         let taken = rows(&format!("{brief}{line}"), screen.columns).saturating_add(2);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
-use super::holdings::{Holdings, Name};
+use super::inventory::{Inventory, Name};
 use super::plan::Items;
 use super::ranges::ranges;
 use protocol::compare::{KeyPrint, Print, UserPrint};
@@ -38,14 +38,14 @@ const UNORDERED: &str = "changed on both sides of a network partition: repair it
 type State = Vec<Aspect>;
 
 /// Returns all differences: users first, then keys, each in order.
-pub(in crate::cmu) fn differences(all: &[&Holdings]) -> Vec<Difference> {
+pub(in crate::cmu) fn differences(all: &[&Inventory]) -> Vec<Difference> {
     let mut differences = Vec::new();
-    if all.iter().all(|one| one.shows_users()) {
-        let names: BTreeSet<&Name> = all.iter().flat_map(|one| one.users.keys()).collect();
+    if all.iter().all(|inventory| inventory.shows_users()) {
+        let names: BTreeSet<&Name> = all.iter().flat_map(|inventory| inventory.users.keys()).collect();
         differences.extend(names.into_iter().filter_map(|name| user_difference(all, name)));
     }
-    let mut cursors: Vec<_> = all.iter().map(|one| one.keys.iter().peekable()).collect();
-    let user_ids: Vec<UserIds> = all.iter().map(|one| UserIds::of(one, all)).collect();
+    let mut cursors: Vec<_> = all.iter().map(|inventory| inventory.keys.iter().peekable()).collect();
+    let user_ids: Vec<UserIds> = all.iter().map(|inventory| UserIds::of(inventory, all)).collect();
     let mut keys = Vec::new();
     // Each server's keys are sorted by handle, so merge the lists instead of building a map of all keys.
     while let Some(handle) = cursors.iter_mut().filter_map(|keys| keys.peek()).map(|key| key.handle).min() {
@@ -58,8 +58,8 @@ pub(in crate::cmu) fn differences(all: &[&Holdings]) -> Vec<Difference> {
     differences
 }
 
-fn user_difference(all: &[&Holdings], name: &Name) -> Option<Difference> {
-    let users: Vec<Option<&UserPrint>> = all.iter().map(|one| one.users.get(name)).collect();
+fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
+    let users: Vec<Option<&UserPrint>> = all.iter().map(|inventory| inventory.users.get(name)).collect();
     // Fast path: most users are the same everywhere.
     let mut details = users.iter().map(|user| user.and_then(|user| user.details.as_ref()));
     let first = details.next().flatten();
@@ -69,9 +69,9 @@ fn user_difference(all: &[&Holdings], name: &Name) -> Option<Difference> {
     let mut letters = Letters::default();
     let methods = users.iter().flatten().filter_map(|user| Some(user.details.as_ref()?.method));
     let is_comparable = methods.collect::<BTreeSet<_>>().len() < 2;
-    let states = all.iter().zip(&users).map(|(one, user)| {
+    let states = all.iter().zip(&users).map(|(inventory, user)| {
         let Some(user) = user else {
-            return vec![missing(one.users.keys().find(|other| name.is_namesake(other)))];
+            return vec![missing(inventory.users.keys().find(|other| name.has_same_name(other)))];
         };
         let mut state = vec![present()];
         if let Some(details) = &user.details {
@@ -98,9 +98,9 @@ fn user_difference(all: &[&Holdings], name: &Name) -> Option<Difference> {
 }
 
 /// Returns whether a key is identical on all servers. This is the fast path for most keys.
-fn is_same_everywhere(all: &[&Holdings], user_ids: &[UserIds], keys: &[Option<&KeyPrint>]) -> bool {
+fn is_same_everywhere(all: &[&Inventory], user_ids: &[UserIds], keys: &[Option<&KeyPrint>]) -> bool {
     let (Some(first), Some(Some(reference))) = (all.first(), keys.first()) else { return false };
-    all.iter().zip(user_ids).zip(keys).skip(1).all(|((one, user_ids), key)| {
+    all.iter().zip(user_ids).zip(keys).skip(1).all(|((inventory, user_ids), key)| {
         key.is_some_and(|key| {
             let is_equal = (key.value, key.attributes, key.m_value, key.approved)
                 == (reference.value, reference.attributes, reference.m_value, reference.approved);
@@ -110,8 +110,8 @@ fn is_same_everywhere(all: &[&Holdings], user_ids: &[UserIds], keys: &[Option<&K
                         (key.owner, &key.shared_with) == (reference.owner, &reference.shared_with)
                     }
                     UserIds::Different => {
-                        one.owner(key) == first.owner(reference)
-                            && one.sharers(key) == first.sharers(reference)
+                        inventory.owner(key) == first.owner(reference)
+                            && inventory.shared_with(key) == first.shared_with(reference)
                     }
                 }
         })
@@ -125,8 +125,8 @@ enum UserIds {
 }
 
 impl UserIds {
-    fn of(one: &Holdings, all: &[&Holdings]) -> Self {
-        if all.first().is_some_and(|first| one.has_numbers_of(first)) {
+    fn of(inventory: &Inventory, all: &[&Inventory]) -> Self {
+        if all.first().is_some_and(|first| inventory.has_same_user_ids(first)) {
             Self::SameAsFirst
         } else {
             Self::Different
@@ -134,36 +134,36 @@ impl UserIds {
     }
 }
 
-fn key_difference(all: &[&Holdings], handle: KeyHandle, keys: &[Option<&KeyPrint>]) -> Option<Difference> {
+fn key_difference(all: &[&Inventory], handle: KeyHandle, keys: &[Option<&KeyPrint>]) -> Option<Difference> {
     let mut letters = Letters::default();
-    let states = all.iter().zip(keys).map(|(one, key)| match key {
+    let states = all.iter().zip(keys).map(|(inventory, key)| match key {
         None => vec![missing(None)],
-        Some(key) => key_state(one, key, &mut letters),
+        Some(key) => key_state(inventory, key, &mut letters),
     });
     let mut states: Vec<State> = states.collect();
     // Comparing the attributes of two different keys would be meaningless.
     if letters.count("key") > 1 {
         states.iter_mut().for_each(|state| state.retain(|aspect| aspect.name != "attributes"));
     }
-    let is_unordered = all.iter().any(|one| one.unordered.contains(&handle));
+    let is_unordered = all.iter().any(|inventory| inventory.unordered.contains(&handle));
     grouped(Subject::Key(handle), all, states).map(|difference| Difference { is_unordered, ..difference })
 }
 
-fn key_state(one: &Holdings, key: &KeyPrint, letters: &mut Letters) -> State {
+fn key_state(inventory: &Inventory, key: &KeyPrint, letters: &mut Letters) -> State {
     let value = letters.of("key", &key.value);
     let attributes = letters.of("attributes", &key.attributes);
-    let owner = one.owner(key).map_or(format!("user {}", key.owner), Name::word);
-    let sharers: Vec<String> = one.sharers(key).into_iter().map(Name::word).collect();
-    let shared = if sharers.is_empty() {
+    let owner = inventory.owner(key).map_or(format!("user {}", key.owner), Name::word);
+    let shared_with: Vec<String> = inventory.shared_with(key).into_iter().map(Name::word).collect();
+    let shared = if shared_with.is_empty() {
         "not shared".to_owned()
     } else {
-        format!("shared with {}", sharers.join(","))
+        format!("shared with {}", shared_with.join(","))
     };
     vec![
         present(),
         aspect("value", json!(value), format!("key {value}")),
         aspect("owner", json!(owner), format!("owner {owner}")),
-        aspect("shared_with", json!(sharers), shared),
+        aspect("shared_with", json!(shared_with), shared),
         aspect("attributes", json!(attributes), format!("attributes {attributes}")),
         aspect("m_value", json!(key.m_value), format!("M value {}", key.m_value)),
         aspect("approved", json!(key.approved), format!("{} approved changes", key.approved)),
@@ -184,7 +184,7 @@ fn missing(namesake: Option<&Name>) -> Aspect {
 }
 
 /// Groups the servers by state. Returns `None` if all states are equal.
-fn grouped(subject: Subject, all: &[&Holdings], mut states: Vec<State>) -> Option<Difference> {
+fn grouped(subject: Subject, all: &[&Inventory], mut states: Vec<State>) -> Option<Difference> {
     let exists = |state: &&State| state.first().is_some_and(|first| first.value == json!(true));
     let existing: Vec<State> = states.iter().filter(exists).cloned().collect();
     let varies = |aspect: &Aspect| {
@@ -204,10 +204,10 @@ fn grouped(subject: Subject, all: &[&Holdings], mut states: Vec<State>) -> Optio
         }
     }
     let mut groups: Vec<(Vec<usize>, State)> = Vec::new();
-    for (one, state) in all.iter().zip(states) {
+    for (inventory, state) in all.iter().zip(states) {
         match groups.iter_mut().find(|(_, other)| *other == state) {
-            Some((numbers, _)) => numbers.push(one.number),
-            None => groups.push((vec![one.number], state)),
+            Some((numbers, _)) => numbers.push(inventory.number),
+            None => groups.push((vec![inventory.number], state)),
         }
     }
     (groups.len() > 1).then_some(Difference { subject, groups, is_unordered: false })
@@ -272,15 +272,16 @@ pub(in crate::cmu) fn servers(numbers: &[usize]) -> String {
 }
 
 /// The users or keys that differ in the same way.
-pub(super) struct Alike {
+pub(super) struct DifferenceKind {
     pub(super) items: Items,
     /// The description of the states and their servers.
     pub(super) groups: String,
 }
 
 /// Groups the differences by kind, in order of first occurrence.
-pub(super) fn alike(differences: &[Difference]) -> Vec<Alike> {
-    let (mut indexes, mut kinds) = (BTreeMap::new(), Vec::<(String, Vec<&Subject>)>::new());
+pub(super) fn alike(differences: &[Difference]) -> Vec<DifferenceKind> {
+    let mut indexes = BTreeMap::new();
+    let mut kinds = Vec::<(String, Vec<&Subject>)>::new();
     for difference in differences {
         let groups = difference.groups_text();
         let kind = matches!(difference.subject, Subject::User(_));
@@ -292,12 +293,13 @@ pub(super) fn alike(differences: &[Difference]) -> Vec<Alike> {
             subjects.push(&difference.subject);
         }
     }
-    kinds.into_iter().map(|(groups, subjects)| Alike { items: items(&subjects), groups }).collect()
+    kinds.into_iter().map(|(groups, subjects)| DifferenceKind { items: items(&subjects), groups }).collect()
 }
 
 /// Collects subjects that are all users or all keys.
 fn items(subjects: &[&Subject]) -> Items {
-    let (mut users, mut keys) = (Vec::new(), Vec::new());
+    let mut users = Vec::new();
+    let mut keys = Vec::new();
     for subject in subjects {
         match subject {
             Subject::User(name) => users.push(name.clone()),
@@ -309,7 +311,7 @@ fn items(subjects: &[&Subject]) -> Items {
 
 /// Formats one line for each kind of difference.
 pub(in crate::cmu) fn text(differences: &[Difference]) -> String {
-    let line = |Alike { items, groups }: &Alike| format!("{}: {groups}\n", items.text());
+    let line = |DifferenceKind { items, groups }: &DifferenceKind| format!("{}: {groups}\n", items.text());
     alike(differences).iter().map(line).collect()
 }
 

@@ -2,26 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use super::holdings::{Holdings, Name};
+use super::inventory::{Inventory, Name};
 use crate::cmu::{Session, Stop};
-use client::cluster::{Failure, Question};
+use client::cluster::{PreparedRequest, ServerError};
 use protocol::Refusal;
 use protocol::compare::{KeyPrints, PrintKeys, PrintUsers};
 use protocol::user::UserType;
 
 /// The contents of several servers.
-pub(in crate::cmu) struct Gathered {
+pub(in crate::cmu) struct Inventories {
     /// The contents of the servers of one clone family, in server order.
-    pub(in crate::cmu) holdings: Vec<Holdings>,
+    pub(in crate::cmu) inventory: Vec<Inventory>,
     /// The servers that cannot be compared with them, each with the reason.
-    pub(in crate::cmu) missing: Vec<(usize, Failure)>,
+    pub(in crate::cmu) missing: Vec<(usize, ServerError)>,
     /// The logged-in user, if that is a CU. Only this user's keys are compared.
     pub(in crate::cmu) only: Option<Name>,
 }
 
-impl Gathered {
-    pub(in crate::cmu) fn of(&self, number: usize) -> Option<&Holdings> {
-        self.holdings.iter().find(|holdings| holdings.number == number)
+impl Inventories {
+    pub(in crate::cmu) fn of(&self, number: usize) -> Option<&Inventory> {
+        self.inventory.iter().find(|inventory| inventory.number == number)
     }
 }
 
@@ -31,32 +31,39 @@ pub(in crate::cmu) fn gather(
     session: &mut Session<'_>,
     scope: &[usize],
     source: Option<usize>,
-) -> Result<Gathered, Stop> {
+) -> Result<Inventories, Stop> {
     session.reconnect(scope);
-    let (mut found, mut missing) = (BTreeMap::new(), Vec::new());
-    let answers = session.query(scope, &Question::new(PrintUsers)?);
-    for (number, answer) in scope.iter().zip(answers) {
-        match answer {
-            Ok(users) => drop(found.insert(*number, Holdings::new(*number, users))),
+    let mut found = BTreeMap::new();
+    let mut missing = Vec::new();
+    let responses = session.query(scope, &PreparedRequest::new(PrintUsers)?);
+    for (number, response) in scope.iter().zip(responses) {
+        match response {
+            Ok(users) => drop(found.insert(*number, Inventory::new(*number, users))),
             Err(failure) => missing.push((*number, failure)),
         }
     }
     let family = family(&found, source);
-    let unrelated: Vec<_> =
-        found.values().filter(|one| Some(one.family) != family).map(|one| one.number).collect();
+    let unrelated: Vec<_> = found
+        .values()
+        .filter(|inventory| Some(inventory.family) != family)
+        .map(|inventory| inventory.number)
+        .collect();
     for number in unrelated {
         found.remove(&number);
-        let failure = Failure::Refused(Refusal::MaskedObjectForeign);
+        let failure = ServerError::Refused(Refusal::MaskedObjectForeign);
         session.tally.failed(number, &failure);
         missing.push((number, failure));
     }
     missing.extend(add_keys(session, &mut found)?);
     missing.sort_by_key(|(number, _)| *number);
-    let only = found.values().find(|one| !one.shows_users()).and_then(|one| login(session, one.number));
+    let only = found
+        .values()
+        .find(|inventory| !inventory.shows_users())
+        .and_then(|inventory| login(session, inventory.number));
     if let Some(owner) = &only {
-        found.values_mut().for_each(|one| one.keep_keys_of(owner));
+        found.values_mut().for_each(|inventory| inventory.keep_keys_of(owner));
     }
-    Ok(Gathered { holdings: found.into_values().collect(), missing, only })
+    Ok(Inventories { inventory: found.into_values().collect(), missing, only })
 }
 
 fn login(session: &Session<'_>, number: usize) -> Option<Name> {
@@ -65,33 +72,33 @@ fn login(session: &Session<'_>, number: usize) -> Option<Name> {
 }
 
 /// Returns the source's clone family, or else the one that most servers belong to.
-fn family(found: &BTreeMap<usize, Holdings>, source: Option<usize>) -> Option<[u8; 16]> {
+fn family(found: &BTreeMap<usize, Inventory>, source: Option<usize>) -> Option<[u8; 16]> {
     if let Some(source) = source.and_then(|source| found.get(&source)) {
         return Some(source.family);
     }
-    let count = |family: [u8; 16]| found.values().filter(|one| one.family == family).count();
+    let count = |family: [u8; 16]| found.values().filter(|inventory| inventory.family == family).count();
     // `max_by_key` returns the last maximum, so reversing breaks a tie in favour of the first server.
-    found.values().rev().map(|one| one.family).max_by_key(|family| count(*family))
+    found.values().rev().map(|inventory| inventory.family).max_by_key(|family| count(*family))
 }
 
 /// Fetches the keys page by page. Servers that fail are removed from `found` and returned.
 fn add_keys(
     session: &mut Session<'_>,
-    found: &mut BTreeMap<usize, Holdings>,
-) -> Result<Vec<(usize, Failure)>, Stop> {
+    found: &mut BTreeMap<usize, Inventory>,
+) -> Result<Vec<(usize, ServerError)>, Stop> {
     let scope: Vec<_> = found.keys().copied().collect();
     let after = |page: &KeyPrints| {
         let last = page.keys.last().filter(|_| !page.is_last)?;
         Some(PrintKeys { after: Some(last.handle) })
     };
     let mut failed = Vec::new();
-    let answers = session.query_pages(&scope, PrintKeys { after: None }, after)?;
-    for (number, answer) in scope.into_iter().zip(answers) {
-        match (found.get_mut(&number), answer) {
-            (Some(one), Ok(pages)) => {
+    let responses = session.query_pages(&scope, PrintKeys { after: None }, after)?;
+    for (number, response) in scope.into_iter().zip(responses) {
+        match (found.get_mut(&number), response) {
+            (Some(inventory), Ok(pages)) => {
                 for page in pages {
-                    one.unordered.extend(page.unordered);
-                    one.keys.0.push(page.keys);
+                    inventory.unordered.extend(page.unordered);
+                    inventory.keys.0.push(page.keys);
                 }
             }
             (_, Err(failure)) => {

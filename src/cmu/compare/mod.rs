@@ -4,14 +4,14 @@
 mod brief;
 mod difference;
 mod gather;
-mod holdings;
+mod inventory;
 pub(super) mod others;
 mod plan;
 mod ranges;
 
 pub(super) use brief::brief;
 pub(super) use difference::{differences, rows, servers, text};
-pub(super) use gather::{Gathered, gather};
-pub(super) use holdings::Name;
-pub(super) use plan::{Items, Left, Part, Plan, Why, plan};
+pub(super) use gather::{Inventories, gather};
+pub(super) use inventory::Name;
+pub(super) use plan::{Items, Plan, Selection, SkipReason, Skipped, plan};
 pub(super) use ranges::ranges;

@@ -4,24 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::{Gathered, servers};
+use super::{Inventories, servers};
 use crate::cmu::session::Session;
 use crate::cmu::stop::Stop;
 use crate::foreign::shown;
 use client::ask::ask;
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use protocol::mutual_tls::DescribeMutualTls;
 use protocol::stored_certificate::{ListCertificates, ReadCertificate};
 use protocol::{Operation, Refusal};
 
 /// A setting or object that is not the same on all servers.
-pub(in crate::cmu) struct Other {
+pub(in crate::cmu) struct OtherDifference {
     subject: String,
     /// Each distinct value, with the servers that have it.
     values: Vec<(String, Vec<usize>)>,
 }
 
-impl Other {
+impl OtherDifference {
     pub(in crate::cmu) fn line(&self) -> String {
         let values: Vec<_> =
             self.values.iter().map(|(value, numbers)| format!("{value} on {}", servers(numbers))).collect();
@@ -60,14 +60,17 @@ impl Other {
 }
 
 /// Finds the users whose IDs differ between servers. That is harmless, except that `shareKey` takes an ID.
-pub(in crate::cmu) fn user_ids(gathered: &Gathered) -> Vec<Other> {
+pub(in crate::cmu) fn user_ids(inventories: &Inventories) -> Vec<OtherDifference> {
     let mut ids = BTreeMap::<_, Vec<_>>::new();
-    for one in gathered.holdings.iter().filter(|one| one.shows_users()) {
-        one.users.iter().for_each(|(name, user)| ids.entry(name).or_default().push((one.number, user.id)));
+    for inventory in inventories.inventory.iter().filter(|inventory| inventory.shows_users()) {
+        inventory
+            .users
+            .iter()
+            .for_each(|(name, user)| ids.entry(name).or_default().push((inventory.number, user.id)));
     }
     ids.into_iter()
         .filter_map(|(name, all)| {
-            Other::of(format!("User ID of {name}"), all.into_iter(), |id, _| id.0.to_string())
+            OtherDifference::of(format!("User ID of {name}"), all.into_iter(), |id, _| id.0.to_string())
         })
         .collect()
 }
@@ -75,16 +78,16 @@ pub(in crate::cmu) fn user_ids(gathered: &Gathered) -> Vec<Other> {
 /// Compares stored certificates, trust anchors, and whether clients need a certificate.
 pub(in crate::cmu) fn certificates(
     session: &mut Session<'_>,
-    gathered: &mut Gathered,
-) -> Result<Vec<Other>, Stop> {
+    inventories: &mut Inventories,
+) -> Result<Vec<OtherDifference>, Stop> {
     let mut found = Vec::new();
-    let ids = read(session, gathered, ListCertificates)?.into_values().flatten().flatten();
+    let ids = read(session, inventories, ListCertificates)?.into_values().flatten().flatten();
     for id in ids.collect::<BTreeSet<_>>() {
-        let all = read(session, gathered, ReadCertificate { id })?;
+        let all = read(session, inventories, ReadCertificate { id })?;
         let label = all.values().flatten().next().map(|first| shown(&first.label)).unwrap_or_default();
-        found.extend(Other::of(format!("Certificate \"{label}\""), all.into_iter(), lettered));
+        found.extend(OtherDifference::of(format!("Certificate \"{label}\""), all.into_iter(), lettered));
     }
-    let all: Vec<_> = read(session, gathered, DescribeMutualTls)?
+    let all: Vec<_> = read(session, inventories, DescribeMutualTls)?
         .into_iter()
         .map(|(number, tls)| (number, tls.unwrap_or_default()))
         .collect();
@@ -97,10 +100,10 @@ pub(in crate::cmu) fn certificates(
         let anchors = all.iter().map(|(number, tls)| {
             (*number, tls.trust_anchors.iter().find(|anchor| anchor.reference == reference))
         });
-        found.extend(Other::of(format!("Trust anchor {reference:#04x}"), anchors, lettered));
+        found.extend(OtherDifference::of(format!("Trust anchor {reference:#04x}"), anchors, lettered));
     }
     let levels = all.iter().map(|(number, tls)| (*number, if tls.is_enforced { "cluster" } else { "none" }));
-    found.extend(Other::of("mTLS enforcement".to_owned(), levels, |level, _| level.to_owned()));
+    found.extend(OtherDifference::of("mTLS enforcement".to_owned(), levels, |level, _| level.to_owned()));
     Ok(found)
 }
 
@@ -112,20 +115,20 @@ fn lettered<T>(value: Option<T>, letter: char) -> String {
 /// comparison.
 fn read<O: Operation>(
     session: &mut Session<'_>,
-    gathered: &mut Gathered,
+    inventories: &mut Inventories,
     operation: O,
 ) -> Result<BTreeMap<usize, Option<O::Reply>>, Stop> {
-    let scope: Vec<_> = gathered.holdings.iter().map(|one| one.number).collect();
+    let scope: Vec<_> = inventories.inventory.iter().map(|inventory| inventory.number).collect();
     let mut read = BTreeMap::new();
-    for (number, answer) in session.watched(async |cluster| ask(cluster, &scope, operation).await)? {
-        match answer {
-            Ok(_) | Err(Failure::Refused(Refusal::InvalidHandle | Refusal::OlderRelease)) => {
-                read.insert(number, answer.ok());
+    for (number, response) in session.watched(async |cluster| ask(cluster, &scope, operation).await)? {
+        match response {
+            Ok(_) | Err(ServerError::Refused(Refusal::InvalidHandle | Refusal::OlderRelease)) => {
+                read.insert(number, response.ok());
             }
             Err(failure) => {
                 session.tally.failed(number, &failure);
-                gathered.holdings.retain(|one| one.number != number);
-                gathered.missing.push((number, failure));
+                inventories.inventory.retain(|inventory| inventory.number != number);
+                inventories.missing.push((number, failure));
             }
         }
     }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde_json::{Value, json};
 
-use super::holdings::{Holdings, Name};
+use super::inventory::{Inventory, Name};
 use protocol::compare::{KeyPrint, UserDetails, UserPrint};
 use protocol::key::KeyHandle;
 use protocol::masked::Existing;
@@ -13,7 +13,7 @@ use protocol::user::UserId;
 
 /// The part of a server's contents to copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::cmu) enum Part {
+pub(in crate::cmu) enum Selection {
     Everything,
     Users,
     Keys,
@@ -28,30 +28,30 @@ pub(in crate::cmu) struct Plan {
     pub(in crate::cmu) users: Vec<(UserId, Name, Existing)>,
     /// The keys to copy in handle order, each with an upper bound on its size in bytes.
     pub(in crate::cmu) keys: Vec<(KeyHandle, Existing, u32)>,
-    pub(in crate::cmu) left: Vec<Left>,
+    pub(in crate::cmu) skipped: Vec<Skipped>,
 }
 
 /// Objects that the plan does not touch, and the reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::cmu) struct Left {
-    pub(in crate::cmu) what: Items,
-    pub(in crate::cmu) why: Why,
+pub(in crate::cmu) struct Skipped {
+    pub(in crate::cmu) items: Items,
+    pub(in crate::cmu) reason: SkipReason,
 }
 
 /// The reason why a plan skips an object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::cmu) enum Why {
+pub(in crate::cmu) enum SkipReason {
     /// Only the destination has the object, and a plan never deletes anything.
-    OnlyThere,
+    OnlyOnDestination,
     /// The object cannot be copied safely, so the servers remain different.
     Conflict(String),
 }
 
-impl fmt::Display for Why {
+impl fmt::Display for SkipReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::OnlyThere => f.write_str("only on the destination, and not deleted"),
-            Self::Conflict(why) => f.write_str(why),
+            Self::OnlyOnDestination => f.write_str("only on the destination, and not deleted"),
+            Self::Conflict(reason) => f.write_str(reason),
         }
     }
 }
@@ -69,9 +69,9 @@ const MAX_KEYS: usize = 16_666;
 
 /// Plans the copies from `source` to `destination`. `login` is this console's user on the destination.
 pub(in crate::cmu) fn plan(
-    source: &Holdings,
-    destination: &Holdings,
-    part: &Part,
+    source: &Inventory,
+    destination: &Inventory,
+    selection: &Selection,
     login: Option<&Name>,
 ) -> Plan {
     let mut planner = Planner {
@@ -83,29 +83,30 @@ pub(in crate::cmu) fn plan(
         skipped_keys: BTreeMap::new(),
     };
     let has_users = source.shows_users() && destination.shows_users();
-    if has_users && matches!(part, Part::Everything | Part::Users) {
+    if has_users && matches!(selection, Selection::Everything | Selection::Users) {
         planner.plan_users();
     }
-    match part {
-        Part::Everything | Part::Keys => planner.plan_keys(|_| true),
-        Part::KeysOf(owner) => planner.plan_keys(|name| name == owner),
-        Part::Users => {}
+    match selection {
+        Selection::Everything | Selection::Keys => planner.plan_keys(|_| true),
+        Selection::KeysOf(owner) => planner.plan_keys(|name| name == owner),
+        Selection::Users => {}
     }
     planner.finish()
 }
 
 struct Planner<'a> {
-    source: &'a Holdings,
-    destination: &'a Holdings,
+    source: &'a Inventory,
+    destination: &'a Inventory,
     login: Option<&'a Name>,
     plan: Plan,
-    skipped_users: BTreeMap<Why, Vec<Name>>,
-    skipped_keys: BTreeMap<Why, Vec<KeyHandle>>,
+    skipped_users: BTreeMap<SkipReason, Vec<Name>>,
+    skipped_keys: BTreeMap<SkipReason, Vec<KeyHandle>>,
 }
 
 impl Planner<'_> {
     fn plan_users(&mut self) {
-        let (source, destination) = (self.source, self.destination);
+        let source = self.source;
+        let destination = self.destination;
         let mut count = destination.user_count();
         for (name, user) in &source.users {
             let theirs = destination.users.get(name);
@@ -114,19 +115,19 @@ impl Planner<'_> {
                 Ok(Some(Existing::Compare)) if count >= MAX_USERS => {
                     self.skip_user(
                         name,
-                        Why::Conflict("the server has no capacity for more users".to_owned()),
+                        SkipReason::Conflict("the server has no capacity for more users".to_owned()),
                     );
                 }
                 Ok(Some(existing)) => {
                     count = count.saturating_add(usize::from(theirs.is_none()));
                     self.plan.users.push((user.id, name.clone(), existing));
                 }
-                Err(why) => self.skip_user(name, Why::Conflict(why)),
+                Err(reason) => self.skip_user(name, SkipReason::Conflict(reason)),
             }
         }
         let extra = destination.users.keys().filter(|name| !source.users.contains_key(name));
         for name in extra {
-            self.skip_user(name, Why::OnlyThere);
+            self.skip_user(name, SkipReason::OnlyOnDestination);
         }
     }
 
@@ -165,7 +166,8 @@ impl Planner<'_> {
     }
 
     fn plan_keys(&mut self, is_selected: impl Fn(&Name) -> bool) {
-        let (source, destination) = (self.source, self.destination);
+        let source = self.source;
+        let destination = self.destination;
         let theirs: BTreeMap<KeyHandle, &KeyPrint> =
             destination.keys.iter().map(|key| (key.handle, key)).collect();
         let source_handles: BTreeSet<KeyHandle> = source.keys.iter().map(|key| key.handle).collect();
@@ -179,19 +181,19 @@ impl Planner<'_> {
                 Ok(Some(Existing::Compare)) if count >= MAX_KEYS => {
                     self.skip_key(
                         key.handle,
-                        Why::Conflict("the server has no capacity for more keys".to_owned()),
+                        SkipReason::Conflict("the server has no capacity for more keys".to_owned()),
                     );
                 }
                 Ok(Some(existing)) => {
                     count = count.saturating_add(usize::from(existing == Existing::Compare));
                     self.plan.keys.push((key.handle, existing, key.size));
                 }
-                Err(why) => self.skip_key(key.handle, Why::Conflict(why)),
+                Err(reason) => self.skip_key(key.handle, SkipReason::Conflict(reason)),
             }
         }
         for key in destination.keys.iter().filter(|key| destination.owner(key).is_some_and(&is_selected)) {
             if !source_handles.contains(&key.handle) {
-                self.skip_key(key.handle, Why::OnlyThere);
+                self.skip_key(key.handle, SkipReason::OnlyOnDestination);
             }
         }
     }
@@ -203,7 +205,8 @@ impl Planner<'_> {
         theirs: Option<&KeyPrint>,
         names: &BTreeSet<&Name>,
     ) -> Result<Option<Existing>, String> {
-        let (source, destination) = (self.source, self.destination);
+        let source = self.source;
+        let destination = self.destination;
         let owner = source.owner(key);
         if let Some(theirs) = theirs {
             if theirs.value != key.value {
@@ -212,7 +215,7 @@ impl Planner<'_> {
             let is_equal = (theirs.attributes, theirs.m_value, theirs.approved)
                 == (key.attributes, key.m_value, key.approved)
                 && destination.owner(theirs) == owner
-                && destination.sharers(theirs) == source.sharers(key);
+                && destination.shared_with(theirs) == source.shared_with(key);
             if is_equal {
                 return Ok(None);
             }
@@ -220,7 +223,7 @@ impl Planner<'_> {
                 return Err("the destination's copy has an approved change that the source lacks".to_owned());
             }
         }
-        let users = owner.into_iter().chain(source.sharers(key));
+        let users = owner.into_iter().chain(source.shared_with(key));
         let absent: BTreeSet<String> =
             users.filter(|name| !names.contains(name)).map(ToString::to_string).collect();
         if !absent.is_empty() {
@@ -230,20 +233,24 @@ impl Planner<'_> {
         Ok(Some(if theirs.is_some() { Existing::Replace } else { Existing::Compare }))
     }
 
-    fn skip_user(&mut self, name: &Name, why: Why) {
-        self.skipped_users.entry(why).or_default().push(name.clone());
+    fn skip_user(&mut self, name: &Name, reason: SkipReason) {
+        self.skipped_users.entry(reason).or_default().push(name.clone());
     }
 
-    fn skip_key(&mut self, handle: KeyHandle, why: Why) {
-        self.skipped_keys.entry(why).or_default().push(handle);
+    fn skip_key(&mut self, handle: KeyHandle, reason: SkipReason) {
+        self.skipped_keys.entry(reason).or_default().push(handle);
     }
 
     fn finish(self) -> Plan {
-        let users =
-            self.skipped_users.into_iter().map(|(why, names)| Left { what: Items::Users(names), why });
-        let keys =
-            self.skipped_keys.into_iter().map(|(why, handles)| Left { what: Items::Keys(handles), why });
-        Plan { left: users.chain(keys).collect(), ..self.plan }
+        let users = self
+            .skipped_users
+            .into_iter()
+            .map(|(reason, names)| Skipped { items: Items::Users(names), reason });
+        let keys = self
+            .skipped_keys
+            .into_iter()
+            .map(|(reason, handles)| Skipped { items: Items::Keys(handles), reason });
+        Plan { skipped: users.chain(keys).collect(), ..self.plan }
     }
 }
 
@@ -259,7 +266,7 @@ impl Plan {
 
     /// Returns whether the destination already has everything that the source has.
     pub(in crate::cmu) fn is_fulfilled(&self) -> bool {
-        self.is_empty() && self.left.iter().all(|left| left.why == Why::OnlyThere)
+        self.is_empty() && self.skipped.iter().all(|skipped| skipped.reason == SkipReason::OnlyOnDestination)
     }
 
     /// Returns the command lines, with users before the keys that depend on them.
@@ -272,19 +279,19 @@ impl Plan {
 
     /// Returns the plan as a JSON row.
     pub(in crate::cmu) fn row(&self) -> Value {
-        let left: Vec<Value> = self.left.iter().flat_map(Left::rows).collect();
-        json!({ "server": self.destination, "lines": self.lines(), "left": left })
+        let skipped: Vec<Value> = self.skipped.iter().flat_map(Skipped::rows).collect();
+        json!({ "server": self.destination, "lines": self.lines(), "left": skipped })
     }
 }
 
-impl Left {
+impl Skipped {
     /// Returns one JSON row for each object.
     pub(in crate::cmu) fn rows(&self) -> Vec<Value> {
-        let why = self.why.to_string();
-        match &self.what {
-            Items::Users(names) => names.iter().map(|name| name.row(&why)).collect(),
+        let reason = self.reason.to_string();
+        match &self.items {
+            Items::Users(names) => names.iter().map(|name| name.row(&reason)).collect(),
             Items::Keys(handles) => {
-                handles.iter().map(|handle| json!({ "key_handle": handle.0, "text": why })).collect()
+                handles.iter().map(|handle| json!({ "key_handle": handle.0, "text": reason })).collect()
             }
         }
     }
@@ -316,7 +323,7 @@ impl Items {
 
 #[cfg(test)]
 mod tests {
-    use super::{Holdings, Items, Left, Name, Part, Plan, Why, plan};
+    use super::{Inventory, Items, Name, Plan, Selection, SkipReason, Skipped, plan};
     use protocol::compare::{KeyPrint, UserDetails, UserPrint, UserPrints};
     use protocol::key::KeyHandle;
     use protocol::masked::Existing;
@@ -347,31 +354,35 @@ mod tests {
         }
     }
 
-    fn holdings(number: usize, users: Vec<UserPrint>, keys: Vec<KeyPrint>) -> Holdings {
-        let mut holdings = Holdings::new(number, UserPrints { family: [0; 16], users });
-        holdings.keys.0.push(keys);
-        holdings
+    fn inventory(number: usize, users: Vec<UserPrint>, keys: Vec<KeyPrint>) -> Inventory {
+        let mut inventory = Inventory::new(number, UserPrints { family: [0; 16], users });
+        inventory.keys.0.push(keys);
+        inventory
     }
 
-    fn conflict(handle: u32, why: &str) -> Left {
-        Left { what: Items::Keys(vec![KeyHandle(handle)]), why: Why::Conflict(why.to_owned()) }
+    fn conflict(handle: u32, reason: &str) -> Skipped {
+        Skipped {
+            items: Items::Keys(vec![KeyHandle(handle)]),
+            reason: SkipReason::Conflict(reason.to_owned()),
+        }
     }
 
-    fn everything(from: &Holdings, to: &Holdings) -> Plan {
-        plan(from, to, &Part::Everything, None)
+    fn everything(from: &Inventory, to: &Inventory) -> Plan {
+        plan(from, to, &Selection::Everything, None)
     }
 
     #[test]
     fn users_come_before_their_keys_and_nothing_is_deleted() {
         let from =
-            holdings(0, vec![user(3, "alice", 1), user(5, "bob", 1)], vec![key(6, 5, 1), key(7, 3, 1)]);
-        let to = holdings(2, vec![user(3, "ALICE", 2), user(4, "carl", 1)], vec![key(9, 4, 1)]);
+            inventory(0, vec![user(3, "alice", 1), user(5, "bob", 1)], vec![key(6, 5, 1), key(7, 3, 1)]);
+        let to = inventory(2, vec![user(3, "ALICE", 2), user(4, "carl", 1)], vec![key(9, 4, 1)]);
         let plan = everything(&from, &to);
         assert_eq!(plan.lines(), ["syncUser 3 2", "syncUser 5 2", "syncKey 6 2", "syncKey 7 2"]);
         assert_eq!(plan.users[0].2, Existing::Replace);
-        let left: Vec<_> = plan.left.iter().map(|left| (left.what.text(), left.why.clone())).collect();
-        let only_there = |what: &str| (what.to_owned(), Why::OnlyThere);
-        assert_eq!(left, [only_there("User carl(CU)"), only_there("Key 9")]);
+        let skipped: Vec<_> =
+            plan.skipped.iter().map(|skipped| (skipped.items.text(), skipped.reason.clone())).collect();
+        let only_there = |items: &str| (items.to_owned(), SkipReason::OnlyOnDestination);
+        assert_eq!(skipped, [only_there("User carl(CU)"), only_there("Key 9")]);
         assert!(everything(&from, &from).is_fulfilled());
     }
 
@@ -379,31 +390,31 @@ mod tests {
     fn destructive_copies_are_left_for_manual_repair() {
         let users = || vec![user(3, "alice", 1), user(4, "bob", 1)];
         let approved = |approved| KeyPrint { m_value: 2, approved, ..key(7, 3, 1) };
-        let from = holdings(0, users(), vec![key(6, 3, 1), approved(1), key(8, 4, 1)]);
-        let to = holdings(1, users(), vec![key(6, 3, 2), approved(2), key(8, 3, 1)]);
+        let from = inventory(0, users(), vec![key(6, 3, 1), approved(1), key(8, 4, 1)]);
+        let to = inventory(1, users(), vec![key(6, 3, 2), approved(2), key(8, 3, 1)]);
         let plan = everything(&from, &to);
         assert_eq!(plan.keys, [(KeyHandle(8), Existing::Replace, 300)], "another owner");
         assert_eq!(
-            plan.left,
+            plan.skipped,
             [
                 conflict(6, "another key has this handle on the destination: repair it manually"),
                 conflict(7, "the destination's copy has an approved change that the source lacks"),
             ]
         );
-        let alone = holdings(1, vec![user(3, "alice", 1)], Vec::new());
-        let plan = super::plan(&from, &alone, &Part::Keys, None);
-        assert_eq!(plan.left, [conflict(8, "its users are missing on the destination: bob(CU)")]);
+        let alone = inventory(1, vec![user(3, "alice", 1)], Vec::new());
+        let plan = super::plan(&from, &alone, &Selection::Keys, None);
+        assert_eq!(plan.skipped, [conflict(8, "its users are missing on the destination: bob(CU)")]);
         assert!(!plan.is_fulfilled());
-        let bob = Part::KeysOf(Name::new(UserType::Cu, "bob"));
+        let bob = Selection::KeysOf(Name::new(UserType::Cu, "bob"));
         assert_eq!(super::plan(&from, &to, &bob, None).lines(), ["syncKey 8 1"]);
     }
 
     #[test]
     fn the_logged_in_user_is_not_replaced() {
-        let (from, to) =
-            (holdings(0, vec![user(3, "alice", 1)], vec![]), holdings(1, vec![user(3, "alice", 2)], vec![]));
+        let from = inventory(0, vec![user(3, "alice", 1)], vec![]);
+        let to = inventory(1, vec![user(3, "alice", 2)], vec![]);
         let alice = Name::new(UserType::Cu, "alice");
-        let plan = plan(&from, &to, &Part::Everything, Some(&alice));
+        let plan = plan(&from, &to, &Selection::Everything, Some(&alice));
         assert!(plan.is_empty() && !plan.is_fulfilled());
     }
 }

@@ -5,7 +5,7 @@ mod progress;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::compare::{Name, Plan};
-use client::cluster::{Cluster, Failure, Unaskable};
+use client::cluster::{Cluster, PrepareError, ServerError};
 use client::copying::{AfterFailure, Control, Destination, Keys, NotCopied, User, batches, copy};
 use client::interrupt::Interrupt;
 use protocol::key::KeyHandle;
@@ -14,7 +14,7 @@ use protocol::user::UserId;
 pub(super) use progress::Progress;
 
 /// The result of the copies to one server.
-pub(super) struct Lane {
+pub(super) struct TransferResult {
     pub(super) destination: usize,
     planned: usize,
     pub(super) copied: Counts,
@@ -24,7 +24,7 @@ pub(super) struct Lane {
     pub(super) failed_users: Vec<(Name, String)>,
     pub(super) failed_keys: Vec<(KeyHandle, String)>,
     /// The failure that ended copying to this server, if any.
-    pub(super) lost: Option<Failure>,
+    pub(super) lost: Option<ServerError>,
 }
 
 /// The numbers of users and of keys.
@@ -34,7 +34,7 @@ pub(super) struct Counts {
     pub(super) keys: usize,
 }
 
-impl Lane {
+impl TransferResult {
     /// Creates the result of a plan from which nothing has been copied yet.
     pub(super) fn new(plan: &Plan) -> Self {
         Self::from_results(plan, user_copies(plan), key_copies(plan))
@@ -76,7 +76,7 @@ pub(super) async fn transfer(
     plans: &[Plan],
     progress: &Progress,
     interrupt: &Interrupt,
-) -> Result<(Vec<Lane>, Option<Failure>), Unaskable> {
+) -> Result<(Vec<TransferResult>, Option<ServerError>), PrepareError> {
     let control =
         Control { after_failure: AfterFailure::GoOn, interrupt, progress: &|count| progress.add(count) };
     let mut users: Vec<_> = plans.iter().map(user_copies).collect();
@@ -92,9 +92,12 @@ pub(super) async fn transfer(
         let batches = batches(sizes.collect::<BTreeMap<_, _>>());
         lost = copy::<Keys>(cluster, source, &mut keys, batches, &control).await?;
     }
-    let lanes =
-        plans.iter().zip(users).zip(keys).map(|((plan, users), keys)| Lane::from_results(plan, users, keys));
-    Ok((lanes.collect(), lost))
+    let results = plans
+        .iter()
+        .zip(users)
+        .zip(keys)
+        .map(|((plan, users), keys)| TransferResult::from_results(plan, users, keys));
+    Ok((results.collect(), lost))
 }
 
 fn user_copies(plan: &Plan) -> Destination<UserId> {

@@ -20,7 +20,8 @@ impl Progress {
 
     /// Formats the progress as, for example, `1200 of 16666 copies, 8000 a second, 2 s left`.
     pub(in crate::cmu) fn text(&self, elapsed: Duration) -> String {
-        let (done, total) = (self.done.get(), self.total);
+        let done = self.done.get();
+        let total = self.total;
         let millis = usize::try_from(elapsed.as_millis()).unwrap_or(usize::MAX).max(1);
         let rate = done.saturating_mul(1000).checked_div(millis).unwrap_or(0);
         let left = total.saturating_sub(done).checked_div(rate);

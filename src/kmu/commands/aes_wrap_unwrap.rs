@@ -1,4 +1,4 @@
-//! `aesWrapUnwrap`
+//! The `aesWrapUnwrap` command.
 
 use zeroize::Zeroizing;
 
@@ -6,7 +6,7 @@ use crate::command::{Argument, Given, Kind, Permission, Usage};
 use crate::kmu::frame::line;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::transport::{
-    must_be_another, must_be_writable, nodes_with, not_read, quiet_step, unwrapped_for_caller, write_public,
+    check_distinct, check_writable, nodes_with, quiet_step, read_error, unwrap_for_caller, write_public,
     write_secret,
 };
 use crate::kmu::wrapping::DEFAULT_IV;
@@ -22,9 +22,9 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[MODE, FILE, WRAPPING, IV, OUT],
     summary: "Does NIST AES Wrap/Unwrap",
     description: "\
-Encrypts the content of a file with an AES key of the HSM (AES key wrap, after PKCS #5 padding), or decrypts what it
-encrypted, and writes the result to a file and, in hexadecimal digits, to the console. If others must approve the use of the key, this uses up an approved token
-of service 5 (USE_KEY).",
+Encrypts or decrypts a file with an AES key in the HSM, using AES key wrap with PKCS #5 padding. The result is
+written to a file, and printed in hex. If the key needs approvals, this consumes an approved token for service 5
+(USE_KEY).",
     example: "aesWrapUnwrap -f 3DES.key -w 6 -m 1 -out 3DES.key.wrapped",
     permission: Some(Permission::of::<WrapHost>()),
     build: |given| {
@@ -32,21 +32,21 @@ of service 5 (USE_KEY).",
             mode: Mode::parse(given.number(&MODE)?)?,
             file: given.text(&FILE)?,
             wrapping: given.handle(&WRAPPING)?,
-            iv: given.maybe(&IV, Given::text)?,
-            out: given.maybe(&OUT, Given::text)?,
+            iv: given.optional_value(&IV, Given::text)?,
+            out: given.optional_value(&OUT, Given::text)?,
         }))
     },
 };
 
 const MODE: Argument = Argument::flag("-m", "1 or 0", Kind::Number, "Mode").help("1 = wrap, 0 = unwrap");
 const FILE: Argument = Argument::flag("-f", "file", Kind::File, "File name")
-    .help("file to be wrapped, of less than 4096 bytes, or unwrapped");
+    .help("file to wrap (less than 4096 bytes) or unwrap");
 const WRAPPING: Argument = Argument::flag("-w", "wrapping-key-handle", Kind::Handle, "wrapping key handle")
     .help("handle of an AES key: with OBJ_ATTR_ENCRYPT to wrap, with OBJ_ATTR_DECRYPT to unwrap");
 const IV: Argument = Argument::option("-i", "wrapping-IV", Kind::Text, "IV")
-    .help("8 bytes in hexadecimal digits: only A6A6A6A6A6A6A6A6, the default");
+    .help("8 bytes in hex; only the default, A6A6A6A6A6A6A6A6, is accepted");
 const OUT: Argument = Argument::option("-out", "output-file", Kind::File, "Output file")
-    .help("file to write to; without it wrapped_key or unwrapped_key");
+    .help("file to write to; by default wrapped_key or unwrapped_key");
 
 struct AesWrapUnwrap {
     mode: Mode,
@@ -78,7 +78,7 @@ impl Mode {
         }
     }
 
-    /// A wrapped file is longer, by padding and IV.
+    /// Returns the maximum input size. A wrapped file is longer by its padding and IV.
     fn limit(self) -> u64 {
         match self {
             Self::Wrap => 4095,
@@ -100,13 +100,14 @@ impl Action for AesWrapUnwrap {
         let warning = iv_warning(self.iv.as_deref())?;
         let input = read(&self.file, self.mode.limit())
             .map(Zeroizing::new)
-            .map_err(|reason| not_read(&self.file, &reason))?;
-        must_be_writable(out)?;
-        must_be_another("-out", out, &self.file)?;
+            .map_err(|reason| read_error(&self.file, &reason))?;
+        check_writable(out)?;
+        check_distinct("-out", out, &self.file)?;
         session.print(warning);
         let result = self.result(session, input);
         if result.is_err() && !exists(out) {
-            // As the original does: a script that goes on finds nothing that it could take for the result.
+            // Leave an empty file, as AWS's KMU does, so that a script that continues finds nothing to mistake for the
+            // result.
             self.write(out, &[])?;
         }
         let result = result?;
@@ -132,7 +133,8 @@ impl AesWrapUnwrap {
         session: &mut Session<'_>,
         input: Zeroizing<Vec<u8>>,
     ) -> Result<Zeroizing<Vec<u8>>, Stop> {
-        let (wrapping, mechanism) = (self.wrapping, WrapMechanism::AesWrapPkcs5);
+        let wrapping = self.wrapping;
+        let mechanism = WrapMechanism::AesWrapPkcs5;
         let nodes = nodes_with(session, &[wrapping]);
         match self.mode {
             Mode::Wrap => {
@@ -142,14 +144,14 @@ impl AesWrapUnwrap {
             }
             Mode::Unwrap => {
                 let wrapped = WrappedBytes { bytes: input.to_vec(), iv: Vec::new() };
-                let value = unwrapped_for_caller(session, self.mode.call(), &nodes, wrapping, wrapped)?;
+                let value = unwrap_for_caller(session, self.mode.call(), &nodes, wrapping, wrapped)?;
                 Ok(Zeroizing::new(value.expose().to_vec()))
             }
         }
     }
 }
 
-/// Accepts the one IV that an HSM uses.
+/// Checks that the IV is the default one, and returns the warning to print if none was given.
 fn iv_warning(iv: Option<&str>) -> Result<&'static str, Stop> {
     let Some(word) = iv else {
         return Ok("\n\tWarning: IV (-i) is missing.\n\t\t 0xA6A6A6A6A6A6A6A6 is considered as default IV\n");
@@ -160,12 +162,12 @@ fn iv_warning(iv: Option<&str>) -> Result<&'static str, Stop> {
     };
     match bytes.len() {
         8 if bytes == DEFAULT_IV => Ok("\n"),
-        8 => Err(Stop::failed(line("Error: An HSM accepts the IV A6A6A6A6A6A6A6A6 only."))),
+        8 => Err(Stop::failed(line("Error: The HSMs accept only the IV A6A6A6A6A6A6A6A6."))),
         length => Err(Stop::failed(line(&format!("Error: Invalid IV length {length}")))),
     }
 }
 
-/// Eight bytes in a line.
+/// Formats bytes in hex, eight to a line.
 fn dump(bytes: &[u8]) -> Zeroizing<String> {
     let mut text = String::with_capacity(bytes.len().saturating_mul(4));
     for row in bytes.chunks(8) {

@@ -1,4 +1,4 @@
-//! `approveToken`
+//! The `approveToken` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
@@ -15,15 +15,15 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[FILE],
     summary: "Approves an MxN service",
     description: "\
-Submits the signatures that an approval file names, for the token that was issued in this session. Nothing is
-submitted unless every HSM accepts all of them.",
+Submits the signatures listed in an approval file, for a token that was issued in this session. Nothing is submitted
+unless every HSM accepts all of them.",
     example: "approveToken -f approval.txt",
     permission: Some(Permission::of::<quorum::ApproveToken>()),
     build: |given| Ok(Box::new(ApproveToken { file: given.text(&FILE)? })),
 };
 
 const FILE: Argument = Argument::flag("-f", "approval file", Kind::File, "Approval file")
-    .help("file that names token and approvers");
+    .help("file that lists the token and its approvers");
 
 struct ApproveToken {
     file: String,
@@ -33,28 +33,29 @@ const CALL: &str = "ApproveToken";
 
 impl Action for ApproveToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let unreadable = |error| Stop::failed(line(&format!("{}: {error}", self.file)));
-        let approvals = Approvals::load(&self.file).map_err(unreadable)?;
+        let file_error = |error| Stop::failed(line(&format!("{}: {error}", self.file)));
+        let approvals = Approvals::load(&self.file).map_err(file_error)?;
         let scope = session.everywhere();
         let submitted = session.watched(async |cluster| approve(cluster, &scope, approvals.requests()).await);
         let Submission { rehearsed, performed } = match submitted {
             Ok(submission) => submission,
-            Err(error) => return session.build.ended(CALL, error.refusal().into(), &[]),
+            Err(error) => return session.build.finish(CALL, error.refusal().into(), &[]),
         };
-        let (is_refused, mut last) = (performed.is_empty(), Vec::new());
-        for ((approver, _), answers) in
+        let is_refused = performed.is_empty();
+        let mut last = Vec::new();
+        for ((approver, _), responses) in
             approvals.signed.iter().cycle().zip(rehearsed.into_iter().chain(performed))
         {
-            last = states(&session.noted(answers));
+            last = states(&session.with_errors_recorded(responses));
             if last.iter().any(|(_, code)| *code != Code::SUCCESS && !(is_refused && code.is_of_cluster())) {
-                return Err(not_taken(session.build, approver, &Refused(last).against()));
+                return Err(approval_error(session.build, approver, &Refused(last).rejections()));
             }
         }
-        session.build.ended(CALL, Code::of_all(&last), &last)
+        session.build.finish(CALL, Code::of_all(&last), &last)
     }
 }
 
-fn not_taken(build: Build, approver: &Approver, states: &[State]) -> Stop {
-    let about = line(&format!("Approval of {} ({})", approver.name, approver.file));
-    Stop::of_nodes(states, about + &build.returned(CALL, Code::of_all(states)) + &build.status(states))
+fn approval_error(build: Build, approver: &Approver, states: &[State]) -> Stop {
+    let heading = line(&format!("Approval of {} ({})", approver.name, approver.file));
+    Stop::of_nodes(states, heading + &build.returned(CALL, Code::of_all(states)) + &build.status(states))
 }

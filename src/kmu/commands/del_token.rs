@@ -1,4 +1,4 @@
-//! `delToken`
+//! The `delToken` command.
 
 use crate::command::{Argument, Given, Kind, Permission, Usage};
 use crate::kmu::frame::line;
@@ -16,8 +16,8 @@ pub(super) static COMMAND: Command = Command {
     example: "delToken -tf alice.token",
     permission: Some(Permission::of::<DeleteTokens>()),
     build: |given| {
-        let flags = given.maybe(&FLAGS, Given::number)?;
-        match (given.maybe(&FILE, Given::text)?, flags) {
+        let flags = given.optional_value(&FLAGS, Given::number)?;
+        match (given.optional_value(&FILE, Given::text)?, flags) {
             (Some(file), None) => Ok(Box::new(DelToken { file: Some(file) })),
             (None, Some(ALL)) => Ok(Box::new(DelToken { file: None })),
             (Some(_) | None, Some(_)) | (None, None) => Err(Usage::Wrong("Improper token passed")),
@@ -29,12 +29,12 @@ const FILE: Argument = Argument::flag("-tf", "token file", Kind::File, "Token fi
     .help("file that getToken wrote")
     .or(&[FLAGS]);
 const FLAGS: Argument =
-    Argument::flag("-f", "delete flags", Kind::Number, "Delete flags").help("4 for all tokens of user");
-/// All tokens of the user.
+    Argument::flag("-f", "delete flags", Kind::Number, "Delete flags").help("4 = all of your tokens");
+/// The value of `-f` that selects all of the user's tokens.
 const ALL: u32 = 4;
 
 struct DelToken {
-    /// `None` means all tokens.
+    /// The token file, or `None` for all tokens.
     file: Option<String>,
 }
 
@@ -47,7 +47,7 @@ impl Action for DelToken {
                     Stop::failed(line(&format!("Improper token passed: {file}: {reason}")))
                 })?),
             };
-        let states = states(&session.perform(&session.everywhere(), operation));
-        session.build.ended("DelToken", Code::of_all(&states), &states)
+        let states = states(&session.execute(&session.everywhere(), operation));
+        session.build.finish("DelToken", Code::of_all(&states), &states)
     }
 }

@@ -1,4 +1,4 @@
-//! `deleteKey`
+//! The `deleteKey` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::{Refused, states};
@@ -29,24 +29,24 @@ impl Action for DeleteKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         let handle = self.handle;
         match session.watched(async |cluster| keys::delete(cluster, handle).await) {
-            Ok(answers) => {
-                let done = states(&answers);
-                session.build.ended("DeleteKey", Code::of_all(&done), &done)
+            Ok(responses) => {
+                let done = states(&responses);
+                session.build.finish("DeleteKey", Code::of_all(&done), &done)
             }
-            Err(NotDeleted::Unaskable(error)) => session.build.ended("FindKey", error.refusal().into(), &[]),
-            Err(NotDeleted::NotFound(answers)) => {
-                let known = states(&session.noted(answers));
-                session.build.ended("FindKey", Code::of_none(&known), &known)
+            Err(NotDeleted::Unaskable(error)) => session.build.finish("FindKey", error.refusal().into(), &[]),
+            Err(NotDeleted::NotFound(responses)) => {
+                let searched = states(&session.with_errors_recorded(responses));
+                session.build.finish("FindKey", Code::of_none(&searched), &searched)
             }
-            Err(NotDeleted::Refused(answers)) => {
-                let against = Refused(states(&session.noted(answers))).against();
-                // The guide shows this answer twice, once without a status block. This is the one of its page on
-                // Error2String, with a block that names no node.
+            Err(NotDeleted::Refused(responses)) => {
+                let rejections = Refused(states(&session.with_errors_recorded(responses))).rejections();
+                // AWS's guide shows this error twice, once without a status block. We follow its page on Error2String,
+                // which has a block that names no node.
                 let denied = Refusal::KeyAccessDenied.into();
-                if against.iter().all(|(_, code)| *code == denied) {
-                    return session.build.ended("DeleteKey", denied, &[]);
+                if rejections.iter().all(|(_, code)| *code == denied) {
+                    return session.build.finish("DeleteKey", denied, &[]);
                 }
-                session.build.ended("DeleteKey", Code::of_none(&against), &against)
+                session.build.finish("DeleteKey", Code::of_none(&rejections), &rejections)
             }
         }
     }

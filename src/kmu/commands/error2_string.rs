@@ -1,4 +1,4 @@
-//! `Error2String`
+//! The `Error2String` command.
 
 use crate::command::{Argument, Kind};
 use crate::kmu::frame::line;
@@ -8,9 +8,9 @@ use crate::kmu::{Action, Code, Command, Session};
 pub(super) static COMMAND: Command = Command {
     name: "Error2String",
     arguments: &[RESPONSE],
-    // The second line belongs to another command of the original, and stands here there, too.
+    // The second line belongs to another command, but AWS's KMU prints it here too.
     summary: "Converts Error codes to Strings\n                          save key handle in fake PEM format",
-    description: "Explains the number of a result. No HSM is contacted.",
+    description: "Shows the message for a result code. No HSM is contacted.",
     example: "Error2String -r 0xdb",
     permission: None,
     build: |given| {

@@ -1,9 +1,9 @@
-//! `exSymKey`
+//! The `exSymKey` command.
 
 use crate::command::{Argument, Given, Kind, Permission};
 use crate::kmu::frame::line;
 use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::transport::{Export, LOCAL, MECHANISM, attributes, must_be_aes_wrap, write_secret};
+use crate::kmu::transport::{Export, LOCAL, MECHANISM, attributes, check_aes_wrap, write_secret};
 use crate::kmu::{Action, Command, Session};
 use protocol::key::KeyClass;
 use protocol::wrap::WrapKey;
@@ -14,16 +14,17 @@ pub(super) static COMMAND: Command = Command {
     summary: "Exports a Symmetric key",
     description: "\
 Writes the value of one of your extractable symmetric keys to a file, in plaintext. The HSM encrypts it with the
-wrapping key, and decrypts it for you alone; with -wk the tool decrypts it. If the key has an M value, this uses up
-an approved token of service 6 (MANAGE_KEY); if the wrapping key has one, each step uses up one of service 5 (USE_KEY).",
+wrapping key and then decrypts it for this session; with -wk, this tool decrypts it locally. If the key has an M
+value, this consumes an approved token for service 6 (MANAGE_KEY). If the wrapping key has one, each step consumes a
+token for service 5 (USE_KEY).",
     example: "exSymKey -k 8 -w 6 -out aes256_H8.key",
     permission: Some(Permission::of::<WrapKey>()),
     build: |given| {
-        must_be_aes_wrap(given)?;
+        check_aes_wrap(given)?;
         Ok(Box::new(ExSymKey(Export {
             handle: given.handle(&KEY)?,
             wrapping: given.handle(&WRAPPING)?,
-            local: given.maybe(&LOCAL, Given::text)?,
+            local: given.optional_value(&LOCAL, Given::text)?,
             out: given.text(&OUT)?,
         })))
     },
@@ -47,7 +48,7 @@ impl Action for ExSymKey {
         }
         let value = export.value(session)?;
         write_secret(&export.out, value.expose())?;
-        // The original has one empty line more after the step that -wk leaves out.
+        // AWS's KMU prints an extra empty line after the step that -wk skips.
         let gap = if export.local.is_some() { "\n" } else { "\n\n" };
         Ok(format!("{gap}Wrapped Symmetric Key written to file \"{}\"\n", export.out))
     }

@@ -1,4 +1,4 @@
-//! `exit`
+//! The `exit` command.
 
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::{Action, Command, Session};

@@ -1,9 +1,9 @@
-//! `exportPrivateKey`
+//! The `exportPrivateKey` command.
 
 use crate::command::{Argument, Given, Kind, Permission};
 use crate::kmu::frame::line;
 use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::transport::{Export, LOCAL, MECHANISM, attributes, must_be_aes_wrap, write_secret};
+use crate::kmu::transport::{Export, LOCAL, MECHANISM, attributes, check_aes_wrap, write_secret};
 use crate::kmu::{Action, Command, Session};
 use protocol::key::KeyClass;
 use protocol::wrap::WrapKey;
@@ -13,17 +13,18 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[KEY, WRAPPING, OUT, MECHANISM, LOCAL],
     summary: "Exports RSA/DSA/EC private key",
     description: "\
-Writes one of your extractable private keys to a file, in PEM (PKCS #8), in plaintext. The HSM encrypts it with the
-wrapping key, and decrypts it for you alone; with -wk the tool decrypts it. If the key has an M value, this uses up
-an approved token of service 6 (MANAGE_KEY); if the wrapping key has one, each step uses up one of service 5 (USE_KEY).",
+Writes one of your extractable private keys to a file, as unencrypted PKCS #8 in PEM. The HSM encrypts it with the
+wrapping key and then decrypts it for this session; with -wk, this tool decrypts it locally. If the key has an M
+value, this consumes an approved token for service 6 (MANAGE_KEY). If the wrapping key has one, each step consumes a
+token for service 5 (USE_KEY).",
     example: "exportPrivateKey -k 15 -w 16 -out exportKey.pem",
     permission: Some(Permission::of::<WrapKey>()),
     build: |given| {
-        must_be_aes_wrap(given)?;
+        check_aes_wrap(given)?;
         Ok(Box::new(ExportPrivateKey(Export {
             handle: given.handle(&KEY)?,
             wrapping: given.handle(&WRAPPING)?,
-            local: given.maybe(&LOCAL, Given::text)?,
+            local: given.optional_value(&LOCAL, Given::text)?,
             out: given.text(&OUT)?,
         })))
     },

@@ -1,9 +1,9 @@
-//! `exportPubKey`
+//! The `exportPubKey` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
 use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::transport::{must_be_writable, write_public};
+use crate::kmu::transport::{check_writable, write_public};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::key::{KeyHandle, PublicKeyInfo, ReadPublicKey};
 
@@ -11,7 +11,7 @@ pub(super) static COMMAND: Command = Command {
     name: "exportPubKey",
     arguments: &[KEY, OUT],
     summary: "Exports RSA/DSA/EC Public key",
-    description: "Writes a public key, whoever owns it, to a file in PEM.",
+    description: "Writes any user's public key to a file in PEM.",
     example: "exportPubKey -k 10 -out public.pem",
     permission: Some(Permission::of::<ReadPublicKey>()),
     build: |given| Ok(Box::new(ExportPubKey { handle: given.handle(&KEY)?, out: given.text(&OUT)? })),
@@ -31,13 +31,13 @@ const CALL: &str = "ExportPubKey";
 
 impl Action for ExportPubKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        must_be_writable(&self.out)?;
-        // Any node's answer will do: they all hold the same key.
-        let answers = session.perform(&session.everywhere(), ReadPublicKey { handle: self.handle });
+        check_writable(&self.out)?;
+        // Any node's response will do, because they all hold the same key.
+        let responses = session.execute(&session.everywhere(), ReadPublicKey { handle: self.handle });
         let PublicKeyInfo(der) =
-            first(answers).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
+            first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         write_public(&self.out, key_file::encode("PUBLIC KEY", &der).as_bytes())?;
-        let about = format!("\nPEM formatted public key is written to {}\n", self.out);
-        Ok(about + &session.build.returned(CALL, Code::SUCCESS))
+        let message = format!("\nPEM formatted public key is written to {}\n", self.out);
+        Ok(message + &session.build.returned(CALL, Code::SUCCESS))
     }
 }

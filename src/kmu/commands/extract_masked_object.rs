@@ -1,4 +1,4 @@
-//! `extractMaskedObject`
+//! The `extractMaskedObject` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
@@ -14,7 +14,7 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[KEY, FILE],
     summary: "Extracts a masked object",
     description: "\
-Writes a key with its attributes, owner and sharers to a file, encrypted for the HSMs of this clone family.",
+Writes a key with its attributes, owner and sharing to a file, encrypted for the HSMs of this clone family.",
     example: "extractMaskedObject -o 6 -out maskedObj",
     permission: Some(Permission::of::<ExtractKey>()),
     build: |given| {
@@ -36,15 +36,15 @@ const CALL: &str = "ExtractMaskedObject";
 
 impl Action for ExtractMaskedObject {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        // Any node's object will do: they all hold the same key.
-        let answers = session.perform(&session.everywhere(), ExtractKey { handle: self.handle });
+        // Any node's object will do, because they all hold the same key.
+        let responses = session.execute(&session.everywhere(), ExtractKey { handle: self.handle });
         let object =
-            first(answers).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
+            first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         write(&self.file, &object.0, Readers::Everybody).map_err(|reason| {
             let failed = "\n\tFailed to write masked object to a file. \n";
             Stop::failed(failed.to_owned() + &line(&format!("{}: {reason}", self.file)))
         })?;
-        let about = format!("\nObject was masked and written to file \"{}\"\n", self.file);
-        Ok(about + &session.build.returned(CALL, Code::SUCCESS))
+        let message = format!("\nObject was masked and written to file \"{}\"\n", self.file);
+        Ok(message + &session.build.returned(CALL, Code::SUCCESS))
     }
 }

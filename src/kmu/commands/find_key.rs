@@ -1,12 +1,12 @@
-//! `findKey`
+//! The `findKey` command.
 
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 
 use crate::command::{Argument, Given, Kind, Permission, Usage};
-use crate::kmu::session::{answered, states};
-use crate::kmu::stop::{Printed, Stop, ended};
+use crate::kmu::session::{any_success, states};
+use crate::kmu::stop::{Printed, Stop, finish};
 use crate::kmu::{Action, Code, Command, Session};
 use client::keys::found_anywhere;
 use protocol::key::{FindKeys, KeyClass, KeyType, Lifetime};
@@ -28,11 +28,11 @@ const TYPE: Argument = Argument::option("-t", "key type", Kind::Number, "Key typ
     .help("0 = RSA, 1 = DSA, 3 = EC, 16 = GENERIC_SECRET, 21 = DES3, 31 = AES");
 const LABEL: Argument =
     Argument::option("-l", "key label", Kind::Text, "Key label").help("the complete label");
-const ID: Argument = Argument::option("-id", "key ID", Kind::Text, "Key ID").help("the complete id");
+const ID: Argument = Argument::option("-id", "key ID", Kind::Text, "Key ID").help("the complete ID");
 const SESSION: Argument =
     Argument::option("-sess", "0 | 1", Kind::Number, "Session").help("1 = session keys, 0 = token keys");
 const USERS: Argument = Argument::option("-u", "user-ids", Kind::UserIds, "User ids")
-    .help("comma-separated ids: finds keys that all these users can use");
+    .help("comma-separated IDs; finds the keys that all of these users can use");
 const MODULUS: Argument = Argument::option("-m", "modulus", Kind::File, "Modulus file")
     .help("file with the modulus of an RSA key in hex, as openssl rsa -noout -modulus prints it");
 const KCV: Argument =
@@ -49,23 +49,27 @@ const RC4: u32 = 18;
 
 impl FindKey {
     fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        let is_rc4 = given.maybe(&TYPE, Given::number) == Ok(Some(RC4));
+        let is_rc4 = given.optional_value(&TYPE, Given::number) == Ok(Some(RC4));
         let criteria = FindKeys {
             class: one_of(given, &CLASS, KeyClass::number, &CLASSES)?,
             key_type: if is_rc4 { None } else { one_of(given, &TYPE, KeyType::number, &KeyType::ALL)? },
-            label: given.maybe(&LABEL, Given::text)?,
-            id: given.maybe(&ID, Given::text)?,
+            label: given.optional_value(&LABEL, Given::text)?,
+            id: given.optional_value(&ID, Given::text)?,
             lifetime: one_of(given, &SESSION, session_number, &[Lifetime::Token, Lifetime::Session])?,
-            users: given.maybe(&USERS, Given::users)?.unwrap_or_default(),
+            users: given.optional_value(&USERS, Given::users)?.unwrap_or_default(),
             modulus: None,
-            kcv: given.maybe(&KCV, kcv)?,
+            kcv: given.optional_value(&KCV, kcv)?,
         };
-        Ok(Self { criteria, modulus: given.maybe(&MODULUS, Given::text)?.map(PathBuf::from), is_rc4 })
+        Ok(Self {
+            criteria,
+            modulus: given.optional_value(&MODULUS, Given::text)?.map(PathBuf::from),
+            is_rc4,
+        })
     }
 }
 
 fn kcv(given: &Given<'_>, argument: &Argument) -> Result<Vec<u8>, Usage> {
-    bytes_of_hex(given.word(argument)?).ok_or(Usage::Wrong("Invalid key check value."))
+    decode_hex(given.word(argument)?).ok_or(Usage::Wrong("Invalid key check value."))
 }
 
 const CLASSES: [KeyClass; 3] = [KeyClass::Public, KeyClass::Private, KeyClass::Secret];
@@ -77,15 +81,15 @@ fn session_number(lifetime: Lifetime) -> u32 {
     }
 }
 
-/// Reads an option whose number stands for one of these.
+/// Parses an option whose number selects one of `all`.
 fn one_of<T: Copy>(
     given: &Given<'_>,
     argument: &Argument,
     number: fn(T) -> u32,
     all: &[T],
 ) -> Result<Option<T>, Usage> {
-    let Some(wanted) = given.maybe(argument, Given::number::<u32>)? else { return Ok(None) };
-    let found = all.iter().copied().find(|one| number(*one) == wanted);
+    let Some(wanted) = given.optional_value(argument, Given::number::<u32>)? else { return Ok(None) };
+    let found = all.iter().copied().find(|value| number(*value) == wanted);
     let unknown = || Usage::Stray(format!("{} {wanted}", argument.flag.unwrap_or_default()));
     found.map(Some).ok_or_else(unknown)
 }
@@ -93,49 +97,49 @@ fn one_of<T: Copy>(
 impl Action for FindKey {
     fn run(mut self: Box<Self>, session: &mut Session<'_>) -> Printed {
         if let Some(file) = &self.modulus {
-            let wrong = || format!("\n\tError: {} does not contain a modulus in hex\n", file.display());
-            self.criteria.modulus = Some(modulus(file).ok_or_else(|| Stop::Failed(wrong()))?);
+            let invalid = || format!("\n\tError: {} does not contain a modulus in hex\n", file.display());
+            self.criteria.modulus = Some(modulus(file).ok_or_else(|| Stop::Failed(invalid()))?);
         }
-        let answers = session.perform(&session.everywhere(), self.criteria);
-        let code = answered(&answers);
+        let responses = session.execute(&session.everywhere(), self.criteria);
+        let code = any_success(&responses);
         let found = if code == Code::SUCCESS {
-            session.build.found(&if self.is_rc4 { Vec::new() } else { found_anywhere(&answers) })
+            session.build.found(&if self.is_rc4 { Vec::new() } else { found_anywhere(&responses) })
         } else {
             String::new()
         };
-        ended(
+        finish(
             code,
-            found + &session.build.status(&states(&answers)) + &session.build.returned("FindKey", code),
+            found + &session.build.status(&states(&responses)) + &session.build.returned("FindKey", code),
         )
     }
 }
 
-/// Reads the digits of a modulus, alone or as openssl prints them. The file may be a pipe from openssl.
+/// Reads a modulus in hex, with or without openssl's `Modulus=` prefix. The file may be a pipe.
 fn modulus(path: &Path) -> Option<Vec<u8>> {
     let text = files::read_text_or_pipe(path, MAX_MODULUS).ok()?;
     let digits = text.trim();
-    bytes_of_hex(digits.strip_prefix("Modulus=").unwrap_or(digits))
+    decode_hex(digits.strip_prefix("Modulus=").unwrap_or(digits))
 }
 
-/// More than the digits of any modulus, in bytes.
+/// The maximum size of a modulus file, in bytes.
 const MAX_MODULUS: u64 = 64 * 1024;
 
-/// Reads digits of either case, with or without `0x` before them.
-fn bytes_of_hex(text: &str) -> Option<Vec<u8>> {
+/// Decodes hex digits in either case, with an optional `0x` prefix.
+fn decode_hex(text: &str) -> Option<Vec<u8>> {
     let digits = text.strip_prefix("0x").unwrap_or(text);
     HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).ok().filter(|bytes| !bytes.is_empty())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::bytes_of_hex;
+    use super::decode_hex;
 
     #[test]
     fn hex_has_whole_bytes_in_either_case() {
-        assert_eq!(bytes_of_hex("0xC33cBD"), Some(vec![0xc3, 0x3c, 0xbd]));
-        assert_eq!(bytes_of_hex("001aff"), Some(vec![0, 0x1a, 0xff]));
-        for wrong in ["", "0x", "abc", "xy", "+1", "\u{e4}"] {
-            assert_eq!(bytes_of_hex(wrong), None, "{wrong}");
+        assert_eq!(decode_hex("0xC33cBD"), Some(vec![0xc3, 0x3c, 0xbd]));
+        assert_eq!(decode_hex("001aff"), Some(vec![0, 0x1a, 0xff]));
+        for invalid in ["", "0x", "abc", "xy", "+1", "\u{e4}"] {
+            assert_eq!(decode_hex(invalid), None, "{invalid}");
         }
     }
 }

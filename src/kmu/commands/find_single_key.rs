@@ -1,4 +1,4 @@
-//! `findSingleKey`
+//! The `findSingleKey` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::states;
@@ -25,7 +25,7 @@ struct FindSingleKey {
 
 impl Action for FindSingleKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let states = states(&session.perform(&session.everywhere(), DescribeKey { handle: self.handle }));
-        session.build.ended("FindSingleKey", Code::of_all(&states), &states)
+        let states = states(&session.execute(&session.everywhere(), DescribeKey { handle: self.handle }));
+        session.build.finish("FindSingleKey", Code::of_all(&states), &states)
     }
 }

@@ -1,10 +1,12 @@
-//! `genDSAKeyPair`
+//! The `genDSAKeyPair` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::create::Report;
 use crate::kmu::stop::Printed;
-use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_made};
+use crate::kmu::template::{
+    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
+};
 use crate::kmu::{Action, Command, Session};
 use protocol::key::{GenerateKey, KeySpec};
 
@@ -12,7 +14,8 @@ pub(super) static COMMAND: Command = Command {
     name: "genDSAKeyPair",
     arguments: &[MODULUS, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates a DSA Key Pair",
-    description: "Generates a DSA pair on one HSM and copies it to the others under the same handles.",
+    description: "\
+Generates a DSA key pair on one HSM, and copies it to the others under the same handles.",
     example: "genDSAKeyPair -m 2048 -l DSA",
     permission: Some(Permission::of::<GenerateKey>()),
     build: |given| {
@@ -30,8 +33,8 @@ struct GenDsaKeyPair {
 
 impl Action for GenDsaKeyPair {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        // The colon stands in each of the original's samples.
-        let report = Report { call: "GenerateKeyPair:", details: pair_made };
-        self.template.make(session, KeySpec::Dsa { bits: self.bits }, report)
+        // Every sample of AWS's output has this colon.
+        let report = Report { call: "GenerateKeyPair:", details: pair_details };
+        self.template.generate(session, KeySpec::Dsa { bits: self.bits }, report)
     }
 }

@@ -1,11 +1,13 @@
-//! `genECCKeyPair`
+//! The `genECCKeyPair` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::create::Report;
 use crate::kmu::curves::CURVES;
 use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_made};
+use crate::kmu::template::{
+    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
+};
 use crate::kmu::{Action, Code, Command, Session};
 use client::ask::by_login;
 use protocol::Refusal;
@@ -15,7 +17,8 @@ pub(super) static COMMAND: Command = Command {
     name: "genECCKeyPair",
     arguments: &[CURVE, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates an ECC Key Pair",
-    description: "Generates an EC pair on one HSM and copies it to the others under the same handles.",
+    description: "\
+Generates an EC key pair on one HSM, and copies it to the others under the same handles.",
     example: "genECCKeyPair -i 14 -l ecc14",
     permission: Some(Permission::of::<GenerateKey>()),
     build: |given| {
@@ -37,23 +40,25 @@ const CALL: &str = "GenerateKeyPair";
 impl Action for GenEccKeyPair {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         match CURVES.iter().find(|(number, ..)| *number == self.number) {
-            Some((_, _, Some(curve))) => {
-                self.template.make(session, KeySpec::Ec(*curve), Report { call: CALL, details: pair_made })
-            }
-            Some((_, _, None)) => Err(not_allowed(session)),
+            Some((_, _, Some(curve))) => self.template.generate(
+                session,
+                KeySpec::Ec(*curve),
+                Report { call: CALL, details: pair_details },
+            ),
+            Some((_, _, None)) => Err(unsupported_key(session)),
             None => Err(Stop::Failed(format!("\n\tError: Invalid EC Curve ID.\n{}", curves()))),
         }
     }
 }
 
-/// The refusal of a curve, with the status block that the original shows: the node that would have made the pair, as
-/// unavailable. "This does not typically indicate a problem with the HSMs", its guide says.
-fn not_allowed(session: &Session<'_>) -> Stop {
-    let maker = by_login(&session.cluster).first().map(|node| (*node, Code::UNAVAILABLE));
+/// Returns the error for an unsupported curve. As in AWS's KMU, the status block shows the node that would have
+/// generated the pair as unavailable. "This does not typically indicate a problem with the HSMs", says the guide.
+fn unsupported_key(session: &Session<'_>) -> Stop {
+    let node = by_login(&session.cluster).first().map(|node| (*node, Code::UNAVAILABLE));
     Stop::returned(
         Refusal::PolicyViolation.into(),
         session.build.returned(CALL, Refusal::PolicyViolation.into())
-            + &session.build.status(maker.as_slice()),
+            + &session.build.status(node.as_slice()),
     )
 }
 

@@ -1,10 +1,10 @@
-//! `genPBEKey`
+//! The `genPBEKey` command.
 
 use crate::command::{Argument, Given, Kind, PROMPT};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::stop::Printed;
 use crate::kmu::template::{
-    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, not_allowed,
+    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
 };
 use crate::kmu::{Action, Command, Session};
 use protocol::Refusal;
@@ -15,12 +15,13 @@ pub(super) static COMMAND: Command = Command {
         ITERATIONS, PASSWORD, SALT, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST,
     ],
     summary: "Generates a PBE DES3 key",
-    description: "Would derive a key from a password. HSMs in FIPS mode refuse that, so no HSM is contacted.",
+    description: "\
+Deriving a key from a password is not allowed in FIPS mode, so this command always fails. No HSM is contacted.",
     example: "genPBEKey -c 1000 -hpswd -s 12345678 -l pbe",
     permission: None,
     build: |given| {
         given.number::<u32>(&ITERATIONS)?;
-        given.maybe(&PASSWORD, Given::text)?;
+        given.optional_value(&PASSWORD, Given::text)?;
         given.text(&SALT)?;
         Template::parse(given)?;
         Ok(Box::new(GenPbeKey))
@@ -38,6 +39,6 @@ struct GenPbeKey;
 
 impl Action for GenPbeKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        not_allowed(session, "GeneratePBEKey", Refusal::PolicyViolation.into())
+        unsupported_key(session, "GeneratePBEKey", Refusal::PolicyViolation.into())
     }
 }

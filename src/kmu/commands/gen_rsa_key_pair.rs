@@ -1,4 +1,4 @@
-//! `genRSAKeyPair`
+//! The `genRSAKeyPair` command.
 
 use std::ops::RangeInclusive;
 
@@ -7,7 +7,9 @@ use crate::kmu::attest::ATTEST;
 use crate::kmu::create::Report;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_made};
+use crate::kmu::template::{
+    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
+};
 use crate::kmu::{Action, Command, Session, page};
 use protocol::key::{GenerateKey, KeySpec};
 
@@ -15,11 +17,13 @@ pub(super) static COMMAND: Command = Command {
     name: "genRSAKeyPair",
     arguments: &[MODULUS, EXPONENT, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates an RSA Key Pair",
-    description: "Generates an RSA pair on one HSM and copies it to the others under the same handles.",
+    description: "\
+Generates an RSA key pair on one HSM, and copies it to the others under the same handles.",
     example: "genRSAKeyPair -m 2048 -e 65537 -l rsa2048",
     permission: Some(Permission::of::<GenerateKey>()),
     build: |given| {
-        let (bits, exponent) = (given.number(&MODULUS)?, given.text(&EXPONENT)?);
+        let bits = given.number(&MODULUS)?;
+        let exponent = given.text(&EXPONENT)?;
         Ok(Box::new(GenRsaKeyPair { bits, exponent, template: Template::parse(given)? }))
     },
 };
@@ -35,11 +39,11 @@ struct GenRsaKeyPair {
     template: Template,
 }
 
-/// In steps of 256.
+/// The range of modulus sizes, which must also be multiples of 256.
 const BITS: RangeInclusive<u32> = 2048..=4096;
 
-/// The exponent that everybody uses.
-const USUAL_EXPONENT: u32 = 65537;
+/// The standard public exponent, F4.
+const STANDARD_EXPONENT: u32 = 65537;
 
 impl Action for GenRsaKeyPair {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
@@ -49,14 +53,14 @@ impl Action for GenRsaKeyPair {
         }
         let exponent = exponent(&self.exponent).map_err(|error| Stop::Failed(line(&error)))?;
         let spec = match (bits, exponent) {
-            (2048 | 3072 | 4096, USUAL_EXPONENT) => KeySpec::Rsa { bits },
+            (2048 | 3072 | 4096, STANDARD_EXPONENT) => KeySpec::Rsa { bits },
             _ => KeySpec::RsaWithExponent { bits, exponent },
         };
-        self.template.make(session, spec, Report { call: "GenerateKeyPair", details: pair_made })
+        self.template.generate(session, spec, Report { call: "GenerateKeyPair", details: pair_details })
     }
 }
 
-/// Reads the exponent, or says in the original's words what is wrong.
+/// Parses the exponent. The error messages are those of AWS's KMU.
 fn exponent(word: &str) -> Result<u32, String> {
     if let Some(other) = word.chars().find(|char| !char.is_ascii_digit()) {
         return Err(format!("Error: char {other} is not a digit "));

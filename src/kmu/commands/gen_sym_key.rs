@@ -1,4 +1,4 @@
-//! `genSymKey`
+//! The `genSymKey` command.
 
 use crate::command::{Argument, Kind, Permission, Usage};
 use crate::kmu::attest::ATTEST;
@@ -6,7 +6,7 @@ use crate::kmu::create::Report;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::template::{
-    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, not_allowed,
+    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
 };
 use crate::kmu::{Action, Command, Session};
 use protocol::Refusal;
@@ -20,7 +20,7 @@ pub(super) static COMMAND: Command = Command {
     example: "genSymKey -t 31 -s 32 -l aes256",
     permission: Some(Permission::of::<GenerateKey>()),
     build: |given| {
-        let kind = Wanted::parse(given.number(&TYPE)?, given.number(&SIZE)?)?;
+        let kind = RequestedKey::parse(given.number(&TYPE)?, given.number(&SIZE)?)?;
         Ok(Box::new(GenSymKey { kind, template: Template::parse(given)? }))
     },
 };
@@ -31,25 +31,25 @@ const SIZE: Argument = Argument::flag("-s", "key-size", Kind::Number, "Key size"
     .help("in bytes: AES 16, 24, 32; DES3 24; generic 1 to 3584");
 
 struct GenSymKey {
-    kind: Wanted,
+    kind: RequestedKey,
     template: Template,
 }
 
-enum Wanted {
-    Made(KeySpec),
-    /// A type with a single size, which is not the size asked for.
+enum RequestedKey {
+    Supported(KeySpec),
+    /// The key type has a single size, and a different one was requested.
     WrongSize,
     Rc4,
 }
 
-impl Wanted {
+impl RequestedKey {
     fn parse(key_type: u32, bytes: u32) -> Result<Self, Usage> {
         Ok(match (key_type, bytes) {
-            (16, bytes) => Self::Made(KeySpec::GenericSecret { bytes }),
+            (16, bytes) => Self::Supported(KeySpec::GenericSecret { bytes }),
             (18, _) => Self::Rc4,
-            (21, 24) => Self::Made(KeySpec::TripleDes),
+            (21, 24) => Self::Supported(KeySpec::TripleDes),
             (21, _) => Self::WrongSize,
-            (31, bytes) => Self::Made(KeySpec::Aes { bytes }),
+            (31, bytes) => Self::Supported(KeySpec::Aes { bytes }),
             _ => return Err(Usage::Wrong("Invalid key type specified.")),
         })
     }
@@ -60,16 +60,18 @@ const CALL: &str = "GenerateSymmetricKey";
 impl Action for GenSymKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         match self.kind {
-            Wanted::Made(spec) => self.template.make(session, spec, Report { call: CALL, details: made }),
-            Wanted::WrongSize => not_allowed(session, CALL, Refusal::PolicyViolation.into()),
-            Wanted::Rc4 => {
+            RequestedKey::Supported(spec) => {
+                self.template.generate(session, spec, Report { call: CALL, details: details })
+            }
+            RequestedKey::WrongSize => unsupported_key(session, CALL, Refusal::PolicyViolation.into()),
+            RequestedKey::Rc4 => {
                 Err(Stop::failed("\n RC4 is not allowed in FIPS mode\n\n Current FIPS mode: 00000002\n"))
             }
         }
     }
 }
 
-fn made(handles: &[KeyHandle]) -> String {
+fn details(handles: &[KeyHandle]) -> String {
     let line = |handle| line(&format!("Symmetric Key Created.  Key Handle: {handle}"));
     handles.iter().map(line).collect()
 }

@@ -1,4 +1,4 @@
-//! `getAttribute`
+//! The `getAttribute` command.
 
 use data_encoding::HEXLOWER;
 
@@ -18,13 +18,14 @@ pub(super) static COMMAND: Command = Command {
     name: "getAttribute",
     arguments: &[KEY, ATTRIBUTE, FILE, ATTEST],
     summary: "Reads an attribute from an object",
-    description: "\
-Writes one attribute of a key, or all, to a file. The previous content of the file is lost.",
+    description: "Writes one attribute of a key, or all of them, to a file, replacing its contents.",
     example: "getAttribute -o 6 -a 512 -out attr_6",
     permission: Some(Permission::of::<ReadAttributes>()),
     build: |given| {
-        let (handle, number) = (given.handle(&KEY)?, given.number(&ATTRIBUTE)?);
-        let (file, is_attested) = (given.text(&FILE)?, given.has(&ATTEST));
+        let handle = given.handle(&KEY)?;
+        let number = given.number(&ATTRIBUTE)?;
+        let file = given.text(&FILE)?;
+        let is_attested = given.has(&ATTEST);
         Ok(Box::new(GetAttribute { handle, number, file, is_attested }))
     },
 };
@@ -46,25 +47,25 @@ const CALL: &str = "GetAttribute";
 
 impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let answers = session.perform(&session.everywhere(), ReadAttributes { handle: self.handle });
+        let responses = session.execute(&session.everywhere(), ReadAttributes { handle: self.handle });
         let build = session.build;
         let failed = |code| Stop::returned(code, build.returned(CALL, code));
-        let attributes = first(answers).map_err(failed)?;
+        let attributes = first(responses).map_err(failed)?;
         let dump =
             dump(build, &attributes, self.number).ok_or_else(|| failed(Refusal::InvalidInput.into()))?;
         for (name, attribute, value) in random_attributes(&attributes) {
-            session.result.random(name, &stored(build, &value, attribute));
+            session.result.random(name, &format_listed(build, &value, attribute));
         }
         let Dump { summary, text } = dump;
         write(&self.file, text.as_bytes(), Readers::Everybody)
             .map_err(|reason| Stop::Failed(format!("\n\tError: {}: {reason}\n", self.file)))?;
-        let text = summary + &build.dumped_into(&self.file) + &build.returned(CALL, Code::SUCCESS);
+        let text = summary + &build.dump_file_line(&self.file) + &build.returned(CALL, Code::SUCCESS);
         if !self.is_attested {
             return Ok(text);
         }
         let holders = session.holders(self.handle);
         let verdict = attest(session, &holders, &[self.handle], &|attested| *attested == attributes);
-        verdict.ended(text + &verdict.line())
+        verdict.finish(text + &verdict.line())
     }
 }
 
@@ -74,13 +75,13 @@ struct Dump {
     text: String,
 }
 
-/// `None` if the key has no such attribute.
+/// Formats one attribute, or all of them. Returns `None` if the key has no such attribute.
 fn dump(build: Build, attributes: &Attributes, number: u32) -> Option<Dump> {
     if number == ALL_ATTRIBUTES {
         return Some(dump_all(build, attributes));
     }
     let attribute = Attribute::numbered(number)?;
-    let value = one(build, &printed(attributes, attribute)?, attribute);
+    let value = format_single(build, &printed(attributes, attribute)?, attribute);
     Some(Dump { summary: String::new(), text: format!("{}\n{value}\n", attribute.name()) })
 }
 
@@ -89,14 +90,14 @@ fn dump_all(build: Build, attributes: &Attributes) -> Dump {
     let ((kinds, mut size), mut count) = (build.dump(), 0_usize);
     for attribute in Attribute::DUMPED.into_iter().take(kinds) {
         let Some(value) = printed(attributes, attribute) else { continue };
-        text.push_str(&format!("{}\n{}\n", attribute.name(), stored(build, &value, attribute)));
+        text.push_str(&format!("{}\n{}\n", attribute.name(), format_listed(build, &value, attribute)));
         size = size.saturating_add(8).saturating_add(width(&value));
         count = count.saturating_add(1);
     }
-    Dump { summary: build.dumped(size, count), text }
+    Dump { summary: build.dump_summary(size, count), text }
 }
 
-/// The bytes that the original reserves for a value: for a label or an id, those of the longest one.
+/// Returns the number of bytes that AWS's KMU reserves for a value. For a label or an ID, that is the maximum length.
 fn width(value: &Value) -> usize {
     match value {
         Value::Byte(_) => 1,
@@ -106,8 +107,8 @@ fn width(value: &Value) -> usize {
     }
 }
 
-/// One value of a dump of all: as wide as the HSM stores it.
-fn stored(build: Build, value: &Value, attribute: Attribute) -> String {
+/// Formats a value in a full dump, at the width in which the HSM stores it.
+fn format_listed(build: Build, value: &Value, attribute: Attribute) -> String {
     match value {
         Value::Byte(byte) => format!("0x{byte:02x}"),
         Value::Number(number) => format!("0x{number:08x}"),
@@ -117,10 +118,10 @@ fn stored(build: Build, value: &Value, attribute: Attribute) -> String {
     }
 }
 
-/// The only value of a dump: the original writes flags as wide as numbers.
-fn one(build: Build, value: &Value, attribute: Attribute) -> String {
+/// Formats a value that is dumped on its own. AWS's KMU then pads a flag to the width of a number.
+fn format_single(build: Build, value: &Value, attribute: Attribute) -> String {
     match value {
         Value::Byte(byte) => format!("0x{byte:08x}"),
-        Value::Number(_) | Value::Text(_) | Value::Bytes(_) => stored(build, value, attribute),
+        Value::Number(_) | Value::Text(_) | Value::Bytes(_) => format_listed(build, value, attribute),
     }
 }

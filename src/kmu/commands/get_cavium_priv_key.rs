@@ -1,9 +1,9 @@
-//! `getCaviumPrivKey`
+//! The `getCaviumPrivKey` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
 use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::transport::{must_be_writable, write_public};
+use crate::kmu::transport::{check_writable, write_public};
 use crate::kmu::{Action, Code, Command, Session};
 use key_file::fake_pem;
 use protocol::Refusal;
@@ -15,8 +15,8 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[KEY, OUT],
     summary: "Saves an RSA private key handle\n                          in fake PEM format",
     description: "\
-Writes the handle of an RSA or EC private key to a file that looks like a private key in PEM. The public numbers in it
-are real; the private key does not leave the HSM.",
+Writes the handle of an RSA or EC private key to a file that looks like a private key in PEM. The file contains the
+real public values, but the private key does not leave the HSM.",
     example: "getCaviumPrivKey -k 15 -out cavKey.pem",
     permission: Some(Permission::of::<ReadAttributes>()),
     build: |given| Ok(Box::new(GetCaviumPrivKey { handle: given.handle(&KEY)?, out: given.text(&OUT)? })),
@@ -34,15 +34,15 @@ struct GetCaviumPrivKey {
 
 impl Action for GetCaviumPrivKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        must_be_writable(&self.out)?;
-        let answers = session.perform(&session.everywhere(), ReadAttributes { handle: self.handle });
+        check_writable(&self.out)?;
+        let responses = session.execute(&session.everywhere(), ReadAttributes { handle: self.handle });
         let failed = |code| Stop::returned(code, session.build.returned(COMMAND.name, code));
-        let attributes = first(answers).map_err(failed)?;
+        let attributes = first(responses).map_err(failed)?;
         let is_private = attributes.class == KeyClass::Private;
         let text = fake_pem::encode(self.handle, &attributes).filter(|_| is_private);
         let text = text.ok_or_else(|| failed(Refusal::KeyUnfit.into()))?;
         write_public(&self.out, text.as_bytes())?;
-        let about = format!("\nPrivate Key Handle is written to {} in fake PEM format\n", self.out);
-        Ok(about + &session.build.returned(COMMAND.name, Code::SUCCESS))
+        let message = format!("\nPrivate Key Handle is written to {} in fake PEM format\n", self.out);
+        Ok(message + &session.build.returned(COMMAND.name, Code::SUCCESS))
     }
 }

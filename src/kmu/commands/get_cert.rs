@@ -1,4 +1,4 @@
-//! `getCert`
+//! The `getCert` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::common::{OutputFile, certificate_kind};
@@ -13,12 +13,13 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[FILE, TYPE],
     summary: "Gets Partition Certificates stored on HSM",
     description: "\
-Writes a certificate of the first HSM that answers to a file, in PEM, replacing its content. An HSM whose cluster is not
-initialized has neither 4 nor 8.",
+Writes a certificate from the first HSM that responds to a file in PEM, replacing its contents. An HSM in an
+uninitialized cluster has neither type 4 nor type 8.",
     example: "getCert -f userRoot.crt -s 4",
     permission: Some(Permission::of::<GetCertificate>()),
     build: |given| {
-        let (file, kind) = (OutputFile::parse(given, &FILE)?, certificate_kind(given, &TYPE)?);
+        let file = OutputFile::parse(given, &FILE)?;
+        let kind = certificate_kind(given, &TYPE)?;
         Ok(Box::new(GetCert { file, kind }))
     },
 };
@@ -36,15 +37,15 @@ struct GetCert {
 
 impl Action for GetCert {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let answers = session.perform(&session.everywhere(), GetCertificate { kind: self.kind });
-        let certificate = first(answers).map_err(failed)?;
+        let responses = session.execute(&session.everywhere(), GetCertificate { kind: self.kind });
+        let certificate = first(responses).map_err(failed)?;
         let certificate = certificate.checked().map_err(|error| Stop::Failed(line(&error.to_string())))?;
         self.file.write(&certificate.pem()).map_err(|error| Stop::Failed(line(&error.to_string())))?;
         Ok(format!("\nCfm3GetCert() returned 0 :{}\n", Code::SUCCESS.meaning()))
     }
 }
 
-/// The misspelt word is the original's.
+/// Returns the failure in AWS's wording, including its misspelling.
 fn failed(code: Code) -> Stop {
     Stop::Failed(format!("\nCfm3GetCert() failed with erro code {} :{}\n", code.0, code.meaning()))
 }

@@ -1,9 +1,9 @@
-//! `getHSMInfo`
+//! The `getHSMInfo` command.
 
 use crate::command::Permission;
 use crate::common::hsm_info;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, ended};
+use crate::kmu::stop::{Printed, finish};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::device::DescribeHsm;
 
@@ -11,7 +11,7 @@ pub(super) static COMMAND: Command = Command {
     name: "getHSMInfo",
     arguments: &[],
     summary: "Gets the HSM Information",
-    description: "Shows serial number, memory and firmware of each HSM.",
+    description: "Shows the serial number, memory and firmware of each HSM.",
     example: "getHSMInfo",
     permission: Some(Permission::of::<DescribeHsm>()),
     build: |_| Ok(Box::new(GetHsmInfo)),
@@ -21,9 +21,9 @@ struct GetHsmInfo;
 
 impl Action for GetHsmInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let answers = session.perform(&session.everywhere(), DescribeHsm);
+        let responses = session.execute(&session.everywhere(), DescribeHsm);
         let mut text = String::new();
-        for (node, hsm) in &answers {
+        for (node, hsm) in &responses {
             if let (Ok(hsm), Some(server)) = (hsm, session.cluster.servers().get(*node)) {
                 text.push_str(&format!(
                     "\n{}",
@@ -31,8 +31,8 @@ impl Action for GetHsmInfo {
                 ));
             }
         }
-        let states = states(&answers);
+        let states = states(&responses);
         let code = Code::of_all(&states);
-        ended(code, text + &session.build.returned("GetHSMInfo", code) + &session.build.status(&states))
+        finish(code, text + &session.build.returned("GetHSMInfo", code) + &session.build.status(&states))
     }
 }

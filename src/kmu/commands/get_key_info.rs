@@ -1,4 +1,4 @@
-//! `getKeyInfo`
+//! The `getKeyInfo` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
@@ -25,9 +25,9 @@ struct GetKeyInfo {
 
 impl Action for GetKeyInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let answers = session.perform(&session.everywhere(), DescribeKey { handle: self.handle });
+        let responses = session.execute(&session.everywhere(), DescribeKey { handle: self.handle });
         let key =
-            first(answers).map_err(|code| Stop::returned(code, session.build.returned("GetKey", code)))?;
+            first(responses).map_err(|code| Stop::returned(code, session.build.returned("GetKey", code)))?;
         Ok(session.build.returned("GetKey", Code::SUCCESS) + &show(session.build, &key))
     }
 }

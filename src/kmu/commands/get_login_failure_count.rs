@@ -1,9 +1,9 @@
-//! `getLoginFailureCount`
+//! The `getLoginFailureCount` command.
 
 use crate::command::{Argument, Kind, Permission, Usage};
 use crate::kmu::frame::line;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, ended};
+use crate::kmu::stop::{Printed, finish};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::user::{ListUsers, UserRow, UserType};
 
@@ -12,8 +12,8 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[USER_TYPE, USER_NAME],
     summary: "Gets the login failure count of a user",
     description: "\
-Shows how many wrong passwords each HSM has counted since the user's last login there. Five lock the user on that HSM,
-until a CO changes the password.",
+Shows how many wrong passwords each HSM has counted since the user's last login there. Five wrong passwords lock the
+user on that HSM until a CO changes the password.",
     example: "getLoginFailureCount -u CU -s example_user",
     permission: Some(Permission::of::<ListUsers>()),
     build: |given| match UserType::parse(given.word(&USER_TYPE)?) {
@@ -34,18 +34,19 @@ struct GetLoginFailureCount {
 
 impl Action for GetLoginFailureCount {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let answers = session.perform(&session.everywhere(), ListUsers);
-        let (mut states, mut counts) = (states(&answers), String::new());
-        for ((_, code), (node, users)) in states.iter_mut().zip(&answers) {
+        let responses = session.execute(&session.everywhere(), ListUsers);
+        let mut states = states(&responses);
+        let mut counts = String::new();
+        for ((_, code), (node, users)) in states.iter_mut().zip(&responses) {
             let Ok(users) = users else { continue };
-            match users.iter().find(|user| self.is(user)) {
+            match users.iter().find(|user| self.matches(user)) {
                 Some(user) => counts
                     .push_str(&line(&format!("Node id {node} Login failure count: {}", user.login_failures))),
                 None => *code = Code::NO_SUCH_USER,
             }
         }
         let code = Code::of_all(&states);
-        ended(
+        finish(
             code,
             counts + &session.build.returned("GetLoginFailureCount", code) + &session.build.status(&states),
         )
@@ -53,7 +54,7 @@ impl Action for GetLoginFailureCount {
 }
 
 impl GetLoginFailureCount {
-    fn is(&self, user: &UserRow) -> bool {
+    fn matches(&self, user: &UserRow) -> bool {
         user.user_type == self.user_type && user.name == self.name
     }
 }

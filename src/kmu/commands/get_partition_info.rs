@@ -1,9 +1,9 @@
-//! `getPartitionInfo`
+//! The `getPartitionInfo` command.
 
 use crate::command::Permission;
 use crate::foreign::shown;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, ended};
+use crate::kmu::stop::{Printed, finish};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::device::{DescribePartition, PartitionDescription};
 
@@ -11,7 +11,8 @@ pub(super) static COMMAND: Command = Command {
     name: "getPartitionInfo",
     arguments: &[],
     summary: "Gets the Partition Information",
-    description: "Shows of each HSM how many users, keys and sessions it has and can have, and its policies.",
+    description: "\
+Shows each HSM's policies, and its current and maximum numbers of users, keys and sessions.",
     example: "getPartitionInfo",
     permission: Some(Permission::of::<DescribePartition>()),
     build: |_| Ok(Box::new(GetPartitionInfo)),
@@ -21,17 +22,20 @@ struct GetPartitionInfo;
 
 impl Action for GetPartitionInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let answers = session.perform(&session.everywhere(), DescribePartition);
+        let responses = session.execute(&session.everywhere(), DescribePartition);
         session.result.measured("SessionCount");
         let mut text = String::new();
-        for (node, partition) in &answers {
+        for (node, partition) in &responses {
             if let Ok(partition) = partition {
                 text.push_str(&format!("\n\t\t*** Node {node} Partition Info ***\n\n{}", show(partition)));
             }
         }
-        let states = states(&answers);
+        let states = states(&responses);
         let code = Code::of_all(&states);
-        ended(code, text + &session.build.returned("GetPartitionInfo", code) + &session.build.status(&states))
+        finish(
+            code,
+            text + &session.build.returned("GetPartitionInfo", code) + &session.build.status(&states),
+        )
     }
 }
 

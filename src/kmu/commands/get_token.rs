@@ -1,12 +1,12 @@
-//! `getToken`
+//! The `getToken` command.
 
 use crate::command::{Argument, Kind, Permission, Usage};
 use crate::foreign::shown;
 use crate::kmu::frame::line;
-use crate::kmu::stop::{Printed, Stop, ended};
+use crate::kmu::stop::{Printed, Stop, finish};
 use crate::kmu::{Action, Code, Command, Session, State};
 use crate::signing::token_file::{self, NoTokenFile};
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use client::tokens::{NoToken, get_tokens};
 use protocol::key::KeyHandle;
 use protocol::quorum::{self, Service, Token, TokenAbout};
@@ -16,8 +16,8 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[SERVICE, KEY, FILE],
     summary: "Initiate an MxN service and get Token",
     description: "\
-Gets a token for one use or one change of a key that others have to approve. Each HSM issues one; they are written
-to one file, which the approvers sign. A token is valid in this session only, for ten minutes.",
+Gets a token for one use or one change of a key that needs approvals. Each HSM issues its own token; all are written
+to one file, which the approvers sign. A token is valid only in this session, for ten minutes.",
     example: "getToken -s 5 -k 7 -f alice.token",
     permission: Some(Permission::of::<quorum::GetToken>()),
     build: |given| {
@@ -48,7 +48,7 @@ impl Action for GetToken {
         let cannot_write = |reason: NoTokenFile| {
             Stop::failed(line(&format!("Failed to write to the file \"{file}\": {reason}")))
         };
-        // Before the nodes issue tokens for which there is no file.
+        // Check first, so that the nodes do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.everywhere().len()).map_err(cannot_write)?;
         let who = session.cluster.servers().iter().find_map(|server| server.login());
         let name = who.map(|who| who.name.clone()).unwrap_or_default();
@@ -58,10 +58,10 @@ impl Action for GetToken {
             Ok(issued) => issued,
             Err(error) => scope
                 .iter()
-                .map(|node| (*node, Err(NoToken::Failed(Failure::Refused(error.refusal())))))
+                .map(|node| (*node, Err(NoToken::Failed(ServerError::Refused(error.refusal())))))
                 .collect(),
         };
-        session.note(issued.iter().filter_map(|(node, issued)| match issued {
+        session.record_errors(issued.iter().filter_map(|(node, issued)| match issued {
             Err(NoToken::Failed(failure)) => Some((*node, failure)),
             Err(NoToken::Foreign) | Ok(_) => None,
         }));
@@ -76,11 +76,11 @@ impl Action for GetToken {
         session.print(&text);
         token_file::write(&file, &tokens).map_err(cannot_write)?;
         session.tokens.extend(tokens.into_iter().map(|token| (token.about, file.clone())));
-        ended(code, String::new())
+        finish(code, String::new())
     }
 }
 
-/// The state of a node.
+/// Returns the result code for one node.
 fn code(issued: &Result<Token, NoToken>) -> Code {
     match issued {
         Ok(_) => Code::SUCCESS,
@@ -89,9 +89,10 @@ fn code(issued: &Result<Token, NoToken>) -> Code {
     }
 }
 
-/// Shows the purpose of a token.
+/// Formats the description of a token.
 pub(super) fn show(about: &TokenAbout) -> String {
     let TokenAbout { id, service, node, key, user } = about;
-    let (service, user) = (service.number(), shown(user));
+    let service = service.number();
+    let user = shown(user);
     format!("\n\tToken:\n\tId:{id}\n\tService:{service}\n\tNode:{node}\n\tKey Handle:{key}\n\tUser:{user}\n")
 }

@@ -1,4 +1,4 @@
-//! `help`
+//! The `help` command.
 
 use crate::command::{Argument, Group, HELP, Need};
 use crate::kmu::stop::Printed;
@@ -33,7 +33,7 @@ Syntax: <command> -h
 
 ";
 
-/// The list of commands.
+/// Returns the list of commands.
 #[must_use]
 pub fn list() -> String {
     let mut text = HEADER.to_owned();
@@ -46,7 +46,7 @@ pub fn list() -> String {
     text
 }
 
-/// The page of one command, which `<command> -h` shows.
+/// Returns a command's help page, which `<command> -h` shows.
 #[must_use]
 pub fn page(command: &Command) -> String {
     let Command { name, description, arguments, .. } = command;
@@ -61,7 +61,7 @@ pub fn page(command: &Command) -> String {
     text
 }
 
-/// Writes the required arguments in one line, and each option in one of its own.
+/// Formats the required arguments on one line, and each optional one on its own line.
 fn syntax(arguments: &[Argument]) -> String {
     let (required, optional): (Vec<&Argument>, Vec<&Argument>) =
         arguments.iter().partition(|argument| argument.need == Need::Required);

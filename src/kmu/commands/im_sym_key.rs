@@ -1,11 +1,11 @@
-//! `imSymKey`
+//! The `imSymKey` command.
 
 use crate::command::{Argument, Given, Kind, Permission, Usage};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template, USERS};
-use crate::kmu::transport::{Import, LOCAL, value_of};
+use crate::kmu::transport::{Import, LOCAL, read_key_value};
 use crate::kmu::{Action, Command, Session};
 use protocol::key::{KeyClass, KeyHandle, KeyType};
 use protocol::wrap::UnwrapKey;
@@ -15,17 +15,17 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[TYPE, FILE, WRAPPING, LABEL, ID, MINIMUM, SESSION, TIMEOUT, USERS, LOCAL, ATTEST],
     summary: "Imports a Symmetric key",
     description: "\
-Makes a symmetric key of the bytes of a file, and copies it to all HSMs under the same handle. The HSM encrypts the
-bytes with the wrapping key, and decrypts them inside; with -wk the tool encrypts them. If others must approve the use
-of the wrapping key, each step uses up an approved token of service 5 (USE_KEY).",
+Imports the bytes of a file as a symmetric key, and copies it to all HSMs under the same handle. The HSM encrypts
+the bytes with the wrapping key and then unwraps them; with -wk, this tool encrypts them locally. If the wrapping
+key needs approvals, each step consumes an approved token for service 5 (USE_KEY).",
     example: "imSymKey -f aes256.key -w 6 -t 31 -l imported",
     permission: Some(Permission::of::<UnwrapKey>()),
     build: |given| {
         Ok(Box::new(ImSymKey {
-            key_type: Wanted::parse(given.number(&TYPE)?)?,
+            key_type: RequestedType::parse(given.number(&TYPE)?)?,
             file: given.text(&FILE)?,
             wrapping: given.handle(&WRAPPING)?,
-            local: given.maybe(&LOCAL, Given::text)?,
+            local: given.optional_value(&LOCAL, Given::text)?,
             template: Template::parse(given)?,
         }))
     },
@@ -39,25 +39,25 @@ const WRAPPING: Argument = Argument::flag("-w", "wrapping-key-handle", Kind::Han
     .help("handle of an AES key with OBJ_ATTR_ENCRYPT and OBJ_ATTR_UNWRAP");
 
 struct ImSymKey {
-    key_type: Wanted,
+    key_type: RequestedType,
     file: String,
     wrapping: KeyHandle,
     local: Option<String>,
     template: Template,
 }
 
-enum Wanted {
-    Imported(KeyType),
+enum RequestedType {
+    Supported(KeyType),
     Rc4,
 }
 
-impl Wanted {
+impl RequestedType {
     fn parse(number: u32) -> Result<Self, Usage> {
         match number {
-            16 => Ok(Self::Imported(KeyType::GenericSecret)),
+            16 => Ok(Self::Supported(KeyType::GenericSecret)),
             18 => Ok(Self::Rc4),
-            21 => Ok(Self::Imported(KeyType::TripleDes)),
-            31 => Ok(Self::Imported(KeyType::Aes)),
+            21 => Ok(Self::Supported(KeyType::TripleDes)),
+            31 => Ok(Self::Supported(KeyType::Aes)),
             _ => Err(Usage::Wrong("Invalid key type specified.")),
         }
     }
@@ -66,21 +66,22 @@ impl Wanted {
 impl Action for ImSymKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         let Self { file, wrapping, local, template, .. } = *self;
-        let Wanted::Imported(key_type) = self.key_type else {
+        let RequestedType::Supported(key_type) = self.key_type else {
             return Err(Stop::failed("\n RC4 is not allowed in FIPS mode\n\n Current FIPS mode: 00000002\n"));
         };
-        let value = value_of(&file)?;
-        if !is_length(key_type, value.len()) {
-            let (length, number) = (value.len(), key_type.number());
+        let value = read_key_value(&file)?;
+        if !is_valid_length(key_type, value.len()) {
+            let length = value.len();
+            let number = key_type.number();
             return Err(Stop::failed(line(&format!("Invalid key size {length} for key type {number}"))));
         }
         let class = KeyClass::Secret;
-        Import { value, class, key_type, wrapping, local, template }.run(session, made)
+        Import { value, class, key_type, wrapping, local, template }.run(session, details)
     }
 }
 
-/// Checked here, as the HSM would only say that it cannot unwrap the value.
-fn is_length(key_type: KeyType, length: usize) -> bool {
+/// Returns whether the length is valid for the key type. The HSM would say only that it cannot unwrap the value.
+fn is_valid_length(key_type: KeyType, length: usize) -> bool {
     match key_type {
         KeyType::Aes => [16, 24, 32].contains(&length),
         KeyType::TripleDes => length == 24,
@@ -89,6 +90,6 @@ fn is_length(key_type: KeyType, length: usize) -> bool {
     }
 }
 
-fn made(handles: &[KeyHandle]) -> String {
+fn details(handles: &[KeyHandle]) -> String {
     handles.iter().map(|handle| line(&format!("Symmetric Key Unwrapped.  Key Handle: {handle}"))).collect()
 }

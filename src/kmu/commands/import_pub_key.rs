@@ -1,10 +1,10 @@
-//! `importPubKey`
+//! The `importPubKey` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::create::Report;
 use crate::kmu::stop::Printed;
 use crate::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template};
-use crate::kmu::transport::not_read;
+use crate::kmu::transport::read_error;
 use crate::kmu::{Action, Command, Session};
 use client::ask::by_login;
 use key_file::{Flaw, public_key};
@@ -15,7 +15,7 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[LABEL, FILE, ID, MINIMUM, SESSION, TIMEOUT],
     summary: "Imports RSA/DSA/EC Public key",
     description: "\
-Makes a public key of a file in PEM, and copies it to all HSMs under the same handle. Every CU may use it.",
+Imports a public key from a PEM file, and copies it to all HSMs under the same handle. Every CU can use it.",
     example: "importPubKey -l importedPublicKey -f public.pem",
     permission: Some(Permission::of::<CreatePublicKey>()),
     build: |given| Ok(Box::new(ImportPubKey { file: given.text(&FILE)?, template: Template::parse(given)? })),
@@ -31,7 +31,7 @@ struct ImportPubKey {
 
 impl Action for ImportPubKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let key = public_key(&self.file).map_err(|reason| not_read(&self.file, &reason))?;
+        let key = public_key(&self.file).map_err(|reason| read_error(&self.file, &reason))?;
         let flaw = Flaw::of_public_key(&key);
         let operation = |template: key::Template| CreatePublicKey {
             key: PublicKeyInfo(key),
@@ -39,13 +39,13 @@ impl Action for ImportPubKey {
             id: template.id,
             lifetime: template.lifetime,
         };
-        let report = Report { call: "CreatePublicKey", details: made };
-        let makers = by_login(&session.cluster);
-        let printed = self.template.run(session, &makers, operation, |handle| vec![*handle], report);
-        printed.map_err(|stop| stop.explained(session, flaw.map(|flaw| format!("{}: {flaw}", self.file))))
+        let report = Report { call: "CreatePublicKey", details: details };
+        let candidates = by_login(&session.cluster);
+        let printed = self.template.run(session, &candidates, operation, |handle| vec![*handle], report);
+        printed.map_err(|stop| stop.with_cause(session, flaw.map(|flaw| format!("{}: {flaw}", self.file))))
     }
 }
 
-fn made(handles: &[KeyHandle]) -> String {
+fn details(handles: &[KeyHandle]) -> String {
     handles.iter().map(|handle| format!("\nPublic Key Handle: {handle}\n")).collect()
 }

@@ -1,11 +1,11 @@
-//! `insertMaskedObject`
+//! The `insertMaskedObject` command.
 
 use std::path::PathBuf;
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::create::{Conditions, Report, create};
 use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::template::{MINIMUM, TIMEOUT, WantedMinimum};
+use crate::kmu::template::{MINIMUM, MinimumOptions, TIMEOUT};
 use crate::kmu::{Action, Command, Session};
 use client::ask::by_login;
 use client::keys::Reach;
@@ -16,11 +16,11 @@ pub(super) static COMMAND: Command = Command {
     name: "insertMaskedObject",
     arguments: &[FILE, MINIMUM, TIMEOUT],
     summary: "Inserts a masked object",
-    description: "Inserts a masked key of this clone family as a separate key with a new handle.",
+    description: "Inserts a masked key from this clone family as a separate key with a new handle.",
     example: "insertMaskedObject -f maskedObj",
     permission: Some(Permission::of::<InsertKey>()),
     build: |given| {
-        let minimum = WantedMinimum::parse(given)?;
+        let minimum = MinimumOptions::parse(given)?;
         Ok(Box::new(InsertMaskedObject { file: given.text(&FILE)?.into(), minimum }))
     },
 };
@@ -30,10 +30,10 @@ const FILE: Argument =
 
 struct InsertMaskedObject {
     file: PathBuf,
-    minimum: WantedMinimum,
+    minimum: MinimumOptions,
 }
 
-/// Larger than the masked object of any key.
+/// The maximum size of a masked object file, in bytes.
 const MAX_OBJECT: u64 = 64 * 1024;
 
 impl Action for InsertMaskedObject {
@@ -44,9 +44,10 @@ impl Action for InsertMaskedObject {
         };
         let reach = Reach::AllHsms(self.minimum.on(session));
         let insert = InsertKey { object, place: Place::NewHandle, existing: Existing::Compare };
-        let (makers, conditions) = (by_login(&session.cluster), Conditions { reach, attested: None });
+        let candidates = by_login(&session.cluster);
+        let conditions = Conditions { reach, attested: None };
         let report = Report { call: "InsertMaskedObject", details };
-        create(session, &makers, insert, new_handle, &conditions, report)
+        create(session, &candidates, insert, new_handle, &conditions, report)
     }
 }
 

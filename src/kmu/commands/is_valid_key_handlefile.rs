@@ -1,9 +1,9 @@
-//! `IsValidKeyHandlefile`
+//! The `IsValidKeyHandlefile` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
 use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::transport::not_read;
+use crate::kmu::transport::read_error;
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::Refusal;
 use protocol::attribute::ReadAttributes;
@@ -14,14 +14,15 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[FILE],
     summary: "Checks if private key file has\n                          an HSM key handle or a real key",
     description: "\
-Shows whether the file of a private key holds a key, or the handle of one of your keys, or of one shared with you.",
+Shows whether a private key file contains a real key, or the handle of a key that you own or that is shared with
+you.",
     example: "IsValidKeyHandlefile -f caviumKey.pem",
     permission: Some(Permission::of::<ReadAttributes>()),
     build: |given| Ok(Box::new(IsValidKeyHandlefile { file: given.text(&FILE)? })),
 };
 
 const FILE: Argument = Argument::flag("-f", "private-key-file", Kind::File, "File name")
-    .help("file of a private key, or one that getCaviumPrivKey wrote");
+    .help("private key file, or a file written by getCaviumPrivKey");
 
 struct IsValidKeyHandlefile {
     file: String,
@@ -29,13 +30,13 @@ struct IsValidKeyHandlefile {
 
 impl Action for IsValidKeyHandlefile {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let reference = key_file::reference(&self.file).map_err(|reason| not_read(&self.file, &reason))?;
+        let reference = key_file::reference(&self.file).map_err(|reason| read_error(&self.file, &reason))?;
         let Some(reference) = reference else {
             return Ok("\nInput key file has real private key\n".to_owned());
         };
         let handle = reference.handle;
         let absent: [Code; 2] = [Refusal::InvalidHandle.into(), Refusal::KeyAccessDenied.into()];
-        match first(session.perform(&session.everywhere(), ReadAttributes { handle })) {
+        match first(session.execute(&session.everywhere(), ReadAttributes { handle })) {
             // The handle may belong to another key by now, or in this cluster.
             Ok(key) if key.class == KeyClass::Private && reference.matches(&key) => {
                 Ok(format!("\nInput file has key handle: {handle}\n"))

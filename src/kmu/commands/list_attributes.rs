@@ -1,4 +1,4 @@
-//! `listAttributes`
+//! The `listAttributes` command.
 
 use crate::kmu::stop::Printed;
 use crate::kmu::{Action, Command, Session};
@@ -25,7 +25,7 @@ impl Action for ListAttributes {
     }
 }
 
-/// The attributes that the original lists, in its order.
+/// The attributes that AWS's KMU lists, in its order.
 const LISTED: [Attribute; 18] = [
     Attribute::Class,
     Attribute::Token,

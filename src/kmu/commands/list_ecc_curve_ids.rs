@@ -1,4 +1,4 @@
-//! `listECCCurveIds`
+//! The `listECCCurveIds` command.
 
 use crate::kmu::curves::CURVES;
 use crate::kmu::stop::Printed;
@@ -9,7 +9,7 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[],
     summary: "List HSM supported ECC CurveIds",
     description: "\
-Shows the numbers of the curves, for genECCKeyPair. HSMs in FIPS mode make keys on 2, 14, 15 and 16 only. No HSM is
+Shows the curve IDs for genECCKeyPair. In FIPS mode, only curves 2, 14, 15 and 16 are supported. No HSM is
 contacted.",
     example: "listECCCurveIds",
     permission: None,

@@ -1,11 +1,11 @@
-//! `listTokens`
+//! The `listTokens` command.
 
 use super::get_token::show;
 use crate::command::Permission;
 use crate::foreign::shown;
 use crate::kmu::frame::line;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, ended};
+use crate::kmu::stop::{Printed, finish};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::quorum::{self, TokenRow};
 
@@ -24,16 +24,17 @@ struct ListTokens;
 impl Action for ListTokens {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
         session.result.measured("Token Validity");
-        let answers = session.perform(&session.everywhere(), quorum::ListTokens);
-        let states = states(&answers);
-        let tokens: Vec<_> = answers.into_iter().filter_map(|(_, answer)| answer.ok()).flatten().collect();
+        let responses = session.execute(&session.everywhere(), quorum::ListTokens);
+        let states = states(&responses);
+        let tokens: Vec<_> =
+            responses.into_iter().filter_map(|(_, response)| response.ok()).flatten().collect();
         let code = Code::of_all(&states);
         let mut text = session.build.returned("ListTokens", code);
         tokens.iter().for_each(|token| text.push_str(&row(token)));
         if tokens.is_empty() {
             text.push_str(&line("no tokens found"));
         }
-        ended(code, text + &session.build.status(&states))
+        finish(code, text + &session.build.status(&states))
     }
 }
 

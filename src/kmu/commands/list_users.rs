@@ -1,4 +1,4 @@
-//! `listUsers`
+//! The `listUsers` command.
 
 use crate::command::Permission;
 use crate::foreign::shown;
@@ -11,7 +11,7 @@ pub(super) static COMMAND: Command = Command {
     name: "listUsers",
     arguments: &[],
     summary: "Lists all users of a partition",
-    description: "Shows the users of the first HSM that answers.",
+    description: "Shows the users of the first HSM that responds.",
     example: "listUsers",
     permission: Some(Permission::of::<user::ListUsers>()),
     build: |_| Ok(Box::new(ListUsers)),
@@ -23,9 +23,9 @@ const CALL: &str = "ListUsers";
 
 impl Action for ListUsers {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let answers = session.perform(&session.everywhere(), user::ListUsers);
+        let responses = session.execute(&session.everywhere(), user::ListUsers);
         let users =
-            first(answers).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
+            first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         Ok(show(&users) + &session.build.returned(CALL, Code::SUCCESS))
     }
 }

@@ -1,4 +1,4 @@
-//! `loginHSM`
+//! The `loginHSM` command.
 
 use std::env;
 
@@ -9,7 +9,7 @@ use crate::kmu::session::{Answers, states};
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use crate::outcome::Effect;
-use client::cluster::Failure;
+use client::cluster::ServerError;
 use client::login::{log_in, outcome};
 use protocol::session::Login;
 use protocol::user::UserType;
@@ -19,7 +19,8 @@ pub(super) static COMMAND: Command = Command {
     name: "loginHSM",
     arguments: &[USER_TYPE, PASSWORD, USER_NAME],
     summary: "Login to the HSM",
-    description: "Logs in to every HSM of the cluster. Five wrong passwords lock the user on the HSM that counted them.",
+    description: "\
+Logs in to every HSM of the cluster. Five wrong passwords lock the user on the HSM that received them.",
     example: "loginHSM -u CU -s example_user -hpswd",
     permission: Some(Permission::of::<Login>()),
     build: |given| Ok(Box::new(LoginHsm::parse(given)?)),
@@ -38,9 +39,9 @@ const USER_NAME: Argument =
 struct LoginHsm {
     user_type: UserType,
     name: String,
-    /// `None` if the operator must be asked for it.
+    /// The password given with `-p`, if any.
     password: Option<Secret>,
-    /// The environment variable that has the password instead.
+    /// The environment variable that holds the password, if `-env` is given.
     variable: Option<String>,
 }
 
@@ -50,11 +51,11 @@ impl LoginHsm {
             UserType::Unknown => return Err(Usage::Wrong("Invalid user type specified.")),
             user_type => user_type,
         };
-        let password = given.maybe(&PASSWORD, Given::text)?.map(Secret::new);
+        let password = given.optional_value(&PASSWORD, Given::text)?.map(Secret::new);
         if password.is_some() && given.has(&PROMPT) {
             return Err(Usage::Wrong("The password is given twice, by -p and -hpswd."));
         }
-        let variable = given.maybe(&ENV, Given::text)?;
+        let variable = given.optional_value(&ENV, Given::text)?;
         if variable.is_some() && (password.is_some() || given.has(&PROMPT)) {
             return Err(Usage::Wrong("The password is given twice, by -env and another option."));
         }
@@ -64,7 +65,7 @@ impl LoginHsm {
 
 impl Action for LoginHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        // Checked here, not by the HSMs: they let a CO and the AU log in, too.
+        // The HSMs also let a CO and the AU log in, so this tool has to check the type itself.
         if !session.logins.include(self.user_type) {
             return Err(Stop::returned(
                 Code::INVALID_USER_TYPE,
@@ -82,8 +83,8 @@ impl Action for LoginHsm {
         session.result.account(Effect::LoggedIn, self.user_type, &self.name, &password);
         let login = Login { user_type: self.user_type, name: self.name, password, second_factor: None };
         let everywhere = session.everywhere();
-        let answers = session.asked(&everywhere, async |cluster| log_in(cluster, login).await);
-        session.build.ended(CALL, result(&answers), &states(&answers))
+        let responses = session.call_client(&everywhere, async |cluster| log_in(cluster, login).await);
+        session.build.finish(CALL, result(&responses), &states(&responses))
     }
 }
 
@@ -95,11 +96,11 @@ fn from_environment(variable: &str) -> Result<Secret, Stop> {
 
 const CALL: &str = "LoginHSM";
 
-/// The result of a login. For a wrong password scripts expect the code of the original's client, not that of the HSM.
-fn result(answers: &Answers<()>) -> Code {
-    match outcome(answers) {
+/// Returns the result code of a login. For a wrong password, scripts expect the code of AWS's client, not the HSM's.
+fn result(responses: &Answers<()>) -> Code {
+    match outcome(responses) {
         Ok(()) => Code::SUCCESS,
-        Err(Some(Failure::Refused(Refusal::LoginFailure))) => Code::WRONG_PASSWORD,
+        Err(Some(ServerError::Refused(Refusal::LoginFailure))) => Code::WRONG_PASSWORD,
         Err(Some(failure)) => failure.into(),
         Err(None) => Code::UNAVAILABLE,
     }

@@ -1,4 +1,4 @@
-//! `loginStatus`
+//! The `loginStatus` command.
 
 use crate::kmu::frame::line;
 use crate::kmu::stop::Printed;
@@ -24,7 +24,7 @@ impl Action for LoginStatus {
 }
 
 fn who(session: &Session<'_>) -> String {
-    // Without a connection, `login` is that of the lost one.
+    // A disconnected server still remembers the login of its lost connection.
     let mut connected = session.cluster.servers().iter().filter(|server| server.is_connected());
     let user_type: Option<UserType> = connected.find_map(|server| server.login().map(|who| who.user_type));
     user_type.map_or_else(|| "No user".to_owned(), |user_type| user_type.to_string())

@@ -1,4 +1,4 @@
-//! The commands, one file each, and the table of all.
+//! The commands of `key_mgmt_util`, each in its own file, and the table that lists them.
 
 mod aes_wrap_unwrap;
 mod approve_token;
@@ -47,7 +47,7 @@ mod wrap_key;
 use super::Action;
 use crate::command::{Group, Layout, Names, Table};
 
-/// Every command, in the order of `help`. A title is printed as it stands here.
+/// Every command, in the order of `help`. The titles are printed verbatim.
 pub static COMMANDS: &Table<dyn Action> = &Table {
     groups: &[
         Group { title: "", commands: &[&exit::COMMAND, &help::COMMAND] },

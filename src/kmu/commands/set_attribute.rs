@@ -1,4 +1,4 @@
-//! `setAttribute`
+//! The `setAttribute` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::console::Input;
@@ -15,7 +15,7 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[KEY, ATTRIBUTE],
     summary: "Sets an attribute of an object",
     description: "\
-Makes a session key a token key and copies it to every HSM of the cluster under the same handle.",
+Converts a session key to a token key, and copies it to every HSM of the cluster under the same handle.",
     example: "setAttribute -o 6 -a 1",
     permission: Some(Permission::of::<attribute::SetAttribute>()),
     build: |given| {
@@ -33,7 +33,7 @@ struct SetAttribute {
     number: u32,
 }
 
-const QUESTION: &str = "\t\tEnter the boolean attribute value (0 or 1):";
+const VALUE_PROMPT: &str = "\t\tEnter the boolean attribute value (0 or 1):";
 
 const CALL: &str = "SetAttribute";
 
@@ -42,35 +42,36 @@ impl Action for SetAttribute {
         let Some(attribute @ Attribute::Token) = Attribute::numbered(self.number) else {
             return Err(Stop::failed("\n\tThis attribute is either not modifiable or unknown\n"));
         };
-        let value = ask_flag(session)?;
+        let value = prompt_for_flag(session)?;
         let set = attribute::SetAttribute { handle: self.handle, attribute, value: Value::Byte(value) };
-        let mut states = set_where_it_is(session, set);
+        let mut states = set_on_holders(session, set);
         let done = states.iter().find(|(_, code)| *code == Code::SUCCESS).map(|(node, _)| *node);
-        // The key is a token key on one node now; like a new token key, it belongs on all others.
+        // The key is now a token key on one node. Like a new token key, it has to be copied to all others.
         if let Some(holder) = done {
             let handles = [self.handle];
             let copies = session.watched(async |cluster| copy_to_others(cluster, holder, &handles).await);
-            session.note_copies(&copies);
+            session.record_copy_errors(&copies);
             states = create::states(&copies);
         }
-        session.build.ended(CALL, Code::of_all(&states), &states)
+        session.build.finish(CALL, Code::of_all(&states), &states)
     }
 }
 
-/// Sets the attribute on the nodes that have the key. If none has, all are asked, so that their refusals can be shown.
-fn set_where_it_is(session: &mut Session<'_>, set: attribute::SetAttribute) -> Vec<State> {
+/// Sets the attribute on the nodes that have the key. If none has it, all get the request, so that their errors can be
+/// shown.
+fn set_on_holders(session: &mut Session<'_>, set: attribute::SetAttribute) -> Vec<State> {
     let everywhere = session.everywhere();
     let holders = session.holders(set.handle);
     let scope = if holders.is_empty() { everywhere } else { holders };
-    session.change(&scope, set).map_or_else(|refused| refused.0, |answers| states(&answers))
+    session.change(&scope, set).map_or_else(|refused| refused.0, |responses| states(&responses))
 }
 
-fn ask_flag(session: &mut Session<'_>) -> Result<u8, Stop> {
+fn prompt_for_flag(session: &mut Session<'_>) -> Result<u8, Stop> {
     session.print("\t\tThis attribute is defined as a boolean value.\n");
-    let Input::Given(answer) = session.console.answer(QUESTION) else {
+    let Input::Given(answer) = session.console.answer(VALUE_PROMPT) else {
         return Err(Stop::NoAnswer);
     };
-    session.log.note(&format!("{QUESTION}{}", answer.trim()));
+    session.log.note(&format!("{VALUE_PROMPT}{}", answer.trim()));
     match answer.trim() {
         "0" => Ok(0),
         "1" => Ok(1),

@@ -1,10 +1,10 @@
-//! `sign`
+//! The `sign` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::{first, states};
-use crate::kmu::signing::{MECHANISM, fitting, hash, mechanism};
-use crate::kmu::stop::{Printed, Stop, ended};
-use crate::kmu::transport::must_be_writable;
+use crate::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
+use crate::kmu::stop::{Printed, Stop, finish};
+use crate::kmu::transport::check_writable;
 use crate::kmu::{Action, Code, Command, Session};
 use files::{Readers, write};
 use protocol::key::{self, KeyHandle, SignMechanism};
@@ -14,8 +14,8 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[MESSAGE, KEY, MECHANISM, SIGNATURE],
     summary: "Generates a signature",
     description: "\
-Signs a file with one of your private keys or one shared with you. If others must approve the use of the key, this
-uses up an approved token of service 5 (USE_KEY) on each HSM.",
+Signs a file with a private key that you own or that is shared with you. If the key needs approvals, this consumes
+an approved token for service 5 (USE_KEY) on each HSM.",
     example: "sign -f messageFile -k 7 -m 1 -out signedFile",
     permission: Some(Permission::of::<key::Sign>()),
     build: |given| {
@@ -38,43 +38,43 @@ const SIGNATURE: Argument = Argument::flag("-out", "signature file", Kind::File,
 struct Sign {
     file: String,
     handle: KeyHandle,
-    /// `None` if no supported mechanism has the number.
+    /// The mechanism, or `None` if its number is not supported.
     mechanism: Option<SignMechanism>,
     out: String,
 }
 
 impl Action for Sign {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let mechanism = fitting(session, self.mechanism, self.handle)?;
+        let mechanism = checked_mechanism(session, self.mechanism, self.handle)?;
         let hash = hash(&self.file, mechanism.hash)?;
-        // Before approvals are used up for a signature that cannot be written.
-        must_be_writable(&self.out)?;
+        // Check first, so that no approvals are spent on a signature that cannot be written.
+        check_writable(&self.out)?;
         let operation = key::Sign { handle: self.handle, mechanism, hash };
         let holders = session.holders(self.handle);
         let scope = if holders.is_empty() { session.everywhere() } else { holders };
-        // A change, not a read: it uses up approvals, on every node or on none.
-        let answers = match session.change(&scope, operation) {
-            Ok(answers) => answers,
+        // Signing counts as a change because it consumes approvals, which must happen on every node or on none.
+        let responses = match session.change(&scope, operation) {
+            Ok(responses) => responses,
             Err(refused) => {
-                let against = refused.against();
-                return session.build.ended(CALL, Code::of_none(&against), &against);
+                let rejections = refused.rejections();
+                return session.build.finish(CALL, Code::of_none(&rejections), &rejections);
             }
         };
-        let states = states(&answers);
+        let states = states(&responses);
         let code = Code::of_all(&states);
-        let Ok(key::Signature(signature)) = first(answers) else {
+        let Ok(key::Signature(signature)) = first(responses) else {
             return Err(Stop::returned(
                 code,
                 session.build.returned(CALL, code) + &session.build.status(&states),
             ));
         };
         let written = write(&self.out, &signature, Readers::Everybody);
-        let about = match &written {
+        let message = match &written {
             Ok(()) => format!("signature is written to file {}", self.out),
             Err(reason) => format!("Failed to write the signature to file {}: {reason}", self.out),
         };
-        let text = session.build.signed(&about, code, &states);
-        if written.is_ok() { ended(code, text) } else { Err(Stop::Reported { reason: about, text }) }
+        let text = session.build.signed(&message, code, &states);
+        if written.is_ok() { finish(code, text) } else { Err(Stop::Reported { reason: message, text }) }
     }
 }
 

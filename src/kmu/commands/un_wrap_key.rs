@@ -1,4 +1,4 @@
-//! `unWrapKey`
+//! The `unWrapKey` command.
 
 use crate::command::{Argument, Given, Kind, Permission, Usage};
 use crate::kmu::attest::ATTEST;
@@ -6,8 +6,8 @@ use crate::kmu::create::Report;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
-use crate::kmu::transport::{nodes_with, not_read};
-use crate::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, Wanted, chosen};
+use crate::kmu::transport::{nodes_with, read_error};
+use crate::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions, parse_choice};
 use crate::kmu::{Action, Code, Command, Session};
 use files::read;
 use protocol::flags::Flags;
@@ -24,18 +24,18 @@ pub(super) static COMMAND: Command = Command {
     ],
     summary: "UnWraps a key into HSM using the specified handle",
     description: "\
-Makes a key of a file that wrapKey wrote, and copies it to all HSMs under the same handle. The key is decrypted inside
-the HSM. The file's header says what it is; with -noheader, -l, -kc and -kt are required. M value and sharers are not
-those of the wrapped key, but what -m_value and -u say. If others must approve the use of the wrapping key, this uses
-up an approved token of service 5 (USE_KEY).",
+Unwraps a file written by wrapKey inside the HSM, and copies the new key to all HSMs under the same handle. The
+file's header describes the key; with -noheader, -l, -kc and -kt are required. The M value and sharing are taken
+from -m_value and -u, not from the wrapped key. If the wrapping key needs approvals, this consumes an approved token
+for service 5 (USE_KEY).",
     example: "unWrapKey -f key.wrapped -w 6 -m 4",
     permission: Some(Permission::of::<UnwrapKey>()),
     build: |given| {
-        let mechanism = Wanted::parse(given)?;
-        let form = Form::parse(given)?;
+        let mechanism = WrapOptions::parse(given)?;
+        let format = FileFormat::parse(given)?;
         let file = given.text(&FILE)?;
         let wrapping = given.handle(&WRAPPING)?;
-        Ok(Box::new(UnWrapKey { file, wrapping, mechanism, form, template: Template::parse(given)? }))
+        Ok(Box::new(UnWrapKey { file, wrapping, mechanism, format, template: Template::parse(given)? }))
     },
 };
 
@@ -45,7 +45,7 @@ const WRAPPING: Argument = Argument::flag("-w", "wrapping-key-handle", Kind::Han
     .help("handle of an AES key or an RSA private key with OBJ_ATTR_UNWRAP");
 const IV_FILE: Argument = Argument::option("-iv_file", "file", Kind::File, "IV file")
     .help("file with the IV that wrapKey wrote, with -noheader and AES_GCM");
-const OPTIONAL_LABEL: Argument = LABEL.optional().help("label of the key, if not that of the header");
+const OPTIONAL_LABEL: Argument = LABEL.optional().help("label of the key; by default the one in the header");
 const TYPE: Argument = Argument::option("-kt", "key-type", Kind::Number, "Key type")
     .help("with -noheader: 0 = RSA, 1 = DSA, 3 = ECC, 16 = GENERIC_SECRET, 21 = DES3, 31 = AES");
 const CLASS: Argument = Argument::option("-kc", "key-class", Kind::Number, "Key class")
@@ -54,38 +54,38 @@ const CLASS: Argument = Argument::option("-kc", "key-class", Kind::Number, "Key 
 struct UnWrapKey {
     file: String,
     wrapping: KeyHandle,
-    mechanism: Wanted,
-    form: Form,
+    mechanism: WrapOptions,
+    format: FileFormat,
     template: Template,
 }
 
-/// The form of the file.
-enum Form {
+/// The format of the wrapped key file.
+enum FileFormat {
     WithHeader,
     Bare { class: KeyClass, key_type: KeyType, iv_file: Option<String> },
 }
 
-impl Form {
+impl FileFormat {
     fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        let key_type = chosen(
+        let key_type = parse_choice(
             given,
             &TYPE,
             &KeyType::ALL.map(|known| (known.number(), known)),
             "Invalid key type specified.",
         )?;
-        let class = chosen(
+        let class = parse_choice(
             given,
             &CLASS,
             &[(3, KeyClass::Private), (4, KeyClass::Secret)],
             "Invalid key class specified.",
         )?;
-        let iv_file = given.maybe(&IV_FILE, Given::text)?;
+        let iv_file = given.optional_value(&IV_FILE, Given::text)?;
         if !given.has(&NO_HEADER) {
             let is_bare = key_type.is_some() || class.is_some() || iv_file.is_some() || given.has(&IV);
-            let wrong = Usage::Wrong("-kt, -kc, -i and -iv_file are valid with -noheader only.");
-            return if is_bare { Err(wrong) } else { Ok(Self::WithHeader) };
+            let error = Usage::Wrong("-kt, -kc, -i and -iv_file are valid with -noheader only.");
+            return if is_bare { Err(error) } else { Ok(Self::WithHeader) };
         }
-        // Reported as any option that is missing.
+        // Without a header the label is required, and is reported like any other missing option.
         given.word(&OPTIONAL_LABEL)?;
         let class = class.ok_or(Usage::MissingFlag { what: "Key class", flag: "-kc" })?;
         let key_type = key_type.ok_or(Usage::MissingFlag { what: "Key type", flag: "-kt" })?;
@@ -93,11 +93,11 @@ impl Form {
     }
 }
 
-/// Larger than any wrapped key, with its header.
+/// The maximum size of a wrapped key file, in bytes.
 const MAX_FILE: u64 = 128 * 1024;
 
-/// The wrapped bytes, and the key that they become.
-struct Content {
+/// The wrapped bytes, and the description of the key to create from them.
+struct WrappedKey {
     mechanism: WrapMechanism,
     wrapped: WrappedBytes,
     class: KeyClass,
@@ -107,35 +107,37 @@ struct Content {
 
 impl Action for UnWrapKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let Self { file, wrapping, mechanism, form, mut template } = *self;
-        let bytes = content(&file, MAX_FILE)?;
+        let Self { file, wrapping, mechanism, format, mut template } = *self;
+        let bytes = read_file(&file, MAX_FILE)?;
         let nodes = nodes_with(session, &[wrapping]);
-        match form {
-            Form::WithHeader => {
+        match format {
+            FileFormat::WithHeader => {
                 let WrappedFile { header, wrapped } =
-                    WrappedFile::decode(&bytes).map_err(|reason| not_wrapped(&file, reason))?;
-                let mechanism = mechanism.of_header(&header.mechanism)?;
-                template.complete(header.label, header.id);
-                let (class, key_type, flags) = (header.class, header.key_type, Some(header.flags));
+                    WrappedFile::decode(&bytes).map_err(|reason| format_error(&file, reason))?;
+                let mechanism = mechanism.for_header(&header.mechanism)?;
+                template.fill_defaults(header.label, header.id);
+                let class = header.class;
+                let key_type = header.key_type;
+                let flags = Some(header.flags);
                 let wrapped = WrappedBytes { bytes: wrapped, iv: header.iv };
-                let content = Content { mechanism, wrapped, class, key_type, flags };
-                content.unwrap(session, &nodes, wrapping, template, Report { call: "UnWrapKey", details })
+                let key = WrappedKey { mechanism, wrapped, class, key_type, flags };
+                key.unwrap(session, &nodes, wrapping, template, Report { call: "UnWrapKey", details })
             }
-            Form::Bare { class, key_type, iv_file } => {
-                let mechanism = mechanism.alone()?;
+            FileFormat::Bare { class, key_type, iv_file } => {
+                let mechanism = mechanism.selected()?;
                 let wrapped = WrappedBytes { bytes, iv: iv(&mechanism, iv_file.as_deref())? };
-                let content = Content { mechanism, wrapped, class, key_type, flags: None };
+                let key = WrappedKey { mechanism, wrapped, class, key_type, flags: None };
                 session.print(&session.build.returned("CreateUnwrapTemplate2", Code::SUCCESS));
                 let report = Report { call: "Cfm2UnWrapWithTemplate3", details: bare_details };
-                let printed = content.unwrap(session, &nodes, wrapping, template, report);
-                // The original has no empty line between these two results.
+                let printed = key.unwrap(session, &nodes, wrapping, template, report);
+                // AWS's KMU prints no empty line between these two results.
                 printed.map(|text| text.trim_start_matches('\n').to_owned())
             }
         }
     }
 }
 
-impl Content {
+impl WrappedKey {
     fn unwrap(
         self,
         session: &mut Session<'_>,
@@ -150,35 +152,35 @@ impl Content {
     }
 }
 
-fn not_wrapped(path: &str, reason: NotAWrappedFile) -> Stop {
+fn format_error(path: &str, reason: NotAWrappedFile) -> Stop {
     match reason {
-        NotAWrappedFile::NoHeader => not_read(path, &format!("{reason}; use -noheader if it has none")),
-        NotAWrappedFile::Version(_) | NotAWrappedFile::Damaged => not_read(path, &reason),
+        NotAWrappedFile::NoHeader => read_error(path, &format!("{reason}; use -noheader if it has none")),
+        NotAWrappedFile::Version(_) | NotAWrappedFile::Damaged => read_error(path, &reason),
     }
 }
 
-/// Only AES_GCM has its IV in a file of its own.
+/// Reads the IV. Only AES_GCM keeps it in a separate file.
 fn iv(mechanism: &WrapMechanism, file: Option<&str>) -> Result<Vec<u8>, Stop> {
     match (mechanism, file) {
-        (WrapMechanism::AesGcm(_), Some(path)) => content(path, MAX_IV),
+        (WrapMechanism::AesGcm(_), Some(path)) => read_file(path, MAX_IV),
         (WrapMechanism::AesGcm(_), None) => Err(Stop::failed(line("Error: IV file (-iv_file) is missing."))),
         (_, Some(_)) => Err(Stop::failed(line("Error: -iv_file is valid with mechanism 10 (AES_GCM) only."))),
         (_, None) => Ok(Vec::new()),
     }
 }
 
-/// More than an IV of AES-GCM has, in bytes.
+/// The maximum size of an IV file, in bytes.
 const MAX_IV: u64 = 64;
 
-fn content(path: &str, limit: u64) -> Result<Vec<u8>, Stop> {
-    read(path, limit).map_err(|reason| not_read(path, &reason))
+fn read_file(path: &str, limit: u64) -> Result<Vec<u8>, Stop> {
+    read(path, limit).map_err(|reason| read_error(path, &reason))
 }
 
 fn details(handles: &[KeyHandle]) -> String {
     handles.iter().map(|handle| line(&format!("Key Unwrapped.  Key Handle: {handle}"))).collect()
 }
 
-/// With one space, as in the original's guide.
+/// Like [`details`], but with a single space, as in AWS's guide.
 fn bare_details(handles: &[KeyHandle]) -> String {
     handles.iter().map(|handle| line(&format!("Key Unwrapped. Key Handle: {handle}"))).collect()
 }

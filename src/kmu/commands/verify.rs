@@ -1,11 +1,11 @@
-//! `verify`
+//! The `verify` command.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
 use crate::kmu::session::first;
-use crate::kmu::signing::{MECHANISM, fitting, hash, mechanism};
+use crate::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
 use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::transport::not_read;
+use crate::kmu::transport::read_error;
 use crate::kmu::{Action, Code, Command, Session};
 use files::read;
 use protocol::Refusal;
@@ -15,7 +15,7 @@ pub(super) static COMMAND: Command = Command {
     name: "verify",
     arguments: &[MESSAGE, SIGNATURE, KEY, MECHANISM],
     summary: "Verifies a signature",
-    description: "Verifies a signature of a file with a public key, whoever owns it.",
+    description: "Verifies a file's signature with any user's public key.",
     example: "verify -f messageFile -s signedFile -k 6 -m 1",
     permission: Some(Permission::of::<Operation>()),
     build: |given| {
@@ -39,26 +39,26 @@ struct Verify {
     file: String,
     signature: String,
     handle: KeyHandle,
-    /// `None` if no mechanism has the number.
+    /// The mechanism, or `None` if its number is not supported.
     mechanism: Option<SignMechanism>,
 }
 
 const CALL: &str = "Verify";
 
-/// More than any signature has, in bytes.
+/// The maximum size of a signature file, in bytes.
 const MAX_SIGNATURE: u64 = 4096;
 
 impl Action for Verify {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let mechanism = fitting(session, self.mechanism, self.handle)?;
+        let mechanism = checked_mechanism(session, self.mechanism, self.handle)?;
         let hash = hash(&self.file, mechanism.hash)?;
         let signature =
-            read(&self.signature, MAX_SIGNATURE).map_err(|reason| not_read(&self.signature, &reason))?;
-        // Any node's answer will do: they all hold the same key.
+            read(&self.signature, MAX_SIGNATURE).map_err(|reason| read_error(&self.signature, &reason))?;
+        // Any node's response will do, because they all hold the same key.
         let verify = Operation { handle: self.handle, mechanism, hash, signature };
-        match first(session.perform(&session.everywhere(), verify)) {
+        match first(session.execute(&session.everywhere(), verify)) {
             Ok(()) => Ok(session.build.verified() + &session.build.returned(CALL, Code::SUCCESS)),
-            // The original has the text on a line of its own here.
+            // For this error, AWS's KMU prints the message on its own line.
             Err(code) if code == Refusal::BadSignature.into() => {
                 let number = format!("Cfm3{CALL} returned: 0x{:02x}", code.0);
                 Err(Stop::returned(code, line(&number) + &line(code.meaning())))

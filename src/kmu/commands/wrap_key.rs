@@ -1,12 +1,12 @@
-//! `wrapKey`
+//! The `wrapKey` command.
 
 use crate::command::{Argument, Given, Kind, Permission, Usage};
 use crate::kmu::frame::line;
 use crate::kmu::stop::{Printed, Stop};
 use crate::kmu::transport::{
-    attributes, must_be_another, must_be_writable, nodes_with, quiet_step, write_public,
+    attributes, check_distinct, check_writable, nodes_with, quiet_step, write_public,
 };
-use crate::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, Wanted};
+use crate::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::attribute::Attributes;
 use protocol::flags::Flags;
@@ -20,10 +20,10 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[KEY, WRAPPING, OUT, MECHANISM, AAD, HASH, NO_HEADER, IV, IV_FILE, TAG_SIZE],
     summary: "Wraps a key from from HSM using the specified handle",
     description: "\
-Writes one of your extractable secret or private keys to a file, encrypted with another key inside the HSM. A header
-before the encrypted bytes says how unWrapKey gets the key back: mechanism, class, type, label, id and uses; but not
-who shares the key nor its M value, so that a copy needs no approvals. If the key has an M value, this
-uses up an approved token of service 6 (MANAGE_KEY); if the wrapping key has one, a token of service 5 or 6.",
+Encrypts one of your extractable secret or private keys with another key inside the HSM, and writes it to a file. A
+header records what unWrapKey needs: the mechanism, class, type, label, ID and allowed uses. It omits the key's
+sharing and M value, so an unwrapped copy needs no approvals. If the key has an M value, this consumes an approved
+token for service 6 (MANAGE_KEY). If the wrapping key has one, it consumes a token for service 5 or 6.",
     example: "wrapKey -k 7 -w 6 -out key.wrapped -m 4",
     permission: Some(Permission::of::<Operation>()),
     build: |given| {
@@ -31,8 +31,8 @@ uses up an approved token of service 6 (MANAGE_KEY); if the wrapping key has one
             handle: given.handle(&KEY)?,
             wrapping: given.handle(&WRAPPING)?,
             out: given.text(&OUT)?,
-            mechanism: Wanted::parse(given)?,
-            form: Form::parse(given)?,
+            mechanism: WrapOptions::parse(given)?,
+            format: FileFormat::parse(given)?,
         }))
     },
 };
@@ -50,19 +50,19 @@ struct WrapKey {
     handle: KeyHandle,
     wrapping: KeyHandle,
     out: String,
-    mechanism: Wanted,
-    form: Form,
+    mechanism: WrapOptions,
+    format: FileFormat,
 }
 
-/// The form of the file.
-enum Form {
+/// The format of the wrapped key file.
+enum FileFormat {
     WithHeader,
     Bare { iv_file: Option<String> },
 }
 
-impl Form {
+impl FileFormat {
     fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        let iv_file = given.maybe(&IV_FILE, Given::text)?;
+        let iv_file = given.optional_value(&IV_FILE, Given::text)?;
         match given.has(&NO_HEADER) {
             true => Ok(Self::Bare { iv_file }),
             false if iv_file.is_some() || given.has(&IV) => {
@@ -73,28 +73,29 @@ impl Form {
     }
 }
 
-/// `Cfm2` stands in the original's guide.
+/// The name of the call, with the `Cfm2` prefix that AWS's guide shows.
 const CALL: &str = "Cfm2WrapKey";
 
 impl Action for WrapKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let mechanism = self.mechanism.alone()?;
-        self.must_have_room_for_iv(&mechanism)?;
-        // Before approvals are used up for a key that cannot be written.
-        must_be_writable(&self.out)?;
-        let described = attributes(session, self.handle);
+        let mechanism = self.mechanism.selected()?;
+        self.check_iv_file(&mechanism)?;
+        // Check first, so that no approvals are spent on a key that cannot be written.
+        check_writable(&self.out)?;
+        let key_attributes = attributes(session, self.handle);
         let nodes = nodes_with(session, &[self.handle, self.wrapping]);
-        let (handle, wrapping) = (self.handle, self.wrapping);
+        let handle = self.handle;
+        let wrapping = self.wrapping;
         let wrap = Operation { handle, wrapping, mechanism: mechanism.clone() };
         let (_, wrapped) = quiet_step(session, CALL, &nodes, wrap)?;
         if described.as_ref().is_none_or(|key| key.class == KeyClass::Private) {
             // The DER of a private key is shorter if one of its numbers happens to be.
             session.result.measured("\" length");
         }
-        let content = match (&self.form, described) {
-            (Form::Bare { iv_file }, _) => bare(wrapped, iv_file.as_deref())?,
-            (Form::WithHeader, Some(key)) => with_header(mechanism, key, wrapped)?,
-            (Form::WithHeader, None) => {
+        let content = match (&self.format, key_attributes) {
+            (FileFormat::Bare { iv_file }, _) => bare(wrapped, iv_file.as_deref())?,
+            (FileFormat::WithHeader, Some(key)) => with_header(mechanism, key, wrapped)?,
+            (FileFormat::WithHeader, None) => {
                 return Err(Stop::failed(line("No HSM described the key; the wrapped key is not written")));
             }
         };
@@ -105,20 +106,20 @@ impl Action for WrapKey {
 }
 
 impl WrapKey {
-    /// Without the IV nobody could unwrap the bytes.
-    fn must_have_room_for_iv(&self, mechanism: &WrapMechanism) -> Result<(), Stop> {
-        match (&self.form, mechanism) {
-            (Form::Bare { iv_file: None }, WrapMechanism::AesGcm(_)) => {
+    /// Checks that the IV of AES-GCM can be saved, because the key could not be unwrapped without it.
+    fn check_iv_file(&self, mechanism: &WrapMechanism) -> Result<(), Stop> {
+        match (&self.format, mechanism) {
+            (FileFormat::Bare { iv_file: None }, WrapMechanism::AesGcm(_)) => {
                 Err(Stop::failed(line("Error: IV file (-iv_file) is missing.")))
             }
-            (Form::Bare { iv_file: Some(path) }, WrapMechanism::AesGcm(_)) => {
-                must_be_another("-iv_file", path, &self.out)?;
-                must_be_writable(path)
+            (FileFormat::Bare { iv_file: Some(path) }, WrapMechanism::AesGcm(_)) => {
+                check_distinct("-iv_file", path, &self.out)?;
+                check_writable(path)
             }
-            (Form::Bare { iv_file: Some(_) }, _) => {
+            (FileFormat::Bare { iv_file: Some(_) }, _) => {
                 Err(Stop::failed(line("Error: -iv_file is valid with mechanism 10 (AES_GCM) only.")))
             }
-            (Form::Bare { iv_file: None } | Form::WithHeader, _) => Ok(()),
+            (FileFormat::Bare { iv_file: None } | FileFormat::WithHeader, _) => Ok(()),
         }
     }
 }

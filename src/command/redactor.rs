@@ -5,7 +5,7 @@ use super::walk::{Role, Walk};
 use super::{Argument, Command, Kind, Layout, Table};
 
 /// A state machine that consumes the words of one line.
-pub(super) struct Reader<'t, A: ?Sized + 'static> {
+pub(super) struct Redactor<'t, A: ?Sized + 'static> {
     table: &'t Table<A>,
     state: State,
 }
@@ -26,7 +26,7 @@ enum State {
     },
 }
 
-impl<'t, A: ?Sized> Reader<'t, A> {
+impl<'t, A: ?Sized> Redactor<'t, A> {
     pub(super) fn new(table: &'t Table<A>) -> Self {
         Self { table, state: State::Name }
     }
@@ -110,16 +110,16 @@ impl<'t, A: ?Sized> Reader<'t, A> {
         self.table.iter().filter(|command| command.secret().is_some()).find(begins)
     }
 
-    /// Whether the next word is a password.
+    /// Returns whether the next word is a password.
     pub(super) fn expects_secret(&self) -> bool {
         match &self.state {
             State::Name | State::Public | State::Comment(_) | State::Unknown { .. } => false,
-            State::Secret(walk) => walk.open.is_some_and(|argument| argument.kind.is_secret()),
+            State::Secret(walk) => walk.pending.is_some_and(|argument| argument.kind.is_secret()),
         }
     }
 }
 
-/// Whether the word looks like the first argument of a command with a secret.
+/// Returns whether the word looks like the first argument of a command with a secret.
 fn is_first_argument(layout: Layout, word: &str) -> bool {
     match layout {
         Layout::InOrder => Kind::UserType.fits(word),
@@ -137,7 +137,7 @@ fn ends_name(character: char) -> bool {
 /// From the password on, everything that could be part of it is hidden. If the user type is missing, the password comes
 /// one word earlier.
 fn in_order(walk: &mut Walk, word: &str) -> Option<usize> {
-    walk.pass_over_unless_fits(word);
+    walk.skip_unless_fits(word);
     let role = walk.take(word);
     match role {
         _ if walk.has_secret_ahead() => None,
@@ -152,8 +152,8 @@ fn in_order(walk: &mut Walk, word: &str) -> Option<usize> {
 fn by_flag(walk: &mut Walk, word: &str) -> Option<usize> {
     let is_flag = word.starts_with('-');
     // The previous flag's value is missing, and this flag may be followed by the password.
-    if is_flag && walk.open.is_some_and(|argument| !argument.kind.is_secret()) {
-        walk.open = None;
+    if is_flag && walk.pending.is_some_and(|argument| !argument.kind.is_secret()) {
+        walk.pending = None;
     }
     match walk.take(word) {
         Role::Value(argument) => argument.kind.is_secret().then_some(0),

@@ -4,9 +4,9 @@ use protocol::Refusal;
 
 /// The way to recover from an HSM error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum WayOut {
+pub(super) enum Remedy {
     /// No advice: the error message is enough, or nothing can be done.
-    Said,
+    NoAdvice,
     /// Fixed advice, which does not depend on the HSMs' contents.
     Line(&'static str),
     /// The command's help describes the valid input.
@@ -35,9 +35,9 @@ pub(super) enum WayOut {
 
 /// Returns the remedy for an HSM error.
 #[expect(clippy::too_many_lines, reason = "a table with a line for each refusal")]
-pub(super) fn way_out(refusal: Refusal) -> WayOut {
+pub(super) fn remedy(refusal: Refusal) -> Remedy {
     use Refusal as R;
-    use WayOut::{Account, Approvals, Help, Line, LogIn, LogInAsAnother, Owner, Said, Sessions, User};
+    use Remedy::{Account, Approvals, Help, Line, LogIn, LogInAsAnother, NoAdvice, Owner, Sessions, User};
     match refusal {
         R::LoginFailure | R::UserLockedOut | R::SignatureInvalid => Account,
         R::NoSuchUser => User,
@@ -49,14 +49,14 @@ pub(super) fn way_out(refusal: Refusal) -> WayOut {
         R::NotInitialized => Owner,
         R::MxnAuthFailed => Approvals,
 
-        R::InvalidHandle => WayOut::Key,
+        R::InvalidHandle => Remedy::Key,
         R::KeyAccessDenied => Line("Only the key's owner may do this, or let others use the key: shareKey"),
         R::UserOwnsKeys => Line("Delete the keys first, as that user in key_mgmt_util: findKey, deleteKey"),
         R::MaskedObjectForeign => {
             Line("Recreate users with createUser, and move keys with wrapKey and unWrapKey in key_mgmt_util")
         }
-        R::MaskedOwnerMissing => WayOut::UsersOfKey,
-        R::HandleTaken => WayOut::OtherKey,
+        R::MaskedOwnerMissing => Remedy::UsersOfKey,
+        R::HandleTaken => Remedy::OtherKey,
 
         R::PublicKeyInvalid => Line("cloudhsm_mgmt_util sign --public-key writes the right file"),
         R::PublicKeyTaken => Line("Each user needs a key of their own: openssl genrsa -out <file> 2048"),
@@ -99,7 +99,7 @@ pub(super) fn way_out(refusal: Refusal) -> WayOut {
         | R::CopyIsOlder
         | R::CreatedAlready
         | R::DeletedAlready
-        | R::CreatedWithSecondFactor => Said,
+        | R::CreatedWithSecondFactor => NoAdvice,
 
         // No command of the console uses keys.
         R::KeyNotDestroyable
@@ -122,20 +122,20 @@ pub(super) fn way_out(refusal: Refusal) -> WayOut {
         | R::TrustAnchorInvalid
         | R::TooManyTrustAnchors
         | R::TrustAnchorNeeded
-        | R::ClientCertificateNeeded => Said,
+        | R::ClientCertificateNeeded => NoAdvice,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{WayOut, way_out};
+    use super::{Remedy, remedy};
     use crate::{cmu, kmu};
     use protocol::Refusal;
 
     #[test]
     fn advice_names_only_existing_commands() {
         for refusal in Refusal::ALL {
-            let WayOut::Line(line) = way_out(*refusal) else { continue };
+            let Remedy::Line(line) = remedy(*refusal) else { continue };
             let (before, after) = line.split_once(" in key_mgmt_util").unwrap_or((line, ""));
             let is_command =
                 |word: &&str| word.starts_with(char::is_lowercase) && word.contains(char::is_uppercase);

@@ -5,7 +5,7 @@ use crate::common::without_kind;
 use crate::outcome::Outcome;
 
 /// Returns the summary lines for a command that stopped in this way. There are none if that was not a failure.
-pub(super) fn blame(command: &str, stop: &Stop, outcome: Outcome, tally: &Tally) -> Vec<String> {
+pub(super) fn summarize_failure(command: &str, stop: &Stop, outcome: Outcome, tally: &Tally) -> Vec<String> {
     match stop {
         Stop::Declined | Stop::Quit => Vec::new(),
         Stop::Different => vec![format!("{command} found differences")],

@@ -33,12 +33,12 @@ impl Name {
     }
 
     /// Returns a JSON row that says why the user was not copied.
-    pub(in crate::cmu) fn row(&self, why: &str) -> Value {
-        json!({ "user": self.value(), "text": why })
+    pub(in crate::cmu) fn row(&self, reason: &str) -> Value {
+        json!({ "user": self.value(), "text": reason })
     }
 
     /// Returns whether both users have the same name, regardless of type.
-    pub(super) fn is_namesake(&self, other: &Self) -> bool {
+    pub(super) fn has_same_name(&self, other: &Self) -> bool {
         self.folded == other.folded
     }
 }
@@ -65,7 +65,7 @@ impl Keys {
 }
 
 /// The users and keys of a server.
-pub(in crate::cmu) struct Holdings {
+pub(in crate::cmu) struct Inventory {
     pub(in crate::cmu) number: usize,
     pub(in crate::cmu) family: [u8; 16],
     /// All users except the AU, which is specific to each HSM.
@@ -77,7 +77,7 @@ pub(in crate::cmu) struct Holdings {
     names: HashMap<UserId, Name>,
 }
 
-impl Holdings {
+impl Inventory {
     pub(super) fn new(number: usize, UserFingerprints { family, users }: UserFingerprints) -> Self {
         let name = |user: &UserFingerprint| Name::new(user.user_type, &user.name);
         let names = users.iter().map(|user| (user.id, name(user))).collect();
@@ -97,7 +97,7 @@ impl Holdings {
     }
 
     /// Returns whether every user has the same ID on both servers.
-    pub(super) fn has_numbers_of(&self, other: &Self) -> bool {
+    pub(super) fn has_same_user_ids(&self, other: &Self) -> bool {
         self.names == other.names
     }
 
@@ -111,10 +111,10 @@ impl Holdings {
     }
 
     /// Returns the users that a key is shared with, sorted by name.
-    pub(super) fn sharers(&self, key: &KeyFingerprint) -> Vec<&Name> {
-        let mut sharers: Vec<_> = key.shared_with.iter().filter_map(|id| self.name(*id)).collect();
-        sharers.sort();
-        sharers
+    pub(super) fn shared_with(&self, key: &KeyFingerprint) -> Vec<&Name> {
+        let mut shared_with: Vec<_> = key.shared_with.iter().filter_map(|id| self.name(*id)).collect();
+        shared_with.sort();
+        shared_with
     }
 
     /// Drops the keys of all other users.

@@ -1,10 +1,10 @@
-//! The line on standard error about a command that failed: which one, where and why.
+//! Summarizes a failed command in one line for standard error.
 
 use super::{Session, Stop};
 use crate::common::without_kind;
 
-/// The line for a command that stopped like this.
-pub(super) fn blame(command: &str, session: &Session<'_>, stop: &Stop) -> String {
+/// Returns the summary, which names the command, the nodes that rejected it, and the reason.
+pub(super) fn summarize_failure(command: &str, session: &Session<'_>, stop: &Stop) -> String {
     if let Some((refusal, nodes)) = &session.refused {
         let nodes: Vec<String> = nodes.iter().map(|node| format!("node {node}")).collect();
         return format!("{command} failed on {}: {}", nodes.join(", "), without_kind(refusal.text()));

@@ -9,7 +9,7 @@ use protocol::key::KeyHandle;
 use protocol::user::UserType;
 
 /// A failed command, and the objects that its arguments name.
-pub(super) struct Asked<'l> {
+pub(super) struct FailedCommand<'l> {
     pub(super) command: &'l Command,
     /// The user's type and name, if the command takes both.
     pub(super) user: Option<(UserType, &'l str)>,
@@ -20,7 +20,7 @@ pub(super) struct Asked<'l> {
     pub(super) destination: Option<usize>,
 }
 
-impl<'l> Asked<'l> {
+impl<'l> FailedCommand<'l> {
     /// Parses arguments that the command has already accepted.
     pub(super) fn read(command: &'l Command, arguments: &'l str) -> Self {
         let given = Given::read(COMMANDS.layout, command.arguments, arguments).ok();

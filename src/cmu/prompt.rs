@@ -24,7 +24,7 @@ struct PromptAnswer<T> {
 
 /// The reason why a prompt got no answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Unanswered {
+pub(super) enum PromptError {
     /// The next line of the script is a command.
     NotExpected,
     /// Ctrl-C, or a line that is not valid text.
@@ -35,7 +35,7 @@ pub(super) enum Unanswered {
 
 /// The source of an answer, for `--output json`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum By {
+pub(super) enum AnswerSource {
     /// A person or a line of a script.
     Input,
     /// A command-line option.
@@ -82,35 +82,35 @@ const ROLL_BACK: PromptAnswer<Choice> = PromptAnswer { letter: "B", word: "rollb
 
 impl<T: Copy + PartialEq> Prompt<T> {
     /// Repeats the prompt until it gets a valid answer.
-    pub(super) fn ask(&self, console: &mut dyn Console, tally: &mut Tally) -> Result<T, Unanswered> {
+    pub(super) fn ask(&self, console: &mut dyn Console, tally: &mut Tally) -> Result<T, PromptError> {
         loop {
             match console.choose(self.text, &|line| self.parse(line).is_some()) {
                 None => {
                     // Print the safe answer as if the script had given it, so that the output can be replayed.
                     console.print(&format!("{}\n", self.safe.letter));
-                    tally.asked(self.text, self.safe.letter, By::Nobody);
-                    return Err(Unanswered::NotExpected);
+                    tally.record_prompt(self.text, self.safe.letter, AnswerSource::Nobody);
+                    return Err(PromptError::NotExpected);
                 }
                 Some(Input::Given(line)) => match self.parse(&line) {
                     Some(answer) => {
-                        tally.asked(self.text, answer.letter, By::Input);
+                        tally.record_prompt(self.text, answer.letter, AnswerSource::Input);
                         return Ok(answer.value);
                     }
                     None => console.print(self.invalid_message),
                 },
                 Some(Input::Interrupted) => {
-                    return Err(self.record_unanswered(tally, Unanswered::Interrupted));
+                    return Err(self.record_unanswered(tally, PromptError::Interrupted));
                 }
-                Some(Input::Ended) => return Err(self.record_unanswered(tally, Unanswered::Ended)),
+                Some(Input::Ended) => return Err(self.record_unanswered(tally, PromptError::Ended)),
             }
         }
     }
 
     /// Prints the prompt with an answer that an option has given, as if the operator had typed it.
-    pub(super) fn settle(&self, value: T, console: &mut dyn Console, tally: &mut Tally) -> T {
+    pub(super) fn answer_with(&self, value: T, console: &mut dyn Console, tally: &mut Tally) -> T {
         let answer = self.answers.iter().find(|answer| answer.value == value).unwrap_or(&self.safe);
         console.print(&format!("{}{}\n", self.text, answer.letter));
-        tally.asked(self.text, answer.letter, By::Option);
+        tally.record_prompt(self.text, answer.letter, AnswerSource::Option);
         answer.value
     }
 
@@ -119,8 +119,8 @@ impl<T: Copy + PartialEq> Prompt<T> {
         self.safe.letter
     }
 
-    fn record_unanswered(&self, tally: &mut Tally, error: Unanswered) -> Unanswered {
-        tally.asked(self.text, self.safe.letter, By::Nobody);
+    fn record_unanswered(&self, tally: &mut Tally, error: PromptError) -> PromptError {
+        tally.record_prompt(self.text, self.safe.letter, AnswerSource::Nobody);
         error
     }
 
