@@ -64,6 +64,187 @@ pub mod service {
     }
 }
 
+pub(crate) mod cmu {
+    /// The earlier name of [`Retention`](crate::cmu::Retention).
+    #[deprecated = "use `Retention`"]
+    pub type Keeps = crate::cmu::Retention;
+
+    /// The earlier name of [`successor_line`](crate::cmu::successor_line).
+    #[deprecated = "use `successor_line`"]
+    #[must_use]
+    pub fn today(name: &str) -> String {
+        crate::cmu::successor_line(name)
+    }
+
+    /// The earlier name of [`permission_lines`](crate::cmu::permission_lines).
+    #[deprecated = "use `permission_lines`"]
+    #[must_use]
+    pub fn demands(permission: Option<crate::command::Permission>) -> String {
+        crate::cmu::permission_lines(permission)
+    }
+}
+
+pub(crate) mod command {
+    /// The earlier name of [`ParsedArgs`](crate::command::ParsedArgs).
+    #[deprecated = "use `ParsedArgs`"]
+    pub type Given<'a> = crate::command::ParsedArgs<'a>;
+
+    /// The earlier name of [`UsageError`](crate::command::UsageError).
+    #[deprecated = "use `UsageError`"]
+    pub type Usage = crate::command::UsageError;
+
+    /// The earlier name of [`LookupError`](crate::command::LookupError).
+    #[deprecated = "use `LookupError`"]
+    pub type Unknown = crate::command::LookupError;
+
+    /// The earlier name of [`CompletionData`](crate::command::CompletionData).
+    #[deprecated = "use `CompletionData`"]
+    pub type Known = crate::command::CompletionData;
+}
+
+pub(crate) mod configure {
+    /// The earlier name of [`ClusterSelector`](crate::configure::ClusterSelector).
+    #[deprecated = "use `ClusterSelector`"]
+    pub type WhichCluster = crate::configure::ClusterSelector;
+
+    /// The earlier name of [`describe_config_error`](crate::configure::describe_config_error).
+    #[deprecated = "use `describe_config_error`"]
+    #[must_use]
+    pub fn no_config(error: &files::config::ConfigError) -> String {
+        crate::configure::describe_config_error(error)
+    }
+}
+
+pub(crate) mod console {
+    /// The earlier name of [`write_stdout`](crate::console::write_stdout).
+    #[deprecated = "use `write_stdout`"]
+    pub fn put(bytes: &[u8]) -> std::io::Result<()> {
+        crate::console::write_stdout(bytes)
+    }
+
+    /// The earlier name of [`open_split`](crate::console::open_split).
+    #[deprecated = "use `open_split`"]
+    pub fn open_aside(
+        redact: crate::console::Redact,
+        interrupt: &client::interrupt::Interrupt,
+        prompts: impl std::io::Write + 'static,
+    ) -> std::io::Result<Box<dyn crate::console::Console>> {
+        crate::console::open_split(redact, interrupt, prompts)
+    }
+
+    /// The earlier name of [`log_filter`](crate::console::log_filter).
+    #[deprecated = "use `log_filter`"]
+    #[must_use]
+    pub fn logged(default: tracing_subscriber::filter::LevelFilter) -> tracing_subscriber::filter::Targets {
+        crate::console::log_filter(default)
+    }
+
+    /// The earlier name of [`exit_by_signal`](crate::console::exit_by_signal).
+    #[deprecated = "use `exit_by_signal`"]
+    pub fn end_by(signal: i32) {
+        crate::console::exit_by_signal(signal);
+    }
+}
+
+pub(crate) mod kmu {
+    /// The earlier name of [`CommandOutput`](crate::kmu::CommandOutput).
+    #[deprecated = "use `CommandOutput`"]
+    pub type Printed = crate::kmu::CommandOutput;
+
+    /// The earlier name of [`NodeState`](crate::kmu::NodeState).
+    #[deprecated = "use `NodeState`"]
+    pub type State = crate::kmu::NodeState;
+
+    /// The earlier name of [`SingleCommand`](crate::kmu::SingleCommand).
+    #[deprecated = "use `SingleCommand`"]
+    pub type Single = crate::kmu::SingleCommand;
+}
+
+pub(crate) mod approval {
+    /// The earlier name of [`ApprovalError`](crate::signing::approval::ApprovalError).
+    #[deprecated = "use `ApprovalError`"]
+    pub type NoApprovals = crate::signing::approval::ApprovalError;
+}
+
+pub(crate) mod authdata {
+    /// The earlier name of [`AuthDataError`](crate::signing::authdata::AuthDataError).
+    #[deprecated = "use `AuthDataError`"]
+    pub type BadAuthData = crate::signing::authdata::AuthDataError;
+}
+
+pub(crate) mod private_key {
+    /// The earlier name of [`PrivateKeyError`](crate::signing::private_key::PrivateKeyError).
+    #[deprecated = "use `PrivateKeyError`"]
+    pub type NoKey = crate::signing::private_key::PrivateKeyError;
+
+    /// The earlier name of [`PrivateKeyPem`](crate::signing::private_key::PrivateKeyPem).
+    #[deprecated = "use `PrivateKeyPem`"]
+    pub type Locked = crate::signing::private_key::PrivateKeyPem;
+}
+
+pub(crate) mod public_key {
+    /// The earlier name of [`PublicKeyError`](crate::signing::public_key::PublicKeyError).
+    #[deprecated = "use `PublicKeyError`"]
+    pub type NotAPublicKey = crate::signing::public_key::PublicKeyError;
+}
+
+pub(crate) mod sign {
+    /// The earlier name of [`SignError`](crate::signing::sign::SignError).
+    #[deprecated = "use `SignError`"]
+    pub type NotSigned = crate::signing::sign::SignError;
+
+    /// The earlier name of [`SigningInput`](crate::signing::sign::SigningInput).
+    #[deprecated = "use `SigningInput`"]
+    pub type ToSign = crate::signing::sign::SigningInput;
+}
+
+pub(crate) mod signature_file {
+    /// The earlier name of [`SignatureFileError`](crate::signing::signature_file::SignatureFileError).
+    #[deprecated = "use `SignatureFileError`"]
+    pub type NoSignature = crate::signing::signature_file::SignatureFileError;
+}
+
+pub(crate) mod token_file {
+    /// The earlier name of [`ReadTokensError`](crate::signing::token_file::ReadTokensError).
+    #[deprecated = "use `ReadTokensError`"]
+    pub type NoTokens = crate::signing::token_file::ReadTokensError;
+
+    /// The earlier name of [`WriteTokensError`](crate::signing::token_file::WriteTokensError).
+    #[deprecated = "use `WriteTokensError`"]
+    pub type NoTokenFile = crate::signing::token_file::WriteTokensError;
+}
+
+pub(crate) mod translate {
+    /// The earlier name of [`Rewrite`](crate::translate::Rewrite).
+    #[deprecated = "use `Rewrite`"]
+    pub type New = crate::translate::Rewrite;
+}
+
+impl crate::command::CompletionData {
+    /// The earlier name of [`fetch_users_with`](Self::fetch_users_with).
+    #[deprecated = "use `fetch_users_with`"]
+    pub fn ask_for_users(&self, fetch: impl Fn() -> Vec<Option<Vec<protocol::user::UserRow>>> + 'static) {
+        self.fetch_users_with(fetch)
+    }
+}
+
+impl crate::configure::Replacement {
+    /// The earlier name of [`commit`](Self::commit).
+    #[deprecated = "use `commit`"]
+    pub fn make(self) -> Result<Option<String>, crate::configure::ReplaceError> {
+        self.commit()
+    }
+}
+
+impl crate::kmu::Session<'_> {
+    /// The earlier name of [`node_numbers`](Self::node_numbers).
+    #[deprecated = "use `node_numbers`"]
+    #[must_use]
+    pub fn everywhere(&self) -> Vec<usize> {
+        self.node_numbers()
+    }
+}
+
 impl Testbed {
     /// Starts a development cluster.
     ///

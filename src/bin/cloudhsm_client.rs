@@ -74,7 +74,7 @@ fn main() -> ExitCode {
 }
 
 fn print_artifact(artifact: Artifact) -> io::Result<()> {
-    console::put(&generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?)
+    console::write_stdout(&generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?)
 }
 
 fn run(arguments: &Arguments) -> Result<(), ExitError> {

@@ -144,7 +144,7 @@ fn apply(update: &Update, files: &Files) -> Result<(), String> {
     console::warn(PROGRAM, &plan.warnings);
     for replacement in plan.replacements {
         print(replacement.announcement().as_bytes())?;
-        if let Some(warning) = replacement.make().map_err(text)? {
+        if let Some(warning) = replacement.commit().map_err(text)? {
             console::report(&format!("{PROGRAM}: {warning}"));
         }
     }
@@ -156,7 +156,7 @@ fn parse_template(word: &str) -> Result<ConfigTemplate, String> {
 }
 
 fn print(bytes: &[u8]) -> Result<(), String> {
-    console::put(bytes).map_err(text)
+    console::write_stdout(bytes).map_err(text)
 }
 
 fn text(error: impl Display) -> String {

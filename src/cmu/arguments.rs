@@ -1,6 +1,6 @@
 //! Arguments that several commands take.
 
-use crate::command::{Argument, Given, Kind, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use protocol::quorum::Service;
 
 pub(super) const USER_TYPE: Argument = Argument::word("user-type", Kind::UserType);
@@ -12,10 +12,10 @@ pub(super) const SERVICE: Argument = Argument::word("service", Kind::Service);
 pub(super) const OUTPUT_FILE: Argument = Argument::word("output-file", Kind::File).optional();
 
 /// Parses the [`SERVICE`] argument.
-pub(super) fn service(given: &Given<'_>) -> Result<Service, Usage> {
-    let word = given.word(&SERVICE)?;
+pub(super) fn service(args: &ParsedArgs<'_>) -> Result<Service, UsageError> {
+    let word = args.word(&SERVICE)?;
     let service = word.parse().ok().and_then(Service::numbered);
     service.ok_or_else(|| {
-        given.invalid(&SERVICE, word, "a service, 0 to 6, such as 3 (USER_MGMT) or 4 (MISC_CO)")
+        args.invalid(&SERVICE, word, "a service, 0 to 6, such as 3 (USER_MGMT) or 4 (MISC_CO)")
     })
 }

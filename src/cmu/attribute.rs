@@ -1,6 +1,6 @@
 //! The `<attribute-id>` argument, which is an attribute's number or name.
 
-use crate::command::{Argument, Given, Kind, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use protocol::attribute::{ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, Attribute};
 
 /// An attribute that can be read.
@@ -17,42 +17,42 @@ pub(super) enum AttributeSelection {
 }
 
 /// Parses the [`ATTRIBUTE`] argument.
-pub(super) fn wanted(given: &Given<'_>) -> Result<AttributeSelection, Usage> {
+pub(super) fn wanted(args: &ParsedArgs<'_>) -> Result<AttributeSelection, UsageError> {
     let is_all =
-        given.word(&ATTRIBUTE)? == ALL_ATTRIBUTES_NAME || given.number(&ATTRIBUTE) == Ok(ALL_ATTRIBUTES);
+        args.word(&ATTRIBUTE)? == ALL_ATTRIBUTES_NAME || args.number(&ATTRIBUTE) == Ok(ALL_ATTRIBUTES);
     if is_all {
         Ok(AttributeSelection::All)
     } else {
-        parse_single(given, &ATTRIBUTE).map(AttributeSelection::One)
+        parse_single(args, &ATTRIBUTE).map(AttributeSelection::One)
     }
 }
 
 /// Parses the [`SETTABLE`] argument. The HSM decides whether the attribute can really be set.
-pub(super) fn settable(given: &Given<'_>) -> Result<Attribute, Usage> {
-    parse_single(given, &SETTABLE)
+pub(super) fn settable(args: &ParsedArgs<'_>) -> Result<Attribute, UsageError> {
+    parse_single(args, &SETTABLE)
 }
 
-fn parse_single(given: &Given<'_>, argument: &Argument) -> Result<Attribute, Usage> {
-    let word = given.word(argument)?;
-    let numbered = || Attribute::numbered(given.number(argument).ok()?);
+fn parse_single(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Attribute, UsageError> {
+    let word = args.word(argument)?;
+    let numbered = || Attribute::numbered(args.number(argument).ok()?);
     let expected = "the number or name of one attribute (see listAttributes)";
-    Attribute::named(word).or_else(numbered).ok_or_else(|| given.invalid(argument, word, expected))
+    Attribute::named(word).or_else(numbered).ok_or_else(|| args.invalid(argument, word, expected))
 }
 
 #[cfg(test)]
 mod tests {
     use super::{
-        ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, ATTRIBUTE, Attribute, AttributeSelection, Given, SETTABLE,
+        ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, ATTRIBUTE, Attribute, AttributeSelection, ParsedArgs, SETTABLE,
     };
     use super::{settable, wanted};
-    use crate::command::{Layout, Usage};
+    use crate::command::{Layout, UsageError};
 
-    fn set(word: &str) -> Result<Attribute, Usage> {
-        settable(&Given::read(Layout::InOrder, &[SETTABLE], word)?)
+    fn set(word: &str) -> Result<Attribute, UsageError> {
+        settable(&ParsedArgs::read(Layout::InOrder, &[SETTABLE], word)?)
     }
 
-    fn get(word: &str) -> Result<AttributeSelection, Usage> {
-        wanted(&Given::read(Layout::InOrder, &[ATTRIBUTE], word)?)
+    fn get(word: &str) -> Result<AttributeSelection, UsageError> {
+        wanted(&ParsedArgs::read(Layout::InOrder, &[ATTRIBUTE], word)?)
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use super::arguments::{USER_NAME, USER_TYPE};
 use super::password::{PASSWORD, Password};
 use super::second_factor::{AUTH_FILE, AuthFile};
-use crate::command::{Argument, Given, Kind, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 
 pub(super) const ARGUMENTS: &[Argument] = &[USER_TYPE, USER_NAME, PASSWORD, AUTH_FILE];
 
@@ -22,12 +22,12 @@ pub(super) struct Credentials {
 
 impl Credentials {
     /// Parses all arguments of a command.
-    pub(super) fn parse(given: &Given<'_>) -> Result<Self, Usage> {
+    pub(super) fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
         Ok(Self {
-            type_word: given.text(&USER_TYPE)?,
-            name: given.text(&USER_NAME)?,
-            password: Password::parse(given)?,
-            second_factor: given.optional_value(&AUTH_FILE, AuthFile::parse)?,
+            type_word: args.text(&USER_TYPE)?,
+            name: args.text(&USER_NAME)?,
+            password: Password::parse(args)?,
+            second_factor: args.optional_value(&AUTH_FILE, AuthFile::parse)?,
         })
     }
 }

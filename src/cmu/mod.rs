@@ -43,8 +43,10 @@ pub use crate::outcome::Outcome;
 pub use command::{Action, Command};
 pub use commands::COMMANDS;
 pub use commands::enable_e2e::{limited_lines, trusted_lines};
-pub use commands::help::{demands, help, page, today};
+pub use commands::help::{help, page, permission_lines, successor_line};
 pub use prompt::is_answer;
 pub use session::{Caution, OnRefusal, Session};
 pub use stop::{CommandError, Stop};
-pub use tally::{Keeps, Row, Tally, Unreachable};
+pub use tally::{Retention, Row, Tally, Unreachable};
+
+pub use crate::deprecated::cmu::*;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::env;
 
 use super::{Session, Stop};
-use crate::command::{Argument, Given, Kind, PROMPT, Usage};
+use crate::command::{Argument, Kind, PROMPT, ParsedArgs, UsageError};
 use crate::console::{Input, ask_password};
 use files::{Unreadable, is_standard_input, read_line};
 use protocol::Secret;
@@ -50,22 +50,22 @@ pub(super) enum PasswordError {
 
 impl Password {
     /// Parses [`PASSWORD`] or one of its alternatives.
-    pub(super) fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        Ok(if given.has(&PROMPT) {
+    pub(super) fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
+        Ok(if args.has(&PROMPT) {
             Self::Prompted
-        } else if given.has(&ENV) {
-            Self::Env(given.text(&ENV)?)
-        } else if given.has(&FILE) {
-            Self::File(given.text(&FILE)?)
-        } else if given.has(&FD) {
-            Self::Fd(given.number(&FD)?)
+        } else if args.has(&ENV) {
+            Self::Env(args.text(&ENV)?)
+        } else if args.has(&FILE) {
+            Self::File(args.text(&FILE)?)
+        } else if args.has(&FD) {
+            Self::Fd(args.number(&FD)?)
         } else {
-            Self::Typed(Secret::new(given.text(&PASSWORD)?))
+            Self::Typed(Secret::new(args.text(&PASSWORD)?))
         })
     }
 
     /// Obtains an existing user's password, prompting once if necessary.
-    pub(super) fn given(self, session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
+    pub(super) fn read_existing(self, session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
         match self {
             Self::Prompted => prompt_for(session, prompt),
             other => {

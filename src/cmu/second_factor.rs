@@ -5,9 +5,9 @@ use std::fmt::Display;
 use super::change::Change;
 use super::failure::print_failure;
 use super::{COMMANDS, Session, Stop};
-use crate::command::{Argument, Given, Kind, Usage, split};
+use crate::command::{Argument, Kind, ParsedArgs, UsageError, split};
 use crate::console::Input;
-use crate::signing::authdata::{AuthData, BadAuthData, must_be_free};
+use crate::signing::authdata::{AuthData, AuthDataError, must_be_free};
 use client::cluster::PreparedRequest;
 use protocol::Operation;
 use protocol::second_factor::{Digest, GetDigest, NewSecondFactor};
@@ -39,8 +39,8 @@ const FILE_PROMPT: &str = "Enter filename:";
 
 impl AuthFile {
     /// Parses the [`AUTH_FILE`] option.
-    pub(super) fn parse(given: &Given<'_>, argument: &Argument) -> Result<Self, Usage> {
-        given.text(argument).map(|path| Self { path })
+    pub(super) fn parse(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Self, UsageError> {
+        args.text(argument).map(|path| Self { path })
     }
 
     /// Returns the option as it was typed.
@@ -74,7 +74,7 @@ impl AuthFile {
         command: &str,
         scope: &[usize],
         digest: GetDigest,
-        read: impl FnOnce(&AuthData) -> Result<R, BadAuthData>,
+        read: impl FnOnce(&AuthData) -> Result<R, AuthDataError>,
     ) -> Result<R, Stop> {
         let Self { path } = self;
         self.must_be_free()?;

@@ -13,7 +13,7 @@ use super::failure_summary::summarize_failure;
 use super::key_source::KeySource;
 use super::password::{FdOffsets, PASSWORD};
 use super::{COMMANDS, Command, Outcome, Stop, Tally};
-use crate::command::{Known, PROMPTED, Usage};
+use crate::command::{CompletionData, PROMPTED, UsageError};
 use crate::common::IssuedToken;
 use crate::console::{Console, Input};
 use crate::outcome::ErrorKind;
@@ -55,7 +55,7 @@ pub struct Session<'a> {
     /// The result of the current command on each server.
     pub tally: Tally,
     /// The servers, users and keys that Tab can complete.
-    pub known: Known,
+    pub known: CompletionData,
     /// The source of the answer to the confirmation prompt.
     pub caution: Caution,
     /// The source of the answer to the prompt after a rejection.
@@ -99,7 +99,7 @@ impl<'a> Session<'a> {
             core: SessionCore::new(console, cluster, interrupt, runtime, name),
             pinned: None,
             tally: Tally::default(),
-            known: Known::default(),
+            known: CompletionData::default(),
             caution: Caution::FailedCommand,
             on_refusal: OnRefusal::Ask,
             fd_offsets: FdOffsets::default(),
@@ -190,7 +190,7 @@ impl<'a> Session<'a> {
     }
 
     /// Connects `known` to this session, so that Tab can complete its servers and keys.
-    pub fn complete_for(&mut self, known: Known) {
+    pub fn complete_for(&mut self, known: CompletionData) {
         known.servers(self.cluster.servers().len());
         let source = self.key_source.clone();
         known.list_keys_with(move || source.labels());
@@ -252,7 +252,7 @@ impl<'a> Session<'a> {
     /// Appends `-hpswd` to the arguments if only the password is missing and a person is typing.
     fn with_password_prompt<'l>(&self, command: &Command, arguments: &'l str) -> Cow<'l, str> {
         match COMMANDS.read(command, arguments) {
-            Err(Usage::Missing(what)) if what == PASSWORD.what && self.console.has_person() => {
+            Err(UsageError::Missing(what)) if what == PASSWORD.what && self.console.has_person() => {
                 format!("{arguments} {PROMPTED}").into()
             }
             Ok(_) | Err(_) => arguments.into(),

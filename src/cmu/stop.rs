@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::fmt::Display;
 
 use super::password::PasswordError;
-use crate::command::Unknown;
+use crate::command::LookupError;
 use crate::common::Unwritable;
 use crate::outcome::Outcome;
 use client::cluster::PrepareError;
@@ -53,7 +53,7 @@ enum Reason {
     NotConfirmed(&'static str),
     /// The argument of `help` is not a command.
     #[error(transparent)]
-    Unknown(#[from] Unknown),
+    Unknown(#[from] LookupError),
 }
 
 impl Stop {
@@ -139,8 +139,8 @@ impl From<PasswordError> for Stop {
     }
 }
 
-impl From<Unknown> for Stop {
-    fn from(reason: Unknown) -> Self {
+impl From<LookupError> for Stop {
+    fn from(reason: LookupError) -> Self {
         Reason::from(reason).into()
     }
 }

@@ -19,7 +19,7 @@ pub struct Tally {
     prompts: Vec<Value>,
     /// The reasons why responses were unusable, such as a key that lacks the requested attribute.
     unusable: BTreeMap<usize, String>,
-    keeps: Keeps,
+    retention: Retention,
     unreachable: Unreachable,
 }
 
@@ -36,7 +36,7 @@ pub enum Unreachable {
 
 /// Whether the servers' replies are kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Keeps {
+pub enum Retention {
     /// Only outcomes are kept: the replies have been printed.
     #[default]
     Outcomes,
@@ -63,7 +63,7 @@ pub enum Row {
 impl Tally {
     /// Keeps replies from now on.
     pub fn keep_replies(&mut self) {
-        self.keeps = Keeps::Replies;
+        self.retention = Retention::Replies;
     }
 
     /// Makes commands continue without servers that cannot be reached.
@@ -78,7 +78,7 @@ impl Tally {
 
     /// Returns whether replies are kept.
     pub(super) fn keeps_replies(&self) -> bool {
-        self.keeps == Keeps::Replies
+        self.retention == Retention::Replies
     }
 
     /// Forgets the previous command.

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::{Session, Stop};
-use crate::command::{Argument, Given, Usage};
+use crate::command::{Argument, ParsedArgs, UsageError};
 use client::cluster::PreparedRequest;
 use protocol::user::{ListUsers, UserId, UserRow, UserType, is_name};
 use protocol::{Operation, Refusal};
@@ -28,16 +28,16 @@ pub(super) struct UserLists(pub(super) Vec<(usize, Vec<UserRow>)>);
 
 impl UserRef {
     /// Parses an argument that names one user.
-    pub(super) fn parse(given: &Given<'_>, argument: &Argument) -> Result<Self, Usage> {
-        Self::parse_word(given, argument, given.word(argument)?)
+    pub(super) fn parse(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Self, UsageError> {
+        Self::parse_word(args, argument, args.word(argument)?)
     }
 
     /// Parses an argument that is a comma-separated list of users.
-    pub(super) fn parse_list(given: &Given<'_>, argument: &Argument) -> Result<Vec<Self>, Usage> {
-        given.word(argument)?.split(',').map(|word| Self::parse_word(given, argument, word)).collect()
+    pub(super) fn parse_list(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Vec<Self>, UsageError> {
+        args.word(argument)?.split(',').map(|word| Self::parse_word(args, argument, word)).collect()
     }
 
-    fn parse_word(given: &Given<'_>, argument: &Argument, word: &str) -> Result<Self, Usage> {
+    fn parse_word(args: &ParsedArgs<'_>, argument: &Argument, word: &str) -> Result<Self, UsageError> {
         let typed = word.strip_suffix(')').and_then(|word| word.split_once('('));
         match typed.map(|(name, user_type)| (name, UserType::parse(&user_type.to_ascii_uppercase()))) {
             Some((name, user_type)) if is_name(name) && user_type != UserType::Unknown => {
@@ -46,7 +46,7 @@ impl UserRef {
             _ if is_name(word) && !word.bytes().all(|byte| byte.is_ascii_digit()) => {
                 Ok(Self::Name(word.to_owned(), None))
             }
-            _ => given.number_in(argument, word).map(|id| Self::Id(UserId(id))),
+            _ => args.number_in(argument, word).map(|id| Self::Id(UserId(id))),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::walk::{Next, Role, Walk};
-use super::{Argument, Kind, Known, Layout, Table};
+use super::{Argument, CompletionData, Kind, Layout, Table};
 use crate::console::{Candidate, Completion};
 use protocol::attribute::{ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, Attribute, SetBy};
 use protocol::quorum::Service;
@@ -12,7 +12,7 @@ use protocol::user::{UserRow, UserType};
 impl<A: ?Sized> Table<A> {
     /// Completes the word at the end of the line.
     #[must_use]
-    pub fn complete(&self, line: &str, known: &Known) -> Completion {
+    pub fn complete(&self, line: &str, known: &CompletionData) -> Completion {
         let (before, word) = line.rsplit_once(|at: char| at.is_ascii_whitespace()).unwrap_or(("", line));
         let mut typed = before.split_ascii_whitespace();
         let Some(first) = typed.next() else { return self.command_names() };
@@ -34,7 +34,7 @@ struct Cursor<'a, A: ?Sized + 'static> {
     earlier: Vec<(Role, &'a str)>,
     /// The part of the word that has been typed.
     word: &'a str,
-    known: &'a Known,
+    known: &'a CompletionData,
 }
 
 impl<A: ?Sized> Cursor<'_, A> {
@@ -146,7 +146,7 @@ fn names(users: &[UserRow]) -> BTreeSet<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Argument, Completion, Kind, Known, Table};
+    use super::{Argument, Completion, CompletionData, Kind, Table};
     use crate::cmu::COMMANDS;
     use crate::command::Command;
     use crate::kmu;
@@ -155,7 +155,7 @@ mod tests {
 
     #[test]
     fn each_position_offers_its_own_words() {
-        let known = Known::default();
+        let known = CompletionData::default();
         known.servers(2);
         known.users(0, vec![row(1, UserType::Co, "admin"), row(3, UserType::Cu, "alice")]);
         known.users(1, vec![row(1, UserType::Co, "admin"), row(4, UserType::Cu, "alice")]);
@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn deleted_users_and_unprintable_names_are_not_offered() {
-        let known = Known::default();
+        let known = CompletionData::default();
         let offered = || COMMANDS.complete("loginHSM CU ", &known).words().unwrap().join(" ");
         known.users(0, vec![row(3, UserType::Cu, "alice"), row(4, UserType::Cu, "\x1b[2Jbob")]);
         assert_eq!(offered(), "alice");
@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn attributes_are_offered_by_number_and_name_if_the_command_takes_them() {
-        let offered = |line: &str| COMMANDS.complete(line, &Known::default()).words().unwrap();
+        let offered = |line: &str| COMMANDS.complete(line, &CompletionData::default()).words().unwrap();
         for (line, numbers) in [
             ("setAttribute 6 ", "1 3 134 260 261 262 263 264 266 268 370 528"),
             (
@@ -268,7 +268,12 @@ mod tests {
         words.map(|word| format!("{word} ")).collect()
     }
 
-    fn check<A: ?Sized>(table: &Table<A>, command: &Command<A>, arguments: &[Argument], known: &Known) {
+    fn check<A: ?Sized>(
+        table: &Table<A>,
+        command: &Command<A>,
+        arguments: &[Argument],
+        known: &CompletionData,
+    ) {
         let line = before(command.name, arguments);
         let argument = arguments.last().unwrap();
         let offered = table.complete(&line, known).words();
@@ -285,7 +290,7 @@ mod tests {
     }
 
     fn check_all<A: ?Sized>(table: &Table<A>) {
-        let known = Known::default();
+        let known = CompletionData::default();
         known.servers(1);
         known.list_keys_with(|| [(KeyHandle(3), String::new())].into());
         known.users(0, ["CU", "CO"].map(|name| row(3, UserType::parse(name), "alice")).to_vec());
@@ -298,7 +303,7 @@ mod tests {
 
     #[test]
     fn unused_flags_and_file_names_are_offered() {
-        let offered = |line: &str| kmu::COMMANDS.complete(line, &Known::default()).words();
+        let offered = |line: &str| kmu::COMMANDS.complete(line, &CompletionData::default()).words();
         assert!(offered("gen").unwrap().contains(&"genSymKey".to_owned()));
         assert_eq!(offered("deleteKey ").unwrap(), ["-k"]);
         assert_eq!(offered("loginHSM -u CU ").unwrap(), ["-p", "-hpswd", "-s"]);

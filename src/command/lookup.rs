@@ -4,7 +4,7 @@ use super::{Command, HELP, Names, Table};
 
 /// An error in looking up a command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unknown {
+pub enum LookupError {
     /// The word is a prefix of several names.
     #[error("Ambiguous command {word}: {}", .names.join(", "))]
     Ambiguous {
@@ -23,7 +23,7 @@ pub enum Unknown {
     },
 }
 
-impl Unknown {
+impl LookupError {
     /// Describes the error without the word, which may be a misplaced password. This is for standard error, which is
     /// often logged.
     #[must_use]
@@ -48,7 +48,7 @@ impl<A: ?Sized> Table<A> {
     /// # Errors
     ///
     /// Fails if no command matches, or more than one does.
-    pub fn find(&self, word: &str) -> Result<&'static Command<A>, Unknown> {
+    pub fn find(&self, word: &str) -> Result<&'static Command<A>, LookupError> {
         // Try full names first, because scripts use them and each line is looked up several times.
         if let Some(command) = self.named(word) {
             return Ok(command);
@@ -65,10 +65,10 @@ impl<A: ?Sized> Table<A> {
         };
         match matching.as_slice() {
             [only] => Ok(only),
-            [] => Err(Unknown::Nothing { word: word.to_owned(), nearest: self.nearest(word) }),
+            [] => Err(LookupError::Nothing { word: word.to_owned(), nearest: self.nearest(word) }),
             several => {
                 let names = several.iter().map(|command| command.name).collect();
-                Err(Unknown::Ambiguous { word: word.to_owned(), names })
+                Err(LookupError::Ambiguous { word: word.to_owned(), names })
             }
         }
     }
@@ -119,7 +119,7 @@ fn suggestion(nearest: Option<&str>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{MAX_WORD_LENGTH, Unknown};
+    use super::{LookupError, MAX_WORD_LENGTH};
     use crate::cmu::COMMANDS;
     use crate::kmu;
 
@@ -146,7 +146,9 @@ mod tests {
 
     #[test]
     fn an_ambiguous_prefix_lists_all_matches() {
-        let Err(Unknown::Ambiguous { names, .. }) = COMMANDS.find("log") else { panic!("log is ambiguous") };
+        let Err(LookupError::Ambiguous { names, .. }) = COMMANDS.find("log") else {
+            panic!("log is ambiguous")
+        };
         assert_eq!(names, ["loginHSM", "logoutHSM"]);
     }
 
@@ -155,12 +157,12 @@ mod tests {
         for (word, name) in
             [("lisstUsers", "listUsers"), ("LISTUSERS", "listUsers"), ("creatUser", "createUser")]
         {
-            let Err(Unknown::Nothing { nearest, .. }) = COMMANDS.find(word) else {
+            let Err(LookupError::Nothing { nearest, .. }) = COMMANDS.find(word) else {
                 panic!("{word} is unknown")
             };
             assert_eq!(nearest, Some(name));
         }
-        assert!(matches!(COMMANDS.find("xyzzy"), Err(Unknown::Nothing { nearest: None, .. })));
+        assert!(matches!(COMMANDS.find("xyzzy"), Err(LookupError::Nothing { nearest: None, .. })));
         // This would take minutes if the word were checked for typos.
         assert!(COMMANDS.find(&"x".repeat(10_000_000)).is_err());
         let longest = COMMANDS.iter().map(|command| command.name.len()).max();

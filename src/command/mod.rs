@@ -6,10 +6,10 @@
 
 mod argument;
 mod complete;
-mod given;
+mod completion_data;
 mod hint;
-mod known;
 mod lookup;
+mod parsed_args;
 mod redact;
 mod redactor;
 mod unknown;
@@ -17,13 +17,15 @@ mod walk;
 
 pub use crate::console::PROMPTED;
 pub use argument::{Argument, Kind, Need, PROMPT};
-pub use given::{Given, HELP, Usage};
-pub use known::Known;
-pub use lookup::Unknown;
+pub use completion_data::CompletionData;
+pub use lookup::LookupError;
+pub use parsed_args::{HELP, ParsedArgs, UsageError};
 pub(crate) use unknown::is_like_secret;
 
 use protocol::quorum::Service;
 use protocol::{Access, Operation};
+
+pub use crate::deprecated::command::*;
 
 /// The declaration of a command. `A` is the tool's action type, which holds the parsed arguments and can run the
 /// command.
@@ -41,7 +43,7 @@ pub struct Command<A: ?Sized + 'static> {
     /// The permission that the HSMs require, or `None` if the command contacts no HSM.
     pub permission: Option<Permission>,
     /// Builds the action from the arguments. It must not prompt, print or send anything.
-    pub build: fn(&Given<'_>) -> Result<Box<A>, Usage>,
+    pub build: fn(&ParsedArgs<'_>) -> Result<Box<A>, UsageError>,
 }
 
 /// The permission that the HSMs require for a command.
@@ -136,18 +138,18 @@ impl<A: ?Sized> Table<A> {
     /// # Errors
     ///
     /// Fails if the arguments are invalid.
-    pub fn read(&self, command: &Command<A>, arguments: &str) -> Result<Box<A>, Usage> {
-        let given = Given::read(self.layout, command.arguments, arguments)?;
-        let action = (command.build)(&given)?;
+    pub fn read(&self, command: &Command<A>, arguments: &str) -> Result<Box<A>, UsageError> {
+        let args = ParsedArgs::read(self.layout, command.arguments, arguments)?;
+        let action = (command.build)(&args)?;
         // Check for surplus words last, because an invalid value is the more useful error.
-        given.surplus().map_or(Ok(action), |_| Err(Usage::TooMany))
+        args.surplus().map_or(Ok(action), |_| Err(UsageError::TooMany))
     }
 
     /// Returns the user IDs in a command's arguments.
     pub(crate) fn user_ids(&self, command: &Command<A>, arguments: &str) -> Vec<protocol::user::UserId> {
-        let Ok(given) = Given::read(self.layout, command.arguments, arguments) else { return Vec::new() };
+        let Ok(args) = ParsedArgs::read(self.layout, command.arguments, arguments) else { return Vec::new() };
         let lists =
-            given.values().filter(|(argument, _)| matches!(argument.kind, Kind::UserId | Kind::UserIds));
+            args.values().filter(|(argument, _)| matches!(argument.kind, Kind::UserId | Kind::UserIds));
         lists
             .flat_map(|(_, list)| list.split(','))
             .filter_map(|id| id.parse().ok().map(protocol::user::UserId))
@@ -166,10 +168,10 @@ pub fn split(line: &str) -> Option<(&str, &str)> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Argument, Layout, Need, Table, Usage, split};
+    use super::{Argument, Layout, Need, Table, UsageError, split};
     use crate::{cmu, kmu};
 
-    fn usage_error<A: ?Sized>(table: &Table<A>, line: &str) -> Option<Usage> {
+    fn usage_error<A: ?Sized>(table: &Table<A>, line: &str) -> Option<UsageError> {
         let (word, arguments) = split(line).unwrap();
         table.read(table.find(word).unwrap(), arguments).map(|_| ()).err()
     }
@@ -193,8 +195,8 @@ mod tests {
             }
             let required = command.arguments.iter().find(|argument| argument.need == Need::Required);
             let missed = required.map(|argument| match (table.layout, argument.flag) {
-                (Layout::ByFlag, Some(flag)) => Usage::MissingFlag { what: argument.what, flag },
-                _ => Usage::Missing(argument.what),
+                (Layout::ByFlag, Some(flag)) => UsageError::MissingFlag { what: argument.what, flag },
+                _ => UsageError::Missing(argument.what),
             });
             assert_eq!(usage_error(table, name), missed, "{name}");
         }
@@ -220,14 +222,16 @@ mod tests {
                 let line = format!("{} {more}", command.example);
                 let error = usage_error(kmu::COMMANDS, &line).unwrap();
                 let is_named = match &error {
-                    Usage::Unknown(word) | Usage::Stray(word) | Usage::Repeated(word) => line.contains(word),
-                    Usage::StrayAfter(flag) => command.secret().is_some() && flag.is_some(),
+                    UsageError::Unknown(word) | UsageError::Stray(word) | UsageError::Repeated(word) => {
+                        line.contains(word)
+                    }
+                    UsageError::StrayAfter(flag) => command.secret().is_some() && flag.is_some(),
                     _ => false,
                 };
                 assert!(is_named, "{line}: {error}");
             }
             let help = format!("{} -x -h", command.name);
-            assert_eq!(usage_error(kmu::COMMANDS, &help), Some(Usage::Asked));
+            assert_eq!(usage_error(kmu::COMMANDS, &help), Some(UsageError::Asked));
         }
     }
 }

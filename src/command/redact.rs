@@ -1,7 +1,7 @@
 //! Keeps passwords out of the echo, the session's history and the history file.
 
 use super::redactor::Redactor;
-use super::{Argument, Command, Given, Kind, Layout, PROMPTED, Table, split};
+use super::{Argument, Command, Kind, Layout, PROMPTED, ParsedArgs, Table, split};
 
 impl<A: ?Sized> Table<A> {
     /// Replaces each character that may belong to a password with `*`, even if the line is invalid.
@@ -65,12 +65,12 @@ impl<A: ?Sized> Table<A> {
     /// With positional arguments, the word after `-env` or `-2fa` may be one, so the line must end in `-hpswd`. The
     /// argument of `help` must name a command.
     fn has_no_stray_secret(&self, command: &Command<A>, arguments: &str) -> bool {
-        let Ok(given) = Given::read(self.layout, command.arguments, arguments) else { return false };
+        let Ok(args) = ParsedArgs::read(self.layout, command.arguments, arguments) else { return false };
         let is_not_a_command =
             |(argument, word): (&Argument, &str)| argument.kind == Kind::Command && self.find(word).is_err();
         let ends_with_prompt = arguments.split_ascii_whitespace().last() == Some(PROMPTED);
         let may_follow = self.layout == Layout::ByFlag || command.secret().is_none();
-        !given.values().any(is_not_a_command) && (may_follow || ends_with_prompt)
+        !args.values().any(is_not_a_command) && (may_follow || ends_with_prompt)
     }
 }
 

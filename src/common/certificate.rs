@@ -1,11 +1,14 @@
 //! The certificate type argument of `getCert`.
 
-use crate::command::{Argument, Given, Usage};
+use crate::command::{Argument, ParsedArgs, UsageError};
 use protocol::certificate::CertificateKind;
 
 /// Parses a certificate type by its number.
-pub(crate) fn certificate_kind(given: &Given<'_>, argument: &Argument) -> Result<CertificateKind, Usage> {
-    let word = given.word(argument)?;
+pub(crate) fn certificate_kind(
+    args: &ParsedArgs<'_>,
+    argument: &Argument,
+) -> Result<CertificateKind, UsageError> {
+    let word = args.word(argument)?;
     let kind = word.parse().ok().and_then(CertificateKind::of_number);
-    kind.ok_or_else(|| given.invalid(argument, word, "1, 2, 4, 8 or 16"))
+    kind.ok_or_else(|| args.invalid(argument, word, "1, 2, 4, 8 or 16"))
 }

@@ -1,6 +1,6 @@
 //! A file that receives a command's output instead of the console.
 
-use crate::command::{Argument, Given, Usage};
+use crate::command::{Argument, ParsedArgs, UsageError};
 use files::{Readers, Unreadable, write};
 
 /// The path of an output file. As in AWS's tools, an existing file is overwritten without a prompt.
@@ -18,8 +18,8 @@ pub(crate) struct Unwritable {
 
 impl OutputFile {
     /// Parses the argument that names the file.
-    pub(crate) fn parse(given: &Given<'_>, argument: &Argument) -> Result<Self, Usage> {
-        given.text(argument).map(|path| Self { path })
+    pub(crate) fn parse(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Self, UsageError> {
+        args.text(argument).map(|path| Self { path })
     }
 
     /// Writes the file and returns the line that reports it.

@@ -42,7 +42,7 @@ pub fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String 
 
 /// Describes a configuration error. For a missing file, it also explains how to create one.
 #[must_use]
-pub fn no_config(error: &ConfigError) -> String {
+pub fn describe_config_error(error: &ConfigError) -> String {
     match error {
         ConfigError::Unreadable(file) if file.is_missing() => format!(
             "{error}\n\

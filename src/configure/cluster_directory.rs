@@ -6,7 +6,7 @@ use super::client_file::ClientFile;
 use super::console_file::ConsoleFile;
 use super::replace::{ChangeKind, ConfigFile, ReplaceError};
 use super::{
-    CLIENT_FILE, CONSOLE_FILE, Component, ConfigureError, Files, Pkcs11Settings, Plan, WhichCluster,
+    CLIENT_FILE, CONSOLE_FILE, ClusterSelector, Component, ConfigureError, Files, Pkcs11Settings, Plan,
     path_text, warnings,
 };
 use files::{limit, read_text, unreadable};
@@ -54,7 +54,7 @@ impl Files {
                 directory.join(component.config_name()),
                 component.template().text(),
             )?;
-            replacements.extend(settings.apply_to(file, WhichCluster::First)?.replacements);
+            replacements.extend(settings.apply_to(file, ClusterSelector::First)?.replacements);
         }
         Ok(Plan { warnings, replacements })
     }

@@ -26,11 +26,13 @@ use wire::identity::TlsIdentity;
 use wire::pem_file::PemError;
 use wire::verifier::{self, Unusable};
 
-pub use advice::{advice, no_config, update_command};
+pub use advice::{advice, describe_config_error, update_command};
 pub use component::Component;
-pub use pkcs11_file::{CLI_FILE, PKCS11_FILE, Pkcs11Settings, WhichCluster, remove_cluster};
+pub use pkcs11_file::{CLI_FILE, ClusterSelector, PKCS11_FILE, Pkcs11Settings, remove_cluster};
 pub use replace::{ReplaceError, Replacement};
 pub use template::ConfigTemplate;
+
+pub use crate::deprecated::configure::*;
 
 /// The path of the client daemon's configuration in AWS's package.
 pub const CLIENT_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";

@@ -48,7 +48,7 @@ pub struct Pkcs11Settings {
 
 /// The cluster to edit if none has the ID in the settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum WhichCluster {
+pub enum ClusterSelector {
     /// The first cluster, which must be the only one.
     First,
     /// A new cluster, appended as another slot. It replaces an entry that has only the placeholder address.
@@ -65,12 +65,12 @@ impl Pkcs11Settings {
         self,
         file: PathBuf,
         template: ConfigTemplate,
-        which: WhichCluster,
+        which: ClusterSelector,
     ) -> Result<Plan, ConfigureError> {
         self.apply_to(ConfigFile::open(file, template)?, which)
     }
 
-    pub(super) fn apply_to(self, file: ConfigFile, which: WhichCluster) -> Result<Plan, ConfigureError> {
+    pub(super) fn apply_to(self, file: ConfigFile, which: ClusterSelector) -> Result<Plan, ConfigureError> {
         let values = self.cluster_values()?;
         edit(file, &self.logging, |path, clusters| {
             if values.is_empty() && self.options.is_empty() {
@@ -105,11 +105,11 @@ impl Pkcs11Settings {
     }
 
     /// Returns the index of the entry to edit, or `None` if that is ambiguous. An index past the end means a new entry.
-    fn target(&self, clusters: &[Entry], which: WhichCluster) -> Option<usize> {
+    fn target(&self, clusters: &[Entry], which: ClusterSelector) -> Option<usize> {
         let named = clusters.iter().position(|entry| entry.id.is_some() && entry.id == self.cluster_id);
         named.or_else(|| match which {
-            WhichCluster::First => (clusters.len() == 1).then_some(0),
-            WhichCluster::New => {
+            ClusterSelector::First => (clusters.len() == 1).then_some(0),
+            ClusterSelector::New => {
                 clusters.iter().position(|entry| entry.is_placeholder).or(Some(clusters.len()))
             }
         })

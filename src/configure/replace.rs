@@ -172,7 +172,7 @@ impl Replacement {
     /// # Errors
     ///
     /// Fails if the directory cannot be written.
-    pub fn make(self) -> Result<Option<String>, ReplaceError> {
+    pub fn commit(self) -> Result<Option<String>, ReplaceError> {
         let Self { path, target, staged, removed, .. } = self;
         let Some(Staged { new, backup }) = staged else { return Ok(None) };
         let replace = || -> io::Result<_> {

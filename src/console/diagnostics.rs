@@ -32,14 +32,14 @@ fn start(writer: BoxMakeWriter, default: LevelFilter) {
         // Otherwise a failure to write the log would be reported on standard error, in the middle of the session.
         .log_internal_errors(false)
         .finish()
-        .with(logged(default))
+        .with(log_filter(default))
         .init();
 }
 
 /// Parses `RUST_LOG`, a comma-separated list of levels and `module=level` directives. If it is unset, `default` applies
 /// to all modules.
 #[must_use]
-pub fn logged(default: LevelFilter) -> Targets {
+pub fn log_filter(default: LevelFilter) -> Targets {
     let value = env::var("RUST_LOG").unwrap_or_default();
     let directives = || value.split(',').map(str::trim).filter(|directive| !directive.is_empty());
     // Invalid directives are ignored, because a typo should not stop the program.

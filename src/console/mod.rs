@@ -24,17 +24,19 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 pub use complete::{Candidate, Complete, Completion};
-pub use diagnostics::{exit, logged, report, start_log, start_log_as, warn};
+pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 use signals::SignalWatch;
-pub use signals::{end_by, not_ignored};
+pub use signals::{exit_by_signal, not_ignored};
 use split::SplitConsole;
 pub use terminal::{Terminal, TerminalMode, history_file};
 
 use client::interrupt::Interrupt;
 use protocol::Secret;
+
+pub use crate::deprecated::console::*;
 
 /// The input and output of a session's commands.
 pub trait Console {
@@ -208,7 +210,7 @@ pub fn is_at_terminal() -> bool {
 /// # Errors
 ///
 /// Fails if the output cannot be written for any other reason.
-pub fn put(bytes: &[u8]) -> io::Result<()> {
+pub fn write_stdout(bytes: &[u8]) -> io::Result<()> {
     match io::stdout().write_all(bytes).and_then(|()| io::stdout().flush()) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         written => written,
@@ -256,7 +258,7 @@ pub fn open_for(
 /// # Errors
 ///
 /// Fails if signal handlers cannot be installed.
-pub fn open_aside(
+pub fn open_split(
     redact: Redact,
     interrupt: &Interrupt,
     prompts: impl Write + 'static,

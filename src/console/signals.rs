@@ -56,10 +56,10 @@ impl SignalWatch {
                     drop(stop.take());
                     thread::spawn(move || {
                         thread::sleep(GRACE_PERIOD);
-                        end_by(signal);
+                        exit_by_signal(signal);
                     });
                 } else if stop.is_some() || since > DEBOUNCE {
-                    end_by(signal);
+                    exit_by_signal(signal);
                 }
             }
         })?;
@@ -94,7 +94,7 @@ impl SignalWatch {
 }
 
 /// Terminates the program with the signal's default action.
-pub fn end_by(signal: i32) {
+pub fn exit_by_signal(signal: i32) {
     no_echo::restore();
     // This fails only for an invalid signal number.
     let _ = emulate_default_handler(signal);

@@ -1,7 +1,7 @@
 //! Advice after an HSM error, which AWS's KMU leaves to its user guide.
 
 use super::{COMMANDS, Command, Session};
-use crate::command::{Given, Kind};
+use crate::command::{Kind, ParsedArgs};
 use crate::common::{Approvals, after_login};
 use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyHandle};
@@ -11,8 +11,8 @@ use protocol::user::{ListUsers, UserType};
 /// Returns advice for the failure that has just been printed, or `None` if the message needs none.
 pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {
     let (refusal, nodes) = session.refused.take().filter(|_| !session.interrupt.is_raised())?;
-    let given = Given::read(COMMANDS.layout, command.arguments, arguments).ok()?;
-    let value = |kind| given.values().find(|(argument, _)| argument.kind == kind).map(|(_, word)| word);
+    let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok()?;
+    let value = |kind| args.values().find(|(argument, _)| argument.kind == kind).map(|(_, word)| word);
     match refusal {
         Refusal::NotLoggedIn => Some("Log in first: loginHSM -u CU -s <username> -hpswd".to_owned()),
         Refusal::NoSuchUser | Refusal::LoginFailure | Refusal::UserLockedOut => {
@@ -23,7 +23,7 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
             Some(advice.unwrap_or("A CO creates users in cloudhsm_mgmt_util: createUser".to_owned()))
         }
         Refusal::MxnAuthFailed => {
-            let handles = given.values().filter(|(argument, _)| argument.kind == Kind::Handle);
+            let handles = args.values().filter(|(argument, _)| argument.kind == Kind::Handle);
             let mut keys = handles.filter_map(|(_, word)| word.parse().ok()).map(KeyHandle);
             keys.find_map(|key| approvals(session, command, key, &nodes))
         }

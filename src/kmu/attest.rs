@@ -2,7 +2,7 @@
 
 use super::Session;
 use super::frame::line;
-use super::stop::{Printed, Stop};
+use super::stop::{CommandOutput, Stop};
 use crate::command::Argument;
 use client::attestation::{self, Unproved};
 use protocol::key::KeyHandle;
@@ -21,7 +21,7 @@ pub(super) enum Verdict {
 
 impl Verdict {
     /// Finishes a command with this text, as a failure if the check failed.
-    pub(super) fn finish(self, text: String) -> Printed {
+    pub(super) fn finish(self, text: String) -> CommandOutput {
         match self {
             Self::Pass => Ok(text),
             Self::Fail => Err(Stop::Reported { reason: self.line().trim().to_owned(), text }),

@@ -1,9 +1,9 @@
 //! The messages that differ between the two known builds of AWS's KMU.
 
-use super::code::State;
+use super::code::NodeState;
 use super::frame::line;
 use super::stop::finish;
-use super::{Code, Printed};
+use super::{Code, CommandOutput};
 use crate::common::wrap_digits;
 use protocol::key::KeyHandle;
 use protocol::user::UserId;
@@ -63,7 +63,7 @@ impl Build {
     }
 
     /// Formats the status block, which has one line for each node.
-    pub(super) fn status(self, states: &[State]) -> String {
+    pub(super) fn status(self, states: &[NodeState]) -> String {
         let (title, verb) = match self {
             Self::A => ("Cluster Error Status", "and err state"),
             Self::B => ("Cluster Status:", "status:"),
@@ -76,12 +76,12 @@ impl Build {
     }
 
     /// Finishes a command in the usual way, with the result line and the status block.
-    pub(super) fn finish(self, call: &str, code: Code, states: &[State]) -> Printed {
+    pub(super) fn finish(self, call: &str, code: Code, states: &[NodeState]) -> CommandOutput {
         finish(code, self.returned(call, code) + &self.status(states))
     }
 
     /// Formats the output of `sign`. `written` reports whether the signature file was written.
-    pub(super) fn signed(self, written: &str, code: Code, states: &[State]) -> String {
+    pub(super) fn signed(self, written: &str, code: Code, states: &[NodeState]) -> String {
         match self {
             Self::A => self.returned("Sign", code) + &format!("\n{written}\n") + &self.status(states),
             Self::B => {

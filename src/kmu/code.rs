@@ -9,7 +9,7 @@ use protocol::Refusal;
 pub struct Code(pub u32);
 
 /// A node's number and its result code.
-pub type State = (usize, Code);
+pub type NodeState = (usize, Code);
 
 /// The codes that do not come from an HSM. Those from 0x30010000 on are our own.
 const TEXTS: &[(Code, &str)] = &[
@@ -75,7 +75,7 @@ impl Code {
 
     /// Returns the overall result of a change that all of these nodes should have made.
     #[must_use]
-    pub fn of_all(states: &[State]) -> Self {
+    pub fn of_all(states: &[NodeState]) -> Self {
         if states.iter().all(|(_, code)| *code == Self::SUCCESS) && !states.is_empty() {
             Self::SUCCESS
         } else if states.iter().any(|(_, code)| *code == Self::SUCCESS) {
@@ -88,7 +88,7 @@ impl Code {
     /// Returns the overall result of a call that failed on all of these nodes. An HSM's error is preferred, because it
     /// says more than an unreachable node.
     #[must_use]
-    pub fn of_none(states: &[State]) -> Self {
+    pub fn of_none(states: &[NodeState]) -> Self {
         let codes = || states.iter().map(|(_, code)| *code).filter(|code| *code != Self::SUCCESS);
         codes().find(|code| !code.is_of_cluster()).or(codes().next()).unwrap_or(Self::UNAVAILABLE)
     }

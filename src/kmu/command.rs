@@ -1,6 +1,6 @@
 //! The command type of `key_mgmt_util`.
 
-use super::{Printed, Session};
+use super::{CommandOutput, Session};
 
 /// A command, registered in [`COMMANDS`](super::COMMANDS).
 pub type Command = crate::command::Command<dyn Action>;
@@ -12,5 +12,5 @@ pub trait Action {
     /// # Errors
     ///
     /// Fails if the command did not complete.
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed;
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput;
 }

@@ -2,7 +2,7 @@
 
 use super::attest::{AsExpected, Verdict, attest};
 use super::frame::line;
-use super::{Build, Code, Printed, Session, State, Stop};
+use super::{Build, Code, CommandOutput, NodeState, Session, Stop};
 use crate::outcome::Effect;
 use client::ask::NotDone;
 use client::keys::{Copies, Created, NotCreated, Progress, Reach, create as create_keys};
@@ -33,7 +33,7 @@ pub(super) fn create<O: Operation>(
     handles: fn(&O::Reply) -> Vec<KeyHandle>,
     conditions: &Conditions<'_>,
     Report { call, details }: Report,
-) -> Printed {
+) -> CommandOutput {
     let build = session.build;
     let reach = conditions.reach;
     let created = session.core.watched_with_console(async |cluster, console| {
@@ -60,7 +60,7 @@ pub(super) fn create<O: Operation>(
 }
 
 /// Returns the state of each node after copying.
-pub(super) fn states(copies: &Copies) -> Vec<State> {
+pub(super) fn states(copies: &Copies) -> Vec<NodeState> {
     copies.iter().map(|(node, copied)| (node, Code::of_copy(copied))).collect()
 }
 
@@ -96,7 +96,7 @@ fn creation_error(session: &mut Session<'_>, call: &str, reason: NotCreated) -> 
         NotCreated::NotMade(reason) => {
             let states = session.record_operation_error(&reason);
             let in_doubt = states.iter().filter(|(_, code)| *code == Code::UNKNOWN_OUTCOME);
-            let hint = |(node, _): &State| {
+            let hint = |(node, _): &NodeState| {
                 format!("If node id {node} did this, findKey lists a key that no other node has")
             };
             (

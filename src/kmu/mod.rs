@@ -25,12 +25,14 @@ mod transport;
 mod wrapping;
 
 pub use build::Build;
-pub use code::{Code, State};
+pub use code::{Code, NodeState};
 pub use command::{Action, Command};
 pub use commands::COMMANDS;
 pub use commands::help::{list, page};
 pub use run::run_line;
 pub use session::{Answers, Logins, Session};
-pub use single::{Single, SingleError};
+pub use single::{SingleCommand, SingleError};
 pub use start::{list_commands, start_up};
-pub use stop::{Printed, Stop};
+pub use stop::{CommandOutput, Stop};
+
+pub use crate::deprecated::kmu::*;

@@ -4,7 +4,7 @@ use super::advice::advice;
 use super::commands::help::{list, page};
 use super::failure_summary::summarize_failure;
 use super::{COMMANDS, Session};
-use crate::command::{Usage, split};
+use crate::command::{UsageError, split};
 use crate::outcome::{ErrorKind, Outcome};
 
 /// Runs a line. An unknown command prints the list of commands, and invalid arguments print the command's help page.
@@ -62,10 +62,10 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
         }
         Err(usage) => usage,
     };
-    if usage != Usage::Asked {
+    if usage != UsageError::Asked {
         session.print(&format!("\n\tError: {usage}\n"));
         session.fail(ErrorKind::Usage, &format!("{} failed: {usage}", command.name));
     }
     session.print(&page(command));
-    if usage == Usage::Asked { Outcome::Done } else { Outcome::Failed }
+    if usage == UsageError::Asked { Outcome::Done } else { Outcome::Failed }
 }

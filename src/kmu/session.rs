@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use tokio::runtime::Runtime;
 
-use super::{Build, Code, State};
+use super::{Build, Code, NodeState};
 use crate::common::IssuedToken;
 use crate::console::Console;
 use crate::session::SessionCore;
@@ -96,7 +96,7 @@ impl<'a> Session<'a> {
 
     /// Returns the numbers of all nodes.
     #[must_use]
-    pub fn everywhere(&self) -> Vec<usize> {
+    pub fn node_numbers(&self) -> Vec<usize> {
         self.cluster.server_numbers()
     }
 
@@ -148,7 +148,7 @@ impl<'a> Session<'a> {
     }
 
     /// Records the last HSM error of the nodes that were tried in turn, and returns their states.
-    pub(super) fn record_operation_error(&mut self, reason: &NotDone) -> Vec<State> {
+    pub(super) fn record_operation_error(&mut self, reason: &NotDone) -> Vec<NodeState> {
         match reason {
             NotDone::Unaskable(error) => vec![(0, error.refusal().into())],
             NotDone::Failed(failures) => {
@@ -180,7 +180,7 @@ impl<'a> Session<'a> {
 
     /// Reconnects to the nodes that lost their connection, and prints who has to log in again.
     pub fn reconnect(&mut self) {
-        let scope = self.everywhere();
+        let scope = self.node_numbers();
         for (number, how) in self.watched(async |cluster| cluster.reconnect(&scope).await) {
             if let ReconnectOutcome::Trusted { was: Some(who) } = how {
                 self.console.print(&super::frame::line(&format!(
@@ -192,19 +192,19 @@ impl<'a> Session<'a> {
 }
 
 /// A change that at least one node rejected, with the state of every node.
-pub(super) struct Refused(pub(super) Vec<State>);
+pub(super) struct Refused(pub(super) Vec<NodeState>);
 
 impl Refused {
     /// Returns the nodes that rejected the change, or all nodes if it was interrupted before any did.
-    pub(super) fn rejections(self) -> Vec<State> {
-        let is_refusal = |(_, code): &&State| *code != Code::SUCCESS && !code.is_of_cluster();
-        let refusals: Vec<State> = self.0.iter().filter(is_refusal).copied().collect();
+    pub(super) fn rejections(self) -> Vec<NodeState> {
+        let is_refusal = |(_, code): &&NodeState| *code != Code::SUCCESS && !code.is_of_cluster();
+        let refusals: Vec<NodeState> = self.0.iter().filter(is_refusal).copied().collect();
         if refusals.is_empty() { self.0 } else { refusals }
     }
 }
 
 /// Returns the state of every node, whether or not it responded.
-pub(super) fn states<R>(responses: &Answers<R>) -> Vec<State> {
+pub(super) fn states<R>(responses: &Answers<R>) -> Vec<NodeState> {
     responses.iter().map(|(node, response)| (*node, Code::of(response))).collect()
 }
 

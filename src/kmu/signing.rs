@@ -9,7 +9,7 @@ use super::Session;
 use super::frame::line;
 use super::stop::Stop;
 use super::transport::{attributes, read_error};
-use crate::command::{Argument, Given, Kind, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use files::without_number;
 use protocol::attribute::Attributes;
 use protocol::key::{Hash, KeyHandle, SignMechanism, SignScheme};
@@ -40,8 +40,8 @@ const NUMBERS: [(u32, SignScheme, Hash); 15] = [
 ];
 
 /// Parses [`MECHANISM`]. Returns `None` if no mechanism has that number.
-pub(super) fn mechanism(given: &Given<'_>) -> Result<Option<SignMechanism>, Usage> {
-    let number: u32 = given.number(&MECHANISM)?;
+pub(super) fn mechanism(args: &ParsedArgs<'_>) -> Result<Option<SignMechanism>, UsageError> {
+    let number: u32 = args.number(&MECHANISM)?;
     let known = NUMBERS.iter().find(|(known, ..)| *known == number);
     Ok(known.map(|(_, scheme, hash)| SignMechanism { scheme: *scheme, hash: *hash }))
 }

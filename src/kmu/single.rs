@@ -7,7 +7,7 @@ use protocol::Access;
 
 /// One command, and the login to run first, if one is given.
 #[derive(Clone)]
-pub struct Single {
+pub struct SingleCommand {
     login: Option<Vec<String>>,
     command: Vec<String>,
 }
@@ -29,7 +29,7 @@ const LOGIN_WORDS: usize = 7;
 /// The number of words in a login with `-hpswd`, which has no value.
 const PROMPTED_LOGIN_WORDS: usize = 6;
 
-impl Single {
+impl SingleCommand {
     /// Parses the words after `singlecmd`.
     ///
     /// # Errors

@@ -18,7 +18,7 @@ const INITIALIZED: &str = "
 ///
 /// One trusted node is enough. An unreachable node appears in the status block of every command.
 pub fn start_up(session: &mut Session<'_>) -> bool {
-    let scope = session.everywhere();
+    let scope = session.node_numbers();
     let mut trusted = 0_usize;
     let mut problems = String::new();
     let on_opened = |server: &Server, opened: &OpenOutcome| match opened {

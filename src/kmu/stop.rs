@@ -1,6 +1,6 @@
 //! The ways in which a command can end without completing.
 
-use super::{Code, Session, State};
+use super::{Code, NodeState, Session};
 use crate::common::without_kind;
 use crate::outcome::Outcome;
 
@@ -19,7 +19,7 @@ pub enum Stop {
 }
 
 /// A command's result, with the text that remains to be printed.
-pub type Printed = Result<String, Stop>;
+pub type CommandOutput = Result<String, Stop>;
 
 impl Stop {
     /// Creates a failure whose reason is given by `text`.
@@ -33,7 +33,7 @@ impl Stop {
     }
 
     /// Creates a failure on some of these nodes.
-    pub(super) fn of_nodes(states: &[State], text: String) -> Self {
+    pub(super) fn of_nodes(states: &[NodeState], text: String) -> Self {
         match states.iter().find(|(_, code)| *code != Code::SUCCESS) {
             Some((node, code)) => {
                 Self::Reported { reason: format!("Node id {node}: {}", without_kind(code.meaning())), text }
@@ -82,6 +82,6 @@ impl Stop {
 }
 
 /// Finishes a command with this text. The code determines whether it succeeded.
-pub(super) fn finish(code: Code, text: String) -> Printed {
+pub(super) fn finish(code: Code, text: String) -> CommandOutput {
     if code == Code::SUCCESS { Ok(text) } else { Err(Stop::returned(code, text)) }
 }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::attest::{ATTEST, AsExpected};
 use super::create::{Conditions, Report, create};
-use super::{Code, Printed, Session, Stop, frame};
-use crate::command::{Argument, Given, Kind, Usage};
+use super::{Code, CommandOutput, Session, Stop, frame};
+use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use crate::common::length_advice;
 use client::ask::by_login;
 use client::keys::{Minimum, Reach};
@@ -45,22 +45,22 @@ pub(super) struct Template {
 }
 
 impl Template {
-    pub(super) fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        let minimum = MinimumOptions::parse(given)?;
-        let shared_with = declared_option(given, &USERS, Given::users)?.unwrap_or_default();
-        let lifetime = if given.has(&SESSION) { Lifetime::Session } else { Lifetime::Token };
+    pub(super) fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
+        let minimum = MinimumOptions::parse(args)?;
+        let shared_with = declared_option(args, &USERS, ParsedArgs::users)?.unwrap_or_default();
+        let lifetime = if args.has(&SESSION) { Lifetime::Session } else { Lifetime::Token };
         if lifetime == Lifetime::Session && !shared_with.is_empty() {
-            return Err(Usage::Wrong("sharing session keys is not allowed"));
+            return Err(UsageError::Wrong("sharing session keys is not allowed"));
         }
         Ok(Self {
-            label: given.optional_value(&LABEL, Given::text)?.unwrap_or_default(),
-            id: given.optional_value(&ID, Given::text)?.unwrap_or_default(),
-            extractable: !(given.takes(&NEX) && given.has(&NEX)),
+            label: args.optional_value(&LABEL, ParsedArgs::text)?.unwrap_or_default(),
+            id: args.optional_value(&ID, ParsedArgs::text)?.unwrap_or_default(),
+            extractable: !(args.takes(&NEX) && args.has(&NEX)),
             lifetime,
             shared_with,
-            m_value: m_value(declared_option(given, &M_VALUE, Given::number)?)?,
+            m_value: m_value(declared_option(args, &M_VALUE, ParsedArgs::number)?)?,
             minimum,
-            is_attested: given.takes(&ATTEST) && given.has(&ATTEST),
+            is_attested: args.takes(&ATTEST) && args.has(&ATTEST),
         })
     }
 
@@ -75,7 +75,7 @@ impl Template {
     }
 
     /// Generates a key or a key pair.
-    pub(super) fn generate(self, session: &mut Session<'_>, spec: KeySpec, report: Report) -> Printed {
+    pub(super) fn generate(self, session: &mut Session<'_>, spec: KeySpec, report: Report) -> CommandOutput {
         let candidates = by_login(&session.cluster);
         self.run(session, &candidates, |template| GenerateKey { spec, template }, Vec::clone, report)
     }
@@ -88,7 +88,7 @@ impl Template {
         operation: impl FnOnce(key::Template) -> O,
         handles: fn(&O::Reply) -> Vec<KeyHandle>,
         report: Report,
-    ) -> Printed {
+    ) -> CommandOutput {
         let reach = match self.lifetime {
             Lifetime::Session => Reach::OneHsm,
             Lifetime::Token => Reach::AllHsms(self.minimum.on(session)),
@@ -109,7 +109,7 @@ impl Template {
         let mut text = create(session, candidates, operation(template), handles, &conditions, report)
             .map_err(|stop| stop.with_cause(session, cause))?;
         if self.minimum.exceeds_cluster(session) {
-            let nodes = session.everywhere().len();
+            let nodes = session.node_numbers().len();
             text.push_str(&format!(
                 "\n Key generation succesful in all servers {nodes} present in the cluster\n"
             ));
@@ -128,11 +128,11 @@ fn matches_template(wanted: &key::Template, actual: &Attributes) -> bool {
 
 /// Parses an option that only some commands declare.
 fn declared_option<'a, T>(
-    given: &Given<'a>,
+    args: &ParsedArgs<'a>,
     option: &Argument,
-    read: fn(&Given<'a>, &Argument) -> Result<T, Usage>,
-) -> Result<Option<T>, Usage> {
-    if given.takes(option) { given.optional_value(option, read) } else { Ok(None) }
+    read: fn(&ParsedArgs<'a>, &Argument) -> Result<T, UsageError>,
+) -> Result<Option<T>, UsageError> {
+    if args.takes(option) { args.optional_value(option, read) } else { Ok(None) }
 }
 
 /// The values of [`MINIMUM`] and [`TIMEOUT`].
@@ -144,11 +144,11 @@ pub(super) struct MinimumOptions {
 
 impl MinimumOptions {
     /// Parses both options. A timeout is valid only with a minimum.
-    pub(super) fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        let nodes = given.optional_value(&MINIMUM, Given::number::<u32>)?;
-        let timeout = given.optional_value(&TIMEOUT, Given::number::<u32>)?;
+    pub(super) fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
+        let nodes = args.optional_value(&MINIMUM, ParsedArgs::number::<u32>)?;
+        let timeout = args.optional_value(&TIMEOUT, ParsedArgs::number::<u32>)?;
         if timeout.is_some() && nodes.is_none() {
-            return Err(Usage::Wrong("Minimum servers (-min_srv) option is missing"));
+            return Err(UsageError::Wrong("Minimum servers (-min_srv) option is missing"));
         }
         let nodes = nodes.and_then(|nodes| usize::try_from(nodes).ok());
         Ok(Self { nodes, timeout: timeout.map(|seconds| Duration::from_secs(seconds.into())) })
@@ -165,19 +165,19 @@ impl MinimumOptions {
                 session.print(
                     "\n Not a valid min_srv count, please check the number of servers in cluster !!\n",
                 );
-                session.everywhere().len()
+                session.node_numbers().len()
             }
         };
         Minimum { hsms: nodes, timeout }
     }
 
     fn exceeds_cluster(self, session: &Session<'_>) -> bool {
-        self.nodes.is_some_and(|wanted| wanted > session.everywhere().len())
+        self.nodes.is_some_and(|wanted| wanted > session.node_numbers().len())
     }
 }
 
 /// Rejects a kind of key that no HSM supports, without sending a request.
-pub(super) fn unsupported_key(session: &Session<'_>, call: &str, code: Code) -> Printed {
+pub(super) fn unsupported_key(session: &Session<'_>, call: &str, code: Code) -> CommandOutput {
     Err(Stop::returned(code, session.build.returned(call, code)))
 }
 
@@ -191,7 +191,7 @@ pub(super) fn pair_details(handles: &[KeyHandle]) -> String {
     }
 }
 
-fn m_value(number: Option<u32>) -> Result<u8, Usage> {
-    let error = Usage::Wrong("Invalid m_value.\n\tValid m_value range is 1 to 8");
+fn m_value(number: Option<u32>) -> Result<u8, UsageError> {
+    let error = UsageError::Wrong("Invalid m_value.\n\tValid m_value range is 1 to 8");
     u8::try_from(number.unwrap_or_default()).ok().filter(|m_value| *m_value <= 8).ok_or(error)
 }

@@ -7,8 +7,8 @@ use zeroize::Zeroizing;
 use super::create::{Report, operation_error};
 use super::frame::line;
 use super::template::Template;
-use super::{Code, Printed, Session, Stop};
-use crate::command::{Argument, Given, Kind, Usage};
+use super::{Code, CommandOutput, Session, Stop};
+use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use client::ask::{ask_one, holders_of_all};
 use client::transport::{
     MECHANISM as MECHANISM_OF_VALUES, NotExported, NotUnwrapped, NotWrapped, PlainHalf, Wrapped, export_key,
@@ -28,10 +28,10 @@ pub(super) const MECHANISM: Argument =
         .help("4 = NIST_AES_WRAP, the only one supported");
 
 /// Checks that [`MECHANISM`], if given, selects AES key wrap.
-pub(super) fn check_aes_wrap(given: &Given<'_>) -> Result<(), Usage> {
-    match given.optional_value(&MECHANISM, Given::number::<u32>)? {
+pub(super) fn check_aes_wrap(args: &ParsedArgs<'_>) -> Result<(), UsageError> {
+    match args.optional_value(&MECHANISM, ParsedArgs::number::<u32>)? {
         None | Some(4) => Ok(()),
-        Some(_) => Err(Usage::Wrong("Invalid wrapping mechanism specified.")),
+        Some(_) => Err(UsageError::Wrong("Invalid wrapping mechanism specified.")),
     }
 }
 
@@ -120,7 +120,7 @@ pub(super) struct Import {
 
 impl Import {
     /// Imports the key, and copies it to all HSMs.
-    pub(super) fn run(self, session: &mut Session<'_>, details: fn(&[KeyHandle]) -> String) -> Printed {
+    pub(super) fn run(self, session: &mut Session<'_>, details: fn(&[KeyHandle]) -> String) -> CommandOutput {
         let local = self.local.as_deref().map(local_key).transpose()?;
         let plain = local.as_deref().map_or(PlainHalf::Hsm, |key| PlainHalf::Caller(key));
         let value = SecretBytes::new(self.value);
@@ -160,7 +160,7 @@ pub(super) fn quiet_step<O: Operation>(
 
 /// Returns a key's attributes, if any HSM lets the user read them.
 pub(super) fn attributes(session: &mut Session<'_>, handle: KeyHandle) -> Option<Attributes> {
-    let responses = session.execute(&session.everywhere(), ReadAttributes { handle });
+    let responses = session.execute(&session.node_numbers(), ReadAttributes { handle });
     responses.into_iter().find_map(|(_, response)| response.ok())
 }
 

@@ -3,7 +3,7 @@
 use super::frame::line;
 use super::stop::Stop;
 use super::transport::read_error;
-use crate::command::{Argument, Given, Kind, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use files::read;
 use protocol::key::Hash;
 use protocol::wrapping::{Gcm, TagLength, WrapMechanism};
@@ -68,13 +68,13 @@ const HASHES: [(u32, Hash); 5] =
     [(2, Hash::Sha1), (3, Hash::Sha256), (4, Hash::Sha384), (5, Hash::Sha512), (6, Hash::Sha224)];
 
 impl WrapOptions {
-    pub(super) fn parse(given: &Given<'_>) -> Result<Self, Usage> {
+    pub(super) fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
         Ok(Self {
-            kind: parse_choice(given, &MECHANISM, &NUMBERS, "Invalid wrapping mechanism specified.")?,
-            hash: parse_choice(given, &HASH, &HASHES, "Invalid hash type specified.")?,
-            tag: given.optional_value(&TAG_SIZE, tag_length)?,
-            aad: given.optional_value(&AAD, Given::text)?,
-            has_iv: given.optional_value(&IV, default_iv)?.is_some(),
+            kind: parse_choice(args, &MECHANISM, &NUMBERS, "Invalid wrapping mechanism specified.")?,
+            hash: parse_choice(args, &HASH, &HASHES, "Invalid hash type specified.")?,
+            tag: args.optional_value(&TAG_SIZE, tag_length)?,
+            aad: args.optional_value(&AAD, ParsedArgs::text)?,
+            has_iv: args.optional_value(&IV, default_iv)?.is_some(),
         })
     }
 
@@ -154,30 +154,30 @@ fn number(kind: MechanismKind) -> u32 {
 
 /// Parses an option whose number selects one of `choices`.
 pub(super) fn parse_choice<T: Copy>(
-    given: &Given<'_>,
+    args: &ParsedArgs<'_>,
     option: &Argument,
     choices: &[(u32, T)],
     message: &'static str,
-) -> Result<Option<T>, Usage> {
-    let Some(number) = given.optional_value(option, Given::number::<u32>)? else { return Ok(None) };
+) -> Result<Option<T>, UsageError> {
+    let Some(number) = args.optional_value(option, ParsedArgs::number::<u32>)? else { return Ok(None) };
     let choice = choices.iter().find(|(choice, _)| *choice == number).map(|(_, choice)| *choice);
-    choice.map(Some).ok_or(Usage::Wrong(message))
+    choice.map(Some).ok_or(UsageError::Wrong(message))
 }
 
-fn tag_length(given: &Given<'_>, option: &Argument) -> Result<TagLength, Usage> {
-    let bytes: u8 = given.number(option)?;
+fn tag_length(args: &ParsedArgs<'_>, option: &Argument) -> Result<TagLength, UsageError> {
+    let bytes: u8 = args.number(option)?;
     TagLength::try_from(bytes)
-        .map_err(|_| Usage::Wrong("Invalid tag size specified.\n\tValid tag size range is 8 to 16"))
+        .map_err(|_| UsageError::Wrong("Invalid tag size specified.\n\tValid tag size range is 8 to 16"))
 }
 
 /// Checks that the option gives the default IV.
-pub(super) fn default_iv(given: &Given<'_>, option: &Argument) -> Result<(), Usage> {
-    let word = given.word(option)?;
+pub(super) fn default_iv(args: &ParsedArgs<'_>, option: &Argument) -> Result<(), UsageError> {
+    let word = args.word(option)?;
     let digits = word.strip_prefix("0x").unwrap_or(word).as_bytes();
     let iv = data_encoding::HEXUPPER_PERMISSIVE.decode(digits).unwrap_or_default();
     if iv == DEFAULT_IV {
         Ok(())
     } else {
-        Err(Usage::Wrong("Invalid IV specified.\n\tOnly A6A6A6A6A6A6A6A6 is accepted"))
+        Err(UsageError::Wrong("Invalid IV specified.\n\tOnly A6A6A6A6A6A6A6A6 is accepted"))
     }
 }

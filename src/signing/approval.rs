@@ -13,11 +13,13 @@
 //! The value follows any spaces, colons and equals signs, and ends at a semicolon or at the end of the line. The first
 //! non-empty one of the two token paths is used. Paths are relative to the working directory.
 
-use super::signature_file::{self, NoSignature};
-use super::token_file::{self, NoTokens};
+use super::signature_file::{self, SignatureFileError};
+use super::token_file::{self, ReadTokensError};
 use files::{Unreadable, read_text};
 use protocol::quorum::ApproveToken;
 use protocol::user::UserType;
+
+pub use crate::deprecated::approval::*;
 
 /// The maximum number of approvers in a file, as in AWS's CMU.
 pub const MAX_APPROVALS: usize = 20;
@@ -58,7 +60,7 @@ pub struct Approvals {
 /// An error in loading approvals. The caller adds the approval file's path. Some messages match those of AWS's CMU.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
-pub enum NoApprovals {
+pub enum ApprovalError {
     #[error("Failed to open file: {0}")]
     Unreadable(#[from] Unreadable),
     #[error("the line {0:?} is missing")]
@@ -78,9 +80,9 @@ pub enum NoApprovals {
     #[error("{0} approves twice")]
     Twice(String),
     #[error("failed to read token from {0}: {1}")]
-    Token(String, NoTokens),
+    Token(String, ReadTokensError),
     #[error("failed to read approval from {path} of {name}: {reason}")]
-    Signature { path: String, name: String, reason: NoSignature },
+    Signature { path: String, name: String, reason: SignatureFileError },
 }
 
 const MULTI: &str = "Multi Token File Path";
@@ -108,13 +110,13 @@ impl Approvals {
     /// # Errors
     ///
     /// Returns the first error, which names the file or the approver concerned.
-    pub fn load(path: &str) -> Result<Self, NoApprovals> {
+    pub fn load(path: &str) -> Result<Self, ApprovalError> {
         let ApprovalFile { token_file, approvers } = ApprovalFile::load(path)?;
-        let tokens =
-            token_file::load(&token_file).map_err(|reason| NoApprovals::Token(token_file.clone(), reason))?;
+        let tokens = token_file::load(&token_file)
+            .map_err(|reason| ApprovalError::Token(token_file.clone(), reason))?;
         let signed = approvers.into_iter().map(|approver| match signature_file::load(&approver.file) {
             Ok(signature) => Ok((approver, signature)),
-            Err(reason) => Err(NoApprovals::Signature { path: approver.file, name: approver.name, reason }),
+            Err(reason) => Err(ApprovalError::Signature { path: approver.file, name: approver.name, reason }),
         });
         Ok(Self { token_file, tokens, signed: signed.collect::<Result<_, _>>()? })
     }
@@ -126,8 +128,8 @@ impl ApprovalFile {
     /// # Errors
     ///
     /// Fails if the file is unreadable or incomplete.
-    pub fn load(path: &str) -> Result<Self, NoApprovals> {
-        Self::parse(&read_text(path, MAX_FILE).map_err(NoApprovals::Unreadable)?)
+    pub fn load(path: &str) -> Result<Self, ApprovalError> {
+        Self::parse(&read_text(path, MAX_FILE).map_err(ApprovalError::Unreadable)?)
     }
 
     /// Parses a file's text.
@@ -135,23 +137,23 @@ impl ApprovalFile {
     /// # Errors
     ///
     /// Fails if the file is incomplete.
-    pub fn parse(text: &str) -> Result<Self, NoApprovals> {
+    pub fn parse(text: &str) -> Result<Self, ApprovalError> {
         let line = |key| text.lines().find_map(|line| value(line, key));
-        let multi = line(MULTI).ok_or(NoApprovals::LineMissing(MULTI))?;
-        let single = line(SINGLE).ok_or(NoApprovals::LineMissing(SINGLE))?;
+        let multi = line(MULTI).ok_or(ApprovalError::LineMissing(MULTI))?;
+        let single = line(SINGLE).ok_or(ApprovalError::LineMissing(SINGLE))?;
         let token_file = if multi.is_empty() { single } else { multi };
         if token_file.is_empty() {
-            return Err(NoApprovals::NoTokenFile);
+            return Err(ApprovalError::NoTokenFile);
         }
-        let number = line(NUMBER).ok_or(NoApprovals::LineMissing(NUMBER))?;
-        let wanted = number.parse().map_err(|_| NoApprovals::NotANumber(number.to_owned()))?;
+        let number = line(NUMBER).ok_or(ApprovalError::LineMissing(NUMBER))?;
+        let wanted = number.parse().map_err(|_| ApprovalError::NotANumber(number.to_owned()))?;
         if wanted > MAX_APPROVALS {
-            return Err(NoApprovals::TooMany);
+            return Err(ApprovalError::TooMany);
         }
         let approvers = parse_approvers(text, wanted)?;
         for (at, approver) in approvers.iter().enumerate() {
             if approvers.iter().take(at).any(|earlier| earlier.is_same_user(approver)) {
-                return Err(NoApprovals::Twice(approver.name.clone()));
+                return Err(ApprovalError::Twice(approver.name.clone()));
             }
         }
         Ok(Self { token_file: token_file.to_owned(), approvers })
@@ -162,7 +164,7 @@ impl ApprovalFile {
     /// # Errors
     ///
     /// Fails if the file is incomplete.
-    pub fn with_approver(text: &str, approver: &Approver) -> Result<String, NoApprovals> {
+    pub fn with_approver(text: &str, approver: &Approver) -> Result<String, ApprovalError> {
         let file = Self::parse(text)?;
         let count = file.approvers.len().saturating_add(1);
         let line = |line: &str| match value(line, NUMBER) {
@@ -227,10 +229,10 @@ struct PartialApprover<'a> {
 }
 
 /// Parses the approvers. Each has three lines, in any order.
-fn parse_approvers(text: &str, wanted: usize) -> Result<Vec<Approver>, NoApprovals> {
+fn parse_approvers(text: &str, wanted: usize) -> Result<Vec<Approver>, ApprovalError> {
     let mut approvers = Vec::new();
     let mut entry = PartialApprover::default();
-    let too_few = |approvers: &[Approver]| NoApprovals::TooFewApprovers { found: approvers.len(), wanted };
+    let too_few = |approvers: &[Approver]| ApprovalError::TooFewApprovers { found: approvers.len(), wanted };
     for line in text.lines() {
         for (key, field) in [(TYPE, &mut entry.user_type), (NAME, &mut entry.name), (FILE, &mut entry.file)] {
             let Some(value) = value(line, key) else { continue };
@@ -243,7 +245,7 @@ fn parse_approvers(text: &str, wanted: usize) -> Result<Vec<Approver>, NoApprova
             entry = PartialApprover::default();
         }
         if approvers.len() > wanted {
-            return Err(NoApprovals::TooManyApprovers(wanted));
+            return Err(ApprovalError::TooManyApprovers(wanted));
         }
     }
     let is_partial = entry.user_type.or(entry.name).or(entry.file).is_some();
@@ -253,12 +255,12 @@ fn parse_approvers(text: &str, wanted: usize) -> Result<Vec<Approver>, NoApprova
     Ok(approvers)
 }
 
-fn approver(user_type: &str, name: &str, file: &str) -> Result<Approver, NoApprovals> {
+fn approver(user_type: &str, name: &str, file: &str) -> Result<Approver, ApprovalError> {
     let user_type = match user_type {
         "1" => UserType::Cu,
         "2" => UserType::Co,
         _ => {
-            return Err(NoApprovals::UserType { user_type: user_type.to_owned(), name: name.to_owned() });
+            return Err(ApprovalError::UserType { user_type: user_type.to_owned(), name: name.to_owned() });
         }
     };
     Ok(Approver { user_type, name: name.to_owned(), file: file.to_owned() })

@@ -5,10 +5,12 @@ use std::io;
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
 
-use super::public_key::{self, NotAPublicKey};
+use super::public_key::{self, PublicKeyError};
 use files::{self, NotWritten, Readers, Unreadable, read_text};
 use protocol::quorum::SIGNATURE;
 use protocol::second_factor::{Digest, NewSecondFactor, SignedDigests};
+
+pub use crate::deprecated::authdata::*;
 
 /// The contents of an authentication data file, in AWS's format.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -37,7 +39,7 @@ pub struct HsmDigest {
 /// An error in an authentication data file. The caller adds the file's path.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
-pub enum BadAuthData {
+pub enum AuthDataError {
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
     #[error("not authentication data: {0}")]
@@ -51,7 +53,7 @@ pub enum BadAuthData {
     #[error("PublicKey is empty")]
     NoPublicKey,
     #[error("PublicKey is {0}")]
-    PublicKey(#[from] NotAPublicKey),
+    PublicKey(#[from] PublicKeyError),
 }
 
 const VERSION: &str = "1.0";
@@ -88,11 +90,11 @@ impl AuthData {
     /// # Errors
     ///
     /// Fails if the file is unreadable or is not authentication data.
-    pub fn load(path: &str) -> Result<Self, BadAuthData> {
+    pub fn load(path: &str) -> Result<Self, AuthDataError> {
         let text = with_escaped_line_ends(&read_text(path, MAX_FILE)?);
         let read = &mut serde_json::Deserializer::from_str(&text);
-        let data: Self = serde_path_to_error::deserialize(read).map_err(BadAuthData::Format)?;
-        if data.version == VERSION { Ok(data) } else { Err(BadAuthData::Version(data.version)) }
+        let data: Self = serde_path_to_error::deserialize(read).map_err(AuthDataError::Format)?;
+        if data.version == VERSION { Ok(data) } else { Err(AuthDataError::Version(data.version)) }
     }
 
     /// Writes the file, replacing any existing one.
@@ -109,7 +111,7 @@ impl AuthData {
         Ok(files::write(path, &text, Readers::Everybody)?)
     }
 
-    fn signed(&self) -> Result<SignedDigests, BadAuthData> {
+    fn signed(&self) -> Result<SignedDigests, AuthDataError> {
         self.data.iter().map(HsmDigest::signed).collect::<Result<_, _>>().map(SignedDigests)
     }
 
@@ -118,7 +120,7 @@ impl AuthData {
     /// # Errors
     ///
     /// Fails if a digest or signature is malformed.
-    pub fn signed_so_far(&self) -> Result<SignedDigests, BadAuthData> {
+    pub fn signed_so_far(&self) -> Result<SignedDigests, AuthDataError> {
         let signed = self.data.iter().filter(|entry| !entry.signature.trim().is_empty());
         signed.map(HsmDigest::signed).collect::<Result<_, _>>().map(SignedDigests)
     }
@@ -128,9 +130,9 @@ impl AuthData {
     /// # Errors
     ///
     /// Fails if the key or a signature is missing.
-    pub fn new_second_factor(&self) -> Result<NewSecondFactor, BadAuthData> {
+    pub fn new_second_factor(&self) -> Result<NewSecondFactor, AuthDataError> {
         if self.public_key.trim().is_empty() {
-            return Err(BadAuthData::NoPublicKey);
+            return Err(AuthDataError::NoPublicKey);
         }
         Ok(NewSecondFactor { public_key: public_key::parse(&self.public_key)?, signed: self.signed()? })
     }
@@ -142,7 +144,7 @@ impl HsmDigest {
     /// # Errors
     ///
     /// Fails if it is not 32 bytes in Base64.
-    pub fn digest(&self) -> Result<Digest, BadAuthData> {
+    pub fn digest(&self) -> Result<Digest, AuthDataError> {
         let digest = decode(&self.digest).and_then(|bytes| <[u8; 32]>::try_from(bytes).ok());
         digest.map(Digest).ok_or_else(|| self.encoding_error("Digest"))
     }
@@ -152,16 +154,16 @@ impl HsmDigest {
         self.signature = BASE64.encode(signature);
     }
 
-    fn signed(&self) -> Result<(Digest, Vec<u8>), BadAuthData> {
+    fn signed(&self) -> Result<(Digest, Vec<u8>), AuthDataError> {
         if self.signature.trim().is_empty() {
-            return Err(BadAuthData::Unsigned(self.hsm_id.clone()));
+            return Err(AuthDataError::Unsigned(self.hsm_id.clone()));
         }
         let signature = decode(&self.signature).filter(|bytes| bytes.len() == SIGNATURE);
         Ok((self.digest()?, signature.ok_or_else(|| self.encoding_error("Signature"))?))
     }
 
-    fn encoding_error(&self, field: &'static str) -> BadAuthData {
-        BadAuthData::Encoding { hsm_id: self.hsm_id.clone(), field }
+    fn encoding_error(&self, field: &'static str) -> AuthDataError {
+        AuthDataError::Encoding { hsm_id: self.hsm_id.clone(), field }
     }
 }
 

@@ -14,11 +14,13 @@ use protocol::Secret;
 use protocol::quorum::SIGNATURE;
 use protocol::second_factor;
 
+pub use crate::deprecated::private_key::*;
+
 /// An officer's private key, which is always RSA with 2048 bits.
 pub struct PrivateKey(RsaKeyPair);
 
 /// A private key file that has been read but not yet decrypted.
-pub struct Locked {
+pub struct PrivateKeyPem {
     encoding: Encoding,
     content: Zeroizing<Vec<u8>>,
 }
@@ -36,7 +38,7 @@ enum Encoding {
 
 /// An error in loading or using a private key.
 #[derive(Debug, thiserror::Error)]
-pub enum NoKey {
+pub enum PrivateKeyError {
     /// The file cannot be read.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
@@ -63,18 +65,18 @@ pub enum NoKey {
 /// The maximum size of a key file, in bytes.
 const MAX_FILE: u64 = 64 * 1024;
 
-impl Locked {
+impl PrivateKeyPem {
     /// Reads a private key file.
     ///
     /// # Errors
     ///
     /// Fails if the file is unreadable or contains no private key.
-    pub fn load(path: &str) -> Result<Self, NoKey> {
+    pub fn load(path: &str) -> Result<Self, PrivateKeyError> {
         let content = Zeroizing::new(read(path, MAX_FILE)?);
         // The first block may hold EC or DSA parameters, so search all of them.
-        let blocks = pem::parse_many(pem_lines(&content).as_bytes()).map_err(|_| NoKey::NotPem)?;
+        let blocks = pem::parse_many(pem_lines(&content).as_bytes()).map_err(|_| PrivateKeyError::NotPem)?;
         let key = blocks.into_iter().find(|block| block.tag().ends_with("PRIVATE KEY"));
-        let key = key.ok_or(NoKey::NotPem)?;
+        let key = key.ok_or(PrivateKeyError::NotPem)?;
         let encoding = match key.tag() {
             "PRIVATE KEY" => Encoding::Pkcs8,
             "ENCRYPTED PRIVATE KEY" => Encoding::EncryptedPkcs8,
@@ -98,30 +100,33 @@ impl Locked {
     /// # Errors
     ///
     /// Fails if the passphrase is wrong or missing, or if the key is not RSA with 2048 bits.
-    pub fn open(&self, passphrase: Option<&Secret>) -> Result<PrivateKey, NoKey> {
-        let phrase = || passphrase.map(Secret::expose).ok_or(NoKey::PassPhrase);
+    pub fn open(&self, passphrase: Option<&Secret>) -> Result<PrivateKey, PrivateKeyError> {
+        let phrase = || passphrase.map(Secret::expose).ok_or(PrivateKeyError::PassPhrase);
         let pair = match &self.encoding {
             Encoding::EncryptedPkcs8 => {
                 let info = EncryptedPrivateKeyInfoRef::try_from(self.content.as_slice());
-                let info = info.map_err(|_| NoKey::Encryption)?;
-                let pkcs8 = info.decrypt(phrase()?).map_err(|_| NoKey::PassPhrase)?;
+                let info = info.map_err(|_| PrivateKeyError::Encryption)?;
+                let pkcs8 = info.decrypt(phrase()?).map_err(|_| PrivateKeyError::PassPhrase)?;
                 RsaKeyPair::from_pkcs8(pkcs8.as_bytes())
             }
             Encoding::LegacyPkcs1(cipher) => {
-                let pkcs1 = legacy::decrypt(cipher, &self.content, phrase()?).ok_or(NoKey::PassPhrase)?;
+                let pkcs1 =
+                    legacy::decrypt(cipher, &self.content, phrase()?).ok_or(PrivateKeyError::PassPhrase)?;
                 // With a wrong passphrase, the padding is still valid about once in 256 tries.
-                return require_2048_bits(RsaKeyPair::from_der(&pkcs1).map_err(|_| NoKey::PassPhrase)?);
+                return require_2048_bits(
+                    RsaKeyPair::from_der(&pkcs1).map_err(|_| PrivateKeyError::PassPhrase)?,
+                );
             }
             Encoding::Pkcs1 => RsaKeyPair::from_der(&self.content),
             Encoding::Pkcs8 => RsaKeyPair::from_pkcs8(&self.content),
-            Encoding::Other => return Err(NoKey::NotRsa),
+            Encoding::Other => return Err(PrivateKeyError::NotRsa),
         };
-        require_2048_bits(pair.map_err(|_| NoKey::NotRsa)?)
+        require_2048_bits(pair.map_err(|_| PrivateKeyError::NotRsa)?)
     }
 }
 
-fn require_2048_bits(pair: RsaKeyPair) -> Result<PrivateKey, NoKey> {
-    if pair.public_modulus_len() == SIGNATURE { Ok(PrivateKey(pair)) } else { Err(NoKey::NotRsa) }
+fn require_2048_bits(pair: RsaKeyPair) -> Result<PrivateKey, PrivateKeyError> {
+    if pair.public_modulus_len() == SIGNATURE { Ok(PrivateKey(pair)) } else { Err(PrivateKeyError::NotRsa) }
 }
 
 impl PrivateKey {
@@ -130,10 +135,10 @@ impl PrivateKey {
     /// # Errors
     ///
     /// Fails if the cryptographic library fails.
-    pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, NoKey> {
+    pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, PrivateKeyError> {
         let mut signature = vec![0; SIGNATURE];
         let signed = self.0.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), message, &mut signature);
-        signed.map(|()| signature).map_err(|_| NoKey::Unusable)
+        signed.map(|()| signature).map_err(|_| PrivateKeyError::Unusable)
     }
 
     /// Signs a digest as `openssl pkeyutl -sign -pkeyopt digest:sha256` does.
@@ -141,11 +146,11 @@ impl PrivateKey {
     /// # Errors
     ///
     /// Fails if the cryptographic library fails.
-    pub fn sign_digest(&self, digest: second_factor::Digest) -> Result<Vec<u8>, NoKey> {
+    pub fn sign_digest(&self, digest: second_factor::Digest) -> Result<Vec<u8>, PrivateKeyError> {
         let mut signature = vec![0; SIGNATURE];
-        let digest = Digest::import_less_safe(&digest.0, &SHA256).map_err(|_| NoKey::Unusable)?;
+        let digest = Digest::import_less_safe(&digest.0, &SHA256).map_err(|_| PrivateKeyError::Unusable)?;
         let signed = self.0.sign_digest(&RSA_PKCS1_SHA256, &digest, &mut signature);
-        signed.map(|()| signature).map_err(|_| NoKey::Unusable)
+        signed.map(|()| signature).map_err(|_| PrivateKeyError::Unusable)
     }
 
     /// Returns the public key in PEM, as `openssl rsa -pubout` writes it.
@@ -153,8 +158,9 @@ impl PrivateKey {
     /// # Errors
     ///
     /// Fails if the cryptographic library fails.
-    pub fn public_pem(&self) -> Result<String, NoKey> {
-        let der = AsDer::<PublicKeyX509Der<'_>>::as_der(self.0.public_key()).map_err(|_| NoKey::Unusable)?;
+    pub fn public_pem(&self) -> Result<String, PrivateKeyError> {
+        let der = AsDer::<PublicKeyX509Der<'_>>::as_der(self.0.public_key())
+            .map_err(|_| PrivateKeyError::Unusable)?;
         let lines = EncodeConfig::new().set_line_ending(LineEnding::LF);
         Ok(pem::encode_config(&Pem::new("PUBLIC KEY", der.as_ref()), lines))
     }

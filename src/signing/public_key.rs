@@ -2,10 +2,12 @@
 
 use files::{self, NotWritten, Readers, Unreadable, pem_lines, read};
 
+pub use crate::deprecated::public_key::*;
+
 /// An error in loading a public key.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
-pub enum NotAPublicKey {
+pub enum PublicKeyError {
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
     #[error("not a public key in PEM (BEGIN PUBLIC KEY)")]
@@ -40,7 +42,7 @@ pub fn write(path: &str, pem: &str) -> Result<(), NotWritten> {
 /// # Errors
 ///
 /// Fails if the file is not a public key.
-pub fn load(path: &str) -> Result<Vec<u8>, NotAPublicKey> {
+pub fn load(path: &str) -> Result<Vec<u8>, PublicKeyError> {
     parse(read(path, MAX_FILE)?)
 }
 
@@ -49,13 +51,13 @@ pub fn load(path: &str) -> Result<Vec<u8>, NotAPublicKey> {
 /// # Errors
 ///
 /// Fails if the text is not a public key.
-pub fn parse(content: impl AsRef<[u8]>) -> Result<Vec<u8>, NotAPublicKey> {
+pub fn parse(content: impl AsRef<[u8]>) -> Result<Vec<u8>, PublicKeyError> {
     let lines = pem_lines(content.as_ref());
     if lines.contains("PRIVATE KEY-----") {
-        return Err(NotAPublicKey::Private);
+        return Err(PublicKeyError::Private);
     }
     match pem::parse(lines.as_bytes()) {
         Ok(block) if block.tag() == "PUBLIC KEY" => Ok(block.into_contents()),
-        Ok(_) | Err(_) => Err(NotAPublicKey::NotPem),
+        Ok(_) | Err(_) => Err(PublicKeyError::NotPem),
     }
 }

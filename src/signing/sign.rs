@@ -4,13 +4,15 @@
 use std::path::Path;
 use std::{fmt, fs};
 
-use super::approval::{ApprovalFile, Approver, MAX_APPROVALS, MAX_FILE, NoApprovals};
-use super::authdata::{AuthData, BadAuthData};
-use super::private_key::{NoKey, PrivateKey};
+use super::approval::{ApprovalError, ApprovalFile, Approver, MAX_APPROVALS, MAX_FILE};
+use super::authdata::{AuthData, AuthDataError};
+use super::private_key::{PrivateKey, PrivateKeyError};
 use files::{
     self, NotWritten, Readers, Text, UnreadableFile, metadata_to_replace, read, read_text, unreadable,
 };
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, NotTokens, SIGNATURE, Token};
+
+pub use crate::deprecated::sign::*;
 
 /// A file to sign, and the destination of its signature.
 pub struct SigningJob {
@@ -26,7 +28,7 @@ pub struct SigningJob {
 /// An error that prevented signing.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
-pub enum NotSigned {
+pub enum SignError {
     #[error(transparent)]
     Unreadable(#[from] UnreadableFile),
     #[error(
@@ -39,7 +41,7 @@ pub enum NotSigned {
     #[error("{0:?}: an approval file cannot hold this: it is empty or has a semicolon or a line end")]
     NoValue(String),
     #[error("{0}: {1}")]
-    AuthData(String, BadAuthData),
+    AuthData(String, AuthDataError),
     #[error("{0}: only tokens of getToken can be approved, with an approval file")]
     NotForApproval(String),
     #[error("{0}: the signatures of authentication data go into the file itself")]
@@ -47,7 +49,7 @@ pub enum NotSigned {
     #[error("{0}: exists and would be lost")]
     InTheWay(String),
     #[error("{0}: {1}")]
-    Approvals(String, NoApprovals),
+    Approvals(String, ApprovalError),
     #[error("{path}: approves {token_file}, not {file}")]
     OtherTokens { path: String, token_file: String, file: String },
     #[error("{0}: has {MAX_APPROVALS} approvals already")]
@@ -55,11 +57,11 @@ pub enum NotSigned {
     #[error("cannot write {0}: {1}")]
     Unwritable(String, NotWritten),
     #[error(transparent)]
-    Key(#[from] NoKey),
+    Key(#[from] PrivateKeyError),
 }
 
 /// The kind and contents of the file to sign.
-pub enum ToSign {
+pub enum SigningInput {
     /// Tokens from `getToken`, as the bytes to sign and in parsed form.
     Tokens(Vec<u8>, Vec<Token>),
     /// A registration token, which is any bytes that an officer chooses.
@@ -74,15 +76,17 @@ impl SigningJob {
     /// # Errors
     ///
     /// Fails if the file is of no known kind, or if signing would overwrite an unrelated file.
-    pub fn read(&self) -> Result<ToSign, NotSigned> {
+    pub fn read(&self) -> Result<SigningInput, SignError> {
         let to_sign = self.detect()?;
         match (&to_sign, &self.approval) {
-            (ToSign::Registration(_) | ToSign::AuthData(_), Some(_)) => {
-                Err(NotSigned::NotForApproval(self.file.clone()))
+            (SigningInput::Registration(_) | SigningInput::AuthData(_), Some(_)) => {
+                Err(SignError::NotForApproval(self.file.clone()))
             }
-            (ToSign::AuthData(_), None) if self.out.is_some() => Err(NotSigned::NoOut(self.file.clone())),
-            (ToSign::AuthData(_), None) => Ok(to_sign),
-            (ToSign::Registration(_), None) | (ToSign::Tokens(..), _) => {
+            (SigningInput::AuthData(_), None) if self.out.is_some() => {
+                Err(SignError::NoOut(self.file.clone()))
+            }
+            (SigningInput::AuthData(_), None) => Ok(to_sign),
+            (SigningInput::Registration(_), None) | (SigningInput::Tokens(..), _) => {
                 self.check_writable()?;
                 Ok(to_sign)
             }
@@ -94,44 +98,46 @@ impl SigningJob {
     /// # Errors
     ///
     /// Fails if a file cannot be written.
-    pub fn sign(&self, to_sign: &ToSign, key: &PrivateKey) -> Result<String, NotSigned> {
+    pub fn sign(&self, to_sign: &SigningInput, key: &PrivateKey) -> Result<String, SignError> {
         match to_sign {
-            ToSign::Tokens(bytes, _) | ToSign::Registration(bytes) => self.sign_message(key, bytes),
-            ToSign::AuthData(authdata) => self.sign_digests(key, authdata.clone()),
+            SigningInput::Tokens(bytes, _) | SigningInput::Registration(bytes) => {
+                self.sign_message(key, bytes)
+            }
+            SigningInput::AuthData(authdata) => self.sign_digests(key, authdata.clone()),
         }
     }
 
-    fn detect(&self) -> Result<ToSign, NotSigned> {
+    fn detect(&self) -> Result<SigningInput, SignError> {
         let path = &self.file;
         let content = read(path, 256 * 1024).map_err(unreadable(path.as_ref()))?;
         if is_authdata(&content) {
-            let invalid = |error| NotSigned::AuthData(path.clone(), error);
-            return AuthData::load(path).map(ToSign::AuthData).map_err(invalid);
+            let invalid = |error| SignError::AuthData(path.clone(), error);
+            return AuthData::load(path).map(SigningInput::AuthData).map_err(invalid);
         }
         match Token::parse_file(&content) {
-            Ok(tokens) => Ok(ToSign::Tokens(content, tokens)),
+            Ok(tokens) => Ok(SigningInput::Tokens(content, tokens)),
             // A truncated token would pass as a registration token, which is surely not intended.
-            Err(error) if Token::begins(&content) => Err(NotSigned::Tokens(path.clone(), error)),
+            Err(error) if Token::begins(&content) => Err(SignError::Tokens(path.clone(), error)),
             Err(_) if (1..=MAX_REGISTRATION_TOKEN).contains(&content.len()) => {
-                Ok(ToSign::Registration(content))
+                Ok(SigningInput::Registration(content))
             }
-            Err(_) => Err(NotSigned::Unknown(path.clone())),
+            Err(_) => Err(SignError::Unknown(path.clone())),
         }
     }
 
-    fn sign_digests(&self, key: &PrivateKey, mut authdata: AuthData) -> Result<String, NotSigned> {
+    fn sign_digests(&self, key: &PrivateKey, mut authdata: AuthData) -> Result<String, SignError> {
         let path = &self.file;
-        let invalid = |error| NotSigned::AuthData(path.clone(), error);
+        let invalid = |error| SignError::AuthData(path.clone(), error);
         for entry in &mut authdata.data {
             let signature = key.sign_digest(entry.digest().map_err(invalid)?)?;
             entry.sign(&signature);
         }
         authdata.public_key = key.public_pem()?;
-        authdata.write(path).map_err(|error| NotSigned::Unwritable(path.clone(), error))?;
+        authdata.write(path).map_err(|error| SignError::Unwritable(path.clone(), error))?;
         Ok(format!("Signed {} digests, in {path}\n", authdata.data.len()))
     }
 
-    fn sign_message(&self, key: &PrivateKey, message: &[u8]) -> Result<String, NotSigned> {
+    fn sign_message(&self, key: &PrivateKey, message: &[u8]) -> Result<String, SignError> {
         let out = self.signature_file();
         let approval = self.approval_with(&out)?;
         write(&out, &key.sign(message)?)?;
@@ -143,24 +149,24 @@ impl SigningJob {
         Ok(written)
     }
 
-    fn check_writable(&self) -> Result<(), NotSigned> {
+    fn check_writable(&self) -> Result<(), SignError> {
         let out = self.signature_file();
         let existing = |path: &str| metadata_to_replace(path).map_err(unreadable(path.as_ref()));
         // Only an earlier signature may be overwritten.
         if existing(&out)?.is_some_and(|metadata| u64::try_from(SIGNATURE) != Ok(metadata.len())) {
-            return Err(NotSigned::InTheWay(out));
+            return Err(SignError::InTheWay(out));
         }
         if let Some((path, approver)) = &self.approval {
             existing(path)?;
             if is_same_file(path, &out) || is_same_file(path, &self.file) {
-                return Err(NotSigned::InTheWay(path.clone()));
+                return Err(SignError::InTheWay(path.clone()));
             }
             // These characters would end a value in the approval file.
             let words = [&approver.name, &out, &self.file];
             if let Some(word) =
                 words.into_iter().find(|word| word.is_empty() || word.contains([';', '\n', '\r']))
             {
-                return Err(NotSigned::NoValue(word.clone()));
+                return Err(SignError::NoValue(word.clone()));
             }
             // Report a bad approval file now, before the passphrase is typed.
             self.approval_with(&out)?;
@@ -178,27 +184,27 @@ impl SigningJob {
     }
 
     /// Returns the approval file's path and new text. An approver who is already listed gets the new signature.
-    fn approval_with(&self, out: &str) -> Result<Option<(&str, String)>, NotSigned> {
+    fn approval_with(&self, out: &str) -> Result<Option<(&str, String)>, SignError> {
         let Some((path, approver)) = &self.approval else { return Ok(None) };
         let approver = Approver { file: out.to_owned(), ..approver.clone() };
         if !Path::new(path).exists() {
             let file = ApprovalFile { token_file: self.file.clone(), approvers: vec![approver] };
             return Ok(Some((path, file.to_text())));
         }
-        let invalid = |error| NotSigned::Approvals(path.clone(), error);
+        let invalid = |error| SignError::Approvals(path.clone(), error);
         let text = read_text(path, MAX_FILE).map_err(|error| invalid(error.into()))?;
         let mut file = ApprovalFile::parse(&text).map_err(invalid)?;
         if !is_same_file(&file.token_file, &self.file) {
             let path = path.clone();
             let token_file = file.token_file;
-            return Err(NotSigned::OtherTokens { path, token_file, file: self.file.clone() });
+            return Err(SignError::OtherTokens { path, token_file, file: self.file.clone() });
         }
         if let Some(earlier) = file.approvers.iter_mut().find(|earlier| earlier.is_same_user(&approver)) {
             *earlier = approver;
             return Ok(Some((path, file.to_text())));
         }
         if file.approvers.len() >= MAX_APPROVALS {
-            return Err(NotSigned::Full(path.clone()));
+            return Err(SignError::Full(path.clone()));
         }
         Ok(Some((path, ApprovalFile::with_approver(&text, &approver).map_err(invalid)?)))
     }
@@ -220,7 +226,7 @@ fn is_same_file(one: &str, other: &str) -> bool {
     }
 }
 
-impl fmt::Display for ToSign {
+impl fmt::Display for SigningInput {
     /// Describes what the officer is about to sign, one item per line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -242,7 +248,7 @@ fn describe(token: &Token) -> String {
     format!("Token {} of {} for {}: service {number}[{name}]{key}\n", about.id, token.hsm_id, about.user)
 }
 
-fn write(path: &str, content: &[u8]) -> Result<(), NotSigned> {
+fn write(path: &str, content: &[u8]) -> Result<(), SignError> {
     let written = files::write(path, content, Readers::Everybody).map_err(NotWritten::System);
-    written.map_err(|error| NotSigned::Unwritable(path.to_owned(), error))
+    written.map_err(|error| SignError::Unwritable(path.to_owned(), error))
 }

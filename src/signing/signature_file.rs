@@ -3,9 +3,11 @@
 use files::{Unreadable, read};
 use protocol::quorum::SIGNATURE;
 
+pub use crate::deprecated::signature_file::*;
+
 /// An error in loading a signature file.
 #[derive(Debug, thiserror::Error)]
-pub enum NoSignature {
+pub enum SignatureFileError {
     /// The file cannot be read.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
@@ -22,10 +24,10 @@ const MAX_FILE: u64 = 64 * 1024;
 /// # Errors
 ///
 /// Fails if the file is unreadable or has the wrong length.
-pub fn load(path: &str) -> Result<Vec<u8>, NoSignature> {
+pub fn load(path: &str) -> Result<Vec<u8>, SignatureFileError> {
     let signature = read(path, MAX_FILE)?;
     match signature.len() {
         SIGNATURE => Ok(signature),
-        length => Err(NoSignature::Length(length)),
+        length => Err(SignatureFileError::Length(length)),
     }
 }

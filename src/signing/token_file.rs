@@ -3,9 +3,11 @@
 use files::{self, NotWritten, Readers, Unreadable, pem_lines, read};
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, MAX_TOKENS, NotTokens, Token};
 
+pub use crate::deprecated::token_file::*;
+
 /// An error in loading a token file.
 #[derive(Debug, thiserror::Error)]
-pub enum NoTokens {
+pub enum ReadTokensError {
     /// The file cannot be read.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
@@ -19,7 +21,7 @@ pub enum NoTokens {
 /// # Errors
 ///
 /// Fails if the file is unreadable or does not contain tokens.
-pub fn load(path: &str) -> Result<Vec<u8>, NoTokens> {
+pub fn load(path: &str) -> Result<Vec<u8>, ReadTokensError> {
     let limit = u64::try_from(MAX_TOKENS.saturating_mul(Token::SIZE)).unwrap_or(u64::MAX);
     let tokens = read(path, limit)?;
     Token::parse_file(&tokens)?;
@@ -28,7 +30,7 @@ pub fn load(path: &str) -> Result<Vec<u8>, NoTokens> {
 
 /// An error in writing a token file. The caller adds the file's path.
 #[derive(Debug, thiserror::Error)]
-pub enum NoTokenFile {
+pub enum WriteTokensError {
     /// There are more tokens than any reader accepts in one file.
     #[error(
         "a token file holds the tokens of {MAX_TOKENS} servers at most, not of {0}; get them server by server, \
@@ -46,9 +48,9 @@ pub enum NoTokenFile {
 /// # Errors
 ///
 /// Fails if there are too many tokens for one file, or if a file of another kind is there.
-pub fn must_be_free(path: &str, servers: usize) -> Result<(), NoTokenFile> {
+pub fn must_be_free(path: &str, servers: usize) -> Result<(), WriteTokensError> {
     if servers > MAX_TOKENS {
-        return Err(NoTokenFile::TooMany(servers));
+        return Err(WriteTokensError::TooMany(servers));
     }
     // A registration token is any short file, but never a private key.
     let is_registration = |length| is_short(length) && !is_pem(path);
@@ -61,7 +63,7 @@ pub fn must_be_free(path: &str, servers: usize) -> Result<(), NoTokenFile> {
 /// # Errors
 ///
 /// Fails if the file cannot be written.
-pub fn write(path: &str, tokens: &[Token]) -> Result<(), NoTokenFile> {
+pub fn write(path: &str, tokens: &[Token]) -> Result<(), WriteTokensError> {
     let bytes: Vec<u8> = tokens.iter().flat_map(Token::to_bytes).collect();
     Ok(files::write(path, &bytes, Readers::Everybody).map_err(NotWritten::System)?)
 }

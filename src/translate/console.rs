@@ -4,7 +4,7 @@ use super::line::Line;
 use super::source::Command;
 use super::state::{Origin, State, User, identity, is_same_user};
 use super::words::{Words, attribute, role};
-use super::{New, no_translation_reason};
+use super::{Rewrite, no_translation_reason};
 use crate::command_log::is_masked;
 use hsm::FIRST_PASSWORD;
 use protocol::user::UserType;
@@ -31,7 +31,7 @@ const BOOLEAN_ATTRIBUTES: [&str; 10] = [
 ];
 
 /// Translates one command of the console.
-pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> New {
+pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Rewrite {
     let is_cross_cluster = !state.servers.is_empty();
     let reason = match name {
         "server" | "exit" => {
@@ -56,12 +56,12 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
             state.login = None;
             "no login outlasts the session"
         }
-        "syncUser" | "syncKey" => return New::Same(replicate(name, words, command, state)),
-        "quit" => return New::Same(vec![Line::new("quit")]),
-        _ => return New::Same(on_clusters(name, words, command, state)),
+        "syncUser" | "syncKey" => return Rewrite::Same(replicate(name, words, command, state)),
+        "quit" => return Rewrite::Same(vec![Line::new("quit")]),
+        _ => return Rewrite::Same(on_clusters(name, words, command, state)),
     };
     words.ignore_rest();
-    New::Needless(reason)
+    Rewrite::Needless(reason)
 }
 
 /// Translates a command for each cluster that the session addresses. A read on one server can be widened to its

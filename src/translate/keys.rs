@@ -5,7 +5,7 @@ use super::line::Line;
 use super::source::Command;
 use super::state::State;
 use super::words::Words;
-use super::{New, no_translation_reason};
+use super::{Rewrite, no_translation_reason};
 use key_file::{public_key, type_of_public};
 use protocol::key::KeyType;
 use protocol::key_id;
@@ -16,16 +16,16 @@ const PUBLIC: &str = "public-key";
 const PRIVATE: &str = "private-key";
 
 /// Translates one command of `key_mgmt_util`.
-pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> New {
+pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Rewrite {
     let without_arguments = |line: &str| {
         words.ignore_rest();
         vec![Line::new(line)]
     };
     let mut for_key = |line: Line, key| vec![state.with_key(line, "--filter", words.text(key))];
-    New::Same(match name {
+    Rewrite::Same(match name {
         "help" | "listAttributes" | "listECCCurveIds" | "loginStatus" => {
             words.ignore_rest();
-            return New::Needless("it only described the old tool");
+            return Rewrite::Needless("it only described the old tool");
         }
         "exit" => without_arguments("quit"),
         "logoutHSM" => without_arguments("logout"),

@@ -17,7 +17,7 @@ mod words;
 
 use std::collections::BTreeMap;
 
-use crate::command::{Given, Kind, Table, split};
+use crate::command::{Kind, ParsedArgs, Table, split};
 use crate::successor::{Successor, successor};
 use crate::{cmu, kmu};
 use protocol::user::{UserId, UserType};
@@ -29,6 +29,8 @@ use words::Words;
 pub use crate::shell::Tool;
 pub use line::Line;
 pub use state::Variable;
+
+pub use crate::deprecated::translate::*;
 
 /// Information about the scripts that their text does not contain.
 #[derive(Default)]
@@ -68,14 +70,14 @@ pub struct Step {
     /// The command's name; `None` for a comment, or a line that was not understood.
     pub name: Option<&'static str>,
     /// The replacement for the line.
-    pub new: New,
+    pub new: Rewrite,
     /// The marker of the variable that holds the command's password.
     password: Option<String>,
 }
 
 /// The replacement for an old command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum New {
+pub enum Rewrite {
     /// Lines that have the same effect.
     Same(Vec<Line>),
     /// No lines, because the command is no longer needed. The text says why.
@@ -84,7 +86,7 @@ pub enum New {
     Lost(Vec<Line>, String),
 }
 
-impl New {
+impl Rewrite {
     /// Returns the new lines.
     #[must_use]
     pub fn lines(&self) -> &[Line] {
@@ -142,7 +144,7 @@ impl Translation {
                 source.marked.iter().filter_map(|(number, reason)| Some((script, *number, (*reason)?))),
             );
             for step in sessions.iter().flat_map(|session| &session.steps) {
-                if let New::Lost(_, reason) = &step.new {
+                if let Rewrite::Lost(_, reason) = &step.new {
                     found.push((script, step.number, reason));
                 }
             }
@@ -171,9 +173,9 @@ fn translate(session: &Session, state: &mut State) -> Translated {
         let passwords = state.passwords.len();
         state.users.extend(command.observed.users.clone());
         let new = match session.tool {
-            _ if command.is_comment() => New::Same(Vec::new()),
-            _ if has_quit => New::Needless("the session has ended before it"),
-            _ if command.observed.has_failed => New::Needless("it failed in the saved session"),
+            _ if command.is_comment() => Rewrite::Same(Vec::new()),
+            _ if has_quit => Rewrite::Needless("the session has ended before it"),
+            _ if command.observed.has_failed => Rewrite::Needless("it failed in the saved session"),
             Tool::Keys => rule(kmu::COMMANDS, keys::rule, session, command, state),
             Tool::Console | Tool::Cli => rule(cmu::COMMANDS, console::rule, session, command, state),
         };
@@ -210,7 +212,7 @@ fn servers(session: &Session) -> Vec<usize> {
     servers
 }
 
-type Rule = fn(&str, &Words<'_>, &Command, &mut State) -> New;
+type Rule = fn(&str, &Words<'_>, &Command, &mut State) -> Rewrite;
 
 /// Translates a command with `rule`, after the checks that apply to all commands.
 fn rule<A: ?Sized>(
@@ -219,11 +221,11 @@ fn rule<A: ?Sized>(
     session: &Session,
     command: &Command,
     state: &mut State,
-) -> New {
-    let lost = |reason: &str| New::Lost(Vec::new(), reason.to_owned());
+) -> Rewrite {
+    let lost = |reason: &str| Rewrite::Lost(Vec::new(), reason.to_owned());
     let found = split(&command.line).and_then(|(word, arguments)| Some((table.find(word).ok()?, arguments)));
     let Some((old, arguments)) = found else { return lost("not a command of the old tool") };
-    let Ok(given) = Given::read(table.layout, old.arguments, arguments) else {
+    let Ok(given) = ParsedArgs::read(table.layout, old.arguments, arguments) else {
         return lost("the arguments are not valid");
     };
     // Validation can substitute any word for a text and 1 for a handle. A variable of another kind flags the line.
@@ -242,7 +244,7 @@ fn rule<A: ?Sized>(
     if session.tool == Tool::Console && console::CONFIRMED.contains(&old.name) && !session.is_confirmed {
         match command.answers.first().map(|answer| answer.to_ascii_lowercase()).as_deref() {
             Some("y" | "yes") => {}
-            Some("n" | "no") => return New::Needless("it was answered with n"),
+            Some("n" | "no") => return Rewrite::Needless("it was answered with n"),
             _ => drop(state.record_gap(
                 "no y answers its prompt, so it does not run; pass --yes if the old tool gets that option",
             )),
@@ -261,7 +263,7 @@ fn rule<A: ?Sized>(
     if gaps.is_empty() || !new.lines().is_empty() {
         gaps.extend(words.untranslated());
     }
-    if gaps.is_empty() { new } else { New::Lost(new.lines().to_vec(), gaps.join("; ")) }
+    if gaps.is_empty() { new } else { Rewrite::Lost(new.lines().to_vec(), gaps.join("; ")) }
 }
 
 /// Returns the shell words that must each expand to one word for the old tool to run a command.

@@ -7,7 +7,7 @@ use super::line::{GUARD, IN_DOUBLE_QUOTES, IN_HERE_DOCUMENT, QUOTE, escaped};
 use super::source::{Session, Shell, Source, may_hold_password};
 use super::state::{Origin, Variable};
 use super::variable::{Expansion, is_name_character, substitute};
-use super::{New, Step, Translated, Translation};
+use super::{Rewrite, Step, Translated, Translation};
 
 /// The first command of an incomplete translation.
 const STOP: &str =
@@ -61,7 +61,7 @@ impl Variable {
 fn plain(source: &Source, sessions: &[Translated]) -> String {
     let marks = source.marked.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
     let calls = source.sessions.iter().zip(sessions).map(|(old, new)| {
-        match new.steps.iter().all(|item| item.new == New::Same(Vec::new())) {
+        match new.steps.iter().all(|item| item.new == Rewrite::Same(Vec::new())) {
             true => body(old, new, ""),
             false => call(old, new, ""),
         }
@@ -150,9 +150,9 @@ fn pipeline(new: &Translated, sudo: &str) -> String {
 fn comment(Step { number, name, new, .. }: &Step) -> Option<String> {
     let name = name.map(|name| format!("{name}: ")).unwrap_or_default();
     match new {
-        New::Same(_) => None,
-        New::Needless(reason) => Some(format!("# line {number}: {name}{reason}")),
-        New::Lost(_, reason) => Some(todo(*number, &format!("{name}{reason}"))),
+        Rewrite::Same(_) => None,
+        Rewrite::Needless(reason) => Some(format!("# line {number}: {name}{reason}")),
+        Rewrite::Lost(_, reason) => Some(todo(*number, &format!("{name}{reason}"))),
     }
 }
 

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::builder::PossibleValuesParser;
 use clap::{ArgGroup, Args, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
-use cloudhsm::configure::{Component, HostPort, Pkcs11Settings, WhichCluster, hostname, remove_cluster};
+use cloudhsm::configure::{ClusterSelector, Component, HostPort, Pkcs11Settings, hostname, remove_cluster};
 use cloudhsm::console;
 use cloudhsm::generate::{Artifact, ManualSection, generate};
 use protocol::message::PORT;
@@ -244,7 +244,7 @@ pub(crate) fn configure(tool: &Tool) -> ExitCode {
             let bytes = generate(command(tool), artifact, ManualSection::Commands, &[]);
             bytes
                 .map_err(|error| error.to_string())
-                .and_then(|bytes| console::put(&bytes).map_err(|error| error.to_string()))
+                .and_then(|bytes| console::write_stdout(&bytes).map_err(|error| error.to_string()))
         }
         None => apply(tool, arguments),
     };
@@ -257,19 +257,20 @@ fn apply(tool: &Tool, arguments: Arguments) -> Result<(), String> {
     let plan = match arguments.command {
         Some(Change::AddCluster(cluster)) => {
             let settings = cluster.settings(Vec::new())?;
-            settings.prepare(file, template, WhichCluster::New)
+            settings.prepare(file, template, ClusterSelector::New)
         }
         Some(Change::RemoveCluster { cluster_id }) => remove_cluster(file, template, &cluster_id),
-        None => first_cluster(arguments)?.prepare(file, template, WhichCluster::First),
+        None => first_cluster(arguments)?.prepare(file, template, ClusterSelector::First),
     };
     let plan = plan.map_err(|error| error.to_string())?;
     console::warn(tool.name, &plan.warnings);
     for replacement in plan.replacements {
         // Scripts parse the standard output that configure-cli shares with cloudhsm-cli.
         if tool.component != Component::Cli {
-            console::put(replacement.announcement().as_bytes()).map_err(|error| error.to_string())?;
+            console::write_stdout(replacement.announcement().as_bytes())
+                .map_err(|error| error.to_string())?;
         }
-        replacement.make().map_err(|error| error.to_string())?;
+        replacement.commit().map_err(|error| error.to_string())?;
     }
     Ok(())
 }

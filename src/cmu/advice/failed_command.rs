@@ -3,7 +3,7 @@
 use crate::cmu::arguments::{KEY_HANDLE, SERVER, USER_NAME, USER_TYPE};
 use crate::cmu::user_ref::UserRef;
 use crate::cmu::{COMMANDS, Command};
-use crate::command::{Argument, Given, Kind};
+use crate::command::{Argument, Kind, ParsedArgs};
 use protocol::Access;
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
@@ -23,16 +23,16 @@ pub(super) struct FailedCommand<'l> {
 impl<'l> FailedCommand<'l> {
     /// Parses arguments that the command has already accepted.
     pub(super) fn read(command: &'l Command, arguments: &'l str) -> Self {
-        let given = Given::read(COMMANDS.layout, command.arguments, arguments).ok();
+        let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok();
         let word = |argument: &Argument| {
-            let given = given.as_ref().filter(|given| given.takes(argument))?;
-            given.word(argument).ok()
+            let args = args.as_ref().filter(|args| args.takes(argument))?;
+            args.word(argument).ok()
         };
         let user = word(&USER_TYPE).map(UserType::parse).zip(word(&USER_NAME));
         let key = word(&KEY_HANDLE).and_then(|word| word.parse().ok()).map(KeyHandle);
         let ids =
             command.arguments.iter().find(|argument| matches!(argument.kind, Kind::UserId | Kind::UserIds));
-        let users = given.as_ref().zip(ids).and_then(|(given, ids)| UserRef::parse_list(given, ids).ok());
+        let users = args.as_ref().zip(ids).and_then(|(args, ids)| UserRef::parse_list(args, ids).ok());
         let destination = word(&SERVER).and_then(|word| word.parse().ok());
         Self { command, user, key, users: users.unwrap_or_default(), destination }
     }

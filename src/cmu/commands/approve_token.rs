@@ -21,7 +21,7 @@ The approval file names the token file and the number of approvals. For each app
 cloudhsm_mgmt_util sign, which also writes the approval file. The user who requested the token may approve it too.",
     example: "approveToken approval.txt",
     permission: Some(Permission::of::<quorum::ApproveToken>()),
-    build: |given| Ok(Box::new(ApproveToken { file: given.text(&FILE)? })),
+    build: |args| Ok(Box::new(ApproveToken { file: args.text(&FILE)? })),
 };
 
 const FILE: Argument = Argument::word("approval-file", Kind::File);

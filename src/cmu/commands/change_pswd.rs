@@ -26,7 +26,7 @@ With -2fa, a CO also gets a new second factor, as described for createUser. With
 is removed, along with the key that is registered for approvals.",
     example: "changePswd PRECO admin -hpswd",
     permission: Some(Permission::of::<user::ChangePassword>()),
-    build: |given| Ok(Box::new(ChangePswd(Credentials::parse(given)?))),
+    build: |args| Ok(Box::new(ChangePswd(Credentials::parse(args)?))),
 };
 
 struct ChangePswd(Credentials);

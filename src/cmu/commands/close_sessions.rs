@@ -18,9 +18,9 @@ changePswd and deleteUser fail while the user is logged in, so run this command 
 stolen a password. AWS's CMU does not have this command.",
     example: "closeSessions CU alice",
     permission: Some(Permission::of::<EndSessions>()),
-    build: |given| {
-        let type_word = given.text(&USER_TYPE)?;
-        let name = given.text(&USER_NAME)?;
+    build: |args| {
+        let type_word = args.text(&USER_TYPE)?;
+        let name = args.text(&USER_NAME)?;
         Ok(Box::new(CloseSessions { type_word, name }))
     },
 };

@@ -11,7 +11,7 @@ use crate::cmu::compare::{
 use crate::cmu::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
 use crate::cmu::{Action, Command, Session, Stop};
-use crate::command::{Argument, Given, Permission};
+use crate::command::{Argument, ParsedArgs, Permission};
 use crate::common::OutputFile;
 use crate::console::{Screen, rows};
 use client::cluster::ServerError;
@@ -45,10 +45,10 @@ earlier release or with another cost counts as different (different hash paramet
 The exit code is 4 if anything other than a user ID differs.",
     example: "compareHSM 0",
     permission: Some(Permission::of::<PrintKeys>()),
-    build: |given| {
-        let is_full = given.has(&FULL);
-        let source = given.optional_value(&SOURCE, Given::number)?;
-        Ok(Box::new(CompareHsm { is_full, source, file: given.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
+    build: |args| {
+        let is_full = args.has(&FULL);
+        let source = args.optional_value(&SOURCE, ParsedArgs::number)?;
+        Ok(Box::new(CompareHsm { is_full, source, file: args.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 

@@ -28,7 +28,7 @@ them and added the public key (cloudhsm_mgmt_util sign does both). Every later l
 key is also registered for quorum approvals.",
     example: "createUser CU alice -hpswd",
     permission: Some(Permission::of::<user::CreateUser>()),
-    build: |given| Ok(Box::new(CreateUser(Credentials::parse(given)?))),
+    build: |args| Ok(Box::new(CreateUser(Credentials::parse(args)?))),
 };
 
 struct CreateUser(Credentials);

@@ -15,9 +15,9 @@ Deletes the tokens in a file written by getToken from every server, or in server
 file itself is kept. With -all, deletes all of your tokens, including those of other sessions.",
     example: "delToken officer1.token",
     permission: Some(Permission::of::<DeleteTokens>()),
-    build: |given| {
+    build: |args| {
         let selection =
-            if given.has(&ALL) { TokenSelection::All } else { TokenSelection::InFile(given.text(&FILE)?) };
+            if args.has(&ALL) { TokenSelection::All } else { TokenSelection::InFile(args.text(&FILE)?) };
         Ok(Box::new(DelToken { selection }))
     },
 };

@@ -19,9 +19,9 @@ cannot be deleted. The command does not prompt for confirmation, but deletes not
 change.",
     example: "deleteUser CU alice",
     permission: Some(Permission::of::<user::DeleteUser>()),
-    build: |given| {
-        let type_word = given.text(&USER_TYPE)?;
-        let name = given.text(&USER_NAME)?;
+    build: |args| {
+        let type_word = args.text(&USER_TYPE)?;
+        let name = args.text(&USER_NAME)?;
         Ok(Box::new(DeleteUser { type_word, name }))
     },
 };

@@ -9,7 +9,7 @@ use crate::cmu::read::{filter_responses, success};
 use crate::cmu::report::Report;
 use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Action, Command, Session, Stop};
-use crate::command::{Argument, Given, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::common::OutputFile;
 use client::cluster::Server;
 use protocol::key::{Hold, KeyHandle, KeyList, ListKeys};
@@ -31,11 +31,11 @@ same hash have the same keys, owners and sharing. Attributes are not part of the
 file, replacing its contents.",
     example: "findAllKeys 3 1",
     permission: Some(Permission::of::<ListKeys>()),
-    build: |given| {
-        let user = Some(UserRef::parse(given, &USER_ID)?).filter(|user| *user != UserRef::Id(UserId(0)));
-        let hash = given.boolean(&HASH)?;
-        let handle_filter = given.optional_value(&HANDLES, handles)?;
-        Ok(Box::new(FindAllKeys { user, hash, handle_filter, file: given.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
+    build: |args| {
+        let user = Some(UserRef::parse(args, &USER_ID)?).filter(|user| *user != UserRef::Id(UserId(0)));
+        let hash = args.boolean(&HASH)?;
+        let handle_filter = args.optional_value(&HANDLES, handles)?;
+        Ok(Box::new(FindAllKeys { user, hash, handle_filter, file: args.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 
@@ -44,14 +44,14 @@ const HASH: Argument = Argument { what: "key-hash", ..Argument::word("key-hash (
 const HANDLES: Argument = Argument::option("-k", "key-handles", Kind::Handle, "key-handles");
 
 /// Parses a comma-separated list of handles and handle ranges.
-fn handles(given: &Given<'_>, argument: &Argument) -> Result<Handles, Usage> {
-    let word = given.word(argument)?;
+fn handles(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Handles, UsageError> {
+    let word = args.word(argument)?;
     let range = |part: &str| {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         Some(KeyHandle(first.parse().ok()?)..=KeyHandle(last.parse().ok()?))
     };
     let ranges: Option<Handles> = word.split(',').map(range).collect();
-    ranges.ok_or_else(|| given.invalid(argument, word, "key handles such as 6-9,131078"))
+    ranges.ok_or_else(|| args.invalid(argument, word, "key handles such as 6-9,131078"))
 }
 
 type Handles = Vec<RangeInclusive<KeyHandle>>;

@@ -22,10 +22,10 @@ Shows an attribute of a key on each server. Give the attribute by number or name
 file, the values are written to that file, replacing its contents.",
     example: "getAttribute 262170 354",
     permission: Some(Permission::of::<ReadAttributes>()),
-    build: |given| {
-        let handle = given.handle(&KEY_HANDLE)?;
-        let wanted = wanted(given)?;
-        Ok(Box::new(GetAttribute { handle, wanted, file: given.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
+    build: |args| {
+        let handle = args.handle(&KEY_HANDLE)?;
+        let wanted = wanted(args)?;
+        Ok(Box::new(GetAttribute { handle, wanted, file: args.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 

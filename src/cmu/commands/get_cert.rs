@@ -28,9 +28,9 @@ An HSM in an uninitialized cluster has neither 4 nor 8. In limited commands mode
 certificate is not authenticated.",
     example: "getCert /tmp/PO.crt 4",
     permission: Some(Permission::of::<GetCertificate>()),
-    build: |given| {
-        let file = OutputFile::parse(given, &FILE)?;
-        let kind = certificate_kind(given, &TYPE)?;
+    build: |args| {
+        let file = OutputFile::parse(args, &FILE)?;
+        let kind = certificate_kind(args, &TYPE)?;
         Ok(Box::new(GetCert { file, kind }))
     },
 };

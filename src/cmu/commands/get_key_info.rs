@@ -18,9 +18,9 @@ is shared with, and how many users must approve its use, if more than one. The k
 or public. With an output file, the results are written to that file, replacing its contents.",
     example: "getKeyInfo -k 262177",
     permission: Some(Permission::of::<DescribeKey>()),
-    build: |given| {
-        let handle = given.handle(&KEY_HANDLE)?;
-        Ok(Box::new(GetKeyInfo { handle, file: given.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
+    build: |args| {
+        let handle = args.handle(&KEY_HANDLE)?;
+        Ok(Box::new(GetKeyInfo { handle, file: args.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 

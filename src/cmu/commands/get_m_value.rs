@@ -16,7 +16,7 @@ The services are 3 (USER_MGMT: createUser, deleteUser, syncUser, and changePswd 
 setMValue). Each key has its own M value, which getKeyInfo shows.",
     example: "getMValue 3",
     permission: Some(Permission::of::<quorum::GetMValue>()),
-    build: |given| Ok(Box::new(GetMValue(quorum::GetMValue { service: service(given)? }))),
+    build: |args| Ok(Box::new(GetMValue(quorum::GetMValue { service: service(args)? }))),
 };
 
 struct GetMValue(quorum::GetMValue);

@@ -4,9 +4,9 @@ use crate::cmu::arguments::{KEY_HANDLE, SERVICE, USER_NAME, service};
 use crate::cmu::failure::print_failure;
 use crate::cmu::read::success;
 use crate::cmu::{Action, Command, Session, Stop};
-use crate::command::{Argument, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::foreign::shown;
-use crate::signing::token_file::{self, NoTokenFile};
+use crate::signing::token_file::{self, WriteTokensError};
 use client::cluster::ServerError;
 use client::tokens::{NoToken, get_tokens};
 use protocol::key::KeyHandle;
@@ -27,13 +27,13 @@ A CO can get tokens for services 3 (USER_MGMT) and 4 (MISC_CO). A CU can get tok
 A token is valid for one operation in this session. It expires at logoutHSM, or after ten minutes.",
     example: "getToken 3 officer1 officer1.token",
     permission: Some(Permission::of::<quorum::GetToken>()),
-    build: |given| {
-        let service = service(given)?;
-        let name = given.text(&USER_NAME)?;
-        let file = given.text(&FILE)?;
-        let key = match (service.is_of_key(), given.has(&KEY)) {
-            (true, _) => given.handle(&KEY)?,
-            (false, true) => return Err(Usage::TooMany),
+    build: |args| {
+        let service = service(args)?;
+        let name = args.text(&USER_NAME)?;
+        let file = args.text(&FILE)?;
+        let key = match (service.is_of_key(), args.has(&KEY)) {
+            (true, _) => args.handle(&KEY)?,
+            (false, true) => return Err(UsageError::TooMany),
             (false, false) => KeyHandle(0),
         };
         Ok(Box::new(GetToken { operation: quorum::GetToken { service, name, key }, file }))
@@ -52,7 +52,7 @@ struct GetToken {
 impl Action for GetToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { operation, file } = *self;
-        let cannot_write = |reason: NoTokenFile| Stop::failed(format!("cannot write {file}: {reason}"));
+        let cannot_write = |reason: WriteTokensError| Stop::failed(format!("cannot write {file}: {reason}"));
         // Check first, so that the servers do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.scope().len()).map_err(cannot_write)?;
         let success = success(session, COMMAND.name);

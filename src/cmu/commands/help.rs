@@ -1,7 +1,7 @@
 //! The `help` command.
 
 use crate::cmu::{Action, COMMANDS, Command, Session, Stop};
-use crate::command::{Argument, Given, Group, Kind, Permission, Unknown};
+use crate::command::{Argument, Group, Kind, LookupError, ParsedArgs, Permission};
 use crate::console::fold;
 use crate::successor::{Successor, successor};
 use protocol::Access;
@@ -15,7 +15,7 @@ Without an argument, lists all commands. With a command's name, explains that co
 the commands that mention it. No connection is needed.",
     example: "help createUser",
     permission: None,
-    build: |given| Ok(Box::new(Help { word: given.optional_value(&WORD, Given::text)? })),
+    build: |args| Ok(Box::new(Help { word: args.optional_value(&WORD, ParsedArgs::text)? })),
 };
 
 const WORD: Argument = Argument::word("command", Kind::Command).optional();
@@ -40,9 +40,9 @@ impl Action for Help {
 /// # Errors
 ///
 /// Fails if the word is not a command, and no command mentions it.
-pub fn help(word: Option<&str>) -> Result<String, Unknown> {
+pub fn help(word: Option<&str>) -> Result<String, LookupError> {
     let Some(word) = word else { return Ok(list()) };
-    COMMANDS.find(word).map(page).or_else(|unknown| search(word).ok_or(unknown))
+    COMMANDS.find(word).map(page).or_else(|error| search(word).ok_or(error))
 }
 
 fn list() -> String {
@@ -78,25 +78,25 @@ fn search(word: &str) -> Option<String> {
 pub fn page(command: &Command) -> String {
     let page = format!(
         "\n{summary}\n\nDescription\n===========\n{description}\n\nSyntax: {syntax}\n\
-         Example: {example}\n{demands}{today}\n",
+         Example: {example}\n{permission_lines}{successor_line}\n",
         summary = command.summary,
         description = fold(&command.paragraphs().join("\n\n"), COLUMNS, 0),
         syntax = command.syntax(),
         example = command.example,
-        demands = match command.name {
+        permission_lines = match command.name {
             // These send no request, but they reconnect.
             "enable_e2e" | "info" | "server" => "Who: anyone, even in limited commands mode\n".to_owned(),
-            _ => demands(command.permission),
+            _ => permission_lines(command.permission),
         },
         // Unlike the `exit` of key_mgmt_util, this one only leaves server mode.
-        today = today(if command.name == "exit" { "server" } else { command.name }),
+        successor_line = successor_line(if command.name == "exit" { "server" } else { command.name }),
     );
     fold(&page, COLUMNS, 8)
 }
 
 /// Returns the line that names the command's equivalent in `cloudhsm-cli`.
 #[must_use]
-pub fn today(name: &str) -> String {
+pub fn successor_line(name: &str) -> String {
     match successor(name) {
         Some(Successor::Is(command)) => format!("In cloudhsm-cli: {command}\n"),
         Some(Successor::Gone(why)) => format!("Not in cloudhsm-cli: {why}\n"),
@@ -106,7 +106,7 @@ pub fn today(name: &str) -> String {
 
 /// Returns the lines that say who may run a command, and which approvals it needs.
 #[must_use]
-pub fn demands(permission: Option<Permission>) -> String {
+pub fn permission_lines(permission: Option<Permission>) -> String {
     format!("Who: {}\n{}", who(permission), approvals(permission))
 }
 

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::cmu::arguments::SERVER;
 use crate::cmu::session::no_such_server;
 use crate::cmu::{Action, Command, Session, Stop};
-use crate::command::{Argument, Given};
+use crate::command::{Argument, ParsedArgs};
 use client::cluster::Server;
 
 pub(super) static COMMAND: Command = Command {
@@ -17,9 +17,9 @@ Shows the name, address, connection state and HSM ID (partition) of one configur
 the user who is logged in there from this console.",
     example: "info server 0",
     permission: None,
-    build: |given| match given.surplus() {
-        Some(word) if !given.has(&NUMBER) => Err(given.invalid(&NUMBER, word, "the word server")),
-        Some(_) | None => Ok(Box::new(Info { number: given.optional_value(&NUMBER, Given::number)? })),
+    build: |args| match args.surplus() {
+        Some(word) if !args.has(&NUMBER) => Err(args.invalid(&NUMBER, word, "the word server")),
+        Some(_) | None => Ok(Box::new(Info { number: args.optional_value(&NUMBER, ParsedArgs::number)? })),
     },
 };
 

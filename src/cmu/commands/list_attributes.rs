@@ -14,7 +14,7 @@ Lists the names and numbers of the attributes; getAttribute and setAttribute acc
 (OBJ_ATTR_ALL) means all attributes.",
     example: "listAttributes",
     permission: None,
-    build: |given| Ok(Box::new(ListAttributes { is_help: given.has(&HELP) })),
+    build: |args| Ok(Box::new(ListAttributes { is_help: args.has(&HELP) })),
 };
 
 const HELP: Argument = Argument::switch("-h");

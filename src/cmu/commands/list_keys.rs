@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::cmu::compare::{self, ranges};
 use crate::cmu::failure::print_failure;
 use crate::cmu::{Action, Command, Session, Stop};
-use crate::command::{Argument, Given, Kind, Permission};
+use crate::command::{Argument, Kind, ParsedArgs, Permission};
 use crate::foreign::shown;
 use client::cluster::PreparedRequest;
 use protocol::key::{KeyClass, KeyHandle, KeyType};
@@ -27,7 +27,7 @@ A CU sees their own keys, keys shared with them, and public keys; a CO sees all 
 AWS's CMU does not have this command.",
     example: "listKeys",
     permission: Some(Permission::of::<SummarizeKeys>()),
-    build: |given| Ok(Box::new(ListKeys { word: given.optional_value(&WORD, Given::text)? })),
+    build: |args| Ok(Box::new(ListKeys { word: args.optional_value(&WORD, ParsedArgs::text)? })),
 };
 
 const WORD: Argument = Argument::word("word", Kind::Text).optional();

@@ -2,7 +2,7 @@
 
 use crate::cmu::read::{filter_responses, list, read, send_to_all};
 use crate::cmu::{Action, Command, Session, Stop};
-use crate::command::{Argument, Given, Kind, Permission};
+use crate::command::{Argument, Kind, ParsedArgs, Permission};
 use crate::foreign::shown;
 use client::cluster::Server;
 use protocol::user::{self, UserRow, UserType};
@@ -20,7 +20,7 @@ With a user type such as CU, only users of that type are shown. With any other w
 it are shown.",
     example: "listUsers",
     permission: Some(Permission::of::<user::ListUsers>()),
-    build: |given| Ok(Box::new(ListUsers { word: given.optional_value(&WORD, Given::text)? })),
+    build: |args| Ok(Box::new(ListUsers { word: args.optional_value(&WORD, ParsedArgs::text)? })),
 };
 
 const WORD: Argument = Argument::word("word", Kind::UserName).optional();

@@ -28,7 +28,7 @@ With -2fa, the command writes digests to the file, for you to sign with your sec
 sign). It then prompts for the signed file; an empty line means the same file.",
     example: "loginHSM CO admin -hpswd",
     permission: Some(Permission::of::<Login>()),
-    build: |given| Ok(Box::new(LoginHsm(Credentials::parse(given)?))),
+    build: |args| Ok(Box::new(LoginHsm(Credentials::parse(args)?))),
 };
 
 struct LoginHsm(Credentials);
@@ -36,7 +36,7 @@ struct LoginHsm(Credentials);
 impl Action for LoginHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Credentials { type_word, name, password, second_factor } = self.0;
-        let password = password.given(session, "Enter password: ")?;
+        let password = password.read_existing(session, "Enter password: ")?;
         let user_type = UserType::parse(&type_word);
         let second_factor = match second_factor {
             None => None,

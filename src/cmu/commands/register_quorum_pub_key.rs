@@ -23,13 +23,13 @@ The registration token is any file of 1 to 245 bytes. Its signature proves that 
 with openssl dgst -sha256 -sign, or with cloudhsm_mgmt_util sign.",
     example: "registerQuorumPubKey CO officer1 officer1.token officer1.token.sig officer1.pub",
     permission: Some(Permission::of::<RegisterQuorumKey>()),
-    build: |given| {
+    build: |args| {
         Ok(Box::new(RegisterQuorumPubKey {
-            type_word: given.text(&USER_TYPE)?,
-            name: given.text(&USER_NAME)?,
-            token: given.text(&TOKEN)?,
-            signature: given.text(&SIGNATURE)?,
-            public_key: given.text(&PUBLIC_KEY)?,
+            type_word: args.text(&USER_TYPE)?,
+            name: args.text(&USER_NAME)?,
+            token: args.text(&TOKEN)?,
+            signature: args.text(&SIGNATURE)?,
+            public_key: args.text(&PUBLIC_KEY)?,
         }))
     },
 };

@@ -15,7 +15,7 @@ This applies even if the server is not connected. Each server keeps its login in
 A change in server mode makes the HSMs differ, so use it only for repairs.",
     example: "server 0",
     permission: None,
-    build: |given| Ok(Box::new(EnterServerMode { number: given.number(&SERVER)? })),
+    build: |args| Ok(Box::new(EnterServerMode { number: args.number(&SERVER)? })),
 };
 
 struct EnterServerMode {

@@ -22,12 +22,12 @@ The key's owner can set the label (3) to a word of at most 128 bytes, and the fl
 used instead.",
     example: "setAttribute 14 261 0",
     permission: Some(Permission::of::<attribute::SetAttribute>()),
-    build: |given| {
-        let handle = given.handle(&KEY_HANDLE)?;
-        let attribute = settable(given)?;
+    build: |args| {
+        let handle = args.handle(&KEY_HANDLE)?;
+        let attribute = settable(args)?;
         let is_text = matches!(attribute, Attribute::Label | Attribute::Id);
         let value =
-            if is_text { Value::Text(given.text(&VALUE)?) } else { Value::Byte(given.boolean(&VALUE)?.into()) };
+            if is_text { Value::Text(args.text(&VALUE)?) } else { Value::Byte(args.boolean(&VALUE)?.into()) };
         Ok(Box::new(SetAttribute { operation: attribute::SetAttribute { handle, attribute, value } }))
     },
 };

@@ -20,10 +20,10 @@ The value of service 3 can be changed only after that of service 4 has been set,
 lower than service 3's. Once it is set, setMValue needs an approved token for service 4.",
     example: "setMValue 3 2",
     permission: Some(Permission::of::<quorum::SetMValue>()),
-    build: |given| {
-        let service = service(given)?;
+    build: |args| {
+        let service = service(args)?;
         // The HSM validates the range.
-        let m = given.number::<u32>(&M)?.try_into().unwrap_or(u8::MAX);
+        let m = args.number::<u32>(&M)?.try_into().unwrap_or(u8::MAX);
         Ok(Box::new(SetMValue(quorum::SetMValue { service, m })))
     },
 };

@@ -24,10 +24,10 @@ Those users can use the key, but cannot change, share or delete it. Public keys 
 can use them.",
     example: "shareKey 262177 4,6 1",
     permission: Some(Permission::of::<key::ShareKey>()),
-    build: |given| {
-        let handle = given.handle(&KEY_HANDLE)?;
-        let users = UserRef::parse_list(given, &USERS)?;
-        let sharing = if given.boolean(&SHARING)? { Sharing::Share } else { Sharing::Unshare };
+    build: |args| {
+        let handle = args.handle(&KEY_HANDLE)?;
+        let users = UserRef::parse_list(args, &USERS)?;
+        let sharing = if args.boolean(&SHARING)? { Sharing::Share } else { Sharing::Unshare };
         Ok(Box::new(ShareKey { handle, users, sharing }))
     },
 };

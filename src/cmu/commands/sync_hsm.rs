@@ -37,12 +37,12 @@ Finally the servers are compared again. The exit code is 4 if a server still dif
 additional users and keys on it do not count.",
     example: "syncHSM all",
     permission: Some(Permission::of::<InsertKeys>()),
-    build: |given| {
-        let destination = if given.has(&ALL) { None } else { Some(given.number(&SERVER)?) };
+    build: |args| {
+        let destination = if args.has(&ALL) { None } else { Some(args.number(&SERVER)?) };
         let choice = match () {
-            () if given.has(&USERS) => SyncScope::Users,
-            () if given.has(&KEYS) => SyncScope::Keys,
-            () => given.optional_value(&USER_ID, UserRef::parse)?.map_or(SyncScope::Everything, SyncScope::KeysOf),
+            () if args.has(&USERS) => SyncScope::Users,
+            () if args.has(&KEYS) => SyncScope::Keys,
+            () => args.optional_value(&USER_ID, UserRef::parse)?.map_or(SyncScope::Everything, SyncScope::KeysOf),
         };
         Ok(Box::new(SyncHsm { destination, choice }))
     },

@@ -22,9 +22,9 @@ differs, the command prompts before replacing it.
 You must be logged in on both servers. A CO can copy any key; a CU only their own.",
     example: "syncKey 262150 1",
     permission: Some(Permission::of::<InsertKey>()),
-    build: |given| {
-        let handle = given.handle(&KEY_HANDLE)?;
-        let destination = given.number(&SERVER)?;
+    build: |args| {
+        let handle = args.handle(&KEY_HANDLE)?;
+        let destination = args.number(&SERVER)?;
         Ok(Box::new(SyncKey { handle, destination }))
     },
 };

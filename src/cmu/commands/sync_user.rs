@@ -24,9 +24,9 @@ If the user already exists there with different credentials, the command prompts
 keeps their ID and keys. This fails while the user is logged in there.",
     example: "syncUser 3 1",
     permission: Some(Permission::of::<InsertUser>()),
-    build: |given| {
-        let user = UserRef::parse(given, &USER_ID)?;
-        Ok(Box::new(SyncUser { user, destination: given.number(&SERVER)? }))
+    build: |args| {
+        let user = UserRef::parse(args, &USER_ID)?;
+        Ok(Box::new(SyncUser { user, destination: args.number(&SERVER)? }))
     },
 };
 

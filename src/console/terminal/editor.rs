@@ -16,7 +16,7 @@ use unicode_width::UnicodeWidthChar;
 use super::helper::{EditorHelper, YankGuard};
 use super::history::{HistoryFile, MAX_ENTRIES};
 use super::secrets::Secrets;
-use super::signals::end_by;
+use super::signals::exit_by_signal;
 use super::typed_line::TypedLine;
 use crate::console::pump::Pump;
 use crate::console::tty::{Phase, Tty};
@@ -200,7 +200,7 @@ fn to_input(line: Result<String, ReadlineError>, interrupted: bool, tty: &Tty) -
         Err(ReadlineError::Interrupted) if interrupted => Input::Interrupted,
         Err(ReadlineError::Interrupted) => {
             // No key was pressed, so another process has sent SIGINT.
-            end_by(SIGINT, tty);
+            exit_by_signal(SIGINT, tty);
             Input::Ended
         }
         Err(_) => Input::Ended,

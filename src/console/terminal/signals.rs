@@ -34,7 +34,7 @@ pub(super) fn watch(tty: &Arc<Tty>, interrupt: Interrupt) -> io::Result<()> {
 }
 
 /// Restores the terminal's modes, and terminates the program with the signal's default action.
-pub(super) fn end_by(signal: i32, tty: &Tty) {
+pub(super) fn exit_by_signal(signal: i32, tty: &Tty) {
     tty.close();
     // This fails only for an invalid signal number.
     let _ = emulate_default_handler(signal);
@@ -54,7 +54,7 @@ fn handle(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {
             tty.interrupt();
             interrupt.raise();
         }
-        _ => end_by(signal, tty),
+        _ => exit_by_signal(signal, tty),
     }
 }
 

@@ -2,9 +2,9 @@
 
 use zeroize::Zeroizing;
 
-use crate::command::{Argument, Given, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::frame::line;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{
     check_distinct, check_writable, nodes_with, quiet_step, read_error, unwrap_for_caller, write_public,
     write_secret,
@@ -27,13 +27,13 @@ written to a file, and printed in hex. If the key needs approvals, this consumes
 (USE_KEY).",
     example: "aesWrapUnwrap -f 3DES.key -w 6 -m 1 -out 3DES.key.wrapped",
     permission: Some(Permission::of::<WrapHost>()),
-    build: |given| {
+    build: |args| {
         Ok(Box::new(AesWrapUnwrap {
-            mode: Mode::parse(given.number(&MODE)?)?,
-            file: given.text(&FILE)?,
-            wrapping: given.handle(&WRAPPING)?,
-            iv: given.optional_value(&IV, Given::text)?,
-            out: given.optional_value(&OUT, Given::text)?,
+            mode: Mode::parse(args.number(&MODE)?)?,
+            file: args.text(&FILE)?,
+            wrapping: args.handle(&WRAPPING)?,
+            iv: args.optional_value(&IV, ParsedArgs::text)?,
+            out: args.optional_value(&OUT, ParsedArgs::text)?,
         }))
     },
 };
@@ -63,11 +63,11 @@ enum Mode {
 }
 
 impl Mode {
-    fn parse(number: u32) -> Result<Self, Usage> {
+    fn parse(number: u32) -> Result<Self, UsageError> {
         match number {
             0 => Ok(Self::Unwrap),
             1 => Ok(Self::Wrap),
-            _ => Err(Usage::Wrong("wrapping or unwrapping mode should be 0 or 1.")),
+            _ => Err(UsageError::Wrong("wrapping or unwrapping mode should be 0 or 1.")),
         }
     }
 
@@ -95,7 +95,7 @@ impl Mode {
 }
 
 impl Action for AesWrapUnwrap {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let out = self.out.as_deref().unwrap_or_else(|| self.mode.default_file());
         let warning = iv_warning(self.iv.as_deref())?;
         let input = read(&self.file, self.mode.limit())

@@ -4,8 +4,8 @@ use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
 use crate::kmu::session::Refused;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::{Action, Build, Code, Command, Session, State};
+use crate::kmu::stop::{CommandOutput, Stop};
+use crate::kmu::{Action, Build, Code, Command, NodeState, Session};
 use crate::signing::approval::{Approvals, Approver};
 use client::tokens::{Submission, approve};
 use protocol::quorum;
@@ -19,7 +19,7 @@ Submits the signatures listed in an approval file, for a token that was issued i
 unless every HSM accepts all of them.",
     example: "approveToken -f approval.txt",
     permission: Some(Permission::of::<quorum::ApproveToken>()),
-    build: |given| Ok(Box::new(ApproveToken { file: given.text(&FILE)? })),
+    build: |args| Ok(Box::new(ApproveToken { file: args.text(&FILE)? })),
 };
 
 const FILE: Argument = Argument::flag("-f", "approval file", Kind::File, "Approval file")
@@ -32,10 +32,10 @@ struct ApproveToken {
 const CALL: &str = "ApproveToken";
 
 impl Action for ApproveToken {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let file_error = |error| Stop::failed(line(&format!("{}: {error}", self.file)));
         let approvals = Approvals::load(&self.file).map_err(file_error)?;
-        let scope = session.everywhere();
+        let scope = session.node_numbers();
         let submitted = session.watched(async |cluster| approve(cluster, &scope, approvals.requests()).await);
         let Submission { rehearsed, performed } = match submitted {
             Ok(submission) => submission,
@@ -55,7 +55,7 @@ impl Action for ApproveToken {
     }
 }
 
-fn approval_error(build: Build, approver: &Approver, states: &[State]) -> Stop {
+fn approval_error(build: Build, approver: &Approver, states: &[NodeState]) -> Stop {
     let heading = line(&format!("Approval of {} ({})", approver.name, approver.file));
     Stop::of_nodes(states, heading + &build.returned(CALL, Code::of_all(states)) + &build.status(states))
 }

@@ -1,9 +1,9 @@
 //! The `delToken` command.
 
-use crate::command::{Argument, Given, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::frame::line;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use crate::signing::token_file;
 use protocol::quorum::DeleteTokens;
@@ -15,12 +15,12 @@ pub(super) static COMMAND: Command = Command {
     description: "Deletes one of your tokens, or all of them.",
     example: "delToken -tf alice.token",
     permission: Some(Permission::of::<DeleteTokens>()),
-    build: |given| {
-        let flags = given.optional_value(&FLAGS, Given::number)?;
-        match (given.optional_value(&FILE, Given::text)?, flags) {
+    build: |args| {
+        let flags = args.optional_value(&FLAGS, ParsedArgs::number)?;
+        match (args.optional_value(&FILE, ParsedArgs::text)?, flags) {
             (Some(file), None) => Ok(Box::new(DelToken { file: Some(file) })),
             (None, Some(ALL)) => Ok(Box::new(DelToken { file: None })),
-            (Some(_) | None, Some(_)) | (None, None) => Err(Usage::Wrong("Improper token passed")),
+            (Some(_) | None, Some(_)) | (None, None) => Err(UsageError::Wrong("Improper token passed")),
         }
     },
 };
@@ -39,7 +39,7 @@ struct DelToken {
 }
 
 impl Action for DelToken {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let operation =
             match &self.file {
                 None => DeleteTokens::All,
@@ -47,7 +47,7 @@ impl Action for DelToken {
                     Stop::failed(line(&format!("Improper token passed: {file}: {reason}")))
                 })?),
             };
-        let states = states(&session.execute(&session.everywhere(), operation));
+        let states = states(&session.execute(&session.node_numbers(), operation));
         session.build.finish("DelToken", Code::of_all(&states), &states)
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::{Refused, states};
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::{Action, Code, Command, Session};
 use client::keys::{self, NotDeleted};
 use protocol::Refusal;
@@ -15,7 +15,7 @@ pub(super) static COMMAND: Command = Command {
     description: "Deletes one of your keys from every HSM of the cluster. The other key of a pair is kept.",
     example: "deleteKey -k 6",
     permission: Some(Permission::of::<key::DeleteKey>()),
-    build: |given| Ok(Box::new(DeleteKey { handle: given.handle(&KEY)? })),
+    build: |args| Ok(Box::new(DeleteKey { handle: args.handle(&KEY)? })),
 };
 
 const KEY: Argument =
@@ -26,7 +26,7 @@ struct DeleteKey {
 }
 
 impl Action for DeleteKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let handle = self.handle;
         match session.watched(async |cluster| keys::delete(cluster, handle).await) {
             Ok(responses) => {

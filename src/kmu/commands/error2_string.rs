@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind};
 use crate::kmu::frame::line;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 
 pub(super) static COMMAND: Command = Command {
@@ -13,13 +13,13 @@ pub(super) static COMMAND: Command = Command {
     description: "Shows the message for a result code. No HSM is contacted.",
     example: "Error2String -r 0xdb",
     permission: None,
-    build: |given| {
-        let word = given.word(&RESPONSE)?;
+    build: |args| {
+        let word = args.word(&RESPONSE)?;
         let number = match word.strip_prefix("0x") {
             Some(digits) => u32::from_str_radix(digits, 16).ok(),
-            None => Some(given.number(&RESPONSE)?),
+            None => Some(args.number(&RESPONSE)?),
         };
-        let number = number.ok_or_else(|| given.invalid(&RESPONSE, word, "a response code"))?;
+        let number = number.ok_or_else(|| args.invalid(&RESPONSE, word, "a response code"))?;
         Ok(Box::new(Error2String { code: Code(number) }))
     },
 };
@@ -32,7 +32,7 @@ struct Error2String {
 }
 
 impl Action for Error2String {
-    fn run(self: Box<Self>, _session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, _session: &mut Session<'_>) -> CommandOutput {
         let number = self.code.0;
         match self.code.text() {
             Some(text) => Ok(line(&format!("Error Code {number:x} maps to {text}"))),

@@ -1,6 +1,6 @@
 //! The `exit` command.
 
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Command, Session};
 
 pub(super) static COMMAND: Command = Command {
@@ -16,7 +16,7 @@ pub(super) static COMMAND: Command = Command {
 struct Exit;
 
 impl Action for Exit {
-    fn run(self: Box<Self>, _: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, _: &mut Session<'_>) -> CommandOutput {
         Err(Stop::Quit)
     }
 }

@@ -1,8 +1,8 @@
 //! The `exportPrivateKey` command.
 
-use crate::command::{Argument, Given, Kind, Permission};
+use crate::command::{Argument, Kind, ParsedArgs, Permission};
 use crate::kmu::frame::line;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{Export, LOCAL, MECHANISM, attributes, check_aes_wrap, write_secret};
 use crate::kmu::{Action, Command, Session};
 use protocol::key::KeyClass;
@@ -19,13 +19,13 @@ value, this consumes an approved token for service 6 (MANAGE_KEY). If the wrappi
 token for service 5 (USE_KEY).",
     example: "exportPrivateKey -k 15 -w 16 -out exportKey.pem",
     permission: Some(Permission::of::<WrapKey>()),
-    build: |given| {
-        check_aes_wrap(given)?;
+    build: |args| {
+        check_aes_wrap(args)?;
         Ok(Box::new(ExportPrivateKey(Export {
-            handle: given.handle(&KEY)?,
-            wrapping: given.handle(&WRAPPING)?,
-            local: given.optional_value(&LOCAL, Given::text)?,
-            out: given.text(&OUT)?,
+            handle: args.handle(&KEY)?,
+            wrapping: args.handle(&WRAPPING)?,
+            local: args.optional_value(&LOCAL, ParsedArgs::text)?,
+            out: args.text(&OUT)?,
         })))
     },
 };
@@ -41,7 +41,7 @@ const OUT: Argument =
 struct ExportPrivateKey(Export);
 
 impl Action for ExportPrivateKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self(export) = *self;
         let found = attributes(session, export.handle);
         if found.is_some_and(|attributes| attributes.class != KeyClass::Private) {

@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{check_writable, write_public};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::key::{KeyHandle, PublicKeyInfo, ReadPublicKey};
@@ -14,7 +14,7 @@ pub(super) static COMMAND: Command = Command {
     description: "Writes any user's public key to a file in PEM.",
     example: "exportPubKey -k 10 -out public.pem",
     permission: Some(Permission::of::<ReadPublicKey>()),
-    build: |given| Ok(Box::new(ExportPubKey { handle: given.handle(&KEY)?, out: given.text(&OUT)? })),
+    build: |args| Ok(Box::new(ExportPubKey { handle: args.handle(&KEY)?, out: args.text(&OUT)? })),
 };
 
 const KEY: Argument = Argument::flag("-k", "public-key-handle", Kind::Handle, "Key handle")
@@ -30,10 +30,10 @@ struct ExportPubKey {
 const CALL: &str = "ExportPubKey";
 
 impl Action for ExportPubKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         check_writable(&self.out)?;
         // Any node's response will do, because they all hold the same key.
-        let responses = session.execute(&session.everywhere(), ReadPublicKey { handle: self.handle });
+        let responses = session.execute(&session.node_numbers(), ReadPublicKey { handle: self.handle });
         let PublicKeyInfo(der) =
             first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         write_public(&self.out, key_file::encode("PUBLIC KEY", &der).as_bytes())?;

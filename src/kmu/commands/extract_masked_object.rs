@@ -3,7 +3,7 @@
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
 use crate::kmu::session::first;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use files::{Readers, write};
 use protocol::key::KeyHandle;
@@ -17,9 +17,7 @@ pub(super) static COMMAND: Command = Command {
 Writes a key with its attributes, owner and sharing to a file, encrypted for the HSMs of this clone family.",
     example: "extractMaskedObject -o 6 -out maskedObj",
     permission: Some(Permission::of::<ExtractKey>()),
-    build: |given| {
-        Ok(Box::new(ExtractMaskedObject { handle: given.handle(&KEY)?, file: given.text(&FILE)? }))
-    },
+    build: |args| Ok(Box::new(ExtractMaskedObject { handle: args.handle(&KEY)?, file: args.text(&FILE)? })),
 };
 
 const KEY: Argument =
@@ -35,9 +33,9 @@ struct ExtractMaskedObject {
 const CALL: &str = "ExtractMaskedObject";
 
 impl Action for ExtractMaskedObject {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         // Any node's object will do, because they all hold the same key.
-        let responses = session.execute(&session.everywhere(), ExtractKey { handle: self.handle });
+        let responses = session.execute(&session.node_numbers(), ExtractKey { handle: self.handle });
         let object =
             first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         write(&self.file, &object.0, Readers::Everybody).map_err(|reason| {

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 
-use crate::command::{Argument, Given, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::session::{any_success, states};
-use crate::kmu::stop::{Printed, Stop, finish};
+use crate::kmu::stop::{CommandOutput, Stop, finish};
 use crate::kmu::{Action, Code, Command, Session};
 use client::keys::found_anywhere;
 use protocol::key::{FindKeys, KeyClass, KeyType, Lifetime};
@@ -19,7 +19,7 @@ pub(super) static COMMAND: Command = Command {
 Finds the keys that you can use: your own, keys shared with you, and public keys. All criteria must match.",
     example: "findKey -c 4 -sess 0",
     permission: Some(Permission::of::<FindKeys>()),
-    build: |given| Ok(Box::new(FindKey::parse(given)?)),
+    build: |args| Ok(Box::new(FindKey::parse(args)?)),
 };
 
 const CLASS: Argument = Argument::option("-c", "key class", Kind::Number, "Key class")
@@ -48,28 +48,28 @@ struct FindKey {
 const RC4: u32 = 18;
 
 impl FindKey {
-    fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        let is_rc4 = given.optional_value(&TYPE, Given::number) == Ok(Some(RC4));
+    fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
+        let is_rc4 = args.optional_value(&TYPE, ParsedArgs::number) == Ok(Some(RC4));
         let criteria = FindKeys {
-            class: one_of(given, &CLASS, KeyClass::number, &CLASSES)?,
-            key_type: if is_rc4 { None } else { one_of(given, &TYPE, KeyType::number, &KeyType::ALL)? },
-            label: given.optional_value(&LABEL, Given::text)?,
-            id: given.optional_value(&ID, Given::text)?,
-            lifetime: one_of(given, &SESSION, session_number, &[Lifetime::Token, Lifetime::Session])?,
-            users: given.optional_value(&USERS, Given::users)?.unwrap_or_default(),
+            class: one_of(args, &CLASS, KeyClass::number, &CLASSES)?,
+            key_type: if is_rc4 { None } else { one_of(args, &TYPE, KeyType::number, &KeyType::ALL)? },
+            label: args.optional_value(&LABEL, ParsedArgs::text)?,
+            id: args.optional_value(&ID, ParsedArgs::text)?,
+            lifetime: one_of(args, &SESSION, session_number, &[Lifetime::Token, Lifetime::Session])?,
+            users: args.optional_value(&USERS, ParsedArgs::users)?.unwrap_or_default(),
             modulus: None,
-            kcv: given.optional_value(&KCV, kcv)?,
+            kcv: args.optional_value(&KCV, kcv)?,
         };
         Ok(Self {
             criteria,
-            modulus: given.optional_value(&MODULUS, Given::text)?.map(PathBuf::from),
+            modulus: args.optional_value(&MODULUS, ParsedArgs::text)?.map(PathBuf::from),
             is_rc4,
         })
     }
 }
 
-fn kcv(given: &Given<'_>, argument: &Argument) -> Result<Vec<u8>, Usage> {
-    decode_hex(given.word(argument)?).ok_or(Usage::Wrong("Invalid key check value."))
+fn kcv(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Vec<u8>, UsageError> {
+    decode_hex(args.word(argument)?).ok_or(UsageError::Wrong("Invalid key check value."))
 }
 
 const CLASSES: [KeyClass; 3] = [KeyClass::Public, KeyClass::Private, KeyClass::Secret];
@@ -83,24 +83,24 @@ fn session_number(lifetime: Lifetime) -> u32 {
 
 /// Parses an option whose number selects one of `all`.
 fn one_of<T: Copy>(
-    given: &Given<'_>,
+    args: &ParsedArgs<'_>,
     argument: &Argument,
     number: fn(T) -> u32,
     all: &[T],
-) -> Result<Option<T>, Usage> {
-    let Some(wanted) = given.optional_value(argument, Given::number::<u32>)? else { return Ok(None) };
+) -> Result<Option<T>, UsageError> {
+    let Some(wanted) = args.optional_value(argument, ParsedArgs::number::<u32>)? else { return Ok(None) };
     let found = all.iter().copied().find(|value| number(*value) == wanted);
-    let unknown = || Usage::Stray(format!("{} {wanted}", argument.flag.unwrap_or_default()));
+    let unknown = || UsageError::Stray(format!("{} {wanted}", argument.flag.unwrap_or_default()));
     found.map(Some).ok_or_else(unknown)
 }
 
 impl Action for FindKey {
-    fn run(mut self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(mut self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         if let Some(file) = &self.modulus {
             let invalid = || format!("\n\tError: {} does not contain a modulus in hex\n", file.display());
             self.criteria.modulus = Some(modulus(file).ok_or_else(|| Stop::Failed(invalid()))?);
         }
-        let responses = session.execute(&session.everywhere(), self.criteria);
+        let responses = session.execute(&session.node_numbers(), self.criteria);
         let code = any_success(&responses);
         let found = if code == Code::SUCCESS {
             session.build.found(&if self.is_rc4 { Vec::new() } else { found_anywhere(&responses) })

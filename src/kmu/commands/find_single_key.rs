@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::states;
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::key::{DescribeKey, KeyHandle};
 
@@ -13,7 +13,7 @@ pub(super) static COMMAND: Command = Command {
     description: "Checks that a key is on every HSM of the cluster.",
     example: "findSingleKey -k 6",
     permission: Some(Permission::of::<DescribeKey>()),
-    build: |given| Ok(Box::new(FindSingleKey { handle: given.handle(&KEY)? })),
+    build: |args| Ok(Box::new(FindSingleKey { handle: args.handle(&KEY)? })),
 };
 
 const KEY: Argument =
@@ -24,8 +24,8 @@ struct FindSingleKey {
 }
 
 impl Action for FindSingleKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let states = states(&session.execute(&session.everywhere(), DescribeKey { handle: self.handle }));
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let states = states(&session.execute(&session.node_numbers(), DescribeKey { handle: self.handle }));
         session.build.finish("FindSingleKey", Code::of_all(&states), &states)
     }
 }

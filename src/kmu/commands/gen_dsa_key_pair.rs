@@ -3,7 +3,7 @@
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::create::Report;
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
 };
@@ -18,8 +18,8 @@ pub(super) static COMMAND: Command = Command {
 Generates a DSA key pair on one HSM, and copies it to the others under the same handles.",
     example: "genDSAKeyPair -m 2048 -l DSA",
     permission: Some(Permission::of::<GenerateKey>()),
-    build: |given| {
-        Ok(Box::new(GenDsaKeyPair { bits: given.number(&MODULUS)?, template: Template::parse(given)? }))
+    build: |args| {
+        Ok(Box::new(GenDsaKeyPair { bits: args.number(&MODULUS)?, template: Template::parse(args)? }))
     },
 };
 
@@ -32,7 +32,7 @@ struct GenDsaKeyPair {
 }
 
 impl Action for GenDsaKeyPair {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         // Every sample of AWS's output has this colon.
         let report = Report { call: "GenerateKeyPair:", details: pair_details };
         self.template.generate(session, KeySpec::Dsa { bits: self.bits }, report)

@@ -4,7 +4,7 @@ use crate::command::{Argument, Kind, Permission};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::create::Report;
 use crate::kmu::curves::CURVES;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
 };
@@ -21,9 +21,9 @@ pub(super) static COMMAND: Command = Command {
 Generates an EC key pair on one HSM, and copies it to the others under the same handles.",
     example: "genECCKeyPair -i 14 -l ecc14",
     permission: Some(Permission::of::<GenerateKey>()),
-    build: |given| {
-        let number = given.number(&CURVE)?;
-        Ok(Box::new(GenEccKeyPair { number, template: Template::parse(given)? }))
+    build: |args| {
+        let number = args.number(&CURVE)?;
+        Ok(Box::new(GenEccKeyPair { number, template: Template::parse(args)? }))
     },
 };
 
@@ -38,7 +38,7 @@ struct GenEccKeyPair {
 const CALL: &str = "GenerateKeyPair";
 
 impl Action for GenEccKeyPair {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         match CURVES.iter().find(|(number, ..)| *number == self.number) {
             Some((_, _, Some(curve))) => self.template.generate(
                 session,

@@ -1,8 +1,8 @@
 //! The `genPBEKey` command.
 
-use crate::command::{Argument, Given, Kind, PROMPT};
+use crate::command::{Argument, Kind, PROMPT, ParsedArgs};
 use crate::kmu::attest::ATTEST;
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
 };
@@ -19,11 +19,11 @@ pub(super) static COMMAND: Command = Command {
 Deriving a key from a password is not allowed in FIPS mode, so this command always fails. No HSM is contacted.",
     example: "genPBEKey -c 1000 -hpswd -s 12345678 -l pbe",
     permission: None,
-    build: |given| {
-        given.number::<u32>(&ITERATIONS)?;
-        given.optional_value(&PASSWORD, Given::text)?;
-        given.text(&SALT)?;
-        Template::parse(given)?;
+    build: |args| {
+        args.number::<u32>(&ITERATIONS)?;
+        args.optional_value(&PASSWORD, ParsedArgs::text)?;
+        args.text(&SALT)?;
+        Template::parse(args)?;
         Ok(Box::new(GenPbeKey))
     },
 };
@@ -38,7 +38,7 @@ const SALT: Argument = Argument::flag("-s", "salt", Kind::Text, "Salt").help("sa
 struct GenPbeKey;
 
 impl Action for GenPbeKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         unsupported_key(session, "GeneratePBEKey", Refusal::PolicyViolation.into())
     }
 }

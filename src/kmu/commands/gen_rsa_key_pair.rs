@@ -6,7 +6,7 @@ use crate::command::{Argument, Kind, Permission};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::create::Report;
 use crate::kmu::frame::line;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
 };
@@ -21,10 +21,10 @@ pub(super) static COMMAND: Command = Command {
 Generates an RSA key pair on one HSM, and copies it to the others under the same handles.",
     example: "genRSAKeyPair -m 2048 -e 65537 -l rsa2048",
     permission: Some(Permission::of::<GenerateKey>()),
-    build: |given| {
-        let bits = given.number(&MODULUS)?;
-        let exponent = given.text(&EXPONENT)?;
-        Ok(Box::new(GenRsaKeyPair { bits, exponent, template: Template::parse(given)? }))
+    build: |args| {
+        let bits = args.number(&MODULUS)?;
+        let exponent = args.text(&EXPONENT)?;
+        Ok(Box::new(GenRsaKeyPair { bits, exponent, template: Template::parse(args)? }))
     },
 };
 
@@ -46,7 +46,7 @@ const BITS: RangeInclusive<u32> = 2048..=4096;
 const STANDARD_EXPONENT: u32 = 65537;
 
 impl Action for GenRsaKeyPair {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let bits = self.bits;
         if !BITS.contains(&bits) || !bits.is_multiple_of(256) {
             return Err(Stop::Failed(line("Incorrect Modulus Length for FIPS mode") + &page(&COMMAND)));

@@ -1,10 +1,10 @@
 //! The `genSymKey` command.
 
-use crate::command::{Argument, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::create::Report;
 use crate::kmu::frame::line;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
 };
@@ -19,9 +19,9 @@ pub(super) static COMMAND: Command = Command {
     description: "Generates a symmetric key on one HSM and copies it to the others under the same handle.",
     example: "genSymKey -t 31 -s 32 -l aes256",
     permission: Some(Permission::of::<GenerateKey>()),
-    build: |given| {
-        let kind = RequestedKey::parse(given.number(&TYPE)?, given.number(&SIZE)?)?;
-        Ok(Box::new(GenSymKey { kind, template: Template::parse(given)? }))
+    build: |args| {
+        let kind = RequestedKey::parse(args.number(&TYPE)?, args.number(&SIZE)?)?;
+        Ok(Box::new(GenSymKey { kind, template: Template::parse(args)? }))
     },
 };
 
@@ -43,14 +43,14 @@ enum RequestedKey {
 }
 
 impl RequestedKey {
-    fn parse(key_type: u32, bytes: u32) -> Result<Self, Usage> {
+    fn parse(key_type: u32, bytes: u32) -> Result<Self, UsageError> {
         Ok(match (key_type, bytes) {
             (16, bytes) => Self::Supported(KeySpec::GenericSecret { bytes }),
             (18, _) => Self::Rc4,
             (21, 24) => Self::Supported(KeySpec::TripleDes),
             (21, _) => Self::WrongSize,
             (31, bytes) => Self::Supported(KeySpec::Aes { bytes }),
-            _ => return Err(Usage::Wrong("Invalid key type specified.")),
+            _ => return Err(UsageError::Wrong("Invalid key type specified.")),
         })
     }
 }
@@ -58,7 +58,7 @@ impl RequestedKey {
 const CALL: &str = "GenerateSymmetricKey";
 
 impl Action for GenSymKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         match self.kind {
             RequestedKey::Supported(spec) => {
                 self.template.generate(session, spec, Report { call: CALL, details: details })

@@ -7,7 +7,7 @@ use crate::common::{printed, random_attributes};
 use crate::foreign::shown;
 use crate::kmu::attest::{ATTEST, attest};
 use crate::kmu::session::first;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Build, Code, Command, Session};
 use files::{Readers, write};
 use protocol::Refusal;
@@ -21,11 +21,11 @@ pub(super) static COMMAND: Command = Command {
     description: "Writes one attribute of a key, or all of them, to a file, replacing its contents.",
     example: "getAttribute -o 6 -a 512 -out attr_6",
     permission: Some(Permission::of::<ReadAttributes>()),
-    build: |given| {
-        let handle = given.handle(&KEY)?;
-        let number = given.number(&ATTRIBUTE)?;
-        let file = given.text(&FILE)?;
-        let is_attested = given.has(&ATTEST);
+    build: |args| {
+        let handle = args.handle(&KEY)?;
+        let number = args.number(&ATTRIBUTE)?;
+        let file = args.text(&FILE)?;
+        let is_attested = args.has(&ATTEST);
         Ok(Box::new(GetAttribute { handle, number, file, is_attested }))
     },
 };
@@ -46,8 +46,8 @@ struct GetAttribute {
 const CALL: &str = "GetAttribute";
 
 impl Action for GetAttribute {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let responses = session.execute(&session.everywhere(), ReadAttributes { handle: self.handle });
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let responses = session.execute(&session.node_numbers(), ReadAttributes { handle: self.handle });
         let build = session.build;
         let failed = |code| Stop::returned(code, build.returned(CALL, code));
         let attributes = first(responses).map_err(failed)?;

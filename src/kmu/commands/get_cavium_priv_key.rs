@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{check_writable, write_public};
 use crate::kmu::{Action, Code, Command, Session};
 use key_file::fake_pem;
@@ -19,7 +19,7 @@ Writes the handle of an RSA or EC private key to a file that looks like a privat
 real public values, but the private key does not leave the HSM.",
     example: "getCaviumPrivKey -k 15 -out cavKey.pem",
     permission: Some(Permission::of::<ReadAttributes>()),
-    build: |given| Ok(Box::new(GetCaviumPrivKey { handle: given.handle(&KEY)?, out: given.text(&OUT)? })),
+    build: |args| Ok(Box::new(GetCaviumPrivKey { handle: args.handle(&KEY)?, out: args.text(&OUT)? })),
 };
 
 const KEY: Argument =
@@ -33,9 +33,9 @@ struct GetCaviumPrivKey {
 }
 
 impl Action for GetCaviumPrivKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         check_writable(&self.out)?;
-        let responses = session.execute(&session.everywhere(), ReadAttributes { handle: self.handle });
+        let responses = session.execute(&session.node_numbers(), ReadAttributes { handle: self.handle });
         let failed = |code| Stop::returned(code, session.build.returned(COMMAND.name, code));
         let attributes = first(responses).map_err(failed)?;
         let is_private = attributes.class == KeyClass::Private;

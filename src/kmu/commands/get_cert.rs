@@ -4,7 +4,7 @@ use crate::command::{Argument, Kind, Permission};
 use crate::common::{OutputFile, certificate_kind};
 use crate::kmu::frame::line;
 use crate::kmu::session::first;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::certificate::{CertificateKind, GetCertificate};
 
@@ -17,9 +17,9 @@ Writes a certificate from the first HSM that responds to a file in PEM, replacin
 uninitialized cluster has neither type 4 nor type 8.",
     example: "getCert -f userRoot.crt -s 4",
     permission: Some(Permission::of::<GetCertificate>()),
-    build: |given| {
-        let file = OutputFile::parse(given, &FILE)?;
-        let kind = certificate_kind(given, &TYPE)?;
+    build: |args| {
+        let file = OutputFile::parse(args, &FILE)?;
+        let kind = certificate_kind(args, &TYPE)?;
         Ok(Box::new(GetCert { file, kind }))
     },
 };
@@ -36,8 +36,8 @@ struct GetCert {
 }
 
 impl Action for GetCert {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let responses = session.execute(&session.everywhere(), GetCertificate { kind: self.kind });
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let responses = session.execute(&session.node_numbers(), GetCertificate { kind: self.kind });
         let certificate = first(responses).map_err(failed)?;
         let certificate = certificate.checked().map_err(|error| Stop::Failed(line(&error.to_string())))?;
         self.file.write(&certificate.pem()).map_err(|error| Stop::Failed(line(&error.to_string())))?;

@@ -3,7 +3,7 @@
 use crate::command::Permission;
 use crate::common::hsm_info;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, finish};
+use crate::kmu::stop::{CommandOutput, finish};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::device::DescribeHsm;
 
@@ -20,8 +20,8 @@ pub(super) static COMMAND: Command = Command {
 struct GetHsmInfo;
 
 impl Action for GetHsmInfo {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let responses = session.execute(&session.everywhere(), DescribeHsm);
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let responses = session.execute(&session.node_numbers(), DescribeHsm);
         let mut text = String::new();
         for (node, hsm) in &responses {
             if let (Ok(hsm), Some(server)) = (hsm, session.cluster.servers().get(*node)) {

@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Build, Code, Command, Session};
 use protocol::key::{DescribeKey, KeyDescription, KeyHandle};
 
@@ -13,7 +13,7 @@ pub(super) static COMMAND: Command = Command {
     description: "Shows who owns a key and with whom it is shared.",
     example: "getKeyInfo -k 6",
     permission: Some(Permission::of::<DescribeKey>()),
-    build: |given| Ok(Box::new(GetKeyInfo { handle: given.handle(&KEY)? })),
+    build: |args| Ok(Box::new(GetKeyInfo { handle: args.handle(&KEY)? })),
 };
 
 const KEY: Argument =
@@ -24,8 +24,8 @@ struct GetKeyInfo {
 }
 
 impl Action for GetKeyInfo {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let responses = session.execute(&session.everywhere(), DescribeKey { handle: self.handle });
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let responses = session.execute(&session.node_numbers(), DescribeKey { handle: self.handle });
         let key =
             first(responses).map_err(|code| Stop::returned(code, session.build.returned("GetKey", code)))?;
         Ok(session.build.returned("GetKey", Code::SUCCESS) + &show(session.build, &key))

@@ -1,9 +1,9 @@
 //! The `getLoginFailureCount` command.
 
-use crate::command::{Argument, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::kmu::frame::line;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, finish};
+use crate::kmu::stop::{CommandOutput, finish};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::user::{ListUsers, UserRow, UserType};
 
@@ -16,9 +16,9 @@ Shows how many wrong passwords each HSM has counted since the user's last login 
 user on that HSM until a CO changes the password.",
     example: "getLoginFailureCount -u CU -s example_user",
     permission: Some(Permission::of::<ListUsers>()),
-    build: |given| match UserType::parse(given.word(&USER_TYPE)?) {
-        UserType::Unknown => Err(Usage::Wrong("Invalid user type specified.")),
-        user_type => Ok(Box::new(GetLoginFailureCount { user_type, name: given.text(&USER_NAME)? })),
+    build: |args| match UserType::parse(args.word(&USER_TYPE)?) {
+        UserType::Unknown => Err(UsageError::Wrong("Invalid user type specified.")),
+        user_type => Ok(Box::new(GetLoginFailureCount { user_type, name: args.text(&USER_NAME)? })),
     },
 };
 
@@ -33,8 +33,8 @@ struct GetLoginFailureCount {
 }
 
 impl Action for GetLoginFailureCount {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let responses = session.execute(&session.everywhere(), ListUsers);
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let responses = session.execute(&session.node_numbers(), ListUsers);
         let mut states = states(&responses);
         let mut counts = String::new();
         for ((_, code), (node, users)) in states.iter_mut().zip(&responses) {

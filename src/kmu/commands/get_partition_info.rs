@@ -3,7 +3,7 @@
 use crate::command::Permission;
 use crate::foreign::shown;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, finish};
+use crate::kmu::stop::{CommandOutput, finish};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::device::{DescribePartition, PartitionDescription};
 
@@ -21,8 +21,8 @@ Shows each HSM's policies, and its current and maximum numbers of users, keys an
 struct GetPartitionInfo;
 
 impl Action for GetPartitionInfo {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let responses = session.execute(&session.everywhere(), DescribePartition);
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let responses = session.execute(&session.node_numbers(), DescribePartition);
         session.result.measured("SessionCount");
         let mut text = String::new();
         for (node, partition) in &responses {

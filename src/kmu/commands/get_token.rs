@@ -1,11 +1,11 @@
 //! The `getToken` command.
 
-use crate::command::{Argument, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::foreign::shown;
 use crate::kmu::frame::line;
-use crate::kmu::stop::{Printed, Stop, finish};
-use crate::kmu::{Action, Code, Command, Session, State};
-use crate::signing::token_file::{self, NoTokenFile};
+use crate::kmu::stop::{CommandOutput, Stop, finish};
+use crate::kmu::{Action, Code, Command, NodeState, Session};
+use crate::signing::token_file::{self, WriteTokensError};
 use client::cluster::ServerError;
 use client::tokens::{NoToken, get_tokens};
 use protocol::key::KeyHandle;
@@ -20,10 +20,10 @@ Gets a token for one use or one change of a key that needs approvals. Each HSM i
 to one file, which the approvers sign. A token is valid only in this session, for ten minutes.",
     example: "getToken -s 5 -k 7 -f alice.token",
     permission: Some(Permission::of::<quorum::GetToken>()),
-    build: |given| {
-        let number = u8::try_from(given.number::<u32>(&SERVICE)?).ok();
-        let service = number.and_then(Service::numbered).ok_or(Usage::Wrong("Invalid service."))?;
-        Ok(Box::new(GetToken { service, key: given.handle(&KEY)?, file: given.text(&FILE)? }))
+    build: |args| {
+        let number = u8::try_from(args.number::<u32>(&SERVICE)?).ok();
+        let service = number.and_then(Service::numbered).ok_or(UsageError::Wrong("Invalid service."))?;
+        Ok(Box::new(GetToken { service, key: args.handle(&KEY)?, file: args.text(&FILE)? }))
     },
 };
 
@@ -43,16 +43,16 @@ struct GetToken {
 const CALL: &str = "GetToken";
 
 impl Action for GetToken {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self { service, key, file } = *self;
-        let cannot_write = |reason: NoTokenFile| {
+        let cannot_write = |reason: WriteTokensError| {
             Stop::failed(line(&format!("Failed to write to the file \"{file}\": {reason}")))
         };
         // Check first, so that the nodes do not issue tokens that cannot be saved.
-        token_file::must_be_free(&file, session.everywhere().len()).map_err(cannot_write)?;
+        token_file::must_be_free(&file, session.node_numbers().len()).map_err(cannot_write)?;
         let who = session.cluster.servers().iter().find_map(|server| server.login());
         let name = who.map(|who| who.name.clone()).unwrap_or_default();
-        let scope = session.everywhere();
+        let scope = session.node_numbers();
         let request = quorum::GetToken { service, name, key };
         let issued = match session.watched(async |cluster| get_tokens(cluster, &scope, &request).await) {
             Ok(issued) => issued,
@@ -65,7 +65,7 @@ impl Action for GetToken {
             Err(NoToken::Failed(failure)) => Some((*node, failure)),
             Err(NoToken::Foreign) | Ok(_) => None,
         }));
-        let states: Vec<State> = issued.iter().map(|(node, issued)| (*node, code(issued))).collect();
+        let states: Vec<NodeState> = issued.iter().map(|(node, issued)| (*node, code(issued))).collect();
         let code = Code::of_all(&states);
         let tokens: Vec<Token> = issued.into_iter().filter_map(|(_, issued)| issued.ok()).collect();
         let shown: String = tokens.iter().map(|token| show(&token.about)).collect();

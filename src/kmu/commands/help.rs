@@ -1,7 +1,7 @@
 //! The `help` command.
 
 use crate::command::{Argument, Group, HELP, Need};
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::{Action, COMMANDS, Command, Session};
 
 pub(in crate::kmu) static COMMAND: Command = Command {
@@ -17,7 +17,7 @@ pub(in crate::kmu) static COMMAND: Command = Command {
 struct Help;
 
 impl Action for Help {
-    fn run(self: Box<Self>, _: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, _: &mut Session<'_>) -> CommandOutput {
         Ok(list())
     }
 }

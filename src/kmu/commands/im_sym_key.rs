@@ -1,9 +1,9 @@
 //! The `imSymKey` command.
 
-use crate::command::{Argument, Given, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::frame::line;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template, USERS};
 use crate::kmu::transport::{Import, LOCAL, read_key_value};
 use crate::kmu::{Action, Command, Session};
@@ -20,13 +20,13 @@ the bytes with the wrapping key and then unwraps them; with -wk, this tool encry
 key needs approvals, each step consumes an approved token for service 5 (USE_KEY).",
     example: "imSymKey -f aes256.key -w 6 -t 31 -l imported",
     permission: Some(Permission::of::<UnwrapKey>()),
-    build: |given| {
+    build: |args| {
         Ok(Box::new(ImSymKey {
-            key_type: RequestedType::parse(given.number(&TYPE)?)?,
-            file: given.text(&FILE)?,
-            wrapping: given.handle(&WRAPPING)?,
-            local: given.optional_value(&LOCAL, Given::text)?,
-            template: Template::parse(given)?,
+            key_type: RequestedType::parse(args.number(&TYPE)?)?,
+            file: args.text(&FILE)?,
+            wrapping: args.handle(&WRAPPING)?,
+            local: args.optional_value(&LOCAL, ParsedArgs::text)?,
+            template: Template::parse(args)?,
         }))
     },
 };
@@ -52,19 +52,19 @@ enum RequestedType {
 }
 
 impl RequestedType {
-    fn parse(number: u32) -> Result<Self, Usage> {
+    fn parse(number: u32) -> Result<Self, UsageError> {
         match number {
             16 => Ok(Self::Supported(KeyType::GenericSecret)),
             18 => Ok(Self::Rc4),
             21 => Ok(Self::Supported(KeyType::TripleDes)),
             31 => Ok(Self::Supported(KeyType::Aes)),
-            _ => Err(Usage::Wrong("Invalid key type specified.")),
+            _ => Err(UsageError::Wrong("Invalid key type specified.")),
         }
     }
 }
 
 impl Action for ImSymKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self { file, wrapping, local, template, .. } = *self;
         let RequestedType::Supported(key_type) = self.key_type else {
             return Err(Stop::failed("\n RC4 is not allowed in FIPS mode\n\n Current FIPS mode: 00000002\n"));

@@ -1,8 +1,8 @@
 //! The `importPrivateKey` command.
 
-use crate::command::{Argument, Given, Kind, Permission};
+use crate::command::{Argument, Kind, ParsedArgs, Permission};
 use crate::kmu::attest::ATTEST;
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, SESSION, TIMEOUT, Template, USERS};
 use crate::kmu::transport::{Import, LOCAL, read_error};
 use crate::kmu::{Action, Command, Session};
@@ -21,12 +21,12 @@ approvals, each step consumes an approved token for service 5 (USE_KEY). RSA key
 odd public exponent of at least 65537. EC keys must be on P-256, P-384, P-521 or secp256k1.",
     example: "importPrivateKey -f rsa2048.key -l rsa2048-imported -w 6",
     permission: Some(Permission::of::<UnwrapKey>()),
-    build: |given| {
+    build: |args| {
         Ok(Box::new(ImportPrivateKey {
-            file: given.text(&FILE)?,
-            wrapping: given.handle(&WRAPPING)?,
-            local: given.optional_value(&LOCAL, Given::text)?,
-            template: Template::parse(given)?,
+            file: args.text(&FILE)?,
+            wrapping: args.handle(&WRAPPING)?,
+            local: args.optional_value(&LOCAL, ParsedArgs::text)?,
+            template: Template::parse(args)?,
         }))
     },
 };
@@ -44,7 +44,7 @@ struct ImportPrivateKey {
 }
 
 impl Action for ImportPrivateKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self { file, wrapping, local, template } = *self;
         let (value, key_type) = match private_key(&file).map_err(|reason| read_error(&file, &reason))? {
             PrivateKeyFile::Real(key) => match Flaw::of_private_key(&key.pkcs8) {

@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::create::Report;
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template};
 use crate::kmu::transport::read_error;
 use crate::kmu::{Action, Command, Session};
@@ -18,7 +18,7 @@ pub(super) static COMMAND: Command = Command {
 Imports a public key from a PEM file, and copies it to all HSMs under the same handle. Every CU can use it.",
     example: "importPubKey -l importedPublicKey -f public.pem",
     permission: Some(Permission::of::<CreatePublicKey>()),
-    build: |given| Ok(Box::new(ImportPubKey { file: given.text(&FILE)?, template: Template::parse(given)? })),
+    build: |args| Ok(Box::new(ImportPubKey { file: args.text(&FILE)?, template: Template::parse(args)? })),
 };
 
 const FILE: Argument =
@@ -30,7 +30,7 @@ struct ImportPubKey {
 }
 
 impl Action for ImportPubKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let key = public_key(&self.file).map_err(|reason| read_error(&self.file, &reason))?;
         let flaw = Flaw::of_public_key(&key);
         let operation = |template: key::Template| CreatePublicKey {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::create::{Conditions, Report, create};
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{MINIMUM, MinimumOptions, TIMEOUT};
 use crate::kmu::{Action, Command, Session};
 use client::ask::by_login;
@@ -19,9 +19,9 @@ pub(super) static COMMAND: Command = Command {
     description: "Inserts a masked key from this clone family as a separate key with a new handle.",
     example: "insertMaskedObject -f maskedObj",
     permission: Some(Permission::of::<InsertKey>()),
-    build: |given| {
-        let minimum = MinimumOptions::parse(given)?;
-        Ok(Box::new(InsertMaskedObject { file: given.text(&FILE)?.into(), minimum }))
+    build: |args| {
+        let minimum = MinimumOptions::parse(args)?;
+        Ok(Box::new(InsertMaskedObject { file: args.text(&FILE)?.into(), minimum }))
     },
 };
 
@@ -37,7 +37,7 @@ struct InsertMaskedObject {
 const MAX_OBJECT: u64 = 64 * 1024;
 
 impl Action for InsertMaskedObject {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Ok(object) = files::read_or_pipe(&self.file, MAX_OBJECT).map(MaskedObject) else {
             let name = self.file.display();
             return Err(Stop::Failed(format!("\n\tWARNING: Failed to read from the file \"{name}\".\n")));

@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::read_error;
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::Refusal;
@@ -18,7 +18,7 @@ Shows whether a private key file contains a real key, or the handle of a key tha
 you.",
     example: "IsValidKeyHandlefile -f caviumKey.pem",
     permission: Some(Permission::of::<ReadAttributes>()),
-    build: |given| Ok(Box::new(IsValidKeyHandlefile { file: given.text(&FILE)? })),
+    build: |args| Ok(Box::new(IsValidKeyHandlefile { file: args.text(&FILE)? })),
 };
 
 const FILE: Argument = Argument::flag("-f", "private-key-file", Kind::File, "File name")
@@ -29,14 +29,14 @@ struct IsValidKeyHandlefile {
 }
 
 impl Action for IsValidKeyHandlefile {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let reference = key_file::reference(&self.file).map_err(|reason| read_error(&self.file, &reason))?;
         let Some(reference) = reference else {
             return Ok("\nInput key file has real private key\n".to_owned());
         };
         let handle = reference.handle;
         let absent: [Code; 2] = [Refusal::InvalidHandle.into(), Refusal::KeyAccessDenied.into()];
-        match first(session.execute(&session.everywhere(), ReadAttributes { handle })) {
+        match first(session.execute(&session.node_numbers(), ReadAttributes { handle })) {
             // The handle may belong to another key by now, or in this cluster.
             Ok(key) if key.class == KeyClass::Private && reference.matches(&key) => {
                 Ok(format!("\nInput file has key handle: {handle}\n"))

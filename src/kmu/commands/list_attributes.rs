@@ -1,6 +1,6 @@
 //! The `listAttributes` command.
 
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::{Action, Command, Session};
 use protocol::attribute::Attribute;
 
@@ -17,7 +17,7 @@ pub(super) static COMMAND: Command = Command {
 struct ListAttributes;
 
 impl Action for ListAttributes {
-    fn run(self: Box<Self>, _session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, _session: &mut Session<'_>) -> CommandOutput {
         let lines =
             LISTED.map(|attribute| format!("      {:<32}= {}\n", attribute.name(), attribute.number()));
         let header = "\nFollowing are the possible attribute values for getAttributes:\n\n";

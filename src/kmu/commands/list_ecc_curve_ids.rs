@@ -1,7 +1,7 @@
 //! The `listECCCurveIds` command.
 
 use crate::kmu::curves::CURVES;
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::{Action, Command, Session};
 
 pub(super) static COMMAND: Command = Command {
@@ -19,7 +19,7 @@ contacted.",
 struct ListEccCurveIds;
 
 impl Action for ListEccCurveIds {
-    fn run(self: Box<Self>, _session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, _session: &mut Session<'_>) -> CommandOutput {
         let curves = CURVES.iter().map(|(number, name, _)| format!("      {name:<32}= {number}\n"));
         Ok(format!("{HEADER}{}", curves.collect::<String>()))
     }

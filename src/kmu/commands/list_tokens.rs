@@ -5,7 +5,7 @@ use crate::command::Permission;
 use crate::foreign::shown;
 use crate::kmu::frame::line;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, finish};
+use crate::kmu::stop::{CommandOutput, finish};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::quorum::{self, TokenRow};
 
@@ -22,9 +22,9 @@ pub(super) static COMMAND: Command = Command {
 struct ListTokens;
 
 impl Action for ListTokens {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         session.result.measured("Token Validity");
-        let responses = session.execute(&session.everywhere(), quorum::ListTokens);
+        let responses = session.execute(&session.node_numbers(), quorum::ListTokens);
         let states = states(&responses);
         let tokens: Vec<_> =
             responses.into_iter().filter_map(|(_, response)| response.ok()).flatten().collect();

@@ -3,7 +3,7 @@
 use crate::command::Permission;
 use crate::foreign::shown;
 use crate::kmu::session::first;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use protocol::user::{self, UserRow};
 
@@ -22,8 +22,8 @@ struct ListUsers;
 const CALL: &str = "ListUsers";
 
 impl Action for ListUsers {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let responses = session.execute(&session.everywhere(), user::ListUsers);
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let responses = session.execute(&session.node_numbers(), user::ListUsers);
         let users =
             first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         Ok(show(&users) + &session.build.returned(CALL, Code::SUCCESS))

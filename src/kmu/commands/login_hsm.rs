@@ -2,11 +2,11 @@
 
 use std::env;
 
-use crate::command::{Argument, Given, Kind, PROMPT, Permission, Usage};
+use crate::command::{Argument, Kind, PROMPT, ParsedArgs, Permission, UsageError};
 use crate::console::{Input, ask_password};
 use crate::kmu::frame::line;
 use crate::kmu::session::{Answers, states};
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use crate::outcome::Effect;
 use client::cluster::ServerError;
@@ -23,7 +23,7 @@ pub(super) static COMMAND: Command = Command {
 Logs in to every HSM of the cluster. Five wrong passwords lock the user on the HSM that received them.",
     example: "loginHSM -u CU -s example_user -hpswd",
     permission: Some(Permission::of::<Login>()),
-    build: |given| Ok(Box::new(LoginHsm::parse(given)?)),
+    build: |args| Ok(Box::new(LoginHsm::parse(args)?)),
 };
 
 const USER_TYPE: Argument =
@@ -46,25 +46,25 @@ struct LoginHsm {
 }
 
 impl LoginHsm {
-    fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        let user_type = match UserType::parse(given.word(&USER_TYPE)?) {
-            UserType::Unknown => return Err(Usage::Wrong("Invalid user type specified.")),
+    fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
+        let user_type = match UserType::parse(args.word(&USER_TYPE)?) {
+            UserType::Unknown => return Err(UsageError::Wrong("Invalid user type specified.")),
             user_type => user_type,
         };
-        let password = given.optional_value(&PASSWORD, Given::text)?.map(Secret::new);
-        if password.is_some() && given.has(&PROMPT) {
-            return Err(Usage::Wrong("The password is given twice, by -p and -hpswd."));
+        let password = args.optional_value(&PASSWORD, ParsedArgs::text)?.map(Secret::new);
+        if password.is_some() && args.has(&PROMPT) {
+            return Err(UsageError::Wrong("The password is given twice, by -p and -hpswd."));
         }
-        let variable = given.optional_value(&ENV, Given::text)?;
-        if variable.is_some() && (password.is_some() || given.has(&PROMPT)) {
-            return Err(Usage::Wrong("The password is given twice, by -env and another option."));
+        let variable = args.optional_value(&ENV, ParsedArgs::text)?;
+        if variable.is_some() && (password.is_some() || args.has(&PROMPT)) {
+            return Err(UsageError::Wrong("The password is given twice, by -env and another option."));
         }
-        Ok(Self { user_type, name: given.text(&USER_NAME)?, password, variable })
+        Ok(Self { user_type, name: args.text(&USER_NAME)?, password, variable })
     }
 }
 
 impl Action for LoginHsm {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         // The HSMs also let a CO and the AU log in, so this tool has to check the type itself.
         if !session.logins.include(self.user_type) {
             return Err(Stop::returned(
@@ -82,8 +82,8 @@ impl Action for LoginHsm {
         };
         session.result.account(Effect::LoggedIn, self.user_type, &self.name, &password);
         let login = Login { user_type: self.user_type, name: self.name, password, second_factor: None };
-        let everywhere = session.everywhere();
-        let responses = session.call_client(&everywhere, async |cluster| log_in(cluster, login).await);
+        let node_numbers = session.node_numbers();
+        let responses = session.call_client(&node_numbers, async |cluster| log_in(cluster, login).await);
         session.build.finish(CALL, result(&responses), &states(&responses))
     }
 }

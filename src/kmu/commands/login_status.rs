@@ -1,7 +1,7 @@
 //! The `loginStatus` command.
 
 use crate::kmu::frame::line;
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::{Action, Command, Session};
 use protocol::user::UserType;
 
@@ -18,7 +18,7 @@ pub(super) static COMMAND: Command = Command {
 struct LoginStatus;
 
 impl Action for LoginStatus {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         Ok(line(&format!("{} has logged-in", who(session))))
     }
 }

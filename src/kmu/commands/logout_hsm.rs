@@ -2,7 +2,7 @@
 
 use crate::command::Permission;
 use crate::kmu::session::{any_success, states};
-use crate::kmu::stop::Printed;
+use crate::kmu::stop::CommandOutput;
 use crate::kmu::{Action, Command, Session};
 use client::login::log_out;
 use protocol::session::Logout;
@@ -20,9 +20,9 @@ pub(super) static COMMAND: Command = Command {
 struct LogoutHsm;
 
 impl Action for LogoutHsm {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
-        let everywhere = session.everywhere();
-        let responses = session.call_client(&everywhere, log_out);
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let node_numbers = session.node_numbers();
+        let responses = session.call_client(&node_numbers, log_out);
         let code = any_success(&responses);
         session.build.finish("LogoutHSM", code, &states(&responses))
     }

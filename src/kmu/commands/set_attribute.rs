@@ -4,8 +4,8 @@ use crate::command::{Argument, Kind, Permission};
 use crate::console::Input;
 use crate::kmu::create;
 use crate::kmu::session::states;
-use crate::kmu::stop::{Printed, Stop};
-use crate::kmu::{Action, Code, Command, Session, State};
+use crate::kmu::stop::{CommandOutput, Stop};
+use crate::kmu::{Action, Code, Command, NodeState, Session};
 use client::keys::copy_to_others;
 use protocol::attribute::{self, Attribute, Value};
 use protocol::key::KeyHandle;
@@ -18,9 +18,7 @@ pub(super) static COMMAND: Command = Command {
 Converts a session key to a token key, and copies it to every HSM of the cluster under the same handle.",
     example: "setAttribute -o 6 -a 1",
     permission: Some(Permission::of::<attribute::SetAttribute>()),
-    build: |given| {
-        Ok(Box::new(SetAttribute { handle: given.handle(&KEY)?, number: given.number(&ATTRIBUTE)? }))
-    },
+    build: |args| Ok(Box::new(SetAttribute { handle: args.handle(&KEY)?, number: args.number(&ATTRIBUTE)? })),
 };
 
 const KEY: Argument =
@@ -38,7 +36,7 @@ const VALUE_PROMPT: &str = "\t\tEnter the boolean attribute value (0 or 1):";
 const CALL: &str = "SetAttribute";
 
 impl Action for SetAttribute {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Some(attribute @ Attribute::Token) = Attribute::numbered(self.number) else {
             return Err(Stop::failed("\n\tThis attribute is either not modifiable or unknown\n"));
         };
@@ -59,10 +57,10 @@ impl Action for SetAttribute {
 
 /// Sets the attribute on the nodes that have the key. If none has it, all get the request, so that their errors can be
 /// shown.
-fn set_on_holders(session: &mut Session<'_>, set: attribute::SetAttribute) -> Vec<State> {
-    let everywhere = session.everywhere();
+fn set_on_holders(session: &mut Session<'_>, set: attribute::SetAttribute) -> Vec<NodeState> {
+    let node_numbers = session.node_numbers();
     let holders = session.holders(set.handle);
-    let scope = if holders.is_empty() { everywhere } else { holders };
+    let scope = if holders.is_empty() { node_numbers } else { holders };
     session.change(&scope, set).map_or_else(|refused| refused.0, |responses| states(&responses))
 }
 

@@ -3,7 +3,7 @@
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::{first, states};
 use crate::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
-use crate::kmu::stop::{Printed, Stop, finish};
+use crate::kmu::stop::{CommandOutput, Stop, finish};
 use crate::kmu::transport::check_writable;
 use crate::kmu::{Action, Code, Command, Session};
 use files::{Readers, write};
@@ -18,12 +18,12 @@ Signs a file with a private key that you own or that is shared with you. If the 
 an approved token for service 5 (USE_KEY) on each HSM.",
     example: "sign -f messageFile -k 7 -m 1 -out signedFile",
     permission: Some(Permission::of::<key::Sign>()),
-    build: |given| {
+    build: |args| {
         Ok(Box::new(Sign {
-            file: given.text(&MESSAGE)?,
-            handle: given.handle(&KEY)?,
-            mechanism: mechanism(given)?,
-            out: given.text(&SIGNATURE)?,
+            file: args.text(&MESSAGE)?,
+            handle: args.handle(&KEY)?,
+            mechanism: mechanism(args)?,
+            out: args.text(&SIGNATURE)?,
         }))
     },
 };
@@ -44,14 +44,14 @@ struct Sign {
 }
 
 impl Action for Sign {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let mechanism = checked_mechanism(session, self.mechanism, self.handle)?;
         let hash = hash(&self.file, mechanism.hash)?;
         // Check first, so that no approvals are spent on a signature that cannot be written.
         check_writable(&self.out)?;
         let operation = key::Sign { handle: self.handle, mechanism, hash };
         let holders = session.holders(self.handle);
-        let scope = if holders.is_empty() { session.everywhere() } else { holders };
+        let scope = if holders.is_empty() { session.node_numbers() } else { holders };
         // Signing counts as a change because it consumes approvals, which must happen on every node or on none.
         let responses = match session.change(&scope, operation) {
             Ok(responses) => responses,

@@ -1,10 +1,10 @@
 //! The `unWrapKey` command.
 
-use crate::command::{Argument, Given, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::create::Report;
 use crate::kmu::frame::line;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
 use crate::kmu::transport::{nodes_with, read_error};
 use crate::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions, parse_choice};
@@ -30,12 +30,12 @@ from -m_value and -u, not from the wrapped key. If the wrapping key needs approv
 for service 5 (USE_KEY).",
     example: "unWrapKey -f key.wrapped -w 6 -m 4",
     permission: Some(Permission::of::<UnwrapKey>()),
-    build: |given| {
-        let mechanism = WrapOptions::parse(given)?;
-        let format = FileFormat::parse(given)?;
-        let file = given.text(&FILE)?;
-        let wrapping = given.handle(&WRAPPING)?;
-        Ok(Box::new(UnWrapKey { file, wrapping, mechanism, format, template: Template::parse(given)? }))
+    build: |args| {
+        let mechanism = WrapOptions::parse(args)?;
+        let format = FileFormat::parse(args)?;
+        let file = args.text(&FILE)?;
+        let wrapping = args.handle(&WRAPPING)?;
+        Ok(Box::new(UnWrapKey { file, wrapping, mechanism, format, template: Template::parse(args)? }))
     },
 };
 
@@ -66,29 +66,29 @@ enum FileFormat {
 }
 
 impl FileFormat {
-    fn parse(given: &Given<'_>) -> Result<Self, Usage> {
+    fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
         let key_type = parse_choice(
-            given,
+            args,
             &TYPE,
             &KeyType::ALL.map(|known| (known.number(), known)),
             "Invalid key type specified.",
         )?;
         let class = parse_choice(
-            given,
+            args,
             &CLASS,
             &[(3, KeyClass::Private), (4, KeyClass::Secret)],
             "Invalid key class specified.",
         )?;
-        let iv_file = given.optional_value(&IV_FILE, Given::text)?;
-        if !given.has(&NO_HEADER) {
-            let is_bare = key_type.is_some() || class.is_some() || iv_file.is_some() || given.has(&IV);
-            let error = Usage::Wrong("-kt, -kc, -i and -iv_file are valid with -noheader only.");
+        let iv_file = args.optional_value(&IV_FILE, ParsedArgs::text)?;
+        if !args.has(&NO_HEADER) {
+            let is_bare = key_type.is_some() || class.is_some() || iv_file.is_some() || args.has(&IV);
+            let error = UsageError::Wrong("-kt, -kc, -i and -iv_file are valid with -noheader only.");
             return if is_bare { Err(error) } else { Ok(Self::WithHeader) };
         }
         // Without a header the label is required, and is reported like any other missing option.
-        given.word(&OPTIONAL_LABEL)?;
-        let class = class.ok_or(Usage::MissingFlag { what: "Key class", flag: "-kc" })?;
-        let key_type = key_type.ok_or(Usage::MissingFlag { what: "Key type", flag: "-kt" })?;
+        args.word(&OPTIONAL_LABEL)?;
+        let class = class.ok_or(UsageError::MissingFlag { what: "Key class", flag: "-kc" })?;
+        let key_type = key_type.ok_or(UsageError::MissingFlag { what: "Key type", flag: "-kt" })?;
         Ok(Self::Bare { class, key_type, iv_file })
     }
 }
@@ -106,7 +106,7 @@ struct WrappedKey {
 }
 
 impl Action for UnWrapKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self { file, wrapping, mechanism, format, mut template } = *self;
         let bytes = read_file(&file, MAX_FILE)?;
         let nodes = nodes_with(session, &[wrapping]);
@@ -145,7 +145,7 @@ impl WrappedKey {
         wrapping: KeyHandle,
         template: Template,
         report: Report,
-    ) -> Printed {
+    ) -> CommandOutput {
         let Self { mechanism, wrapped, class, key_type, flags } = self;
         let unwrap = |template| UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags, template };
         template.run(session, nodes, unwrap, |handle| vec![*handle], report)

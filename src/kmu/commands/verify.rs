@@ -4,7 +4,7 @@ use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
 use crate::kmu::session::first;
 use crate::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::read_error;
 use crate::kmu::{Action, Code, Command, Session};
 use files::read;
@@ -18,12 +18,12 @@ pub(super) static COMMAND: Command = Command {
     description: "Verifies a file's signature with any user's public key.",
     example: "verify -f messageFile -s signedFile -k 6 -m 1",
     permission: Some(Permission::of::<Operation>()),
-    build: |given| {
+    build: |args| {
         Ok(Box::new(Verify {
-            file: given.text(&MESSAGE)?,
-            signature: given.text(&SIGNATURE)?,
-            handle: given.handle(&KEY)?,
-            mechanism: mechanism(given)?,
+            file: args.text(&MESSAGE)?,
+            signature: args.text(&SIGNATURE)?,
+            handle: args.handle(&KEY)?,
+            mechanism: mechanism(args)?,
         }))
     },
 };
@@ -49,14 +49,14 @@ const CALL: &str = "Verify";
 const MAX_SIGNATURE: u64 = 4096;
 
 impl Action for Verify {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let mechanism = checked_mechanism(session, self.mechanism, self.handle)?;
         let hash = hash(&self.file, mechanism.hash)?;
         let signature =
             read(&self.signature, MAX_SIGNATURE).map_err(|reason| read_error(&self.signature, &reason))?;
         // Any node's response will do, because they all hold the same key.
         let verify = Operation { handle: self.handle, mechanism, hash, signature };
-        match first(session.execute(&session.everywhere(), verify)) {
+        match first(session.execute(&session.node_numbers(), verify)) {
             Ok(()) => Ok(session.build.verified() + &session.build.returned(CALL, Code::SUCCESS)),
             // For this error, AWS's KMU prints the message on its own line.
             Err(code) if code == Refusal::BadSignature.into() => {

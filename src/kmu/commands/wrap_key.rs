@@ -1,8 +1,8 @@
 //! The `wrapKey` command.
 
-use crate::command::{Argument, Given, Kind, Permission, Usage};
+use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::frame::line;
-use crate::kmu::stop::{Printed, Stop};
+use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{
     attributes, check_distinct, check_writable, nodes_with, quiet_step, write_public,
 };
@@ -26,13 +26,13 @@ sharing and M value, so an unwrapped copy needs no approvals. If the key has an 
 token for service 6 (MANAGE_KEY). If the wrapping key has one, it consumes a token for service 5 or 6.",
     example: "wrapKey -k 7 -w 6 -out key.wrapped -m 4",
     permission: Some(Permission::of::<Operation>()),
-    build: |given| {
+    build: |args| {
         Ok(Box::new(WrapKey {
-            handle: given.handle(&KEY)?,
-            wrapping: given.handle(&WRAPPING)?,
-            out: given.text(&OUT)?,
-            mechanism: WrapOptions::parse(given)?,
-            format: FileFormat::parse(given)?,
+            handle: args.handle(&KEY)?,
+            wrapping: args.handle(&WRAPPING)?,
+            out: args.text(&OUT)?,
+            mechanism: WrapOptions::parse(args)?,
+            format: FileFormat::parse(args)?,
         }))
     },
 };
@@ -61,12 +61,12 @@ enum FileFormat {
 }
 
 impl FileFormat {
-    fn parse(given: &Given<'_>) -> Result<Self, Usage> {
-        let iv_file = given.optional_value(&IV_FILE, Given::text)?;
-        match given.has(&NO_HEADER) {
+    fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
+        let iv_file = args.optional_value(&IV_FILE, ParsedArgs::text)?;
+        match args.has(&NO_HEADER) {
             true => Ok(Self::Bare { iv_file }),
-            false if iv_file.is_some() || given.has(&IV) => {
-                Err(Usage::Wrong("-i and -iv_file are valid with -noheader only."))
+            false if iv_file.is_some() || args.has(&IV) => {
+                Err(UsageError::Wrong("-i and -iv_file are valid with -noheader only."))
             }
             false => Ok(Self::WithHeader),
         }
@@ -77,7 +77,7 @@ impl FileFormat {
 const CALL: &str = "Cfm2WrapKey";
 
 impl Action for WrapKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Printed {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let mechanism = self.mechanism.selected()?;
         self.check_iv_file(&mechanism)?;
         // Check first, so that no approvals are spent on a key that cannot be written.

@@ -13,7 +13,7 @@ use std::{fs, io};
 
 use tempfile::tempdir;
 
-use super::{New, Options, Translation};
+use super::{Options, Rewrite, Translation};
 use crate::testbed::TestbedError;
 use files::with_scratch;
 use inventory::inventory;
@@ -112,7 +112,7 @@ pub fn check(translation: &Translation, options: &Options) -> Result<Report, Pro
             let failure = results.into_iter().flatten().next();
             let at = |text: String| (script, step.number, format!("{name} {text}"));
             match (&step.new, old.unwrap_or_else(|| Some("it did not run".to_owned())), failure) {
-                (New::Needless(_) | New::Lost(..), ..) => {}
+                (Rewrite::Needless(_) | Rewrite::Lost(..), ..) => {}
                 (_, None, None) => report.has_proof |= !["loginHSM", "logoutHSM"].contains(&name),
                 (_, Some(_), Some(reason)) => {
                     report.unproven.push(at(format!("failed on both clusters: {reason}")));

@@ -5,7 +5,7 @@ use tree_sitter::Node;
 use super::Script;
 use super::tree::{ancestors, children, lines, own_redirections, pipe_before, words};
 use super::word::{in_here_document, word};
-use crate::kmu::Single;
+use crate::kmu::SingleCommand;
 use crate::shell::Tool;
 use crate::translate::source::{Call, HereDocument, Session};
 use crate::translate::variable::{has_variable, is_name_character, through_printf};
@@ -46,7 +46,7 @@ impl<'t> Script<'t> {
             .collect();
         match (single.split_first(), inputs.as_slice(), pipe_before(command)) {
             (Some((_, words)), [], None) => {
-                for line in Single::parse(words).map_err(|_| UNSUPPORTED_ARGUMENTS)?.lines() {
+                for line in SingleCommand::parse(words).map_err(|_| UNSUPPORTED_ARGUMENTS)?.lines() {
                     session.type_line(*lines(command).start(), &line);
                     // `singlecmd` reads the answers to its prompts from the terminal.
                     session

@@ -13,7 +13,7 @@ const CACHE_TTL: Duration = Duration::from_secs(3);
 
 /// A handle to the session's completion data, which is shared with the console.
 #[derive(Clone, Default)]
-pub struct Known(Rc<RefCell<Cache>>);
+pub struct CompletionData(Rc<RefCell<Cache>>);
 
 #[derive(Default)]
 struct Cache {
@@ -40,9 +40,9 @@ type Lists = Vec<Option<Vec<UserRow>>>;
 /// Keys with their labels.
 type Labels = BTreeMap<KeyHandle, String>;
 
-impl Known {
+impl CompletionData {
     /// Sets the callback that fetches the servers' users when one is to be completed.
-    pub fn ask_for_users(&self, fetch: impl Fn() -> Lists + 'static) {
+    pub fn fetch_users_with(&self, fetch: impl Fn() -> Lists + 'static) {
         self.0.borrow_mut().source = Some(UserSource { fetch: Box::new(fetch), fetched_at: None });
     }
 

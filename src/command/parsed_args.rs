@@ -8,7 +8,7 @@ use protocol::key::KeyHandle;
 use protocol::user::UserId;
 
 /// The parsed arguments of one line.
-pub struct Given<'a> {
+pub struct ParsedArgs<'a> {
     layout: Layout,
     arguments: &'static [Argument],
     /// The arguments that were given, each with its value if it has one.
@@ -18,7 +18,7 @@ pub struct Given<'a> {
 
 /// An error in a command's arguments, or a request for help.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Usage {
+pub enum UsageError {
     /// A value is missing.
     #[error("{0} is missing")]
     Missing(&'static str),
@@ -71,31 +71,37 @@ fn stray_word_message(flag: Option<&str>) -> String {
 /// The flag that requests a command's help page, in the [`Layout::ByFlag`] layout.
 pub const HELP: &str = "-h";
 
-impl<'a> Given<'a> {
+impl<'a> ParsedArgs<'a> {
     /// Splits a line at whitespace, and assigns its words to the arguments.
     ///
     /// In the [`Layout::ByFlag`] layout, all words are checked here. In the positional layout, errors surface when a
     /// value is read, so that the first bad argument is reported whether it is missing or malformed.
-    pub(crate) fn read(layout: Layout, arguments: &'static [Argument], line: &'a str) -> Result<Self, Usage> {
-        let mut given = Self { layout, arguments, words: Vec::new(), surplus: None };
+    pub(crate) fn read(
+        layout: Layout,
+        arguments: &'static [Argument],
+        line: &'a str,
+    ) -> Result<Self, UsageError> {
+        let mut args = Self { layout, arguments, words: Vec::new(), surplus: None };
         if layout == Layout::ByFlag && line.split_ascii_whitespace().any(|word| word == HELP) {
-            return Err(Usage::Asked);
+            return Err(UsageError::Asked);
         }
         let mut walk = Walk::new(layout, arguments);
         for word in line.split_ascii_whitespace() {
-            given.add(walk.take(word), word)?;
+            args.add(walk.take(word), word)?;
         }
         match layout {
-            Layout::InOrder => Ok(given),
-            Layout::ByFlag => given.check_complete(walk.pending).map(|()| given),
+            Layout::InOrder => Ok(args),
+            Layout::ByFlag => args.check_complete(walk.pending).map(|()| args),
         }
     }
 
-    fn add(&mut self, role: Role, word: &'a str) -> Result<(), Usage> {
+    fn add(&mut self, role: Role, word: &'a str) -> Result<(), UsageError> {
         match (role, self.layout) {
             (Role::Stray, Layout::ByFlag) => return Err(self.unknown(word)),
             (Role::Stray, Layout::InOrder) => self.surplus = self.surplus.or(Some(word)),
-            (Role::Flag(argument), _) if self.has(argument) => return Err(Usage::Repeated(word.to_owned())),
+            (Role::Flag(argument), _) if self.has(argument) => {
+                return Err(UsageError::Repeated(word.to_owned()));
+            }
             (Role::Flag(argument), _) => self.words.push((argument, None)),
             (Role::Value(argument), _) if argument.flag.is_none() => self.words.push((argument, Some(word))),
             (Role::Value(_), _) => {
@@ -109,17 +115,17 @@ impl<'a> Given<'a> {
 
     /// Returns the error for an unexpected word. The word is quoted only if it cannot be a misplaced password, or one
     /// joined to its flag.
-    fn unknown(&self, word: &str) -> Usage {
+    fn unknown(&self, word: &str) -> UsageError {
         let has_secret =
             self.arguments.iter().flat_map(Argument::choices).any(|choice| choice.kind.is_secret());
         match (has_secret, word.starts_with('-')) {
-            (true, _) => Usage::StrayAfter(self.words.last().and_then(|(argument, _)| argument.flag)),
-            (false, true) => Usage::Unknown(word.to_owned()),
-            (false, false) => Usage::Stray(word.to_owned()),
+            (true, _) => UsageError::StrayAfter(self.words.last().and_then(|(argument, _)| argument.flag)),
+            (false, true) => UsageError::Unknown(word.to_owned()),
+            (false, false) => UsageError::Stray(word.to_owned()),
         }
     }
 
-    fn check_complete(&self, pending: Option<&Argument>) -> Result<(), Usage> {
+    fn check_complete(&self, pending: Option<&Argument>) -> Result<(), UsageError> {
         let is_omitted = |argument: &&'static Argument| {
             argument.need == Need::Required && !argument.choices().any(|choice| self.has(choice))
         };
@@ -141,39 +147,39 @@ impl<'a> Given<'a> {
     pub(crate) fn optional_value<T>(
         &self,
         argument: &Argument,
-        read: fn(&Self, &Argument) -> Result<T, Usage>,
-    ) -> Result<Option<T>, Usage> {
+        read: fn(&Self, &Argument) -> Result<T, UsageError>,
+    ) -> Result<Option<T>, UsageError> {
         if self.has(argument) { read(self, argument).map(Some) } else { Ok(None) }
     }
 
     /// Returns a value as it was typed.
-    pub(crate) fn word(&self, argument: &Argument) -> Result<&'a str, Usage> {
+    pub(crate) fn word(&self, argument: &Argument) -> Result<&'a str, UsageError> {
         self.find(argument).flatten().ok_or_else(|| self.missing(argument))
     }
 
     /// Returns an owned copy of a value.
-    pub(crate) fn text(&self, argument: &Argument) -> Result<String, Usage> {
+    pub(crate) fn text(&self, argument: &Argument) -> Result<String, UsageError> {
         self.word(argument).map(str::to_owned)
     }
 
     /// Parses a value as a decimal number.
-    pub(crate) fn number<N: FromStr>(&self, argument: &Argument) -> Result<N, Usage> {
+    pub(crate) fn number<N: FromStr>(&self, argument: &Argument) -> Result<N, UsageError> {
         self.number_in(argument, self.word(argument)?)
     }
 
     /// Parses a value as a key handle.
-    pub(crate) fn handle(&self, argument: &Argument) -> Result<KeyHandle, Usage> {
+    pub(crate) fn handle(&self, argument: &Argument) -> Result<KeyHandle, UsageError> {
         self.number(argument).map(KeyHandle)
     }
 
     /// Parses a value as a comma-separated list of user IDs.
-    pub(crate) fn users(&self, argument: &Argument) -> Result<Vec<UserId>, Usage> {
+    pub(crate) fn users(&self, argument: &Argument) -> Result<Vec<UserId>, UsageError> {
         let words = self.word(argument)?.split(',');
         words.map(|word| self.number_in(argument, word).map(UserId)).collect()
     }
 
     /// Parses a value that must be 0 or 1.
-    pub(crate) fn boolean(&self, argument: &Argument) -> Result<bool, Usage> {
+    pub(crate) fn boolean(&self, argument: &Argument) -> Result<bool, UsageError> {
         match self.word(argument)? {
             "0" => Ok(false),
             "1" => Ok(true),
@@ -187,9 +193,9 @@ impl<'a> Given<'a> {
     }
 
     /// Returns the error for an invalid value of an argument.
-    pub(crate) fn invalid(&self, argument: &Argument, word: &str, expected: &'static str) -> Usage {
+    pub(crate) fn invalid(&self, argument: &Argument, word: &str, expected: &'static str) -> UsageError {
         match self.layout {
-            Layout::InOrder => Usage::Invalid { word: word.to_owned(), expected },
+            Layout::InOrder => UsageError::Invalid { word: word.to_owned(), expected },
             Layout::ByFlag => self.missing(argument),
         }
     }
@@ -205,16 +211,16 @@ impl<'a> Given<'a> {
     }
 
     /// Parses a part of a value as a decimal number.
-    pub(crate) fn number_in<N: FromStr>(&self, argument: &Argument, word: &str) -> Result<N, Usage> {
+    pub(crate) fn number_in<N: FromStr>(&self, argument: &Argument, word: &str) -> Result<N, UsageError> {
         let digits = Some(word).filter(|word| word.bytes().all(|byte| byte.is_ascii_digit()));
         let number = digits.and_then(|digits| digits.parse().ok());
         number.ok_or_else(|| self.invalid(argument, word, "a number"))
     }
 
-    fn missing(&self, argument: &Argument) -> Usage {
+    fn missing(&self, argument: &Argument) -> UsageError {
         match (self.layout, argument.flag) {
-            (Layout::ByFlag, Some(flag)) => Usage::MissingFlag { what: argument.what, flag },
-            (Layout::InOrder, _) | (Layout::ByFlag, None) => Usage::Missing(argument.what),
+            (Layout::ByFlag, Some(flag)) => UsageError::MissingFlag { what: argument.what, flag },
+            (Layout::InOrder, _) | (Layout::ByFlag, None) => UsageError::Missing(argument.what),
         }
     }
 
@@ -227,7 +233,7 @@ impl<'a> Given<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Argument, Given, Layout, Usage};
+    use super::{Argument, Layout, ParsedArgs, UsageError};
     use crate::command::Kind;
     use protocol::user::UserId;
 
@@ -235,34 +241,34 @@ mod tests {
     const USERS: Argument = Argument::option("-u", "ids", Kind::UserIds, "User ids");
     const OTHER: Argument = Argument::flag("-o", "", Kind::Text, "");
 
-    fn in_order(line: &str) -> Given<'_> {
-        Given::read(Layout::InOrder, &[KEY, USERS], line).unwrap()
+    fn in_order(line: &str) -> ParsedArgs<'_> {
+        ParsedArgs::read(Layout::InOrder, &[KEY, USERS], line).unwrap()
     }
 
-    fn by_flag(line: &str) -> Result<Given<'_>, Usage> {
-        Given::read(Layout::ByFlag, &[USERS, OTHER], line)
+    fn by_flag(line: &str) -> Result<ParsedArgs<'_>, UsageError> {
+        ParsedArgs::read(Layout::ByFlag, &[USERS, OTHER], line)
     }
 
     #[test]
     fn values_are_read_by_their_declarations() {
-        let given = in_order("7 -u 3,4 more");
-        assert_eq!(given.number(&KEY), Ok(7));
-        assert_eq!(given.users(&USERS), Ok(vec![UserId(3), UserId(4)]));
-        assert_eq!(given.surplus(), Some("more"));
-        assert_eq!(by_flag("-o x").unwrap().optional_value(&USERS, Given::users), Ok(None));
+        let args = in_order("7 -u 3,4 more");
+        assert_eq!(args.number(&KEY), Ok(7));
+        assert_eq!(args.users(&USERS), Ok(vec![UserId(3), UserId(4)]));
+        assert_eq!(args.surplus(), Some("more"));
+        assert_eq!(by_flag("-o x").unwrap().optional_value(&USERS, ParsedArgs::users), Ok(None));
     }
 
     #[test]
     fn missing_and_malformed_values_are_reported_in_the_style_of_the_layout() {
-        let invalid = |word: &str, expected| Some(Usage::Invalid { word: word.to_owned(), expected });
-        assert_eq!(in_order("").number::<u32>(&KEY), Err(Usage::Missing("key")));
-        assert_eq!(in_order("7 -u").users(&USERS), Err(Usage::Missing("User ids")));
+        let invalid = |word: &str, expected| Some(UsageError::Invalid { word: word.to_owned(), expected });
+        assert_eq!(in_order("").number::<u32>(&KEY), Err(UsageError::Missing("key")));
+        assert_eq!(in_order("7 -u").users(&USERS), Err(UsageError::Missing("User ids")));
         for word in ["x", "-1", "+1", "4294967296"] {
             assert_eq!(in_order(word).number::<u32>(&KEY).err(), invalid(word, "a number"), "{word}");
         }
         assert_eq!(in_order("7 -u 3,x").users(&USERS).err(), invalid("x", "a number"));
         assert_eq!(in_order("2").boolean(&KEY).err(), invalid("2", "0 or 1"));
-        let missing = Err(Usage::MissingFlag { what: "User ids", flag: "-u" });
+        let missing = Err(UsageError::MissingFlag { what: "User ids", flag: "-u" });
         assert_eq!(by_flag("-o x -u 3,x").unwrap().users(&USERS), missing);
         assert_eq!(by_flag("-o x -u").map(|_| ()).err(), missing.err());
     }
@@ -270,10 +276,10 @@ mod tests {
     #[test]
     fn unknown_repeated_and_missing_flags_are_rejected() {
         let error = |line| by_flag(line).map(|_| ()).err();
-        assert_eq!(error("-o x y"), Some(Usage::Stray("y".to_owned())));
-        assert_eq!(error("-o x -o y"), Some(Usage::Repeated("-o".to_owned())));
-        assert_eq!(error("-u 3"), Some(Usage::MissingFlag { what: "", flag: "-o" }));
-        assert_eq!(error("x -h"), Some(Usage::Asked));
+        assert_eq!(error("-o x y"), Some(UsageError::Stray("y".to_owned())));
+        assert_eq!(error("-o x -o y"), Some(UsageError::Repeated("-o".to_owned())));
+        assert_eq!(error("-u 3"), Some(UsageError::MissingFlag { what: "", flag: "-o" }));
+        assert_eq!(error("x -h"), Some(UsageError::Asked));
         assert_eq!(error("-u 3 -o x"), None);
     }
 
