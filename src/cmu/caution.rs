@@ -30,7 +30,7 @@ pub(super) fn confirmed(session: &mut Session<'_>) -> Result<(), Stop> {
     let tally = &mut session.tally;
     let confirmed = match session.caution {
         Caution::Taken => Ok(CONTINUE.answer_with(Confirmed::Yes, console, tally)),
-        Caution::FailedCommand => CONTINUE.ask(console, tally),
+        Caution::Asked => CONTINUE.ask(console, tally),
     };
     match confirmed {
         Ok(Confirmed::Yes) => {

@@ -152,7 +152,8 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     }
 
     fn summary<O: Operation>(&self, done: &[usize], missing: &[usize], unknown: &[usize]) -> String {
-        let (session, Change { name, repeat_line, verify_command, .. }) = (&*self.session, &self.change);
+        let session = &*self.session;
+        let Change { name, repeat_line, verify_command, .. } = &self.change;
         let mut text = String::from("\n");
         for (numbers, state) in
             [(done, "was done on"), (missing, "was NOT done on"), (unknown, "may have been done on")]

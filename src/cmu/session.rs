@@ -30,7 +30,7 @@ const INTERRUPT_GRACE: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Caution {
     /// The operator answers.
-    FailedCommand,
+    Asked,
     /// The answer is yes, because of `--yes`.
     Taken,
 }
@@ -100,7 +100,7 @@ impl<'a> Session<'a> {
             pinned: None,
             tally: Tally::default(),
             known: CompletionData::default(),
-            caution: Caution::FailedCommand,
+            caution: Caution::Asked,
             on_refusal: OnRefusal::Ask,
             fd_offsets: FdOffsets::default(),
             tokens: Vec::new(),

@@ -48,7 +48,7 @@ pub(super) struct DryRunResults {
 }
 
 impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
-    fn rehearsed(&mut self, server: &Server, response: Result<(), &ServerError>) {
+    fn dry_run_completed(&mut self, server: &Server, response: Result<(), &ServerError>) {
         let results = match response {
             Ok(()) => {
                 self.tally.accepted(server.number());

@@ -205,7 +205,7 @@ fn single<R>(rows: ServerResult<Rows<R>>) -> ServerResult<R> {
 }
 
 fn not_sent<R>() -> ServerResult<R> {
-    Err(ServerError::NotReached("not asked".to_owned()))
+    Err(ServerError::NotReached("request not sent".to_owned()))
 }
 
 fn describe(difference: Difference) -> &'static str {

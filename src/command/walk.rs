@@ -18,7 +18,7 @@ pub(super) struct Walk {
 pub(super) enum Role {
     Flag(&'static Argument),
     Value(&'static Argument),
-    /// It belongs to no argument.
+    /// A word that belongs to no argument.
     Stray,
 }
 

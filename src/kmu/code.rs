@@ -105,7 +105,7 @@ impl From<&ServerError> for Code {
     fn from(failure: &ServerError) -> Self {
         match failure {
             ServerError::Refused(refusal) => refusal.into(),
-            // The original has no code for an interrupt; nothing happened there either.
+            // AWS has no code for an interrupt, and nothing has happened on the node either way.
             ServerError::NotReached(_) | ServerError::Interrupted => Self::UNAVAILABLE,
             ServerError::NoAnswer(_) => Self::UNKNOWN_OUTCOME,
             ServerError::Limited => Self::NOT_PROVED,

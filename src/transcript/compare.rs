@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use similar::{Algorithm, DiffOp, capture_diff_slices_deadline};
 
 use super::advice;
-use super::earlier_help::with_earlier_help;
+use super::earlier_wording::with_earlier_wording;
 use super::part::{Part, SHORTHAND, Strictness, expected_parts, printed_parts};
 use super::pattern::Bindings;
 use super::stable::with_joined_values;
@@ -85,7 +85,7 @@ impl Comparison {
         }
         let mut printed = with_joined_values(expected, printed, unstable);
         if self.strictness == Strictness::AsSaved {
-            printed = with_earlier_help(expected, &advice::reworded(expected, &printed));
+            printed = with_earlier_wording(expected, &advice::reworded(expected, &printed));
         }
         if self.matches(&old, &printed) { same() } else { self.align(&old, &printed) }
     }

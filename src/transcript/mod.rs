@@ -11,7 +11,7 @@
 mod advice;
 mod compare;
 mod diff;
-mod earlier_help;
+mod earlier_wording;
 mod journal;
 pub(crate) mod line;
 mod mask;

@@ -1,6 +1,7 @@
 //! `check` and `record`: runbooks that say what the console does.
 
 mod generated;
+mod earlier_wording;
 mod golden;
 mod pipes;
 mod scenarios;

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use super::view::{NAMES, bytes};
 use crate::cli::answer::Failure;
-use crate::common::too_long;
+use crate::common::length_advice;
 use client::ops::{NewKey, Usage};
 use protocol::amendment::Amendment;
 use protocol::attribute::{Attribute, SetBy, Value};
@@ -39,7 +39,7 @@ pub(super) fn new_key(
     lifetime: Lifetime,
     settings: &[Setting],
 ) -> Result<NewKey, Failure> {
-    if let Some(why) = too_long(label) {
+    if let Some(why) = length_advice(label) {
         return Err(Failure(why));
     }
     let is_secret = class == KeyClass::Secret;

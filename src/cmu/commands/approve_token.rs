@@ -68,7 +68,7 @@ fn report(session: &mut Session<'_>, approvals: &Approvals, round: &[Answers<()>
             };
             session.tally.failed(*number, failure);
             let location =
-                session.location(*number).map(|server| format!(" on {server}")).unwrap_or_default();
+                session.server_to_name(*number).map(|server| format!(" on {server}")).unwrap_or_default();
             session.console.print(&format!("approveToken failed: {failure}\n{name} failed{location}\n"));
         }
     }

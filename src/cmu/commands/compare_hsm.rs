@@ -116,7 +116,7 @@ fn compare(
     certificates: &[OtherDifference],
     screen: Option<Screen>,
 ) -> Result<(), Stop> {
-    let all: Vec<_> = inventories.inventory.iter().collect();
+    let all: Vec<_> = inventories.compared.iter().collect();
     let differences = differences(&all);
     let text = screen.map_or_else(|| text(&differences), |screen| brief(&differences, screen));
     session.console.list(&text);
@@ -140,7 +140,7 @@ fn compare(
         session.console.print("Users and other users' keys were not compared: only a CO can do that.\n");
     }
     session.tally.report("differences", || json!(compare::rows(&differences)));
-    for inventory in &inventories.inventory {
+    for inventory in &inventories.compared {
         let users = if inventory.shows_users() { json!(inventory.users.len()) } else { Value::Null };
         session.tally.known(
             inventory.number,
@@ -155,9 +155,9 @@ fn compare(
     }
 }
 
-fn summary(Inventories { inventory, only, .. }: &Inventories, different: usize) -> String {
-    let numbers: Vec<usize> = inventory.iter().map(|inventory| inventory.number).collect();
-    let Some(first) = inventory.first() else { return "compareHSM: no server was compared\n".to_owned() };
+fn summary(Inventories { compared, only, .. }: &Inventories, different: usize) -> String {
+    let numbers: Vec<usize> = compared.iter().map(|inventory| inventory.number).collect();
+    let Some(first) = compared.first() else { return "compareHSM: no server was compared\n".to_owned() };
     let location = servers(&numbers);
     if numbers.len() == 1 {
         return format!("compareHSM: there is nothing to compare {location} with\n");
@@ -194,7 +194,7 @@ fn plans(session: &Session<'_>, inventories: &Inventories, source: usize) -> Res
     let Some(from) = inventories.of(source) else {
         return Err(Stop::failed(format!("server {source}, the source, was not compared")));
     };
-    let others = inventories.inventory.iter().filter(|inventory| inventory.number != source);
+    let others = inventories.compared.iter().filter(|inventory| inventory.number != source);
     let planned = others.map(|inventory| {
         let login = session.server(inventory.number).and_then(|server| server.login());
         let login = login.map(|who| Name::new(who.user_type, &who.name));

@@ -42,7 +42,7 @@ impl Action for GetAttribute {
         let responses = send_to_all(session, ReadAttributes { handle })?;
         for attributes in responses.iter().filter_map(|(_, response)| response.as_ref().ok()) {
             for (name, _, value) in random_attributes(attributes) {
-                session.result.random(name, &stored(&value));
+                session.result.random(name, &format_listed(&value));
             }
         }
         report.show(session, responses, |server, attributes| show(server, wanted, &attributes))

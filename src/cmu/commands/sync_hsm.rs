@@ -152,7 +152,7 @@ impl SyncRun<'_, '_> {
             let text = failure_lines(COMMAND.name, default_context, server_name, failure);
             self.session.console.print(&text);
         }
-        if inventories.of(self.source).is_none() || inventories.inventory.len() < 2 {
+        if inventories.of(self.source).is_none() || inventories.compared.len() < 2 {
             Err(Stop::Servers)
         } else {
             Ok(inventories)
@@ -161,7 +161,7 @@ impl SyncRun<'_, '_> {
 
     fn plans(&self, inventories: &Inventories) -> Vec<Plan> {
         let Some(from) = inventories.of(self.source) else { return Vec::new() };
-        let others = inventories.inventory.iter().filter(|inventory| inventory.number != self.source);
+        let others = inventories.compared.iter().filter(|inventory| inventory.number != self.source);
         others
             .map(|inventory| {
                 let login = self.session.server(inventory.number).and_then(|server| server.login());
@@ -234,8 +234,12 @@ impl SyncRun<'_, '_> {
         }
         let is_interrupted = self.session.interrupt.is_raised();
         if is_interrupted || results.iter().any(|result| result.unfinished() > 0) {
-            let start = if is_interrupted { "Interrupted: completed" } else { "Completed" };
-            let text = format!("{start} copies are kept. Run syncHSM again to copy the rest.\n");
+            let kept = if is_interrupted {
+                "Interrupted: completed copies are kept."
+            } else {
+                "Completed copies are kept."
+            };
+            let text = format!("{kept} Run syncHSM again to copy the rest.\n");
             self.session.console.print(&text);
         }
         if is_interrupted {

@@ -12,7 +12,7 @@ use protocol::user::UserType;
 /// The contents of several servers.
 pub(in crate::cmu) struct Inventories {
     /// The contents of the servers of one clone family, in server order.
-    pub(in crate::cmu) inventory: Vec<Inventory>,
+    pub(in crate::cmu) compared: Vec<Inventory>,
     /// The servers that cannot be compared with them, each with the reason.
     pub(in crate::cmu) missing: Vec<(usize, ServerError)>,
     /// The logged-in user, if that is a CU. Only this user's keys are compared.
@@ -21,7 +21,7 @@ pub(in crate::cmu) struct Inventories {
 
 impl Inventories {
     pub(in crate::cmu) fn of(&self, number: usize) -> Option<&Inventory> {
-        self.inventory.iter().find(|inventory| inventory.number == number)
+        self.compared.iter().find(|inventory| inventory.number == number)
     }
 }
 
@@ -63,7 +63,7 @@ pub(in crate::cmu) fn gather(
     if let Some(owner) = &only {
         found.values_mut().for_each(|inventory| inventory.keep_keys_of(owner));
     }
-    Ok(Inventories { inventory: found.into_values().collect(), missing, only })
+    Ok(Inventories { compared: found.into_values().collect(), missing, only })
 }
 
 fn login(session: &Session<'_>, number: usize) -> Option<Name> {

@@ -62,7 +62,7 @@ impl OtherDifference {
 /// Finds the users whose IDs differ between servers. That is harmless, except that `shareKey` takes an ID.
 pub(in crate::cmu) fn user_ids(inventories: &Inventories) -> Vec<OtherDifference> {
     let mut ids = BTreeMap::<_, Vec<_>>::new();
-    for inventory in inventories.inventory.iter().filter(|inventory| inventory.shows_users()) {
+    for inventory in inventories.compared.iter().filter(|inventory| inventory.shows_users()) {
         inventory
             .users
             .iter()
@@ -118,7 +118,7 @@ fn read<O: Operation>(
     inventories: &mut Inventories,
     operation: O,
 ) -> Result<BTreeMap<usize, Option<O::Reply>>, Stop> {
-    let scope: Vec<_> = inventories.inventory.iter().map(|inventory| inventory.number).collect();
+    let scope: Vec<_> = inventories.compared.iter().map(|inventory| inventory.number).collect();
     let mut read = BTreeMap::new();
     for (number, response) in session.watched(async |cluster| ask(cluster, &scope, operation).await)? {
         match response {
@@ -127,7 +127,7 @@ fn read<O: Operation>(
             }
             Err(failure) => {
                 session.tally.failed(number, &failure);
-                inventories.inventory.retain(|inventory| inventory.number != number);
+                inventories.compared.retain(|inventory| inventory.number != number);
                 inventories.missing.push((number, failure));
             }
         }

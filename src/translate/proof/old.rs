@@ -18,16 +18,16 @@ use crate::translate::{Step, Translated, Translation};
 use hsm::FIRST_PASSWORD;
 use protocol::user::UserId;
 
-/// What a command did.
+/// The result of running one command.
 pub(super) struct Run {
-    /// The tool's reason, if it failed.
+    /// The tool's reason, if the command failed.
     pub(super) failure: Option<String>,
     pub(super) handles: Vec<u32>,
-    /// The users before it.
+    /// The users that existed before the command.
     pub(super) users: BTreeMap<UserId, User>,
 }
 
-/// For each command of each session; `None` if it did not run.
+/// Runs all sessions. Returns the result of each command, or `None` if it did not run.
 pub(super) fn run(
     translation: &Translation,
     prepared: &PreparedCluster,

@@ -19,7 +19,7 @@ struct Interpreter {
     has_exited: bool,
     /// The number of the first line that waits for a command's result instead of a prompt.
     condition: Option<usize>,
-    /// That line's number, once a later command depends on it.
+    /// The number of the line in `condition`, once a later command depends on it.
     blocking_condition: Option<usize>,
 }
 

@@ -37,7 +37,8 @@ pub(super) fn read(text: &str, source: &mut Source) {
         } else if let Some(session) = start(line) {
             started = Some(session);
         } else if let Some(session) = source.sessions.last_mut().filter(|_| started.is_none()) {
-            let (tool, Some(last)) = (session.tool, session.commands.last_mut()) else { continue };
+            let tool = session.tool;
+            let Some(last) = session.commands.last_mut() else { continue };
             let number = last.number;
             evidence.read(tool, last, line);
             if line == PARTIAL || (evidence.success && evidence.failure) {

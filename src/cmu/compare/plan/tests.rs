@@ -1,0 +1,90 @@
+use super::{Inventory, Items, Name, Plan, Selection, SkipReason, Skipped, plan};
+use protocol::compare::{KeyPrint, UserDetails, UserPrint, UserPrints};
+use protocol::key::KeyHandle;
+use protocol::masked::Existing;
+use protocol::user::{UserId, UserType};
+
+fn user(id: u32, name: &str, password: u8) -> UserPrint {
+    let fingerprint = [password; 16];
+    let details = UserDetails {
+        method: [0; 16],
+        password: fingerprint,
+        quorum_key: None,
+        second_factor: false,
+        locked: false,
+    };
+    UserPrint { id: UserId(id), user_type: UserType::Cu, name: name.to_owned(), details: Some(details) }
+}
+
+fn key(handle: u32, owner: u32, value: u8) -> KeyPrint {
+    KeyPrint {
+        handle: KeyHandle(handle),
+        owner: UserId(owner),
+        shared_with: Vec::new(),
+        value: [value; 16],
+        attributes: [0; 16],
+        m_value: 0,
+        approved: 0,
+        size: 300,
+    }
+}
+
+fn inventory(number: usize, users: Vec<UserPrint>, keys: Vec<KeyPrint>) -> Inventory {
+    let mut inventory = Inventory::new(number, UserPrints { family: [0; 16], users });
+    inventory.keys.0.push(keys);
+    inventory
+}
+
+fn conflict(handle: u32, reason: &str) -> Skipped {
+    Skipped { items: Items::Keys(vec![KeyHandle(handle)]), reason: SkipReason::Conflict(reason.to_owned()) }
+}
+
+fn everything(from: &Inventory, to: &Inventory) -> Plan {
+    plan(from, to, &Selection::Everything, None)
+}
+
+#[test]
+fn users_come_before_their_keys_and_nothing_is_deleted() {
+    let from = inventory(0, vec![user(3, "alice", 1), user(5, "bob", 1)], vec![key(6, 5, 1), key(7, 3, 1)]);
+    let to = inventory(2, vec![user(3, "ALICE", 2), user(4, "carl", 1)], vec![key(9, 4, 1)]);
+    let plan = everything(&from, &to);
+    assert_eq!(plan.lines(), ["syncUser 3 2", "syncUser 5 2", "syncKey 6 2", "syncKey 7 2"]);
+    assert_eq!(plan.users[0].2, Existing::Replace);
+    let skipped: Vec<_> =
+        plan.skipped.iter().map(|skipped| (skipped.items.text(), skipped.reason.clone())).collect();
+    let only_there = |items: &str| (items.to_owned(), SkipReason::OnlyOnDestination);
+    assert_eq!(skipped, [only_there("User carl(CU)"), only_there("Key 9")]);
+    assert!(everything(&from, &from).is_fulfilled());
+}
+
+#[test]
+fn destructive_copies_are_left_for_manual_repair() {
+    let users = || vec![user(3, "alice", 1), user(4, "bob", 1)];
+    let approved = |approved| KeyPrint { m_value: 2, approved, ..key(7, 3, 1) };
+    let from = inventory(0, users(), vec![key(6, 3, 1), approved(1), key(8, 4, 1)]);
+    let to = inventory(1, users(), vec![key(6, 3, 2), approved(2), key(8, 3, 1)]);
+    let plan = everything(&from, &to);
+    assert_eq!(plan.keys, [(KeyHandle(8), Existing::Replace, 300)], "another owner");
+    assert_eq!(
+        plan.skipped,
+        [
+            conflict(6, "another key has this handle on the destination: repair it manually"),
+            conflict(7, "the destination's copy has an approved change that the source lacks"),
+        ]
+    );
+    let alone = inventory(1, vec![user(3, "alice", 1)], Vec::new());
+    let plan = super::plan(&from, &alone, &Selection::Keys, None);
+    assert_eq!(plan.skipped, [conflict(8, "its users are missing on the destination: bob(CU)")]);
+    assert!(!plan.is_fulfilled());
+    let bob = Selection::KeysOf(Name::new(UserType::Cu, "bob"));
+    assert_eq!(super::plan(&from, &to, &bob, None).lines(), ["syncKey 8 1"]);
+}
+
+#[test]
+fn the_logged_in_user_is_not_replaced() {
+    let from = inventory(0, vec![user(3, "alice", 1)], vec![]);
+    let to = inventory(1, vec![user(3, "alice", 2)], vec![]);
+    let alice = Name::new(UserType::Cu, "alice");
+    let plan = plan(&from, &to, &Selection::Everything, Some(&alice));
+    assert!(plan.is_empty() && !plan.is_fulfilled());
+}
