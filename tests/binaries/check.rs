@@ -1,7 +1,7 @@
 //! `check` and `record`: runbooks that say what the console does.
 
-mod generated;
 mod earlier_wording;
+mod generated;
 mod golden;
 mod pipes;
 mod scenarios;
