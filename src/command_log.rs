@@ -12,13 +12,13 @@ use crate::outcome::Outcome;
 use files::{UnreadableFile, unreadable};
 use protocol::key::KeyHandle;
 
-/// Follows a command that changed only some HSMs.
+/// The comment after a command that changed only some HSMs.
 pub(crate) const PARTIAL: &str = "# it succeeded on only some HSMs";
 
-/// Precedes a command if another session has written since this one's last.
+/// The comment before a command if another session has written to the log since this session's last command.
 pub(crate) const OVERLAP: &str = "# an earlier session continues";
 
-/// A log; by default it is off.
+/// A command log, which is disabled by default.
 #[derive(Default)]
 pub struct CommandLog {
     file: Option<File>,
@@ -35,7 +35,7 @@ impl CommandLog {
     ///
     /// # Errors
     ///
-    /// If that cannot be written.
+    /// If the file cannot be opened for appending.
     pub fn open(program: &str, config: Option<&Path>) -> Result<Self, UnreadableFile> {
         let path = |name| env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
         let Some(log) = path("CLOUDHSM_COMMAND_LOG") else { return Ok(Self::default()) };
@@ -58,11 +58,11 @@ impl CommandLog {
         }
     }
 
-    /// Of a command that failed only the name is written: a password may be in the wrong place.
+    /// Logs a command. A failed command is logged only by name, because a password may be in the wrong position.
     pub(crate) fn write(&mut self, name: &str, line: &str, outcome: Outcome, new_keys: &[KeyHandle]) {
         new_keys.iter().for_each(|handle| self.note(&format!("\tKey Handle: {handle}")));
         let (notes, Some(mut file)) = (mem::take(&mut self.notes), self.file.as_ref()) else { return };
-        // The number of stars would tell the length.
+        // The number of stars would reveal the password's length.
         let words = line.split(' ').map(|word| if is_masked(word) { "********" } else { word });
         let line = words.collect::<Vec<_>>().join(" ");
         let entry = match outcome {
@@ -90,12 +90,12 @@ impl CommandLog {
     }
 }
 
-/// Whether a word is a password as a terminal shows it.
+/// Returns whether a word is a password as a terminal shows it.
 pub(crate) fn is_masked(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte == b'*')
 }
 
-/// The numbers after `key handle:` in a saved session of `key_mgmt_util`.
+/// Returns the numbers after `key handle:` in a saved session of `key_mgmt_util`.
 pub(crate) fn handles(printed: &str) -> Vec<u32> {
     let printed = printed.to_ascii_lowercase();
     printed

@@ -1,4 +1,4 @@
-//! How a command ended and what it did: for the loop that runs commands, exit codes, set-ups and transcripts.
+//! The results of commands, for the command loop, exit codes, set-ups and transcripts.
 
 use std::mem;
 
@@ -9,15 +9,15 @@ use protocol::user::UserType;
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// On every server, or as the operator chose.
+    /// The command succeeded on every server, or on those that the operator chose.
     Done,
     /// No server was reached.
     Unreached,
-    /// Refused, not understood, or given up.
+    /// The command was rejected, invalid or cancelled.
     Failed,
-    /// Done on some servers, and not on others.
+    /// The command succeeded on only some servers.
     Partial,
-    /// Done on all servers that could be reached, as the operator allows.
+    /// The command succeeded on all reachable servers, and the operator allows unreachable ones.
     Without,
     /// Servers were compared, and differ.
     Different,
@@ -25,23 +25,23 @@ pub enum Outcome {
     Quit,
 }
 
-/// What a command did, as values. Whoever runs a live session reads this, and never the command's text.
+/// The result of a command. Code that drives a live session reads this instead of parsing the command's output.
 pub struct CommandResult {
-    /// How it ended.
+    /// How the command ended.
     pub outcome: Outcome,
-    /// Why it failed.
+    /// The reason for a failure.
     pub error: Option<CommandError>,
-    /// What it changed.
+    /// The changes that the command made.
     pub effects: Vec<Effect>,
     /// The printed values that differ from run to run.
     pub unstable: Vec<Unstable>,
 }
 
-/// Why a command failed. The message has no password.
+/// The reason why a command failed. The message contains no password.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct CommandError {
-    /// The step at which it failed.
+    /// The step at which the command failed.
     pub kind: ErrorKind,
     /// One line, as standard error shows it.
     pub message: String,
@@ -70,7 +70,7 @@ pub enum Effect {
     KeyCreated(KeyHandle),
 }
 
-/// A user, and the password.
+/// A user's credentials.
 #[derive(Clone)]
 #[expect(missing_docs, reason = "the names say it")]
 pub struct Account {
@@ -84,12 +84,12 @@ pub struct Account {
 pub enum Unstable {
     /// A value that follows from key material, so that equal texts prove equal keys.
     Random {
-        /// What it is, such as `kcv`.
+        /// The kind of value, such as `kcv`.
         name: &'static str,
         /// A word or whole lines, as printed, without `0x`.
         text: String,
     },
-    /// The number behind this label depends on the time, or on other programs.
+    /// The number after this label depends on the time, on other programs, or on the length of a random value.
     Measured(&'static str),
 }
 
@@ -108,12 +108,12 @@ impl Default for CommandResult {
 }
 
 impl CommandResult {
-    /// Notes why the command failed. Of several reasons the first stays.
+    /// Records why the command failed. Only the first reason is kept.
     pub(crate) fn fail(&mut self, kind: ErrorKind, message: &str) {
         self.error.get_or_insert_with(|| CommandError { kind, message: message.to_owned() });
     }
 
-    /// Notes what the command does with a user if it succeeds.
+    /// Records an effect on a user, which is discarded if the command fails.
     pub(crate) fn account(
         &mut self,
         effect: fn(Account) -> Effect,
@@ -124,7 +124,7 @@ impl CommandResult {
         self.effects.push(effect(Account { user_type, name: name.to_owned(), password: password.clone() }));
     }
 
-    /// Notes a random value as it is printed, which may take several lines.
+    /// Records a random value as it is printed, possibly on several lines.
     pub(crate) fn random(&mut self, name: &'static str, text: &str) {
         let text = text.trim();
         let text = text.strip_prefix("0x").unwrap_or(text);
@@ -133,7 +133,7 @@ impl CommandResult {
         }
     }
 
-    /// Notes that the number behind this label differs from run to run.
+    /// Records that the number after this label differs from run to run.
     pub(crate) fn measured(&mut self, label: &'static str) {
         self.unstable.push(Unstable::Measured(label));
     }

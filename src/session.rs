@@ -1,4 +1,4 @@
-//! The core of both consoles' sessions: HSMs, a console, and the wait for either.
+//! The state that the sessions of both older tools share: the HSMs, a console, and blocking waits.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -20,22 +20,22 @@ use wire::Limits;
 /// The part of a session that does not depend on its commands. It blocks while the cluster waits: a person or a script does
 /// one thing at a time.
 pub struct SessionCore<'a> {
-    /// Where lines come from and text goes.
+    /// The session's input and output.
     pub console: &'a mut dyn Console,
     /// The configured HSMs.
     pub cluster: Cluster,
     /// Raised by Ctrl-C while the cluster waits.
     pub interrupt: Interrupt,
-    /// Where the commands are logged for `translate`.
+    /// The log of commands for `translate`.
     pub log: CommandLog,
-    /// What the current command has done so far.
+    /// The result of the current command so far.
     pub(crate) result: CommandResult,
     runtime: Rc<Runtime>,
     name: fn(usize, &Dial) -> String,
 }
 
 impl<'a> SessionCore<'a> {
-    /// A core whose connections `runtime` drives. `name` names an HSM that a person waits for.
+    /// Returns a core whose connections `runtime` drives. `name` formats an HSM for progress messages.
     pub fn new(
         console: &'a mut dyn Console,
         cluster: Cluster,
@@ -54,7 +54,7 @@ impl<'a> SessionCore<'a> {
         }
     }
 
-    /// Notes why the current command failed, and reports that on standard error.
+    /// Records why the current command failed, and reports that on standard error.
     pub(crate) fn fail(&mut self, kind: ErrorKind, reason: &str) {
         self.result.fail(kind, reason);
         self.console.blame(reason);
@@ -77,7 +77,7 @@ impl<'a> SessionCore<'a> {
         self.log.write(name, line, outcome, &self.result.new_keys().collect::<Vec<_>>());
     }
 
-    /// Runs work on the cluster to its end; meanwhile the console can show which HSMs it waits for.
+    /// Runs work on the cluster to completion, while the console shows which HSMs it waits for.
     pub fn watched<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster) -> T) -> T {
         self.watched_with_console(async |cluster, _| work(cluster).await)
     }
@@ -95,7 +95,7 @@ impl<'a> SessionCore<'a> {
         watched(&self.runtime, work(&mut self.cluster, &console), report)
     }
 
-    /// As [`watched`](Self::watched), and the console shows `status` of the time so far in the place of HSMs.
+    /// Runs work as [`watched`](Self::watched) does, but shows `status` of the elapsed time instead of the HSMs.
     pub fn counted<T>(
         &mut self,
         work: impl AsyncFnOnce(&mut Cluster) -> T,
@@ -105,7 +105,7 @@ impl<'a> SessionCore<'a> {
         watched(&self.runtime, work(&mut self.cluster), report)
     }
 
-    /// Runs work that may wait for another program on a separate thread; `what` names what it waits for. `None` if the
+    /// Runs blocking work on a separate thread, while the console shows `what` it waits for. Returns `None` if the
     /// operator interrupts it.
     pub fn on_a_thread<T: Send + 'static>(
         &mut self,
@@ -113,8 +113,8 @@ impl<'a> SessionCore<'a> {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
         let (sender, receiver) = oneshot::channel();
-        // Nothing can stop a thread that blocks in a read: after an interrupt it is left to end by itself, and
-        // sending fails.
+        // A thread that blocks in a read cannot be cancelled. After an interrupt it is detached, and its result is
+        // dropped.
         thread::spawn(move || sender.send(work()).ok());
         let done = async {
             tokio::select! { done = receiver => done.ok(), () = self.interrupt.raised() => None }
@@ -123,7 +123,7 @@ impl<'a> SessionCore<'a> {
         watched(&self.runtime, done, report)
     }
 
-    /// Runs work on the cluster and the console to its end, without reports.
+    /// Runs work on the cluster and the console to completion, without progress messages.
     pub fn wait<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster, &mut dyn Console) -> T) -> T {
         watched(&self.runtime, work(&mut self.cluster, self.console), |_| ())
     }

@@ -23,7 +23,7 @@ use files::config::Pkcs11Config;
 use tokio::runtime::Builder;
 use zeroizing_alloc::ZeroAlloc;
 
-/// Wipes what is freed: libraries, TLS among them, leave passwords and keys in buffers of theirs.
+/// Zeroes freed memory, because libraries such as TLS leave passwords and keys in their own buffers.
 #[global_allocator]
 static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 
@@ -94,7 +94,7 @@ const PROGRAM: &str = "cloudhsm-cli";
 
 const DEFAULT_CONFIG: &str = "/opt/cloudhsm/etc/cloudhsm-cli.cfg";
 
-/// The password in a word of the command line.
+/// Returns the password in a command-line argument, if it has one.
 fn password(before: &[String], word: &str) -> Option<String> {
     const OPTIONS: [&str; 2] = ["--password", "--change-password"];
     match word.split_once('=') {
@@ -106,7 +106,7 @@ fn password(before: &[String], word: &str) -> Option<String> {
 /// An exit code and the error to report.
 type ExitError = (u8, String);
 
-/// With its id.
+/// A cluster's id and settings.
 type Cluster = (Option<String>, Settings);
 
 fn main() -> ExitCode {
@@ -129,7 +129,7 @@ fn main() -> ExitCode {
 fn run(arguments: Arguments) -> Result<u8, ExitError> {
     let interrupt = Interrupt::default();
     let is_interactive = matches!(arguments.mode, Some(Mode::Interactive));
-    // Before the connections, which take time: what is typed until now is echoed twice.
+    // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let mut console = open(is_interactive, &interrupt).map_err(wrong)?;
     let (configured, testbed) = clusters(&arguments)?;
     let operator = if console::is_at_terminal() { Operator::Person } else { Operator::Script };
@@ -171,7 +171,7 @@ fn open(is_interactive: bool, interrupt: &Interrupt) -> io::Result<Box<dyn Conso
     }
 }
 
-/// The configured clusters, or a development cluster.
+/// Returns the configured clusters, or starts a development cluster.
 fn clusters(arguments: &Arguments) -> Result<(Vec<Cluster>, Testbed), ExitError> {
     if arguments.dev.is_some() || arguments.dev_dir.is_some() {
         console::start_log();
@@ -205,7 +205,7 @@ fn single(session: &mut Session<'_>, command: Command) -> u8 {
     u8::from(outcome != Outcome::Done)
 }
 
-/// Logs in by the environment; without it the command itself says what is missing.
+/// Logs in with the environment variables. If they are unset, the command itself reports the missing login.
 fn log_in(session: &mut Session<'_>, command: &Command) -> Result<(), Failure> {
     for (prefix, cluster) in ["", "DESTINATION_"].into_iter().zip(command.clusters()) {
         session.log_in_by_environment(prefix, cluster.as_deref())?;

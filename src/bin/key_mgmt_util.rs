@@ -29,7 +29,7 @@ use tokio::runtime::{Builder, Runtime};
 use wire::Limits;
 use zeroizing_alloc::ZeroAlloc;
 
-/// Wipes what is freed: libraries, TLS among them, leave passwords and keys in buffers of theirs.
+/// Zeroes freed memory, because libraries such as TLS leave passwords and keys in their own buffers.
 #[global_allocator]
 static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 
@@ -78,7 +78,7 @@ struct Arguments {
 }
 
 impl Arguments {
-    /// Reads the command line. clap takes all words after the first for the command's.
+    /// Parses the command line. clap treats all arguments after the first positional one as the command's.
     fn read() -> Self {
         let mut arguments = Self::parse_from(arguments(password));
         let own = &mut arguments.words;
@@ -94,13 +94,13 @@ impl Arguments {
         arguments
     }
 
-    /// The file for a person's lines.
+    /// Returns the path of the history file, unless history is disabled.
     fn history(&self) -> Option<PathBuf> {
         if self.no_history { None } else { console::history_file("key_mgmt_util") }
     }
 }
 
-/// The password in a word of the command line, behind `singlecmd loginHSM`.
+/// Returns the password in a command-line argument after `singlecmd loginHSM`, if it has one.
 fn password(before: &[String], word: &str) -> Option<String> {
     let login = before.iter().skip_while(|word| *word != SINGLE).skip(1).take(7);
     let login: Vec<&str> = login.map(String::as_str).collect();
@@ -114,13 +114,13 @@ const SINGLE: &str = "singlecmd";
 /// The word before a file of commands.
 const FILE: &str = "scriptfile";
 
-/// The program's other names, which the original's guide writes before [`SINGLE`].
+/// The program's other names, which AWS's guide writes before [`SINGLE`].
 const ORIGINAL_NAMES: [&str; 2] = ["Cfm3Util", "Cfm2Util"];
 
 /// An option that may also follow the configuration file.
 const NO_HISTORY: &str = "--no-history";
 
-/// The environment variable that names a build of the original.
+/// The environment variable that selects a build of AWS's tool.
 const BUILD: &str = "CLOUDHSM_KMU_BUILD";
 
 const USAGE: &str = "\
@@ -176,7 +176,7 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     let (config, work) = read_words(arguments)?;
     let build = read_build()?;
     let interrupt = Interrupt::default();
-    // Before the connections, which take time: what is typed until now is echoed twice.
+    // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let history = arguments.history();
     let console = console::open_for(work.lines()?, Output::Text, language(), &interrupt, history.as_deref());
     let mut console = console.map_err(wrong)?;
@@ -213,7 +213,7 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     code.map_err(wrong)
 }
 
-/// The console's knowledge of this tool's lines.
+/// Returns this tool's redaction, completion and hints for the console.
 fn language() -> Language {
     Language {
         redact: |line| COMMANDS.redact(line),
@@ -225,7 +225,7 @@ fn language() -> Language {
     }
 }
 
-/// Where the commands come from.
+/// The source of the commands.
 enum Work {
     /// Standard input.
     Session,
@@ -247,7 +247,7 @@ impl Work {
     }
 }
 
-/// The configuration file, and where the commands come from.
+/// Returns the configuration file and the source of the commands.
 fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Work), ExitError> {
     let words = arguments.words.as_slice();
     let (config, rest) = match words {
@@ -272,7 +272,7 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Work), ExitError>
     }
 }
 
-/// The line that names the word before a command, or before a file of commands, if these words have one.
+/// Returns a hint about `singlecmd` or `scriptfile`, if these arguments contain a command or a command file.
 fn way_out(words: &[String]) -> String {
     let command = words.iter().find_map(|word| for_command_line(word, Prompt::Keys));
     let (what, how) = match (command, words) {
@@ -283,7 +283,8 @@ fn way_out(words: &[String]) -> String {
     format!("\nTo run {what}: {PROGRAM} [CONFIG] {how}")
 }
 
-/// The build whose words the commands have. A variable, not an option: scripts that were written for the original pass none.
+/// Returns the build whose wording the output has. It is a variable because scripts written for AWS's tool pass no
+/// options.
 fn read_build() -> Result<Build, ExitError> {
     let Some(name) = env::var_os(BUILD).filter(|name| !name.is_empty()) else { return Ok(Build::default()) };
     let build = name.to_str().and_then(Build::parse);

@@ -42,13 +42,13 @@ enum Mode {
     NonFips,
 }
 
-/// A combination that AWS does not offer.
+/// An HSM type and a mode that AWS does not offer together.
 #[derive(Debug, thiserror::Error)]
 #[error("hsm1.medium has FIPS mode only")]
 pub struct NoSuchMode;
 
 impl TypeArguments {
-    /// Reads the words of a `#! cluster` directive: none, a type, or a type and a mode.
+    /// Parses the arguments of a `#! cluster` directive: nothing, a type, or a type and a mode.
     pub(crate) fn parse(words: &[&str]) -> Option<Self> {
         let (hsm_type, mode) = match words {
             [] => return Some(Self::default()),
@@ -66,11 +66,11 @@ impl TypeArguments {
         if self.hsm_type.is_some() { self } else { others }
     }
 
-    /// The chosen type, if there is one.
+    /// Returns the chosen cluster type, if there is one.
     ///
     /// # Errors
     ///
-    /// If the type lacks the mode.
+    /// If the HSM type does not support the mode.
     pub fn chosen(self) -> Result<Option<ClusterType>, NoSuchMode> {
         let Some(hsm_type) = self.hsm_type else { return Ok(None) };
         match (hsm_type, self.cluster_mode.unwrap_or(Mode::Fips)) {
@@ -94,7 +94,7 @@ impl From<ClusterType> for TypeArguments {
     }
 }
 
-/// The words of a `#! cluster` directive.
+/// Formats the arguments of a `#! cluster` directive.
 impl fmt::Display for TypeArguments {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let values = [

@@ -1,4 +1,4 @@
-//! Why a development cluster does not start.
+//! Errors from starting a development cluster.
 
 use std::io;
 use std::path::PathBuf;
@@ -15,19 +15,19 @@ use protocol::ClusterType;
 use wire::anchor::AnchorError;
 use wire::pem_file::PemError;
 
-/// Why there is no development cluster.
+/// An error from starting a development cluster.
 #[derive(Debug, thiserror::Error)]
 pub enum DevError {
-    /// The cluster could not be made.
+    /// The cluster could not be created.
     #[error(transparent)]
     Init(#[from] InitError),
-    /// The folder does not hold a cluster.
+    /// The directory does not hold a cluster.
     #[error(transparent)]
     Folder(#[from] DirectoryError),
-    /// The HSM in this folder does not start.
+    /// The HSM in this directory failed to start.
     #[error("{folder}: {1}", folder = .0.display())]
     Run(PathBuf, RunError),
-    /// The configuration in the folder cannot be used.
+    /// The configuration in the directory is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// The client certificate of the configuration cannot be used.
@@ -36,20 +36,20 @@ pub enum DevError {
     /// The cluster's CA certificate cannot be used.
     #[error(transparent)]
     Anchor(#[from] AnchorError),
-    /// The folder cannot be shared with other programs.
+    /// The directory cannot be shared with other programs.
     #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
     Sharing(PathBuf, io::Error),
-    /// The system has no threads for the HSMs.
+    /// The runtime for the HSMs could not be created.
     #[error("no threads for the HSMs: {error}", error = without_number(.0))]
     Threads(io::Error),
-    /// There is no place for temporary files.
+    /// A temporary directory could not be created.
     #[error("no temporary folder: {error}", error = without_number(.0))]
     Temporary(io::Error),
-    /// A kept cluster has the size it was made with.
+    /// An existing cluster has a different number of HSMs.
     #[error("{}: the cluster there has {}, not {wanted}", folder.display(), counted(*found, "HSM"))]
     #[expect(missing_docs, reason = "the names say it")]
     OtherSize { folder: PathBuf, found: usize, wanted: u32 },
-    /// The type of a cluster is fixed when it is created.
+    /// An existing cluster has a different type.
     #[error("{}: the cluster there is {found}, not {wanted}", folder.display())]
     #[expect(missing_docs, reason = "the names say it")]
     OtherType { folder: PathBuf, found: ClusterType, wanted: ClusterType },
@@ -59,7 +59,7 @@ pub enum DevError {
     /// The HSM to clone has stopped.
     #[error("the HSM is not running")]
     NotRunning,
-    /// The type lacks the mode.
+    /// The HSM type does not support the mode.
     #[error(transparent)]
     Mode(#[from] NoSuchMode),
 }

@@ -1,9 +1,9 @@
-//! A development cluster: hsmd's HSMs inside another program, on ephemeral ports of the loopback.
+//! A development cluster: HSMs that run inside another program, on ephemeral loopback ports.
 //!
-//! The HSMs have the names, addresses and ids of a cluster made by `hsmd cluster init`, the same each time, so
-//! that two sessions print the same; only the sockets differ, so that two can run at once.
+//! The HSMs always have the names, addresses and ids that `hsmd cluster init` assigns, so that two sessions print the
+//! same output. Only the sockets differ, so that several clusters can run at once.
 //!
-//! Several programs can use a cluster that is kept in a folder: the first one runs the HSMs, and ends after the others.
+//! Several programs can share a cluster that is stored in a directory. The first one runs the HSMs, and exits last.
 
 mod cluster_type;
 mod error;
@@ -41,7 +41,7 @@ use wire::link::Address;
 pub struct Dev {
     /// The configuration that names the HSMs.
     pub config: Config,
-    /// How to connect to the HSMs.
+    /// The connection parameters of each HSM.
     pub dials: Vec<Dial>,
     cluster_type: ClusterType,
     role: Role,
@@ -49,26 +49,26 @@ pub struct Dev {
 
 /// The role of this program in a shared development cluster.
 enum Role {
-    /// This program; those of a kept cluster for others, too, which find them by its folder.
+    /// This program runs the HSMs. If the cluster has a directory, other programs can join it there.
     Runs(Hsms, Option<PathBuf>),
-    /// Another program, which waits until this one drops the file.
+    /// Another program runs the HSMs, and keeps them running while this one holds the lock on the file.
     Borrows(#[expect(dead_code, reason = "it holds a lock")] File, Vec<Injector>),
 }
 
-/// HSMs with threads of their own: they answer other programs while this one waits at its prompt.
+/// HSMs on their own runtime, so that they serve other programs while this one waits at its prompt.
 struct Hsms {
     threads: Runtime,
     running: Vec<RunningHsm>,
 }
 
 impl Hsms {
-    /// This may be called while a command waits for the servers, in which no other runtime can be waited for.
+    /// Blocks on a separate thread, because the caller may be inside another runtime, where blocking would panic.
     fn block_on<T: Send>(&self, work: impl Future<Output = T> + Send) -> Option<T> {
         thread::scope(|scope| scope.spawn(|| self.threads.block_on(work)).join()).ok()
     }
 }
 
-/// Has no effect: every development cluster obeys faults.
+/// An obsolete setting: every development cluster supports fault injection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "see above")]
 pub enum Faults {
@@ -81,22 +81,23 @@ const NET: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 0);
 
 const DEFAULT_NODES: u32 = 3;
 
-/// How often a program that has ended looks whether others still use its HSMs.
+/// How often an exiting program checks whether others still use its HSMs.
 const LOOK: Duration = Duration::from_millis(100);
 
 impl Dev {
-    /// Starts a cluster of `nodes` HSMs, 3 by default: the one in `folder`, which is made there if the folder is missing or
-    /// empty, and joined if another program runs it; or without a folder, one that is gone when this program ends.
+    /// Starts a cluster of `nodes` HSMs, 3 by default. With a `directory`, the cluster is created there if that is
+    /// missing or empty, and joined if another program runs it. Without one, the cluster ends with this program.
     ///
     /// # Errors
     ///
-    /// If it cannot be made, started or joined.
+    /// If the cluster cannot be created, started or joined.
     pub fn start(nodes: Option<u32>, folder: Option<&Path>, _: Faults) -> Result<Self, DevError> {
         let kind = TypeArguments::default();
         if let Some(folder) = folder {
             return Self::start_kept(kind, nodes, folder);
         }
-        // Removed at once: the HSMs have their files open, and nothing stays however this program ends.
+        // The directory is removed at once. The HSMs keep their files open, and nothing is left behind if the program
+        // is killed.
         Self::start_throwaway(kind, nodes, &temporary_directory()?.path().join("cluster"))
     }
 
@@ -114,10 +115,10 @@ impl Dev {
         Err(DevError::OtherType { folder: directory.to_owned(), found, wanted })
     }
 
-    /// Joins the program that runs the HSMs of a folder, or runs them for others to join.
+    /// Joins the program that runs the HSMs of a directory, or runs them for others to join.
     fn share(folder: &Path, nodes: Option<u32>, cluster_type: Option<ClusterType>) -> Result<Self, DevError> {
         match init_if_absent(folder, nodes, cluster_type, HashCost::default()) {
-            // Another program has made it just now.
+            // Another program has just created the cluster.
             Err(_) if !is_absent_or_empty(folder) => {}
             made => made?,
         }
@@ -130,7 +131,7 @@ impl Dev {
         for hsm in hsm_directories(folder)? {
             sharing::make_private(&hsm).map_err(failed)?;
         }
-        // On the same sockets as before, if they are free: programs that used the HSMs of a killed one find them again.
+        // Reuse the previous ports if they are free, so that the clients of a killed program can reconnect.
         let mut dev = Self::run(folder, nodes, &sockets)?;
         dev.announce(folder)?;
         if let Role::Runs(_, shared) = &mut dev.role {
@@ -139,7 +140,7 @@ impl Dev {
         Ok(dev)
     }
 
-    /// The cluster that another program runs at these sockets; `None` if there is no such program.
+    /// Joins the cluster that another program runs at these sockets. Returns `None` if there is no such program.
     fn join(folder: &Path, nodes: Option<u32>, sockets: &[SocketAddr]) -> Result<Option<Self>, DevError> {
         if sockets.is_empty() {
             return Ok(None);
@@ -147,8 +148,8 @@ impl Dev {
         let config = Config::load(&folder.join(CONFIG))?;
         let dials = sockets.iter().zip(config.servers()).map(|(socket, server)| dial(*socket, server));
         let dials = dials.collect::<Result<Vec<_>, _>>()?;
-        // A killed program leaves its sockets' addresses behind, and by now its ports may be another program's: only an HSM
-        // of this cluster can prove the cluster's key.
+        // A killed program leaves its addresses behind, and the ports may have been reused since. A trusted handshake
+        // proves that the listener is an HSM of this cluster.
         let runtime = Builder::new_current_thread().enable_all().build().map_err(DevError::Threads)?;
         let Some(cluster_type) = runtime.block_on(type_of_any(&dials)) else { return Ok(None) };
         must_have(folder, nodes, dials.len())?;
@@ -158,7 +159,7 @@ impl Dev {
         Ok(Some(Self { config, dials, cluster_type, role }))
     }
 
-    /// Whether another program runs the HSMs.
+    /// Returns whether another program runs the HSMs.
     #[must_use]
     pub fn is_joined(&self) -> bool {
         matches!(self.role, Role::Borrows(..))
@@ -174,7 +175,7 @@ impl Dev {
     ///
     /// # Errors
     ///
-    /// If there is no such server, or it cannot have the fault.
+    /// If there is no such server, or it does not support the fault.
     pub fn direct(&self, direction: &FaultSpec) -> Result<(), InjectError> {
         faults::inject(&self.injectors(), direction, None).map(drop)
     }
@@ -189,13 +190,13 @@ impl Dev {
         }
     }
 
-    /// As [`stop`](Self::stop), but not before the other programs that use the HSMs have ended: `report` tells whoever
-    /// waits, until `gives_up`.
+    /// Waits until no other program uses the HSMs, or until `gives_up` returns true, and then [stops](Self::stop) them.
+    /// `report` tells the operator about the wait.
     pub fn stop_after_others(self, report: impl Fn(&str), gives_up: impl Fn() -> bool) {
         let Role::Runs(_, Some(folder)) = &self.role else { return self.stop() };
         let mut is_reported = false;
         loop {
-            // Nobody joins between the look and the end.
+            // The lock keeps other programs from joining between the check and the stop.
             let turn = sharing::take_turn(folder);
             if gives_up() || !sharing::are_borrowed(folder) {
                 self.stop();
@@ -222,13 +223,13 @@ impl Dev {
                 hsm.stop().await;
             }
         });
-        // Others that are still there find the HSMs again when the next program runs them on the same sockets.
+        // Remaining clients need the addresses to reconnect when the next program runs the HSMs on the same ports.
         if let Some(folder) = folder.filter(|folder| !sharing::are_borrowed(folder)) {
             sharing::remove_sockets(&folder);
         }
     }
 
-    /// Runs the HSMs of a folder, on these sockets as far as they are free.
+    /// Runs the HSMs of a directory, on the given sockets where those are free.
     fn run(folder: &Path, nodes: Option<u32>, sockets: &[SocketAddr]) -> Result<Self, DevError> {
         let hsms = hsm_directories(folder)?;
         must_have(folder, nodes, hsms.len())?;
@@ -272,7 +273,7 @@ fn must_have(folder: &Path, wanted: Option<u32>, found: usize) -> Result<(), Dev
     }
 }
 
-/// This address if nobody listens there, or else any port.
+/// Returns the address if it is free, and otherwise an ephemeral one.
 fn free(address: Option<&SocketAddr>) -> SocketAddr {
     let any_port = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
     address.filter(|address| TcpListener::bind(address).is_ok()).copied().unwrap_or(any_port)
@@ -285,7 +286,8 @@ fn socket(dial: &Dial) -> Option<SocketAddr> {
     }
 }
 
-/// How to connect to an HSM at a socket of this machine. Its CA certificate is read now, as the folder may be gone later.
+/// Returns the connection parameters of a local HSM. The CA certificate is read now, because the directory may be
+/// removed.
 fn dial(socket: SocketAddr, server: &ServerConfig) -> Result<Dial, DevError> {
     let owner = Owner::Known(Anchor::load(server.owner_cert_path())?);
     Ok(Dial { address: Address::Socket(socket), owner, ..Dial::new(server)? })

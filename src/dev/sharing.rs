@@ -1,8 +1,8 @@
-//! How programs share the HSMs of a kept cluster: one runs them, the others find them and tell it that they use them.
+//! Sharing of a stored cluster between programs: one runs the HSMs, and the others join it.
 //!
-//! While they run, `dev.json` in the cluster's folder has the addresses of their sockets, in order. Locks say the rest, as
-//! the system releases those of a program that is killed. Where a file system has no locks, the HSMs end with the program
-//! that runs them.
+//! While the HSMs run, `dev.json` in the cluster's directory lists their addresses. File locks track the programs,
+//! because the system releases the locks of a killed process. On a file system without locks, the HSMs stop with the
+//! program that runs them.
 
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -14,40 +14,40 @@ use hsmd::storage::directory::CONFIG;
 
 const SOCKETS: &str = "dev.json";
 
-/// Says where the HSMs are.
+/// Publishes the addresses of the HSMs.
 pub(super) fn write_sockets(folder: &Path, sockets: &[SocketAddr]) -> io::Result<()> {
     let written = tempfile::NamedTempFile::new_in(folder)?;
     serde_json::to_writer(&written, sockets)?;
-    // Renamed when complete, so that nobody reads half of it. A temporary file is 0600, and so is this.
+    // The rename is atomic, so no reader sees a partial file. The file keeps the mode 0600 of a temporary file.
     written.persist(folder.join(SOCKETS)).map_err(|error| error.error)?;
     Ok(())
 }
 
-/// Where the HSMs are, or were: a program that is killed leaves its file behind.
+/// Returns the published addresses. They are stale if the program that wrote them was killed.
 pub(super) fn read_sockets(folder: &Path) -> Vec<SocketAddr> {
     let sockets = files::read(folder.join(SOCKETS), files::limit::CONFIG).ok();
     sockets.and_then(|sockets| serde_json::from_slice(&sockets).ok()).unwrap_or_default()
 }
 
 pub(super) fn remove_sockets(folder: &Path) {
-    // If the file stays, it does no harm: whoever reads it finds nobody at the addresses.
+    // A leftover file is harmless: its readers find no HSM at the addresses.
     let _ = fs::remove_file(folder.join(SOCKETS));
 }
 
-/// Says that this program uses HSMs that another one runs, until the file is dropped.
+/// Registers this program as a client of another program's HSMs, until the returned file is dropped.
 pub(super) fn borrow(folder: &Path) -> io::Result<File> {
     let config = File::open(folder.join(CONFIG))?;
     let _ = config.lock_shared();
     Ok(config)
 }
 
-/// Whether other programs use the HSMs that this one runs.
+/// Returns whether other programs use the HSMs that this one runs.
 pub(super) fn are_borrowed(folder: &Path) -> bool {
     let config = File::open(folder.join(CONFIG));
     config.is_ok_and(|config| matches!(config.try_lock(), Err(TryLockError::WouldBlock)))
 }
 
-/// Lets one program at a time start, join or stop the HSMs of a folder, until the file is dropped.
+/// Takes the exclusive lock for starting, joining or stopping the HSMs. Dropping the file releases it.
 pub(super) fn take_turn(folder: &Path) -> io::Result<File> {
     let turn = File::open(folder)?;
     let _ = turn.lock();

@@ -24,7 +24,7 @@ pub(crate) fn temporary_directory() -> Result<TempDir, DevError> {
 }
 
 impl Dev {
-    /// Starts a new cluster. Its password hashes are gone with this program, and so is every reason to make them slow.
+    /// Starts a new cluster. It uses the cheapest password hash, because no hash outlives this program.
     pub(crate) fn start_throwaway(
         kind: TypeArguments,
         nodes: Option<u32>,
@@ -74,14 +74,14 @@ impl Dev {
         });
     }
 
-    /// The state of each HSM that this program runs.
+    /// Returns the state of each HSM that this program runs.
     pub(crate) fn snapshots(&self) -> Vec<Hsm> {
         let Role::Runs(hsms, _) = &self.role else { return Vec::new() };
         let engines = hsms.running.iter().filter_map(super::RunningHsm::engine);
         engines.filter_map(|engine| hsms.block_on(engine.snapshot())?).collect()
     }
 
-    /// The HSMs by the sockets on which they listen.
+    /// Returns the HSMs with the addresses on which they listen.
     pub(crate) fn members(&self) -> Vec<Member> {
         let nodes = self.snapshots().into_iter().map(|hsm| hsm.identity().node_id);
         let sockets = nodes.zip(self.dials.iter().filter_map(socket));

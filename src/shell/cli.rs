@@ -20,7 +20,7 @@ impl Shell for Session<'_> {
         self.interrupt.clear();
     }
 
-    /// A line that ends with a backslash goes on in the next one.
+    /// Joins a line that ends with a backslash with the next one.
     fn run_line(&mut self, line: &str) -> Outcome {
         let mut line = line.to_owned();
         while let Some(begun) = line.strip_suffix('\\') {
@@ -44,7 +44,7 @@ impl Shell for Session<'_> {
                 Outcome::Done
             }
             Err(error) => {
-                // Other programs read nothing but answers.
+                // Programs that parse standard output expect only JSON there.
                 let is_shown = !self.console.prints_only_answers();
                 if is_shown {
                     self.console.print(&error.text);
@@ -70,7 +70,7 @@ impl Shell for Session<'_> {
 }
 
 impl Session<'_> {
-    /// Called before a single command runs.
+    /// Prepares the console for a single command.
     pub fn commence(&mut self) {
         self.console.commence();
     }
@@ -83,9 +83,9 @@ impl Session<'_> {
         Outcome::Failed
     }
 
-    /// Runs a command on a cluster, and prints its answer.
+    /// Runs a command on a cluster, and prints its response.
     pub fn run_command(&mut self, cluster: Option<&str>, command: Command) -> Outcome {
-        // A command that names two begins with the first.
+        // A command that names two clusters starts on the first.
         let own = command.clusters().into_iter().next().flatten();
         let answer = self.choose(own.as_deref().or(cluster)).and_then(|()| command.run(self));
         match answer {

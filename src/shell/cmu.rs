@@ -24,7 +24,7 @@ impl Shell for Session<'_> {
         Session::read_line(self, prompt)
     }
 
-    /// Blank lines do nothing.
+    /// Ignores blank lines.
     fn run_line(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
         let (name, outcome) = match COMMANDS.find(word) {

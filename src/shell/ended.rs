@@ -1,9 +1,9 @@
-//! How a session ended, and the program's exit code.
+//! The status of a finished session, and the program's exit code.
 
 use crate::console;
 use crate::outcome::Outcome;
 
-/// How a session ended. The greatest counts: a session is as bad as its worst command.
+/// The status of a finished session. Statuses are ordered by severity, and a session has that of its worst command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Ended {
     /// Every command succeeded on every server.
@@ -12,7 +12,7 @@ pub enum Ended {
     Unreached,
     /// A command failed.
     Failed,
-    /// A command was done on some servers and not on others, or servers differ.
+    /// A command succeeded on only some servers, or servers differ.
     Partial,
     /// The input could not be read or the output not be written; the remaining commands were not run.
     ConsoleLost,
@@ -23,9 +23,9 @@ pub enum Ended {
 /// The source of the commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operator {
-    /// Has seen what failed: the exit code is 0.
+    /// A person, who has seen any failure, so the exit code is 0.
     Person,
-    /// Knows only the exit code.
+    /// A script, which sees only the exit code.
     Script,
 }
 
@@ -35,9 +35,9 @@ pub mod code {
     pub const FAILED: u8 = 1;
     /// Wrong usage or configuration.
     pub const WRONG: u8 = 2;
-    /// A server was not reached at the start, or none by a command.
+    /// A server was unreachable at startup, or a command reached no server.
     pub const UNREACHED: u8 = 3;
-    /// A command was done on some servers and not on others, or servers differ.
+    /// A command succeeded on only some servers, or servers differ.
     pub const PARTIAL: u8 = 4;
 
     /// Returns the exit code of two sessions together, in the order of [`Ended`](super::Ended).
@@ -49,7 +49,7 @@ pub mod code {
 }
 
 impl Ended {
-    /// How a session of this one command ends; `None` if the command itself ends it.
+    /// Returns the status for one command's outcome, or `None` if the command ends the session.
     pub(super) fn after(outcome: Outcome) -> Option<Self> {
         match outcome {
             Outcome::Done => Some(Self::AllDone),
@@ -72,7 +72,7 @@ impl Ended {
             (Self::Unreached, Operator::Script) => code::UNREACHED,
             (Self::Failed, Operator::Script) | (Self::ConsoleLost, _) => code::FAILED,
             (Self::Partial, Operator::Script) => code::PARTIAL,
-            // As a shell reports a program that the signal ended: 128 and its number.
+            // Shells report a program that a signal ended as 128 plus the signal's number.
             (Self::Interrupted(signal), _) => u8::try_from(signal).map_or(u8::MAX, |signal| signal | 128),
         }
     }

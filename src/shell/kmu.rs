@@ -36,7 +36,7 @@ impl Shell for Session<'_> {
         self.result.finish(outcome)
     }
 
-    /// The original prints nothing.
+    /// Disconnects silently, as AWS's tool does.
     fn say_goodbye(&mut self) {
         self.wait(async |cluster, _| cluster.close().await);
     }

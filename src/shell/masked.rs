@@ -1,4 +1,4 @@
-//! Hides the passwords in a line that may be of any tool, or of none: misspelt, commented out, or behind a wrong prompt.
+//! Password masking for lines that no tool may be able to parse: misspelt, commented out, or after a wrong prompt.
 
 use super::Tool;
 use crate::command::is_like_secret;
@@ -30,7 +30,7 @@ pub(crate) fn masked(line: &str) -> String {
     shown
 }
 
-/// All commands of the console with a password have this one's arguments.
+/// All console commands that take a password begin with the same arguments as this one.
 const LOGIN: &str = "loginHSM ";
 
 fn is_password_flag(word: &str) -> bool {

@@ -1,6 +1,6 @@
-//! The session from start-up to goodbye: a loop that reads a line and runs its command.
+//! The read-eval-print loop of all three tools.
 //!
-//! The loop serves both tools. Each is a [`Shell`]: it has a prompt, runs a line and says goodbye.
+//! Each tool's session is a [`Shell`]: it has a prompt, runs a line, and disconnects.
 
 mod cli;
 mod cmu;
@@ -25,10 +25,10 @@ pub use tool::Tool;
 
 /// A session that reads lines at a prompt.
 pub trait Shell {
-    /// The prompt before a line is read. Only its last line is redrawn while the line is edited.
+    /// Returns the prompt. Only its last line is redrawn during line editing.
     fn prompt(&self) -> String;
 
-    /// Where its lines come from and its text goes.
+    /// Returns the session's input and output.
     fn console(&mut self) -> &mut dyn Console;
 
     /// Clears an earlier interrupt, so that the next command waits for its servers again.
@@ -62,7 +62,7 @@ pub enum OnError {
     Continue,
 }
 
-/// What an observer of a session learns.
+/// An event that [`run_observed`] reports.
 pub enum Event {
     /// A line has run.
     Ran(CommandResult),
@@ -75,7 +75,7 @@ pub fn run(shell: &mut (impl Shell + ?Sized), on_error: OnError) -> Ended {
     run_observed(shell, on_error, drop)
 }
 
-/// As [`run`], and hands the result of each command to `observe`.
+/// Runs commands as [`run`] does, and passes the result of each to `observe`.
 pub fn run_observed(
     shell: &mut (impl Shell + ?Sized),
     on_error: OnError,
@@ -87,7 +87,7 @@ pub fn run_observed(
         observe(Event::Ran(result));
         let Some(this) = Ended::after(outcome) else { break };
         ended = ended.max(this);
-        // The operator allows that servers are missing.
+        // `Without` is no error: the operator has allowed unreachable servers.
         if this > Ended::AllDone && outcome != Outcome::Without && on_error == OnError::Stop {
             break;
         }
@@ -101,12 +101,12 @@ pub fn run_observed(
     }
 }
 
-/// Shows the prompt, reads a line and runs it; `None` at the end of input.
+/// Shows the prompt, reads a line and runs it. Returns `None` at the end of input.
 pub fn step(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
     next_result(shell).map(|result| result.outcome)
 }
 
-/// As [`step`], with all that the command did.
+/// Runs one line as [`step`] does, and returns the command's full result.
 pub fn next_result(shell: &mut (impl Shell + ?Sized)) -> Option<CommandResult> {
     let outcome = read_and_run(shell)?;
     Some(shell.take_result(outcome))

@@ -1,4 +1,4 @@
-//! Connecting, and the banner that the console prints meanwhile.
+//! The console's startup: connections and banner.
 
 use std::fmt::Write;
 
@@ -11,7 +11,7 @@ depending on the server(s) load, please wait...
 
 ";
 
-/// Connects to all servers and prints how it went; `false` if the session must not begin.
+/// Connects to all servers and prints the results. Returns `false` if the session must not begin.
 pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreachable) -> bool {
     if sets_e2e {
         session.console.print("Ignoring E2E enable flag in the configuration file\n\n");

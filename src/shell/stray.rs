@@ -1,26 +1,26 @@
-//! Words that are typed at the wrong place: at another tool's prompt, with the prompt before them, or in a shell.
+//! Hints for input that was typed in the wrong place: at another tool's prompt, with a pasted prompt, or in a shell.
 
 use crate::command::{Command, Need};
 use crate::successor::predecessors;
 use crate::{cmu, kmu};
 
-/// Where a word was typed.
+/// The prompt at which a word was typed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Prompt {
     /// The prompt of the management console.
     Console,
-    /// The prompt of the key tool.
+    /// The prompt of `key_mgmt_util`.
     Keys,
 }
 
 /// The ends of both tools' prompts.
 const PROMPTS: [&str; 2] = [">", "Command:"];
 
-/// Programs that somebody may take for commands.
+/// Programs that an operator may mistake for commands.
 const PROGRAMS: [&str; 5] = ["cloudhsm_mgmt_util", "configure", "hsmd", "key_mgmt_util", "openssl"];
 
-/// Where a word belongs that is no command of the tool; `None` if nowhere that is known. The word is named only if it is
-/// known: it may be a password.
+/// Returns a hint for an unknown command that belongs somewhere else. An unrecognized word is never repeated, because
+/// it may be a password.
 pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
     if PROMPTS.iter().any(|prompt| is_after_prompt(word, prompt)) {
         return Some("Type the command without the prompt before it".to_owned());
@@ -47,7 +47,7 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
     }
 }
 
-/// How a command that stands on the command line of a program is given to it; `None` if no command begins so.
+/// Returns the arguments that run a command from the program's command line, or `None` if `word` is not a command.
 #[must_use]
 pub fn for_command_line(word: &str, at: Prompt) -> Option<String> {
     let arguments = match at {
@@ -63,7 +63,7 @@ pub fn for_command_line(word: &str, at: Prompt) -> Option<String> {
     })
 }
 
-/// Whether a word is a prompt, or begins with one that ends so.
+/// Returns whether a word begins with a prompt that has this ending.
 fn is_after_prompt(word: &str, end: &str) -> bool {
     let Some((before, _)) = word.split_once(end) else { return false };
     let server = before.strip_prefix("server").is_some_and(|number| number.parse::<usize>().is_ok());

@@ -20,20 +20,20 @@ pub enum Tool {
 impl Tool {
     const ALL: [Self; 3] = [Self::Console, Self::Keys, Self::Cli];
 
-    /// The tool that accepts most lines of a script. The console wins a tie.
+    /// Returns the tool that accepts the most lines of a script. The console wins a tie.
     #[must_use]
     pub fn of(script: &str) -> Self {
         let accepted = |tool: &Self| script.lines().take(SAMPLE).filter(|line| tool.accepts(line)).count();
         Self::ALL.into_iter().rev().max_by_key(accepted).unwrap_or(Self::Console)
     }
 
-    /// The tool whose program has this name or path.
+    /// Returns the tool whose program has this name or path.
     #[must_use]
     pub fn named(path: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|tool| path.rsplit('/').next() == Some(tool.name()))
     }
 
-    /// The name of its program.
+    /// Returns the name of the tool's program.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -58,7 +58,7 @@ impl Tool {
         accepting().or(tools.iter().find(|tool| **tool == style)).or(tools.first()).copied()
     }
 
-    /// Whether the line is one of its commands, with valid arguments.
+    /// Returns whether the line is a command of this tool, with valid arguments.
     #[must_use]
     pub fn accepts(self, line: &str) -> bool {
         self.validate(line).is_ok()
@@ -73,7 +73,7 @@ impl Tool {
         }
     }
 
-    /// The full name of the command that a line begins with. `None` for `cloudhsm-cli`, whose names have several words.
+    /// Returns the full name of a line's command. Returns `None` for `cloudhsm-cli`, whose names have several words.
     pub(crate) fn command(self, line: &str) -> Option<&'static str> {
         let (word, _) = split(line)?;
         match self {
@@ -99,7 +99,7 @@ impl Tool {
     }
 }
 
-/// How many lines decide. A script can have a million, and clap takes a millisecond for each.
+/// The number of lines that [`Tool::of`] examines. A script can have a million, and clap takes a millisecond for each.
 const SAMPLE: usize = 100;
 
 fn validate<A: ?Sized>(table: &Table<A>, line: &str) -> Result<(), CommandError> {

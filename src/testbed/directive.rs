@@ -21,7 +21,7 @@ pub(crate) enum Directive<'a> {
     Tool(Tool, Option<Site>),
 }
 
-/// The first word of each directive, and the form of the whole.
+/// The keyword and the syntax of each directive.
 const FORMS: [(&str, &str); 7] = [
     ("server", "server N FAULT; `hsmd fault --help` lists the faults"),
     ("clock", "clock +N minutes, hours or days"),

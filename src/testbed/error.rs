@@ -1,11 +1,11 @@
-//! Why a cluster was not prepared, or a directive not obeyed.
+//! Errors from preparing a test cluster.
 
 use std::io;
 
 use crate::dev::DevError;
 use hsmd::faults::DirectError;
 
-/// Why a cluster was not prepared, or a directive not obeyed.
+/// An error from preparing a test cluster or running a directive.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the messages say it")]
@@ -47,7 +47,7 @@ pub enum TestbedError {
 }
 
 impl TestbedError {
-    /// Names the option, the file or the line that failed.
+    /// Adds the option, file or line that failed.
     pub(super) fn at(self, place: impl Into<String>) -> Self {
         Self::In(place.into(), Box::new(self))
     }

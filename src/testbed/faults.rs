@@ -6,11 +6,11 @@ use super::{Testbed, TestbedError};
 use crate::shell::Tool;
 use hsmd::faults::{self, Direction, FaultId, Injector, What};
 
-/// A fault that may wait in vain for a request or a connection.
+/// An injected fault, which fires only if a request or a connection triggers it.
 pub(super) struct Injected {
     id: FaultId,
     fault: Direction,
-    /// How many servers have it. It has fired if it has on one of them.
+    /// The number of servers that have the fault. Firing on one of them is enough.
     servers: usize,
 }
 
@@ -28,8 +28,8 @@ impl Testbed {
         injected.iter().filter(is_unfired).map(|it| it.fault.clone()).collect()
     }
 
-    /// Notes that no tool is connected. HSMs that nobody else uses drop its logins and session keys now, and not a moment
-    /// later, when the next session might still see them.
+    /// Records that no tool is connected. Private HSMs drop the tool's logins and session keys before this returns, so
+    /// that the next session cannot see them.
     pub(super) fn end_session(&self) {
         self.tool.set(None);
         if self.template.borrow().is_some() {
@@ -37,13 +37,13 @@ impl Testbed {
         }
     }
 
-    /// The clone's servers are numbered after the original's.
+    /// Injects a fault. The clone's servers are numbered after the original's.
     pub(super) fn inject(&self, fault: &Direction) -> Result<(), TestbedError> {
         self.must_obey()?;
         let mut injected = self.injected.borrow_mut();
-        // Several programs may share the HSMs.
+        // The process id keeps fault ids unique among the programs that share the HSMs.
         let id = FaultId((u64::from(process::id()) << 32) + injected.len() as u64);
-        // A tool that starts connects, and `cloudhsm-cli` does so whenever it likes.
+        // Only the two older tools keep their connections, so only with them can a connection fault fail to fire.
         let keeps_connections = matches!(self.tool.get(), Some(Tool::Console | Tool::Keys));
         let is_watched = keeps_connections || !matches!(fault.what, What::Door(_));
         let servers = faults::inject(&self.injectors.borrow(), fault, is_watched.then_some(id))?;

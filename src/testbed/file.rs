@@ -1,4 +1,4 @@
-//! `#! file PATH`: a file as a transcript shows it.
+//! The `#! file PATH` directive, which shows a file in a transcript.
 
 use std::path::Path;
 
@@ -7,21 +7,22 @@ use data_encoding::HEXLOWER;
 
 use files::{UnreadableFile, unreadable};
 
-/// The largest file, in bytes.
+/// The maximum size of the file, in bytes.
 const LIMIT: u64 = 1_000_000;
 
-/// A word of this many hexadecimal or Base64 digits is key material or a token, and no ordinary text.
+/// A word with this many hexadecimal or Base64 digits is treated as key material or a token.
 const SHORTEST_RANDOM: usize = 24;
 
-/// The lines that stand for a file.
+/// A file's representation in a transcript.
 pub(crate) struct ShownFile {
     pub(crate) text: String,
-    /// The words in them that may differ from run to run.
+    /// The words of `text` that may differ from run to run.
     pub(crate) random: Vec<String>,
 }
 
 impl ShownFile {
-    /// Text is shown as it is. Of binary data and PEM only a digest is: their length may vary, and they may be secret.
+    /// Reads a file. Text is shown as it is. Binary data and PEM are shown as a digest, because their length may vary
+    /// and they may be secret.
     pub(crate) fn read(path: &str) -> Result<Self, UnreadableFile> {
         let content = files::read(path, LIMIT).map_err(unreadable(Path::new(path)))?;
         let is_text =

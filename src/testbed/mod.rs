@@ -35,22 +35,23 @@ pub use session::{SessionOptions, Site};
 pub use setup::Setup;
 pub use start::{ClusterPlan, Preparation, Storage};
 
-/// A cluster, and perhaps its clone.
+/// A cluster under test, and its optional clone.
 pub struct Testbed {
     dials: Vec<Dial>,
     /// `None` for the HSMs of a configuration.
     dev: Option<Dev>,
     clone: OnceCell<Dev>,
-    /// One for each server, the clone's last. Empty if the HSMs obey no directives.
+    /// One injector for each server, the clone's last. Empty if the HSMs do not support directives.
     injectors: RefCell<Vec<Injector>>,
     injected: RefCell<Vec<faults::Injected>>,
     /// The cluster's directory, if it has one.
     directory: Option<PathBuf>,
-    /// The files that a clone needs of a cluster without a directory.
+    /// The backup from which a cluster without a directory is cloned.
     template: RefCell<Option<Backup>>,
-    /// Present if other programs connect.
+    /// The counter of requests that AWS would reject, if other programs connect.
     violations: Option<Arc<Violations>>,
-    /// Kept only for other programs, as a killed process would leave it behind.
+    /// The temporary directory. It is kept only if other programs need it, because a killed process would leave it
+    /// behind.
     home: Option<TempDir>,
     /// The tool that is connected now.
     tool: Cell<Option<Tool>>,
@@ -60,7 +61,7 @@ pub struct Testbed {
 }
 
 impl Testbed {
-    /// Returns the testbed for HSMs that run elsewhere, and obey no directives.
+    /// Returns the testbed for external HSMs, which do not support directives.
     #[must_use]
     pub fn existing(dials: Vec<Dial>) -> Self {
         Self {
@@ -96,21 +97,21 @@ impl Testbed {
         self.clone.get().map(|clone| clone.dials.len())
     }
 
-    /// Obeys the text after `#!`.
+    /// Runs a directive, given the text after `#!`.
     ///
     /// # Errors
     ///
-    /// If it is not a directive, or cannot be obeyed here.
+    /// If the text is not a directive, or the directive fails on this cluster.
     pub fn obey(&self, directive: &str) -> Result<(), TestbedError> {
         match Directive::parse(directive)? {
             Directive::Clone(_) | Directive::Tool(..) if self.tool.get().is_some() => {
                 Err(TestbedError::InSession)
             }
-            // Whoever starts the session reads it.
+            // The caller chooses the tool when it starts the session.
             Directive::Tool(..) => Ok(()),
             Directive::Cluster(nodes, kind) => self.must_be(nodes, kind),
             Directive::Clone(nodes) => self.create_clone(nodes),
-            // Only a transcript can compare it.
+            // Outside a transcript there is nothing to compare the file with, so it is only shown.
             Directive::File(path) => {
                 crate::console::report(ShownFile::read(path)?.text.trim_end());
                 Ok(())
@@ -137,7 +138,8 @@ impl Testbed {
         if self.obeys_directives() { Ok(()) } else { Err(TestbedError::NotDevelopment) }
     }
 
-    /// A configuration is the user's explicit choice, and the output will show whether its HSMs are like the stated ones.
+    /// Checks a `#! cluster` directive. Configured HSMs always pass: the user chose them, and the output shows any
+    /// difference.
     fn must_be(&self, nodes: u32, kind: TypeArguments) -> Result<(), TestbedError> {
         let Some(dev) = &self.dev else { return Ok(()) };
         let has_type = kind.chosen().map_err(DevError::from)?.is_none_or(|it| it == dev.cluster_type());
@@ -157,7 +159,7 @@ impl Testbed {
         }
         self.activate()?;
         let temporary = temporary_directory()?;
-        // Child processes find the clone beside the original's HSMs. Otherwise its files go once it runs.
+        // Child processes look for the clone beside the original's HSMs. Otherwise its files are removed once it runs.
         let parent = self.directory.as_deref().filter(|_| self.home.is_some()).unwrap_or(temporary.path());
         let clone =
             self.with_backup(|backup| Dev::start_clone(backup, nodes, &parent.join(CLONE_DIRECTORY)))??;

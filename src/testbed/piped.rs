@@ -7,10 +7,10 @@ use super::{Directive, SessionOptions, Site, Testbed, TestbedError, directive};
 use crate::console::{self, Console};
 use crate::shell::{self, Operator, Shell, Tool, code};
 
-/// Runs a program's sessions, and obeys the directives that its console comes across, as `record` and `check` do.
+/// Runs a program's sessions, and the directives in their input, as `record` and `check` do.
 pub struct Piped(Rc<Listener>);
 
-/// Who gives the commands and reads the output.
+/// The source of the commands, which determines how a failed directive is handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Driver {
     /// A person at a terminal. A directive that fails is reported, and the session goes on.
@@ -30,11 +30,11 @@ struct Listener {
     stop: Cell<Option<Stop>>,
 }
 
-/// Why a session ends before its input does.
+/// The reason why a session ends before its input does.
 enum Stop {
-    /// A directive has asked for a new session.
+    /// A directive has requested a new session.
     Next(Tool, Option<Site>),
-    /// The directive that failed, and why.
+    /// A directive has failed, with this message.
     Failed(String),
 }
 
@@ -48,7 +48,7 @@ impl From<Operator> for Driver {
 }
 
 impl Piped {
-    /// Takes over the testbed. A directive that its HSMs cannot obey at all is a comment, with a warning.
+    /// Takes over the testbed. If its HSMs do not support directives, those are ignored with a warning.
     pub fn attach(console: &mut dyn Console, own: Tool, testbed: Testbed, driver: Driver) -> Self {
         let listener =
             Rc::new(Listener { testbed, own, driver, site: Cell::default(), stop: Cell::default() });
@@ -62,7 +62,7 @@ impl Piped {
     ///
     /// # Errors
     ///
-    /// The directive that ended the script, and why; or the error of `own_session`.
+    /// If a directive or `own_session` fails.
     pub fn run(
         &self,
         console: &mut dyn Console,
@@ -123,7 +123,7 @@ impl Piped {
 }
 
 impl Listener {
-    /// Obeys a comment if it is a directive, and returns whether the session goes on.
+    /// Runs a comment if it is a directive, and returns whether the session continues.
     fn hear(&self, line: &str) -> bool {
         let Some(text) = directive(line) else { return true };
         let line = Directive::redacted(line);

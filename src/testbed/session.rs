@@ -26,14 +26,14 @@ pub struct SessionOptions {
     pub limits: Limits,
 }
 
-/// What a session of `cloudhsm-cli` does with `CLOUDHSM_PIN`.
+/// How a session of `cloudhsm-cli` uses `CLOUDHSM_PIN`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PinUse {
-    /// Nothing, as in `cloudhsm-cli interactive`.
+    /// The variable is ignored, as in `cloudhsm-cli interactive`.
     Ignored,
-    /// It has the password for a `login` of its user.
+    /// The variable supplies the password for a `login` of its user.
     ForLogin,
-    /// With `CLOUDHSM_ROLE`, it logs in before the first command, as it does for a single command.
+    /// The variable and `CLOUDHSM_ROLE` log in before the first command, as they do for a single command.
     AtStart,
 }
 
@@ -53,9 +53,9 @@ impl Default for SessionOptions {
 /// configuration for `syncKey`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Site {
-    /// The cluster that was started.
+    /// The original cluster.
     Original,
-    /// Its clone.
+    /// The clone of the original.
     Clone,
 }
 
@@ -70,14 +70,14 @@ impl Site {
     }
 }
 
-/// The HSMs of a testbed. Unlike it, they can be handed to another thread.
+/// The connection parameters of a testbed's HSMs, which can be sent to another thread.
 pub(super) struct Sites {
     pub(super) original: Vec<Dial>,
     pub(super) clone: Option<Vec<Dial>>,
 }
 
 impl Testbed {
-    /// Starts a session, and hands it to `work`; `None` if the tool gave up at startup.
+    /// Starts a session, and passes it to `work`, which gets `None` if the tool failed at startup.
     ///
     /// # Errors
     ///
@@ -92,7 +92,7 @@ impl Testbed {
         self.session_with_pin(target, console, options, PinUse::Ignored, work)
     }
 
-    /// As [`session`](Self::session), and lets `cloudhsm-cli` log in with `CLOUDHSM_PIN`.
+    /// Runs a [`session`](Self::session) in which `cloudhsm-cli` can log in with `CLOUDHSM_PIN`.
     pub(crate) fn session_with_pin<T>(
         &self,
         (tool, site): (Tool, Option<Site>),
@@ -126,7 +126,7 @@ impl Testbed {
         Sites { original: self.dials.clone(), clone: self.clone.get().map(|dev| dev.dials.clone()) }
     }
 
-    /// The cluster that a server belongs to.
+    /// Returns the cluster that a server belongs to.
     pub(crate) fn site_of(&self, server: usize) -> Site {
         if server < self.dials.len() { Site::Original } else { Site::Clone }
     }
@@ -191,7 +191,7 @@ fn use_pin(session: &mut cli::Session<'_>, usage: PinUse) {
             if let Err(failure) = session.log_in_by_environment("", None) {
                 console::report(&format!("CLOUDHSM_PIN: {failure}"));
             }
-            // The login is no effect of the first command.
+            // Discard the login's result, which would otherwise count as the first command's.
             session.take_result(Outcome::Done);
         }
     }

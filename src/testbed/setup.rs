@@ -15,7 +15,7 @@ use hsm::Hsm;
 use protocol::Secret;
 use protocol::user::UserType;
 
-/// For a set-up that does not activate the cluster itself. The cluster is on this machine alone, and gone with the program.
+/// The CO's password if the set-up does not activate the cluster itself. The cluster is local and temporary.
 const DEFAULT_PASSWORD: &str = "password1";
 
 /// The file of `--setup`.
@@ -42,17 +42,17 @@ impl Setup {
         Self { name: "set-up".to_owned(), text: text.to_owned() }
     }
 
-    /// Its lines.
+    /// Returns the text of the set-up.
     #[must_use]
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// As [`Testbed::set_up`].
+    /// Runs the set-up with [`Testbed::set_up`].
     ///
     /// # Errors
     ///
-    /// As there, with the name of the file.
+    /// If a line fails. The error names the file.
     pub fn run(&self, testbed: &Testbed) -> Result<(), TestbedError> {
         testbed.set_up(&self.text).map_err(|error| error.at(&self.name))
     }
@@ -63,7 +63,7 @@ impl Setup {
 pub(super) struct Accounts {
     is_activated: bool,
     login: Option<Account>,
-    /// With their current passwords.
+    /// The created users, with their current passwords.
     created: Vec<Account>,
 }
 
@@ -72,7 +72,7 @@ impl Testbed {
     ///
     /// # Errors
     ///
-    /// The first line that failed, and why.
+    /// If a line fails. The error names the first one.
     pub fn set_up(&self, text: &str) -> Result<(), TestbedError> {
         for (number, line) in (1..).zip(text.lines().flat_map(|line| line.split('\r')).map(str::trim)) {
             let done = match directive(line) {
@@ -85,7 +85,7 @@ impl Testbed {
         self.activate()
     }
 
-    /// `name:password` of the first CU that the set-up has created.
+    /// Returns `name:password` of the first CU that the set-up has created.
     #[must_use]
     pub fn pin(&self) -> Option<Secret> {
         let accounts = self.accounts.borrow();
@@ -93,7 +93,7 @@ impl Testbed {
         Some(Secret::new(format!("{}:{}", user.name, user.password.expose())))
     }
 
-    /// The password that the set-up has given to a user.
+    /// Returns the password that the set-up has given to a user.
     pub(crate) fn password_of(&self, user_type: UserType, name: &str) -> Option<Secret> {
         let accounts = self.accounts.borrow();
         accounts
@@ -152,7 +152,7 @@ impl Testbed {
         let script = format!("{}{line}\n", login.unwrap_or_default());
         let sites = Sites { original: self.dials.clone(), clone: None };
         let protection = self.protection.clone();
-        // The directive may arrive while a command waits for the servers, where no second runtime can block.
+        // Use a thread: the directive may arrive while a command waits for the servers, inside another runtime.
         let ran = thread::spawn(move || protection.apply(|| run(sites, tool, &script))).join();
         let effects = ran.map_err(|_| io::Error::other("the set-up crashed"))??;
         effects.into_iter().for_each(|effect| accounts.note(effect));

@@ -1,4 +1,4 @@
-//! The one way in which all programs start and prepare a test cluster.
+//! Startup and preparation of a test cluster, shared by all programs.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -17,21 +17,21 @@ use hsmd::faults::{CLUSTER_VARIABLE, Direction, Injector};
 /// The cluster to start.
 #[derive(Clone, Default)]
 pub struct ClusterPlan {
-    /// The number of HSMs. Without it a new cluster has three.
+    /// The number of HSMs. A new cluster has three by default.
     pub nodes: Option<u32>,
     /// The HSM type and mode.
     pub kind: TypeArguments,
-    /// Where the cluster's files are.
+    /// The location of the cluster's files.
     pub storage: Storage,
 }
 
-/// Where a cluster's files are.
+/// The location of a cluster's files.
 #[derive(Clone, Default)]
 pub enum Storage {
-    /// Nowhere once it runs, so that nothing stays however the program ends.
+    /// The files are unlinked once the cluster runs, so that nothing is left behind if the program is killed.
     #[default]
     None,
-    /// In this directory, which stays. Several programs can use the cluster at once.
+    /// A directory that outlives the program. Several programs can use the cluster at once.
     Kept(PathBuf),
     /// In a temporary directory, for child processes. The HSMs replicate keys, and count the requests that AWS would reject.
     ForPrograms(Arc<Violations>),
@@ -91,11 +91,11 @@ impl Preparation {
         self.setup.as_deref().map(Setup::read).transpose()
     }
 
-    /// Fails if an option is given that a configured cluster cannot take.
+    /// Rejects the options that only a development cluster supports.
     ///
     /// # Errors
     ///
-    /// Names that option.
+    /// If one of them is given.
     pub fn must_be_empty(&self) -> Result<(), TestbedError> {
         let options = [
             ("--setup", self.setup.is_some()),
@@ -112,16 +112,16 @@ impl Testbed {
     ///
     /// # Errors
     ///
-    /// The first step that failed.
+    /// If one of these steps fails.
     pub fn start(plan: ClusterPlan, preparation: &Preparation) -> Result<Self, TestbedError> {
         Self::start_with(plan, preparation.read_setup()?.as_ref(), preparation)
     }
 
-    /// As [`start`](Self::start), with a set-up that has been read already.
+    /// Starts a cluster as [`start`](Self::start) does, with a set-up that has already been read.
     ///
     /// # Errors
     ///
-    /// As there.
+    /// If a step fails.
     pub fn start_with(
         plan: ClusterPlan,
         setup: Option<&Setup>,
@@ -150,8 +150,9 @@ impl Testbed {
         Self::run(ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(violations) })
     }
 
-    /// Returns the testbed for the HSMs of a configuration file. They obey directives only if the file is in the directory
-    /// of the cluster under test, which `hsmd exec` names: a runbook's faults must never reach a production cluster.
+    /// Returns the testbed for the HSMs of a configuration file. They support directives only if the file is in the
+    /// directory of the cluster under test, which `hsmd exec` names: a runbook's faults must never reach a production
+    /// cluster.
     #[must_use]
     pub fn configured(config: &Path, dials: Vec<Dial>) -> Self {
         let directory =

@@ -2,7 +2,7 @@
 
 use super::line::{is_remark, is_typed};
 
-/// The printed text, with the transcript's wording of each piece of advice that both have.
+/// Returns the printed text, with the transcript's wording of each piece of advice that both have.
 pub(super) fn reworded(expected: &str, printed: &str) -> String {
     let mut old = pieces(expected).filter(|piece| subject(piece).is_some()).peekable();
     pieces(printed).map(|new| old.next_if(|old| subject(old) == subject(new)).unwrap_or(new)).collect()
@@ -15,20 +15,20 @@ pub(super) fn lists(text: &str, line: &str) -> bool {
         .any(|piece| piece.lines().any(|it| it == line.trim_end()))
 }
 
-/// Such as `To repair server 1`; `None` if this is no advice.
+/// Returns the subject of a piece of advice, such as `To repair server 1`, or `None` for other text.
 fn subject(piece: &str) -> Option<&str> {
     let (subject, _) = piece.split_once(',')?;
     (subject.starts_with("To repair server ") || subject == "If approvals are needed").then_some(subject)
 }
 
-/// The lines of a text. Advice and the commands that it lists are one piece.
+/// Splits a text into lines, but keeps advice together with the commands that it lists.
 fn pieces(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
         let mut lines = text.split_inclusive('\n').peekable();
         let first = lines.next()?;
         let mut length = first.len();
         if subject(first).is_some() && first.trim_end().ends_with(':') {
-            // One command, among those that change the mode or log in.
+            // Advice lists one repair command, between commands that change the mode or log in.
             let mut has_command = false;
             while let Some(line) = lines.next_if(|line| !is_typed(line) && !is_remark(line)) {
                 let is_frame = matches!(line.split_whitespace().next(), Some("server" | "exit" | "loginHSM"));

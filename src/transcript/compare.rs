@@ -11,27 +11,26 @@ use super::pattern::Bindings;
 use super::stable::with_joined_values;
 use crate::outcome::Unstable;
 
-/// How many expected lines a printed line is compared with. More would take a time that grows with the
-/// square of the lines.
+/// The maximum number of expected lines that a printed line is matched against. The limit keeps alignment linear.
 const LOOK_AHEAD: usize = 50;
 
-/// How long the search for the shortest diff may take. A longer diff is as correct, and no verdict depends on it.
+/// The time limit of the search for the shortest diff. A longer diff is still correct, and no verdict depends on it.
 pub(super) const DIFF_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// What becomes of some lines, each with its end.
+/// An edit of some lines, which include their line endings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Change {
-    /// They stay as the transcript has them.
+    /// Lines that stay as the transcript has them.
     Same(String),
-    /// They were expected, and not printed.
+    /// Lines that were expected but not printed.
     Removed(String),
-    /// They were printed, and not expected.
+    /// Lines that were printed but not expected.
     Added(String),
     /// A banner was printed and not expected, and the transcript abbreviates banners.
     AddedShorthand,
 }
 
-/// Compares the pieces of one transcript, in which a name has one value.
+/// The state for comparing one transcript, in which each name has one value.
 pub(super) struct Comparison {
     strictness: Strictness,
     pub(super) bindings: Bindings,
@@ -39,14 +38,14 @@ pub(super) struct Comparison {
     abbreviates: bool,
 }
 
-/// Takes the printed text, with the expected line in place of each line that it matches to the byte. If the expectation
-/// has the shorthand for the banner, so has the new text.
+/// Returns the printed text, with the expected line in place of each line that it matches exactly. If the expected text
+/// abbreviates the banner, so does the result.
 #[must_use]
 pub fn with_wildcards(expected: &str, printed: &str) -> String {
     new_text(&Comparison::new(expected, Strictness::Exact).changes(expected, printed, &[]))
 }
 
-/// As [`with_wildcards`], for a file that a person has saved: see [`Strictness::AsSaved`].
+/// Merges as [`with_wildcards`] does, but with [`Strictness::AsSaved`].
 #[must_use]
 pub fn as_saved(expected: &str, printed: &str) -> String {
     new_text(&Comparison::new(expected, Strictness::AsSaved).changes(expected, printed, &[]))
@@ -61,7 +60,7 @@ pub(super) fn new_text(changes: &[Change]) -> String {
             Change::AddedShorthand => SHORTHAND,
             Change::Removed(_) => continue,
         };
-        // The one before may be a transcript's last line, without its end.
+        // The previous line may be a transcript's last one, which can lack its line ending.
         if !text.is_empty() && !text.ends_with(['\n', '\r']) {
             text.push('\n');
         }
@@ -98,7 +97,7 @@ impl Comparison {
                     .bindings
                     .attempt(|bindings| old.iter().zip(new).all(|(old, new)| old.matches(new, bindings)))
         };
-        // With the blank lines first, for a wildcard may stand for one.
+        // Try with the blank lines first, because a wildcard may match one.
         all_match(old.iter().collect(), new.iter().collect())
             || self.strictness == Strictness::AsSaved
                 && all_match(
@@ -129,7 +128,7 @@ impl Comparison {
         changes
     }
 
-    /// Finds the lines that a wildcard matches, among lines of which none is equal.
+    /// Aligns two runs of lines that have no equal pair, by matching wildcards.
     fn align_wildcards(&mut self, mut old: &[Part<'_>], new: &[Part<'_>], changes: &mut Vec<Change>) {
         let removed = |part: &Part<'_>| Change::Removed(part.text.to_owned());
         let mut added = Vec::new();
@@ -193,7 +192,7 @@ mod tests {
         }
         let mixed = [&expected, &shown(CAUTION), &shown(&CAUTION.replace("  \n", "[..]\n")), &expected[..]];
         assert_eq!(with_wildcards(&mixed.concat(), &shown(CAUTION).repeat(4)), mixed.concat());
-        // What is new is short, too.
+        // New banners are abbreviated, too.
         let twice = shown(CAUTION).repeat(2);
         assert_eq!(with_wildcards(&expected, &twice), expected.repeat(2));
         assert_eq!(with_wildcards("", &twice), twice);
@@ -207,7 +206,7 @@ mod tests {
         let short = printed.replace(CAUTION, "[caution] \n").replace("0x12", "[..]");
         for saved in [&printed, &copied, &trimmed, &short] {
             assert_eq!(as_saved(saved, &printed), *saved);
-            // What passes stays as it was saved, also beside what does not.
+            // Matching lines stay as they were saved, even next to a difference.
             let altered = saved.replace("end", "another end");
             assert_eq!(as_saved(&altered, &printed), *saved);
         }
@@ -224,7 +223,7 @@ mod tests {
         );
     }
 
-    /// Minutes, if each line were compared with each.
+    /// Comparing each line with every other would take minutes.
     #[test]
     fn many_lines_too_many_are_compared_soon() {
         let lines = |name: &str| (0..4_000).map(|at| format!("{name} {at}\n")).collect::<String>();

@@ -1,4 +1,4 @@
-//! Shows what differs.
+//! Unified diffs.
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
@@ -8,21 +8,21 @@ use similar::{ChangeTag, TextDiff};
 use super::compare::{Change, DIFF_TIMEOUT};
 use super::part::{SHORTHAND, words};
 
-/// Stands behind the line numbers of a part with such marks.
+/// The legend after the header of a hunk in which whitespace is made visible.
 const LEGEND: &str = " \u{b7} is a blank, \u{2192} a tab";
 
-/// How many unchanged lines are shown around a change.
+/// The number of unchanged lines around a change.
 const CONTEXT: usize = 3;
 
-/// One line of a diff, with its end.
+/// One line of a diff, with its line ending.
 struct Line<'a> {
     tag: ChangeTag,
     text: &'a str,
-    /// How many lines of the old and of the new text come before it.
+    /// The numbers of preceding lines in the old and the new text.
     before: (usize, usize),
 }
 
-/// A unified diff; empty if the two are equal. In lines that differ in nothing but blanks, these can be seen.
+/// Returns a unified diff, which is empty if the texts are equal. Lines that differ only in whitespace show it.
 #[must_use]
 pub fn diff(expected: &str, printed: &str, name: &str) -> String {
     let diff = TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(expected, printed);

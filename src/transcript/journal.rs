@@ -1,4 +1,4 @@
-//! What happens in the sessions of one file: the lines that were typed, and the output between them.
+//! The record of one file's sessions: the typed lines, and the output between them.
 
 use std::cell::{RefCell, RefMut};
 use std::mem;
@@ -11,7 +11,7 @@ use crate::shell::{self, Event, OnError, Shell};
 use crate::testbed::{Directive, ShownFile, Testbed};
 use hsmd::faults::Direction;
 
-/// The record of a run. The console writes the text into it, and the loop that runs the commands their results.
+/// A shared handle to the record of a run. The console adds the text, and the command loop adds the results.
 #[derive(Clone, Default)]
 pub struct Journal(Rc<RefCell<Log>>);
 
@@ -22,19 +22,19 @@ pub(super) struct Log {
     /// The output since the last entry.
     pub(super) printed: String,
     pub(super) unplayed: Vec<Unplayed>,
-    /// Each fault, by the number of its line.
+    /// Each injected fault, with its line number.
     pub(super) faults: Vec<(usize, Direction)>,
     /// The faults that had not fired when the last session ended.
     pub(super) unfired: Option<Vec<Direction>>,
-    /// The first directive that was not obeyed, and why.
+    /// The error of the first directive that failed.
     pub(super) error: Rc<RefCell<Option<String>>>,
     /// The whole session as a terminal would show it.
     pub(super) session: Rc<RefCell<String>>,
-    /// Whether a tool gave up at startup, which is something that a transcript can check.
+    /// Whether a tool failed at startup, which a transcript can check.
     pub(super) has_given_up: bool,
-    /// The index of the command whose result is still to come. A blank line is none.
+    /// The index of the command whose result is pending. A blank line is not a command.
     running: Option<usize>,
-    /// Whether nothing of the current session has been entered yet.
+    /// Whether the current session has no entry yet.
     is_at_start: bool,
 }
 
@@ -58,7 +58,7 @@ pub(super) struct Command {
 }
 
 impl Journal {
-    /// Runs a session's commands, and notes their results. `shell` is `None` if the tool gave up at startup.
+    /// Runs a session's commands, and records their results. `shell` is `None` if the tool failed at startup.
     pub fn run(&self, shell: Option<&mut dyn Shell>, on_error: OnError, testbed: &Testbed) {
         let Some(shell) = shell else {
             self.log().has_given_up = true;
@@ -66,7 +66,7 @@ impl Journal {
         };
         shell::run_observed(shell, on_error, |event| match event {
             Event::Ran(result) => self.log().end_command(result),
-            // Closing a connection would count as meeting a fault that waits for the next one.
+            // Collect these now: disconnecting would trigger a fault that waits for the next request.
             Event::Ending => self.log().unfired = Some(testbed.unfired()),
         });
     }
@@ -88,7 +88,7 @@ impl Journal {
         self.0.borrow_mut()
     }
 
-    /// Enters a comment, and obeys it if it is a directive.
+    /// Records a comment, and runs it if it is a directive.
     pub(super) fn remark(&self, number: usize, line: &str, stage: &mut dyn Stage) {
         self.log().keep(line);
         self.obey(number, line, stage);
@@ -128,7 +128,7 @@ impl Log {
         }
     }
 
-    /// Enters a line that stays as it is, after the output so far.
+    /// Records the pending output, and then a line that stays as it is.
     pub(super) fn keep(&mut self, line: &str) {
         if !line.trim().is_empty() {
             self.close(String::new(), 0);
@@ -137,11 +137,11 @@ impl Log {
         self.entries.push(Entry::Kept(format!("{line}\n")));
     }
 
-    /// Enters the output so far, with the text that was expected in its place.
+    /// Records the pending output, with the text that was expected in its place.
     pub(super) fn close(&mut self, expected: String, number: usize) {
         let mut printed = mem::take(&mut self.printed);
         if mem::take(&mut self.is_at_start) {
-            // The blank lines between two sessions are the author's.
+            // Blank lines between two sessions belong to the author.
             printed = printed.trim_start_matches('\n').to_owned();
         }
         if !printed.is_empty() && !printed.ends_with('\n') {
@@ -157,7 +157,7 @@ impl Log {
         }
     }
 
-    /// Drops the blank lines that a tool prints above its prompt, when no command is left for that.
+    /// Drops the blank lines that a tool prints above its last, unused prompt.
     pub(super) fn trim_printed(&mut self) {
         while self.printed == "\n" || self.printed.ends_with("\n\n") {
             self.printed.pop();

@@ -5,7 +5,7 @@ use crate::testbed::Directive;
 pub(super) use crate::testbed::directive as direction;
 use protocol::user::is_name;
 
-/// The questions of the tools while a command runs, without the blank that may follow.
+/// The prompts that the tools show while a command runs, without the space that may follow.
 pub(crate) const QUESTIONS: [&str; 12] = [
     "Do you want to continue(y/n)?",
     "Retry/Ignore/Abort?(R/I/A):",
@@ -21,7 +21,7 @@ pub(crate) const QUESTIONS: [&str; 12] = [
     "\t\tEnter the boolean attribute value (0 or 1):",
 ];
 
-/// The remark by which a transcript asks for the questions of a script, which are fewer than the original's.
+/// The comment that selects the prompts of a script, which gets fewer than AWS's tool shows.
 pub(super) const AS_SCRIPT: &str = "# questions: as in a script";
 
 /// The prompt of `cloudhsm-cli` after a line that ends with a backslash.
@@ -30,7 +30,7 @@ pub(super) const CONTINUED: &str = "> ";
 /// The prompt of key_mgmt_util.
 const KEY_TOOL: &str = "Command:";
 
-/// The prompt of a line with a command, and the command.
+/// Splits a line into a command prompt and the command.
 pub(crate) fn command(line: &str) -> Option<(&str, &str)> {
     if let Some(typed) = line.strip_prefix(KEY_TOOL) {
         return Some((KEY_TOOL, typed));
@@ -44,7 +44,7 @@ pub(crate) fn command(line: &str) -> Option<(&str, &str)> {
     (is_console || is_cli).then(|| line.split_at(end.saturating_add(1)))
 }
 
-/// The tool that has this prompt.
+/// Returns the tool that has this prompt.
 pub(crate) fn tool_of(prompt: &str) -> Tool {
     match prompt {
         KEY_TOOL => Tool::Keys,
@@ -53,12 +53,12 @@ pub(crate) fn tool_of(prompt: &str) -> Tool {
     }
 }
 
-/// The question of a line with an answer, and the answer.
+/// Splits a line into one of [`PROMPTS`] and the operator's answer.
 pub(crate) fn answer(line: &str) -> Option<(&str, &str)> {
     QUESTIONS.iter().find_map(|question| Some((*question, line.strip_prefix(question)?)))
 }
 
-/// Whether somebody has typed in this line.
+/// Returns whether the line contains input.
 pub(super) fn is_typed(line: &str) -> bool {
     command(line).is_some() || answer(line).is_some()
 }
@@ -72,12 +72,12 @@ pub(super) fn is_command(prompt: &str, typed: &str) -> bool {
 pub(super) fn lacks_prompt(line: &str) -> bool {
     let is_prompt = |(before, _): &(&str, &str)| !before.trim().contains(char::is_whitespace);
     let typed = line.split_once(['>', ':', '$']).filter(is_prompt).map_or(line, |(_, typed)| typed).trim();
-    // An abbreviation would make a command of many a word.
+    // Abbreviations would turn too many ordinary words into commands.
     let is_spelt_out = |tool: Tool| tool.command(typed).is_none_or(|name| typed.starts_with(name));
     Tool::intended(typed).is_some_and(|tool| is_spelt_out(tool) && tool.accepts(typed))
 }
 
-/// Remarks are for those who read a transcript; directions are among them.
+/// Returns whether the line is a comment. Directives are comments, too.
 pub(super) fn is_remark(line: &str) -> bool {
     line.starts_with('#')
 }
@@ -86,7 +86,7 @@ pub(crate) fn asks_for_password(question: &str) -> bool {
     question.contains("password")
 }
 
-/// The line as it may be shown.
+/// Returns the line without its password.
 pub(super) fn redacted(line: &str) -> String {
     match (command(line), answer(line)) {
         (Some((prompt, typed)), _) => format!("{prompt}{}", tool_of(prompt).redact()(typed)),

@@ -1,14 +1,14 @@
-//! Hides passwords in reports. A report may quote any line of a file, also one that is not understood.
+//! Password masking for reports, which may quote any line of a file, including one that cannot be parsed.
 
 use std::collections::HashSet;
 
 use super::line::{answer, asks_for_password, redacted};
 use crate::shell::masked;
 
-/// The same for every password, so that it tells no length.
+/// The mask has a fixed length, so that it does not reveal the password's.
 const STARS: &str = "********";
 
-/// No HSM takes a shorter password.
+/// The minimum length of a password that an HSM accepts.
 const SHORTEST: usize = 7;
 
 /// The passwords of one file.
@@ -28,7 +28,7 @@ impl Mask {
                 .map(|(word, shown)| word.get(shown.find('*').unwrap_or(word.len())..).unwrap_or(word));
             passwords.extend(words.chain(typed).map(|word| word.trim_matches(['"', '\'']).to_owned()));
         }
-        // The factory's password is no secret, and an ordinary word.
+        // The factory default is public, and also an ordinary word.
         passwords.retain(|word| word.len() >= SHORTEST && word != "password");
         Self(passwords)
     }
@@ -38,7 +38,7 @@ impl Mask {
         let is_separator = |letter: char| letter.is_whitespace() || matches!(letter, '"' | '\'' | '=');
         let mask = |piece: &str| {
             let word = piece.trim_end_matches(is_separator);
-            // The frame of a banner is no password.
+            // Stars that the line already had, such as a banner's frame, keep their length.
             let is_starred = word.contains('*') && word.trim_matches('*').is_empty() && !line.contains(word);
             if is_starred || self.0.contains(word) {
                 piece.replacen(word, STARS, 1)

@@ -1,12 +1,12 @@
 //! Transcripts: one text that is both script and expectation.
 //!
-//! Text behind a prompt or a question is typed there; everything else is what the console should print. Lines that begin
-//! with `#` are comments, and `#!` begins a directive. `pattern` describes the wildcards of an expected line.
+//! Text after a prompt is typed there; everything else is the expected output. Lines that begin with `#` are comments,
+//! and `#!` begins a directive. The module `pattern` describes the wildcards of an expected line.
 //!
-//! [`Saved`] reads what an editor has written. A [`Player`] types a transcript, and a recorder a script, which has no
-//! prompts. Both write the session into a [`Journal`], beside the result of each command. [`Played`] then compares each
-//! command's output with its expected lines. [`replay`] and [`record_script`] do all this for a file with sessions of any
-//! tool, on a testbed.
+//! [`SavedText`] normalizes a file's line endings. A [`Player`] types a transcript, and a recorder types a script,
+//! which has no prompts. Both write the session into a [`Journal`], along with the result of each command. [`Playback`]
+//! then compares each command's output with its expected lines. [`replay`] and [`record_script`] do all this on a
+//! testbed, for a file with sessions of any tool.
 
 mod advice;
 mod compare;

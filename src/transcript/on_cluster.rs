@@ -19,7 +19,7 @@ const ONE_SESSION: &str = "these connections serve one session";
 ///
 /// # Errors
 ///
-/// The first directive that was not obeyed, and why.
+/// If a directive fails.
 pub fn play(
     transcript: &str,
     stage: impl Stage,
@@ -37,8 +37,8 @@ pub fn play(
     })
 }
 
-/// Plays a script, as if it came from a pipe, and writes the session down as a transcript.
-/// Directives are not obeyed. The transcript is empty if the script has more than one session.
+/// Runs a script as a pipe does, and returns its transcript. Directives are ignored. The transcript is empty if the
+/// script has more than one session.
 #[must_use]
 pub fn record(script: &str, cluster: Cluster, interrupt: Interrupt, runtime: Rc<Runtime>) -> Played {
     record_on(script, NoStage, Caution::Asked, cluster, interrupt, runtime).unwrap_or_default()
@@ -53,11 +53,11 @@ impl Stage for NoStage {
     }
 }
 
-/// As [`record`], with a stage for the script's directives.
+/// Records as [`record`] does, with a stage that runs the script's directives.
 ///
 /// # Errors
 ///
-/// The first directive that was not obeyed, and why.
+/// If a directive fails.
 pub fn record_on(
     script: &str,
     stage: impl Stage,

@@ -8,11 +8,11 @@ use super::release::without_release;
 /// The line that stands for [`CAUTION`].
 pub(super) const SHORTHAND: &str = "[caution]\n";
 
-/// The key of a banner, which no line has.
+/// The key of a banner, which differs from that of any line.
 const BANNER: &str = "\n\n";
 
-/// The banner before a change, trailing blanks and the blank line after it included. It is written out a second time
-/// here, so that the console's own is compared with it.
+/// The caution banner, including its trailing spaces and the blank line after it. This is a deliberate copy, so that
+/// the console's own text is compared with it.
 pub(super) const CAUTION: &str = "\
 *************************CAUTION********************************
 This is a CRITICAL operation, should be done on all nodes in the
@@ -23,26 +23,26 @@ ensure this operation is executed on all nodes in the cluster.  \n\
 
 ";
 
-/// The most lines that any build's banner has, with a blank line after each.
+/// The maximum number of lines in any build's banner, even with a blank line after each.
 const LONGEST_BANNER: usize = 16;
 
-/// What a terminal shows of standard error in the midst of a session.
+/// The prefixes of messages on standard error, which a terminal mixes into a session.
 const NOTICES: [&str; 2] = ["hint: ", "FAULT ON PURPOSE: "];
 
 /// How closely output is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strictness {
-    /// To the byte.
+    /// Output must match byte for byte.
     Exact,
-    /// As people save sessions. A terminal makes blanks of tabs, and editors remove blanks and blank lines, so only words
-    /// count. The wording of banners, advice and help may be an earlier build's.
+    /// Only words are compared, because terminals expand tabs, and editors remove trailing spaces and blank lines.
+    /// Banners, advice and help may have the wording of an earlier build.
     AsSaved,
 }
 
 /// A line, or the banner.
 pub(super) struct Part<'t> {
     pub(super) text: &'t str,
-    /// Equal for parts that match without a wildcard.
+    /// A normalized form, which is equal for parts that match without a wildcard.
     pub(super) key: Cow<'t, str>,
 }
 
@@ -80,7 +80,7 @@ impl Part<'_> {
     /// Returns whether the printed part is this expected one, with some text for each wildcard.
     pub(super) fn matches(&self, printed: &Part<'_>, bindings: &mut Bindings) -> bool {
         if self.is_banner() || printed.is_banner() {
-            // A pasted label may read like the shorthand.
+            // A pasted key label may look like the shorthand.
             return self.key == printed.key || self.text == printed.text;
         }
         self.key == printed.key

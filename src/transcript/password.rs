@@ -1,4 +1,4 @@
-//! Passwords in files that people keep.
+//! Passwords in scripts and transcripts.
 
 use super::line::{CONTINUED, answer, asks_for_password, command, direction, is_remark, tool_of};
 use super::section::sections;
@@ -7,16 +7,17 @@ use crate::command::PROMPTED;
 use crate::shell::Tool;
 use crate::testbed::PinUse;
 
-/// The lines of a transcript in which a password is missing, as a terminal shows stars or nothing for it. Counted from 1.
+/// Returns the numbers of the lines whose password is missing because a terminal showed stars or nothing, counted from
+/// 1.
 ///
-/// Played as it stands, each is a wrong password, and five of them lock the user.
+/// Replaying such a line would send a wrong password, and five of those lock the user.
 #[must_use]
 pub fn masked_passwords(transcript: &str) -> Vec<usize> {
     let lines: Vec<&str> = transcript.lines().collect();
     let next = |at: usize| lines.get(at.saturating_add(1)).copied().unwrap_or_default();
     let is_masked = |(at, line): &(usize, &&str)| match (command(line), answer(line)) {
         (Some((prompt, typed)), _) => has_stars(tool_of(prompt), typed),
-        // After an Enter by mistake the question comes again.
+        // After an accidental Enter, the prompt is repeated.
         (None, Some((question, typed))) if asks_for_password(question) => {
             typed.trim().bytes().all(|letter| letter == b'*') && !next(*at).starts_with(question)
         }
@@ -25,7 +26,7 @@ pub fn masked_passwords(transcript: &str) -> Vec<usize> {
     numbers(lines.iter().enumerate().filter(is_masked))
 }
 
-/// The lines of a script that have a password, or that ask for one, which is the next line then. Counted from 1.
+/// Returns the numbers of a script's lines that contain a password or read one from the next line, counted from 1.
 #[must_use]
 pub fn typed_passwords(script: &str) -> Vec<usize> {
     let lines: Vec<&str> = script.lines().collect();
@@ -90,7 +91,7 @@ fn has_password(tool: Tool, line: &str) -> bool {
     is_asked || tool.redact()(line) != line
 }
 
-/// Whether stars stand where a command has its password.
+/// Returns whether a command has stars in place of its password.
 fn has_stars(tool: Tool, typed: &str) -> bool {
     let letters = typed.replace('*', "x");
     let redacted = tool.redact()(&letters);

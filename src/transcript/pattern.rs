@@ -7,7 +7,7 @@ pub(super) const ESCAPE: &str = "[\\]";
 
 pub(super) const ANY: &str = "[..]";
 
-/// The value of each name, which the first line that has the name gives.
+/// The value of each name, which is bound by the first line that uses the name.
 #[derive(Default)]
 pub(super) struct Bindings {
     values: HashMap<String, String>,
@@ -44,7 +44,7 @@ impl Bindings {
         self.order.iter().filter_map(|name| Some((name.as_str(), self.values.get(name)?.as_str())))
     }
 
-    /// A wildcard takes as little as it can: that leaves most for the others, so nothing is tried twice.
+    /// Matches each wildcard lazily. That leaves the most text for the later ones, so no backtracking is needed.
     fn bind(&mut self, mut tokens: &[Token<'_>], mut line: &str) -> Option<()> {
         while let Some((first, rest)) = tokens.split_first() {
             if let Some(text) = self.known(first) {
@@ -122,7 +122,7 @@ mod tests {
             ("\"mfa\": [], [..]", "\"mfa\": [], x", true),
             ("[\\]#1", "#1", true),
             ("[=k\n", "x\n", false),
-            // Hours, if all places of all pieces were tried.
+            // This would take hours with backtracking.
             (&("[..]a".repeat(30) + "b\n"), &("a".repeat(60) + "\n"), false),
         ] {
             assert_eq!(Bindings::default().matches(pattern, line), fits, "{pattern:?} {line:?}");

@@ -13,7 +13,7 @@ use super::{line, signs};
 use crate::outcome::{CommandResult, Unstable};
 use hsmd::faults::Direction;
 
-/// A file that was played.
+/// The result of playing a transcript or recording a script.
 #[derive(Default)]
 pub struct Played {
     /// The transcript as it should read: what matched is unchanged, and what is new has wildcards for unstable values.
@@ -22,46 +22,46 @@ pub struct Played {
     pub unplayed: Vec<Unplayed>,
     /// The commands that failed.
     pub failures: Vec<Failure>,
-    /// Whether the run checked anything: a command, a file, or a tool that gave up at startup.
+    /// Whether the run checked anything: a command, a file, or a tool that failed at startup.
     pub has_run: bool,
     pub(super) changes: Vec<Change>,
 }
 
 /// A line that had no effect.
 pub struct Unplayed {
-    /// Counts from 1.
+    /// The line number, counted from 1.
     pub number: usize,
-    /// Why it had none.
+    /// The reason why the line had no effect.
     pub reason: UnplayedReason,
     /// The line without its password.
     pub line: String,
 }
 
-/// Why a line had no effect.
+/// The reason why a line had no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UnplayedReason {
-    /// Its prompt did not appear, or no command followed its directive.
+    /// The line's prompt did not appear, or no command followed its directive.
     NotPlayed,
-    /// It is a command without its prompt, and so was taken for output.
+    /// The line is a command without its prompt, and so was treated as output.
     NoPrompt,
-    /// No request or connection met its fault.
+    /// No request or connection triggered the line's fault.
     NeverFired,
 }
 
 /// A command that failed.
 pub struct Failure {
-    /// The number of its line.
+    /// The line number, counted from 1.
     pub number: usize,
     /// The tool's reason, without passwords.
     pub reason: String,
-    /// What the transcript said about it.
+    /// Whether the transcript expected the failure.
     pub novelty: Novelty,
 }
 
 /// How a failure relates to the transcript.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Novelty {
-    /// The transcript shows it, perhaps in other words.
+    /// The transcript shows the failure, perhaps in other words.
     Expected,
     /// The file has no output yet, and so expects nothing.
     FirstRun,
@@ -72,7 +72,7 @@ pub enum Novelty {
 /// Whether the handles of new keys are the same in the next run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Handles {
-    /// They are, as each run has a new cluster.
+    /// The handles repeat, because each run has a new cluster.
     Repeatable,
     Unstable,
 }
@@ -104,7 +104,7 @@ impl Played {
         unplayed.extend(log.entries.iter().zip(&compared).flat_map(without_prompts));
         unplayed.sort_by_key(|line| line.number);
         let failures = failures(&log, &compared);
-        // Only now: a new line takes the name that a later line has for the same value.
+        // Choose wildcards after all comparisons, so that a new line can reuse a name that a later line binds.
         let mut wildcards = Wildcards::new(&comparison.bindings);
         let mut changes = Vec::new();
         for (entry, compared) in log.entries.iter().zip(compared) {
@@ -159,7 +159,7 @@ fn unstable(result: &CommandResult, handles: Handles) -> Vec<Unstable> {
     unstable
 }
 
-/// Gives the added lines their wildcards. A comment in the midst of output moves to its end.
+/// Adds wildcards to the new lines. A comment inside a command's output moves to the end of that output.
 fn stabilized(changes: Vec<Change>, wildcards: &mut Wildcards) -> Vec<Change> {
     let mut comments = Vec::new();
     let stabilize = |change| match change {

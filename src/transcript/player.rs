@@ -1,4 +1,4 @@
-//! The console of a transcript: takes its lines from the expectation, and writes the session into the journal.
+//! A console that reads its input from a transcript, and writes the session into the journal.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -12,13 +12,13 @@ use crate::console::{Console, Input};
 use crate::testbed::Directive;
 use protocol::Secret;
 
-/// The surroundings of the console.
+/// The environment of a transcript, which runs its directives.
 pub trait Stage {
-    /// Obeys a direction, and returns what it shows.
+    /// Runs a directive, and returns its output.
     ///
     /// # Errors
     ///
-    /// Why it cannot.
+    /// If the directive is unknown or fails.
     fn direct(&mut self, direction: &str) -> Result<String, String>;
 
     /// Returns the line to type for a line of the transcript.
@@ -36,15 +36,15 @@ pub trait Stage {
 pub struct Player<S> {
     lines: Vec<String>,
     is_script: bool,
-    /// How many lines were typed, shown or passed over.
+    /// The index of the first line that has not been consumed.
     next: usize,
-    /// Where the lines of the current session end.
+    /// The index at which the current session ends.
     end: usize,
     /// The length of the pending output when no line was left for a prompt.
     ran_out_at: Option<usize>,
     pub(super) strictness: Strictness,
     journal: Journal,
-    /// Around it.
+    /// The environment that runs the directives.
     pub stage: S,
 }
 
@@ -52,7 +52,7 @@ pub struct Player<S> {
 const GOODBYE: &str = "disconnecting from servers, please wait...";
 
 impl<S: Stage> Player<S> {
-    /// A transcript from its first line on.
+    /// Returns a player at the first line of a transcript.
     #[must_use]
     pub fn new(transcript: &str, stage: S) -> Self {
         let lines: Vec<String> = transcript.lines().map(str::to_owned).collect();
@@ -86,7 +86,7 @@ impl<S: Stage> Player<S> {
         Rc::clone(&self.journal.log().error)
     }
 
-    /// Passes over the comments and blank lines before a session, and obeys the directives among them.
+    /// Consumes the comments and blank lines before a session, and runs the directives among them.
     pub fn read_remarks(&mut self) {
         let is_lead = |line: &String| line.trim().is_empty() || is_remark(line.trim_start());
         while let Some(line) = self.rest().first().filter(|line| is_lead(line)).cloned() {
@@ -104,7 +104,7 @@ impl<S: Stage> Player<S> {
         self.lines.get(self.next..self.end).unwrap_or_default()
     }
 
-    /// Confines the player to the next lines, up to this one.
+    /// Limits the current session to the lines before this index.
     pub(super) fn play_until(&mut self, end: usize) {
         self.end = end;
     }
@@ -115,7 +115,7 @@ impl<S: Stage> Player<S> {
         head.filter(|line| !is_remark(line)).cloned().collect()
     }
 
-    /// Ends a session. What the transcript has behind the console's goodbye is its author's, and stays.
+    /// Ends a session. Text after the console's last line belongs to the transcript's author, and is kept.
     pub(super) fn finish_session(&mut self) {
         let goodbye = self.rest().iter().position(|line| line.trim_end() == GOODBYE);
         if let Some(length) = self.ran_out_at.take().filter(|_| goodbye.is_none()) {
@@ -133,7 +133,7 @@ impl<S: Stage> Player<S> {
         self.pass_over(self.end, Timing::TooLate);
     }
 
-    /// Passes over the lines up to this one: output that was expected, remarks, and input that nobody asked for.
+    /// Consumes the lines before `end`: expected output, comments, and input whose prompt did not appear.
     fn pass_over(&mut self, end: usize, timing: Timing) {
         while self.next < end {
             let mut echoes = self.echoes();
@@ -168,7 +168,7 @@ impl<S: Stage> Player<S> {
         log.close(expected, self.next + 1);
     }
 
-    /// Obeys a directive, or remembers a line that was to be played and was not.
+    /// Runs a directive, or records that a line of input was not played.
     fn pass_over_input(&mut self, timing: Timing) {
         let Some(line) = self.lines.get(self.next) else { return };
         self.next += 1;
@@ -190,7 +190,7 @@ impl<S: Stage> Player<S> {
         echoes
     }
 
-    /// Types what the transcript has behind the next such prompt; `None` if there is none before a line that `is_limit`.
+    /// Returns the input after the next occurrence of this prompt, or `None` if a line that `is_limit` comes first.
     fn ask(&mut self, prompt: &str, is_limit: fn(&str) -> bool) -> Option<Input<String>> {
         loop {
             let mut echoes = self.echoes();
@@ -202,7 +202,7 @@ impl<S: Stage> Player<S> {
             self.pass_over(at, Timing::InSession);
             self.next = at + 1;
             self.enter(&line, prompt, &typed);
-            // A terminal obeys a typed directive, and asks again.
+            // A terminal runs a typed directive, and repeats the prompt.
             if direction(&typed).is_none() || super::line::asks_for_password(prompt) {
                 return Some(self.input(&typed));
             }
@@ -216,7 +216,7 @@ impl<S: Stage> Player<S> {
         self.journal.log().keep(if is_exact { &shown } else { line });
     }
 
-    /// `^D` is the end of input, `^C` at the end of a line abandons it.
+    /// Converts typed text to input: `^D` ends the input, and `^C` at the end of a line cancels that line.
     fn input(&self, typed: &str) -> Input<String> {
         match typed {
             "^D" => Input::Ended,
@@ -226,11 +226,11 @@ impl<S: Stage> Player<S> {
     }
 }
 
-/// Whether a command follows the lines that are passed over.
+/// Whether a command follows the skipped lines.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Timing {
     InSession,
-    /// None does, so only files can still be compared.
+    /// No command follows, so only files can still be compared.
     TooLate,
 }
 
@@ -249,7 +249,7 @@ impl Echoes {
     }
 }
 
-/// Returns what a line has behind this prompt.
+/// Returns the text that follows this prompt in a line.
 fn behind<'l>(line: &'l str, prompt: &str) -> Option<&'l str> {
     let typed = line.strip_prefix(prompt).or(line.strip_prefix(prompt.trim_end()))?;
     Some(typed.strip_prefix(' ').unwrap_or(typed))
@@ -268,8 +268,7 @@ impl<S: Stage> Console for Player<S> {
         input
     }
 
-    /// A transcript that did not expect the question has no answer before its next command. Then the question is
-    /// abandoned, and the session goes on.
+    /// Cancels a prompt that the transcript does not answer before its next command, so that the session continues.
     fn answer(&mut self, question: &str) -> Input<String> {
         self.ask(question, |line| command(line).is_some()).unwrap_or_else(|| {
             let goes_on = self.rest().iter().any(|line| command(line).is_some());

@@ -1,4 +1,4 @@
-//! The console of a script whose session becomes a transcript.
+//! A console that runs a script and records its session as a transcript.
 
 use std::cell::{Cell, RefCell};
 use std::io::{self, Read, Sink};
@@ -12,19 +12,19 @@ use crate::shell::Tool;
 use crate::testbed::Directive;
 use protocol::Secret;
 
-/// Lets a [`Script`] take its lines as from a pipe, and writes them down behind the prompts.
+/// Wraps a [`Script`], which reads its lines as from a pipe, and records them after their prompts.
 pub(super) struct Recorder<'a> {
     tool: Tool,
     stage: &'a mut dyn Stage,
-    /// Whether it has mattered that scripts are asked less.
+    /// Whether a command has skipped a prompt because its input is a script.
     pub(super) was_asked_less: Cell<bool>,
     script: Script<Feed, Sink>,
     lines: Vec<String>,
-    /// How many lines of the file come before these.
+    /// The number of the file's lines before these.
     offset: usize,
-    /// How many lines the script has read.
+    /// The number of lines that the script has read.
     read: Rc<RefCell<usize>>,
-    /// How many of them are written down or given up.
+    /// The number of lines that have been recorded or reported as unplayed.
     noted: usize,
     /// The length of the pending output when no line was left for a prompt.
     ran_out_at: Option<usize>,
@@ -33,7 +33,7 @@ pub(super) struct Recorder<'a> {
     journal: Journal,
 }
 
-/// Gives a line at a time, so that it is known which of them each question took.
+/// A reader that returns one line at a time, which shows the lines that each prompt consumed.
 struct Feed {
     lines: Vec<String>,
     read: Rc<RefCell<usize>>,
@@ -68,7 +68,7 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    /// Writes down the lines after the last command.
+    /// Records the lines after the last command.
     pub(super) fn finish(&mut self) {
         let mut log = self.journal.log();
         self.ran_out_at.into_iter().for_each(|length| log.printed.truncate(length));
@@ -79,7 +79,8 @@ impl<'a> Recorder<'a> {
         self.journal.log().close(String::new(), 0);
     }
 
-    /// Writes down what became of the lines up to this one: remarks stay, directives are obeyed, others were passed over.
+    /// Accounts for the lines before this index: comments are kept, directives are run, and others are reported as
+    /// unplayed.
     fn note(&mut self, until: usize) {
         let lines = self.lines.get(self.noted..until).unwrap_or_default();
         for (number, line) in (self.offset + self.noted + 1..).zip(lines) {
@@ -97,7 +98,7 @@ impl<'a> Recorder<'a> {
         self.noted = self.noted.max(until);
     }
 
-    /// Writes down the prompt with what the script gave.
+    /// Records a prompt with the script's input.
     fn wrote(&mut self, prompt: &str, given: Input<&str>) {
         let read = *self.read.borrow();
         let (taken, typed) = match given {
@@ -111,7 +112,7 @@ impl<'a> Recorder<'a> {
     }
 }
 
-/// A line that no command has taken may be a password, unless it names a command.
+/// Redacts an unplayed line, which may be a password unless it names a command.
 fn without_secrets(tool: Tool, line: &str) -> String {
     if tool.command(line).is_some() || tool.accepts(line) {
         tool.redact()(line)

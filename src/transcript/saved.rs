@@ -3,19 +3,19 @@
 use super::line::{command, is_remark, is_typed};
 use crate::shell::Tool;
 
-/// A text without what only its editor cares about.
+/// A file's text with normalized line endings, and the information to restore them.
 pub struct Saved {
-    /// The text: its lines end in `\n`, the last one included, and none of the last ones is blank.
+    /// The text. Every line ends in `\n`, and trailing blank lines are removed.
     pub text: String,
     line_end: &'static str,
-    /// The text after the last line, its own end included.
+    /// The whitespace after the last line, including its line ending.
     end: String,
 }
 
 /// The kind of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// A session: it has prompts, or tells why there is none.
+    /// A session with prompts, or one that failed at startup.
     Transcript,
     /// Commands, one per line.
     Script,
@@ -30,13 +30,13 @@ impl Saved {
         let line_end = ["\r\n", "\n", "\r"].into_iter().find(|end| content.contains(end)).unwrap_or("\n");
         let text = content.replace(line_end, "\n");
         let (lines, end) = text.split_at(text.trim_end().len());
-        // An end may be a blank that the last line has, but it does not count.
+        // Trailing spaces of the last line are kept with its ending, and are not compared.
         let end = end.to_owned();
         let text = if lines.is_empty() { String::new() } else { format!("{lines}\n") };
         Self { text, line_end, end }
     }
 
-    /// The content of the file if this were its text.
+    /// Returns the file content for a new text, with the original's line endings.
     #[must_use]
     pub fn with(&self, text: &str) -> String {
         let end = if self.end.is_empty() { "\n" } else { &self.end };
@@ -49,7 +49,7 @@ impl Saved {
         (1..).zip(self.text.lines()).filter(move |(_, line)| !has_output || is_typed(line) || is_remark(line))
     }
 
-    /// The kind of the text.
+    /// Returns the kind of the text.
     #[must_use]
     pub fn kind(&self) -> Kind {
         let says_something = |line: &&str| !line.trim().is_empty() && !is_remark(line.trim_start());
@@ -66,7 +66,7 @@ impl Saved {
     }
 }
 
-/// The start of a session, which may be all of it.
+/// The first line of the console's banner. A session that fails at startup has no prompt.
 const CONNECTING: &str = "Connecting to the server(s)";
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ use crate::testbed::{SessionOptions, Site, Testbed};
 ///
 /// # Errors
 ///
-/// The first directive that was not obeyed, and why.
+/// If a directive fails.
 pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Played, String> {
     replay_with(transcript, testbed, testbed, Strictness::AsSaved, |player, target| {
         let journal = player.journal();
@@ -39,12 +39,12 @@ pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Played, String> {
     })
 }
 
-/// As [`replay`], with a stage that obeys the directives, and a function that starts each session and runs it by
+/// Replays as [`replay`] does, with a custom stage for the directives. `session` starts each session, and runs it with
 /// [`Journal::run`].
 ///
 /// # Errors
 ///
-/// The first directive that was not obeyed, and why; or the error of `session`.
+/// If a directive or `session` fails.
 pub fn replay_with<S: Stage>(
     transcript: &str,
     testbed: &Testbed,
@@ -73,7 +73,7 @@ pub fn replay_with<S: Stage>(
 ///
 /// # Errors
 ///
-/// The first directive that was not obeyed, and why.
+/// If a directive fails.
 pub fn record_script(script: &str, testbed: &Testbed, options: SessionOptions) -> Result<Played, String> {
     record_with(script, testbed, testbed, |console, journal, section, head| {
         let before = journal.log().printed.len();
@@ -89,7 +89,7 @@ pub fn record_script(script: &str, testbed: &Testbed, options: SessionOptions) -
     })
 }
 
-/// `session` gets the lines to keep of the tool's banner, or `None` for all.
+/// Records a script. `session` receives the banner lines to keep, or `None` to keep all.
 pub(super) fn record_with(
     script: &str,
     testbed: &Testbed,
@@ -123,7 +123,7 @@ pub(super) fn record_with(
         journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
     }
     let mut played = judge(&journal, "", Strictness::Exact, testbed);
-    // The script has none of the transcript's lines as they are.
+    // The whole transcript is new text, so the diff shows all of it.
     played.changes = vec![Change::Added(played.text.clone())];
     Ok(played)
 }

@@ -6,14 +6,14 @@ use crate::testbed::{Directive, Site};
 
 /// The lines of one session.
 pub(super) struct Section<'a> {
-    /// How many lines of the file come before it.
+    /// The number of the file's lines before this section.
     pub(super) offset: usize,
     lines: &'a [&'a str],
     lead: usize,
     pub(super) target: (Tool, Option<Site>),
 }
 
-/// Splits a transcript or a script. Without a directive, the prompts or the commands tell the tool.
+/// Splits a transcript or a script into sessions. Without a directive, the prompts or the commands identify the tool.
 pub(super) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
     let is_lead = |line: &&str| line.trim().is_empty() || is_remark(line.trim_start());
     let (mut starts, mut lead_start) = (vec![0], 0);
@@ -37,7 +37,7 @@ pub(super) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
 }
 
 impl Section<'_> {
-    /// For a script. A pipe gets to a fault only after the tool has connected, so that is where the body begins.
+    /// Starts a script's body at its first fault, because a tool on a pipe connects before it reads that line.
     pub(super) fn start_at_first_fault(&mut self) {
         let directives = || self.lead().iter().map(|line| Directive::in_line(line));
         let start =
@@ -47,7 +47,7 @@ impl Section<'_> {
             later.find(|(_, it)| matches!(it, Some(Directive::Fault(_)))).map_or(self.lead, |(at, _)| at);
     }
 
-    /// The comments, directives and blank lines before the tool starts.
+    /// Returns the comments, directives and blank lines before the tool starts.
     pub(super) fn lead(&self) -> &[&str] {
         self.lines.get(..self.lead).unwrap_or_default()
     }
@@ -61,7 +61,7 @@ impl Section<'_> {
         self.offset.saturating_add(self.lines.len())
     }
 
-    /// How many lines of the file come before the body.
+    /// Returns the number of the file's lines before the body.
     pub(super) fn body_offset(&self) -> usize {
         self.offset.saturating_add(self.lead)
     }

@@ -1,4 +1,4 @@
-//! How a saved command ended. A transcript has only its text, in the words of whichever build printed it.
+//! Infers a saved command's outcome from its text, which is all that a transcript has.
 
 use super::part::{Strictness, expected_parts};
 
@@ -24,7 +24,7 @@ pub(super) fn is_worse(expected: &str, printed: &str) -> bool {
         || count(printed, &SUCCESS) < count(expected, &SUCCESS)
 }
 
-/// The banner before a change has the word `failed`, and does not count.
+/// Counts the lines with one of these markers. The caution banner contains `failed`, and is skipped.
 fn count(text: &str, signs: &[&str]) -> usize {
     let parts = expected_parts(text, Strictness::AsSaved);
     parts.iter().filter(|part| signs.iter().any(|sign| part.key.contains(sign))).count()

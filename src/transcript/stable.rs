@@ -15,7 +15,7 @@ const SHORTEST_NAMED: usize = 6;
 /// Chooses the wildcards of one transcript.
 #[derive(Default)]
 pub(super) struct Wildcards {
-    /// What each random value of the run is.
+    /// The kind of each random value of the run, such as `kcv`.
     kinds: HashMap<String, &'static str>,
     /// The name of each value that has one.
     names: HashMap<String, String>,
@@ -124,7 +124,8 @@ fn joined(text: &str) -> String {
     text.replace('\n', "")
 }
 
-/// The other questions are missing here: the console prints them with the answer that an option gave, to be typed next time.
+/// Returns whether a printed line would be read as input or a comment. Confirmation prompts are not escaped: the
+/// console prints them with the answer that an option gave, and `check` must type that answer.
 fn is_syntax(line: &str) -> bool {
     is_remark(line.trim_start())
         || command(line).is_some()

@@ -4,22 +4,22 @@ use std::collections::HashMap;
 
 use super::part::words;
 
-/// Leaves of a tool's startup text, from `start` on, what a transcript with this head should have. If the tool gave up, the
-/// reason stays.
+/// Trims a tool's banner, which begins at `start`, to the part that a transcript with this head expects. If the tool
+/// failed at startup, the reason is kept.
 pub(super) fn trim(text: &mut String, start: usize, head: &[String], has_started: bool) {
     let shown = text.split_off(start);
     let expected = expected(head, &shown);
     text.push_str(if expected.is_empty() && !has_started { &shown } else { &expected });
 }
 
-/// The text that a transcript with this head should have above its first prompt.
+/// Returns the text that a transcript with this head should have above its first prompt.
 ///
-/// People save a session with all, some or none of the lines at its start, and with lines above them that are not the
-/// console's: the shell's prompt, and notices on standard error. Those are theirs. From the first line on that the
-/// console prints, its lines are expected.
+/// A saved session has all, some or none of the banner, perhaps below other lines such as the shell's prompt and
+/// messages on standard error. Those lines are kept. From the first line that the console also prints, the banner is
+/// expected.
 fn expected(head: &[impl AsRef<str>], shown: &str) -> String {
     let lines: Vec<&str> = shown.split_inclusive('\n').collect();
-    // From the last on: of equal lines the first one stays.
+    // Iterate in reverse, so that the first of several equal lines wins.
     let places: HashMap<String, usize> =
         lines.iter().enumerate().rev().map(|(place, line)| (words(line), place)).collect();
     let found = head.iter().enumerate().find_map(|(at, line)| {

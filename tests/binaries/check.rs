@@ -1,4 +1,4 @@
-//! `check` and `record`: runbooks that say what the console does.
+//! `check` and `record`, run as programs.
 
 mod earlier_wording;
 mod generated;
@@ -20,7 +20,7 @@ fn the_example_plays_as_it_stands() {
     assert_eq!((played.stdout.as_str(), played.stderr.as_str()), ("1 transcript passed\n", ""));
 }
 
-/// A server fails where the transcript says so, and is back where it says so.
+/// A server fails and recovers where the transcript says so.
 #[test]
 fn the_example_of_a_fault_plays_as_it_stands() {
     let played = check(&["--dev", "2", "examples/server_dies.transcript"]).with_code(0);
@@ -67,14 +67,14 @@ fn a_transcript_may_be_saved_as_people_save_files() {
         assert!(update.stdout.ends_with("\n1 transcript passed, 1 updated\n"), "{saved:?}");
         assert_eq!(good.read(), saved);
         for (updated, saved) in bad.read().trim_end().lines().zip(saved.trim_end().lines()) {
-            // What is new has the console's own tabs and blanks.
+            // New lines have the console's own tabs and spaces.
             assert!(updated == saved || saved.contains("app_user"), "{saved:?}");
         }
         assert!(!bad.read().contains("app_usr"), "{saved:?}");
     }
 }
 
-/// With notices, the shell's prompt and what else a terminal shows around a session.
+/// A saved session may include notices, the shell's prompt and other text that a terminal shows.
 #[test]
 fn a_session_may_be_saved_whole_or_in_part() {
     let (start, _) = run(&mut console(&["--dev", "1", "-c", "quit"]), "")
@@ -100,7 +100,7 @@ fn a_session_may_be_saved_whole_or_in_part() {
     check(&["--dev", "1", elsewhere.path()]).with_code(1);
 }
 
-/// Whoever replays them gives wrong passwords, which lock the user.
+/// Replaying a masked password would send a wrong one, which can lock the user.
 #[test]
 fn a_file_with_a_masked_password_is_not_played() {
     let file = Kept::new(
@@ -126,7 +126,7 @@ fn an_update_never_drops_a_line_that_was_not_played() {
             "aws-cloudhsm>server 7\nserver7>listUsers\nserver7>exit\naws-cloudhsm>quit\n",
             ":3: not played: server7>exit\n",
         ),
-        // Nobody asks.
+        // The prompt does not appear.
         (
             "aws-cloudhsm>listUsers\nDo you want to continue(y/n)?y\naws-cloudhsm>quit\n",
             ":2: not played: Do you want to continue(y/n)?y\n",
@@ -146,7 +146,7 @@ fn an_update_never_drops_a_line_that_was_not_played() {
     }
 }
 
-/// A question that a transcript did not expect takes none of its next commands.
+/// An unexpected prompt does not consume the following commands.
 #[test]
 fn a_step_that_is_refused_does_not_end_a_transcript() {
     let session = RUNBOOK.replace("loginHSM PRECO admin password", "loginHSM PRECO admin wrong123");
@@ -267,7 +267,7 @@ fn record_obeys_directions() {
     run(&mut console(&["record", "--dev", "2", "-"]), "#! server 1 dances\nlistUsers\n").with_code(2);
 }
 
-/// A file that goes with its test.
+/// A temporary file that is removed when the test ends.
 struct Kept {
     folder: TempDir,
 }

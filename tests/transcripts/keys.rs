@@ -1,4 +1,4 @@
-//! Keys for a story: made on server 0, and copied to the others as clients do.
+//! Keys for a test transcript, which are generated on server 0 and copied to the others as clients do.
 
 use client::cluster::{Cluster, PreparedRequest};
 use protocol::key::{GenerateKey, KeySpec, Lifetime, Template};
@@ -7,7 +7,8 @@ use protocol::session::Login;
 use protocol::user::{UserId, UserType};
 use protocol::{Operation, Secret};
 
-/// `AES key`, `session AES key`, `RSA pair`, `generic secret`; then `labelled x`, `shared with 4,5`, `needing 2`.
+/// Parses `AES key`, `session AES key`, `RSA pair` or `generic secret`, followed by any of `labelled x`, `shared with
+/// 4,5` and `needing 2`.
 pub(crate) fn parse(words: &[&str]) -> GenerateKey {
     let (lifetime, words) = match words {
         ["session", rest @ ..] => (Lifetime::Session, rest),
@@ -40,7 +41,7 @@ pub(crate) fn parse(words: &[&str]) -> GenerateKey {
     }
 }
 
-/// A CU makes them, on a connection that is left open: on the first of these servers, copied to the others.
+/// Generates keys as a CU on the first of these servers, and copies them to the others. The connection stays open.
 pub(crate) async fn make(cluster: &mut Cluster, name: &str, new: &GenerateKey, everywhere: &[usize]) {
     cluster.open(everywhere, |_| (), |_, _| ()).await;
     let password = Secret::new(format!("{name}password"));

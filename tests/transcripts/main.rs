@@ -1,10 +1,7 @@
-//! Plays every story in the folders of `tests/transcripts` on a real cluster, and compares what the consoles print.
+//! Plays every transcript below `tests/transcripts` on a real cluster, and compares the output.
 //!
-//! A story is script and expectation in one: what stands behind a prompt or a question is typed there. Its first
-//! line says what it shows, `#` begins prose, `#!` a stage direction ([`stage`]). In an expected line `[..]` stands
-//! for anything, as values of keys are random, and `[=hash]` for the same at each place of a story; a line `[caution]`
-//! stands for the banner before a change. `TRANSCRIPTS=overwrite` writes what was printed into the file, and keeps
-//! these where they still fit.
+//! The format is that of `check`, with the additional directives of [`stage`]. The first line describes the transcript.
+//! `TRANSCRIPTS=overwrite` writes the actual output into the file, and keeps the wildcards that still match.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 

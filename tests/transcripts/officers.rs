@@ -1,4 +1,4 @@
-//! What officers do outside the console of a story: they have keys, and sign files with them.
+//! The officers of a test transcript, who have keys and sign files outside the console.
 
 use std::collections::HashMap;
 use std::fs;
@@ -20,7 +20,7 @@ use protocol::user::{ChangePassword, UserType};
 
 use crate::keys::ask;
 
-/// Makes `officer1.key`, `officer1.pub`, and a registration token with its signature.
+/// Creates `officer1.key`, `officer1.pub`, and a registration token with its signature.
 pub(crate) fn equip(folder: &Path, name: &str) {
     let path = |end: &str| folder.join(format!("{name}.{end}"));
     fs::write(path("key"), pem_of(name)).unwrap();
@@ -29,7 +29,7 @@ pub(crate) fn equip(folder: &Path, name: &str) {
     sign(folder, name, path("reg").to_str().unwrap(), None);
 }
 
-/// The same for the same name in all stories: to make a key takes long.
+/// Returns the fixed key for a name, because generating one is slow.
 fn pem_of(name: &str) -> String {
     static PEMS: LazyLock<Mutex<HashMap<String, String>>> = LazyLock::new(Mutex::default);
     let mut pems = PEMS.lock().unwrap();

@@ -1,4 +1,4 @@
-//! The console of a story: takes its lines from the expectation, and writes down the session.
+//! Plays the project's own transcripts with the player of `check`, and compares them byte for byte.
 
 use client::cluster::Cluster;
 use client::interrupt::Interrupt;
@@ -16,7 +16,7 @@ use tokio::runtime::Runtime;
 
 use crate::stage::{Stage, Tool};
 
-/// Plays a story on the player that `check` has, and returns it as it should read.
+/// Plays a transcript, and returns it as it should read.
 pub(crate) fn play(story: &str) -> Result<String, String> {
     let runtime = Rc::new(Runtime::new().unwrap());
     let interrupt = Interrupt::default();
@@ -86,7 +86,7 @@ fn make_keys(
     );
 }
 
-/// Whoever types. A person gets advice, which programs do not see.
+/// A console whose operator can be a person, who gets advice that programs do not see.
 struct Typist<'a> {
     console: &'a mut dyn Console,
     is_person: bool,

@@ -1,4 +1,4 @@
-//! Stage directions: what happens to the cluster around the console.
+//! The directives that only the project's own transcripts use.
 
 use std::fs;
 use std::io::Cursor;
@@ -26,9 +26,9 @@ pub(crate) struct Stage {
     cluster: Option<TestCluster>,
     /// Another console, which stays connected.
     elsewhere: Option<Cluster>,
-    /// Whether the story is about the banner.
+    /// Whether the transcript includes the banner.
     pub(crate) shows_start: bool,
-    /// Whether somebody types who gets advice.
+    /// Whether the operator is a person, who gets advice.
     pub(crate) is_person: bool,
     pub(crate) unreachable: Unreachable,
     pub(crate) tool: Tool,
@@ -36,16 +36,16 @@ pub(crate) struct Stage {
     pub(crate) minimum_nodes: usize,
     /// `CLOUDHSM_KMU_BUILD`
     pub(crate) build: Build,
-    /// The line by which somebody has logged in when the story begins.
+    /// The login command that runs before the transcript begins.
     pub(crate) login: Option<String>,
 }
 
-/// Whose story it is.
+/// The tool that a transcript runs.
 #[derive(Clone, PartialEq)]
 pub(crate) enum Tool {
     Console,
     Keys,
-    /// The words behind `singlecmd`.
+    /// The arguments of `singlecmd`.
     Single(Vec<String>),
 }
 
@@ -70,7 +70,7 @@ impl Stage {
         self.cluster.as_ref().unwrap().console(&self.interrupt)
     }
 
-    /// The directions:
+    /// Runs one of these directives:
     ///
     /// * `key_mgmt_util`: the story is that tool's; `singlecmd <words>`: it is run so; `minimum nodes 3`: its
     ///   `create_object_minimum_nodes`; `build B`: its `CLOUDHSM_KMU_BUILD`; `cat <file>` shows a file that it wrote
@@ -146,7 +146,7 @@ impl Stage {
         String::new()
     }
 
-    /// Those about the key tool and its user.
+    /// Runs a directive about `key_mgmt_util` and its user.
     fn direct_users(&mut self, words: &[&str]) {
         match *words {
             ["key_mgmt_util"] => self.tool = Tool::Keys,
@@ -176,7 +176,7 @@ impl Stage {
         }
     }
 
-    /// Those about approvals, and the files that they need.
+    /// Runs a directive about approvals and their files.
     fn direct_officers(&mut self, words: &[&str]) {
         match *words {
             ["COs", ref names @ ..] => self.create_users("CO", names),
@@ -200,7 +200,7 @@ impl Stage {
         }
     }
 
-    /// What a person types for `[DIR]`.
+    /// Replaces `[DIR]` with the cluster's directory.
     fn with_paths(&self, text: &str) -> String {
         text.replace("[DIR]", self.cluster.as_ref().unwrap().path().to_str().unwrap())
     }
@@ -265,7 +265,7 @@ impl Stage {
         let new = keys::parse(what);
         self.runtime.block_on(keys::make(&mut cluster, name, &new, &servers));
         self.elsewhere = Some(cluster);
-        // A session key lives as long as its maker's connection.
+        // A session key lives as long as the connection that created it.
         if new.template.lifetime == Lifetime::Token {
             self.leave();
         }
@@ -320,7 +320,7 @@ impl Stage {
 
 impl cloudhsm::transcript::Stage for Stage {
     fn direct(&mut self, direction: &str) -> Result<String, String> {
-        // A direction can stand at a question that a change under way asks, and starts things of its own.
+        // A directive can follow a prompt of a running command, which is inside the runtime.
         Ok(block_in_place(|| self.obey(direction)))
     }
 
@@ -328,7 +328,7 @@ impl cloudhsm::transcript::Stage for Stage {
         self.with_paths(line)
     }
 
-    /// The cluster's directory is another one each time.
+    /// Replaces the cluster's directory, which differs in each run, with `[DIR]`.
     fn printed(&self, text: &str) -> String {
         let directory = self.cluster.as_ref().map(TestCluster::path);
         directory
@@ -336,7 +336,7 @@ impl cloudhsm::transcript::Stage for Stage {
     }
 }
 
-/// Of a user of the stage.
+/// Returns the password of a user that a directive has created.
 fn password(name: &str) -> String {
     if name == "admin" { "newpassword1".to_owned() } else { format!("{name}password") }
 }

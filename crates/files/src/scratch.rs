@@ -1,4 +1,4 @@
-//! Protects the user's files while commands are only tried out, on a cluster whose keys are thrown away.
+//! Protects the user's files from commands that run on a temporary cluster.
 
 use std::cell::RefCell;
 use std::fs::{self, Metadata};
@@ -15,7 +15,7 @@ thread_local! {
     static PROTECTION: RefCell<Protection> = const { RefCell::new(Protection(Rule::None)) };
 }
 
-/// What happens to the files that a thread [writes](crate::write()). By default they are written where they are named.
+/// A policy for the files that a thread [writes](crate::write()). By default, files are written where they are named.
 #[derive(Clone, Debug, Default)]
 pub struct Protection(Rule);
 
@@ -25,7 +25,7 @@ enum Rule {
     None,
     /// Every file goes into this directory, whichever path it names.
     Scratch(PathBuf),
-    /// The same, but a write that would fail still does.
+    /// Every file goes into this directory, but a write that would fail without it still fails.
     Overlay(PathBuf),
     /// A file that has not changed since this time is not replaced.
     KeepOlder((i64, i64)),
@@ -38,13 +38,13 @@ pub fn with_scratch<T>(directory: &Path, work: impl FnOnce() -> T) -> T {
 }
 
 impl Protection {
-    /// As [`with_scratch`], but commands report what they would without it, such as a directory that does not exist.
+    /// Returns a policy like [`with_scratch`], under which commands still report errors such as a missing directory.
     #[must_use]
     pub fn overlay(directory: &Path) -> Self {
         Self(Rule::Overlay(directory.to_owned()))
     }
 
-    /// Refuses to replace the files that are older than this new one, unless the thread has another protection already.
+    /// Returns a policy that refuses to replace files older than `new`, unless the thread already has another policy.
     ///
     /// # Errors
     ///
@@ -99,7 +99,7 @@ pub(crate) fn to_read(path: &Path) -> PathBuf {
     Some(stand_in(&directory, path)).filter(|written| written.exists()).unwrap_or_else(|| path.to_owned())
 }
 
-/// Named by a hash, so that no `..` or link leads out of the directory.
+/// Returns a file's path in the scratch directory. The name is a hash, so that no `..` or link leads outside.
 fn stand_in(directory: &Path, path: &Path) -> PathBuf {
     let mut hasher = DefaultHasher::new();
     path::absolute(path).ok().hash(&mut hasher);
@@ -114,13 +114,13 @@ fn is_writable_file(path: &Path) -> bool {
     }
 }
 
-/// An empty file, as `mktemp` makes one, has nothing to lose.
+/// Returns whether a file predates `start`. An empty file, such as `mktemp` creates, may be replaced.
 fn is_older(path: &Path, start: (i64, i64)) -> bool {
     let is_kept = |there: Metadata| there.is_file() && there.len() > 0 && changed(&there) <= start;
     !is_standard_output(path) && fs::metadata(path).is_ok_and(is_kept)
 }
 
-/// Unlike the time of modification, no program can set this one.
+/// Returns the status change time, which programs cannot set, unlike the modification time.
 fn changed(file: &Metadata) -> (i64, i64) {
     (file.ctime(), file.ctime_nsec())
 }

@@ -61,10 +61,10 @@ Exit codes:
 enum Verdict {
     Passed,
     Updated,
-    /// Not updated, as a line would be lost or a failure accepted.
+    /// The file was not updated, because a line would be lost or a new failure accepted.
     Kept,
     Differs,
-    /// It could not be played.
+    /// The transcript could not be played.
     Invalid,
 }
 
@@ -74,7 +74,7 @@ impl CheckArguments {
         let hsms = self.hsms.load();
         let found = self.transcripts.iter().flat_map(|path| TextFile::find(path, "transcript"));
         let (verdicts, cases): (Vec<Verdict>, Vec<Case>) = found.map(|found| self.case(&hsms, found)).unzip();
-        // Also after an error: CI must not show the report of an earlier run.
+        // Write the report even after an error: CI must not show that of an earlier run.
         self.junit.iter().try_for_each(|path| junit::write(path, &cases))?;
         hsms?;
         if verdicts.iter().any(|verdict| *verdict != Verdict::Invalid) {
@@ -159,7 +159,7 @@ const MASKED: &str = "this password is masked; write it out, or use -env NAME in
 const SCRIPT: &str =
     "a script without prompts; `check --update` makes a transcript of it, `record` prints one";
 
-/// `2 transcripts passed, 1 differs`
+/// Returns a line such as `2 transcripts passed, 1 differs`.
 fn summary(verdicts: &[Verdict]) -> String {
     let words = [
         (Verdict::Passed, "passed"),

@@ -32,7 +32,7 @@ pub(crate) struct HsmArguments {
     setup: Option<PathBuf>,
 }
 
-/// What all files of a run have in common.
+/// The cluster, or the plan for one, that all files of a run share.
 pub(crate) enum Hsms {
     Configured(PathBuf, Vec<Dial>),
     Development(ClusterPlan, Option<Setup>),

@@ -18,7 +18,7 @@ pub(crate) struct Case {
 pub(crate) enum Problem {
     /// The diff, and the lines that were not run.
     Failure(String),
-    /// It could not be played.
+    /// The transcript could not be played.
     Error(String),
 }
 

@@ -37,7 +37,7 @@ use files::config::Config;
 use tokio::runtime::{Builder, Runtime};
 use zeroizing_alloc::ZeroAlloc;
 
-/// Wipes what is freed: libraries, TLS among them, leave passwords and keys in buffers of theirs.
+/// Zeroes freed memory, because libraries such as TLS leave passwords and keys in their own buffers.
 #[global_allocator]
 static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 
@@ -66,7 +66,7 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
     let known = Known::default();
     let language = language(&known);
     let history = arguments.history();
-    // Before the connections, which take time: what is typed until now is echoed twice.
+    // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let console = console::open_for(lines, arguments.output, language, &interrupt, history.as_deref());
     let mut console = console.map_err(text)?;
     if let Some(mode) = arguments.terminal {
@@ -118,7 +118,7 @@ fn run_session(session: &mut Session<'_>, arguments: &Arguments, config: &Config
     shell::run(session, options.on_error).report(PROGRAM, arguments.operator())
 }
 
-/// The console's knowledge of this tool's lines.
+/// Returns this tool's redaction, completion and hints for the console.
 fn language(known: &Known) -> Language {
     let known = known.clone();
     Language {
@@ -131,7 +131,7 @@ fn language(known: &Known) -> Language {
     }
 }
 
-/// How long whoever presses Tab waits for the servers.
+/// How long Tab completion waits for the servers.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 fn ask_for_users(known: &Known, dials: Vec<Dial>, runtime: Rc<Runtime>) {
@@ -153,9 +153,9 @@ fn make(artifact: Artifact) -> Result<(), String> {
     console::put(&made).map_err(text)
 }
 
-/// Prints what a subcommand has done.
+/// Prints a subcommand's output.
 fn print(text: &str) {
-    // It is done, even if nobody reads it.
+    // The work is done, so a closed pipe is not an error.
     let _ = write!(stdout(), "{text}");
 }
 

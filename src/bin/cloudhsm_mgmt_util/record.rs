@@ -72,7 +72,7 @@ impl RecordArguments {
     }
 }
 
-/// Fails if the transcript would have a password of HSMs that stay.
+/// Fails if the transcript would contain a password of a configured cluster, and warns for a development cluster.
 pub(crate) fn refuse_passwords(hsms: &HsmArguments, script: &TextFile) -> Result<(), String> {
     let passwords = transcript::typed_passwords(&script.saved.text);
     if passwords.is_empty() {

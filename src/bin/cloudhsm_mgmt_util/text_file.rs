@@ -1,4 +1,4 @@
-//! The transcripts and scripts that people keep.
+//! Transcript and script files.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -8,10 +8,10 @@ use cloudhsm::plural::counted;
 use cloudhsm::transcript::{Failure, Saved, Unplayed};
 use files::{Text, unreadable};
 
-/// How many lines a report names.
+/// The maximum number of lines that a report names.
 const NAMED: usize = 10;
 
-/// A path, and the error if it is a directory without files.
+/// A path, with an error if it is a directory that cannot be read or has no matching files.
 pub(crate) type Found = (PathBuf, Option<String>);
 
 pub(crate) struct TextFile {
@@ -47,18 +47,18 @@ impl TextFile {
         found
     }
 
-    /// Gives the file another text, in the form in which it was saved.
+    /// Replaces the file's text, and keeps its encoding and line endings.
     pub(crate) fn write(&self, text: &str) -> Result<(), String> {
         let content = self.original.encode(&self.saved.with(text));
         fs::write(&self.path, content).map_err(|error| unreadable(&self.path)(error).to_string())
     }
 
-    /// An error about the whole file.
+    /// Formats an error about the whole file.
     pub(crate) fn error(&self, what: &str) -> String {
         format!("{}: {what}", self.name)
     }
 
-    /// An error about each of these lines.
+    /// Formats an error about each of these lines.
     pub(crate) fn errors(&self, lines: &[usize], what: &str) -> String {
         lines.iter().map(|number| format!("{}:{number}: {what}", self.name)).collect::<Vec<_>>().join("\n")
     }

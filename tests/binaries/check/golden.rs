@@ -178,7 +178,7 @@ fn an_invalid_set_up_line_gives_the_reason_of_its_tool() {
     }
 }
 
-/// Minutes, if each command's lines were compared with those of all others.
+/// Comparing each command's lines with those of all others would take minutes.
 #[test]
 fn ten_thousand_commands_may_differ() {
     let transcript: String =

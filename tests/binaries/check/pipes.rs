@@ -109,7 +109,7 @@ fn assert_same(script: &str, options: &[&str]) -> String {
     recorded.stdout
 }
 
-/// The lines from the first prompt on, without remarks and passwords.
+/// Returns the lines from the first prompt on, without comments and passwords.
 fn session(text: &str) -> Vec<String> {
     let lines = text
         .lines()
