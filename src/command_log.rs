@@ -61,7 +61,8 @@ impl CommandLog {
     /// Logs a command. A failed command is logged only by name, because a password may be in the wrong position.
     pub(crate) fn write(&mut self, name: &str, line: &str, outcome: Outcome, new_keys: &[KeyHandle]) {
         new_keys.iter().for_each(|handle| self.note(&format!("\tKey Handle: {handle}")));
-        let (notes, Some(mut file)) = (mem::take(&mut self.notes), self.file.as_ref()) else { return };
+        let notes = mem::take(&mut self.notes);
+        let Some(mut file) = self.file.as_ref() else { return };
         // The number of stars would reveal the password's length.
         let words = line.split(' ').map(|word| if is_masked(word) { "********" } else { word });
         let line = words.collect::<Vec<_>>().join(" ");

@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::path::Path;
 use std::rc::Rc;
 
-use crate::dev::{Dev, DevError, Faults, TypeArguments, temporary_directory};
+use crate::dev::{DevCluster, DevError, Faults, TypeArguments, temporary_directory};
 use crate::testbed::{ClusterPlan, Preparation, Testbed, TestbedError};
 use crate::transcript::{Player, Stage};
-use ::hsmd::faults::Direction;
+use ::hsmd::faults::{DirectError, Direction};
 
 /// The HSM daemon: the crate `cloudhsm-hsmd`, and the earlier names of its modules.
 pub mod hsmd {
@@ -246,18 +246,37 @@ impl crate::kmu::Session<'_> {
 }
 
 impl Testbed {
+    /// The earlier name of [`run_directive`](Self::run_directive).
+    #[deprecated = "use `run_directive`"]
+    pub fn obey(&self, directive: &str) -> Result<(), TestbedError> {
+        self.run_directive(directive)
+    }
+
+    /// The earlier name of [`supports_directives`](Self::supports_directives).
+    #[deprecated = "use `supports_directives`"]
+    #[must_use]
+    pub fn obeys_directives(&self) -> bool {
+        self.supports_directives()
+    }
+
     /// Starts a development cluster.
     ///
     /// # Errors
     ///
     /// If it does not start.
-    #[deprecated = "use `start`: every cluster obeys every directive"]
+    #[deprecated = "use `start`: every development cluster supports every directive"]
     pub fn for_script(kind: TypeArguments, nodes: u32, _script: &str) -> Result<Self, TestbedError> {
         Self::start(ClusterPlan::development(Some(nodes), kind, None), &Preparation::default())
     }
 }
 
-impl Dev {
+impl DevCluster {
+    /// The earlier name of [`inject`](Self::inject).
+    #[deprecated = "use `inject`"]
+    pub fn direct(&self, fault: &Direction) -> Result<(), DirectError> {
+        self.inject(fault)
+    }
+
     /// As [`start`](Self::start), with an HSM type and a mode.
     ///
     /// # Errors
@@ -284,7 +303,7 @@ impl Dev {
     #[deprecated = "use `Testbed::start`"]
     pub fn direct_all(&self, faults: &[Direction], report: impl Fn(&str)) -> Result<(), String> {
         for fault in faults {
-            self.direct(fault).map_err(|error| format!("--fault {fault}: {error}"))?;
+            self.inject(fault).map_err(|error| format!("--fault {fault}: {error}"))?;
             report(&format!("FAULT ON PURPOSE: {fault}"));
         }
         Ok(())
@@ -308,10 +327,45 @@ impl Faults {
 }
 
 impl<S: Stage> Player<S> {
+    /// The earlier name of [`read_comments`](Self::read_comments).
+    #[deprecated = "use `read_comments`"]
+    pub fn read_remarks(&mut self) {
+        self.read_comments();
+    }
+
     /// The earlier name of [`error`](Self::error).
     #[deprecated = "use `error`"]
     #[must_use]
     pub fn trouble(&self) -> Rc<RefCell<Option<String>>> {
         self.error()
     }
+}
+
+pub(crate) mod dev {
+    /// The earlier name of [`DevCluster`](crate::dev::DevCluster).
+    #[deprecated = "use `DevCluster`"]
+    pub type Dev = crate::dev::DevCluster;
+
+    // A type alias would not provide the value of a unit struct.
+    pub use crate::dev::ClusterModeError as NoSuchMode;
+}
+
+pub(crate) mod shell {
+    /// The earlier name of [`SessionStatus`](crate::shell::SessionStatus).
+    #[deprecated = "use `SessionStatus`"]
+    pub type Ended = crate::shell::SessionStatus;
+}
+
+pub(crate) mod transcript {
+    /// The earlier name of [`Playback`](crate::transcript::Playback).
+    #[deprecated = "use `Playback`"]
+    pub type Played = crate::transcript::Playback;
+
+    /// The earlier name of [`SavedText`](crate::transcript::SavedText).
+    #[deprecated = "use `SavedText`"]
+    pub type Saved = crate::transcript::SavedText;
+
+    /// The earlier name of [`UnplayedLine`](crate::transcript::UnplayedLine).
+    #[deprecated = "use `UnplayedLine`"]
+    pub type Unplayed = crate::transcript::UnplayedLine;
 }

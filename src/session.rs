@@ -89,7 +89,9 @@ impl<'a> SessionCore<'a> {
         work: impl AsyncFnOnce(&mut Cluster, &RefCell<&mut dyn Console>) -> T,
     ) -> T {
         let console: &mut dyn Console = self.console;
-        let (console, pending, name) = (RefCell::new(console), self.cluster.pending(), self.name);
+        let console = RefCell::new(console);
+        let pending = self.cluster.pending();
+        let name = self.name;
         let mut names = || pending.names(name);
         let report = |_| console.borrow_mut().still_waiting(pending.waited(), &mut names);
         watched(&self.runtime, work(&mut self.cluster, &console), report)

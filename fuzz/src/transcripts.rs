@@ -24,7 +24,7 @@ pub fn run(bytes: &[u8]) {
 /// Everything that is typed is in the transcript, and the session ends.
 fn play(transcript: &str) {
     let mut player = Player::new(transcript, Bare);
-    player.read_remarks();
+    player.read_comments();
     for turn in 0_usize.. {
         assert!(turn <= transcript.lines().count(), "more lines than the transcript has");
         let input = match turn % 3 {
@@ -44,8 +44,8 @@ fn play(transcript: &str) {
 struct Bare;
 
 impl Stage for Bare {
-    fn direct(&mut self, direction: &str) -> Result<String, String> {
-        Ok(direction.to_owned())
+    fn direct(&mut self, directive: &str) -> Result<String, String> {
+        Ok(directive.to_owned())
     }
 
     fn typed(&self, line: &str) -> String {

@@ -31,7 +31,7 @@ static ALLOCATOR: ZeroAlloc<System> = ZeroAlloc(System);
 ///
 /// Each command prints one JSON object on standard output; prompts go to standard error.
 #[derive(Parser)]
-#[command(name = "cloudhsm-cli", version, after_help = MORE, arg_required_else_help = true)]
+#[command(name = "cloudhsm-cli", version, after_help = AFTER_HELP, arg_required_else_help = true)]
 #[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]))]
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 struct Arguments {
@@ -77,7 +77,7 @@ enum Mode {
     Interactive,
 }
 
-const MORE: &str = "\
+const AFTER_HELP: &str = "\
 Environment, for a single command that needs a login:
   CLOUDHSM_ROLE              admin or crypto-user
   CLOUDHSM_PIN               <user>:<password>
@@ -121,7 +121,7 @@ fn main() -> ExitCode {
             Some(directory) => files::with_scratch(Path::new(&directory), || run(arguments)),
             None => run(arguments),
         },
-        (None, false) => Err(wrong("a command is missing; --help lists them")),
+        (None, false) => Err(usage_error("a command is missing; --help lists them")),
     };
     console::exit(PROGRAM, ran)
 }
@@ -130,20 +130,20 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
     let interrupt = Interrupt::default();
     let is_interactive = matches!(arguments.mode, Some(Mode::Interactive));
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
-    let mut console = open(is_interactive, &interrupt).map_err(wrong)?;
+    let mut console = open(is_interactive, &interrupt).map_err(usage_error)?;
     let (configured, testbed) = clusters(&arguments)?;
     let operator = if console::is_at_terminal() { Operator::Person } else { Operator::Script };
     let piped = Piped::attach(console.as_mut(), Tool::Cli, testbed, operator.into());
-    let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(wrong)?);
+    let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(usage_error)?);
     let mut mode = arguments.mode;
     let code = piped.run(console.as_mut(), SessionOptions::default(), |console, testbed, site| {
-        let (clusters, usual) = match testbed.clone_size() {
+        let (clusters, default_id) = match testbed.clone_size() {
             Some(_) => (testbed.clusters(), Some(site.unwrap_or(Site::Original).id().to_owned())),
             None => (configured.clone(), None),
         };
-        let usual = arguments.cluster_id.clone().filter(|_| site != Some(Site::Clone)).or(usual);
+        let default_id = arguments.cluster_id.clone().filter(|_| site != Some(Site::Clone)).or(default_id);
         let mut session =
-            Session::with_settings(console, clusters, usual, interrupt.clone(), Rc::clone(&runtime))
+            Session::with_settings(console, clusters, default_id, interrupt.clone(), Rc::clone(&runtime))
                 .map_err(|error| error.to_string())?;
         if arguments.allow_unreachable {
             session.coverage = Coverage::Reachable;
@@ -159,7 +159,7 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
     if let Some(signal) = console.ended_by() {
         console::end_by(signal);
     }
-    code.map_err(wrong)
+    code.map_err(usage_error)
 }
 
 fn open(is_interactive: bool, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
@@ -176,18 +176,19 @@ fn clusters(arguments: &Arguments) -> Result<(Vec<Cluster>, Testbed), ExitError>
     if arguments.dev.is_some() || arguments.dev_dir.is_some() {
         console::start_log();
         let plan = ClusterPlan::development(arguments.dev, arguments.kind, arguments.dev_dir.as_deref());
-        let testbed = Testbed::start(plan, &arguments.preparation).map_err(wrong)?;
-        let dials = testbed.dials(Tool::Cli, None).map_err(wrong)?;
+        let testbed = Testbed::start(plan, &arguments.preparation).map_err(usage_error)?;
+        let dials = testbed.dials(Tool::Cli, None).map_err(usage_error)?;
         return Ok((vec![(None, Settings::of_all(dials))], testbed));
     }
-    arguments.preparation.must_be_empty().map_err(wrong)?;
+    arguments.preparation.must_be_empty().map_err(usage_error)?;
     let named = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
     let path = arguments.config.clone().or(named).unwrap_or_else(|| DEFAULT_CONFIG.into());
-    let config = Pkcs11Config::load(&path).map_err(|error| wrong(cloudhsm::configure::no_config(&error)))?;
+    let config =
+        Pkcs11Config::load(&path).map_err(|error| usage_error(cloudhsm::configure::no_config(&error)))?;
     console::start_log_as(&config.logging);
     console::warn(PROGRAM, config.warnings());
     let member = |cluster: &files::config::Pkcs11Cluster| {
-        Ok((cluster.id().map(str::to_owned), Settings::of(cluster).map_err(wrong)?))
+        Ok((cluster.id().map(str::to_owned), Settings::of(cluster).map_err(usage_error)?))
     };
     let clusters: Vec<Cluster> = config.clusters().map(member).collect::<Result<_, ExitError>>()?;
     let dials = clusters.first().map(|(_, settings)| settings.seeds.clone()).unwrap_or_default();
@@ -213,6 +214,6 @@ fn log_in(session: &mut Session<'_>, command: &Command) -> Result<(), Failure> {
     Ok(())
 }
 
-fn wrong(error: impl Display) -> ExitError {
+fn usage_error(error: impl Display) -> ExitError {
     (2, error.to_string())
 }

@@ -150,7 +150,7 @@ Exit codes, with commands from standard input, scriptfile or singlecmd:
 const PROGRAM: &str = "key_mgmt_util";
 
 const FAILED: u8 = 1;
-const WRONG: u8 = 2;
+const USAGE_ERROR: u8 = 2;
 const NOT_STARTED: u8 = 255;
 
 const DEFAULT_CONFIG: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
@@ -159,13 +159,13 @@ fn main() -> ExitCode {
     let arguments = Arguments::read();
     console::start_log();
     let ran = match arguments.generate {
-        Some(artifact) => make(artifact).map(|()| 0).map_err(|error| (FAILED, error.to_string())),
+        Some(artifact) => print_artifact(artifact).map(|()| 0).map_err(|error| (FAILED, error.to_string())),
         None => run(&arguments),
     };
     console::exit(PROGRAM, ran)
 }
 
-fn make(artifact: Artifact) -> io::Result<()> {
+fn print_artifact(artifact: Artifact) -> io::Result<()> {
     console::put(&generate(Arguments::command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt())?)
 }
 
@@ -173,19 +173,20 @@ fn make(artifact: Artifact) -> io::Result<()> {
 type ExitError = (u8, String);
 
 fn run(arguments: &Arguments) -> Result<u8, ExitError> {
-    let (config, work) = read_words(arguments)?;
+    let (config, source) = read_words(arguments)?;
     let build = read_build()?;
     let interrupt = Interrupt::default();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let history = arguments.history();
-    let console = console::open_for(work.lines()?, Output::Text, language(), &interrupt, history.as_deref());
-    let mut console = console.map_err(wrong)?;
+    let console =
+        console::open_for(source.lines()?, Output::Text, language(), &interrupt, history.as_deref());
+    let mut console = console.map_err(usage_error)?;
     if let Some(mode) = arguments.terminal {
         console.set_mode(mode);
     }
-    let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(wrong)?);
-    let is_typed = matches!(work, Work::Session) && console::is_at_terminal();
-    let mut log = CommandLog::open(PROGRAM, config).map_err(wrong)?;
+    let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(usage_error)?);
+    let is_typed = matches!(source, Source::Session) && console::is_at_terminal();
+    let mut log = CommandLog::open(PROGRAM, config).map_err(usage_error)?;
     let Target { testbed, minimum_nodes, listed } = open(arguments, config, &runtime)?;
     let driver = if is_typed { Driver::Person } else { Driver::Script };
     let piped = Piped::attach(console.as_mut(), Tool::Keys, testbed, driver);
@@ -202,7 +203,7 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
             warn(&mut session, config, path);
         }
         session.log = mem::take(&mut log);
-        let code = run_commands(&mut session, &work);
+        let code = run_commands(&mut session, &source);
         log = mem::take(&mut session.log);
         Ok(code)
     });
@@ -210,7 +211,7 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     if let Some(signal) = console.ended_by() {
         console::end_by(signal);
     }
-    code.map_err(wrong)
+    code.map_err(usage_error)
 }
 
 /// Returns this tool's redaction, completion and hints for the console.
@@ -226,7 +227,7 @@ fn language() -> Language {
 }
 
 /// The source of the commands.
-enum Work {
+enum Source {
     /// Standard input.
     Session,
     /// A file, one per line.
@@ -235,12 +236,12 @@ enum Work {
     Single(Single),
 }
 
-impl Work {
+impl Source {
     fn lines(&self) -> Result<Lines, ExitError> {
         match self {
             Self::Session | Self::Single(_) => Ok(Lines::Stdin),
             Self::File(path) => {
-                let failed = |error| wrong(format!("{}: {}", path.display(), without_number(&error)));
+                let failed = |error| usage_error(format!("{}: {}", path.display(), without_number(&error)));
                 Lines::of_file(path).map_err(failed)
             }
         }
@@ -248,7 +249,7 @@ impl Work {
 }
 
 /// Returns the configuration file and the source of the commands.
-fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Work), ExitError> {
+fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), ExitError> {
     let words = arguments.words.as_slice();
     let (config, rest) = match words {
         [] => (None, words),
@@ -256,24 +257,26 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Work), ExitError>
         [first, rest @ ..] => (Some(Path::new(first)), rest),
     };
     if config.is_some() && (arguments.dev.is_some() || arguments.dev_dir.is_some()) {
-        return Err(wrong("either a configuration file or a development cluster, not both"));
+        return Err(usage_error("either a configuration file or a development cluster, not both"));
     }
     if arguments.dev.is_none() && arguments.dev_dir.is_none() {
-        arguments.preparation.must_be_empty().map_err(wrong)?;
+        arguments.preparation.must_be_empty().map_err(usage_error)?;
     }
     match rest {
-        [] => Ok((config, Work::Session)),
+        [] => Ok((config, Source::Session)),
         [first, command @ ..] if first == SINGLE => {
-            Ok((config, Work::Single(Single::parse(command).map_err(wrong)?)))
+            Ok((config, Source::Single(Single::parse(command).map_err(usage_error)?)))
         }
-        [first, file] if first == FILE => Ok((config, Work::File(file.into()))),
-        [first, ..] if first == FILE => Err(wrong("scriptfile: it takes one file")),
-        [first, ..] => Err(wrong(format!("Error: Unknown commandline arguments: {first}{}", way_out(rest)))),
+        [first, file] if first == FILE => Ok((config, Source::File(file.into()))),
+        [first, ..] if first == FILE => Err(usage_error("scriptfile: it takes one file")),
+        [first, ..] => {
+            Err(usage_error(format!("Error: Unknown commandline arguments: {first}{}", usage_hint(rest))))
+        }
     }
 }
 
 /// Returns a hint about `singlecmd` or `scriptfile`, if these arguments contain a command or a command file.
-fn way_out(words: &[String]) -> String {
+fn usage_hint(words: &[String]) -> String {
     let command = words.iter().find_map(|word| for_command_line(word, Prompt::Keys));
     let (what, how) = match (command, words) {
         (Some(command), _) => ("a command", command),
@@ -288,7 +291,7 @@ fn way_out(words: &[String]) -> String {
 fn read_build() -> Result<Build, ExitError> {
     let Some(name) = env::var_os(BUILD).filter(|name| !name.is_empty()) else { return Ok(Build::default()) };
     let build = name.to_str().and_then(Build::parse);
-    build.ok_or_else(|| wrong(format!("{BUILD}: {} is not A or B", name.display())))
+    build.ok_or_else(|| usage_error(format!("{BUILD}: {} is not A or B", name.display())))
 }
 
 /// The HSMs, and how many of them have to hold a new token key.
@@ -305,7 +308,11 @@ fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Resu
     }
     let path = config.unwrap_or(Path::new(DEFAULT_CONFIG));
     let no_config = |error| {
-        wrong(format!("{}{}", cloudhsm::configure::no_config(&error), way_out(&[path.display().to_string()])))
+        usage_error(format!(
+            "{}{}",
+            cloudhsm::configure::no_config(&error),
+            usage_hint(&[path.display().to_string()])
+        ))
     };
     let config = KeyConfig::load(path).map_err(no_config)?;
     console::warn(PROGRAM, config.warnings());
@@ -315,7 +322,7 @@ fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Resu
             members.map_err(|error| (NOT_STARTED, error.to_string()))?
         }
         KeyConfig::Console(config) => {
-            config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(wrong)?
+            config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(usage_error)?
         }
     };
     let minimum_nodes = config.minimum_nodes();
@@ -329,7 +336,7 @@ fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Resu
 fn open_dev(arguments: &Arguments) -> Result<Target, ExitError> {
     let directory = arguments.dev_dir.as_deref();
     let plan = ClusterPlan::development(arguments.dev.flatten(), arguments.kind, directory);
-    let testbed = Testbed::start(plan, &arguments.preparation).map_err(wrong)?;
+    let testbed = Testbed::start(plan, &arguments.preparation).map_err(usage_error)?;
     if let Some(dev) = testbed.dev().filter(|dev| !dev.is_joined()) {
         let users = match directory {
             _ if testbed.pin().is_some() => "the set-up has created its users".to_owned(),
@@ -353,11 +360,11 @@ fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
     }
 }
 
-fn run_commands(session: &mut Session<'_>, work: &Work) -> u8 {
-    let operator = match work {
-        Work::Single(single) => return run_single(session, single.clone()),
-        Work::File(_) => Operator::Script,
-        Work::Session => {
+fn run_commands(session: &mut Session<'_>, source: &Source) -> u8 {
+    let operator = match source {
+        Source::Single(single) => return run_single(session, single.clone()),
+        Source::File(_) => Operator::Script,
+        Source::Session => {
             list_commands(session);
             if console::is_at_terminal() { Operator::Person } else { Operator::Script }
         }
@@ -379,6 +386,6 @@ fn run_single(session: &mut Session<'_>, single: Single) -> u8 {
     }
 }
 
-fn wrong(error: impl Display) -> ExitError {
-    (WRONG, error.to_string())
+fn usage_error(error: impl Display) -> ExitError {
+    (USAGE_ERROR, error.to_string())
 }

@@ -45,7 +45,7 @@ enum Mode {
 /// An HSM type and a mode that AWS does not offer together.
 #[derive(Debug, thiserror::Error)]
 #[error("hsm1.medium has FIPS mode only")]
-pub struct NoSuchMode;
+pub struct ClusterModeError;
 
 impl TypeArguments {
     /// Parses the arguments of a `#! cluster` directive: nothing, a type, or a type and a mode.
@@ -71,11 +71,11 @@ impl TypeArguments {
     /// # Errors
     ///
     /// If the HSM type does not support the mode.
-    pub fn chosen(self) -> Result<Option<ClusterType>, NoSuchMode> {
+    pub fn chosen(self) -> Result<Option<ClusterType>, ClusterModeError> {
         let Some(hsm_type) = self.hsm_type else { return Ok(None) };
         match (hsm_type, self.cluster_mode.unwrap_or(Mode::Fips)) {
             (HsmType::Hsm1, Mode::Fips) => Ok(Some(ClusterType::Hsm1)),
-            (HsmType::Hsm1, Mode::NonFips) => Err(NoSuchMode),
+            (HsmType::Hsm1, Mode::NonFips) => Err(ClusterModeError),
             (HsmType::Hsm2m, Mode::Fips) => Ok(Some(ClusterType::Hsm2mFips)),
             (HsmType::Hsm2m, Mode::NonFips) => Ok(Some(ClusterType::Hsm2mNonFips)),
         }

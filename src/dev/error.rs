@@ -3,7 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
-use super::NoSuchMode;
+use super::ClusterModeError;
 use crate::plural::counted;
 use files::config::ConfigError;
 use files::without_number;
@@ -43,7 +43,7 @@ pub enum DevError {
     #[error("no threads for the HSMs: {error}", error = without_number(.0))]
     Threads(io::Error),
     /// A temporary directory could not be created.
-    #[error("no temporary folder: {error}", error = without_number(.0))]
+    #[error("no temporary directory: {error}", error = without_number(.0))]
     Temporary(io::Error),
     /// An existing cluster has a different number of HSMs.
     #[error("{}: the cluster there has {}, not {wanted}", folder.display(), counted(*found, "HSM"))]
@@ -61,5 +61,5 @@ pub enum DevError {
     NotRunning,
     /// The HSM type does not support the mode.
     #[error(transparent)]
-    Mode(#[from] NoSuchMode),
+    Mode(#[from] ClusterModeError),
 }

@@ -10,7 +10,8 @@ mod error;
 mod sharing;
 mod throwaway;
 
-pub use cluster_type::{NoSuchMode, TypeArguments};
+pub use crate::deprecated::dev::*;
+pub use cluster_type::{ClusterModeError, TypeArguments};
 pub use error::DevError;
 pub(crate) use throwaway::temporary_directory;
 
@@ -38,7 +39,7 @@ use wire::anchor::Anchor;
 use wire::link::Address;
 
 /// A cluster that runs until it is stopped.
-pub struct Dev {
+pub struct DevCluster {
     /// The configuration that names the HSMs.
     pub config: Config,
     /// The connection parameters of each HSM.
@@ -50,21 +51,21 @@ pub struct Dev {
 /// The role of this program in a shared development cluster.
 enum Role {
     /// This program runs the HSMs. If the cluster has a directory, other programs can join it there.
-    Runs(Hsms, Option<PathBuf>),
+    Host(Hsms, Option<PathBuf>),
     /// Another program runs the HSMs, and keeps them running while this one holds the lock on the file.
-    Borrows(#[expect(dead_code, reason = "it holds a lock")] File, Vec<Injector>),
+    Client(#[expect(dead_code, reason = "it holds a lock")] File, Vec<Injector>),
 }
 
 /// HSMs on their own runtime, so that they serve other programs while this one waits at its prompt.
 struct Hsms {
-    threads: Runtime,
+    runtime: Runtime,
     running: Vec<RunningHsm>,
 }
 
 impl Hsms {
     /// Blocks on a separate thread, because the caller may be inside another runtime, where blocking would panic.
     fn block_on<T: Send>(&self, work: impl Future<Output = T> + Send) -> Option<T> {
-        thread::scope(|scope| scope.spawn(|| self.threads.block_on(work)).join()).ok()
+        thread::scope(|scope| scope.spawn(|| self.runtime.block_on(work)).join()).ok()
     }
 }
 
@@ -82,19 +83,19 @@ const NET: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 0);
 const DEFAULT_NODES: u32 = 3;
 
 /// How often an exiting program checks whether others still use its HSMs.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-impl Dev {
+impl DevCluster {
     /// Starts a cluster of `nodes` HSMs, 3 by default. With a `directory`, the cluster is created there if that is
     /// missing or empty, and joined if another program runs it. Without one, the cluster ends with this program.
     ///
     /// # Errors
     ///
     /// If the cluster cannot be created, started or joined.
-    pub fn start(nodes: Option<u32>, folder: Option<&Path>, _: Faults) -> Result<Self, DevError> {
+    pub fn start(nodes: Option<u32>, directory: Option<&Path>, _: Faults) -> Result<Self, DevError> {
         let kind = TypeArguments::default();
-        if let Some(folder) = folder {
-            return Self::start_kept(kind, nodes, folder);
+        if let Some(directory) = directory {
+            return Self::start_kept(kind, nodes, directory);
         }
         // The directory is removed at once. The HSMs keep their files open, and nothing is left behind if the program
         // is killed.
@@ -116,53 +117,57 @@ impl Dev {
     }
 
     /// Joins the program that runs the HSMs of a directory, or runs them for others to join.
-    fn share(folder: &Path, nodes: Option<u32>, cluster_type: Option<ClusterType>) -> Result<Self, DevError> {
-        match init_if_absent(folder, nodes, cluster_type, HashCost::default()) {
+    fn share(
+        directory: &Path,
+        nodes: Option<u32>,
+        cluster_type: Option<ClusterType>,
+    ) -> Result<Self, DevError> {
+        match init_if_absent(directory, nodes, cluster_type, HashCost::default()) {
             // Another program has just created the cluster.
-            Err(_) if !is_absent_or_empty(folder) => {}
-            made => made?,
+            Err(_) if !is_absent_or_empty(directory) => {}
+            created => created?,
         }
-        let failed = |error| DevError::Sharing(folder.to_owned(), error);
-        let _turn = sharing::take_turn(folder).map_err(failed)?;
-        let sockets = sharing::read_sockets(folder);
-        if let Some(joined) = Self::join(folder, nodes, &sockets)? {
+        let failed = |error| DevError::Sharing(directory.to_owned(), error);
+        let _guard = sharing::lock(directory).map_err(failed)?;
+        let sockets = sharing::read_sockets(directory);
+        if let Some(joined) = Self::join(directory, nodes, &sockets)? {
             return Ok(joined);
         }
-        for hsm in hsm_directories(folder)? {
+        for hsm in hsm_directories(directory)? {
             sharing::make_private(&hsm).map_err(failed)?;
         }
         // Reuse the previous ports if they are free, so that the clients of a killed program can reconnect.
-        let mut dev = Self::run(folder, nodes, &sockets)?;
-        dev.announce(folder)?;
-        if let Role::Runs(_, shared) = &mut dev.role {
-            *shared = Some(folder.to_owned());
+        let mut dev = Self::run(directory, nodes, &sockets)?;
+        dev.announce(directory)?;
+        if let Role::Host(_, shared) = &mut dev.role {
+            *shared = Some(directory.to_owned());
         }
         Ok(dev)
     }
 
     /// Joins the cluster that another program runs at these sockets. Returns `None` if there is no such program.
-    fn join(folder: &Path, nodes: Option<u32>, sockets: &[SocketAddr]) -> Result<Option<Self>, DevError> {
+    fn join(directory: &Path, nodes: Option<u32>, sockets: &[SocketAddr]) -> Result<Option<Self>, DevError> {
         if sockets.is_empty() {
             return Ok(None);
         }
-        let config = Config::load(&folder.join(CONFIG))?;
+        let config = Config::load(&directory.join(CONFIG))?;
         let dials = sockets.iter().zip(config.servers()).map(|(socket, server)| dial(*socket, server));
         let dials = dials.collect::<Result<Vec<_>, _>>()?;
         // A killed program leaves its addresses behind, and the ports may have been reused since. A trusted handshake
         // proves that the listener is an HSM of this cluster.
         let runtime = Builder::new_current_thread().enable_all().build().map_err(DevError::Threads)?;
         let Some(cluster_type) = runtime.block_on(type_of_any(&dials)) else { return Ok(None) };
-        must_have(folder, nodes, dials.len())?;
-        let borrowed = sharing::borrow(folder);
-        let borrowed = borrowed.map_err(|error| DevError::Sharing(folder.to_owned(), error))?;
-        let role = Role::Borrows(borrowed, Injector::all_in(folder)?);
+        check_size(directory, nodes, dials.len())?;
+        let registration = sharing::register_client(directory);
+        let registration = registration.map_err(|error| DevError::Sharing(directory.to_owned(), error))?;
+        let role = Role::Client(registration, Injector::all_in(directory)?);
         Ok(Some(Self { config, dials, cluster_type, role }))
     }
 
     /// Returns whether another program runs the HSMs.
     #[must_use]
     pub fn is_joined(&self) -> bool {
-        matches!(self.role, Role::Borrows(..))
+        matches!(self.role, Role::Client(..))
     }
 
     /// Returns the HSM type and mode.
@@ -176,69 +181,69 @@ impl Dev {
     /// # Errors
     ///
     /// If there is no such server, or it does not support the fault.
-    pub fn direct(&self, direction: &FaultSpec) -> Result<(), InjectError> {
-        faults::inject(&self.injectors(), direction, None).map(drop)
+    pub fn inject(&self, fault: &FaultSpec) -> Result<(), InjectError> {
+        faults::inject(&self.injectors(), fault, None).map(drop)
     }
 
     /// Returns one injector for each HSM.
     pub(crate) fn injectors(&self) -> Vec<Injector> {
         match &self.role {
-            Role::Runs(Hsms { threads, running }, _) => {
-                running.iter().map(|hsm| Injector::of(hsm, threads.handle())).collect()
+            Role::Host(Hsms { runtime, running }, _) => {
+                running.iter().map(|hsm| Injector::of(hsm, runtime.handle())).collect()
             }
-            Role::Borrows(_, injectors) => injectors.clone(),
+            Role::Client(_, injectors) => injectors.clone(),
         }
     }
 
     /// Waits until no other program uses the HSMs, or until `gives_up` returns true, and then [stops](Self::stop) them.
     /// `report` tells the operator about the wait.
     pub fn stop_after_others(self, report: impl Fn(&str), gives_up: impl Fn() -> bool) {
-        let Role::Runs(_, Some(folder)) = &self.role else { return self.stop() };
+        let Role::Host(_, Some(directory)) = &self.role else { return self.stop() };
         let mut is_reported = false;
         loop {
             // The lock keeps other programs from joining between the check and the stop.
-            let turn = sharing::take_turn(folder);
-            if gives_up() || !sharing::are_borrowed(folder) {
+            let guard = sharing::lock(directory);
+            if gives_up() || !sharing::has_clients(directory) {
                 self.stop();
-                return drop(turn);
+                return drop(guard);
             }
-            drop(turn);
+            drop(guard);
             if !is_reported {
                 report(&format!(
                     "Another program uses the HSMs of {}, which run in this one.\n\
                      This one ends after it; Ctrl-C ends it now.",
-                    folder.display()
+                    directory.display()
                 ));
                 is_reported = true;
             }
-            thread::sleep(LOOK);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 
     /// Stops all HSMs that this program runs. Every acknowledged change is stored.
     pub fn stop(self) {
-        let Role::Runs(Hsms { threads, running }, folder) = self.role else { return };
-        threads.block_on(async {
+        let Role::Host(Hsms { runtime, running }, directory) = self.role else { return };
+        runtime.block_on(async {
             for hsm in running {
                 hsm.stop().await;
             }
         });
         // Remaining clients need the addresses to reconnect when the next program runs the HSMs on the same ports.
-        if let Some(folder) = folder.filter(|folder| !sharing::are_borrowed(folder)) {
-            sharing::remove_sockets(&folder);
+        if let Some(directory) = directory.filter(|directory| !sharing::has_clients(directory)) {
+            sharing::remove_sockets(&directory);
         }
     }
 
     /// Runs the HSMs of a directory, on the given sockets where those are free.
-    fn run(folder: &Path, nodes: Option<u32>, sockets: &[SocketAddr]) -> Result<Self, DevError> {
-        let hsms = hsm_directories(folder)?;
-        must_have(folder, nodes, hsms.len())?;
-        let config = Config::load(&folder.join(CONFIG))?;
-        let threads = Runtime::new().map_err(DevError::Threads)?;
-        let mut started = Hsms { threads, running: Vec::new() };
+    fn run(directory: &Path, nodes: Option<u32>, sockets: &[SocketAddr]) -> Result<Self, DevError> {
+        let hsms = hsm_directories(directory)?;
+        check_size(directory, nodes, hsms.len())?;
+        let config = Config::load(&directory.join(CONFIG))?;
+        let runtime = Runtime::new().map_err(DevError::Threads)?;
+        let mut started = Hsms { runtime, running: Vec::new() };
         let mut dials = Vec::new();
         for (number, (hsm, server)) in hsms.iter().zip(config.servers()).enumerate() {
-            let running = started.block_on(RunningHsm::start(hsm, Some(free(sockets.get(number)))));
+            let running = started.block_on(RunningHsm::start(hsm, Some(free_address(sockets.get(number)))));
             let running =
                 running.ok_or(DevError::NotRunning)?.map_err(|error| DevError::Run(hsm.clone(), error))?;
             dials.push(dial(running.address, server)?);
@@ -250,7 +255,7 @@ impl Dev {
             .find_map(RunningHsm::engine)
             .map(|hsm| hsm.cluster_type())
             .unwrap_or_default();
-        Ok(Self { config, dials, cluster_type, role: Role::Runs(started, None) })
+        Ok(Self { config, dials, cluster_type, role: Role::Host(started, None) })
     }
 }
 
@@ -266,15 +271,15 @@ async fn type_of_any(dials: &[Dial]) -> Option<ClusterType> {
     None
 }
 
-fn must_have(folder: &Path, wanted: Option<u32>, found: usize) -> Result<(), DevError> {
+fn check_size(directory: &Path, wanted: Option<u32>, found: usize) -> Result<(), DevError> {
     match wanted.filter(|wanted| usize::try_from(*wanted) != Ok(found)) {
-        Some(wanted) => Err(DevError::OtherSize { folder: folder.to_owned(), found, wanted }),
+        Some(wanted) => Err(DevError::OtherSize { folder: directory.to_owned(), found, wanted }),
         None => Ok(()),
     }
 }
 
 /// Returns the address if it is free, and otherwise an ephemeral one.
-fn free(address: Option<&SocketAddr>) -> SocketAddr {
+fn free_address(address: Option<&SocketAddr>) -> SocketAddr {
     let any_port = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
     address.filter(|address| TcpListener::bind(address).is_ok()).copied().unwrap_or(any_port)
 }
@@ -294,17 +299,17 @@ fn dial(socket: SocketAddr, server: &ServerConfig) -> Result<Dial, DevError> {
 }
 
 fn init_if_absent(
-    folder: &Path,
+    directory: &Path,
     nodes: Option<u32>,
     cluster_type: Option<ClusterType>,
     password_hash: HashCost,
 ) -> Result<(), InitError> {
-    if !is_absent_or_empty(folder) {
+    if !is_absent_or_empty(directory) {
         return Ok(());
     }
     let mut options = init::Options::default();
     options.cluster_type = cluster_type;
-    init::cluster_with(folder, &new_cluster(nodes.unwrap_or(DEFAULT_NODES), NET, password_hash), &options)
+    init::cluster_with(directory, &new_cluster(nodes.unwrap_or(DEFAULT_NODES), NET, password_hash), &options)
         .map(drop)
 }
 
@@ -312,8 +317,8 @@ fn new_cluster(nodes: u32, net: Ipv4Addr, password_hash: HashCost) -> NewCluster
     NewCluster { nodes, net, port: PORT, names: Names::Numbered, password_hash, vouching: CaChoice::MadeHere }
 }
 
-fn is_absent_or_empty(folder: &Path) -> bool {
-    match fs::read_dir(folder) {
+fn is_absent_or_empty(directory: &Path) -> bool {
+    match fs::read_dir(directory) {
         Ok(mut entries) => entries.next().is_none(),
         Err(error) => error.kind() == io::ErrorKind::NotFound,
     }

@@ -15,43 +15,43 @@ use hsmd::storage::directory::CONFIG;
 const SOCKETS: &str = "dev.json";
 
 /// Publishes the addresses of the HSMs.
-pub(super) fn write_sockets(folder: &Path, sockets: &[SocketAddr]) -> io::Result<()> {
-    let written = tempfile::NamedTempFile::new_in(folder)?;
+pub(super) fn write_sockets(directory: &Path, sockets: &[SocketAddr]) -> io::Result<()> {
+    let written = tempfile::NamedTempFile::new_in(directory)?;
     serde_json::to_writer(&written, sockets)?;
     // The rename is atomic, so no reader sees a partial file. The file keeps the mode 0600 of a temporary file.
-    written.persist(folder.join(SOCKETS)).map_err(|error| error.error)?;
+    written.persist(directory.join(SOCKETS)).map_err(|error| error.error)?;
     Ok(())
 }
 
 /// Returns the published addresses. They are stale if the program that wrote them was killed.
-pub(super) fn read_sockets(folder: &Path) -> Vec<SocketAddr> {
-    let sockets = files::read(folder.join(SOCKETS), files::limit::CONFIG).ok();
+pub(super) fn read_sockets(directory: &Path) -> Vec<SocketAddr> {
+    let sockets = files::read(directory.join(SOCKETS), files::limit::CONFIG).ok();
     sockets.and_then(|sockets| serde_json::from_slice(&sockets).ok()).unwrap_or_default()
 }
 
-pub(super) fn remove_sockets(folder: &Path) {
+pub(super) fn remove_sockets(directory: &Path) {
     // A leftover file is harmless: its readers find no HSM at the addresses.
-    let _ = fs::remove_file(folder.join(SOCKETS));
+    let _ = fs::remove_file(directory.join(SOCKETS));
 }
 
 /// Registers this program as a client of another program's HSMs, until the returned file is dropped.
-pub(super) fn borrow(folder: &Path) -> io::Result<File> {
-    let config = File::open(folder.join(CONFIG))?;
+pub(super) fn register_client(directory: &Path) -> io::Result<File> {
+    let config = File::open(directory.join(CONFIG))?;
     let _ = config.lock_shared();
     Ok(config)
 }
 
 /// Returns whether other programs use the HSMs that this one runs.
-pub(super) fn are_borrowed(folder: &Path) -> bool {
-    let config = File::open(folder.join(CONFIG));
+pub(super) fn has_clients(directory: &Path) -> bool {
+    let config = File::open(directory.join(CONFIG));
     config.is_ok_and(|config| matches!(config.try_lock(), Err(TryLockError::WouldBlock)))
 }
 
 /// Takes the exclusive lock for starting, joining or stopping the HSMs. Dropping the file releases it.
-pub(super) fn take_turn(folder: &Path) -> io::Result<File> {
-    let turn = File::open(folder)?;
-    let _ = turn.lock();
-    Ok(turn)
+pub(super) fn lock(directory: &Path) -> io::Result<File> {
+    let guard = File::open(directory)?;
+    let _ = guard.lock();
+    Ok(guard)
 }
 
 /// Restores the permissions of an HSM's directory, which git does not keep.

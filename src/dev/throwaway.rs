@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use tempfile::TempDir;
 
-use super::{Dev, DevError, Role, TypeArguments, init_if_absent, new_cluster, sharing, socket};
+use super::{DevCluster, DevError, Role, TypeArguments, init_if_absent, new_cluster, sharing, socket};
 use hsm::Hsm;
 use hsmd::engine::Violations;
 use hsmd::provisioning::backup::Backup;
@@ -23,7 +23,7 @@ pub(crate) fn temporary_directory() -> Result<TempDir, DevError> {
     tempfile::Builder::new().prefix("cloudhsm-dev-").tempdir().map_err(DevError::Temporary)
 }
 
-impl Dev {
+impl DevCluster {
     /// Starts a new cluster. It uses the cheapest password hash, because no hash outlives this program.
     pub(crate) fn start_throwaway(
         kind: TypeArguments,
@@ -41,7 +41,7 @@ impl Dev {
     }
 
     fn set_temporary(&self) {
-        let Role::Runs(hsms, _) = &self.role else { return };
+        let Role::Host(hsms, _) = &self.role else { return };
         for engine in hsms.running.iter().filter_map(super::RunningHsm::engine) {
             hsms.block_on(engine.with_store(Store::set_temporary));
         }
@@ -62,9 +62,9 @@ impl Dev {
 
     /// Makes the HSMs list each other by their real sockets, replicate keys, and count the requests that AWS would reject.
     pub(crate) fn serve_programs(&self, violations: &Arc<Violations>) {
-        let Role::Runs(hsms, _) = &self.role else { return };
+        let Role::Host(hsms, _) = &self.role else { return };
         let members = self.members();
-        hsms.threads.block_on(async {
+        hsms.runtime.block_on(async {
             for (hsm, engine) in hsms.running.iter().filter_map(|hsm| Some((hsm, hsm.engine()?))) {
                 engine.count_violations(violations);
                 engine.set_members(members.clone()).await;
@@ -76,7 +76,7 @@ impl Dev {
 
     /// Returns the state of each HSM that this program runs.
     pub(crate) fn snapshots(&self) -> Vec<Hsm> {
-        let Role::Runs(hsms, _) = &self.role else { return Vec::new() };
+        let Role::Host(hsms, _) = &self.role else { return Vec::new() };
         let engines = hsms.running.iter().filter_map(super::RunningHsm::engine);
         engines.filter_map(|engine| hsms.block_on(engine.snapshot())?).collect()
     }

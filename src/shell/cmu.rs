@@ -1,7 +1,7 @@
 //! The management console as a shell.
 
 use super::Shell;
-use super::stray::{self, Prompt};
+use super::misplaced::{self, Prompt};
 use crate::cmu::{COMMANDS, Session};
 use crate::command::split;
 use crate::console::{Console, Input};
@@ -30,11 +30,12 @@ impl Shell for Session<'_> {
         let (name, outcome) = match COMMANDS.find(word) {
             Ok(command) => {
                 let (command, arguments) = COMMANDS.or_help(command, arguments);
-                let (prompt, server) = (Session::prompt(self), self.pinned.unwrap_or_default());
+                let prompt = Session::prompt(self);
+                let server = self.pinned.unwrap_or_default();
                 let outcome = self.run(command, arguments);
                 if self.log.is_on() {
-                    let (line, ids) =
-                        (prompt + &COMMANDS.redact(line), COMMANDS.user_ids(command, arguments));
+                    let line = prompt + &COMMANDS.redact(line);
+                    let ids = COMMANDS.user_ids(command, arguments);
                     self.log_command(command.name, &line, outcome, (server, &ids));
                 }
                 (command.name, outcome)
@@ -42,8 +43,8 @@ impl Shell for Session<'_> {
             Err(unknown) => {
                 self.console.print(&format!("{unknown}\n"));
                 self.fail(ErrorKind::UnknownCommand, &unknown.without_word());
-                if let Some(advice) =
-                    stray::advice(word, Prompt::Console).or_else(|| stray::from_cli(line, Prompt::Console))
+                if let Some(advice) = misplaced::advice(word, Prompt::Console)
+                    .or_else(|| misplaced::from_cli(line, Prompt::Console))
                 {
                     self.console.hint(&advice);
                 }

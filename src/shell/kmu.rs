@@ -1,7 +1,7 @@
 //! `key_mgmt_util` as a shell.
 
 use super::Shell;
-use super::stray::{self, Prompt};
+use super::misplaced::{self, Prompt};
 use crate::command::split;
 use crate::console::Console;
 use crate::kmu::{COMMANDS, Session, run_line};
@@ -25,7 +25,7 @@ impl Shell for Session<'_> {
         if let Some((word, _)) = split(line)
             && COMMANDS.find(word).is_err()
             && let Some(advice) =
-                stray::advice(word, Prompt::Keys).or_else(|| stray::from_cli(line, Prompt::Keys))
+                misplaced::advice(word, Prompt::Keys).or_else(|| misplaced::from_cli(line, Prompt::Keys))
         {
             self.console.hint(&advice);
         }

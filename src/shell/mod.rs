@@ -4,11 +4,11 @@
 
 mod cli;
 mod cmu;
-mod ended;
 mod kmu;
 mod masked;
+mod misplaced;
 mod startup;
-mod stray;
+mod status;
 mod tool;
 
 use clap::ValueEnum;
@@ -17,10 +17,11 @@ pub use crate::cmu::Unreachable;
 use crate::console::{Console, Input};
 use crate::outcome::{CommandResult, Outcome};
 
-pub use ended::{Ended, Operator, code};
+pub use crate::deprecated::shell::*;
 pub(crate) use masked::masked;
+pub use misplaced::{Prompt, for_command_line};
 pub use startup::start_up;
-pub use stray::{Prompt, for_command_line};
+pub use status::{Operator, SessionStatus, code};
 pub use tool::Tool;
 
 /// A session that reads lines at a prompt.
@@ -71,7 +72,7 @@ pub enum Event {
 }
 
 /// Runs commands until one ends the session or the input ends, then disconnects.
-pub fn run(shell: &mut (impl Shell + ?Sized), on_error: OnError) -> Ended {
+pub fn run(shell: &mut (impl Shell + ?Sized), on_error: OnError) -> SessionStatus {
     run_observed(shell, on_error, drop)
 }
 
@@ -80,24 +81,24 @@ pub fn run_observed(
     shell: &mut (impl Shell + ?Sized),
     on_error: OnError,
     mut observe: impl FnMut(Event),
-) -> Ended {
-    let mut ended = Ended::AllDone;
+) -> SessionStatus {
+    let mut status = SessionStatus::AllDone;
     while let Some(result) = next_result(shell) {
         let outcome = result.outcome;
         observe(Event::Ran(result));
-        let Some(this) = Ended::after(outcome) else { break };
-        ended = ended.max(this);
+        let Some(latest) = SessionStatus::after(outcome) else { break };
+        status = status.max(latest);
         // `Without` is no error: the operator has allowed unreachable servers.
-        if this > Ended::AllDone && outcome != Outcome::Without && on_error == OnError::Stop {
+        if latest > SessionStatus::AllDone && outcome != Outcome::Without && on_error == OnError::Stop {
             break;
         }
     }
     observe(Event::Ending);
     shell.say_goodbye();
     match shell.console().ended_by() {
-        Some(signal) => Ended::Interrupted(signal),
-        None if shell.console().is_lost() => Ended::ConsoleLost,
-        None => ended,
+        Some(signal) => SessionStatus::Interrupted(signal),
+        None if shell.console().is_lost() => SessionStatus::ConsoleLost,
+        None => status,
     }
 }
 

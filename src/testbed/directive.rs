@@ -45,7 +45,7 @@ pub(crate) fn directive(line: &str) -> Option<&str> {
 /// Returns the form of the directive whose first word the text has, perhaps misspelt.
 fn intended_form(text: &str) -> Option<&'static str> {
     let word = text.split_whitespace().next()?.to_ascii_lowercase();
-    let word = word.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    let word = word.trim_end_matches(|character: char| character.is_ascii_digit());
     let is_near = |name: &str| word.len() <= name.len() + 1 && strsim::damerau_levenshtein(word, name) <= 1;
     FORMS.into_iter().find(|(name, _)| is_near(name)).map(|(_, form)| form)
 }

@@ -7,7 +7,7 @@ use crate::shell::Tool;
 use hsmd::faults::{self, Direction, FaultId, Injector, What};
 
 /// An injected fault, which fires only if a request or a connection triggers it.
-pub(super) struct Injected {
+pub(super) struct InjectedFault {
     id: FaultId,
     fault: Direction,
     /// The number of servers that have the fault. Firing on one of them is enough.
@@ -24,7 +24,8 @@ impl Testbed {
         }
         let unfired: Vec<FaultId> =
             self.injectors.borrow().iter().flat_map(|hsm| hsm.unfired().unwrap_or_default()).collect();
-        let is_unfired = |it: &&Injected| unfired.iter().filter(|id| **id == it.id).count() == it.servers;
+        let is_unfired =
+            |it: &&InjectedFault| unfired.iter().filter(|id| **id == it.id).count() == it.servers;
         injected.iter().filter(is_unfired).map(|it| it.fault.clone()).collect()
     }
 
@@ -39,7 +40,7 @@ impl Testbed {
 
     /// Injects a fault. The clone's servers are numbered after the original's.
     pub(super) fn inject(&self, fault: &Direction) -> Result<(), TestbedError> {
-        self.must_obey()?;
+        self.require_directives()?;
         let mut injected = self.injected.borrow_mut();
         // The process id keeps fault ids unique among the programs that share the HSMs.
         let id = FaultId((u64::from(process::id()) << 32) + injected.len() as u64);
@@ -47,7 +48,7 @@ impl Testbed {
         let keeps_connections = matches!(self.tool.get(), Some(Tool::Console | Tool::Keys));
         let is_watched = keeps_connections || !matches!(fault.what, What::Door(_));
         let servers = faults::inject(&self.injectors.borrow(), fault, is_watched.then_some(id))?;
-        injected.push(Injected { id, fault: fault.clone(), servers });
+        injected.push(InjectedFault { id, fault: fault.clone(), servers });
         Ok(())
     }
 }

@@ -25,8 +25,9 @@ impl ShownFile {
     /// and they may be secret.
     pub(crate) fn read(path: &str) -> Result<Self, UnreadableFile> {
         let content = files::read(path, LIMIT).map_err(unreadable(Path::new(path)))?;
-        let is_text =
-            |text: &&str| text.chars().all(|letter| !letter.is_control() || letter.is_ascii_whitespace());
+        let is_text = |text: &&str| {
+            text.chars().all(|character| !character.is_control() || character.is_ascii_whitespace())
+        };
         let text = str::from_utf8(&content).ok().filter(is_text);
         let labels = text.into_iter().flat_map(str::lines).filter(|line| line.starts_with("-----BEGIN "));
         let labels: String = labels.flat_map(|line| [line, "\n"]).collect();
@@ -34,7 +35,7 @@ impl ShownFile {
             let hash = HEXLOWER.encode(digest(&SHA256, &content).as_ref());
             return Ok(Self { text: format!("{labels}sha256:{hash}\n"), random: vec![hash] });
         };
-        let words = text.split(|letter| !is_encoded(letter));
+        let words = text.split(|character| !is_encoded(character));
         let is_random = |word: &&str| word.len() >= SHORTEST_RANDOM;
         let random = words.filter(is_random).map(str::to_owned).collect();
         let lines = text.split(['\n', '\r']).filter(|line| !line.is_empty());
@@ -43,6 +44,6 @@ impl ShownFile {
 }
 
 /// Returns whether hexadecimal or Base64 has this letter.
-pub(crate) fn is_encoded(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || matches!(letter, '+' | '/' | '=')
+pub(crate) fn is_encoded(character: char) -> bool {
+    character.is_ascii_alphanumeric() || matches!(character, '+' | '/' | '=')
 }

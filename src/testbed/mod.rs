@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use tempfile::TempDir;
 
-use crate::dev::{Dev, DevError, TypeArguments, temporary_directory};
+use crate::dev::{DevCluster, DevError, TypeArguments, temporary_directory};
 use crate::shell::Tool;
 use client::cluster::Dial;
 use files::Protection;
@@ -39,11 +39,11 @@ pub use start::{ClusterPlan, Preparation, Storage};
 pub struct Testbed {
     dials: Vec<Dial>,
     /// `None` for the HSMs of a configuration.
-    dev: Option<Dev>,
-    clone: OnceCell<Dev>,
+    dev: Option<DevCluster>,
+    clone: OnceCell<DevCluster>,
     /// One injector for each server, the clone's last. Empty if the HSMs do not support directives.
     injectors: RefCell<Vec<Injector>>,
-    injected: RefCell<Vec<faults::Injected>>,
+    injected: RefCell<Vec<faults::InjectedFault>>,
     /// The cluster's directory, if it has one.
     directory: Option<PathBuf>,
     /// The backup from which a cluster without a directory is cloned.
@@ -82,7 +82,7 @@ impl Testbed {
 
     /// Returns the development cluster, unless the HSMs are those of a configuration.
     #[must_use]
-    pub fn dev(&self) -> Option<&Dev> {
+    pub fn dev(&self) -> Option<&DevCluster> {
         self.dev.as_ref()
     }
 
@@ -102,14 +102,14 @@ impl Testbed {
     /// # Errors
     ///
     /// If the text is not a directive, or the directive fails on this cluster.
-    pub fn obey(&self, directive: &str) -> Result<(), TestbedError> {
+    pub fn run_directive(&self, directive: &str) -> Result<(), TestbedError> {
         match Directive::parse(directive)? {
             Directive::Clone(_) | Directive::Tool(..) if self.tool.get().is_some() => {
                 Err(TestbedError::InSession)
             }
             // The caller chooses the tool when it starts the session.
             Directive::Tool(..) => Ok(()),
-            Directive::Cluster(nodes, kind) => self.must_be(nodes, kind),
+            Directive::Cluster(nodes, kind) => self.check_cluster(nodes, kind),
             Directive::Clone(nodes) => self.create_clone(nodes),
             // Outside a transcript there is nothing to compare the file with, so it is only shown.
             Directive::File(path) => {
@@ -121,7 +121,7 @@ impl Testbed {
         }
     }
 
-    /// Stops the HSMs of this program as [`Dev::stop_after_others`] does.
+    /// Stops the HSMs of this program as [`DevCluster::stop_after_others`] does.
     pub fn stop(mut self, gives_up: impl Fn() -> bool) {
         if let Some(dev) = self.dev.take() {
             dev.stop_after_others(crate::console::report, gives_up);
@@ -130,17 +130,17 @@ impl Testbed {
 
     /// Returns whether this is a test cluster, and not that of an ordinary configuration.
     #[must_use]
-    pub fn obeys_directives(&self) -> bool {
+    pub fn supports_directives(&self) -> bool {
         !self.injectors.borrow().is_empty()
     }
 
-    fn must_obey(&self) -> Result<(), TestbedError> {
-        if self.obeys_directives() { Ok(()) } else { Err(TestbedError::NotDevelopment) }
+    fn require_directives(&self) -> Result<(), TestbedError> {
+        if self.supports_directives() { Ok(()) } else { Err(TestbedError::NotDevelopment) }
     }
 
     /// Checks a `#! cluster` directive. Configured HSMs always pass: the user chose them, and the output shows any
     /// difference.
-    fn must_be(&self, nodes: u32, kind: TypeArguments) -> Result<(), TestbedError> {
+    fn check_cluster(&self, nodes: u32, kind: TypeArguments) -> Result<(), TestbedError> {
         let Some(dev) = &self.dev else { return Ok(()) };
         let has_type = kind.chosen().map_err(DevError::from)?.is_none_or(|it| it == dev.cluster_type());
         if has_type && usize::try_from(nodes) == Ok(dev.dials.len()) {
@@ -153,7 +153,7 @@ impl Testbed {
     }
 
     fn create_clone(&self, nodes: u32) -> Result<(), TestbedError> {
-        self.must_obey()?;
+        self.require_directives()?;
         if self.clone.get().is_some() || self.directory.iter().any(|it| it.join(CLONE_DIRECTORY).exists()) {
             return Err(TestbedError::SecondClone);
         }
@@ -161,8 +161,8 @@ impl Testbed {
         let temporary = temporary_directory()?;
         // Child processes look for the clone beside the original's HSMs. Otherwise its files are removed once it runs.
         let parent = self.directory.as_deref().filter(|_| self.home.is_some()).unwrap_or(temporary.path());
-        let clone =
-            self.with_backup(|backup| Dev::start_clone(backup, nodes, &parent.join(CLONE_DIRECTORY)))??;
+        let clone = self
+            .with_backup(|backup| DevCluster::start_clone(backup, nodes, &parent.join(CLONE_DIRECTORY)))??;
         self.violations.iter().for_each(|violations| clone.serve_programs(violations));
         self.injectors.borrow_mut().extend(clone.injectors());
         self.clone.get_or_init(|| clone);
@@ -185,12 +185,12 @@ impl Testbed {
 
     /// Returns the state of each HSM that this program runs, in the order of the servers.
     pub(crate) fn snapshots(&self) -> Vec<Hsm> {
-        self.dev.iter().chain(self.clone.get()).flat_map(Dev::snapshots).collect()
+        self.dev.iter().chain(self.clone.get()).flat_map(DevCluster::snapshots).collect()
     }
 }
 
 impl Drop for Testbed {
     fn drop(&mut self) {
-        self.clone.take().into_iter().chain(self.dev.take()).for_each(Dev::stop);
+        self.clone.take().into_iter().chain(self.dev.take()).for_each(DevCluster::stop);
     }
 }

@@ -53,7 +53,9 @@ impl Piped {
         let listener =
             Rc::new(Listener { testbed, own, driver, site: Cell::default(), stop: Cell::default() });
         let weak = Rc::downgrade(&listener);
-        console.on_comment(Box::new(move |line| weak.upgrade().is_none_or(|listener| listener.hear(line))));
+        console.on_comment(Box::new(move |line| {
+            weak.upgrade().is_none_or(|listener| listener.on_comment(line))
+        }));
         Self(listener)
     }
 
@@ -124,10 +126,10 @@ impl Piped {
 
 impl Listener {
     /// Runs a comment if it is a directive, and returns whether the session continues.
-    fn hear(&self, line: &str) -> bool {
+    fn on_comment(&self, line: &str) -> bool {
         let Some(text) = directive(line) else { return true };
         let line = Directive::redacted(line);
-        let stop = match self.obey(text) {
+        let stop = match self.run_directive(text) {
             Ok(next) => next,
             Err(error) if self.ends_script(&error) => Some(Stop::Failed(format!("{line}: {error}"))),
             Err(error) => {
@@ -135,12 +137,12 @@ impl Listener {
                 None
             }
         };
-        let goes_on = stop.is_none();
+        let continues = stop.is_none();
         self.stop.set(stop);
-        goes_on
+        continues
     }
 
-    fn obey(&self, text: &str) -> Result<Option<Stop>, TestbedError> {
+    fn run_directive(&self, text: &str) -> Result<Option<Stop>, TestbedError> {
         let current = self.testbed.tool.get().unwrap_or(self.own);
         match Directive::parse(text)? {
             Directive::Tool(tool, site) if (tool, site) == (current, self.site.get()) && site.is_none() => {
@@ -162,7 +164,7 @@ impl Listener {
                 Ok(None)
             }
             Directive::Fault(_) | Directive::File(_) | Directive::Cluster(..) | Directive::Setup(_) => {
-                self.testbed.obey(text).map(|()| None)
+                self.testbed.run_directive(text).map(|()| None)
             }
         }
     }
@@ -170,7 +172,7 @@ impl Listener {
     fn ends_script(&self, error: &TestbedError) -> bool {
         let is_comment = match error {
             TestbedError::NoDirective | TestbedError::NotDevelopment => true,
-            TestbedError::Malformed(_) => !self.testbed.obeys_directives(),
+            TestbedError::Malformed(_) => !self.testbed.supports_directives(),
             _ => false,
         };
         !is_comment && self.driver != Driver::Person

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use serde_json::{Value, json};
 
 use super::{Site, Testbed, TestbedError};
-use crate::dev::Dev;
+use crate::dev::DevCluster;
 use hsmd::faults::CLUSTER_VARIABLE;
 use hsmd::provisioning::client_files::configs;
 
@@ -19,7 +19,7 @@ impl Testbed {
     /// If this testbed is not [for programs](Self::for_programs), or a file cannot be written.
     pub fn environment(&self) -> Result<[(&'static str, PathBuf); 3], TestbedError> {
         let directory = self.directory.clone().ok_or(TestbedError::NotDevelopment)?;
-        let members: Vec<_> = self.dev.iter().chain(self.clone.get()).flat_map(Dev::members).collect();
+        let members: Vec<_> = self.dev.iter().chain(self.clone.get()).flat_map(DevCluster::members).collect();
         Ok([
             ("CLOUDHSM_CONSOLE_CONFIG", self.write("console.cfg", &json!(configs(&members, &directory).0))?),
             ("CLOUDHSM_CONFIG_FILENAME", self.cli_config(None)?),
@@ -31,7 +31,8 @@ impl Testbed {
     pub(crate) fn cli_config(&self, only: Option<Site>) -> Result<PathBuf, TestbedError> {
         let directory = self.directory.clone().ok_or(TestbedError::NotDevelopment)?;
         let sites = [Site::Original, Site::Clone].into_iter().zip(self.dev.iter().chain(self.clone.get()));
-        let (mut config, mut clusters) = (Value::Null, Vec::new());
+        let mut config = Value::Null;
+        let mut clusters = Vec::new();
         for (site, dev) in sites.filter(|(site, _)| only.is_none_or(|only| only == *site)) {
             config = json!(configs(&dev.members(), &directory).1);
             if let Some(Value::Object(cluster)) = config.pointer_mut("/clusters/0/cluster") {

@@ -147,7 +147,8 @@ impl Sites {
         Ok(match tool {
             Tool::Console => {
                 let mut session = cmu::Session::new(console, cluster, interrupt, runtime);
-                (session.caution, session.on_refusal) = (options.caution, options.on_refusal);
+                session.caution = options.caution;
+                session.on_refusal = options.on_refusal;
                 let has_started = shell::start_up(&mut session, false, options.unreachable);
                 work(has_started.then_some(&mut session as &mut dyn Shell))
             }

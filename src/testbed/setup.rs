@@ -10,7 +10,7 @@ use super::{PinUse, SessionOptions, Testbed, TestbedError, directive};
 use crate::cmu::Caution;
 use crate::console::{self, EchoedBy, Script};
 use crate::outcome::{Account, Effect};
-use crate::shell::{self, Ended, Event, OnError, Shell, Tool, masked};
+use crate::shell::{self, Event, OnError, SessionStatus, Shell, Tool, masked};
 use hsm::Hsm;
 use protocol::Secret;
 use protocol::user::UserType;
@@ -76,7 +76,7 @@ impl Testbed {
     pub fn set_up(&self, text: &str) -> Result<(), TestbedError> {
         for (number, line) in (1..).zip(text.lines().flat_map(|line| line.split('\r')).map(str::trim)) {
             let done = match directive(line) {
-                Some(directive) => self.obey(directive),
+                Some(directive) => self.run_directive(directive),
                 None if line.is_empty() || line.starts_with('#') => Ok(()),
                 None => self.set_up_line(line),
             };
@@ -99,7 +99,7 @@ impl Testbed {
         accounts
             .created
             .iter()
-            .rfind(|account| is(account, user_type, name))
+            .rfind(|account| is_user(account, user_type, name))
             .map(|account| account.password.clone())
     }
 
@@ -128,7 +128,7 @@ impl Testbed {
     }
 
     pub(super) fn set_up_line(&self, line: &str) -> Result<(), TestbedError> {
-        self.must_obey()?;
+        self.require_directives()?;
         if ["y", "yes", "quit", "exit"].iter().any(|word| line.eq_ignore_ascii_case(word)) {
             return Ok(());
         }
@@ -175,7 +175,9 @@ fn run(sites: Sites, tool: Tool, script: &str) -> Result<Vec<Effect>, TestbedErr
     };
     let work =
         |shell: Option<&mut dyn Shell>| shell.map(|shell| shell::run_observed(shell, OnError::Stop, observe));
-    if sites.session((tool, None), &mut console, options, PinUse::Ignored, work)? == Some(Ended::AllDone) {
+    if sites.session((tool, None), &mut console, options, PinUse::Ignored, work)?
+        == Some(SessionStatus::AllDone)
+    {
         return Ok(effects);
     }
     let printed = String::from_utf8_lossy(&printed);
@@ -196,7 +198,7 @@ impl Accounts {
             Effect::PasswordChanged(account) => {
                 let known = self.login.iter_mut().chain(&mut self.created);
                 known
-                    .filter(|known| is(known, account.user_type, &account.name))
+                    .filter(|known| is_user(known, account.user_type, &account.name))
                     .for_each(|known| known.clone_from(&account));
             }
             Effect::KeyCreated(_) => {}
@@ -204,7 +206,7 @@ impl Accounts {
     }
 }
 
-fn is(account: &Account, user_type: UserType, name: &str) -> bool {
+fn is_user(account: &Account, user_type: UserType, name: &str) -> bool {
     account.user_type == user_type && account.name.eq_ignore_ascii_case(name)
 }
 

@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::{Directive, Setup, Testbed, TestbedError};
 use crate::console;
-use crate::dev::{Dev, TypeArguments, temporary_directory};
+use crate::dev::{DevCluster, TypeArguments, temporary_directory};
 use client::cluster::Dial;
 use files::Protection;
 use hsmd::engine::Violations;
@@ -192,8 +192,8 @@ impl Testbed {
             }
         };
         let dev = match home {
-            Some(_) => Dev::start_throwaway(kind, nodes, &directory)?,
-            None => Dev::start_kept(kind, nodes, &directory)?,
+            Some(_) => DevCluster::start_throwaway(kind, nodes, &directory)?,
+            None => DevCluster::start_kept(kind, nodes, &directory)?,
         };
         let mut testbed = Self::existing(dev.dials.clone());
         testbed.injectors = dev.injectors().into();

@@ -8,7 +8,7 @@ use super::advice;
 use super::earlier_wording::with_earlier_wording;
 use super::part::{Part, SHORTHAND, Strictness, expected_parts, printed_parts};
 use super::pattern::Bindings;
-use super::stable::with_joined_values;
+use super::wildcards::with_joined_values;
 use crate::outcome::Unstable;
 
 /// The maximum number of expected lines that a printed line is matched against. The limit keeps alignment linear.

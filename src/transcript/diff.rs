@@ -42,11 +42,15 @@ pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> Str
         if text.is_empty() {
             text = format!("--- {name}\n+++ {name} as played\n");
         }
-        let alike = alike(hunk);
-        text.extend([header(hunk).as_str(), if alike.is_empty() { "" } else { LEGEND }, "\n"]);
+        let whitespace_changes = whitespace_changes(hunk);
+        text.extend([header(hunk).as_str(), if whitespace_changes.is_empty() { "" } else { LEGEND }, "\n"]);
         for line in hunk {
             let shown = mask(line.text.trim_end_matches('\n'));
-            let shown = if alike.contains(&words(line.text)) { marked(&shown) } else { shown };
+            let shown = if whitespace_changes.contains(&words(line.text)) {
+                with_visible_whitespace(&shown)
+            } else {
+                shown
+            };
             text.push_str(&format!("{}{shown}\n", line.tag));
             if !line.text.ends_with('\n') {
                 text.push_str("\\ No newline at end of file\n");
@@ -100,7 +104,7 @@ fn header(hunk: &[Line<'_>]) -> String {
 }
 
 /// Returns the words of the lines that look the same before and after, and are not.
-fn alike(hunk: &[Line<'_>]) -> HashSet<String> {
+fn whitespace_changes(hunk: &[Line<'_>]) -> HashSet<String> {
     let with = |tag| hunk.iter().filter(move |line| line.tag == tag).map(|line| line.text);
     let before: HashMap<String, &str> = with(ChangeTag::Delete).map(|line| (words(line), line)).collect();
     let after = with(ChangeTag::Insert).map(|line| (words(line), line));
@@ -110,10 +114,10 @@ fn alike(hunk: &[Line<'_>]) -> HashSet<String> {
         .collect()
 }
 
-fn marked(line: &str) -> String {
+fn with_visible_whitespace(line: &str) -> String {
     let mut text = String::with_capacity(line.len());
-    for letter in line.chars() {
-        match letter {
+    for character in line.chars() {
+        match character {
             ' ' => text.push('\u{b7}'),
             '\t' => text.push('\u{2192}'),
             odd if odd.is_whitespace() || odd.is_control() => text.extend(odd.escape_default()),

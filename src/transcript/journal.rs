@@ -4,8 +4,8 @@ use std::cell::{RefCell, RefMut};
 use std::mem;
 use std::rc::Rc;
 
-use super::line::{direction, redacted};
-use super::{Stage, Unplayed, UnplayedReason};
+use super::line::{directive, redacted};
+use super::{Stage, UnplayedLine, UnplayedReason};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::shell::{self, Event, OnError, Shell};
 use crate::testbed::{Directive, ShownFile, Testbed};
@@ -21,7 +21,7 @@ pub(super) struct Log {
     pub(super) commands: Vec<Command>,
     /// The output since the last entry.
     pub(super) printed: String,
-    pub(super) unplayed: Vec<Unplayed>,
+    pub(super) unplayed: Vec<UnplayedLine>,
     /// Each injected fault, with its line number.
     pub(super) faults: Vec<(usize, Direction)>,
     /// The faults that had not fired when the last session ended.
@@ -31,7 +31,7 @@ pub(super) struct Log {
     /// The whole session as a terminal would show it.
     pub(super) session: Rc<RefCell<String>>,
     /// Whether a tool failed at startup, which a transcript can check.
-    pub(super) has_given_up: bool,
+    pub(super) failed_at_startup: bool,
     /// The index of the command whose result is pending. A blank line is not a command.
     running: Option<usize>,
     /// Whether the current session has no entry yet.
@@ -61,7 +61,7 @@ impl Journal {
     /// Runs a session's commands, and records their results. `shell` is `None` if the tool failed at startup.
     pub fn run(&self, shell: Option<&mut dyn Shell>, on_error: OnError, testbed: &Testbed) {
         let Some(shell) = shell else {
-            self.log().has_given_up = true;
+            self.log().failed_at_startup = true;
             return;
         };
         shell::run_observed(shell, on_error, |event| match event {
@@ -89,13 +89,13 @@ impl Journal {
     }
 
     /// Records a comment, and runs it if it is a directive.
-    pub(super) fn remark(&self, number: usize, line: &str, stage: &mut dyn Stage) {
+    pub(super) fn comment(&self, number: usize, line: &str, stage: &mut dyn Stage) {
         self.log().keep(line);
-        self.obey(number, line, stage);
+        self.run_directive(number, line, stage);
     }
 
-    pub(super) fn obey(&self, number: usize, line: &str, stage: &mut dyn Stage) {
-        let Some(text) = direction(line) else { return };
+    pub(super) fn run_directive(&self, number: usize, line: &str, stage: &mut dyn Stage) {
+        let Some(text) = directive(line) else { return };
         match Directive::parse(text) {
             Ok(Directive::File(path)) => return self.log().show_file(number, &stage.typed(path)),
             Ok(Directive::Fault(fault)) => self.log().faults.push((number, fault)),
@@ -165,7 +165,7 @@ impl Log {
     }
 
     pub(super) fn not_played(&mut self, number: usize, line: String) {
-        self.unplayed.push(Unplayed { number, reason: UnplayedReason::NotPlayed, line });
+        self.unplayed.push(UnplayedLine { number, reason: UnplayedReason::NotPlayed, line });
     }
 
     fn show_file(&mut self, number: usize, path: &str) {

@@ -2,11 +2,11 @@
 
 use crate::shell::Tool;
 use crate::testbed::Directive;
-pub(super) use crate::testbed::directive as direction;
+pub(super) use crate::testbed::directive;
 use protocol::user::is_name;
 
 /// The prompts that the tools show while a command runs, without the space that may follow.
-pub(crate) const QUESTIONS: [&str; 12] = [
+pub(crate) const PROMPTS: [&str; 12] = [
     "Do you want to continue(y/n)?",
     "Retry/Ignore/Abort?(R/I/A):",
     "Retry/rollBack/Ignore?(R/B/I):",
@@ -25,15 +25,15 @@ pub(crate) const QUESTIONS: [&str; 12] = [
 pub(super) const AS_SCRIPT: &str = "# questions: as in a script";
 
 /// The prompt of `cloudhsm-cli` after a line that ends with a backslash.
-pub(super) const CONTINUED: &str = "> ";
+pub(super) const CONTINUATION_PROMPT: &str = "> ";
 
 /// The prompt of key_mgmt_util.
-const KEY_TOOL: &str = "Command:";
+const KMU_PROMPT: &str = "Command:";
 
 /// Splits a line into a command prompt and the command.
 pub(crate) fn command(line: &str) -> Option<(&str, &str)> {
-    if let Some(typed) = line.strip_prefix(KEY_TOOL) {
-        return Some((KEY_TOOL, typed));
+    if let Some(typed) = line.strip_prefix(KMU_PROMPT) {
+        return Some((KMU_PROMPT, typed));
     }
     let end = line.find('>')?;
     let (name, _) = line.split_at(end);
@@ -47,7 +47,7 @@ pub(crate) fn command(line: &str) -> Option<(&str, &str)> {
 /// Returns the tool that has this prompt.
 pub(crate) fn tool_of(prompt: &str) -> Tool {
     match prompt {
-        KEY_TOOL => Tool::Keys,
+        KMU_PROMPT => Tool::Keys,
         _ if prompt.ends_with(" >") => Tool::Cli,
         _ => Tool::Console,
     }
@@ -55,7 +55,7 @@ pub(crate) fn tool_of(prompt: &str) -> Tool {
 
 /// Splits a line into one of [`PROMPTS`] and the operator's answer.
 pub(crate) fn answer(line: &str) -> Option<(&str, &str)> {
-    QUESTIONS.iter().find_map(|question| Some((*question, line.strip_prefix(question)?)))
+    PROMPTS.iter().find_map(|prompt| Some((*prompt, line.strip_prefix(prompt)?)))
 }
 
 /// Returns whether the line contains input.
@@ -65,7 +65,7 @@ pub(super) fn is_typed(line: &str) -> bool {
 
 /// Returns whether a line that was read at this prompt begins a command.
 pub(super) fn is_command(prompt: &str, typed: &str) -> bool {
-    prompt != CONTINUED && !typed.trim().is_empty() && !is_remark(typed.trim_start())
+    prompt != CONTINUATION_PROMPT && !typed.trim().is_empty() && !is_comment(typed.trim_start())
 }
 
 /// Returns whether a line of a transcript is a valid command whose prompt is missing, indented or misspelt.
@@ -78,19 +78,19 @@ pub(super) fn lacks_prompt(line: &str) -> bool {
 }
 
 /// Returns whether the line is a comment. Directives are comments, too.
-pub(super) fn is_remark(line: &str) -> bool {
+pub(super) fn is_comment(line: &str) -> bool {
     line.starts_with('#')
 }
 
-pub(crate) fn asks_for_password(question: &str) -> bool {
-    question.contains("password")
+pub(crate) fn is_password_prompt(prompt: &str) -> bool {
+    prompt.contains("password")
 }
 
 /// Returns the line without its password.
 pub(super) fn redacted(line: &str) -> String {
     match (command(line), answer(line)) {
         (Some((prompt, typed)), _) => format!("{prompt}{}", tool_of(prompt).redact()(typed)),
-        (None, Some((question, _))) if asks_for_password(question) => question.to_owned(),
+        (None, Some((prompt, _))) if is_password_prompt(prompt) => prompt.to_owned(),
         (None, _) => Directive::redacted(line),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::line::{answer, asks_for_password, redacted};
+use super::line::{answer, is_password_prompt, redacted};
 use crate::shell::masked;
 
 /// The mask has a fixed length, so that it does not reveal the password's.
@@ -21,9 +21,8 @@ impl Mask {
             let hidden = hidden(line);
             let differing =
                 line.split_whitespace().zip(hidden.split_whitespace()).filter(|(word, shown)| word != shown);
-            let typed = answer(line)
-                .filter(|(question, _)| asks_for_password(question))
-                .map(|(_, typed)| typed.trim());
+            let typed =
+                answer(line).filter(|(prompt, _)| is_password_prompt(prompt)).map(|(_, typed)| typed.trim());
             let words = differing
                 .map(|(word, shown)| word.get(shown.find('*').unwrap_or(word.len())..).unwrap_or(word));
             passwords.extend(words.chain(typed).map(|word| word.trim_matches(['"', '\'']).to_owned()));
@@ -35,7 +34,8 @@ impl Mask {
 
     /// Returns a line without the file's passwords, and without whatever stands where a command has one.
     pub(super) fn line(&self, line: &str) -> String {
-        let is_separator = |letter: char| letter.is_whitespace() || matches!(letter, '"' | '\'' | '=');
+        let is_separator =
+            |character: char| character.is_whitespace() || matches!(character, '"' | '\'' | '=');
         let mask = |piece: &str| {
             let word = piece.trim_end_matches(is_separator);
             // Stars that the line already had, such as a banner's frame, keep their length.

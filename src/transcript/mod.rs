@@ -9,6 +9,7 @@
 //! testbed, for a file with sessions of any tool.
 
 mod advice;
+mod banner;
 mod compare;
 mod diff;
 mod earlier_wording;
@@ -19,24 +20,24 @@ mod on_cluster;
 mod part;
 mod password;
 mod pattern;
-mod played;
+mod playback;
 mod player;
 mod recorder;
 mod release;
 mod saved;
+mod saved_outcome;
 mod scenario;
 mod section;
-mod signs;
-mod stable;
-mod start;
+mod wildcards;
 
+pub use crate::deprecated::transcript::*;
 pub use compare::{as_saved, with_wildcards};
 pub use diff::diff;
 pub use journal::Journal;
 pub use on_cluster::{play, record, record_on};
 pub use part::Strictness;
 pub use password::{masked_passwords, typed_passwords};
-pub use played::{Failure, Novelty, Played, Unplayed, UnplayedReason};
+pub use playback::{Failure, FailureKind, Playback, UnplayedLine, UnplayedReason};
 pub use player::{Player, Stage};
-pub use saved::{Kind, Saved};
+pub use saved::{Kind, SavedText};
 pub use scenario::{record_script, replay, replay_with};

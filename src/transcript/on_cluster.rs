@@ -6,7 +6,7 @@ use std::rc::Rc;
 use tokio::runtime::Runtime;
 
 use super::scenario::{record_with, replay_with, run_session};
-use super::{Journal, Played, Stage, Strictness};
+use super::{Journal, Playback, Stage, Strictness};
 use crate::cmu::{Caution, Session};
 use crate::shell::{self, OnError, Shell, Unreachable};
 use crate::testbed::Testbed;
@@ -26,7 +26,7 @@ pub fn play(
     cluster: Cluster,
     interrupt: Interrupt,
     runtime: Rc<Runtime>,
-) -> Result<Played, String> {
+) -> Result<Playback, String> {
     let mut parts = Some((cluster, interrupt, runtime));
     replay_with(transcript, &Testbed::existing(Vec::new()), stage, Strictness::AsSaved, |player, _| {
         let (cluster, interrupt, runtime) = parts.take().ok_or(ONE_SESSION)?;
@@ -40,7 +40,7 @@ pub fn play(
 /// Runs a script as a pipe does, and returns its transcript. Directives are ignored. The transcript is empty if the
 /// script has more than one session.
 #[must_use]
-pub fn record(script: &str, cluster: Cluster, interrupt: Interrupt, runtime: Rc<Runtime>) -> Played {
+pub fn record(script: &str, cluster: Cluster, interrupt: Interrupt, runtime: Rc<Runtime>) -> Playback {
     record_on(script, NoStage, Caution::Asked, cluster, interrupt, runtime).unwrap_or_default()
 }
 
@@ -65,7 +65,7 @@ pub fn record_on(
     cluster: Cluster,
     interrupt: Interrupt,
     runtime: Rc<Runtime>,
-) -> Result<Played, String> {
+) -> Result<Playback, String> {
     let mut parts = Some((cluster, interrupt, runtime));
     record_with(script, &Testbed::existing(Vec::new()), stage, |console, journal, _, head| {
         let (cluster, interrupt, runtime) = parts.take().ok_or(ONE_SESSION)?;

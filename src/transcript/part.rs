@@ -69,9 +69,9 @@ pub(super) fn printed_parts(text: &str, strictness: Strictness) -> Vec<Part<'_>>
                 (line.len(), Cow::Owned(words(without_release(line).as_deref().unwrap_or(line))))
             }
         };
-        let Some((text, behind)) = rest.split_at_checked(length) else { break };
+        let Some((text, after)) = rest.split_at_checked(length) else { break };
         parts.push(Part { text, key });
-        rest = behind;
+        rest = after;
     }
     parts
 }

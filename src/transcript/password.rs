@@ -1,6 +1,6 @@
 //! Passwords in scripts and transcripts.
 
-use super::line::{CONTINUED, answer, asks_for_password, command, direction, is_remark, tool_of};
+use super::line::{CONTINUATION_PROMPT, answer, command, directive, is_comment, is_password_prompt, tool_of};
 use super::section::sections;
 use crate::cli;
 use crate::command::PROMPTED;
@@ -18,8 +18,8 @@ pub fn masked_passwords(transcript: &str) -> Vec<usize> {
     let is_masked = |(at, line): &(usize, &&str)| match (command(line), answer(line)) {
         (Some((prompt, typed)), _) => has_stars(tool_of(prompt), typed),
         // After an accidental Enter, the prompt is repeated.
-        (None, Some((question, typed))) if asks_for_password(question) => {
-            typed.trim().bytes().all(|letter| letter == b'*') && !next(*at).starts_with(question)
+        (None, Some((prompt, typed))) if is_password_prompt(prompt) => {
+            typed.trim().bytes().all(|character| character == b'*') && !next(*at).starts_with(prompt)
         }
         (None, _) => false,
     };
@@ -32,19 +32,20 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
     let lines: Vec<&str> = script.lines().collect();
     let mut found = Vec::new();
     for section in sections(&lines) {
-        let (tool, body) = (section.target.0, section.body());
-        let pin = takes_pin(tool, &body.lines().collect::<Vec<_>>());
+        let tool = section.target.0;
+        let body = section.body();
+        let pin = pin_use(tool, &body.lines().collect::<Vec<_>>());
         let lines = (section.body_offset()..).zip(body.lines());
         let lines = lines.filter(|(_, line)| !(pin == PinUse::ForLogin && cli::is_login_by_pin(line)));
         found.extend(numbers(
-            lines.filter(|(_, line)| !is_remark(line.trim_start()) && has_password(tool, line)),
+            lines.filter(|(_, line)| !is_comment(line.trim_start()) && has_password(tool, line)),
         ));
     }
     found
 }
 
 /// Returns what `CLOUDHSM_PIN` is for in a session of a script or a transcript. One that types its passwords keeps doing so.
-pub(super) fn takes_pin(tool: Tool, lines: &[impl AsRef<str>]) -> PinUse {
+pub(super) fn pin_use(tool: Tool, lines: &[impl AsRef<str>]) -> PinUse {
     let lines: Vec<&str> = lines.iter().map(AsRef::as_ref).collect();
     if tool != Tool::Cli {
         return PinUse::Ignored;
@@ -53,13 +54,13 @@ pub(super) fn takes_pin(tool: Tool, lines: &[impl AsRef<str>]) -> PinUse {
         command(line).map_or(line, |(_, typed)| typed).split_whitespace().next() == Some(name)
     };
     let is_typed_below = |at: usize| {
-        let mut below = lines.iter().skip(at + 1).filter(|line| !line.starts_with(CONTINUED));
+        let mut below = lines.iter().skip(at + 1).filter(|line| !line.starts_with(CONTINUATION_PROMPT));
         below.next().is_some_and(|next| match lines.get(at).copied().and_then(command) {
             Some(_) => answer(next).is_some(),
             None => {
                 !next.trim().is_empty()
-                    && direction(next).is_none()
-                    && !is_prose(next)
+                    && directive(next).is_none()
+                    && !is_spaced_comment(next)
                     && Tool::intended(next).is_none()
             }
         })
@@ -77,7 +78,7 @@ pub(super) fn takes_pin(tool: Tool, lines: &[impl AsRef<str>]) -> PinUse {
 }
 
 /// A password may begin with `#`, too.
-fn is_prose(line: &str) -> bool {
+fn is_spaced_comment(line: &str) -> bool {
     line.starts_with("# ")
 }
 
@@ -95,7 +96,7 @@ fn has_password(tool: Tool, line: &str) -> bool {
 fn has_stars(tool: Tool, typed: &str) -> bool {
     let letters = typed.replace('*', "x");
     let redacted = tool.redact()(&letters);
-    let is_star = |word: &str| word.bytes().all(|letter| letter == b'*');
+    let is_star = |word: &str| word.bytes().all(|character| character == b'*');
     typed
         .split_ascii_whitespace()
         .zip(redacted.split_ascii_whitespace())

@@ -55,7 +55,7 @@ impl Bindings {
             let known: Vec<&str> = rest.iter().map_while(|token| self.known(token)).collect();
             tokens = rest.get(known.len()..)?;
             let following = known.concat();
-            let (value, behind) = match tokens {
+            let (value, after) = match tokens {
                 [] => (line.strip_suffix(&following)?, ""),
                 _ => line.split_once(&following)?,
             };
@@ -63,7 +63,7 @@ impl Bindings {
                 self.values.insert((*name).to_owned(), value.to_owned());
                 self.order.push((*name).to_owned());
             }
-            line = behind;
+            line = after;
         }
         line.is_empty().then_some(())
     }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::rc::Rc;
 
 use super::journal::Journal;
-use super::line::{AS_SCRIPT, CONTINUED, command, direction, is_remark, is_typed, redacted};
+use super::line::{AS_SCRIPT, CONTINUATION_PROMPT, command, directive, is_comment, is_typed, redacted};
 use super::part::{Strictness, words};
 use super::pattern::ESCAPE;
 use crate::console::{Console, Input};
@@ -19,7 +19,7 @@ pub trait Stage {
     /// # Errors
     ///
     /// If the directive is unknown or fails.
-    fn direct(&mut self, direction: &str) -> Result<String, String>;
+    fn direct(&mut self, directive: &str) -> Result<String, String>;
 
     /// Returns the line to type for a line of the transcript.
     fn typed(&self, line: &str) -> String {
@@ -41,7 +41,7 @@ pub struct Player<S> {
     /// The index at which the current session ends.
     end: usize,
     /// The length of the pending output when no line was left for a prompt.
-    ran_out_at: Option<usize>,
+    exhausted_at: Option<usize>,
     pub(super) strictness: Strictness,
     journal: Journal,
     /// The environment that runs the directives.
@@ -49,7 +49,7 @@ pub struct Player<S> {
 }
 
 /// The last line of a session of the console.
-const GOODBYE: &str = "disconnecting from servers, please wait...";
+const DISCONNECTING: &str = "disconnecting from servers, please wait...";
 
 impl<S: Stage> Player<S> {
     /// Returns a player at the first line of a transcript.
@@ -61,7 +61,7 @@ impl<S: Stage> Player<S> {
             next: 0,
             end: lines.len(),
             lines,
-            ran_out_at: None,
+            exhausted_at: None,
             strictness: Strictness::AsSaved,
             journal: Journal::default(),
             stage,
@@ -87,12 +87,12 @@ impl<S: Stage> Player<S> {
     }
 
     /// Consumes the comments and blank lines before a session, and runs the directives among them.
-    pub fn read_remarks(&mut self) {
-        let is_lead = |line: &String| line.trim().is_empty() || is_remark(line.trim_start());
+    pub fn read_comments(&mut self) {
+        let is_lead = |line: &String| line.trim().is_empty() || is_comment(line.trim_start());
         while let Some(line) = self.rest().first().filter(|line| is_lead(line)).cloned() {
             self.next += 1;
             if self.journal.log().error.borrow().is_none() {
-                self.journal.remark(self.next, &line, &mut self.stage);
+                self.journal.comment(self.next, &line, &mut self.stage);
             }
         }
         self.journal.log().begin_session();
@@ -112,38 +112,38 @@ impl<S: Stage> Player<S> {
     /// Returns the lines of the session above its first prompt.
     pub(super) fn head(&self) -> Vec<String> {
         let head = self.rest().iter().take_while(|line| command(line).is_none());
-        head.filter(|line| !is_remark(line)).cloned().collect()
+        head.filter(|line| !is_comment(line)).cloned().collect()
     }
 
     /// Ends a session. Text after the console's last line belongs to the transcript's author, and is kept.
     pub(super) fn finish_session(&mut self) {
-        let goodbye = self.rest().iter().position(|line| line.trim_end() == GOODBYE);
-        if let Some(length) = self.ran_out_at.take().filter(|_| goodbye.is_none()) {
+        let last_line = self.rest().iter().position(|line| line.trim_end() == DISCONNECTING);
+        if let Some(length) = self.exhausted_at.take().filter(|_| last_line.is_none()) {
             let mut log = self.journal.log();
             log.printed.truncate(length);
             log.trim_printed();
         }
-        let session_end = goodbye.map_or(self.end, |at| self.next + at + 1);
-        self.pass_over(session_end, Timing::TooLate);
-        let is_played = |line: &String| is_typed(line) || is_remark(line) && direction(line).is_some();
+        let session_end = last_line.map_or(self.end, |at| self.next + at + 1);
+        self.consume(session_end, Timing::TooLate);
+        let is_played = |line: &String| is_typed(line) || is_comment(line) && directive(line).is_some();
         while let Some(line) = self.rest().first().filter(|line| !is_played(line)).cloned() {
             self.next += 1;
             self.journal.log().keep(&line);
         }
-        self.pass_over(self.end, Timing::TooLate);
+        self.consume(self.end, Timing::TooLate);
     }
 
     /// Consumes the lines before `end`: expected output, comments, and input whose prompt did not appear.
-    fn pass_over(&mut self, end: usize, timing: Timing) {
+    fn consume(&mut self, end: usize, timing: Timing) {
         while self.next < end {
-            let mut echoes = self.echoes();
+            let mut lookalikes = self.lookalikes();
             // Comments belong to what follows them, unless that is more output.
             let mut output_end = self.next;
             let mut comments_begun = false;
             let mut at = self.next;
             while let Some(line) = self.lines.get(at).filter(|_| at < end) {
-                let is_output = echoes.take(line) || !(is_remark(line) || is_typed(line));
-                if !is_output && (is_typed(line) || direction(line).is_some()) {
+                let is_output = lookalikes.take(line) || !(is_comment(line) || is_typed(line));
+                if !is_output && (is_typed(line) || directive(line).is_some()) {
                     break;
                 }
                 at += 1;
@@ -154,7 +154,7 @@ impl<S: Stage> Player<S> {
             self.lines.iter().take(at).skip(output_end).for_each(|line| self.journal.log().keep(line));
             self.next = at;
             if at < end {
-                self.pass_over_input(timing);
+                self.consume_input(timing);
             }
         }
         self.close_output(self.next);
@@ -169,44 +169,47 @@ impl<S: Stage> Player<S> {
     }
 
     /// Runs a directive, or records that a line of input was not played.
-    fn pass_over_input(&mut self, timing: Timing) {
+    fn consume_input(&mut self, timing: Timing) {
         let Some(line) = self.lines.get(self.next) else { return };
         self.next += 1;
         let is_file = matches!(Directive::in_line(line), Some(Directive::File(_)));
-        if is_remark(line) && (timing == Timing::InSession || is_file) {
-            return self.journal.remark(self.next, line, &mut self.stage);
+        if is_comment(line) && (timing == Timing::InSession || is_file) {
+            return self.journal.comment(self.next, line, &mut self.stage);
         }
         let mut log = self.journal.log();
         log.keep(line);
         log.not_played(self.next, redacted(line));
     }
 
-    fn echoes(&self) -> Echoes {
-        let mut echoes = Echoes::default();
+    fn lookalikes(&self) -> Lookalikes {
+        let mut lookalikes = Lookalikes::default();
         let printed = self.stage.printed(&self.journal.log().printed);
-        for line in printed.lines().filter(|line| is_remark(line) || is_typed(line)) {
-            *echoes.0.entry(words(line)).or_default() += 1;
+        for line in printed.lines().filter(|line| is_comment(line) || is_typed(line)) {
+            *lookalikes.0.entry(words(line)).or_default() += 1;
         }
-        echoes
+        lookalikes
     }
 
     /// Returns the input after the next occurrence of this prompt, or `None` if a line that `is_limit` comes first.
-    fn ask(&mut self, prompt: &str, is_limit: fn(&str) -> bool) -> Option<Input<String>> {
+    fn read_input(&mut self, prompt: &str, is_limit: fn(&str) -> bool) -> Option<Input<String>> {
         loop {
-            let mut echoes = self.echoes();
-            let lines = (self.next..).zip(self.rest()).filter(|(_, line)| !echoes.take(line));
+            let mut lookalikes = self.lookalikes();
+            let lines = (self.next..).zip(self.rest()).filter(|(_, line)| !lookalikes.take(line));
             let (at, line, typed) = lines
                 .take_while(|(_, line)| !is_limit(line))
-                .find_map(|(at, line)| Some((at, line.clone(), behind(line, prompt)?.to_owned())))?;
-            debug_assert!(is_typed(&line) || prompt == CONTINUED, "{prompt:?} is in no list of questions");
-            self.pass_over(at, Timing::InSession);
+                .find_map(|(at, line)| Some((at, line.clone(), after(line, prompt)?.to_owned())))?;
+            debug_assert!(
+                is_typed(&line) || prompt == CONTINUATION_PROMPT,
+                "{prompt:?} is in no list of questions"
+            );
+            self.consume(at, Timing::InSession);
             self.next = at + 1;
             self.enter(&line, prompt, &typed);
             // A terminal runs a typed directive, and repeats the prompt.
-            if direction(&typed).is_none() || super::line::asks_for_password(prompt) {
+            if directive(&typed).is_none() || super::line::is_password_prompt(prompt) {
                 return Some(self.input(&typed));
             }
-            self.journal.obey(self.next, &typed, &mut self.stage);
+            self.journal.run_directive(self.next, &typed, &mut self.stage);
         }
     }
 
@@ -236,9 +239,9 @@ enum Timing {
 
 /// The printed lines that look like comments or input, such as a key's label `#1`, and how often each was printed.
 #[derive(Default)]
-struct Echoes(HashMap<String, usize>);
+struct Lookalikes(HashMap<String, usize>);
 
-impl Echoes {
+impl Lookalikes {
     /// Returns whether this line of the transcript is one of them, and so is output.
     fn take(&mut self, line: &str) -> bool {
         if self.0.is_empty() {
@@ -250,15 +253,15 @@ impl Echoes {
 }
 
 /// Returns the text that follows this prompt in a line.
-fn behind<'l>(line: &'l str, prompt: &str) -> Option<&'l str> {
+fn after<'l>(line: &'l str, prompt: &str) -> Option<&'l str> {
     let typed = line.strip_prefix(prompt).or(line.strip_prefix(prompt.trim_end()))?;
     Some(typed.strip_prefix(' ').unwrap_or(typed))
 }
 
 impl<S: Stage> Console for Player<S> {
     fn line(&mut self, prompt: &str) -> Input<String> {
-        let Some(input) = self.ask(prompt, |_| false) else {
-            self.ran_out_at = Some(self.journal.log().printed.len());
+        let Some(input) = self.read_input(prompt, |_| false) else {
+            self.exhausted_at = Some(self.journal.log().printed.len());
             self.text().borrow_mut().extend([prompt, "^D\n"]);
             return Input::Ended;
         };
@@ -269,11 +272,11 @@ impl<S: Stage> Console for Player<S> {
     }
 
     /// Cancels a prompt that the transcript does not answer before its next command, so that the session continues.
-    fn answer(&mut self, question: &str) -> Input<String> {
-        self.ask(question, |line| command(line).is_some()).unwrap_or_else(|| {
-            let goes_on = self.rest().iter().any(|line| command(line).is_some());
-            let (key, input) = if goes_on { ("^C", Input::Interrupted) } else { ("^D", Input::Ended) };
-            self.journal.print(&format!("{question}{key}\n"));
+    fn answer(&mut self, prompt: &str) -> Input<String> {
+        self.read_input(prompt, |line| command(line).is_some()).unwrap_or_else(|| {
+            let continues = self.rest().iter().any(|line| command(line).is_some());
+            let (key, input) = if continues { ("^C", Input::Interrupted) } else { ("^D", Input::Ended) };
+            self.journal.print(&format!("{prompt}{key}\n"));
             input
         })
     }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use super::Stage;
 use super::journal::Journal;
-use super::line::{direction, is_command, is_remark, redacted};
+use super::line::{directive, is_command, is_comment, redacted};
 use crate::console::{Console, EchoedBy, Input, Script};
 use crate::shell::Tool;
 use crate::testbed::Directive;
@@ -17,24 +17,24 @@ pub(super) struct Recorder<'a> {
     tool: Tool,
     stage: &'a mut dyn Stage,
     /// Whether a command has skipped a prompt because its input is a script.
-    pub(super) was_asked_less: Cell<bool>,
-    script: Script<Feed, Sink>,
+    pub(super) has_skipped_prompts: Cell<bool>,
+    script: Script<LineReader, Sink>,
     lines: Vec<String>,
     /// The number of the file's lines before these.
     offset: usize,
     /// The number of lines that the script has read.
     read: Rc<RefCell<usize>>,
     /// The number of lines that have been recorded or reported as unplayed.
-    noted: usize,
+    recorded: usize,
     /// The length of the pending output when no line was left for a prompt.
-    ran_out_at: Option<usize>,
+    exhausted_at: Option<usize>,
     /// Whether the session has ended, so that only files can still be compared.
     has_ended: bool,
     journal: Journal,
 }
 
 /// A reader that returns one line at a time, which shows the lines that each prompt consumed.
-struct Feed {
+struct LineReader {
     lines: Vec<String>,
     read: Rc<RefCell<usize>>,
     /// The bytes that did not fit into the reader's buffer.
@@ -51,18 +51,18 @@ impl<'a> Recorder<'a> {
     ) -> Self {
         let lines: Vec<String> = script.lines().map(str::to_owned).collect();
         let read = Rc::default();
-        let feed = Feed { lines: lines.clone(), read: Rc::clone(&read), rest: Vec::new() };
+        let reader = LineReader { lines: lines.clone(), read: Rc::clone(&read), rest: Vec::new() };
         Self {
             tool,
             stage,
-            was_asked_less: Cell::default(),
-            script: Script::new(feed, io::sink(), tool.redact(), EchoedBy::Console)
+            has_skipped_prompts: Cell::default(),
+            script: Script::new(reader, io::sink(), tool.redact(), EchoedBy::Console)
                 .skipping(tool.is_answer()),
             lines,
             offset,
             read,
-            noted: 0,
-            ran_out_at: None,
+            recorded: 0,
+            exhausted_at: None,
             has_ended: false,
             journal,
         }
@@ -71,43 +71,43 @@ impl<'a> Recorder<'a> {
     /// Records the lines after the last command.
     pub(super) fn finish(&mut self) {
         let mut log = self.journal.log();
-        self.ran_out_at.into_iter().for_each(|length| log.printed.truncate(length));
+        self.exhausted_at.into_iter().for_each(|length| log.printed.truncate(length));
         log.trim_printed();
         drop(log);
         self.has_ended = true;
-        self.note(self.lines.len());
+        self.record_until(self.lines.len());
         self.journal.log().close(String::new(), 0);
     }
 
     /// Accounts for the lines before this index: comments are kept, directives are run, and others are reported as
     /// unplayed.
-    fn note(&mut self, until: usize) {
-        let lines = self.lines.get(self.noted..until).unwrap_or_default();
-        for (number, line) in (self.offset + self.noted + 1..).zip(lines) {
+    fn record_until(&mut self, until: usize) {
+        let lines = self.lines.get(self.recorded..until).unwrap_or_default();
+        for (number, line) in (self.offset + self.recorded + 1..).zip(lines) {
             let line = line.trim_start();
             let is_file = matches!(Directive::in_line(line), Some(Directive::File(_)));
-            if self.has_ended && direction(line).is_some() && !is_file {
+            if self.has_ended && directive(line).is_some() && !is_file {
                 self.journal.log().keep(line);
                 self.journal.log().not_played(number, redacted(line));
-            } else if is_remark(line) {
-                self.journal.remark(number, line, self.stage);
+            } else if is_comment(line) {
+                self.journal.comment(number, line, self.stage);
             } else if !line.is_empty() && !self.tool.is_answer()(line) {
                 self.journal.log().not_played(number, without_secrets(self.tool, line));
             }
         }
-        self.noted = self.noted.max(until);
+        self.recorded = self.recorded.max(until);
     }
 
     /// Records a prompt with the script's input.
-    fn wrote(&mut self, prompt: &str, given: Input<&str>) {
+    fn record_input(&mut self, prompt: &str, given: Input<&str>) {
         let read = *self.read.borrow();
         let (taken, typed) = match given {
             Input::Given(line) => (1, line),
             Input::Interrupted => (1, "^C"),
             Input::Ended => (0, "^D"),
         };
-        self.note(read.saturating_sub(taken));
-        self.noted = read;
+        self.record_until(read.saturating_sub(taken));
+        self.recorded = read;
         self.journal.log().keep(&format!("{prompt}{typed}"));
     }
 }
@@ -129,7 +129,7 @@ fn by_ref(input: &Input<String>) -> Input<&str> {
     }
 }
 
-impl Read for Feed {
+impl Read for LineReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.rest.is_empty() {
             let mut read = self.read.borrow_mut();
@@ -147,39 +147,39 @@ impl Console for Recorder<'_> {
     fn line(&mut self, prompt: &str) -> Input<String> {
         let input = self.script.line(prompt);
         if matches!(input, Input::Ended) {
-            self.ran_out_at = Some(self.journal.log().printed.len());
+            self.exhausted_at = Some(self.journal.log().printed.len());
             return input;
         }
-        self.wrote(prompt, by_ref(&input));
+        self.record_input(prompt, by_ref(&input));
         if matches!(&input, Input::Given(line) if is_command(prompt, line)) {
-            self.journal.log().begin_command(self.offset + self.noted);
+            self.journal.log().begin_command(self.offset + self.recorded);
         }
         input
     }
 
-    fn answer(&mut self, question: &str) -> Input<String> {
-        let input = self.script.answer(question);
-        self.wrote(question, by_ref(&input));
+    fn answer(&mut self, prompt: &str) -> Input<String> {
+        let input = self.script.answer(prompt);
+        self.record_input(prompt, by_ref(&input));
         input
     }
 
-    fn choose(&mut self, question: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
-        let input = self.script.choose(question, is_answer);
+    fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
+        let input = self.script.choose(prompt, is_answer);
         match &input {
-            Some(input) => self.wrote(question, by_ref(input)),
-            None => self.print(question),
+            Some(input) => self.record_input(prompt, by_ref(input)),
+            None => self.print(prompt),
         }
         input
     }
 
     fn expects_the_original(&self) -> bool {
-        self.was_asked_less.set(true);
+        self.has_skipped_prompts.set(true);
         self.script.expects_the_original()
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
         let input = self.script.secret(prompt);
-        self.wrote(
+        self.record_input(
             prompt,
             match &input {
                 Input::Given(secret) => Input::Given(secret.expose()),

@@ -1,10 +1,10 @@
 //! Transcripts as editors save them.
 
-use super::line::{command, is_remark, is_typed};
+use super::line::{command, is_comment, is_typed};
 use crate::shell::Tool;
 
 /// A file's text with normalized line endings, and the information to restore them.
-pub struct Saved {
+pub struct SavedText {
     /// The text. Every line ends in `\n`, and trailing blank lines are removed.
     pub text: String,
     line_end: &'static str,
@@ -23,7 +23,7 @@ pub enum Kind {
     Other,
 }
 
-impl Saved {
+impl SavedText {
     /// Reads the content of a file, without its byte order mark.
     #[must_use]
     pub fn read(content: &str) -> Self {
@@ -46,14 +46,16 @@ impl Saved {
     /// Returns the lines that are not expected output, with their numbers.
     pub fn input_lines(&self) -> impl Iterator<Item = (usize, &str)> {
         let has_output = self.kind() == Kind::Transcript;
-        (1..).zip(self.text.lines()).filter(move |(_, line)| !has_output || is_typed(line) || is_remark(line))
+        (1..)
+            .zip(self.text.lines())
+            .filter(move |(_, line)| !has_output || is_typed(line) || is_comment(line))
     }
 
     /// Returns the kind of the text.
     #[must_use]
     pub fn kind(&self) -> Kind {
-        let says_something = |line: &&str| !line.trim().is_empty() && !is_remark(line.trim_start());
-        let mut lines = self.text.lines().filter(says_something).peekable();
+        let has_content = |line: &&str| !line.trim().is_empty() && !is_comment(line.trim_start());
+        let mut lines = self.text.lines().filter(has_content).peekable();
         let first = lines.peek().copied().unwrap_or_default();
         let is_command = Tool::of(first).command(first).is_some() || Tool::Cli.accepts(first);
         if lines.any(|line| command(line).is_some() || line.starts_with(CONNECTING)) {
@@ -71,7 +73,7 @@ const CONNECTING: &str = "Connecting to the server(s)";
 
 #[cfg(test)]
 mod tests {
-    use super::{Kind, Saved};
+    use super::{Kind, SavedText};
 
     #[test]
     fn a_text_is_written_as_it_was_saved() {
@@ -82,12 +84,12 @@ mod tests {
             ("a\nb\n\n \n", "a\nb\n"),
             ("a\r\nb\r\n\r\n", "a\nb\n"),
         ] {
-            let saved = Saved::read(content);
+            let saved = SavedText::read(content);
             assert_eq!((saved.text.as_str(), saved.with(text)), (text, content.to_owned()));
         }
-        let saved = Saved::read("a");
+        let saved = SavedText::read("a");
         assert_eq!((saved.text.as_str(), saved.with("a\nb\n").as_str()), ("a\n", "a\nb\n"));
-        assert_eq!(Saved::read("").text, "");
+        assert_eq!(SavedText::read("").text, "");
     }
 
     #[test]
@@ -102,7 +104,7 @@ mod tests {
             ("# Nothing.\n", Kind::Other),
             ("", Kind::Other),
         ] {
-            assert_eq!(Saved::read(text).kind(), kind, "{text}");
+            assert_eq!(SavedText::read(text).kind(), kind, "{text}");
         }
     }
 }

@@ -4,12 +4,12 @@ use std::mem;
 
 use super::compare::Change;
 use super::journal::{Entry, Journal};
-use super::line::{AS_SCRIPT, direction};
-use super::password::takes_pin;
-use super::played::{Handles, Played};
+use super::line::{AS_SCRIPT, directive};
+use super::password::pin_use;
+use super::playback::{Handles, Playback};
 use super::recorder::Recorder;
 use super::section::{Section, sections};
-use super::{Player, Stage, Strictness, start};
+use super::{Player, Stage, Strictness, banner};
 use crate::console::Console;
 use crate::kmu;
 use crate::shell::{OnError, Shell, Tool};
@@ -20,12 +20,12 @@ use crate::testbed::{SessionOptions, Site, Testbed};
 /// # Errors
 ///
 /// If a directive fails.
-pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Played, String> {
+pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Playback, String> {
     replay_with(transcript, testbed, testbed, Strictness::AsSaved, |player, target| {
         let journal = player.journal();
         let head = player.head();
         let before = journal.log().printed.len();
-        let pin = takes_pin(target.0, player.rest());
+        let pin = pin_use(target.0, player.rest());
         let work = |shell: Option<&mut dyn Shell>| {
             // A session that was copied from a terminal begins with key_mgmt_util's list of commands.
             if head.iter().any(|line| line.contains("Help Commands Available")) {
@@ -51,22 +51,22 @@ pub fn replay_with<S: Stage>(
     stage: S,
     strictness: Strictness,
     mut session: impl FnMut(&mut Player<S>, (Tool, Option<Site>)) -> Result<(), String>,
-) -> Result<Played, String> {
+) -> Result<Playback, String> {
     let lines: Vec<&str> = transcript.lines().collect();
     let mut player = Player::new(transcript, stage);
     player.strictness = strictness;
     let journal = player.journal();
     for section in sections(&lines) {
         player.play_until(section.end());
-        player.read_remarks();
-        obeyed(&journal)?;
+        player.read_comments();
+        check_directives(&journal)?;
         if !player.rest().is_empty() {
             session(&mut player, section.target)?;
         }
         player.finish_session();
-        obeyed(&journal)?;
+        check_directives(&journal)?;
     }
-    Ok(judge(&journal, transcript, strictness, testbed))
+    Ok(evaluate(&journal, transcript, strictness, testbed))
 }
 
 /// Runs a script as a pipe does, and returns its transcript.
@@ -74,12 +74,12 @@ pub fn replay_with<S: Stage>(
 /// # Errors
 ///
 /// If a directive fails.
-pub fn record_script(script: &str, testbed: &Testbed, options: SessionOptions) -> Result<Played, String> {
+pub fn record_script(script: &str, testbed: &Testbed, options: SessionOptions) -> Result<Playback, String> {
     record_with(script, testbed, testbed, |console, journal, section, head| {
         let before = journal.log().printed.len();
         let body = section.body();
         let lines: Vec<&str> = body.lines().collect();
-        let pin = takes_pin(section.target.0, &lines);
+        let pin = pin_use(section.target.0, &lines);
         let work = |shell: Option<&mut dyn Shell>| {
             run_session(shell, journal, head.map(|head| (before, head)), options.on_error, testbed);
         };
@@ -95,16 +95,16 @@ pub(super) fn record_with(
     testbed: &Testbed,
     mut stage: impl Stage,
     mut session: impl FnMut(&mut dyn Console, &Journal, &Section<'_>, Option<&[String]>) -> Result<(), String>,
-) -> Result<Played, String> {
+) -> Result<Playback, String> {
     let script = script.replace("\r\n", "\n").replace('\r', "\n");
     let lines: Vec<&str> = script.lines().collect();
     let journal = Journal::default();
-    let mut was_asked_less = false;
+    let mut has_skipped_prompts = false;
     for mut section in sections(&lines) {
         section.start_at_first_fault();
         for (number, line) in (section.offset + 1..).zip(section.lead()) {
-            journal.remark(number, line, &mut stage);
-            obeyed(&journal)?;
+            journal.comment(number, line, &mut stage);
+            check_directives(&journal)?;
         }
         journal.log().begin_session();
         let body = section.body();
@@ -112,17 +112,17 @@ pub(super) fn record_with(
             Recorder::new(&body, section.body_offset(), section.target.0, &mut stage, journal.clone());
         if !body.is_empty() {
             // The banner stays above a fault: that tells `replay` to connect first.
-            let head = direction(&body).is_none().then_some([].as_slice());
+            let head = directive(&body).is_none().then_some([].as_slice());
             session(&mut recorder, &journal, &section, head)?;
         }
         recorder.finish();
-        was_asked_less |= recorder.was_asked_less.get();
-        obeyed(&journal)?;
+        has_skipped_prompts |= recorder.has_skipped_prompts.get();
+        check_directives(&journal)?;
     }
-    if was_asked_less {
+    if has_skipped_prompts {
         journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
     }
-    let mut played = judge(&journal, "", Strictness::Exact, testbed);
+    let mut played = evaluate(&journal, "", Strictness::Exact, testbed);
     // The whole transcript is new text, so the diff shows all of it.
     played.changes = vec![Change::Added(played.text.clone())];
     Ok(played)
@@ -138,24 +138,24 @@ pub(super) fn run_session(
     testbed: &Testbed,
 ) {
     if let Some((start, head)) = banner {
-        start::trim(&mut journal.log().printed, start, head, shell.is_some());
+        banner::trim(&mut journal.log().printed, start, head, shell.is_some());
     }
     journal.run(shell, on_error, testbed);
 }
 
-fn obeyed(journal: &Journal) -> Result<(), String> {
+fn check_directives(journal: &Journal) -> Result<(), String> {
     journal.log().error.take().map_or(Ok(()), Err)
 }
 
-fn judge(journal: &Journal, transcript: &str, strictness: Strictness, testbed: &Testbed) -> Played {
+fn evaluate(journal: &Journal, transcript: &str, strictness: Strictness, testbed: &Testbed) -> Playback {
     let mut log = mem::take(&mut *journal.log());
     log.unfired.get_or_insert_with(|| testbed.unfired());
     let handles = if testbed.is_configured() { Handles::Unstable } else { Handles::Repeatable };
-    Played::judge(log, transcript, strictness, handles)
+    Playback::evaluate(log, transcript, strictness, handles)
 }
 
 impl Stage for &Testbed {
     fn direct(&mut self, directive: &str) -> Result<String, String> {
-        self.obey(directive).map(|()| String::new()).map_err(|error| error.to_string())
+        self.run_directive(directive).map(|()| String::new()).map_err(|error| error.to_string())
     }
 }

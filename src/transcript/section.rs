@@ -1,6 +1,6 @@
 //! The sessions of a file: each `#! tool` directive begins a new one.
 
-use super::line::{command, is_remark, tool_of};
+use super::line::{command, is_comment, tool_of};
 use crate::shell::Tool;
 use crate::testbed::{Directive, Site};
 
@@ -15,8 +15,9 @@ pub(super) struct Section<'a> {
 
 /// Splits a transcript or a script into sessions. Without a directive, the prompts or the commands identify the tool.
 pub(super) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
-    let is_lead = |line: &&str| line.trim().is_empty() || is_remark(line.trim_start());
-    let (mut starts, mut lead_start) = (vec![0], 0);
+    let is_lead = |line: &&str| line.trim().is_empty() || is_comment(line.trim_start());
+    let mut starts = vec![0];
+    let mut lead_start = 0;
     for (at, line) in lines.iter().enumerate() {
         if !is_lead(line) {
             lead_start = at.saturating_add(1);

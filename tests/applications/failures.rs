@@ -3,7 +3,7 @@
 use std::fs;
 
 use client::cluster::Dial;
-use cloudhsm::dev::{Dev, Faults};
+use cloudhsm::dev::{DevCluster, Faults};
 use serde_json::{Value, json};
 use testutils::process::{kmu, run, utf8};
 use wire::link::Address;
@@ -136,7 +136,7 @@ fn programs_may_use_what_the_owner_of_a_key_allows() {
 fn a_key_is_made_once_whichever_answer_is_lost() {
     let home = tempfile::tempdir().unwrap();
     let folder = home.path().join("cluster");
-    let dev = Dev::start(Some(2), Some(&folder), Faults::OnPurpose).unwrap();
+    let dev = DevCluster::start(Some(2), Some(&folder), Faults::OnPurpose).unwrap();
     let port = |dial: &Dial| match &dial.address {
         Address::Socket(socket) => socket.port(),
         Address::Named(_, port) => *port,
@@ -160,7 +160,7 @@ fn a_key_is_made_once_whichever_answer_is_lost() {
     program.send("first\n");
     program.wait_for("), found 1\n");
     for (server, calls) in [0, 1].into_iter().flat_map(|server| (0..5).map(move |calls| (server, calls))) {
-        dev.direct(&format!("server {server} loses an answer after {calls}").parse().unwrap()).unwrap();
+        dev.inject(&format!("server {server} loses an answer after {calls}").parse().unwrap()).unwrap();
         // The second key meets the fault if the first has not.
         for key in 0..2 {
             program.send(&format!("key {server} {calls} {key}\n"));

@@ -15,20 +15,20 @@ use testutils::process::{Exited, console, run, utf8};
 const RUNBOOK: &str = include_str!("../../examples/runbook.transcript");
 
 #[test]
-fn the_example_plays_as_it_stands() {
+fn the_example_runbook_passes() {
     let played = check(&["--dev", "2", "examples/runbook.transcript"]).with_code(0);
     assert_eq!((played.stdout.as_str(), played.stderr.as_str()), ("1 transcript passed\n", ""));
 }
 
 /// A server fails and recovers where the transcript says so.
 #[test]
-fn the_example_of_a_fault_plays_as_it_stands() {
+fn the_example_with_a_fault_passes() {
     let played = check(&["--dev", "2", "examples/server_dies.transcript"]).with_code(0);
     assert_eq!((played.stdout.as_str(), played.stderr.as_str()), ("1 transcript passed\n", ""));
 }
 
 #[test]
-fn what_differs_is_shown_and_update_writes_it() {
+fn check_shows_a_diff_and_update_applies_it() {
     let altered = RUNBOOK
         .replace("Number of users found:3", "Number of users found:4")
         .replace("createUser success on server 0(127.0.1.1)", "createUser success on server 0([..])");
@@ -51,7 +51,7 @@ fn what_differs_is_shown_and_update_writes_it() {
 
 /// An update changes the lines that differ, and no other.
 #[test]
-fn a_transcript_may_be_saved_as_people_save_files() {
+fn line_endings_and_whitespace_do_not_matter() {
     let trimmed: String = RUNBOOK.lines().map(|line| format!("{}\n", line.trim_end())).collect();
     for saved in [
         RUNBOOK.replace('\n', "\r\n"),
@@ -62,7 +62,8 @@ fn a_transcript_may_be_saved_as_people_save_files() {
         format!("{RUNBOOK}\n"),
     ] {
         let altered = saved.replace("app_user", "app_usr");
-        let (good, bad) = (Kept::new(&saved), Kept::new(&altered));
+        let good = Kept::new(&saved);
+        let bad = Kept::new(&altered);
         let update = check(&["--dev", "2", "--update", good.path(), bad.path()]).with_code(0);
         assert!(update.stdout.ends_with("\n1 transcript passed, 1 updated\n"), "{saved:?}");
         assert_eq!(good.read(), saved);
@@ -148,7 +149,7 @@ fn an_update_never_drops_a_line_that_was_not_played() {
 
 /// An unexpected prompt does not consume the following commands.
 #[test]
-fn a_step_that_is_refused_does_not_end_a_transcript() {
+fn a_rejected_command_does_not_end_a_transcript() {
     let session = RUNBOOK.replace("loginHSM PRECO admin password", "loginHSM PRECO admin wrong123");
     let file = Kept::new(&session);
     check(&["--dev", "2", "--update", "--accept-failures", file.path()]).with_code(0);
@@ -162,7 +163,7 @@ fn a_step_that_is_refused_does_not_end_a_transcript() {
 }
 
 #[test]
-fn a_transcript_that_is_only_a_script_is_filled_in_and_then_holds() {
+fn update_adds_the_output_to_bare_prompts() {
     let file = Kept::new("aws-cloudhsm>loginHSM PRECO admin wrong123\naws-cloudhsm>quit\n");
     check(&["--dev", "1", file.path()]).with_code(1);
     check(&["--dev", "1", "--update", file.path()]).with_code(0);
@@ -200,7 +201,7 @@ fn a_script_becomes_a_transcript_without_its_passwords() {
 }
 
 #[test]
-fn a_script_with_passwords_is_recorded_on_hsms_that_are_forgotten() {
+fn passwords_are_recorded_only_on_a_development_cluster() {
     let script = Kept::new("loginHSM PRECO admin password\nloginHSM PRECO admin -hpswd\npassword\n");
     let recorded = run(&mut console(&["record", "--dev", "1", script.path()]), "").with_code(0);
     assert!(recorded.stderr.contains("its passwords stand in the transcript"), "{}", recorded.stderr);
@@ -211,11 +212,13 @@ fn a_script_with_passwords_is_recorded_on_hsms_that_are_forgotten() {
 }
 
 #[test]
-fn wrong_usage_and_what_cannot_be_played_are_told_apart_from_differences() {
+fn usage_errors_and_invalid_files_have_their_own_exit_code() {
     let staged = Kept::new("# A story.\n#! servers 3\naws-cloudhsm>quit\n");
-    let (notes, large) =
-        (Kept::new("# My notes\nSome text.\n"), Kept::new(&"aws-cloudhsm>\n".repeat(800_000)));
-    let (staged, notes, large) = (staged.path(), notes.path(), large.path());
+    let notes = Kept::new("# My notes\nSome text.\n");
+    let large = Kept::new(&"aws-cloudhsm>\n".repeat(800_000));
+    let staged = staged.path();
+    let notes = notes.path();
+    let large = large.path();
     for (arguments, why) in [
         (&["--dev", "1", staged][..], "#! servers 3: not a directive"),
         (&["--dev", "1", "/none"], "/none: No such file or directory"),
@@ -259,7 +262,7 @@ fn help_passes_in_an_earlier_wording_and_in_no_other() {
 const ACTIVATION: &str = "loginHSM PRECO admin password\nchangePswd PRECO admin officer1\ny\n";
 
 #[test]
-fn record_obeys_directions() {
+fn record_runs_directives() {
     let script = format!("{ACTIVATION}#! server 1 dies after 1\ncreateUser CU alice crypto12\nI\n");
     let recorded = run(&mut console(&["record", "--dev", "2", "--yes", "-"]), &script).with_code(0).stdout;
     assert!(recorded.contains("createUser may have been done on server 1"), "{recorded}");

@@ -45,25 +45,30 @@ pub(crate) fn parse(words: &[&str]) -> GenerateKey {
 pub(crate) async fn make(cluster: &mut Cluster, name: &str, new: &GenerateKey, everywhere: &[usize]) {
     cluster.open(everywhere, |_| (), |_, _| ()).await;
     let password = Secret::new(format!("{name}password"));
-    ask(
+    send(
         cluster,
         everywhere,
         Login { user_type: UserType::Cu, name: name.to_owned(), password, second_factor: None },
     )
     .await;
-    let handles = ask(cluster, &everywhere[..1], new.clone()).await.remove(0);
+    let handles = send(cluster, &everywhere[..1], new.clone()).await.remove(0);
     if new.template.lifetime == Lifetime::Session {
         return;
     }
     for handle in handles {
-        let object = ask(cluster, &everywhere[..1], ExtractKey { handle }).await.remove(0);
-        let (place, existing) = (HandleChoice::SameHandle, OnConflict::Compare);
-        ask(cluster, &everywhere[1..], InsertKey { object, place, existing }).await;
+        let object = send(cluster, &everywhere[..1], ExtractKey { handle }).await.remove(0);
+        let place = HandleChoice::SameHandle;
+        let existing = OnConflict::Compare;
+        send(cluster, &everywhere[1..], InsertKey { object, place, existing }).await;
     }
 }
 
-pub(crate) async fn ask<O: Operation>(cluster: &mut Cluster, scope: &[usize], operation: O) -> Vec<O::Reply> {
-    let question = PreparedRequest::new(operation).unwrap();
-    let answers = cluster.execute(scope, &question).await;
-    answers.into_iter().map(|answer| answer.unwrap()).collect()
+pub(crate) async fn send<O: Operation>(
+    cluster: &mut Cluster,
+    scope: &[usize],
+    operation: O,
+) -> Vec<O::Reply> {
+    let request = PreparedRequest::new(operation).unwrap();
+    let responses = cluster.execute(scope, &request).await;
+    responses.into_iter().map(|response| response.unwrap()).collect()
 }

@@ -17,20 +17,20 @@ use cloudhsm::transcript::diff;
 use libtest_mimic::{Arguments, Failed, Trial};
 
 fn main() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts");
     let mut trials = Vec::new();
     for console in ["console", "key_tool"] {
-        for entry in fs::read_dir(folder.join(console)).unwrap() {
+        for entry in fs::read_dir(directory.join(console)).unwrap() {
             let path = entry.unwrap().path();
             let name = path.file_stem().unwrap().to_string_lossy().into_owned();
-            trials.push(Trial::test(format!("{console}/{name}"), move || story(&path)));
+            trials.push(Trial::test(format!("{console}/{name}"), move || check(&path)));
         }
     }
     trials.sort_by(|left, right| left.name().cmp(right.name()));
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
 }
 
-fn story(path: &Path) -> Result<(), Failed> {
+fn check(path: &Path) -> Result<(), Failed> {
     let expected = fs::read_to_string(path)?;
     let printed = play::play(&expected)?;
     if std::env::var("TRANSCRIPTS").is_ok_and(|value| value == "overwrite") {
@@ -39,5 +39,5 @@ fn story(path: &Path) -> Result<(), Failed> {
     if printed == expected {
         return Ok(());
     }
-    Err(diff(&expected, &printed, "story").into())
+    Err(diff(&expected, &printed, "transcript").into())
 }

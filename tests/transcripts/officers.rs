@@ -18,15 +18,15 @@ use protocol::second_factor::{Digest, GetDigest, NewSecondFactor, Purpose, Signe
 use protocol::session::Login;
 use protocol::user::{ChangePassword, UserType};
 
-use crate::keys::ask;
+use crate::keys::send;
 
 /// Creates `officer1.key`, `officer1.pub`, and a registration token with its signature.
-pub(crate) fn equip(folder: &Path, name: &str) {
-    let path = |end: &str| folder.join(format!("{name}.{end}"));
+pub(crate) fn equip(directory: &Path, name: &str) {
+    let path = |end: &str| directory.join(format!("{name}.{end}"));
     fs::write(path("key"), pem_of(name)).unwrap();
-    fs::write(path("pub"), key(folder, name).public_pem().unwrap()).unwrap();
+    fs::write(path("pub"), key(directory, name).public_pem().unwrap()).unwrap();
     fs::write(path("reg"), format!("{name} was here")).unwrap();
-    sign(folder, name, path("reg").to_str().unwrap(), None);
+    sign(directory, name, path("reg").to_str().unwrap(), None);
 }
 
 /// Returns the fixed key for a name, because generating one is slow.
@@ -42,34 +42,35 @@ fn pem_of(name: &str) -> String {
 }
 
 /// Signs as `cloudhsm_mgmt_util sign` does, and enters an approval.
-pub(crate) fn sign(folder: &Path, name: &str, file: &str, approval: Option<(UserType, &str)>) {
+pub(crate) fn sign(directory: &Path, name: &str, file: &str, approval: Option<(UserType, &str)>) {
     let order = |(user_type, path): (_, &str)| {
         let approver = Approver { user_type, name: name.to_owned(), file: String::new() };
         (path.to_owned(), approver)
     };
     let order = SigningJob { file: file.to_owned(), out: None, approval: approval.map(order) };
-    order.sign(&order.read().unwrap(), &key(folder, name)).unwrap();
+    order.sign(&order.read().unwrap(), &key(directory, name)).unwrap();
 }
 
 /// Sets a CO's password again, with a second factor, on a connection of its own.
-pub(crate) async fn give_second_factor(cluster: &mut Cluster, folder: &Path, name: &str, password: &str) {
+pub(crate) async fn give_second_factor(cluster: &mut Cluster, directory: &Path, name: &str, password: &str) {
     let scope = cluster.server_numbers();
     cluster.open(&scope, |_| (), |_, _| ()).await;
-    let (user_type, who) = (UserType::Co, || name.to_owned());
+    let user_type = UserType::Co;
+    let who = || name.to_owned();
     let password = || Secret::new(password.to_owned());
     let login = Login { user_type, name: who(), password: password(), second_factor: None };
-    ask(cluster, &scope, login).await;
+    send(cluster, &scope, login).await;
     let get = GetDigest { purpose: Purpose::ChangePassword, user_type, name: who() };
-    let key = key(folder, name);
+    let key = key(directory, name);
     let sign = |digest: Digest| (digest, key.sign_digest(digest).unwrap());
-    let signed = SignedDigests(ask(cluster, &scope, get).await.into_iter().map(sign).collect());
+    let signed = SignedDigests(send(cluster, &scope, get).await.into_iter().map(sign).collect());
     let public_key = public_key::parse(key.public_pem().unwrap()).unwrap();
     let second_factor = Some(NewSecondFactor { public_key, signed });
-    ask(cluster, &scope, ChangePassword { user_type, name: who(), password: password(), second_factor })
+    send(cluster, &scope, ChangePassword { user_type, name: who(), password: password(), second_factor })
         .await;
 }
 
-fn key(folder: &Path, name: &str) -> PrivateKey {
-    let path: PathBuf = folder.join(format!("{name}.key"));
+fn key(directory: &Path, name: &str) -> PrivateKey {
+    let path: PathBuf = directory.join(format!("{name}.key"));
     Locked::load(path.to_str().unwrap()).unwrap().open(None).unwrap()
 }

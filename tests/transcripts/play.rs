@@ -17,32 +17,32 @@ use tokio::runtime::Runtime;
 use crate::stage::{Stage, Tool};
 
 /// Plays a transcript, and returns it as it should read.
-pub(crate) fn play(story: &str) -> Result<String, String> {
+pub(crate) fn play(transcript: &str) -> Result<String, String> {
     let runtime = Rc::new(Runtime::new().unwrap());
     let interrupt = Interrupt::default();
-    assert!(story.starts_with("# "), "the first line says what the story shows");
+    assert!(transcript.starts_with("# "), "the first line says what the transcript shows");
     let stage = Stage::new(Rc::clone(&runtime), interrupt.clone());
     let testbed = Testbed::existing(Vec::new());
-    let played = replay_with(story, &testbed, stage, Strictness::Exact, |player, _| {
+    let played = replay_with(transcript, &testbed, stage, Strictness::Exact, |player, _| {
         let cluster = player.stage.console();
         match player.stage.tool.clone() {
-            Tool::Console => operate(player, cluster, interrupt.clone(), Rc::clone(&runtime)),
-            tool => make_keys(player, &tool, cluster, interrupt.clone(), Rc::clone(&runtime)),
+            Tool::Console => run_console(player, cluster, interrupt.clone(), Rc::clone(&runtime)),
+            tool => run_kmu(player, &tool, cluster, interrupt.clone(), Rc::clone(&runtime)),
         }
         Ok(())
     })?;
     match played.unplayed.iter().find(|line| line.reason == UnplayedReason::NotPlayed) {
-        Some(line) => Err(format!("line {}: never reached\n{}", line.number, played.diff("story"))),
+        Some(line) => Err(format!("line {}: never reached\n{}", line.number, played.diff("transcript"))),
         None => Ok(played.text),
     }
 }
 
-fn operate(player: &mut Player<Stage>, cluster: Cluster, interrupt: Interrupt, runtime: Rc<Runtime>) {
+fn run_console(player: &mut Player<Stage>, cluster: Cluster, interrupt: Interrupt, runtime: Rc<Runtime>) {
     let journal = player.journal();
     let Stage { shows_start, unreachable, is_person, .. } = player.stage;
     let before = journal.take_printed();
-    let mut typist = Typist { console: player, is_person };
-    let mut session = Session::new(&mut typist, cluster, interrupt, runtime);
+    let mut operator = Operator { console: player, is_person };
+    let mut session = Session::new(&mut operator, cluster, interrupt, runtime);
     let started = shell::start_up(&mut session, true, unreachable);
     assert!(shows_start || started || unreachable == Unreachable::GiveUp);
     let banner = journal.take_printed();
@@ -54,7 +54,7 @@ fn operate(player: &mut Player<Stage>, cluster: Cluster, interrupt: Interrupt, r
     );
 }
 
-fn make_keys(
+fn run_kmu(
     player: &mut Player<Stage>,
     tool: &Tool,
     cluster: Cluster,
@@ -65,8 +65,8 @@ fn make_keys(
     let Stage { shows_start, minimum_nodes, build, is_person, .. } = player.stage;
     let login = player.stage.login.clone();
     let before = journal.take_printed();
-    let mut typist = Typist { console: player, is_person };
-    let mut session = kmu::Session::new(&mut typist, cluster, minimum_nodes, interrupt, runtime);
+    let mut operator = Operator { console: player, is_person };
+    let mut session = kmu::Session::new(&mut operator, cluster, minimum_nodes, interrupt, runtime);
     session.build = build;
     let started = kmu::start_up(&mut session);
     if let Some(login) = login {
@@ -87,12 +87,12 @@ fn make_keys(
 }
 
 /// A console whose operator can be a person, who gets advice that programs do not see.
-struct Typist<'a> {
+struct Operator<'a> {
     console: &'a mut dyn Console,
     is_person: bool,
 }
 
-impl Console for Typist<'_> {
+impl Console for Operator<'_> {
     fn line(&mut self, prompt: &str) -> Input<String> {
         self.console.line(prompt)
     }

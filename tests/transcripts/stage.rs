@@ -72,17 +72,17 @@ impl Stage {
 
     /// Runs one of these directives:
     ///
-    /// * `key_mgmt_util`: the story is that tool's; `singlecmd <words>`: it is run so; `minimum nodes 3`: its
+    /// * `key_mgmt_util`: the transcript is that tool's; `singlecmd <words>`: it is run so; `minimum nodes 3`: its
     ///   `create_object_minimum_nodes`; `build B`: its `CLOUDHSM_KMU_BUILD`; `cat <file>` shows a file that it wrote
     /// * `openssl genrsa -out [DIR]/x`: the real one
-    /// * `a CU alice`: there is one, with the password crypto12; `alice is logged in`: in the story's session;
+    /// * `a CU alice`: there is one, with the password crypto12; `alice is logged in`: in the transcript's session;
     ///   `alice has logged in`: with the password alicepassword
     /// * `servers 3`: a new cluster; `activated`: its CO is admin with the password newpassword1
-    /// * `limits are short`: for a story in which one is reached
+    /// * `limits are short`: for a transcript in which one is reached
     /// * `clone of server 0`: a cloned cluster of one HSM, which follows the others in the configuration;
     ///   `stranger`: an HSM of another family
     /// * `a person types`: who gets advice, which programs do not see
-    /// * `shows the start`: the banner is part of the story; `--allow-unreachable`: as the option
+    /// * `shows the start`: the banner is part of the transcript; `--allow-unreachable`: as the option
     /// * `server 1 dies after 2`: answers two more calls, hangs up on the next, and nobody listens from then on; and what
     ///   else is a [`Direction`](hsmd::faults::Direction), but `server 1 restarts` is a real restart
     /// * `customerCA.crt is missing`, `is garbage`, `is back`
@@ -96,9 +96,9 @@ impl Stage {
     /// * `officer1 signs [DIR]/x`; `officer1 approves [DIR]/x in [DIR]/approval.txt`; so do CUs: `alice, a CU, approves …`
     /// * `[DIR]/x is cut`, `grows`, `is [DIR]/y`, `is gone`, `says <text>`: what happens to a file; `/` ends a line
     /// * `elsewhere <command>`: what another console does that stays connected; `elsewhere is gone`
-    fn obey(&mut self, direction: &str) -> String {
+    fn run_directive(&mut self, directive: &str) -> String {
         let runtime = self.runtime.clone();
-        let words: Vec<&str> = direction.split(' ').collect();
+        let words: Vec<&str> = directive.split(' ').collect();
         match words[..] {
             ["servers", nodes] => {
                 let nodes = nodes.parse().unwrap();
@@ -128,26 +128,26 @@ impl Stage {
                 runtime.block_on(self.cluster().restart(number.parse().unwrap()));
             }
             ["server" | "clock", ..] => {
-                let direction = direction.parse().unwrap();
-                runtime.block_on(self.cluster().inject(&direction));
+                let directive = directive.parse().unwrap();
+                runtime.block_on(self.cluster().inject(&directive));
             }
             ["customerCA.crt", "is", state] => self.set_ca(state),
             [file, "is", other] if other.ends_with(".crt") => {
                 let read = |name: &str| fs::read_to_string(self.cluster.as_ref().unwrap().path().join(name));
                 assert_eq!(read(file).unwrap(), read(other).unwrap(), "{file}, {other}");
             }
-            ["elsewhere", "is", "gone"] => self.leave(),
+            ["elsewhere", "is", "gone"] => self.disconnect_elsewhere(),
             ["elsewhere", ..] => {
                 let lines = self.with_paths(&words[1..].join(" ")).replace(" / ", "\n");
                 self.play_elsewhere(&format!("{lines}\n"));
             }
-            _ => self.direct_users(&words),
+            _ => self.run_user_directive(&words),
         }
         String::new()
     }
 
     /// Runs a directive about `key_mgmt_util` and its user.
-    fn direct_users(&mut self, words: &[&str]) {
+    fn run_user_directive(&mut self, words: &[&str]) {
         match *words {
             ["key_mgmt_util"] => self.tool = Tool::Keys,
             ["singlecmd", ref command @ ..] => {
@@ -172,12 +172,12 @@ impl Stage {
                 assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
             }
             ["minimum", "nodes", number] => self.minimum_nodes = number.parse().unwrap(),
-            _ => self.direct_officers(words),
+            _ => self.run_officer_directive(words),
         }
     }
 
     /// Runs a directive about approvals and their files.
-    fn direct_officers(&mut self, words: &[&str]) {
+    fn run_officer_directive(&mut self, words: &[&str]) {
         match *words {
             ["COs", ref names @ ..] => self.create_users("CO", names),
             ["registered", ref names @ ..] => names.iter().for_each(|name| self.register(name)),
@@ -192,11 +192,12 @@ impl Stage {
                     [name, "a", "CU,"] => (UserType::Cu, name.trim_end_matches(',')),
                     _ => panic!("no such approver: {words:?}"),
                 };
-                let (file, approval) = (self.with_paths(file), self.with_paths(approval));
+                let file = self.with_paths(file);
+                let approval = self.with_paths(approval);
                 officers::sign(&self.cluster().path(), name, &file, Some((user_type, &approval)));
             }
             [file, ref what @ ..] if file.starts_with("[DIR]") => self.alter(file, what),
-            _ => panic!("no such direction: {words:?}"),
+            _ => panic!("no such directive: {words:?}"),
         }
     }
 
@@ -211,10 +212,11 @@ impl Stage {
 
     fn give_second_factor(&mut self, name: &str) {
         officers::equip(&self.cluster().path(), name);
-        let (mut cluster, folder) = (self.console(), self.cluster().path());
+        let mut cluster = self.console();
+        let folder = self.cluster().path();
         let password = password(name);
         self.runtime.block_on(officers::give_second_factor(&mut cluster, &folder, name, &password));
-        self.part(cluster);
+        self.disconnect(cluster);
     }
 
     fn register(&mut self, name: &str) {
@@ -253,7 +255,7 @@ impl Stage {
             .iter()
             .for_each(|name| lines.push_str(&format!("createUser {user_type} {name} {name}password\ny\n")));
         self.play_elsewhere(&lines);
-        self.leave();
+        self.disconnect_elsewhere();
     }
 
     fn make_keys(&mut self, name: &str, what: &[&str]) {
@@ -267,13 +269,14 @@ impl Stage {
         self.elsewhere = Some(cluster);
         // A session key lives as long as the connection that created it.
         if new.template.lifetime == Lifetime::Token {
-            self.leave();
+            self.disconnect_elsewhere();
         }
     }
 
     fn set_ca(&mut self, state: &str) {
         let path = self.cluster().path();
-        let (ca, kept) = (path.join(CA), path.join("hsm0").join(CA));
+        let ca = path.join(CA);
+        let kept = path.join("hsm0").join(CA);
         match state {
             "missing" => fs::remove_file(ca).unwrap(),
             "garbage" => fs::write(ca, "garbage").unwrap(),
@@ -287,12 +290,12 @@ impl Stage {
         }
     }
 
-    fn leave(&mut self) {
+    fn disconnect_elsewhere(&mut self) {
         let gone = self.elsewhere.take().unwrap();
-        self.part(gone);
+        self.disconnect(gone);
     }
 
-    fn part(&self, console: Cluster) {
+    fn disconnect(&self, console: Cluster) {
         self.runtime.block_on(self.cluster.as_ref().unwrap().disconnect(console));
     }
 
@@ -319,9 +322,9 @@ impl Stage {
 }
 
 impl cloudhsm::transcript::Stage for Stage {
-    fn direct(&mut self, direction: &str) -> Result<String, String> {
+    fn direct(&mut self, directive: &str) -> Result<String, String> {
         // A directive can follow a prompt of a running command, which is inside the runtime.
-        Ok(block_in_place(|| self.obey(direction)))
+        Ok(block_in_place(|| self.run_directive(directive)))
     }
 
     fn typed(&self, line: &str) -> String {

@@ -8,12 +8,12 @@ use cloudhsm::console;
 use cloudhsm::plural::counted;
 use cloudhsm::shell::code;
 use cloudhsm::testbed::SessionOptions;
-use cloudhsm::transcript::{self, Kind, Novelty, Played};
+use cloudhsm::transcript::{self, FailureKind, Kind, Playback};
 
 use crate::PROGRAM;
 use crate::hsms::{HsmArguments, Hsms};
 use crate::junit::{self, Case, Problem};
-use crate::record::{record, refuse_passwords};
+use crate::record::{record, reject_passwords};
 use crate::text_file::{Found, TextFile};
 
 /// Replay transcripts and show the lines that differ
@@ -117,9 +117,9 @@ impl CheckArguments {
             return Ok((Verdict::Differs, Some(report + &diff)));
         }
         let failures =
-            file.report_failures(played.failures.iter().filter(|it| it.novelty != Novelty::Expected));
+            file.report_failures(played.failures.iter().filter(|it| it.kind != FailureKind::Expected));
         if !self.accept_failures
-            && played.failures.iter().any(|failure| failure.novelty == Novelty::Regression)
+            && played.failures.iter().any(|failure| failure.kind == FailureKind::Regression)
         {
             report += &(failures + &reported(file.error(NEWLY_FAILS)));
         }
@@ -129,7 +129,7 @@ impl CheckArguments {
         file.write(&played.text).map(|()| (Verdict::Updated, None))
     }
 
-    fn play(&self, hsms: &Hsms, file: &TextFile) -> Result<Played, String> {
+    fn play(&self, hsms: &Hsms, file: &TextFile) -> Result<Playback, String> {
         let text = &file.saved.text;
         match file.saved.kind() {
             Kind::Transcript => match transcript::masked_passwords(text).as_slice() {
@@ -137,7 +137,7 @@ impl CheckArguments {
                 masked => Err(file.errors(masked, MASKED)),
             },
             Kind::Script if self.update => {
-                refuse_passwords(&self.hsms, file)?;
+                reject_passwords(&self.hsms, file)?;
                 record(hsms, file, &[], SessionOptions::default())
             }
             Kind::Script => Err(file.error(SCRIPT)),

@@ -1,7 +1,7 @@
 //! The console's development cluster, and the banner that says what to type first.
 
 use cloudhsm::console::{self, TerminalMode};
-use cloudhsm::dev::Dev;
+use cloudhsm::dev::DevCluster;
 use cloudhsm::plural::counted;
 use cloudhsm::testbed::{ClusterPlan, Testbed};
 use files::config::Config;
@@ -24,7 +24,7 @@ pub(crate) fn start(arguments: &Arguments) -> Result<(Config, Testbed), String> 
     Ok((dev.config.clone(), testbed))
 }
 
-fn banner(dev: &Dev, testbed: &Testbed, arguments: &Arguments) -> String {
+fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String {
     let size = dev.dials.len();
     let hsms = counted(size, "HSM");
     let program = if dev.is_joined() { "another" } else { "this" };

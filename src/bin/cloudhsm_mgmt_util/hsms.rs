@@ -55,7 +55,7 @@ impl HsmArguments {
     }
 
     /// Returns whether the HSMs stay when the program ends, with their users and keys.
-    pub(crate) fn are_kept(&self) -> bool {
+    pub(crate) fn is_configured(&self) -> bool {
         self.config.is_some()
     }
 }
@@ -76,7 +76,7 @@ impl Hsms {
     ) -> Result<T, String> {
         let done = match self {
             Self::Configured(path, dials) => match Testbed::configured(path, dials.clone()) {
-                testbed if testbed.obeys_directives() => with_overlay(|| work(&testbed)),
+                testbed if testbed.supports_directives() => with_overlay(|| work(&testbed)),
                 testbed => work(&testbed),
             },
             Self::Development(plan, setup) => with_overlay(|| {

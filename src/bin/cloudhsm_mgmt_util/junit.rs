@@ -45,7 +45,8 @@ fn report(cases: &[Case]) -> io::Result<Vec<u8>> {
 }
 
 fn case(xml: &mut Writer<Vec<u8>>, Case { name, time, problem }: &Case) -> io::Result<()> {
-    let (name, time) = (allowed(name), format!("{:.3}", time.as_secs_f64()));
+    let name = allowed(name);
+    let time = format!("{:.3}", time.as_secs_f64());
     let element = xml.create_element("testcase").with_attributes([
         ("classname", SUITE),
         ("name", &name),

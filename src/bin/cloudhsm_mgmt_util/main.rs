@@ -55,14 +55,15 @@ fn main() -> ExitCode {
             commands.run().map(|()| 0).map_err(|error| (code::WRONG, error))
         }
         (Some(Other::Translate(translate)), _) => translate.run().map_err(|error| (code::WRONG, error)),
-        (None, Some(artifact)) => make(artifact).map(|()| 0).map_err(|error| (code::FAILED, error)),
+        (None, Some(artifact)) => print_artifact(artifact).map(|()| 0).map_err(|error| (code::FAILED, error)),
         (None, None) => run(&arguments).map_err(|error| (code::WRONG, error)),
     };
     console::exit(PROGRAM, ran)
 }
 
 fn run(arguments: &Arguments) -> Result<u8, String> {
-    let (interrupt, lines) = (Interrupt::default(), arguments.lines()?);
+    let interrupt = Interrupt::default();
+    let lines = arguments.lines()?;
     let known = Known::default();
     let language = language(&known);
     let history = arguments.history();
@@ -132,25 +133,26 @@ fn language(known: &Known) -> Language {
 }
 
 /// How long Tab completion waits for the servers.
-const PATIENCE: Duration = Duration::from_secs(1);
+const COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
 
 fn ask_for_users(known: &Known, dials: Vec<Dial>, runtime: Rc<Runtime>) {
-    known.ask_for_users(move || runtime.block_on(authenticated_users(&dials, PATIENCE)));
+    known.ask_for_users(move || runtime.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)));
 }
 
 fn prepare(session: &mut Session<'_>, arguments: &Arguments) {
     let options = arguments.options();
-    (session.caution, session.on_refusal) = (options.caution, options.on_refusal);
+    session.caution = options.caution;
+    session.on_refusal = options.on_refusal;
     match arguments.output {
         Output::Text => {}
         Output::Json => session.tally.keep_replies(),
     }
 }
 
-fn make(artifact: Artifact) -> Result<(), String> {
-    let made = generate(Arguments::command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt())
+fn print_artifact(artifact: Artifact) -> Result<(), String> {
+    let content = generate(Arguments::command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt())
         .map_err(text)?;
-    console::put(&made).map_err(text)
+    console::put(&content).map_err(text)
 }
 
 /// Prints a subcommand's output.

@@ -6,7 +6,7 @@ use clap::Args;
 use cloudhsm::console;
 use cloudhsm::shell::{OnError, Tool, code};
 use cloudhsm::testbed::SessionOptions;
-use cloudhsm::transcript::{self, Kind, Played, Saved};
+use cloudhsm::transcript::{self, Kind, Playback, SavedText};
 use hsmd::faults::Direction;
 
 use crate::arguments::ScriptArguments;
@@ -60,12 +60,12 @@ impl RecordArguments {
             Kind::Transcript => return Err(file.error("a transcript already; `check --update` renews it")),
             Kind::Other => return Err(file.error("not a script: its first line is no command")),
         }
-        refuse_passwords(&self.hsms, &file)?;
+        reject_passwords(&self.hsms, &file)?;
         let clone = self.clone.map(|nodes| format!("clone {nodes}"));
         let directives: Vec<String> =
             clone.into_iter().chain(self.faults.iter().map(ToString::to_string)).collect();
         let played = record(&self.hsms.load()?, &file, &directives, self.options.options(OnError::Continue))?;
-        crate::print(&Saved::read(&played.text).text);
+        crate::print(&SavedText::read(&played.text).text);
         file.report_failures(played.failures.iter());
         file.report(&played.unplayed);
         Ok(if played.unplayed.is_empty() { 0 } else { code::FAILED })
@@ -73,13 +73,13 @@ impl RecordArguments {
 }
 
 /// Fails if the transcript would contain a password of a configured cluster, and warns for a development cluster.
-pub(crate) fn refuse_passwords(hsms: &HsmArguments, script: &TextFile) -> Result<(), String> {
+pub(crate) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result<(), String> {
     let passwords = transcript::typed_passwords(&script.saved.text);
     if passwords.is_empty() {
         return Ok(());
     }
     let instead = if Tool::of(&script.saved.text) == Tool::Cli { "CLOUDHSM_PIN" } else { "-env NAME" };
-    if hsms.are_kept() {
+    if hsms.is_configured() {
         let reason = format!("a password, which would stand in the transcript; use {instead}");
         return Err(script.errors(&passwords, &reason));
     }
@@ -95,10 +95,10 @@ pub(crate) fn record(
     script: &TextFile,
     directives: &[String],
     options: SessionOptions,
-) -> Result<Played, String> {
+) -> Result<Playback, String> {
     let mut played = hsms.run(script, |testbed| {
         for directive in directives {
-            testbed.obey(directive).map_err(|error| format!("{directive}: {error}"))?;
+            testbed.run_directive(directive).map_err(|error| format!("{directive}: {error}"))?;
         }
         transcript::record_script(&script.saved.text, testbed, options)
     })?;

@@ -5,11 +5,11 @@ use std::{fs, io};
 
 use cloudhsm::console;
 use cloudhsm::plural::counted;
-use cloudhsm::transcript::{Failure, Saved, Unplayed};
+use cloudhsm::transcript::{Failure, SavedText, UnplayedLine};
 use files::{Text, unreadable};
 
 /// The maximum number of lines that a report names.
-const NAMED: usize = 10;
+const MAX_REPORTED: usize = 10;
 
 /// A path, with an error if it is a directory that cannot be read or has no matching files.
 pub(crate) type Found = (PathBuf, Option<String>);
@@ -17,14 +17,14 @@ pub(crate) type Found = (PathBuf, Option<String>);
 pub(crate) struct TextFile {
     path: PathBuf,
     pub(crate) name: String,
-    pub(crate) saved: Saved,
+    pub(crate) saved: SavedText,
     original: Text,
 }
 
 impl TextFile {
     pub(crate) fn read(path: &Path) -> Result<Self, String> {
         let original = console::read_script(path).map_err(|error| error.to_string())?;
-        let saved = Saved::read(&original);
+        let saved = SavedText::read(&original);
         console::warn_of_spaces(path, saved.input_lines());
         Ok(Self { path: path.to_owned(), name: path.display().to_string(), saved, original })
     }
@@ -64,7 +64,7 @@ impl TextFile {
     }
 
     /// Names the lines that were not played on standard error, and returns that text.
-    pub(crate) fn report(&self, unplayed: &[Unplayed]) -> String {
+    pub(crate) fn report(&self, unplayed: &[UnplayedLine]) -> String {
         self.report_lines(
             unplayed.iter().map(|it| (it.number, format!("{}: {}", it.reason, it.line))),
             "not played",
@@ -78,7 +78,7 @@ impl TextFile {
 
     fn report_lines(&self, mut lines: impl Iterator<Item = (usize, String)>, what: &str) -> String {
         let named = |(number, text)| format!("{}:{number}: {text}", self.name);
-        let mut report: Vec<String> = lines.by_ref().take(NAMED).map(named).collect();
+        let mut report: Vec<String> = lines.by_ref().take(MAX_REPORTED).map(named).collect();
         let more = lines.count();
         report.extend((more > 0).then(|| self.error(&format!("{} {what}", counted(more, "more line")))));
         report.into_iter().inspect(|line| console::report(line)).map(|line| line + "\n").collect()

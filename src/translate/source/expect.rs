@@ -7,7 +7,7 @@ use std::str::Chars;
 
 use super::{MAX_VALUE, Session, Source, USE_COMMAND_LOG, numbered};
 use crate::shell::Tool;
-use crate::transcript::line::QUESTIONS;
+use crate::transcript::line::PROMPTS;
 use crate::translate::variable::{MARKS, expansions, is_identifier, is_name_character, marker};
 
 #[derive(Default)]
@@ -166,7 +166,7 @@ fn is_prompt(pattern: &str) -> bool {
     let is_part =
         |prompt: String| prompt.ends_with(&wanted) || (wanted.len() > 6 && prompt.contains(&wanted));
     // Retry prompts appear only after a failure.
-    let prompts = PROMPTS.into_iter().chain(QUESTIONS).filter(|prompt| !prompt.starts_with("Retry"));
+    let prompts = PROMPTS.into_iter().chain(PROMPTS).filter(|prompt| !prompt.starts_with("Retry"));
     pattern == "eof" || (is_literal && prompts.map(plain).any(is_part))
 }
 

@@ -3,7 +3,7 @@
 use super::{Command, RECONFIGURED, Session, Source, numbered};
 use crate::command_log::{OVERLAP, PARTIAL, handles};
 use crate::shell::Tool;
-use crate::transcript::line::{answer, asks_for_password, command, tool_of};
+use crate::transcript::line::{answer, command, is_password_prompt, tool_of};
 use protocol::user::{UserId, UserType, is_name};
 
 /// Evidence of success and failure in the last command's output.
@@ -99,7 +99,7 @@ impl Evidence {
     fn read(&mut self, tool: Tool, command: &mut Command, line: &str) {
         if let Some((prompt, typed)) = answer(line).or_else(|| answer(line.trim_start())) {
             let typed = typed.strip_prefix(' ').unwrap_or(typed);
-            if !asks_for_password(prompt) && tool == Tool::Console {
+            if !is_password_prompt(prompt) && tool == Tool::Console {
                 command.answers.push(typed.trim().to_owned());
             } else if !typed.is_empty() {
                 command.inputs.fill(typed.to_owned());

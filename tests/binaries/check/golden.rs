@@ -99,7 +99,7 @@ fn an_update_accepts_a_new_failure_only_when_told_to() {
 }
 
 #[test]
-fn what_had_no_effect_does_not_pass() {
+fn a_line_without_effect_fails_the_check() {
     let listed = recorded("listUsers\n");
     for (transcript, reason) in [
         (listed.replace("aws-", "#!server 1 dies after 0\naws-"), "listUsers failed on server 1"),

@@ -57,14 +57,14 @@ fn a_fault_above_the_first_command_comes_after_the_start() {
 }
 
 #[test]
-fn a_fault_after_an_unanswered_question_waits_for_its_command() {
+fn a_fault_after_an_unanswered_prompt_waits_for_its_command() {
     let steps = "deleteUser CU alice\n#! server 1 dies after 1\ncreateUser CU dora crypto12\ny\nA\nquit\n";
     let recorded = assert_same(&format!("{ACTIVATION}{steps}"), &[]);
     assert!(recorded.contains("createUser may have been done on server 1"), "{recorded}");
 }
 
 #[test]
-fn a_pipe_obeys_a_set_up_and_ends_at_a_directive_that_fails() {
+fn a_pipe_runs_a_set_up_and_ends_at_a_directive_that_fails() {
     assert_same("#! setup createUser CU alice crypto12\nloginHSM CU alice crypto12\nquit\n", &[]);
     let script =
         "#! tool key_mgmt_util\n#! setup createUser CU alice crypto12\nloginHSM -u CU -s alice -p crypto12\n";

@@ -87,7 +87,8 @@ fn exec_takes_the_same_set_up() {
 fn a_directory_is_searched_and_the_report_is_junit_xml() {
     needs!("python");
     let home = tempfile::tempdir().unwrap();
-    let (report, inner) = (home.path().join("report.xml"), home.path().join("<&>"));
+    let report = home.path().join("report.xml");
+    let inner = home.path().join("<&>");
     let arguments = ["--dev", "2", "--junit", utf8(&report), utf8(home.path())];
     let read = "import sys, xml.etree.ElementTree as x\ns = x.parse(sys.argv[1]).getroot()\n\
         print(s.get('tests'), s.get('failures'), s.get('errors'), *[p.tag + ':' + p.text for c in s for p in c])";

@@ -3,7 +3,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::line::{answer, asks_for_password, command, is_remark};
+use super::line::{answer, command, is_comment, is_password_prompt};
 use super::pattern::{ANY, Bindings, ESCAPE, literal};
 use super::release::without_release;
 use crate::outcome::Unstable;
@@ -79,7 +79,7 @@ impl Wildcards {
     }
 
     fn with_names(&mut self, line: &str) -> String {
-        let is_separator = |letter: char| !is_encoded(letter);
+        let is_separator = |character: char| !is_encoded(character);
         let mut named = String::with_capacity(line.len());
         for piece in line.split_inclusive(is_separator) {
             let (word, separator) = piece.split_at(piece.trim_end_matches(is_separator).len());
@@ -127,9 +127,9 @@ fn joined(text: &str) -> String {
 /// Returns whether a printed line would be read as input or a comment. Confirmation prompts are not escaped: the
 /// console prints them with the answer that an option gave, and `check` must type that answer.
 fn is_syntax(line: &str) -> bool {
-    is_remark(line.trim_start())
+    is_comment(line.trim_start())
         || command(line).is_some()
-        || answer(line).is_some_and(|(question, _)| asks_for_password(question))
+        || answer(line).is_some_and(|(prompt, _)| is_password_prompt(prompt))
 }
 
 fn without_numbers(line: &str, label: &str) -> String {
@@ -137,9 +137,9 @@ fn without_numbers(line: &str, label: &str) -> String {
     let first = pieces.next().unwrap_or_default().to_owned();
     pieces.fold(first, |line, piece| {
         let number = piece.trim_start_matches([' ', ':', '"']);
-        let behind = number.trim_start_matches(|letter: char| letter.is_ascii_digit());
-        match piece.strip_suffix(number).filter(|_| behind != number) {
-            Some(gap) => line + label + gap + ANY + behind,
+        let after = number.trim_start_matches(|character: char| character.is_ascii_digit());
+        match piece.strip_suffix(number).filter(|_| after != number) {
+            Some(gap) => line + label + gap + ANY + after,
             None => line + label + piece,
         }
     })

@@ -5,7 +5,7 @@ use crate::outcome::Outcome;
 
 /// The status of a finished session. Statuses are ordered by severity, and a session has that of its worst command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Ended {
+pub enum SessionStatus {
     /// Every command succeeded on every server.
     AllDone,
     /// A command reached no server.
@@ -40,7 +40,7 @@ pub mod code {
     /// A command succeeded on only some servers, or servers differ.
     pub const PARTIAL: u8 = 4;
 
-    /// Returns the exit code of two sessions together, in the order of [`Ended`](super::Ended).
+    /// Returns the exit code of two sessions together, in the order of [`SessionStatus`](super::SessionStatus).
     #[must_use]
     pub fn worse(one: u8, other: u8) -> u8 {
         let rank = |code: &u8| (*code != 0, *code != UNREACHED, *code);
@@ -48,7 +48,7 @@ pub mod code {
     }
 }
 
-impl Ended {
+impl SessionStatus {
     /// Returns the status for one command's outcome, or `None` if the command ends the session.
     pub(super) fn after(outcome: Outcome) -> Option<Self> {
         match outcome {

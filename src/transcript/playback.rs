@@ -8,18 +8,18 @@ use super::diff::unified;
 use super::journal::{Command, Entry, Log};
 use super::mask::Mask;
 use super::part::Strictness;
-use super::stable::Wildcards;
-use super::{line, signs};
+use super::wildcards::Wildcards;
+use super::{line, saved_outcome};
 use crate::outcome::{CommandResult, Unstable};
 use hsmd::faults::Direction;
 
 /// The result of playing a transcript or recording a script.
 #[derive(Default)]
-pub struct Played {
+pub struct Playback {
     /// The transcript as it should read: what matched is unchanged, and what is new has wildcards for unstable values.
     pub text: String,
     /// The lines that should have had an effect, and had none.
-    pub unplayed: Vec<Unplayed>,
+    pub unplayed: Vec<UnplayedLine>,
     /// The commands that failed.
     pub failures: Vec<Failure>,
     /// Whether the run checked anything: a command, a file, or a tool that failed at startup.
@@ -28,7 +28,7 @@ pub struct Played {
 }
 
 /// A line that had no effect.
-pub struct Unplayed {
+pub struct UnplayedLine {
     /// The line number, counted from 1.
     pub number: usize,
     /// The reason why the line had no effect.
@@ -55,12 +55,12 @@ pub struct Failure {
     /// The tool's reason, without passwords.
     pub reason: String,
     /// Whether the transcript expected the failure.
-    pub novelty: Novelty,
+    pub kind: FailureKind,
 }
 
 /// How a failure relates to the transcript.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Novelty {
+pub enum FailureKind {
     /// The transcript shows the failure, perhaps in other words.
     Expected,
     /// The file has no output yet, and so expects nothing.
@@ -87,9 +87,9 @@ impl fmt::Display for UnplayedReason {
     }
 }
 
-impl Played {
+impl Playback {
     /// Compares the output of a run with the transcript, which is empty for a script.
-    pub(super) fn judge(mut log: Log, transcript: &str, strictness: Strictness, handles: Handles) -> Self {
+    pub(super) fn evaluate(mut log: Log, transcript: &str, strictness: Strictness, handles: Handles) -> Self {
         let mut comparison = Comparison::new(transcript, strictness);
         let compare = |entry: &Entry| match entry {
             Entry::Kept(line) => vec![Change::Same(line.clone())],
@@ -113,7 +113,7 @@ impl Played {
             }
             changes.extend(stabilized(compared, &mut wildcards));
         }
-        let has_run = !log.commands.is_empty() || log.has_given_up;
+        let has_run = !log.commands.is_empty() || log.failed_at_startup;
         let mut played = Self { text: new_text(&changes), unplayed, failures, has_run, changes };
         let mask = Mask::of(&played.text);
         played.unplayed.iter_mut().for_each(|it| it.line = mask.line(&it.line));
@@ -177,19 +177,19 @@ fn stabilized(changes: Vec<Change>, wildcards: &mut Wildcards) -> Vec<Change> {
     changes
 }
 
-fn never_fired(log: &Log) -> Vec<Unplayed> {
+fn never_fired(log: &Log) -> Vec<UnplayedLine> {
     let mut faults: Vec<&(usize, Direction)> = log.faults.iter().collect();
     let locate = |fault: &Direction| {
         let at = faults.iter().rposition(|(_, injected)| injected == fault);
         // A fault of the set-up file has no line here.
         let number = at.map_or(1, |at| faults.remove(at).0);
-        Unplayed { number, reason: UnplayedReason::NeverFired, line: format!("#! {fault}") }
+        UnplayedLine { number, reason: UnplayedReason::NeverFired, line: format!("#! {fault}") }
     };
     log.unfired.iter().flatten().map(locate).collect()
 }
 
 /// Returns the commands among the expected lines that were not printed: an update would drop them.
-fn without_prompts((entry, changes): (&Entry, &Vec<Change>)) -> Vec<Unplayed> {
+fn without_prompts((entry, changes): (&Entry, &Vec<Change>)) -> Vec<UnplayedLine> {
     let Entry::Output { expected, number, .. } = entry else { return Vec::new() };
     let mut found = Vec::new();
     let mut number = *number;
@@ -199,7 +199,11 @@ fn without_prompts((entry, changes): (&Entry, &Vec<Change>)) -> Vec<Unplayed> {
             && line::lacks_prompt(text)
             && !super::advice::lists(expected, text)
         {
-            found.push(Unplayed { number, reason: UnplayedReason::NoPrompt, line: text.trim().to_owned() });
+            found.push(UnplayedLine {
+                number,
+                reason: UnplayedReason::NoPrompt,
+                line: text.trim().to_owned(),
+            });
         }
         number += text.lines().count();
     }
@@ -220,16 +224,16 @@ fn failures(log: &Log, compared: &[Vec<Change>]) -> Vec<Failure> {
     let expects_output = texts.values().any(|(expected, ..)| !expected.trim().is_empty());
     let failure = |(index, Command { number, result }): (usize, &Command)| {
         let is_worse = |(expected, printed, differs): &(String, String, bool)| {
-            *differs && signs::is_worse(expected, printed)
+            *differs && saved_outcome::is_worse(expected, printed)
         };
         let reason =
             result.error.as_ref().map_or_else(|| "the command failed".to_owned(), ToString::to_string);
-        let novelty = match texts.get(&index).is_some_and(is_worse) {
-            _ if !expects_output => Novelty::FirstRun,
-            true => Novelty::Regression,
-            false => Novelty::Expected,
+        let kind = match texts.get(&index).is_some_and(is_worse) {
+            _ if !expects_output => FailureKind::FirstRun,
+            true => FailureKind::Regression,
+            false => FailureKind::Expected,
         };
-        Failure { number: *number, reason, novelty }
+        Failure { number: *number, reason, kind }
     };
     log.commands.iter().enumerate().filter(|(_, it)| !it.result.outcome.is_success()).map(failure).collect()
 }

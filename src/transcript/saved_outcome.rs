@@ -25,7 +25,7 @@ pub(super) fn is_worse(expected: &str, printed: &str) -> bool {
 }
 
 /// Counts the lines with one of these markers. The caution banner contains `failed`, and is skipped.
-fn count(text: &str, signs: &[&str]) -> usize {
+fn count(text: &str, markers: &[&str]) -> usize {
     let parts = expected_parts(text, Strictness::AsSaved);
-    parts.iter().filter(|part| signs.iter().any(|sign| part.key.contains(sign))).count()
+    parts.iter().filter(|part| markers.iter().any(|sign| part.key.contains(sign))).count()
 }
