@@ -1,5 +1,6 @@
 //! A development cluster in a directory that its caller removes afterwards.
 
+use std::ffi::OsStr;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::sync::Arc;
@@ -18,9 +19,18 @@ use protocol::device::Member;
 /// The HSMs of a clone are named 127.0.2.1, 127.0.2.2 and so on.
 const CLONE_NET: Ipv4Addr = Ipv4Addr::new(127, 0, 2, 0);
 
+/// The start of the name of each temporary directory.
+const PREFIX: &str = "cloudhsm-dev-";
+
 /// Creates a directory for a throw-away cluster.
 pub(crate) fn temporary_directory() -> Result<TempDir, DevError> {
-    tempfile::Builder::new().prefix("cloudhsm-dev-").tempdir().map_err(DevError::Temporary)
+    tempfile::Builder::new().prefix(PREFIX).tempdir().map_err(DevError::Temporary)
+}
+
+/// Returns the [`temporary_directory`] that holds a cluster's directory, or `None` if the cluster is permanent.
+pub(crate) fn temporary_parent(directory: &Path) -> Option<&Path> {
+    let is_temporary = |name: &OsStr| name.to_string_lossy().starts_with(PREFIX);
+    directory.parent().filter(|parent| parent.file_name().is_some_and(is_temporary))
 }
 
 impl DevCluster {

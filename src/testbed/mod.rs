@@ -76,7 +76,7 @@ impl Testbed {
             home: None,
             tool: Cell::default(),
             accounts: RefCell::default(),
-            protection: Protection::current(),
+            protection: Protection::default(),
         }
     }
 

@@ -11,6 +11,7 @@ use crate::cmu::Caution;
 use crate::console::{self, EchoedBy, Script};
 use crate::outcome::{Account, Effect};
 use crate::shell::{self, Event, OnError, SessionStatus, Shell, Tool, masked};
+use files::Protection;
 use hsm::Hsm;
 use protocol::Secret;
 use protocol::user::UserType;
@@ -151,7 +152,7 @@ impl Testbed {
             accounts.login.as_ref().filter(|_| !is_login).and_then(|account| login_lines(account, tool));
         let script = format!("{}{line}\n", login.unwrap_or_default());
         let sites = Sites { original: self.dials.clone(), clone: None };
-        let protection = self.protection.clone();
+        let protection = self.protection.apply(Protection::current);
         // Use a thread: the directive may arrive while a command waits for the servers, inside another runtime.
         let ran = thread::spawn(move || protection.apply(|| run(sites, tool, &script))).join();
         let effects = ran.map_err(|_| io::Error::other("the set-up crashed"))??;

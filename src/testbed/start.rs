@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::{Directive, Setup, Testbed, TestbedError};
 use crate::console;
-use crate::dev::{DevCluster, TypeArguments, temporary_directory};
+use crate::dev::{DevCluster, TypeArguments, temporary_directory, temporary_parent};
 use client::cluster::Dial;
 use files::Protection;
 use hsmd::engine::Violations;
@@ -161,6 +161,8 @@ impl Testbed {
         let directory = directory.filter(|directory| config.parent() == Some(directory));
         let injectors = directory.as_deref().and_then(|directory| Injector::all_in(directory).ok());
         let mut testbed = Self::existing(dials);
+        let home = directory.as_deref().and_then(temporary_parent);
+        testbed.protection = home.and_then(|home| Protection::of_files_before(home).ok()).unwrap_or_default();
         if let Some(injectors) = injectors.filter(|injectors| injectors.len() >= testbed.dials.len()) {
             testbed.injectors = injectors.into();
             testbed.directory = directory;

@@ -44,16 +44,13 @@ impl Protection {
         Self(Rule::Overlay(directory.to_owned()))
     }
 
-    /// Returns a policy that refuses to replace files older than `new`, unless the thread already has another policy.
+    /// Returns a policy that refuses to replace files older than `new`.
     ///
     /// # Errors
     ///
     /// If the new file cannot be found.
     pub fn of_files_before(new: &Path) -> io::Result<Self> {
-        Ok(match Self::current() {
-            Self(Rule::None) => Self(Rule::KeepOlder(changed(&fs::metadata(new)?))),
-            other => other,
-        })
+        Ok(Self(Rule::KeepOlder(changed(&fs::metadata(new)?))))
     }
 
     /// Returns the protection of this thread, for use in another.
@@ -63,9 +60,9 @@ impl Protection {
         PROTECTION.try_with(|protection| protection.borrow().clone()).unwrap_or_default()
     }
 
-    /// Runs `work` under this protection. The default leaves the thread's own in effect.
+    /// Runs `work` under this policy. Only a scratch directory overrides a policy that the thread already has.
     pub fn apply<T>(&self, work: impl FnOnce() -> T) -> T {
-        if matches!(self.0, Rule::None) {
+        if matches!(self.0, Rule::None | Rule::KeepOlder(_)) && !matches!(Self::current().0, Rule::None) {
             return work();
         }
         let before = PROTECTION.replace(self.clone());
