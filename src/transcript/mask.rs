@@ -39,11 +39,10 @@ impl Mask {
         let mask = |piece: &str| {
             let word = piece.trim_end_matches(is_separator);
             // Stars that the line already had, such as a banner's frame, keep their length.
-            let is_starred = word.contains('*') && word.trim_matches('*').is_empty() && !line.contains(word);
-            if is_starred || self.0.contains(word) {
-                piece.replacen(word, STARS, 1)
-            } else {
-                piece.to_owned()
+            let stars = word.find('*').filter(|_| !line.contains(word)).and_then(|start| word.get(start..));
+            match self.0.get(word).map(String::as_str).or(stars) {
+                Some(secret) => piece.replacen(secret, STARS, 1),
+                None => piece.to_owned(),
             }
         };
         hidden(line).split_inclusive(is_separator).map(mask).collect()

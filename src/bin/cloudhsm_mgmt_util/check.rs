@@ -14,7 +14,7 @@ use crate::PROGRAM;
 use crate::hsms::{HsmArguments, Hsms};
 use crate::junit::{self, Case, Problem};
 use crate::record::{record, reject_passwords};
-use crate::text_file::{Found, TextFile};
+use crate::text_file::{Found, TextFile, reported};
 
 /// Replay transcripts and show the lines that differ
 ///
@@ -144,12 +144,6 @@ impl CheckArguments {
             Kind::Other => Err(file.error("neither a session with its prompts nor a script of commands")),
         }
     }
-}
-
-/// Prints a line on standard error, and returns it for the JUnit report.
-fn reported(line: String) -> String {
-    console::report(&line);
-    line + "\n"
 }
 
 const NEWLY_FAILS: &str = "not updated, as a command newly fails; --accept-failures accepts that";

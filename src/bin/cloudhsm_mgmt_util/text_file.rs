@@ -8,7 +8,7 @@ use cloudhsm::plural::counted;
 use cloudhsm::transcript::{Failure, SavedText, UnplayedLine};
 use files::{Text, unreadable};
 
-/// The maximum number of lines that a report names.
+/// The maximum number of unplayed lines that a report names. After the first, the others are usually its consequence.
 const MAX_REPORTED: usize = 10;
 
 /// A path, with an error if it is a directory that cannot be read or has no matching files.
@@ -63,26 +63,24 @@ impl TextFile {
         lines.iter().map(|number| format!("{}:{number}: {what}", self.name)).collect::<Vec<_>>().join("\n")
     }
 
-    /// Names the lines that were not played on standard error, and returns that text.
+    /// Names the first lines that were not played on standard error, and returns that text.
     pub(crate) fn report(&self, unplayed: &[UnplayedLine]) -> String {
-        self.report_lines(
-            unplayed.iter().map(|it| (it.number, format!("{}: {}", it.reason, it.line))),
-            "not played",
-        )
+        let describe = |it: &UnplayedLine| format!("{}:{}: {}: {}", self.name, it.number, it.reason, it.line);
+        let more = unplayed.len().saturating_sub(MAX_REPORTED);
+        let summary = (more > 0).then(|| self.error(&format!("{} not played", counted(more, "more line"))));
+        unplayed.iter().take(MAX_REPORTED).map(describe).chain(summary).map(reported).collect()
     }
 
-    /// Names failed commands on standard error, and returns that text.
+    /// Names every failed command on standard error, and returns that text.
     pub(crate) fn report_failures<'a>(&self, failures: impl Iterator<Item = &'a Failure>) -> String {
-        self.report_lines(failures.map(|it| (it.number, it.reason.clone())), "failed")
+        failures.map(|it| reported(format!("{}:{}: {}", self.name, it.number, it.reason))).collect()
     }
+}
 
-    fn report_lines(&self, mut lines: impl Iterator<Item = (usize, String)>, what: &str) -> String {
-        let named = |(number, text)| format!("{}:{number}: {text}", self.name);
-        let mut report: Vec<String> = lines.by_ref().take(MAX_REPORTED).map(named).collect();
-        let more = lines.count();
-        report.extend((more > 0).then(|| self.error(&format!("{} {what}", counted(more, "more line")))));
-        report.into_iter().inspect(|line| console::report(line)).map(|line| line + "\n").collect()
-    }
+/// Prints a line on standard error, and returns it for the JUnit report.
+pub(crate) fn reported(line: String) -> String {
+    console::report(&line);
+    line + "\n"
 }
 
 /// Adds the files with this extension below a directory. Links to directories are not followed.

@@ -99,6 +99,12 @@ fn an_update_accepts_a_new_failure_only_when_told_to() {
 }
 
 #[test]
+fn record_names_every_failed_command() {
+    let named = record(&"deleteUser CU nobody\n".repeat(12)).with_code(0).stderr;
+    assert_eq!(named.matches("deleteUser failed").count(), 12, "{named}");
+}
+
+#[test]
 fn a_line_without_effect_fails_the_check() {
     let listed = recorded("listUsers\n");
     for (transcript, reason) in [
@@ -108,6 +114,13 @@ fn a_line_without_effect_fails_the_check() {
             ":2: never fired: #! server 1 dies after 5",
         ),
         (format!("{listed}#! server 1 refuses\n{}", &listed[listed.find("aws-").unwrap()..]), "never fired"),
+        (
+            format!(
+                "{}#! tool cloudhsm_mgmt_util\n{listed}",
+                listed.replace("aws-", "#! server 1 dies after 9\naws-")
+            ),
+            ":2: never fired",
+        ),
         (format!("{listed}getHSMInfo\n"), "lacks its prompt: getHSMInfo"),
         ("#! cluster 1\naws-cloudhsm>\n".to_owned(), "it runs no command"),
     ] {
