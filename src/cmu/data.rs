@@ -9,20 +9,20 @@ use serde_json::{Map, Value, json};
 use protocol::attestation::Attestation;
 use protocol::attribute::{self, Attribute, Attributes};
 use protocol::certificate::Certificate;
-use protocol::compare::{KeyPrints, UserPrints};
+use protocol::compare::{KeyFingerprints, UserFingerprints};
 use protocol::device::{HsmDescription, Member, PartitionDescription};
-use protocol::key::{Hold, KeyDescription, KeyHandle, KeyList, Lifetime, PublicKeyInfo, Signature};
+use protocol::key::{KeyDescription, KeyHandle, KeyList, KeyRelation, Lifetime, PublicKeyInfo, Signature};
 use protocol::key_templates::KeyTemplates;
-use protocol::masked::{Inserted, MaskedObject, Rows};
+use protocol::masked::{InsertOutcome, MaskedObject, Rows};
 use protocol::mutual_tls::{MutualTls, TrustAnchor};
-use protocol::quorum::{Service, Token, TokenAbout, TokenRow};
+use protocol::quorum::{Service, Token, TokenInfo, TokenRow};
 use protocol::random::RandomBytes;
 use protocol::search::KeyRef;
 use protocol::second_factor::Digest;
 use protocol::session::Ticket;
 use protocol::stored_certificate::{CertificateId, StoredCertificate};
 use protocol::user::{UserId, UserRow};
-use protocol::wrap::{Sealed, WrappedBytes};
+use protocol::wrap::{SealedBytes, WrappedBytes};
 use protocol::{Reply, Visit};
 
 /// Returns the data of a response, or `null` if it is a bare acknowledgement.
@@ -54,7 +54,7 @@ impl Data for MaskedObject {}
 impl Data for Digest {}
 impl Data for Signature {}
 impl Data for WrappedBytes {}
-impl Data for Sealed {}
+impl Data for SealedBytes {}
 impl Data for PublicKeyInfo {}
 impl Data for Attestation {}
 impl Data for Ticket {}
@@ -69,11 +69,11 @@ impl Data for protocol::amendment::KeyDetails {}
 impl Data for Vec<KeyRef> {}
 
 // The commands that request these report an aggregated result instead.
-impl Data for UserPrints {}
-impl Data for KeyPrints {}
+impl Data for UserFingerprints {}
+impl Data for KeyFingerprints {}
 impl Data for protocol::key_summary::KeySummaries {}
 impl Data for Rows<MaskedObject> {}
-impl Data for Rows<Inserted<KeyHandle>> {}
+impl Data for Rows<InsertOutcome<KeyHandle>> {}
 
 impl Data for HsmDescription {
     fn data(&self) -> Value {
@@ -189,10 +189,10 @@ impl Data for Attributes {
 
 impl Data for KeyList {
     fn data(&self) -> Value {
-        let key = |(handle, hold): &(KeyHandle, Option<Hold>)| {
+        let key = |(handle, hold): &(KeyHandle, Option<KeyRelation>)| {
             let hold = hold.map(|hold| match hold {
-                Hold::Owned => "owned",
-                Hold::Shared => "shared",
+                KeyRelation::Owned => "owned",
+                KeyRelation::Shared => "shared",
             });
             json!({ "handle": handle.0, "hold": hold })
         };
@@ -201,24 +201,24 @@ impl Data for KeyList {
     }
 }
 
-impl Data for Inserted<KeyHandle> {
+impl Data for InsertOutcome<KeyHandle> {
     fn data(&self) -> Value {
         json!({ "copy": copy_result(self), "key_handle": self.id().0 })
     }
 }
 
-impl Data for Inserted<UserId> {
+impl Data for InsertOutcome<UserId> {
     fn data(&self) -> Value {
         json!({ "copy": copy_result(self), "user_id": self.id().0 })
     }
 }
 
-fn copy_result<I>(inserted: &Inserted<I>) -> &'static str {
+fn copy_result<I>(inserted: &InsertOutcome<I>) -> &'static str {
     match inserted {
-        Inserted::Created(_) => "created",
-        Inserted::Equal(_) => "equal",
-        Inserted::Differs(..) => "differs",
-        Inserted::Replaced(_) => "replaced",
+        InsertOutcome::Created(_) => "created",
+        InsertOutcome::Equal(_) => "equal",
+        InsertOutcome::Differs(..) => "differs",
+        InsertOutcome::Replaced(_) => "replaced",
     }
 }
 
@@ -269,7 +269,7 @@ impl Data for Vec<TokenRow> {
     }
 }
 
-fn token_data(about: &TokenAbout) -> Value {
+fn token_data(about: &TokenInfo) -> Value {
     json!({
         "id": about.id,
         "service": about.service.number(),

@@ -15,7 +15,7 @@ use super::sync::Route;
 use super::user_ref::UserRef;
 use client::cluster::{Dial, Peers, Server, all_unlisted, authenticated_users, peers};
 use files::config::{Config, ServerConfig};
-use protocol::masked::Inserted;
+use protocol::masked::InsertOutcome;
 use protocol::message::PORT;
 use protocol::user::{ListUsers, UserId, UserRow};
 
@@ -52,7 +52,7 @@ pub(super) fn warn_of_missing_user(
     session: &mut Session<'_>,
     route: Route,
     id: UserId,
-    inserted: &Inserted<UserId>,
+    inserted: &InsertOutcome<UserId>,
 ) {
     if !should_check(session) {
         return;
@@ -87,8 +87,11 @@ pub(super) fn warn_of_missing_user(
             (Some(false), _) => "is still missing",
             (None, _) => "may be missing",
             // Comparing the credentials would need a login.
-            (Some(true), Inserted::Replaced(_)) => "may have other credentials",
-            (Some(true), Inserted::Created(_) | Inserted::Equal(_) | Inserted::Differs(..)) => continue,
+            (Some(true), InsertOutcome::Replaced(_)) => "may have other credentials",
+            (
+                Some(true),
+                InsertOutcome::Created(_) | InsertOutcome::Equal(_) | InsertOutcome::Differs(..),
+            ) => continue,
         };
         session.console.warn(&format!(
             "{name} {state} on {}, in the cluster of server {} but not in the configuration; start the console with \

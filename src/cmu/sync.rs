@@ -13,7 +13,7 @@ use client::cluster::{PreparedRequest, ServerError, ServerResult};
 use client::copying::Copyable;
 use protocol::Operation;
 use protocol::key::{DescribeKey, KeyHandle, ListKeys};
-use protocol::masked::{Difference, Existing, Inserted, KeyCopy, MaskedObject, Rows};
+use protocol::masked::{Difference, InsertOutcome, KeyCopy, MaskedObject, OnConflict, Rows};
 use protocol::user::{ListUsers, UserRow, UserType};
 
 /// A command that copies one object, and the wording of its messages.
@@ -61,19 +61,19 @@ pub(super) fn copy<T: SyncCommand>(
     session: &mut Session<'_>,
     route: Route,
     command: &T,
-) -> Result<Inserted<<T::Kind as Copyable>::Id>, Stop> {
+) -> Result<InsertOutcome<<T::Kind as Copyable>::Id>, Stop> {
     let object = query(session, route.source, T::Kind::extract(&[command.id()]));
     let object = single(T::Kind::extracted(object, 1));
     let object = route.finish(session, command, CopyPhase::Extract, object)?;
     // Let the destination compare first: the object is encrypted, so only an HSM can tell whether it differs.
-    let mut inserted = route.insert::<T::Kind>(session, &object, Existing::Compare);
-    if let Ok(Inserted::Differs(_, differences)) = &inserted {
+    let mut inserted = route.insert::<T::Kind>(session, &object, OnConflict::Compare);
+    if let Ok(InsertOutcome::Differs(_, differences)) = &inserted {
         let name = command.name(session, route);
         route.confirm_replacing(session, &name, differences)?;
-        inserted = route.insert::<T::Kind>(session, &object, Existing::Replace);
+        inserted = route.insert::<T::Kind>(session, &object, OnConflict::Replace);
     }
     let inserted = route.finish(session, command, CopyPhase::Insert, inserted)?;
-    if let Inserted::Equal(_) = inserted {
+    if let InsertOutcome::Equal(_) = inserted {
         let name = command.name(session, route);
         let server = session.server(route.destination).map(ToString::to_string).unwrap_or_default();
         session.console.print(&format!("{name} is already on {server} and identical\n"));
@@ -126,8 +126,8 @@ impl Route {
         self,
         session: &mut Session<'_>,
         object: &MaskedObject,
-        existing: Existing,
-    ) -> ServerResult<Inserted<K::Id>> {
+        existing: OnConflict,
+    ) -> ServerResult<InsertOutcome<K::Id>> {
         let Some(insert) = K::insert(vec![KeyCopy { object: object.clone(), existing }]) else {
             return not_sent();
         };

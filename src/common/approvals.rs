@@ -1,10 +1,10 @@
 //! Describes the progress of the quorum approvals that an operation still needs.
 
 use protocol::key::KeyHandle;
-use protocol::quorum::{Service, TokenAbout, TokenRow};
+use protocol::quorum::{Service, TokenInfo, TokenRow};
 
 /// A token that this session has obtained, and the file to sign.
-pub(crate) type IssuedToken = (TokenAbout, String);
+pub(crate) type IssuedToken = (TokenInfo, String);
 
 /// The approval status of an operation that was rejected for lack of approvals.
 pub(crate) struct Approvals<'a> {
@@ -56,10 +56,10 @@ impl<'a> Approvals<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Approvals, KeyHandle, Service, TokenAbout, TokenRow};
+    use super::{Approvals, KeyHandle, Service, TokenInfo, TokenRow};
 
     fn token(id: u32, service: Service, validity: u32) -> TokenRow {
-        let about = TokenAbout { id, service, node: 0, key: KeyHandle(0), user: "ann".to_owned() };
+        let about = TokenInfo { id, service, node: 0, key: KeyHandle(0), user: "ann".to_owned() };
         TokenRow { about, validity, required: 3, approvers: vec!["ann".to_owned()] }
     }
 

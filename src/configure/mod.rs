@@ -24,7 +24,7 @@ use replace::ChangeKind;
 use wire::Limits;
 use wire::identity::TlsIdentity;
 use wire::pem_file::PemError;
-use wire::verifier::{self, Unusable};
+use wire::verifier::{self, IdentityError};
 
 pub use advice::{advice, describe_config_error, update_command};
 pub use component::Component;
@@ -116,7 +116,7 @@ pub enum ConfigureError {
     Identity(#[from] PemError),
     /// No HSM would accept this certificate with this private key.
     #[error("{certificate} and {pkey}: {2}", certificate = .0.display(), pkey = .1.display())]
-    Pair(PathBuf, PathBuf, Unusable),
+    Pair(PathBuf, PathBuf, IdentityError),
     /// The directory contains no cloudhsm_mgmt_util.cfg.
     #[error("{}: not a cluster directory (`hsmd cluster init --dir` creates one)", .0.display())]
     NoCluster(PathBuf),

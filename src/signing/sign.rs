@@ -10,7 +10,7 @@ use super::private_key::{PrivateKey, PrivateKeyError};
 use files::{
     self, NotWritten, Readers, Text, UnreadableFile, metadata_to_replace, read, read_text, unreadable,
 };
-use protocol::quorum::{MAX_REGISTRATION_TOKEN, NotTokens, SIGNATURE, Token};
+use protocol::quorum::{MAX_REGISTRATION_TOKEN, SIGNATURE, Token, TokenFileError};
 
 pub use crate::deprecated::sign::*;
 
@@ -37,7 +37,7 @@ pub enum SignError {
     )]
     Unknown(String),
     #[error("{0}: {1}")]
-    Tokens(String, NotTokens),
+    Tokens(String, TokenFileError),
     #[error("{0:?}: an approval file cannot hold this: it is empty or has a semicolon or a line end")]
     NoValue(String),
     #[error("{0}: {1}")]

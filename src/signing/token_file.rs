@@ -1,7 +1,7 @@
 //! Reads and writes quorum token files.
 
 use files::{self, NotWritten, Readers, Unreadable, pem_lines, read};
-use protocol::quorum::{MAX_REGISTRATION_TOKEN, MAX_TOKENS, NotTokens, Token};
+use protocol::quorum::{MAX_REGISTRATION_TOKEN, MAX_TOKENS, Token, TokenFileError};
 
 pub use crate::deprecated::token_file::*;
 
@@ -13,7 +13,7 @@ pub enum ReadTokensError {
     Unreadable(#[from] Unreadable),
     /// The file does not contain tokens.
     #[error(transparent)]
-    Content(#[from] NotTokens),
+    Content(#[from] TokenFileError),
 }
 
 /// Reads and validates a token file. Returns the exact bytes that officers sign.

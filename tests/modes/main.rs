@@ -87,7 +87,7 @@ fn every_mode_says_that_no_server_is_there() {
         // A line that comes when the program is gone is echoed by the terminal.
         let (text, rest) =
             played.text.split_once("\nConnection to one of servers failed, exiting...\n").unwrap();
-        let echo = rest.rsplit_once("writes it anew\n").map_or(rest, |(_, echo)| echo);
+        let echo = rest.rsplit_once("rewrites it\n").map_or(rest, |(_, echo)| echo);
         assert!("listUsers\n".starts_with(echo), "{mode:?}: {rest}");
         assert!(!text.contains("aws-cloudhsm>"), "{mode:?}: {text}");
     }

@@ -1,4 +1,4 @@
-//! The command line of the console.
+//! The command-line arguments of `cloudhsm_mgmt_util`.
 
 use std::io::{self, Cursor, IsTerminal};
 use std::path::PathBuf;
@@ -47,7 +47,7 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) preparation: Preparation,
 
-    /// Also connect to the members of the configured clusters that CONFIG lacks, as further servers
+    /// Also connect to members of the configured clusters that CONFIG does not list
     #[arg(long, requires = "config")]
     pub(crate) all_members: bool,
 
@@ -55,7 +55,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     pub(crate) allow_unreachable: bool,
 
-    /// How long a server may take to connect, and then to answer [default: 5 to connect, 30 to answer]
+    /// The time that a server has to connect, and then to respond [default: 5 to connect, 30 to respond]
     #[arg(long, value_name = "SECONDS", value_parser = value_parser!(u32).range(1..))]
     pub(crate) timeout: Option<u32>,
 
@@ -93,21 +93,21 @@ pub(crate) struct ScriptArguments {
     #[arg(long, value_name = "HOW")]
     on_error: Option<OnError>,
 
-    /// Answer yes when asked whether to continue
+    /// Answer yes at confirmation prompts
     #[arg(short = 'y', long)]
     yes: bool,
 
     /// Answer the prompt after a server rejects a change: change nothing, or skip the servers that reject it
     #[arg(long, value_name = "ANSWER")]
-    on_refusal: Option<Refused>,
+    on_refusal: Option<RefusalAnswer>,
 }
 
 impl ScriptArguments {
     pub(crate) fn options(&self, on_error: OnError) -> SessionOptions {
         let on_refusal = match self.on_refusal {
             None => OnRefusal::Ask,
-            Some(Refused::Abort) => OnRefusal::Abort,
-            Some(Refused::Ignore) => OnRefusal::Ignore,
+            Some(RefusalAnswer::Abort) => OnRefusal::Abort,
+            Some(RefusalAnswer::Ignore) => OnRefusal::Ignore,
         };
         let caution = if self.yes { Caution::Taken } else { Caution::Asked };
         SessionOptions {
@@ -119,14 +119,14 @@ impl ScriptArguments {
     }
 }
 
-/// The answer after a refusal.
+/// The values of `--on-refusal`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Refused {
+enum RefusalAnswer {
     Abort,
     Ignore,
 }
 
-/// Subcommands: what needs no session.
+/// The subcommands, which run instead of a session.
 #[derive(Subcommand)]
 pub(crate) enum Other {
     Sign(SignArguments),
@@ -145,13 +145,13 @@ Environment:
 Exit codes, with commands from standard input, -c or -f:
     0  every command succeeded on every server
     1  a command failed: rejected by every server, or invalid
-    2  wrong usage or configuration
+    2  usage or configuration error
     3  a server was unreachable at startup, or a command reached no server
     4  a command succeeded on only some servers, or servers differ
   130  interrupted";
 
 impl Arguments {
-    /// Where the commands come from.
+    /// Returns the source of the commands.
     ///
     /// # Errors
     ///
@@ -169,14 +169,14 @@ impl Arguments {
         Lines::of_file(path).map_err(|error| format!("{}: {error}", path.display()))
     }
 
-    /// The file for a person's lines.
+    /// Returns the path of the history file, unless history is turned off.
     pub(crate) fn history(&self) -> Option<PathBuf> {
         if self.no_history { None } else { console::history_file("cloudhsm_mgmt_util") }
     }
 
     pub(crate) fn options(&self) -> SessionOptions {
-        let is_named = !self.commands.is_empty() || self.file.is_some();
-        let script = self.script.options(if is_named { OnError::Stop } else { OnError::Continue });
+        let has_script = !self.commands.is_empty() || self.file.is_some();
+        let script = self.script.options(if has_script { OnError::Stop } else { OnError::Continue });
         let unreachable = if self.allow_unreachable { Unreachable::GoOn } else { Unreachable::GiveUp };
         SessionOptions { unreachable, limits: self.limits(), ..script }
     }
@@ -188,14 +188,14 @@ impl Arguments {
         }
     }
 
-    /// How long each phase of a connection may take.
+    /// Returns the timeout for each phase of a connection.
     pub(crate) fn limits(&self) -> Limits {
         let Some(seconds) = self.timeout else { return Limits::default() };
-        let limit = Duration::from_secs(seconds.into());
-        Limits { connect: limit, handshake: limit, hello: limit, call: limit }
+        let timeout = Duration::from_secs(seconds.into());
+        Limits { connect: timeout, handshake: timeout, hello: timeout, call: timeout }
     }
 
-    /// A person has seen what failed; a script needs the exit code.
+    /// Returns who runs the session. A person has seen any failures, whereas a script needs them in the exit code.
     pub(crate) fn operator(&self) -> shell::Operator {
         let is_person = self.commands.is_empty() && self.file.is_none() && console::is_at_terminal();
         match (is_person, self.output) {

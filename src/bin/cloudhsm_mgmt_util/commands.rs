@@ -1,4 +1,4 @@
-//! `cloudhsm_mgmt_util commands`: what `help` prints at the prompt.
+//! The `commands` subcommand, which prints the console's `help` without a session.
 
 use clap::Args;
 use cloudhsm::cmu::help;
@@ -9,7 +9,7 @@ use crate::text;
 /// List the console's commands, or describe one, without a connection
 #[derive(Args)]
 pub(crate) struct CommandsArguments {
-    /// The command's name, or enough of it to be unique
+    /// The command's name, or a unique prefix of it
     #[arg(value_name = "COMMAND")]
     command: Option<String>,
 }
@@ -18,6 +18,6 @@ impl CommandsArguments {
     /// Prints the help.
     pub(crate) fn run(&self) -> Result<(), String> {
         let help = help(self.command.as_deref()).map_err(text)?;
-        console::put(help.as_bytes()).map_err(text)
+        console::write_stdout(help.as_bytes()).map_err(text)
     }
 }

@@ -1,10 +1,10 @@
-//! The console's configuration file, and the warnings about it at startup.
+//! Loads the console's configuration file, and warns about it at startup.
 
 use std::path::Path;
 
 use client::cluster::{Clusters, Server, all_unlisted, with_all_members};
 use cloudhsm::cmu::Session;
-use cloudhsm::configure::{advice, no_config};
+use cloudhsm::configure::{advice, describe_config_error};
 use cloudhsm::console;
 use files::config::Config;
 use tokio::runtime::Runtime;
@@ -12,9 +12,9 @@ use tokio::runtime::Runtime;
 use crate::PROGRAM;
 use crate::arguments::Arguments;
 
-/// Reads the file. With `--all-members`, the members that it lacks follow its servers.
+/// Loads the file. With `--all-members`, unlisted members are appended to its servers.
 pub(crate) fn load(path: &Path, arguments: &Arguments, runtime: &Runtime) -> Result<Config, String> {
-    let config = Config::load(path).map_err(|error| no_config(&error))?;
+    let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
     console::warn(PROGRAM, config.warnings());
     Ok(if arguments.all_members {
         runtime.block_on(with_all_members(&config, arguments.limits()))
@@ -23,12 +23,12 @@ pub(crate) fn load(path: &Path, arguments: &Arguments, runtime: &Runtime) -> Res
     })
 }
 
-/// Reports servers that the output cannot tell apart, and members that no change would reach.
+/// Warns about servers that have the same name, and about unlisted members, which no change would reach.
 pub(crate) fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
     let servers = session.cluster.servers();
     for server in servers {
         let first = servers.iter().find(|first| first.name() == server.name());
-        // Without a `name`, HSMs on several ports of one host all go by the host's name.
+        // Servers without a `name` use their host name, which HSMs on several ports of one host legitimately share.
         let is_named =
             |first: &&Server| [*first, server].iter().any(|server| server.name() != server.dial().hostname);
         if let Some(first) = first.filter(|first| first.number() < server.number()).filter(is_named) {

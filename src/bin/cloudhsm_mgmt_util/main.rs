@@ -9,10 +9,10 @@ mod hsms;
 mod junit;
 mod record;
 mod sign;
+mod startup_failure;
 mod stray;
 mod text_file;
 mod translate;
-mod trouble;
 
 use std::alloc::System;
 use std::fmt::Display;
@@ -107,7 +107,7 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
 fn run_session(session: &mut Session<'_>, arguments: &Arguments, config: &Config) -> u8 {
     let options = arguments.options();
     if !shell::start_up(session, config.sets_e2e(), options.unreachable) {
-        for line in trouble::trouble(&session.cluster, arguments.config.as_deref()) {
+        for line in startup_failure::explain(&session.cluster, arguments.config.as_deref()) {
             console::report(&format!("{PROGRAM}: {line}"));
         }
         return code::UNREACHED;

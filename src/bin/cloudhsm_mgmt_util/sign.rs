@@ -1,11 +1,11 @@
-//! `cloudhsm_mgmt_util sign`: signs offline, instead of openssl.
+//! The `sign` subcommand, which signs offline without openssl.
 
 use clap::Args;
 use client::interrupt::Interrupt;
-use cloudhsm::command::Known;
+use cloudhsm::command::CompletionData;
 use cloudhsm::console::{self, Input};
 use cloudhsm::signing::approval::Approver;
-use cloudhsm::signing::private_key::{Locked, NoKey, PrivateKey};
+use cloudhsm::signing::private_key::{PrivateKey, PrivateKeyError, PrivateKeyPem};
 use cloudhsm::signing::public_key;
 use cloudhsm::signing::sign::SigningJob;
 use protocol::Secret;
@@ -13,18 +13,19 @@ use protocol::user::UserType;
 
 use crate::text;
 
-/// Sign a registration token, a token of getToken, or authentication data, without a connection
+/// Sign a registration token, a token from getToken, or authentication data, without a connection
 ///
-/// The content of FILE shows which of them it is. The signature of a token goes to a file beside it; those of
-/// authentication data go into the file itself, with the public key. openssl makes the same signatures.
+/// The kind of FILE is detected from its contents. A token's signature is written to a file beside it. For
+/// authentication data, the signatures and the public key are written into the file itself. openssl produces the same
+/// signatures.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct SignArguments {
-    /// The private key: RSA with 2048 bits, PEM. If it is encrypted, the pass phrase is asked for
+    /// The private key: 2048-bit RSA, in PEM. If it is encrypted, you are prompted for the passphrase
     #[arg(long, value_name = "FILE")]
     key: String,
 
-    /// Where the signature goes [default: FILE.sig, with --approval FILE.NAME.sig]
+    /// The signature file [default: FILE.sig, with --approval FILE.NAME.sig]
     #[arg(long, value_name = "FILE")]
     out: Option<String>,
 
@@ -32,7 +33,7 @@ pub(crate) struct SignArguments {
     #[arg(long, value_name = "FILE", requires = "approver")]
     approval: Option<String>,
 
-    /// The user whose approval it is
+    /// The name of the approving user
     #[arg(long, value_name = "NAME", requires = "approval")]
     approver: Option<String>,
 
@@ -58,10 +59,10 @@ Examples:
 Exit codes:
   0  signed
   1  not signed
-  2  wrong usage";
+  2  usage error";
 
 impl SignArguments {
-    /// Signs, and prints what it signed and where the signature is.
+    /// Signs the file, and prints what was signed and where the signature is.
     pub(crate) fn run(self) -> Result<(), String> {
         let approver = |name| Approver { user_type: self.user_type, name, file: String::new() };
         let approval = self.approval.zip(self.approver.map(approver));
@@ -69,11 +70,11 @@ impl SignArguments {
         if let Some(path) = &self.public_key {
             public_key::must_be_free(path).map_err(|reason| format!("cannot write {path}: {reason}"))?;
         }
-        let to_sign = job.read().map_err(text)?;
-        // Before the pass phrase is asked for: it is the consent to sign this.
-        crate::print(&to_sign.to_string());
+        let input = job.read().map_err(text)?;
+        // Show what will be signed before prompting, because entering the passphrase is the consent to sign it.
+        crate::print(&input.to_string());
         let key = open(&self.key)?;
-        crate::print(&job.sign(&to_sign, &key).map_err(text)?);
+        crate::print(&job.sign(&input, &key).map_err(text)?);
         if let Some(path) = &self.public_key {
             let pem = key.public_pem().map_err(text)?;
             public_key::write(path, &pem).map_err(|reason| format!("cannot write {path}: {reason}"))?;
@@ -84,15 +85,16 @@ impl SignArguments {
 }
 
 fn open(path: &str) -> Result<PrivateKey, String> {
-    let about_key = |error: NoKey| format!("{path}: {error}");
-    let locked = Locked::load(path).map_err(about_key)?;
-    let pass_phrase = if locked.is_encrypted() { Some(ask(path)?) } else { None };
-    locked.open(pass_phrase.as_ref()).map_err(about_key)
+    let key_error = |error: PrivateKeyError| format!("{path}: {error}");
+    let pem = PrivateKeyPem::load(path).map_err(key_error)?;
+    let passphrase = if pem.is_encrypted() { Some(prompt_for_passphrase(path)?) } else { None };
+    pem.open(passphrase.as_ref()).map_err(key_error)
 }
 
-fn ask(path: &str) -> Result<Secret, String> {
+fn prompt_for_passphrase(path: &str) -> Result<Secret, String> {
     let interrupt = Interrupt::default();
-    let mut console = console::open(crate::language(&Known::default()), &interrupt, None).map_err(text)?;
+    let mut console =
+        console::open(crate::language(&CompletionData::default()), &interrupt, None).map_err(text)?;
     match console.secret(&format!("Enter pass phrase for {path}:")) {
         Input::Given(secret) => Ok(secret),
         Input::Interrupted | Input::Ended => Err(format!("{path}: no pass phrase")),
@@ -103,6 +105,6 @@ fn approver_type(word: &str) -> Result<UserType, String> {
     match word {
         "CO" => Ok(UserType::Co),
         "CU" => Ok(UserType::Cu),
-        _ => Err("CO or CU".to_owned()),
+        _ => Err("expected CO or CU".to_owned()),
     }
 }

@@ -1,4 +1,4 @@
-//! A command of the prompt that stands on the program's command line as it is.
+//! Recognizes a console command that was passed as a program argument by mistake.
 
 use std::path::Path;
 use std::{env, process};
@@ -9,7 +9,7 @@ use cloudhsm::shell::{Prompt, code, for_command_line};
 
 use crate::arguments::Arguments;
 
-/// Reads the command line. If it is wrong and has a command of the prompt in it, names the option that the command needs.
+/// Parses the program's arguments. If they are invalid and contain a console command, explains how to run it.
 pub(crate) fn parse() -> Arguments {
     match Arguments::try_parse() {
         Ok(arguments) => {
@@ -19,7 +19,7 @@ pub(crate) fn parse() -> Arguments {
             process::exit(code::WRONG.into())
         }
         Err(error) if error.use_stderr() => {
-            // It is the error itself that is being reported.
+            // If printing the error fails, there is nowhere to report that.
             let _ = error.print();
             let words = env::args_os().skip(1);
             if let Some(hint) = words.filter_map(|word| word.into_string().ok()).find_map(|word| hint(&word))

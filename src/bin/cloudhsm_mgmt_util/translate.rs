@@ -1,11 +1,11 @@
-//! `cloudhsm_mgmt_util translate`: old scripts in the commands of `cloudhsm-cli`.
+//! The `translate` subcommand, which converts scripts for the old tools to `cloudhsm-cli`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use client::cluster::{Dial, authenticated_users};
-use cloudhsm::configure::no_config;
+use cloudhsm::configure::describe_config_error;
 use cloudhsm::console;
 use cloudhsm::plural::counted;
 use cloudhsm::shell::code;
@@ -23,9 +23,10 @@ use crate::text_file::TextFile;
 
 /// Translate scripts for cloudhsm_mgmt_util and key_mgmt_util into a shell script for cloudhsm-cli
 ///
-/// It reads command files, saved sessions, command logs, straight-line expect scripts, and shell scripts, in which it
-/// replaces here-documents and singlecmd calls in place. Passwords become variables. A line that cannot be translated exactly
-/// is named on standard error and marked with TODO, and the output then stops before its first command.
+/// The input may be command files, saved sessions, command logs, straight-line expect scripts, or shell scripts, whose
+/// here-documents and singlecmd calls are replaced in place. Passwords become variables. A line that cannot be
+/// translated exactly is reported on standard error and marked with TODO, and the output script then exits before its
+/// first command.
 #[derive(Args)]
 #[command(after_help = EXIT_CODES)]
 pub(crate) struct TranslateArguments {
@@ -33,7 +34,7 @@ pub(crate) struct TranslateArguments {
     #[arg(value_name = "SCRIPT", required = true)]
     scripts: Vec<PathBuf>,
 
-    /// Look up user ids on the HSMs of this configuration
+    /// Look up user IDs on the HSMs of this configuration
     #[arg(long, value_name = "CONFIG", conflicts_with_all = ["check", "setup"])]
     config: Option<PathBuf>,
 
@@ -58,11 +59,11 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  every line is translated; with --check, every command succeeded and the clusters are equal
   1  with --check: an outcome or the clusters differ
-  2  wrong usage, configuration, script or set-up
+  2  invalid usage, configuration, script or setup
   4  a line is not translated; with --check also: a command failed on both clusters, or none ran";
 
 impl TranslateArguments {
-    /// Translates all scripts; returns the exit code.
+    /// Translates all scripts, and returns the exit code.
     pub(crate) fn run(&self) -> Result<u8, String> {
         let scripts: Vec<TextFile> =
             self.scripts.iter().map(|path| TextFile::read(path)).collect::<Result<_, _>>()?;
@@ -76,23 +77,25 @@ impl TranslateArguments {
         let texts: Vec<&str> = scripts.iter().map(|script| script.saved.text.as_str()).collect();
         let translation = Translation::new(&texts, &options).map_err(text)?;
         let unresolved = translation.unresolved();
-        unresolved.iter().for_each(|(script, number, why)| name(&scripts, *script, *number, why));
+        unresolved
+            .iter()
+            .for_each(|(script, number, reason)| report_line(&scripts, *script, *number, reason));
         let code = if unresolved.is_empty() { 0 } else { code::PARTIAL };
         if self.check {
             return Ok(conclude(&check(&translation, &options).map_err(text)?, &scripts, code));
         }
-        console::put(translation.shell_script().as_bytes()).map_err(text)?;
+        console::write_stdout(translation.shell_script().as_bytes()).map_err(text)?;
         Ok(code)
     }
 }
 
-fn name(scripts: &[TextFile], script: usize, number: usize, why: &str) {
-    scripts.get(script).into_iter().for_each(|script| console::report(&script.errors(&[number], why)));
+fn report_line(scripts: &[TextFile], script: usize, number: usize, reason: &str) {
+    scripts.get(script).into_iter().for_each(|script| console::report(&script.errors(&[number], reason)));
 }
 
-/// The users by their ids, as far as all HSMs that answer agree.
+/// Returns the users by ID, except the IDs on which the responding HSMs disagree.
 fn users(path: &Path) -> Result<BTreeMap<UserId, (UserType, String)>, String> {
-    let config = Config::load(path).map_err(|error| no_config(&error))?;
+    let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
     let dials: Vec<Dial> = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
     let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
     let lists: Vec<_> = runtime
@@ -117,7 +120,7 @@ fn conclude(report: &Report, scripts: &[TextFile], translated: u8) -> u8 {
         .differences
         .iter()
         .chain(&report.unproven)
-        .for_each(|(script, number, why)| name(scripts, *script, *number, why));
+        .for_each(|(script, number, reason)| report_line(scripts, *script, *number, reason));
     let [before, after] = &report.clusters;
     crate::print(&diff(before, after, "after the old script").replacen(
         "old script as played",

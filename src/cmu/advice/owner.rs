@@ -5,7 +5,7 @@ use crate::cmu::Session;
 use client::cluster::{Limitation, Owner, ServerError};
 use protocol::Refusal;
 use protocol::certificate::{CertificateKind, GetCertificate};
-use wire::certificate::Distrust;
+use wire::certificate::TrustError;
 
 /// Returns advice for the first limited server in scope, after a command that sent no request, such as `enable_e2e`.
 pub(in crate::cmu) fn for_limited_server(session: &mut Session<'_>) -> Option<String> {
@@ -27,7 +27,7 @@ pub(super) fn needed(session: &mut Session<'_>, server: usize) -> Option<String>
     let server = session.server(server)?;
     let Owner::File(path) = &server.dial().owner else { return None };
     match server.limitation()? {
-        Limitation::NoAnchor(_) | Limitation::Distrust(Distrust::Signature | Distrust::Issuer) => {
+        Limitation::NoAnchor(_) | Limitation::Distrust(TrustError::Signature | TrustError::Issuer) => {
             Some(format!("Copy the cluster's customerCA.crt to {}, then run enable_e2e", path.display()))
         }
         // The problem lies in the cluster's own certificate.

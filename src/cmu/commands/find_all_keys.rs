@@ -12,7 +12,7 @@ use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::common::OutputFile;
 use client::cluster::Server;
-use protocol::key::{Hold, KeyHandle, KeyList, ListKeys};
+use protocol::key::{KeyHandle, KeyList, KeyRelation, ListKeys};
 use protocol::user::UserId;
 
 pub(super) static COMMAND: Command = Command {
@@ -109,11 +109,11 @@ fn show(server: &Server, KeyList { keys, hash }: &KeyList) -> String {
     text
 }
 
-fn handle((handle, hold): &(KeyHandle, Option<Hold>)) -> String {
+fn handle((handle, hold): &(KeyHandle, Option<KeyRelation>)) -> String {
     let mark = match hold {
         None => "",
-        Some(Hold::Owned) => "(o)",
-        Some(Hold::Shared) => "(s)",
+        Some(KeyRelation::Owned) => "(o)",
+        Some(KeyRelation::Shared) => "(s)",
     };
     format!("{handle}{mark}")
 }

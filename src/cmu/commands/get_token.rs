@@ -10,7 +10,7 @@ use crate::signing::token_file::{self, WriteTokensError};
 use client::cluster::ServerError;
 use client::tokens::{NoToken, get_tokens};
 use protocol::key::KeyHandle;
-use protocol::quorum::{self, TokenAbout};
+use protocol::quorum::{self, TokenInfo};
 
 pub(super) static COMMAND: Command = Command {
     name: "getToken",
@@ -91,8 +91,8 @@ impl Action for GetToken {
 }
 
 /// Formats the description of a token as AWS's CMU does.
-pub(super) fn show(about: &TokenAbout) -> String {
-    let TokenAbout { id, service, node, key, user } = about;
+pub(super) fn show(about: &TokenInfo) -> String {
+    let TokenInfo { id, service, node, key, user } = about;
     let service = service.number();
     let user = shown(user);
     format!("Token:\nId:{id}\nService:{service}\nNode:{node}\nKey Handle:{key}\nUser:{user}\n")

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use super::inventory::{Inventory, Name};
 use super::plan::Items;
 use super::ranges::ranges;
-use protocol::compare::{KeyPrint, Print, UserPrint};
+use protocol::compare::{Fingerprint, KeyFingerprint, UserFingerprint};
 use protocol::key::KeyHandle;
 
 /// A user or a key that is not the same on all servers.
@@ -59,7 +59,8 @@ pub(in crate::cmu) fn differences(all: &[&Inventory]) -> Vec<Difference> {
 }
 
 fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
-    let users: Vec<Option<&UserPrint>> = all.iter().map(|inventory| inventory.users.get(name)).collect();
+    let users: Vec<Option<&UserFingerprint>> =
+        all.iter().map(|inventory| inventory.users.get(name)).collect();
     // Fast path: most users are the same everywhere.
     let mut details = users.iter().map(|user| user.and_then(|user| user.details.as_ref()));
     let first = details.next().flatten();
@@ -98,7 +99,7 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
 }
 
 /// Returns whether a key is identical on all servers. This is the fast path for most keys.
-fn is_same_everywhere(all: &[&Inventory], user_ids: &[UserIds], keys: &[Option<&KeyPrint>]) -> bool {
+fn is_same_everywhere(all: &[&Inventory], user_ids: &[UserIds], keys: &[Option<&KeyFingerprint>]) -> bool {
     let (Some(first), Some(Some(reference))) = (all.first(), keys.first()) else { return false };
     all.iter().zip(user_ids).zip(keys).skip(1).all(|((inventory, user_ids), key)| {
         key.is_some_and(|key| {
@@ -134,7 +135,11 @@ impl UserIds {
     }
 }
 
-fn key_difference(all: &[&Inventory], handle: KeyHandle, keys: &[Option<&KeyPrint>]) -> Option<Difference> {
+fn key_difference(
+    all: &[&Inventory],
+    handle: KeyHandle,
+    keys: &[Option<&KeyFingerprint>],
+) -> Option<Difference> {
     let mut letters = Letters::default();
     let states = all.iter().zip(keys).map(|(inventory, key)| match key {
         None => vec![missing(None)],
@@ -149,7 +154,7 @@ fn key_difference(all: &[&Inventory], handle: KeyHandle, keys: &[Option<&KeyPrin
     grouped(Subject::Key(handle), all, states).map(|difference| Difference { is_unordered, ..difference })
 }
 
-fn key_state(inventory: &Inventory, key: &KeyPrint, letters: &mut Letters) -> State {
+fn key_state(inventory: &Inventory, key: &KeyFingerprint, letters: &mut Letters) -> State {
     let value = letters.of("key", &key.value);
     let attributes = letters.of("attributes", &key.attributes);
     let owner = inventory.owner(key).map_or(format!("user {}", key.owner), Name::word);
@@ -215,10 +220,10 @@ fn grouped(subject: Subject, all: &[&Inventory], mut states: Vec<State>) -> Opti
 
 /// Assigns letters to fingerprints, so that equal values can be recognized without being shown.
 #[derive(Default)]
-struct Letters(BTreeMap<&'static str, Vec<Print>>);
+struct Letters(BTreeMap<&'static str, Vec<Fingerprint>>);
 
 impl Letters {
-    fn of(&mut self, kind: &'static str, fingerprint: &Print) -> String {
+    fn of(&mut self, kind: &'static str, fingerprint: &Fingerprint) -> String {
         let known = self.0.entry(kind).or_default();
         let at = known.iter().position(|other| other == fingerprint).unwrap_or_else(|| {
             known.push(*fingerprint);

@@ -6,7 +6,7 @@ use super::inventory::{Inventory, Name};
 use crate::cmu::{Session, Stop};
 use client::cluster::{PreparedRequest, ServerError};
 use protocol::Refusal;
-use protocol::compare::{KeyPrints, PrintKeys, PrintUsers};
+use protocol::compare::{KeyFingerprints, PrintKeys, PrintUsers};
 use protocol::user::UserType;
 
 /// The contents of several servers.
@@ -87,7 +87,7 @@ fn add_keys(
     found: &mut BTreeMap<usize, Inventory>,
 ) -> Result<Vec<(usize, ServerError)>, Stop> {
     let scope: Vec<_> = found.keys().copied().collect();
-    let after = |page: &KeyPrints| {
+    let after = |page: &KeyFingerprints| {
         let last = page.keys.last().filter(|_| !page.is_last)?;
         Some(PrintKeys { after: Some(last.handle) })
     };

@@ -9,7 +9,7 @@ use crate::signing::token_file::{self, WriteTokensError};
 use client::cluster::ServerError;
 use client::tokens::{NoToken, get_tokens};
 use protocol::key::KeyHandle;
-use protocol::quorum::{self, Service, Token, TokenAbout};
+use protocol::quorum::{self, Service, Token, TokenInfo};
 
 pub(super) static COMMAND: Command = Command {
     name: "getToken",
@@ -90,8 +90,8 @@ fn code(issued: &Result<Token, NoToken>) -> Code {
 }
 
 /// Formats the description of a token.
-pub(super) fn show(about: &TokenAbout) -> String {
-    let TokenAbout { id, service, node, key, user } = about;
+pub(super) fn show(about: &TokenInfo) -> String {
+    let TokenInfo { id, service, node, key, user } = about;
     let service = service.number();
     let user = shown(user);
     format!("\n\tToken:\n\tId:{id}\n\tService:{service}\n\tNode:{node}\n\tKey Handle:{key}\n\tUser:{user}\n")

@@ -10,7 +10,7 @@ use crate::kmu::{Action, Command, Session};
 use client::ask::by_login;
 use client::keys::Reach;
 use protocol::key::KeyHandle;
-use protocol::masked::{Existing, InsertKey, Inserted, MaskedObject, Place};
+use protocol::masked::{HandleChoice, InsertKey, InsertOutcome, MaskedObject, OnConflict};
 
 pub(super) static COMMAND: Command = Command {
     name: "insertMaskedObject",
@@ -43,7 +43,7 @@ impl Action for InsertMaskedObject {
             return Err(Stop::Failed(format!("\n\tWARNING: Failed to read from the file \"{name}\".\n")));
         };
         let reach = Reach::AllHsms(self.minimum.on(session));
-        let insert = InsertKey { object, place: Place::NewHandle, existing: Existing::Compare };
+        let insert = InsertKey { object, place: HandleChoice::NewHandle, existing: OnConflict::Compare };
         let candidates = by_login(&session.cluster);
         let conditions = Conditions { reach, attested: None };
         let report = Report { call: "InsertMaskedObject", details };
@@ -51,11 +51,11 @@ impl Action for InsertMaskedObject {
     }
 }
 
-fn new_handle(inserted: &Inserted<KeyHandle>) -> Vec<KeyHandle> {
-    let (Inserted::Created(handle)
-    | Inserted::Equal(handle)
-    | Inserted::Differs(handle, _)
-    | Inserted::Replaced(handle)) = inserted;
+fn new_handle(inserted: &InsertOutcome<KeyHandle>) -> Vec<KeyHandle> {
+    let (InsertOutcome::Created(handle)
+    | InsertOutcome::Equal(handle)
+    | InsertOutcome::Differs(handle, _)
+    | InsertOutcome::Replaced(handle)) = inserted;
     vec![*handle]
 }
 

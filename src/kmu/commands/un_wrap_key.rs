@@ -13,7 +13,7 @@ use files::read;
 use protocol::flags::Flags;
 use protocol::key::{KeyClass, KeyHandle, KeyType};
 use protocol::wrap::{UnwrapKey, WrappedBytes};
-use protocol::wrapped_file::{NotAWrappedFile, WrappedFile};
+use protocol::wrapped_file::{WrappedFile, WrappedFileError};
 use protocol::wrapping::WrapMechanism;
 
 pub(super) static COMMAND: Command = Command {
@@ -152,10 +152,10 @@ impl WrappedKey {
     }
 }
 
-fn format_error(path: &str, reason: NotAWrappedFile) -> Stop {
+fn format_error(path: &str, reason: WrappedFileError) -> Stop {
     match reason {
-        NotAWrappedFile::NoHeader => read_error(path, &format!("{reason}; use -noheader if it has none")),
-        NotAWrappedFile::Version(_) | NotAWrappedFile::Damaged => read_error(path, &reason),
+        WrappedFileError::NoHeader => read_error(path, &format!("{reason}; use -noheader if it has none")),
+        WrappedFileError::Version(_) | WrappedFileError::Damaged => read_error(path, &reason),
     }
 }
 

@@ -6,9 +6,9 @@ use std::fmt;
 use serde_json::{Value, json};
 
 use super::inventory::{Inventory, Name};
-use protocol::compare::{KeyPrint, UserDetails, UserPrint};
+use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint};
 use protocol::key::KeyHandle;
-use protocol::masked::Existing;
+use protocol::masked::OnConflict;
 use protocol::user::UserId;
 
 /// The part of a server's contents to copy.
@@ -25,9 +25,9 @@ pub(in crate::cmu) enum Selection {
 #[derive(Default)]
 pub(in crate::cmu) struct Plan {
     pub(in crate::cmu) destination: usize,
-    pub(in crate::cmu) users: Vec<(UserId, Name, Existing)>,
+    pub(in crate::cmu) users: Vec<(UserId, Name, OnConflict)>,
     /// The keys to copy in handle order, each with an upper bound on its size in bytes.
-    pub(in crate::cmu) keys: Vec<(KeyHandle, Existing, u32)>,
+    pub(in crate::cmu) keys: Vec<(KeyHandle, OnConflict, u32)>,
     pub(in crate::cmu) skipped: Vec<Skipped>,
 }
 
@@ -112,7 +112,7 @@ impl Planner<'_> {
             let theirs = destination.users.get(name);
             match self.user_action(name, user, theirs) {
                 Ok(None) => {}
-                Ok(Some(Existing::Compare)) if count >= MAX_USERS => {
+                Ok(Some(OnConflict::Compare)) if count >= MAX_USERS => {
                     self.skip_user(
                         name,
                         SkipReason::Conflict("the server has no capacity for more users".to_owned()),
@@ -135,13 +135,13 @@ impl Planner<'_> {
     fn user_action(
         &self,
         name: &Name,
-        user: &UserPrint,
-        theirs: Option<&UserPrint>,
-    ) -> Result<Option<Existing>, String> {
+        user: &UserFingerprint,
+        theirs: Option<&UserFingerprint>,
+    ) -> Result<Option<OnConflict>, String> {
         let (Some(ours), theirs) = (&user.details, theirs.map(|user| user.details.as_ref())) else {
             return Ok(None);
         };
-        let taken = |other: &UserPrint| {
+        let taken = |other: &UserFingerprint| {
             other.details.as_ref().is_some_and(|other| other.quorum_key == ours.quorum_key)
         };
         let is_taken = ours.quorum_key.is_some()
@@ -160,15 +160,15 @@ impl Planner<'_> {
                 Err("this console is logged in to the destination as this user: log in as another CO"
                     .to_owned())
             }
-            Some(_) => Ok(Some(Existing::Replace)),
-            None => Ok(Some(Existing::Compare)),
+            Some(_) => Ok(Some(OnConflict::Replace)),
+            None => Ok(Some(OnConflict::Compare)),
         }
     }
 
     fn plan_keys(&mut self, is_selected: impl Fn(&Name) -> bool) {
         let source = self.source;
         let destination = self.destination;
-        let theirs: BTreeMap<KeyHandle, &KeyPrint> =
+        let theirs: BTreeMap<KeyHandle, &KeyFingerprint> =
             destination.keys.iter().map(|key| (key.handle, key)).collect();
         let source_handles: BTreeSet<KeyHandle> = source.keys.iter().map(|key| key.handle).collect();
         let mut names: BTreeSet<&Name> = destination.users.keys().collect();
@@ -178,14 +178,14 @@ impl Planner<'_> {
         for key in source.keys.iter().filter(|key| source.owner(key).is_some_and(&is_selected)) {
             match self.key_action(key, theirs.get(&key.handle).copied(), &names) {
                 Ok(None) => {}
-                Ok(Some(Existing::Compare)) if count >= MAX_KEYS => {
+                Ok(Some(OnConflict::Compare)) if count >= MAX_KEYS => {
                     self.skip_key(
                         key.handle,
                         SkipReason::Conflict("the server has no capacity for more keys".to_owned()),
                     );
                 }
                 Ok(Some(existing)) => {
-                    count = count.saturating_add(usize::from(existing == Existing::Compare));
+                    count = count.saturating_add(usize::from(existing == OnConflict::Compare));
                     self.plan.keys.push((key.handle, existing, key.size));
                 }
                 Err(reason) => self.skip_key(key.handle, SkipReason::Conflict(reason)),
@@ -201,10 +201,10 @@ impl Planner<'_> {
     /// Decides how to copy a key. `names` are the users that the destination will have by then.
     fn key_action(
         &self,
-        key: &KeyPrint,
-        theirs: Option<&KeyPrint>,
+        key: &KeyFingerprint,
+        theirs: Option<&KeyFingerprint>,
         names: &BTreeSet<&Name>,
-    ) -> Result<Option<Existing>, String> {
+    ) -> Result<Option<OnConflict>, String> {
         let source = self.source;
         let destination = self.destination;
         let owner = source.owner(key);
@@ -230,7 +230,7 @@ impl Planner<'_> {
             let absent = absent.into_iter().collect::<Vec<_>>().join(", ");
             return Err(format!("its users are missing on the destination: {absent}"));
         }
-        Ok(Some(if theirs.is_some() { Existing::Replace } else { Existing::Compare }))
+        Ok(Some(if theirs.is_some() { OnConflict::Replace } else { OnConflict::Compare }))
     }
 
     fn skip_user(&mut self, name: &Name, reason: SkipReason) {

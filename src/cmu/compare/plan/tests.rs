@@ -1,10 +1,10 @@
 use super::{Inventory, Items, Name, Plan, Selection, SkipReason, Skipped, plan};
-use protocol::compare::{KeyPrint, UserDetails, UserPrint, UserPrints};
+use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint, UserFingerprints};
 use protocol::key::KeyHandle;
-use protocol::masked::Existing;
+use protocol::masked::OnConflict;
 use protocol::user::{UserId, UserType};
 
-fn user(id: u32, name: &str, password: u8) -> UserPrint {
+fn user(id: u32, name: &str, password: u8) -> UserFingerprint {
     let fingerprint = [password; 16];
     let details = UserDetails {
         method: [0; 16],
@@ -13,11 +13,11 @@ fn user(id: u32, name: &str, password: u8) -> UserPrint {
         second_factor: false,
         locked: false,
     };
-    UserPrint { id: UserId(id), user_type: UserType::Cu, name: name.to_owned(), details: Some(details) }
+    UserFingerprint { id: UserId(id), user_type: UserType::Cu, name: name.to_owned(), details: Some(details) }
 }
 
-fn key(handle: u32, owner: u32, value: u8) -> KeyPrint {
-    KeyPrint {
+fn key(handle: u32, owner: u32, value: u8) -> KeyFingerprint {
+    KeyFingerprint {
         handle: KeyHandle(handle),
         owner: UserId(owner),
         shared_with: Vec::new(),
@@ -29,8 +29,8 @@ fn key(handle: u32, owner: u32, value: u8) -> KeyPrint {
     }
 }
 
-fn inventory(number: usize, users: Vec<UserPrint>, keys: Vec<KeyPrint>) -> Inventory {
-    let mut inventory = Inventory::new(number, UserPrints { family: [0; 16], users });
+fn inventory(number: usize, users: Vec<UserFingerprint>, keys: Vec<KeyFingerprint>) -> Inventory {
+    let mut inventory = Inventory::new(number, UserFingerprints { family: [0; 16], users });
     inventory.keys.0.push(keys);
     inventory
 }
@@ -49,7 +49,7 @@ fn users_come_before_their_keys_and_nothing_is_deleted() {
     let to = inventory(2, vec![user(3, "ALICE", 2), user(4, "carl", 1)], vec![key(9, 4, 1)]);
     let plan = everything(&from, &to);
     assert_eq!(plan.lines(), ["syncUser 3 2", "syncUser 5 2", "syncKey 6 2", "syncKey 7 2"]);
-    assert_eq!(plan.users[0].2, Existing::Replace);
+    assert_eq!(plan.users[0].2, OnConflict::Replace);
     let skipped: Vec<_> =
         plan.skipped.iter().map(|skipped| (skipped.items.text(), skipped.reason.clone())).collect();
     let only_there = |items: &str| (items.to_owned(), SkipReason::OnlyOnDestination);
@@ -60,11 +60,11 @@ fn users_come_before_their_keys_and_nothing_is_deleted() {
 #[test]
 fn destructive_copies_are_left_for_manual_repair() {
     let users = || vec![user(3, "alice", 1), user(4, "bob", 1)];
-    let approved = |approved| KeyPrint { m_value: 2, approved, ..key(7, 3, 1) };
+    let approved = |approved| KeyFingerprint { m_value: 2, approved, ..key(7, 3, 1) };
     let from = inventory(0, users(), vec![key(6, 3, 1), approved(1), key(8, 4, 1)]);
     let to = inventory(1, users(), vec![key(6, 3, 2), approved(2), key(8, 3, 1)]);
     let plan = everything(&from, &to);
-    assert_eq!(plan.keys, [(KeyHandle(8), Existing::Replace, 300)], "another owner");
+    assert_eq!(plan.keys, [(KeyHandle(8), OnConflict::Replace, 300)], "another owner");
     assert_eq!(
         plan.skipped,
         [
