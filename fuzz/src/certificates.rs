@@ -13,7 +13,7 @@ const CAS: [(&[u8], &[u8]); 2] = [
 /// In January 2027, when the certificates are valid.
 const NOW: i64 = 1_800_000_000;
 
-pub fn run(der: &[u8]) {
+pub(crate) fn run(der: &[u8]) {
     let is_a_ca = CAS.iter().any(|(ca, _)| *ca == der);
     assert_eq!(Anchor::from_der(der, Path::new("")).is_ok(), is_a_ca);
     for (ca, hsm) in CAS {

@@ -12,7 +12,7 @@ use wire::Limits;
 const HOST: &str = "192.0.2.1";
 const PORT: u16 = 2226;
 
-pub fn run(bytes: &[u8]) {
+pub(crate) fn run(bytes: &[u8]) {
     let Ok(text) = str::from_utf8(bytes) else { return };
     only_what_is_not_json_is_blanked(text);
     console(text);

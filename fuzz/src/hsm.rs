@@ -17,7 +17,7 @@ use wire::frame::{decode, encode};
 
 /// A sequence of requests, each after the number of the session that makes it. In session 1 a CO is logged in, in 2 and 3
 /// a CU, in 4 the AU.
-pub fn run(bytes: &[u8]) {
+pub(crate) fn run(bytes: &[u8]) {
     let mut world = World::new();
     let mut rest = bytes;
     // More takes longer and finds nothing else.

@@ -34,7 +34,7 @@ const KMU: Tool = Tool {
     hint: |line| kmu::COMMANDS.hint(line),
 };
 
-pub fn run(bytes: &[u8]) {
+pub(crate) fn run(bytes: &[u8]) {
     let Ok(line) = str::from_utf8(bytes) else { return };
     // A console takes them for line ends.
     if line.len() > 300 || line.contains(['\n', '\r']) || line.contains(CANARY) {

@@ -13,7 +13,7 @@ const MADE: [&[u8]; 2] = [include_bytes!("../seeds/masked/user"), include_bytes!
 const ID: [u8; 16] = [1; 16];
 const MASKING_KEY: [u8; 32] = [2; 32];
 
-pub fn run(bytes: &[u8]) {
+pub(crate) fn run(bytes: &[u8]) {
     let vault = vault();
     match vault.unmask(bytes) {
         Ok(_) => assert!(MADE.contains(&bytes), "nobody made this object"),
@@ -28,7 +28,7 @@ pub fn run(bytes: &[u8]) {
 }
 
 /// A vault with a public family secret and master key.
-pub fn vault() -> Vault {
+pub(crate) fn vault() -> Vault {
     let family = Family { id: ID, masking_key: Zeroizing::new(MASKING_KEY) };
     Vault::new(&Zeroizing::new([3; 32]), &family).unwrap()
 }

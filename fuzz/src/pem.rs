@@ -3,7 +3,7 @@
 use cloudhsm::key_file::{PrivateKeyFile, encode, parse_private_key, parse_public_key};
 
 /// A key that was read is the same when it is written and read again, and a private key is never taken for a public one.
-pub fn run(bytes: &[u8]) {
+pub(crate) fn run(bytes: &[u8]) {
     if let Ok(PrivateKeyFile::Real(key)) = parse_private_key(bytes) {
         let again = parse_private_key(encode("PRIVATE KEY", &key.pkcs8).as_bytes());
         let Ok(PrivateKeyFile::Real(again)) = again else { panic!("a key became none") };

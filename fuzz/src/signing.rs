@@ -9,7 +9,7 @@ use cloudhsm::signing::public_key;
 use protocol::quorum::{SIGNATURE, Token};
 use protocol::user::UserType;
 
-pub fn run(bytes: &[u8]) {
+pub(crate) fn run(bytes: &[u8]) {
     tokens(bytes);
     let path = written(bytes);
     authdata(&path);

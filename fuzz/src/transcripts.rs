@@ -6,7 +6,7 @@ use cloudhsm::transcript::{Player, Stage, with_wildcards};
 /// Longer than any transcript of the tests, in bytes.
 const MAX: usize = 4096;
 
-pub fn run(bytes: &[u8]) {
+pub(crate) fn run(bytes: &[u8]) {
     let Ok(text) = str::from_utf8(bytes) else { return };
     if text.len() > MAX {
         return;
@@ -22,7 +22,7 @@ pub fn run(bytes: &[u8]) {
 }
 
 /// Everything that is typed is in the transcript, and the session ends.
-fn play(transcript: &str) {
+pub(crate) fn play(transcript: &str) {
     let mut player = Player::new(transcript, Bare);
     player.read_comments();
     for turn in 0_usize.. {

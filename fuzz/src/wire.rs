@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use wire::frame::{MAX_CALL, MAX_HELLO, MAX_RESPONSE, decode, encode, frames};
 
 /// The first byte says which message the rest of the stream is read as.
-pub fn run(bytes: &[u8]) {
+pub(crate) fn run(bytes: &[u8]) {
     match bytes.split_first() {
         Some((b'h', stream)) => read::<Hello>(stream, MAX_HELLO),
         Some((b'w', stream)) => read::<Welcome>(stream, MAX_HELLO),

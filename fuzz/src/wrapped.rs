@@ -3,7 +3,7 @@
 use protocol::wrapped_file::WrappedFile;
 
 /// What is read stays the same when it is written and read again.
-pub fn run(bytes: &[u8]) {
+pub(crate) fn run(bytes: &[u8]) {
     if let Ok(file) = WrappedFile::decode(bytes) {
         let again = file.encode().unwrap();
         assert_eq!(WrappedFile::decode(&again).unwrap(), file);

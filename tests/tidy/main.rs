@@ -68,7 +68,7 @@ fn the_files_to_mutate_exist() {
 /// Clippy counts the lines of functions.
 #[test]
 fn files_are_short() {
-    let all = ["src", "crates", "tests", "benches", "examples", "fuzz/src", "fuzz/targets"];
+    let all = ["src", "crates", "tests", "benches", "examples", "fuzz"];
     let all = all.into_iter().flat_map(sources);
     let long = all.filter(|(_, text)| text.lines().count() > 400).map(|(path, _)| path);
     assert_eq!(long.collect::<Vec<_>>(), Vec::<PathBuf>::new(), "over 400 lines");
