@@ -1,4 +1,4 @@
-//! The console's check of certificates: it trusts only what the owner's CA has signed, to the last byte.
+//! Certificate validation: the console trusts only what the owner's CA has signed, to the last byte.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ const CAS: [(&[u8], &[u8]); 2] = [
     (include_bytes!("../seeds/certificates/ec_ca"), include_bytes!("../seeds/certificates/ec_hsm")),
 ];
 
-/// In January 2027, when the certificates are valid.
+/// A time in January 2027, when the certificates are valid.
 const NOW: i64 = 1_800_000_000;
 
 pub(crate) fn run(der: &[u8]) {

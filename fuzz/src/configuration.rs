@@ -26,7 +26,7 @@ fn only_what_is_not_json_is_blanked(text: &str) {
     assert!(blanked.bytes().zip(text.bytes()).all(|(new, old)| new == old || new == b' '));
 }
 
-/// What can be read can be edited: one server remains, a copy of an earlier one, and everything else stays.
+/// Checks that a readable file can be edited: one server remains, copied from an earlier one, and nothing else changes.
 fn console(text: &str) {
     let read = Config::from_text(Path::new(""), text);
     let changed = configured(text, |path| Files { client: None, console: Some(path.into()) });
@@ -40,17 +40,19 @@ fn console(text: &str) {
     let [server] = servers.as_slice() else { panic!("{} servers in {changed}", servers.len()) };
     assert_eq!((server.hostname.as_str(), server.name(), server.port), (HOST, HOST, PORT));
     assert!(read.servers().any(|old| old.certificate == server.certificate && old.pkey == server.pkey));
-    let (mut before, mut after) = (json(text), json(&changed));
+    let mut before = json(text);
+    let mut after = json(&changed);
     before["servers"] = Value::Null;
     after["servers"] = Value::Null;
     assert_eq!(after, before);
-    let (text, changed) = (blanked(text), blanked(&changed));
+    let text = blanked(text);
+    let changed = blanked(&changed);
     let (start, end) = around_servers(&tokens(&text));
     let (new_start, new_end) = around_servers(&tokens(&changed));
     assert_eq!((new_start, new_end), (start, end));
 }
 
-/// What can be read can be edited: two values change, and not a blank besides.
+/// Checks that a readable file can be edited: two values change, and nothing else, not even whitespace.
 fn client(text: &str) {
     let read = ClientConfig::from_text(Path::new(""), text);
     let changed = configured(text, |path| Files { client: Some(path.into()), console: None });
@@ -63,20 +65,22 @@ fn client(text: &str) {
     assert_eq!((server.hostname.as_str(), server.port), (HOST, PORT));
     let mut before = json(text);
     before["server"]["hostname"] = HOST.into();
-    // A number in quotes stays if it is this one.
+    // A quoted port is kept if its value is already right.
     if before["server"]["port"].as_str() != Some(PORT.to_string().as_str()) {
         before["server"]["port"] = PORT.into();
     }
     assert_eq!(json(&changed), before);
-    let (text, changed) = (blanked(text), blanked(&changed));
-    let (before, after) = (tokens(&text), tokens(&changed));
+    let text = blanked(text);
+    let changed = blanked(&changed);
+    let before = tokens(&text);
+    let after = tokens(&changed);
     assert_eq!(before.len(), after.len());
     let other = before.iter().zip(&after).filter(|(before, after)| before != after).map(|(_, after)| *after);
     assert!(other.clone().count() <= 2);
     assert!(other.into_iter().all(|new| new == format!("{HOST:?}") || new == PORT.to_string()));
 }
 
-/// The file's text after `configure -a`; `None` if that fails, which leaves the file as it is.
+/// Returns the file's text after `configure -a`, or `None` if that fails, which must leave the file unchanged.
 fn configured(text: &str, files: impl Fn(&Path) -> Files) -> Option<String> {
     let path = super::file("configured", text.as_bytes());
     let configure = || {
@@ -93,7 +97,7 @@ fn configured(text: &str, files: impl Fn(&Path) -> Files) -> Option<String> {
     assert!(after.contains(HOST), "nothing was changed");
     let backup = path.with_extension("bak");
     assert_eq!(fs::read_to_string(&backup).unwrap_or_else(|_| after.clone()), text);
-    // A second time changes nothing.
+    // The command is idempotent.
     configure().unwrap();
     assert_eq!(fs::read_to_string(&path).unwrap(), after);
     let _ = fs::remove_file(backup);
@@ -104,12 +108,12 @@ fn json(text: &str) -> Value {
     strict(text).unwrap()
 }
 
-/// Parses an object, the ignored keys included.
+/// Parses a JSON object, including the keys that the programs ignore.
 fn strict(text: &str) -> Option<Value> {
     serde_json::from_str(&blanked(text.trim_start_matches('\u{feff}'))).ok().filter(Value::is_object)
 }
 
-/// Splits JSON into strings, blanks and everything else.
+/// Splits JSON into strings, whitespace and other tokens.
 fn tokens(text: &str) -> Vec<&str> {
     let mut rest = text;
     let mut tokens = Vec::new();
@@ -127,7 +131,7 @@ fn tokens(text: &str) -> Vec<&str> {
     tokens
 }
 
-/// The length of a string with its quotes, in bytes.
+/// Returns the length of a string literal in bytes, including its quotes.
 fn string(text: &str) -> usize {
     let mut is_escaped = false;
     let end = text.char_indices().skip(1).find(|(_, character)| {
@@ -138,9 +142,11 @@ fn string(text: &str) -> usize {
     end.map_or(text.len(), |(at, _)| at + 1)
 }
 
-/// The tokens before and after the array of servers.
+/// Returns the tokens before and after the array of servers.
 fn around_servers<'a>(tokens: &[&'a str]) -> (Vec<&'a str>, Vec<&'a str>) {
-    let (mut depth, mut start, mut end) = (0_usize, None, None);
+    let mut depth = 0_usize;
+    let mut start = None;
+    let mut end = None;
     for (at, token) in tokens.iter().enumerate() {
         match *token {
             "{" | "[" => depth += 1,
@@ -155,7 +161,7 @@ fn around_servers<'a>(tokens: &[&'a str]) -> (Vec<&'a str>, Vec<&'a str>) {
     (tokens[..start.unwrap()].to_vec(), tokens[end.unwrap()..].to_vec())
 }
 
-/// Whether this is the key `servers`, however it is escaped.
+/// Returns whether the token is the key `servers`, however it is escaped.
 fn is_servers(token: &str) -> bool {
     serde_json::from_str::<String>(token).is_ok_and(|key| key == "servers")
 }

@@ -1,4 +1,4 @@
-//! Requests to an HSM, one after another: whatever is asked in whatever order, its state stays sound.
+//! Sequences of requests: the HSM's state stays consistent for any requests in any order.
 
 use std::sync::OnceLock;
 
@@ -15,16 +15,16 @@ use protocol::user::{ListUsers, UserId, UserType};
 use protocol::{Reply, Request};
 use wire::frame::{decode, encode};
 
-/// A sequence of requests, each after the number of the session that makes it. In session 1 a CO is logged in, in 2 and 3
-/// a CU, in 4 the AU.
+/// Runs a sequence of requests, each preceded by its session number. Session 1 is a CO, 2 and 3 are CUs, and 4 is the
+/// AU.
 pub(crate) fn run(bytes: &[u8]) {
     let mut world = World::new();
     let mut rest = bytes;
-    // More takes longer and finds nothing else.
+    // Longer sequences take more time and find nothing new.
     for _ in 0..50 {
         let Some((session, request)) = rest.split_first() else { break };
         let Ok((request, after)) = postcard::take_from_bytes::<Request>(request) else { break };
-        world.ask(&request, SessionId(u32::from(*session)));
+        world.send(&request, SessionId(u32::from(*session)));
         rest = after;
     }
     world.check();
@@ -34,14 +34,13 @@ struct World {
     hsm: Hsm,
     vault: Vault,
     history: Vec<Event>,
-    asked: u8,
+    sent: u8,
 }
 
 impl World {
     fn new() -> Self {
         let identity = Identity { hsm_id: "hsm-a".to_owned(), serial_number: "1".to_owned(), node_id: 0 };
-        let mut world =
-            Self { hsm: Hsm::default(), vault: super::masked::vault(), history: vec![], asked: 0 };
+        let mut world = Self { hsm: Hsm::default(), vault: super::masked::vault(), history: vec![], sent: 0 };
         world.apply(vec![Event::Made(identity), Event::Started]);
         let users = [
             ("officer", UserType::Co),
@@ -50,7 +49,8 @@ impl World {
             ("audit", UserType::Au),
         ];
         for (number, (name, user_type)) in (1..).zip(users) {
-            let (id, password) = (UserId(number), PasswordHash("password".to_owned()));
+            let id = UserId(number);
+            let password = PasswordHash("password".to_owned());
             let user = User::new(user_type, UserName::parse(name).unwrap(), password);
             let login = Event::LoggedIn { session: SessionId(number), user: id };
             world.apply(vec![Event::UserCreated { id, user }, login]);
@@ -58,27 +58,28 @@ impl World {
         world
     }
 
-    /// A rehearsal changes nothing, a refusal only the count of failures, and an operation with the same id is done once.
-    fn ask(&mut self, request: &Request, session: SessionId) {
-        self.asked += 1;
-        let rehearsed = self.decide(request, session, Round::Rehearse);
-        assert!(rehearsed.events.iter().all(|event| event.record().is_some()));
-        let round = Round::Perform(OperationId(u128::from(self.asked)));
-        let performed = self.decide(request, session, round);
+    /// Checks that a dry run changes nothing, that a refusal changes only failure counts, and that an operation ID is
+    /// committed once.
+    fn send(&mut self, request: &Request, session: SessionId) {
+        self.sent += 1;
+        let dry_run = self.decide(request, session, Round::Rehearse);
+        assert!(dry_run.events.iter().all(|event| event.record().is_some()));
+        let round = Round::Perform(OperationId(u128::from(self.sent)));
+        let commit = self.decide(request, session, round);
         let counts = |event: &Event| {
             event.record().is_some() || matches!(event, Event::LoginFailed(_) | Event::ChallengeUsed(_))
         };
-        match &performed.verdict {
-            Verdict::Refused(_) => assert!(performed.events.iter().all(counts)),
+        match &commit.verdict {
+            Verdict::Refused(_) => assert!(commit.events.iter().all(counts)),
             Verdict::Reply(reply) => {
-                assert!(!matches!(rehearsed.verdict, Verdict::Refused(_)), "{}", request.name());
+                assert!(!matches!(dry_run.verdict, Verdict::Refused(_)), "{}", request.name());
                 assert_eq!(reply.name(), request.name());
                 assert!(decode::<Reply>(&encode(reply).unwrap()).is_ok_and(|read| read == *reply));
             }
             Verdict::Needs(_) => panic!("what was worked was not taken"),
         }
-        let is_remembered = performed.events.iter().any(|event| matches!(event, Event::Performed(_)));
-        self.apply(performed.events);
+        let is_remembered = commit.events.iter().any(|event| matches!(event, Event::Performed(_)));
+        self.apply(commit.events);
         if is_remembered {
             assert!(self.decide(request, session, round).events.is_empty());
         }
@@ -87,7 +88,7 @@ impl World {
     fn decide(&self, request: &Request, caller: SessionId, round: Round) -> Decision {
         let mut worked = None;
         for _ in 0..3 {
-            let now = 1_000_000 * u64::from(self.asked);
+            let now = 1_000_000 * u64::from(self.sent);
             let env = env(now, worked.as_ref());
             let decision = self.hsm.decide(request, round, caller, &env);
             match &decision.verdict {
@@ -98,18 +99,18 @@ impl World {
         self.hsm.decide(request, round, caller, &env(0, worked.as_ref()))
     }
 
-    /// Passwords are their own hashes, and random numbers are predictable.
+    /// Does the daemon's work. A password is its own hash, and random numbers are predictable.
     fn work(&self, work: &Work, request: &Request) -> WorkOutput {
         let given = || request.password().unwrap().expose().to_owned();
         match work {
             Work::HashPassword => WorkOutput::Hashed(PasswordHash(given())),
             Work::CheckPassword(hash) => WorkOutput::Checked { hash: hash.clone(), right: hash.0 == given() },
-            // An RSA or a DSA pair takes too long.
+            // Generating an RSA or DSA key pair takes too long.
             Work::Generate(KeySpec::Rsa { .. } | KeySpec::RsaWithExponent { .. } | KeySpec::Dsa { .. }) => {
                 self.generated(KeySpec::Ec(Curve::P256))
             }
             Work::Generate(spec) => self.generated(*spec),
-            Work::Random => WorkOutput::Random([self.asked; 32]),
+            Work::Random => WorkOutput::Random([self.sent; 32]),
             Work::Compute(of) => WorkOutput::Computed { of: of.clone(), result: compute(&self.vault, of) },
             Work::Attest(statement) => {
                 WorkOutput::Attested { statement: statement.clone(), signature: Vec::new() }
@@ -136,7 +137,7 @@ impl World {
         self.history.extend(events);
     }
 
-    /// The history and the snapshot give the same state, and every user could have been created by a command.
+    /// Checks that the event history and the snapshot give the same state, and that every user is valid.
     fn check(&self) {
         let state = encode(&self.hsm).unwrap();
         let mut replayed = Hsm::default();
@@ -145,8 +146,8 @@ impl World {
         assert!(decode::<Hsm>(&state).is_ok_and(|read| encode(&read).unwrap() == state));
         let stored: Vec<Event> = decode(&encode(&self.history).unwrap()).unwrap();
         assert!(stored == self.history, "the store would give another history");
-        let asked = self.decide(&Request::ListUsers(ListUsers), SessionId(0), Round::Rehearse);
-        let Verdict::Reply(Reply::ListUsers(users)) = asked.verdict else { panic!("everybody may ask") };
+        let sent = self.decide(&Request::ListUsers(ListUsers), SessionId(0), Round::Rehearse);
+        let Verdict::Reply(Reply::ListUsers(users)) = sent.verdict else { panic!("everybody may ask") };
         assert!(users.len() <= MAX_USERS);
         for user in &users {
             assert!(UserName::parse(&user.name).is_ok(), "{:?}", user.name);
@@ -164,7 +165,7 @@ fn env(now: u64, worked: Option<&WorkOutput>) -> Env<'_> {
     Env { now, members: &[], max_connections: 1, certificates: certificates(), worked, keys: &[] }
 }
 
-/// The certificates of an HSM with an owner. Nothing reads them.
+/// Returns placeholder certificates of an HSM that has an owner. They are never parsed.
 fn certificates() -> &'static Certificates {
     static CERTIFICATES: OnceLock<Certificates> = OnceLock::new();
     let certificate = || Certificate(vec![0]);

@@ -1,4 +1,4 @@
-//! Lines that a person types: nothing that may be a password is shown, kept or offered.
+//! Command lines: nothing that may be a password is shown, saved in the history or offered as a completion.
 
 use cloudhsm::cmu;
 use cloudhsm::command::{Kind, Known};
@@ -9,7 +9,7 @@ use protocol::user::UserType;
 /// A password that no command's definition contains.
 const CANARY: &str = "Zq7xWvJ9";
 
-/// What a tool does with its lines.
+/// A tool's functions for command lines.
 struct Tool {
     redact: fn(&str) -> String,
     recall: fn(&str) -> String,
@@ -36,17 +36,17 @@ const KMU: Tool = Tool {
 
 pub(crate) fn run(bytes: &[u8]) {
     let Ok(line) = str::from_utf8(bytes) else { return };
-    // A console takes them for line ends.
+    // A console treats these as line endings.
     if line.len() > 300 || line.contains(['\n', '\r']) || line.contains(CANARY) {
         return;
     }
-    [CMU, KMU].iter().for_each(|tool| any(tool, line));
+    [CMU, KMU].iter().for_each(|tool| check_line(tool, line));
     login_of_cmu(line);
     login_of_kmu(line);
 }
 
-/// What holds for every line.
-fn any(tool: &Tool, line: &str) {
+/// Checks the invariants that hold for every line.
+fn check_line(tool: &Tool, line: &str) {
     let redacted = (tool.redact)(line);
     assert_eq!(redacted.chars().count(), line.chars().count());
     for (end, _) in line.char_indices() {
@@ -60,14 +60,14 @@ fn any(tool: &Tool, line: &str) {
     (tool.complete)(line);
 }
 
-/// Whether every word of a recalled line is one that is shown, or the flag that asks for the password.
+/// Returns whether every word of a recalled line is either shown unredacted or `-hpswd`.
 fn is_of_shown_words(recalled: &str, line: &str, redacted: &str) -> bool {
     let words = line.split_ascii_whitespace().zip(redacted.split_ascii_whitespace());
     let mut shown = words.filter(|(word, redacted)| word == redacted).map(|(word, _)| word);
     recalled.split_ascii_whitespace().all(|word| word == "-hpswd" || shown.any(|shown| shown == word))
 }
 
-/// The canary as the password of any line that takes one.
+/// Inserts the canary as the password of a command that takes one.
 fn login_of_cmu(line: &str) {
     let mut words: Vec<&str> = line.split_ascii_whitespace().collect();
     let Some(Ok(command)) = words.first().map(|word| cmu::COMMANDS.find(word)) else { return };
@@ -88,10 +88,10 @@ fn login_of_cmu(line: &str) {
         panic!("a file is offered for a password: {before:?}");
     }
     words.insert(secret, CANARY);
-    must_hide(&CMU, &words.join(" "));
+    assert_hidden(&CMU, &words.join(" "));
     // A password with a blank in it.
     words.insert(secret, "first");
-    must_hide(&CMU, &words.join(" "));
+    assert_hidden(&CMU, &words.join(" "));
 }
 
 /// The canary after `-p`, wherever that is in a login.
@@ -101,11 +101,11 @@ fn login_of_kmu(line: &str) {
     for at in 0..=arguments.len() {
         let (before, after) = arguments.split_at(at);
         let line = [&["loginHSM"], before, &["-p", CANARY], after].concat().join(" ");
-        must_hide(&KMU, &line);
+        assert_hidden(&KMU, &line);
     }
 }
 
-fn must_hide(tool: &Tool, line: &str) {
+fn assert_hidden(tool: &Tool, line: &str) {
     assert!(!(tool.redact)(line).contains(CANARY), "{line:?} is shown");
     assert!(!(tool.recall)(line).contains(CANARY), "{line:?} is recalled");
     assert!(!(tool.is_public)(line), "{line:?} is public");

@@ -7,27 +7,30 @@ use wire::frame::encode;
 use zeroize::Zeroizing;
 
 /// The objects that the family has sealed: a user and a key.
-const MADE: [&[u8]; 2] = [include_bytes!("../seeds/masked/user"), include_bytes!("../seeds/masked/key")];
+const SEALED_OBJECTS: [&[u8]; 2] =
+    [include_bytes!("../seeds/masked/user"), include_bytes!("../seeds/masked/key")];
 
-/// The family's id. Its secret is public.
+/// The clone family's ID.
 const ID: [u8; 16] = [1; 16];
 const MASKING_KEY: [u8; 32] = [2; 32];
 
 pub(crate) fn run(bytes: &[u8]) {
     let vault = vault();
     match vault.unmask(bytes) {
-        Ok(_) => assert!(MADE.contains(&bytes), "nobody made this object"),
-        Err(Refusal::MaskedObjectForeign | Refusal::MaskedObjectInvalid) => assert!(!MADE.contains(&bytes)),
+        Ok(_) => assert!(SEALED_OBJECTS.contains(&bytes), "nobody made this object"),
+        Err(Refusal::MaskedObjectForeign | Refusal::MaskedObjectInvalid) => {
+            assert!(!SEALED_OBJECTS.contains(&bytes))
+        }
         Err(other) => panic!("{other:?}"),
     }
-    // A member of the family must not be able to crash an HSM, either.
+    // Even a member of the family must not be able to crash an HSM.
     if let Ok(copied) = vault.unmask(&sealed(bytes)) {
         let again = vault.unmask(&vault.mask(copied.clone()).unwrap());
         assert!(again.is_ok_and(|again| encode(&again).unwrap().len() == encode(&copied).unwrap().len()));
     }
 }
 
-/// A vault with a public family secret and master key.
+/// Returns a vault with a fixed family secret and master key.
 pub(crate) fn vault() -> Vault {
     let family = Family { id: ID, masking_key: Zeroizing::new(MASKING_KEY) };
     Vault::new(&Zeroizing::new([3; 32]), &family).unwrap()

@@ -1,8 +1,8 @@
-//! The files of keys that people import.
+//! Key files for import.
 
 use cloudhsm::key_file::{PrivateKeyFile, encode, parse_private_key, parse_public_key};
 
-/// A key that was read is the same when it is written and read again, and a private key is never taken for a public one.
+/// Checks that a parsed key round-trips, and that a public key is never accepted as a private one.
 pub(crate) fn run(bytes: &[u8]) {
     if let Ok(PrivateKeyFile::Real(key)) = parse_private_key(bytes) {
         let again = parse_private_key(encode("PRIVATE KEY", &key.pkcs8).as_bytes());

@@ -1,4 +1,4 @@
-//! Transcripts: the expectation and, after a NUL, what was printed.
+//! Transcripts. The input is the expected text, a NUL, and the actual output.
 
 use cloudhsm::console::{Console, Input};
 use cloudhsm::transcript::{Player, Stage, with_wildcards};
@@ -13,7 +13,7 @@ pub(crate) fn run(bytes: &[u8]) {
     }
     let (expected, printed) = text.split_once('\0').unwrap_or((text, text));
     let merged = with_wildcards(expected, printed);
-    // The shorthand makes several lines one, and is nothing that the console prints.
+    // `[caution]` stands for several lines, and the console never prints it.
     if !text.contains("[caution]") {
         assert_eq!(merged.lines().count(), printed.lines().count());
         assert_eq!(with_wildcards(printed, printed), printed);
@@ -21,9 +21,9 @@ pub(crate) fn run(bytes: &[u8]) {
     play(expected);
 }
 
-/// Everything that is typed is in the transcript, and the session ends.
+/// Checks that all input comes from the transcript, and that the session ends.
 pub(crate) fn play(transcript: &str) {
-    let mut player = Player::new(transcript, Bare);
+    let mut player = Player::new(transcript, NullStage);
     player.read_comments();
     for turn in 0_usize.. {
         assert!(turn <= transcript.lines().count(), "more lines than the transcript has");
@@ -41,9 +41,9 @@ pub(crate) fn play(transcript: &str) {
 }
 
 /// A stage on which nothing happens.
-struct Bare;
+struct NullStage;
 
-impl Stage for Bare {
+impl Stage for NullStage {
     fn direct(&mut self, directive: &str) -> Result<String, String> {
         Ok(directive.to_owned())
     }

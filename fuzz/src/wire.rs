@@ -1,4 +1,4 @@
-//! Frames: any bytes are a message or an error.
+//! Frames: any bytes decode to a message or an error.
 
 use std::io::Cursor;
 
@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use wire::frame::{MAX_CALL, MAX_HELLO, MAX_RESPONSE, decode, encode, frames};
 
-/// The first byte says which message the rest of the stream is read as.
+/// The first byte selects the message type for the rest of the stream.
 pub(crate) fn run(bytes: &[u8]) {
     match bytes.split_first() {
         Some((b'h', stream)) => read::<Hello>(stream, MAX_HELLO),
@@ -19,7 +19,7 @@ pub(crate) fn run(bytes: &[u8]) {
     }
 }
 
-/// No frame is over the limit. A message that is written again means the same, and is no longer than it was.
+/// Checks that no frame exceeds the limit, and that a decoded message round-trips without growing.
 fn read<T: Serialize + DeserializeOwned>(stream: &[u8], limit: usize) {
     let mut frames = frames(Cursor::new(stream.to_vec()), limit);
     while let Some(Some(Ok(frame))) = frames.next().now_or_never() {

@@ -1,8 +1,8 @@
-//! The files that wrapKey writes: somebody else may have written or altered one.
+//! The files that wrapKey writes, which anyone may have altered.
 
 use protocol::wrapped_file::WrappedFile;
 
-/// What is read stays the same when it is written and read again.
+/// Checks that a decoded file round-trips.
 pub(crate) fn run(bytes: &[u8]) {
     if let Ok(file) = WrappedFile::decode(bytes) {
         let again = file.encode().unwrap();

@@ -32,17 +32,17 @@ fn outcomes(rule: Rule) -> &'static [&'static str] {
 
 /// Makes the attempts, checks that the type rejects exactly its rules, and returns standard error.
 fn attempt(options: &str, cluster_type: ClusterType) -> String {
-    let ended = exec(options, ATTEMPTS);
+    let output = exec(options, ATTEMPTS);
     for row in RESTRICTIONS {
         let prefix = format!("{} ", row.rule.name());
-        let found: Vec<_> = ended.stdout.lines().filter_map(|line| line.strip_prefix(&prefix)).collect();
+        let found: Vec<_> = output.stdout.lines().filter_map(|line| line.strip_prefix(&prefix)).collect();
         let mut expected = outcomes(row.rule).to_vec();
         if !row.types.contains(&cluster_type) {
             expected.fill("allowed");
         }
         assert_eq!(found, expected, "{prefix}on {cluster_type}");
     }
-    ended.stderr
+    output.stderr
 }
 
 #[test]
@@ -89,31 +89,31 @@ fn the_default_rejects_nothing_and_reports_each_violation_once() {
 fn an_option_allows_weak_ecdsa_hashes() {
     needs!("jq", "python");
     let allow = r#"jq '.clusters[0].cluster.options.enable_ecdsa_with_weak_hash_function = true' "$CLOUDHSM_CONFIG_FILENAME" >weak.cfg"#;
-    let ended = exec(
+    let output = exec(
         "--hsm-type hsm2m.medium --mode FIPS",
         &format!("{allow}; CLOUDHSM_CONFIG_FILENAME=weak.cfg {ATTEMPTS}"),
     );
-    assert_eq!(ended.stdout.matches("WeakEcdsaHash allowed").count(), 2, "{}", ended.stdout);
+    assert_eq!(output.stdout.matches("WeakEcdsaHash allowed").count(), 2, "{}", output.stdout);
 }
 
-/// The rule is Client SDK 5's.
+/// The restriction applies only to Client SDK 5.
 #[test]
 fn key_mgmt_util_signs_weak_hashes_unreported() {
     for options in ["--hsm-type hsm1.medium", "--report all"] {
-        let ended = exec(
+        let output = exec(
             options,
             r#"kmu() { key_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" singlecmd loginHSM -u CU -s app -p password1 "$@"; }
             kmu genECCKeyPair -i 14 -l ec
             echo data >data
             kmu sign -f data -k 7 -m 15 -out signature"#,
         );
-        assert!(!ended.stderr.contains("rejected"), "{}", ended.stderr);
+        assert!(!output.stderr.contains("rejected"), "{}", output.stderr);
     }
 }
 
 #[test]
 fn the_type_is_shown_by_every_tool_and_survives_backup_and_restart() {
-    let ended = shell(
+    let output = shell(
         "hsmd cluster init --dir a --nodes 1 --hsm-type hsm2m.medium --mode NON_FIPS
         hsmd backup a/hsm0 --out backup
         fails hsmd cluster init --dir b --from-backup backup --hsm-type hsm2m.medium --mode FIPS
@@ -126,26 +126,26 @@ fn the_type_is_shown_by_every_tool_and_survives_backup_and_restart() {
         fails hsmd exec --hsm-type hsm2m.medium true
         key_mgmt_util --dev 1 --hsm-type hsm1.medium singlecmd getPartitionInfo | grep -q 3300",
     );
-    assert_eq!(ended.stdout.matches("0 [non-FIPS mode with single factor authentication]").count(), 3);
-    assert_eq!(ended.stdout.matches("LS2").count(), 3);
-    assert!(ended.stdout.contains("Current FIPS mode is: 00000000\n"));
+    assert_eq!(output.stdout.matches("0 [non-FIPS mode with single factor authentication]").count(), 3);
+    assert_eq!(output.stdout.matches("LS2").count(), 3);
+    assert!(output.stdout.contains("Current FIPS mode is: 00000000\n"));
     for reason in [
         "cannot be restored to hsm2m.medium FIPS",
         "is hsm2m.medium NON_FIPS, not hsm1",
         "FIPS mode only",
         "--mode <MODE>",
     ] {
-        assert!(ended.stderr.contains(reason), "{reason}: {}", ended.stderr);
+        assert!(output.stderr.contains(reason), "{reason}: {}", output.stderr);
     }
 }
 
 #[test]
-fn key_mgmt_util_meets_the_same_policy() {
-    let ended = exec(
+fn key_mgmt_util_is_subject_to_the_same_policy() {
+    let output = exec(
         "--hsm-type hsm2m.medium --mode FIPS",
         r#"kmu() { key_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" singlecmd loginHSM -u CU -s app -p password1 "$@"; }
         kmu genSymKey -t 31 -s 32 -l aes
         fails kmu genSymKey -t 21 -s 24 -l des"#,
     );
-    assert!(ended.stdout.contains("FIPS mode does not allow"), "{}", ended.stdout);
+    assert!(output.stdout.contains("FIPS mode does not allow"), "{}", output.stdout);
 }

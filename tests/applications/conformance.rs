@@ -34,31 +34,31 @@ fn a_cluster_with_a_type_checks_arguments_strictly() {
 #[test]
 fn every_mechanism_does_what_its_flags_say_and_ignores_no_parameter() {
     needs!("python");
-    let ended = exec(
+    let output = exec(
         "--nodes 1",
         r#"configure-pkcs11 --config "$CLOUDHSM_CONFIG_FILENAME" --aes-key-wrap-mapping no-pad --log-level error >&2
         python3 -B "$PROJECT/tests/applications/parameters.py""#,
     );
-    assert!(ended.stdout.starts_with("58 mechanisms, "), "{}", ended.stdout);
+    assert!(output.stdout.starts_with("58 mechanisms, "), "{}", output.stdout);
 }
 
 #[test]
 fn the_library_works_in_exit_handlers_and_destructors_and_on_small_stacks() {
-    let ended = exec(
+    let output = exec(
         "--nodes 1",
         r#"cc -pthread -Wall -Werror -o call_sites "$PROJECT/tests/applications/call_sites.c" -ldl
         ./call_sites "$PKCS11_MODULE_PATH" "$CLOUDHSM_PIN""#,
     );
     let places = "main thread thread_local pthread_key stack stack stack stack atexit destructor";
-    assert_eq!(ended.stdout, places.replace(' ', " 0\n") + " 0\n", "{}", ended.stderr);
+    assert_eq!(output.stdout, places.replace(' ', " 0\n") + " 0\n", "{}", output.stderr);
     let is_logged = |line: &str| line.contains("C_DestroyObject failed");
-    assert!(ended.stderr.lines().all(is_logged) && ended.stderr.lines().count() == 9, "{}", ended.stderr);
+    assert!(output.stderr.lines().all(is_logged) && output.stderr.lines().count() == 9, "{}", output.stderr);
 }
 
 #[test]
 fn options_give_the_token_of_sdk_3_and_a_log_file() {
     needs!("python");
-    let ended = exec(
+    let output = exec(
         "",
         &format!(
             r#"configure-pkcs11 --config "$CLOUDHSM_CONFIG_FILENAME" --enable-sdk3-token --log-file "$PWD/log"
@@ -66,13 +66,13 @@ fn options_give_the_token_of_sdk_3_and_a_log_file() {
             grep -q CKA_SENSITIVE log"#
         ),
     );
-    assert!(!ended.stderr.contains("CKA_SENSITIVE"), "{}", ended.stderr);
+    assert!(!output.stderr.contains("CKA_SENSITIVE"), "{}", output.stderr);
 }
 
 #[test]
 fn one_hsm_fails_the_availability_check() {
     needs!("pkcs11-tool");
-    let ended = exec(
+    let output = exec(
         "--nodes 1",
         r#"tool() { pkcs11-tool --module "$PKCS11_MODULE_PATH" --login --pin "$CLOUDHSM_PIN" "$@"; }
         pair="--keypairgen --key-type EC:secp256r1 --private --usage-sign --id 01"
@@ -83,17 +83,17 @@ fn one_hsm_fails_the_availability_check() {
     );
     for function in ["C_GenerateKeyPair", "C_SignInit"] {
         let start = format!("{function} failed, returning 0x00000006 (CKR_FUNCTION_FAILED)");
-        let is_it = |line: &str| {
+        let matches = |line: &str| {
             line.contains(&start) && line.contains("does not meet the availability requirements")
         };
-        assert!(ended.stderr.lines().any(is_it), "{}", ended.stderr);
+        assert!(output.stderr.lines().any(matches), "{}", output.stderr);
     }
 }
 
 #[test]
 fn configure_cli_is_silent_and_knows_aws_options() {
     needs!("jq");
-    let ended = shell(
+    let output = shell(
         r#"configure --template cli >cli.cfg
         configure-cli --config cli.cfg -a 192.0.2.1 2001:db8::1 --enable-ecdsa-with-weak-hash-function \
             --server-client-cert-file /c.crt --server-client-key-file /c.key
@@ -101,15 +101,15 @@ fn configure_cli_is_silent_and_knows_aws_options() {
         fails configure-cli --config cli.cfg -a 192.0.2.1:2225
         cc -fsyntax-only -Wall -Werror -I "$PROJECT/crates/pkcs11/include" "$PROJECT/tests/applications/vendor_names.c""#,
     );
-    assert_eq!(ended.stdout, "");
-    assert!(ended.stderr.contains("pass the port with --port"), "{}", ended.stderr);
+    assert_eq!(output.stdout, "");
+    assert!(output.stderr.contains("pass the port with --port"), "{}", output.stderr);
 }
 
-/// Each `--dev-dir` restarts the HSMs, so every step reads what the one before has stored.
+/// Each `--dev-dir` restarts the HSMs, so every step reads what the previous one stored.
 #[test]
 fn restrictions_of_a_key_survive_restart_and_backup() {
     needs!("jq");
-    let ended = shell(
+    let output = shell(
         r#"hsmd cluster init --dir a --nodes 2
         dir=a
         cli() { cloudhsm-cli --dev-dir $dir "$@"; }
@@ -131,7 +131,7 @@ fn restrictions_of_a_key_survive_restart_and_backup() {
         jq -e '.data.matched_keys | map(.attributes | [.label, .id, .extractable]) | sort
             == [["born", "0x", true], ["later", "0x0102", false]]' keys"#,
     );
-    assert_eq!(ended.stdout.matches("not modifiable").count(), 2, "{}", ended.stdout);
+    assert_eq!(output.stdout.matches("not modifiable").count(), 2, "{}", output.stdout);
 }
 
 #[test]
@@ -150,11 +150,11 @@ fn an_hsm_replicates_that_a_key_became_unmodifiable() {
 
 #[test]
 fn the_cli_logs_a_failed_command_to_its_log_file() {
-    let ended = exec(
+    let output = exec(
         "--nodes 1",
         r#"configure-cli --config "$CLOUDHSM_CONFIG_FILENAME" --log-file "$PWD/log"
         fails cloudhsm-cli key delete --filter attr.label=none >/dev/null
         cat log"#,
     );
-    assert!(ended.stdout.contains("command failed: No key matches the filter"), "{}", ended.stdout);
+    assert!(output.stdout.contains("command failed: No key matches the filter"), "{}", output.stdout);
 }

@@ -3,7 +3,7 @@
 use crate::shell::{exec, shell};
 
 #[track_caller]
-fn assert_has(text: &str, parts: &[&str]) {
+fn assert_contains_all(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "no {part:?} in:\n{text}");
     }
@@ -11,13 +11,16 @@ fn assert_has(text: &str, parts: &[&str]) {
 
 #[test]
 fn share_key_names_the_obstacle() {
-    let ended = exec(
+    let output = exec(
         "--nodes 1",
         r#"key_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" singlecmd loginHSM -u CU -s app -p password1 genECCKeyPair -i 2 -l pair
         printf '%s\n' 'loginHSM CU app password1' 'shareKey 6 1 1' 'shareKey 7 3 1' 'shareKey 7 1 1' |
             fails cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" --yes --on-refusal abort"#,
     );
-    assert_has(&ended.stderr, &["Key 6 is a public key", "User 3 owns key 7", "User 1 is not a CU"]);
+    assert_contains_all(
+        &output.stderr,
+        &["Key 6 is a public key", "User 3 owns key 7", "User 1 is not a CU"],
+    );
 }
 
 #[test]
@@ -25,18 +28,18 @@ fn missing_files_are_named_with_a_next_step() {
     for program in
         ["cloudhsm_mgmt_util no.cfg", "key_mgmt_util no.cfg", "cloudhsm-cli --config no.cfg user list"]
     {
-        assert_has(
+        assert_contains_all(
             &shell(&format!("fails {program}")).stderr,
             &["no.cfg: No such file", "hsmd cluster init"],
         );
     }
     for program in ["cloudhsm_mgmt_util", "fails key_mgmt_util", "fails cloudhsm-cli user list #"] {
-        let ended = exec(
+        let output = exec(
             "--nodes 1",
             &format!(r#"rm "$CLOUDHSM_CLUSTER_DIR/customerCA.crt"; {program} "$CLOUDHSM_CONSOLE_CONFIG""#),
         );
-        assert_has(
-            &(ended.stdout + &ended.stderr),
+        assert_contains_all(
+            &(output.stdout + &output.stderr),
             &["opy the cluster's customerCA.crt to /", "/cluster/customerCA.crt"],
         );
     }
@@ -44,14 +47,14 @@ fn missing_files_are_named_with_a_next_step() {
 
 #[test]
 fn the_tools_name_each_others_commands() {
-    let ended = shell(
+    let output = shell(
         "fails cloudhsm-cli listUsers
         echo createUser CU a b | fails cloudhsm-cli --dev 1 interactive
         fails cloudhsm_mgmt_util --dev 1 -c 'user list'
         fails cloudhsm_mgmt_util --dev 1 -c 'key delete --filter attr.label=a'",
     );
-    assert_has(
-        &ended.stderr,
+    assert_contains_all(
+        &output.stderr,
         &[
             "here, use: user list",
             "use: user create",

@@ -1,4 +1,4 @@
-//! An HSM that falls silent costs an application the failover timeout, and never the 30 seconds of a request.
+//! An unresponsive HSM delays an application by the failover timeout, never by the 30-second request timeout.
 
 use std::time::{Duration, Instant};
 
@@ -8,14 +8,14 @@ use testutils::process::{hsmd, kmu, run, utf8, wait_until};
 use crate::cluster;
 use crate::long_running::Application;
 
-/// Far above the timeouts that the tests expect, for a busy machine, and below the limit of one request.
+/// Far above the failover timeouts, to allow for a loaded machine, but below the request timeout.
 const LIMIT: Duration = Duration::from_secs(25);
 
 fn fault(cluster: &Cluster, fault: &str) {
     run(&mut hsmd(&["fault", "--dir", utf8(&cluster.path("")), fault]), "").with_code(0);
 }
 
-/// The number of session keys on the first HSM, which an application with one thread asks first.
+/// Returns the number of session keys on the first HSM, which a single-threaded application uses first.
 fn session_keys(cluster: &Cluster) -> String {
     let info = run(&mut kmu(&[utf8(&cluster.config())]), "getPartitionInfo\n").with_code(0).stdout;
     let line = info.lines().find(|line| line.contains("OccupiedSessionKeys"));
@@ -23,7 +23,7 @@ fn session_keys(cluster: &Cluster) -> String {
 }
 
 #[test]
-fn a_key_is_created_after_one_delay_whichever_request_meets_the_silence() {
+fn key_creation_fails_over_at_whichever_request_the_hsm_stalls() {
     let (cluster, _daemon) = cluster(3);
     cluster.configure_applications(|cluster| cluster["options"]["failover_timeout_ms"] = 1000.into());
     for verb in ["generate", "import"] {
@@ -32,7 +32,7 @@ fn a_key_is_created_after_one_delay_whichever_request_meets_the_silence() {
             application.expect(&format!("{verb} before"));
             fault(&cluster, &format!("server 0 stalls after {requests}"));
             let start = Instant::now();
-            // Enough requests for one of them to meet the fault.
+            // Send enough requests for one of them to hit the fault.
             application.expect(&format!("{verb} a, {verb} b, find a, find b"));
             assert!(start.elapsed() < LIMIT, "{verb} after {requests}: {:?}", start.elapsed());
             fault(&cluster, "server 0 is back");
@@ -41,7 +41,7 @@ fn a_key_is_created_after_one_delay_whichever_request_meets_the_silence() {
 }
 
 #[test]
-fn a_session_closes_without_its_silent_hsm_which_deletes_the_keys_when_it_is_back() {
+fn a_session_closes_while_its_hsm_hangs_and_its_keys_are_deleted_later() {
     let (cluster, _daemon) = cluster(2);
     let mut application = Application::on(&cluster);
     application.expect("generate token");

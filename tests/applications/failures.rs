@@ -1,4 +1,4 @@
-//! The stories on a cluster, and what happens to them when HSMs fail.
+//! Runs the scenarios on a cluster, also while HSMs fail.
 
 use std::fs;
 
@@ -8,22 +8,22 @@ use serde_json::{Value, json};
 use testutils::process::{kmu, run, utf8};
 use wire::link::Address;
 
-use crate::{Cluster, cluster, story, story_with};
+use crate::{Cluster, cluster, start_scenario, start_test};
 
 #[test]
 fn programs_use_the_keys_of_a_cluster() {
     let (cluster, _daemon) = cluster(2);
     for name in [
-        "keys_of_every_kind_are_made_found_and_used",
+        "keys_are_generated_found_and_used",
         "data_and_keys_are_encrypted",
-        "data_is_encrypted_and_authenticated_in_any_number_of_parts",
-        "two_programs_agree_on_a_key",
-        "a_counter_makes_a_key_of_a_secret",
-        "rsa_does_what_older_programs_ask",
-        "a_session_takes_its_keys_with_it_and_threads_share_the_login",
+        "multi_part_encryption_and_hmac",
+        "ecdh_key_agreement",
+        "counter_mode_key_derivation",
+        "legacy_rsa_mechanisms",
+        "session_keys_end_with_their_session_and_threads_share_the_login",
     ] {
-        let ended = story(name, &cluster).end().with_code(0);
-        assert!(ended.stdout.contains("1 passed"), "{}", ended.stdout);
+        let output = start_scenario(name, &cluster).end().with_code(0);
+        assert!(output.stdout.contains("1 passed"), "{}", output.stdout);
     }
 }
 
@@ -32,29 +32,32 @@ fn set_option(cluster: &Cluster, option: &str, value: Value) {
     cluster.configure_applications(|cluster| cluster["options"][option] = value);
 }
 
-/// Threads that sign at once have new connections.
+/// Concurrent threads open new connections, which must work with retries turned off.
 #[test]
-fn a_new_connection_is_no_second_try() {
+fn opening_a_connection_does_not_count_as_a_retry() {
     let (cluster, _daemon) = cluster(2);
     set_option(&cluster, "default_retry_mode", json!("off"));
-    story("a_session_takes_its_keys_with_it_and_threads_share_the_login", &cluster).end().with_code(0);
+    start_scenario("session_keys_end_with_their_session_and_threads_share_the_login", &cluster)
+        .end()
+        .with_code(0);
 }
 
 #[test]
-fn a_bare_secret_becomes_a_key_only_if_the_configuration_says_so() {
+fn ecdh_without_a_kdf_works_if_it_is_enabled() {
     let (cluster, _daemon) = cluster(2);
     set_option(&cluster, "enable_ecdh_without_kdf", json!(true));
-    let mut program = story("two_programs_agree_on_a_key", &cluster);
+    let mut program = start_scenario("ecdh_key_agreement", &cluster);
     program.send("without a key derivation function\n");
     program.end().with_code(0);
 }
 
 #[test]
-fn a_program_goes_on_while_an_hsm_is_down_and_after_it_is_back() {
+fn an_application_continues_while_an_hsm_is_down_and_after_it_restarts() {
     let (cluster, daemon) = cluster(2);
     daemon.kill();
-    let (first, second) = (cluster.run_hsm(0), cluster.run_hsm(1));
-    let mut server = story("a_server_signs_for_as_long_as_it_is_asked", &cluster);
+    let first = cluster.run_hsm(0);
+    let second = cluster.run_hsm(1);
+    let mut server = start_scenario("signing_server", &cluster);
     let mut sign = |expected: &str| {
         server.send("data\n");
         server.wait_for(expected);
@@ -64,7 +67,7 @@ fn a_program_goes_on_while_an_hsm_is_down_and_after_it_is_back() {
     sign("signed\n");
     let first = cluster.run_hsm(0);
     second.kill();
-    // The one that is back does not know the login any more.
+    // The restarted HSM has lost the login.
     std::thread::sleep(std::time::Duration::from_secs(3));
     sign("signed\n");
     first.kill();
@@ -75,23 +78,23 @@ fn a_program_goes_on_while_an_hsm_is_down_and_after_it_is_back() {
     server.end().with_code(0);
 }
 
-/// A program may begin while an HSM is down, and makes a key only if there is none.
+/// An application that creates a key only if it is missing must be able to start while an HSM is down.
 #[test]
-fn a_key_that_is_not_there_is_not_found_though_an_hsm_is_down() {
+fn a_missing_key_is_reported_as_not_found_while_an_hsm_is_down() {
     let (cluster, daemon) = cluster(2);
     daemon.kill();
     let _first = cluster.run_hsm(0);
-    let mut program = story("a_program_signs_with_what_it_may_use", &cluster);
+    let mut program = start_scenario("sign_by_label", &cluster);
     program.send("missing\n");
     program.wait_for("no such key\n");
     program.end().with_code(0);
 }
 
 #[test]
-fn one_hsm_is_enough_only_if_the_configuration_says_so() {
+fn one_hsm_suffices_only_if_the_availability_check_is_disabled() {
     let (cluster, _daemon) = cluster(1);
-    let name = "keys_of_every_kind_are_made_found_and_used";
-    story(name, &cluster).end().with_code(0);
+    let name = "keys_are_generated_found_and_used";
+    start_scenario(name, &cluster).end().with_code(0);
     let path = cluster.path("cloudhsm-pkcs11.cfg");
     let config = fs::read_to_string(&path).unwrap();
     fs::write(
@@ -100,24 +103,27 @@ fn one_hsm_is_enough_only_if_the_configuration_says_so() {
             .replace("\"disable_key_availability_check\": true", "\"disable_key_availability_check\": false"),
     )
     .unwrap();
-    let refused = story(name, &cluster).end();
+    let refused = start_scenario(name, &cluster).end();
     assert_ne!(refused.code, Some(0), "{}", refused.stdout);
     assert!(refused.stderr.contains("does not meet the availability requirements"), "{}", refused.stderr);
 }
 
-/// The program runs on while bob decides who may use his keys, and how many have to approve it.
+/// The application keeps running while bob changes the sharing of his keys.
 #[test]
-fn programs_may_use_what_the_owner_of_a_key_allows() {
+fn applications_follow_a_keys_sharing_and_quorum() {
     let (cluster, _daemon) = cluster(2);
-    let make = "loginHSM -u CU -s bob -p crypto12\ngenECCKeyPair -i 2 -l bobs\n\
+    let commands = "loginHSM -u CU -s bob -p crypto12\ngenECCKeyPair -i 2 -l bobs\n\
         genECCKeyPair -i 2 -l watched -u 3 -m_value 2\n";
-    let made = run(&mut kmu(&[utf8(&cluster.config())]), make).with_code(0).stdout;
-    assert!(made.contains("private key handle: 7") && made.contains("private key handle: 9"), "{made}");
+    let created = run(&mut kmu(&[utf8(&cluster.config())]), commands).with_code(0).stdout;
+    assert!(
+        created.contains("private key handle: 7") && created.contains("private key handle: 9"),
+        "{created}"
+    );
     let share = |is_shared: u8| {
         let commands = format!("loginHSM CU bob crypto12\nshareKey 7 3 {is_shared}\ny\n");
         cluster.play(&commands).with_code(0);
     };
-    let mut program = story("a_program_signs_with_what_it_may_use", &cluster);
+    let mut program = start_scenario("sign_by_label", &cluster);
     let mut sign = |label: &str, expected: &str| {
         program.send(&format!("{label}\n"));
         program.wait_for(expected);
@@ -131,18 +137,18 @@ fn programs_may_use_what_the_owner_of_a_key_allows() {
     program.end().with_code(0);
 }
 
-/// The HSM has made the key when its connection breaks, and the program does not know.
+/// The connection breaks after the HSM has created the key, but before the application knows.
 #[test]
-fn a_key_is_made_once_whichever_answer_is_lost() {
+fn a_key_is_created_once_whichever_response_is_lost() {
     let home = tempfile::tempdir().unwrap();
-    let folder = home.path().join("cluster");
-    let dev = DevCluster::start(Some(2), Some(&folder), Faults::OnPurpose).unwrap();
+    let dir = home.path().join("cluster");
+    let dev = DevCluster::start(Some(2), Some(&dir), Faults::OnPurpose).unwrap();
     let port = |dial: &Dial| match &dial.address {
         Address::Socket(socket) => socket.port(),
         Address::Named(_, port) => *port,
     };
     let servers = || dev.dials.iter().map(|dial| json!({ "hostname": "127.0.0.1", "port": port(dial) }));
-    let ca = folder.join("customerCA.crt");
+    let ca = dir.join("customerCA.crt");
     let console = home.path().join("console.cfg");
     let with_ca = servers().map(|mut server| {
         server["owner_cert_path"] = json!(ca);
@@ -156,16 +162,19 @@ fn a_key_is_made_once_whichever_answer_is_lost() {
     let cluster = json!({ "hsm_ca_file": ca, "servers": servers().collect::<Vec<_>>() });
     fs::write(&config, json!({ "clusters": [{ "cluster": cluster }] }).to_string()).unwrap();
 
-    let mut program = story_with("scenarios::a_program_makes_keys_when_it_is_told", &config);
+    let mut program = start_test("scenarios::generate_by_label", &config);
     program.send("first\n");
     program.wait_for("), found 1\n");
     for (server, calls) in [0, 1].into_iter().flat_map(|server| (0..5).map(move |calls| (server, calls))) {
         dev.inject(&format!("server {server} loses an answer after {calls}").parse().unwrap()).unwrap();
-        // The second key meets the fault if the first has not.
+        // The second key hits the fault if the first did not.
         for key in 0..2 {
             program.send(&format!("key {server} {calls} {key}\n"));
-            let made = program.wait_for("\n");
-            assert!(made.starts_with("Ok(") && made.ends_with("found 1"), "{server}, {calls}: {made}");
+            let created = program.wait_for("\n");
+            assert!(
+                created.starts_with("Ok(") && created.ends_with("found 1"),
+                "{server}, {calls}: {created}"
+            );
         }
     }
     program.send("last\n");

@@ -1,4 +1,4 @@
-//! An application keeps its handles and its login while the cluster changes under it.
+//! An application keeps its handles and its login while the cluster changes.
 
 use std::collections::BTreeMap;
 use std::io::stdin;
@@ -13,17 +13,18 @@ use cryptoki::types::AuthPin;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{Exited, Process, wait_until};
 
-use crate::scenarios::{begin, log_in};
-use crate::{PIN, cluster, story_with};
+use crate::scenarios::{initialize, log_in};
+use crate::{PIN, cluster, start_test};
 
-/// Takes lines such as `sign a`, and remembers the last handle of each label.
+/// Executes lines such as `sign a`, and remembers the last handle of each label.
 #[test]
 #[ignore = "run by another test"]
 #[expect(clippy::print_stdout, reason = "another test reads it")]
 fn application() {
-    let (pkcs11, slot) = begin();
-    let (_first, mut session, mut handles) =
-        (log_in(&pkcs11, slot), pkcs11.open_rw_session(slot).unwrap(), BTreeMap::new());
+    let (pkcs11, slot) = initialize();
+    let _first = log_in(&pkcs11, slot);
+    let mut session = pkcs11.open_rw_session(slot).unwrap();
+    let mut handles = BTreeMap::new();
     println!("={}", pkcs11.get_token_info(slot).unwrap().serial_number());
     for line in stdin().lines().map(Result::unwrap) {
         let (verb, label) = line.split_once(' ').unwrap_or((&line, ""));
@@ -47,7 +48,8 @@ fn application() {
 
 fn object(session: &Session, verb: &str, label: &str) -> Result<ObjectHandle, Error> {
     use Attribute::{Class, Label, Subject, Token, Value, ValueLen};
-    let (label, token) = (Label(label.into()), Token(verb != "import-for-session"));
+    let label = Label(label.into());
+    let token = Token(verb != "import-for-session");
     match verb {
         "find" => session.find_objects(&[label])?.pop().ok_or(Error::InvalidValue),
         "generate" => session.generate_key(&Mechanism::AesKeyGen, &[label, token, ValueLen(32.into())]),
@@ -75,35 +77,35 @@ pub(crate) struct Application {
 
 impl Application {
     pub(crate) fn on(cluster: &Cluster) -> Self {
-        let mut process = story_with("long_running::application", &cluster.path("cloudhsm-pkcs11.cfg"));
+        let mut process = start_test("long_running::application", &cluster.path("cloudhsm-pkcs11.cfg"));
         process.wait_for("=");
         Self { serial: process.wait_for("\n"), process }
     }
 
-    fn ask(&mut self, line: &str) -> String {
+    fn execute(&mut self, line: &str) -> String {
         self.process.send(&format!("{line}\n"));
         self.process.wait_for("=");
         self.process.wait_for("\n")
     }
 
-    /// Steps such as `find a, sign a: DeviceError`; without a result they must succeed.
+    /// Runs steps such as `find a, sign a: DeviceError`. A step without a result must succeed.
     #[track_caller]
     pub(crate) fn expect(&mut self, steps: &str) {
         for step in steps.split(", ") {
             let (line, expected) = step.split_once(": ").unwrap_or((step, "ok"));
-            assert_eq!(self.ask(line), expected, "{line}: {}", self.process.log());
+            assert_eq!(self.execute(line), expected, "{line}: {}", self.process.log());
         }
     }
 }
 
-fn apart(nodes: u32, replication: Option<u32>) -> (Cluster, Vec<Process>) {
+fn start_separately(nodes: u32, replication: Option<u32>) -> (Cluster, Vec<Process>) {
     let (cluster, _) = cluster(nodes);
     cluster.set_replication_interval(replication);
     let hsms = (0..nodes).map(|node| cluster.run_hsm(node)).collect();
     (cluster, hsms)
 }
 
-fn officer(cluster: &Cluster, commands: &str) -> Exited {
+fn run_as_co(cluster: &Cluster, commands: &str) -> Exited {
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\n{commands}\n"))
 }
 
@@ -114,22 +116,24 @@ fn a_handle_from_before_a_logout_stays_invalid() {
 }
 
 #[test]
-fn a_handle_that_the_hsm_assigns_again_never_reaches_the_new_key() {
+fn a_reassigned_handle_never_refers_to_the_new_key() {
     let (cluster, daemon) = cluster(1);
     let store = cluster.path("hsm0/hsm.redb");
-    let (older, mut first) = (fs::read(&store).unwrap(), Application::on(&cluster));
+    let older = fs::read(&store).unwrap();
+    let mut first = Application::on(&cluster);
     first.expect("generate a, sign a, import-for-session same");
     drop(daemon);
     fs::write(store, older).unwrap();
-    let (_daemon, mut second) = (cluster.run(), Application::on(&cluster));
+    let _daemon = cluster.run();
+    let mut second = Application::on(&cluster);
     second.expect("generate b, import same");
     first.expect("close, sign a: KeyHandleInvalid, destroy a: ObjectHandleInvalid, find b, sign b, sign a: KeyHandleInvalid");
     second.expect("find b, find same");
 }
 
 #[test]
-fn no_answer_is_neither_deleted_nor_not_found() {
-    let (cluster, mut hsms) = apart(2, None);
+fn a_missing_response_is_not_reported_as_deleted_or_not_found() {
+    let (cluster, mut hsms) = start_separately(2, None);
     let mut program = Application::on(&cluster);
     program.expect("generate a, generate b, certify c");
     hsms.pop();
@@ -145,11 +149,11 @@ fn closed_sessions_log_the_application_out_and_remove_nothing() {
     let (cluster, _daemon) = cluster(2);
     let mut program = Application::on(&cluster);
     program.expect("generate a, certify c");
-    officer(&cluster, "server 1\ncloseSessions CU alice\ny").with_code(0);
+    run_as_co(&cluster, "server 1\ncloseSessions CU alice\ny").with_code(0);
     program.expect("change c: UserNotLoggedIn");
-    officer(&cluster, "compareHSM").with_code(0);
+    run_as_co(&cluster, "compareHSM").with_code(0);
     program.expect("sign a: UserNotLoggedIn, login, find a, change c");
-    officer(&cluster, "closeSessions CU alice\ny").with_code(0);
+    run_as_co(&cluster, "closeSessions CU alice\ny").with_code(0);
     program.expect("destroy a: UserNotLoggedIn, sign a: UserNotLoggedIn, login, find a, sign a");
 }
 
@@ -160,24 +164,24 @@ fn workers_with_an_old_password_do_not_lock_the_user_out() {
     workers.iter_mut().for_each(|worker| worker.expect("generate a, sign a"));
     drop(daemon);
     let _daemon = cluster.run();
-    officer(&cluster, "changePswd CU alice another12\ny").with_code(0);
+    run_as_co(&cluster, "changePswd CU alice another12\ny").with_code(0);
     workers.iter_mut().for_each(|worker| worker.expect("sign a: UserNotLoggedIn, sign a: UserNotLoggedIn"));
     cluster.play("loginHSM CU alice another12\n").with_code(0);
 }
 
 #[test]
 fn a_repaired_hsm_a_late_key_and_a_new_usage_are_noticed() {
-    let (cluster, mut hsms) = apart(2, Some(1));
+    let (cluster, mut hsms) = start_separately(2, Some(1));
     cluster
         .configure_applications(|cluster| cluster["options"]["disable_key_availability_check"] = true.into());
-    officer(&cluster, "server 1\ndeleteUser CU alice").with_code(0);
+    run_as_co(&cluster, "server 1\ndeleteUser CU alice").with_code(0);
     hsms.pop();
     let mut program = Application::on(&cluster);
     program.expect("generate a, encrypt a: KeyFunctionNotPermitted");
     hsms.push(cluster.run_hsm(1));
     program.expect("generate b");
-    officer(&cluster, "server 0\nsyncUser 3 1\ny");
-    wait_until(|| officer(&cluster, "compareHSM").code == Some(0));
+    run_as_co(&cluster, "server 0\nsyncUser 3 1\ny");
+    wait_until(|| run_as_co(&cluster, "compareHSM").code == Some(0));
     cluster.play("loginHSM CU alice crypto12\nsetAttribute 6 260 1\ny\n").with_code(0);
     hsms.remove(0);
     program.expect("encrypt a");
@@ -186,13 +190,13 @@ fn a_repaired_hsm_a_late_key_and_a_new_usage_are_noticed() {
 
 #[test]
 fn certificates_and_their_removal_replicate() {
-    let (cluster, mut hsms) = apart(2, None);
+    let (cluster, mut hsms) = start_separately(2, None);
     let mut program = Application::on(&cluster);
     program.expect("certify removed, certify changed");
     hsms.pop();
     program.expect("certify new, destroy removed: DeviceError, change changed: DeviceError");
     hsms.push(cluster.run_hsm(1));
-    let compared = officer(&cluster, "compareHSM").with_code(4).stdout;
+    let compared = run_as_co(&cluster, "compareHSM").with_code(4).stdout;
     assert!(
         compared.contains("Certificate \"new\": content A on server 0; missing on server 1\n"),
         "{compared}"
@@ -200,13 +204,13 @@ fn certificates_and_their_removal_replicate() {
     hsms.clear();
     cluster.set_replication_interval(Some(1));
     let _daemon = cluster.run();
-    wait_until(|| officer(&cluster, "compareHSM").code == Some(0));
+    wait_until(|| run_as_co(&cluster, "compareHSM").code == Some(0));
     program.expect("find new, find changed, find removed: none");
 }
 
 #[test]
-fn a_hung_hsm_costs_one_pause_and_keeps_its_session_keys() {
-    let (cluster, hsms) = apart(3, None);
+fn a_hung_hsm_causes_one_delay_and_keeps_its_session_keys() {
+    let (cluster, hsms) = start_separately(3, None);
     cluster.configure_applications(|cluster| cluster["options"]["failover_timeout_ms"] = 3000.into());
     let mut program = Application::on(&cluster);
     program.expect("generate a, import-for-session s, sign a");

@@ -1,4 +1,4 @@
-//! Applications that use the HSMs through the PKCS #11 library: programs as they are, and stories in Rust.
+//! Applications that use the HSMs through the PKCS #11 library: third-party programs, and scenarios in Rust.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod certificates;
@@ -22,15 +22,15 @@ use std::process::Command;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::Process;
 
-/// What a program gives as its PIN.
+/// The PIN that applications log in with.
 const PIN: &str = "alice:crypto12";
 
-/// The library, as cargo has built it beside the tests.
+/// Returns the path of the library, which Cargo builds beside the test programs.
 fn library() -> PathBuf {
     env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so")
 }
 
-/// A running cluster with a crypto user.
+/// Starts a cluster with the crypto users alice and bob.
 fn cluster(nodes: u32) -> (Cluster, Process) {
     let cluster = Cluster::activated(nodes);
     let daemon = cluster.run();
@@ -41,18 +41,18 @@ fn cluster(nodes: u32) -> (Cluster, Process) {
     (cluster, daemon)
 }
 
-/// Has a program use this cluster.
+/// Configures a program to use this cluster.
 fn on<'a>(cluster: &Cluster, program: &'a mut Command) -> &'a mut Command {
     program.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg"))
 }
 
-/// Runs one of the `stories` as a program of its own, as a process has the library once.
-fn story(name: &str, cluster: &Cluster) -> Process {
-    story_with(&format!("scenarios::{name}"), &cluster.path("cloudhsm-pkcs11.cfg"))
+/// Runs a test of [`scenarios`] in a child process, because the library's state is global to a process.
+fn start_scenario(name: &str, cluster: &Cluster) -> Process {
+    start_test(&format!("scenarios::{name}"), &cluster.path("cloudhsm-pkcs11.cfg"))
 }
 
-/// As [`story`], by its whole path and with any configuration.
-fn story_with(name: &str, config: &Path) -> Process {
+/// Runs the ignored test with this full name in a child process, with the given configuration.
+fn start_test(name: &str, config: &Path) -> Process {
     let mut program = Command::new(env::current_exe().unwrap());
     program.args(["--ignored", "--exact", "--nocapture", name]);
     Process::start(program.env("CLOUDHSM_CONFIG_FILENAME", config))

@@ -13,8 +13,8 @@ const PYTEST: &str = r#"PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$PROJECT/packaging
 fn the_examples_pass_in_one_process_and_under_xdist() {
     needs!("pytest");
     for workers in [0, 2] {
-        let ended = shell(&format!(r#"{PYTEST} -n {workers} "$PROJECT/examples/pytest""#));
-        assert!(ended.stdout.contains("4 passed in"), "{}", ended.stdout);
+        let output = shell(&format!(r#"{PYTEST} -n {workers} "$PROJECT/examples/pytest""#));
+        assert!(output.stdout.contains("4 passed in"), "{}", output.stdout);
     }
 }
 
@@ -23,13 +23,13 @@ fn the_example_of_the_manual_passes() {
     needs!("pytest");
     let page = fs::read_to_string("docs/testing.md").unwrap();
     let blocks = page.split("```python\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
-    let ended = shell(&format!("cat >test_page.py <<'END'\n{}END\n{PYTEST}", blocks.collect::<String>()));
-    assert!(ended.stdout.contains("1 passed"), "{}", ended.stdout);
+    let output = shell(&format!("cat >test_page.py <<'END'\n{}END\n{PYTEST}", blocks.collect::<String>()));
+    assert!(output.stdout.contains("1 passed"), "{}", output.stdout);
 }
 
 #[test]
 fn options_errors_warnings_and_cleanup() {
     needs!("pytest");
-    let ended = shell(&format!(r#"{PYTEST} "$PROJECT/tests/applications/plugin.py""#));
-    assert!(ended.stdout.contains("5 passed"), "{}", ended.stdout);
+    let output = shell(&format!(r#"{PYTEST} "$PROJECT/tests/applications/plugin.py""#));
+    assert!(output.stdout.contains("5 passed"), "{}", output.stdout);
 }

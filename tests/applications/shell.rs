@@ -10,17 +10,17 @@ use testutils::process::{Exited, run};
 /// expects a failure.
 #[track_caller]
 pub(crate) fn shell(script: &str) -> Exited {
-    under("", script)
+    run_script("", script)
 }
 
-/// The same under `hsmd exec` with these options.
+/// Runs a script like [`shell`], but under `hsmd exec` with these options.
 #[track_caller]
 pub(crate) fn exec(options: &str, script: &str) -> Exited {
-    under(&format!("hsmd exec {options} -- env PKCS11_MODULE_PATH=\"$LIBRARY\""), script)
+    run_script(&format!("hsmd exec {options} -- env PKCS11_MODULE_PATH=\"$LIBRARY\""), script)
 }
 
 #[track_caller]
-fn under(wrapper: &str, script: &str) -> Exited {
+fn run_script(wrapper: &str, script: &str) -> Exited {
     let home = tempfile::tempdir().unwrap();
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
     let prelude = r#"fails() { if "$@"; then return 1; fi; }; trap 'echo "failed: $BASH_COMMAND" >&2' ERR

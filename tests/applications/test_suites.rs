@@ -1,4 +1,4 @@
-//! A test suite sets up its cluster, breaks it, moves it, and reaches it from another container.
+//! What users' test suites do: set up a cluster, inject faults, move it, and reach it from another container.
 
 use std::process::Command;
 
@@ -11,14 +11,14 @@ const AES: &str = "cloudhsm-cli key generate-symmetric aes --key-length-bytes 32
 #[test]
 fn the_example_of_failover_and_throttling_passes() {
     needs!("python");
-    let ended = exec("--nodes 3", r#"python3 "$PROJECT/examples/test_faults.py""#);
-    assert!(ended.stderr.contains("Ran 2 tests"), "{}", ended.stderr);
+    let output = exec("--nodes 3", r#"python3 "$PROJECT/examples/test_faults.py""#);
+    assert!(output.stderr.contains("Ran 2 tests"), "{}", output.stderr);
 }
 
 #[test]
 fn retry_mode_off_and_the_old_tool_report_throttling_at_once() {
     needs!("jq");
-    let ended = exec(
+    let output = exec(
         "",
         &format!(
             r#"jq '.clusters[0].cluster.options.default_retry_mode = "off"' "$CLOUDHSM_CONFIG_FILENAME" >off.cfg
@@ -30,13 +30,13 @@ fn retry_mode_off_and_the_old_tool_report_throttling_at_once() {
         cloudhsm-cli key list | jq -e '.data.total_key_count == 1'"#
         ),
     );
-    assert!(ended.stdout.contains("Response Code: 187"), "{}", ended.stdout);
-    assert!(ended.stdout.contains("0xbb : HSM Error: HSM is already busy"), "{}", ended.stdout);
+    assert!(output.stdout.contains("Response Code: 187"), "{}", output.stdout);
+    assert!(output.stdout.contains("0xbb : HSM Error: HSM is already busy"), "{}", output.stdout);
 }
 
 #[test]
 fn an_hsm_that_is_back_replicates_the_keys_that_it_missed() {
-    let ended = exec(
+    let output = exec(
         "--nodes 3",
         &format!(
             r#"hsmd fault server 2 is down
@@ -46,12 +46,12 @@ fn an_hsm_that_is_back_replicates_the_keys_that_it_missed() {
         until cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" -c 'loginHSM CO admin password1' -c compareHSM; do sleep 0.2; done"#
         ),
     );
-    assert!(ended.stderr.contains("genSymKey failed: Node id 2"), "{}", ended.stderr);
+    assert!(output.stderr.contains("genSymKey failed: Node id 2"), "{}", output.stderr);
 }
 
 #[test]
 fn a_slow_hsm_exceeds_a_timeout_and_wrong_faults_are_explained() {
-    let ended = exec(
+    let output = exec(
         "",
         r#"list() { cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" -c listUsers "$@"; }
         hsmd fault server 1 is slow by 3000 ms
@@ -66,18 +66,18 @@ fn a_slow_hsm_exceeds_a_timeout_and_wrong_faults_are_explained() {
         hsmd fault server all hangs"#,
     );
     for reason in ["there is no server 2", "dances: not a fault", "the HSM is not running"] {
-        assert!(ended.stderr.contains(reason), "{}", ended.stderr);
+        assert!(output.stderr.contains(reason), "{}", output.stderr);
     }
 }
 
 #[test]
 fn many_processes_log_in_at_once() {
     needs!("pkcs11-tool");
-    let ended = exec(
+    let output = exec(
         "",
         r#"seq 128 | xargs -P 128 -I N pkcs11-tool --module "$PKCS11_MODULE_PATH" --login --pin "$CLOUDHSM_PIN" --list-objects"#,
     );
-    assert_eq!(ended.stderr.matches("Using slot").count(), 128);
+    assert_eq!(output.stderr.matches("Using slot").count(), 128);
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn a_client_in_another_network_namespace_needs_only_the_bundle() {
     if !probe.is_ok_and(|status| status.success()) {
         return testutils::tools::skip("network namespaces are not allowed");
     }
-    let ended =
+    let output =
         shell(r#"unshare --map-root-user --net bash -eu "$PROJECT/tests/applications/two_containers.sh""#);
-    assert!(ended.stdout.contains(r#""cluster-coverage": "full""#), "{}", ended.stdout);
+    assert!(output.stdout.contains(r#""cluster-coverage": "full""#), "{}", output.stdout);
 }

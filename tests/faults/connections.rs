@@ -1,4 +1,4 @@
-//! Servers that nobody reaches, or that prove nothing: the others are not held up.
+//! A server that is unreachable or fails authentication does not affect the others.
 
 use std::io::ErrorKind;
 use std::process::Command;
@@ -12,41 +12,41 @@ use hsmd::faults::{Door, Fault};
 use testutils::in_process::{SHORT_TIMEOUTS, TestCluster};
 use tokio::net::TcpStream;
 
-use crate::{EVERYWHERE, faulty_cluster, limit, tell};
+use crate::{ALL_SERVERS, describe, faulty_cluster, limit};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_closed_door_costs_its_server_only_and_is_named() {
+async fn a_connection_fault_affects_only_its_server_and_is_reported() {
     let cluster = faulty_cluster().await;
-    for (door, expected) in [
+    for (fault, expected) in [
         (Door::Refuses, "Connection refused"),
         (Door::StallsInHandshake, "Connection timed out (TLS handshake not done within 2s)"),
         (Door::SpeaksNoTls, "the TLS handshake failed (the answer was not TLS)"),
         (Door::WrongCertificate, "limited"),
     ] {
-        for faulty in EVERYWHERE {
-            cluster.relays[faulty].set_door(door).await.unwrap();
+        for faulty in ALL_SERVERS {
+            cluster.relays[faulty].set_door(fault).await.unwrap();
             let mut console = cluster.console(&Interrupt::default());
-            let began = Instant::now();
-            let mut seen = Vec::new();
-            console.open(&EVERYWHERE, |_| (), |_, opened| seen.push(tell(opened))).await;
-            assert!(began.elapsed() < limit(), "{door:?} on server {faulty}");
+            let start = Instant::now();
+            let mut outcomes = Vec::new();
+            console.open(&ALL_SERVERS, |_| (), |_, opened| outcomes.push(describe(opened))).await;
+            assert!(start.elapsed() < limit(), "{fault:?} on server {faulty}");
             let mut wanted = ["trusted"; 3];
             wanted[faulty] = expected;
-            assert_eq!(seen, wanted, "{door:?} on server {faulty}");
+            assert_eq!(outcomes, wanted, "{fault:?} on server {faulty}");
             cluster.relays[faulty].set_door(Door::Open).await.unwrap();
         }
     }
 }
 
-/// A program that is being started holds a copy of everything that is open, the relay's listener too, until it runs.
+/// Between `fork` and `exec`, a child holds a copy of every descriptor, including the relay's listener.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_door_closes_and_opens_while_other_programs_start() {
+async fn a_relay_stops_and_resumes_listening_while_processes_are_spawned() {
     let cluster = TestCluster::start(1).await;
-    let is_over = Arc::new(AtomicBool::new(false));
+    let is_finished = Arc::new(AtomicBool::new(false));
     let starting = std::thread::spawn({
-        let is_over = Arc::clone(&is_over);
+        let is_finished = Arc::clone(&is_finished);
         move || {
-            while !is_over.load(Ordering::Relaxed) {
+            while !is_finished.load(Ordering::Relaxed) {
                 Command::new("true").status().unwrap();
             }
         }
@@ -57,31 +57,32 @@ async fn a_door_closes_and_opens_while_other_programs_start() {
         assert_eq!(refused.kind(), ErrorKind::ConnectionRefused);
         cluster.relays[0].set_door(Door::Open).await.unwrap();
     }
-    is_over.store(true, Ordering::Relaxed);
+    is_finished.store(true, Ordering::Relaxed);
     starting.join().unwrap();
 }
 
-/// What is asked for Tab: no server holds up the others, and none that proves nothing is listened to.
+/// Tab completion uses this query. It must not wait for a faulty server, or trust an unauthenticated one.
 #[tokio::test(flavor = "multi_thread")]
-async fn users_are_known_of_every_server_that_proves_itself_and_answers_in_time() {
+async fn users_are_listed_only_from_authenticated_servers_that_respond() {
     let cluster = faulty_cluster().await;
     let dials = cluster.dials();
     let counts = async || {
-        let began = Instant::now();
+        let start = Instant::now();
         let lists = proven_users(&dials, SHORT_TIMEOUTS.connect).await;
-        assert!(began.elapsed() < 2 * SHORT_TIMEOUTS.connect, "{:?}", began.elapsed());
+        assert!(start.elapsed() < 2 * SHORT_TIMEOUTS.connect, "{:?}", start.elapsed());
         lists.into_iter().map(|list| list.map(|users| users.len())).collect::<Vec<_>>()
     };
     assert_eq!(counts().await, [Some(2); 3]);
-    let all_but = |faulty: usize| EVERYWHERE.map(|number| (number != faulty).then_some(2));
-    let doors = [Door::Refuses, Door::StallsInHandshake, Door::SpeaksNoTls, Door::WrongCertificate];
-    for (door, faulty) in doors.into_iter().zip(EVERYWHERE.into_iter().cycle()) {
-        cluster.relays[faulty].set_door(door).await.unwrap();
-        assert_eq!(counts().await, all_but(faulty), "{door:?} on server {faulty}");
+    let all_but = |faulty: usize| ALL_SERVERS.map(|number| (number != faulty).then_some(2));
+    let connection_faults =
+        [Door::Refuses, Door::StallsInHandshake, Door::SpeaksNoTls, Door::WrongCertificate];
+    for (fault, faulty) in connection_faults.into_iter().zip(ALL_SERVERS.into_iter().cycle()) {
+        cluster.relays[faulty].set_door(fault).await.unwrap();
+        assert_eq!(counts().await, all_but(faulty), "{fault:?} on server {faulty}");
         cluster.relays[faulty].set_door(Door::Open).await.unwrap();
     }
     let faults = [Fault::ClosesWithin, Fault::Garbage, Fault::WrongReply, Fault::Stalls];
-    for (fault, faulty) in faults.into_iter().zip(EVERYWHERE.into_iter().cycle()) {
+    for (fault, faulty) in faults.into_iter().zip(ALL_SERVERS.into_iter().cycle()) {
         cluster.relays[faulty].fail_after(0, fault);
         assert_eq!(counts().await, all_but(faulty), "{fault:?} on server {faulty}");
     }

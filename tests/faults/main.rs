@@ -1,5 +1,5 @@
-//! Every fault, on every server, in both rounds of a change: the other servers' answers are whole and in order,
-//! it is over within the limits, and asking again under the same id does nothing twice.
+//! Injects every fault on every server, in both rounds of a change. The other servers' responses must be complete and
+//! in order, and a retry with the same operation ID must not repeat the change.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
@@ -21,10 +21,10 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::time::sleep;
 use wire::Limits;
 
-const EVERYWHERE: [usize; 3] = [0, 1, 2];
+const ALL_SERVERS: [usize; 3] = [0, 1, 2];
 const PASSWORD: &str = "newpassword1";
 
-/// In which of the two rounds a fault happens.
+/// The round of a change in which a fault occurs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Round {
     Rehearse,
@@ -32,22 +32,22 @@ enum Round {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_fault_costs_the_faulty_server_only_in_either_round() {
+async fn a_fault_in_either_round_affects_only_the_faulty_server() {
     let cluster = faulty_cluster().await;
-    let mut console = officer(&cluster).await;
+    let mut console = activate_and_log_in(&cluster).await;
     let mut users = 3;
     for fault in Fault::ANY_CALL.into_iter().filter(|fault| *fault != Fault::Dies) {
-        for faulty in EVERYWHERE {
+        for faulty in ALL_SERVERS {
             for round in [Round::Rehearse, Round::Perform] {
                 users += 1;
-                try_one(&cluster, &mut console, fault, faulty, round, users).await;
+                create_user_with_fault(&cluster, &mut console, fault, faulty, round, users).await;
             }
         }
     }
 }
 
-/// One fault, at one server, in one round of creating one user; afterwards all is well again.
-async fn try_one(
+/// Creates a user with one fault on one server in one round, and checks that a retry completes the change.
+async fn create_user_with_fault(
     cluster: &TestCluster,
     console: &mut Cluster,
     fault: Fault,
@@ -55,61 +55,61 @@ async fn try_one(
     round: Round,
     user: u32,
 ) {
-    let what = format!("{fault:?} on server {faulty} in {round:?}");
-    let question = create_user(user);
+    let context = format!("{fault:?} on server {faulty} in {round:?}");
+    let request = create_user(user);
     cluster.relays[faulty].fail_after(usize::from(round == Round::Perform), fault);
-    let began = Instant::now();
-    let rehearsed = console.rehearse(&EVERYWHERE, &question).await;
+    let start = Instant::now();
+    let rehearsed = console.rehearse(&ALL_SERVERS, &request).await;
     match round {
         Round::Rehearse => {
-            check(&rehearsed, &[(); 3], faulty, fault, round, &what);
+            assert_only_faulty_failed(&rehearsed, &[(); 3], faulty, fault, round, &context);
             log_in(console).await;
         }
-        Round::Perform => assert_eq!(rehearsed, [Ok(()), Ok(()), Ok(())], "{what}"),
+        Round::Perform => assert_eq!(rehearsed, [Ok(()), Ok(()), Ok(())], "{context}"),
     }
-    let performed = console.perform(&EVERYWHERE, &question).await;
-    assert!(began.elapsed() < limit(), "{what}: {:?}", began.elapsed());
+    let performed = console.perform(&ALL_SERVERS, &request).await;
+    assert!(start.elapsed() < limit(), "{context}: {:?}", start.elapsed());
     if round == Round::Perform {
-        check(&performed, &[UserId(user - 1); 3], faulty, fault, round, &what);
+        assert_only_faulty_failed(&performed, &[UserId(user - 1); 3], faulty, fault, round, &context);
     }
     log_in(console).await;
-    let again = console.perform(&EVERYWHERE, &question).await;
-    assert_eq!(again, vec![Ok(UserId(user - 1)); 3], "{what}: asked again");
-    assert_eq!(count_users(console).await, [user as usize - 1; 3], "{what}");
+    let again = console.perform(&ALL_SERVERS, &request).await;
+    assert_eq!(again, vec![Ok(UserId(user - 1)); 3], "{context}: asked again");
+    assert_eq!(count_users(console).await, [user as usize - 1; 3], "{context}");
 }
 
-/// Three answers in order: the two good servers', and the faulty one's failure.
-fn check<R: PartialEq + Debug>(
-    answers: &[Answer<R>],
+/// Asserts that the two healthy servers succeeded and the faulty one failed, in server order.
+fn assert_only_faulty_failed<R: PartialEq + Debug>(
+    responses: &[Answer<R>],
     good: &[R],
     faulty: usize,
     fault: Fault,
     round: Round,
-    what: &str,
+    context: &str,
 ) {
-    assert_eq!(answers.len(), 3, "{what}");
-    for (number, answer) in answers.iter().enumerate() {
+    assert_eq!(responses.len(), 3, "{context}");
+    for (number, response) in responses.iter().enumerate() {
         if number != faulty || fault == Fault::Trickles {
-            assert_eq!(answer.as_ref(), Ok(&good[number]), "{what}: server {number}");
+            assert_eq!(response.as_ref(), Ok(&good[number]), "{context}: server {number}");
             continue;
         }
-        match (answer, round) {
+        match (response, round) {
             (Err(Failure::NoAnswer(_)), Round::Perform) => {}
             (Err(Failure::NotReached(_)), Round::Rehearse) => {}
             (Err(Failure::NotReached(_)), Round::Perform) if fault == Fault::ClosesBefore => {}
-            other => panic!("{what}: {other:?}"),
+            other => panic!("{context}: {other:?}"),
         }
     }
 }
 
-/// The rule of a change, without a console: what was decided about the faulty server is where the users are.
+/// The supervisor's decision about the faulty server determines which servers get the user.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_is_on_every_server_or_where_the_supervisor_let_it_be() {
+async fn the_supervisor_decides_which_servers_get_a_change() {
     let cluster = faulty_cluster().await;
-    let mut console = officer(&cluster).await;
+    let mut console = activate_and_log_in(&cluster).await;
     let mut users = [2; 3];
     let faults = [Fault::Stalls, Fault::ClosesWithin, Fault::Garbage, Fault::WrongReply];
-    for (user, (fault, faulty)) in faults.into_iter().zip(EVERYWHERE.into_iter().cycle()).enumerate() {
+    for (user, (fault, faulty)) in faults.into_iter().zip(ALL_SERVERS.into_iter().cycle()).enumerate() {
         for (round, choice) in [
             (Round::Rehearse, Choice::Stop),
             (Round::Rehearse, Choice::Veto),
@@ -118,140 +118,147 @@ async fn a_change_is_on_every_server_or_where_the_supervisor_let_it_be() {
             (Round::Perform, Choice::Stop),
             (Round::Perform, Choice::Retry),
         ] {
-            let what = format!("{fault:?} on server {faulty} in {round:?}, {choice:?}");
-            let question = named(&format!("{choice:?}_{round:?}_{user}"));
+            let context = format!("{fault:?} on server {faulty} in {round:?}, {choice:?}");
+            let request = create_user_named(&format!("{choice:?}_{round:?}_{user}"));
             cluster.relays[faulty].fail_after(usize::from(round == Round::Perform), fault);
             let mut failures = Vec::new();
             let mut supervisor = |server: &Server, failure: &Failure| {
                 failures.push((server.number(), failure.clone()));
-                // A new connection has no login, so asking again is refused; that ends the retries.
+                // A new connection is not logged in, so the retry is refused, which ends the retries.
                 if matches!(failure, Failure::Refused(_)) { Choice::LeaveOut } else { choice }
             };
-            let changed = console.change(&EVERYWHERE, &question, &mut supervisor).await;
+            let changed = console.change(&ALL_SERVERS, &request, &mut supervisor).await;
             log_in(&mut console).await;
-            assert_eq!(failures[0].0, faulty, "{what}: {failures:?}");
-            let others: Vec<usize> = EVERYWHERE.into_iter().filter(|number| *number != faulty).collect();
+            assert_eq!(failures[0].0, faulty, "{context}: {failures:?}");
+            let others: Vec<usize> = ALL_SERVERS.into_iter().filter(|number| *number != faulty).collect();
             let missing: Vec<usize> = changed.missing.iter().map(|(number, _)| *number).collect();
             match (round, choice) {
                 (Round::Rehearse, Choice::Stop | Choice::Veto) => {
-                    assert_eq!((changed.done.as_slice(), missing.as_slice()), (&[][..], &[][..]), "{what}");
+                    assert_eq!(
+                        (changed.done.as_slice(), missing.as_slice()),
+                        (&[][..], &[][..]),
+                        "{context}"
+                    );
                 }
                 (Round::Rehearse, Choice::LeaveOut | Choice::Retry) => {
-                    assert_eq!((changed.done.as_slice(), missing), (&others[..], vec![faulty]), "{what}");
+                    assert_eq!((changed.done.as_slice(), missing), (&others[..], vec![faulty]), "{context}");
                 }
-                // An HSM that has made the change answers under its id as it did then, also without a login.
+                // An HSM that has committed the change repeats its response for that ID, even without a login.
                 (Round::Perform, Choice::Retry) if changed.unknown.is_empty() => {
-                    assert_eq!(changed.done, EVERYWHERE, "{what}");
+                    assert_eq!(changed.done, ALL_SERVERS, "{context}");
                 }
-                // It was asked to make the change: whatever it says later, the first call may still be on its way.
+                // The commit was sent, so it may still be in flight whatever the server responds later.
                 (Round::Perform, _) => {
                     assert_eq!(
                         (changed.done.as_slice(), changed.unknown),
                         (&others[..], vec![faulty]),
-                        "{what}"
+                        "{context}"
                     );
                 }
             }
             changed.done.iter().for_each(|number| users[*number] += 1);
             let counts = count_users(&mut console).await;
             if round == Round::Perform && !changed.done.contains(&faulty) {
-                // What was in doubt is known by looking.
-                assert!((users[faulty]..=users[faulty] + 1).contains(&counts[faulty]), "{what}: {counts:?}");
+                // Listing the users resolves the unknown outcome.
+                assert!(
+                    (users[faulty]..=users[faulty] + 1).contains(&counts[faulty]),
+                    "{context}: {counts:?}"
+                );
                 users[faulty] = counts[faulty];
             }
-            assert_eq!(counts, users, "{what}");
+            assert_eq!(counts, users, "{context}");
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_interrupt_ends_the_waiting_and_keeps_what_was_answered() {
+async fn an_interrupt_ends_the_wait_and_keeps_the_responses_received() {
     let cluster = faulty_cluster().await;
     let interrupt = Interrupt::default();
     let mut console = cluster.console(&interrupt);
-    console.open(&EVERYWHERE, |_| (), |_, _| ()).await;
+    console.open(&ALL_SERVERS, |_| (), |_, _| ()).await;
     cluster.relays[1].fail_after(0, Fault::Stalls);
     let pending = console.pending();
-    let question = Question::new(ListUsers).unwrap();
-    let began = Instant::now();
+    let request = Question::new(ListUsers).unwrap();
+    let start = Instant::now();
     let raise = async {
         while pending.names(|number, _| number.to_string()) != ["1"] {
-            assert!(began.elapsed() < SHORT_TIMEOUTS.call, "server 1 alone is never waited for");
+            assert!(start.elapsed() < SHORT_TIMEOUTS.call, "server 1 alone is never waited for");
             sleep(Duration::from_millis(5)).await;
         }
         interrupt.raise();
     };
-    let (answers, ()) = tokio::join!(console.perform(&EVERYWHERE, &question), raise);
-    assert!(began.elapsed() < SHORT_TIMEOUTS.call);
-    assert!(answers[0].is_ok() && answers[2].is_ok());
-    assert_eq!(answers[1], Err(Failure::Interrupted));
+    let (responses, ()) = tokio::join!(console.perform(&ALL_SERVERS, &request), raise);
+    assert!(start.elapsed() < SHORT_TIMEOUTS.call);
+    assert!(responses[0].is_ok() && responses[2].is_ok());
+    assert_eq!(responses[1], Err(Failure::Interrupted));
 }
 
-/// As while syncHSM copies: what is under way is awaited.
+/// syncHSM relies on this to wait for the requests in flight.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_interrupt_ends_only_the_calls_that_obey_it() {
+async fn a_replaced_interrupt_does_not_cancel_requests() {
     let cluster = TestCluster::start(1).await;
     let interrupt = Interrupt::default();
     let mut console = cluster.console(&interrupt);
     console.open(&[0], |_| (), |_, _| ()).await;
     interrupt.raise();
-    let obeyed = console.obey(Interrupt::default());
+    let previous = console.obey(Interrupt::default());
     assert_eq!(count_users(&mut console).await, [2]);
-    console.obey(obeyed);
-    let question = Question::new(ListUsers).unwrap();
-    assert_eq!(console.perform(&[0], &question).await, [Err(Failure::Interrupted)]);
+    console.obey(previous);
+    let request = Question::new(ListUsers).unwrap();
+    assert_eq!(console.perform(&[0], &request).await, [Err(Failure::Interrupted)]);
 }
 
-/// Only what is performed counts wrong passwords; a change that is refused must be refused before any server makes it.
+/// Only a commit counts failed logins, but a change must be refused before any server commits it.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rehearsal_compares_passwords_for_changes_and_not_for_logins() {
+async fn a_dry_run_compares_passwords_for_changes_but_not_for_logins() {
     let cluster = faulty_cluster().await;
-    let mut console = officer(&cluster).await;
+    let mut console = activate_and_log_in(&cluster).await;
     let password = Secret::new("wrongpassword".to_owned());
     let login = Login { user_type: UserType::Co, name: "admin".to_owned(), password, second_factor: None };
     assert_eq!(console.rehearse(&[0], &Question::new(login).unwrap()).await, [Ok(())]);
     console.perform(&[0], &create_user(1)).await[0].clone().unwrap();
-    let again = console.rehearse(&EVERYWHERE, &create_user(1)).await;
+    let again = console.rehearse(&ALL_SERVERS, &create_user(1)).await;
     assert_eq!(again, [Err(Failure::Refused(Refusal::CreatedAlready)), Ok(()), Ok(())]);
 }
 
-/// Hears who agreed; retries.
+/// A supervisor that records which servers agreed, and always retries.
 #[derive(Default)]
-struct Listener {
+struct RecordingSupervisor {
     agreed: BTreeMap<usize, bool>,
     failed: usize,
 }
 
-impl Supervisor<ListUsers> for Listener {
+impl Supervisor<ListUsers> for RecordingSupervisor {
     fn failed(&mut self, server: &Server, _failure: &Failure) -> Choice {
         assert_eq!(self.agreed.get(&server.number()), Some(&false));
         self.failed += 1;
         Choice::Retry
     }
 
-    fn dry_run_completed(&mut self, server: &Server, answer: Result<(), &Failure>) {
-        self.agreed.insert(server.number(), answer.is_ok());
+    fn dry_run_completed(&mut self, server: &Server, response: Result<(), &Failure>) {
+        self.agreed.insert(server.number(), response.is_ok());
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_that_agrees_when_asked_again_is_heard() {
+async fn the_supervisor_is_told_when_a_retry_succeeds() {
     let cluster = faulty_cluster().await;
-    let mut console = officer(&cluster).await;
+    let mut console = activate_and_log_in(&cluster).await;
     cluster.relays[1].fail_after(0, Fault::ClosesBefore);
-    let mut listener = Listener::default();
-    let agreement = console.agree(&EVERYWHERE, &Question::new(ListUsers).unwrap(), &mut listener).await;
-    assert_eq!((agreement.willing(), listener.failed), (&EVERYWHERE[..], 1));
-    assert_eq!(listener.agreed, BTreeMap::from(EVERYWHERE.map(|number| (number, true))));
+    let mut supervisor = RecordingSupervisor::default();
+    let agreement = console.agree(&ALL_SERVERS, &Question::new(ListUsers).unwrap(), &mut supervisor).await;
+    assert_eq!((agreement.willing(), supervisor.failed), (&ALL_SERVERS[..], 1));
+    assert_eq!(supervisor.agreed, BTreeMap::from(ALL_SERVERS.map(|number| (number, true))));
 }
 
-/// Its sockets are looked at only while it waits; another runtime closes them.
+/// A single-threaded runtime polls its sockets only while it waits. The HSM runs on another runtime.
 #[test]
-fn a_console_of_one_thread_sees_that_a_connection_is_gone_and_the_login_with_it() {
+fn a_single_threaded_console_notices_a_lost_connection_and_login() {
     let others = Runtime::new().unwrap();
     let own = Builder::new_current_thread().enable_all().build().unwrap();
     let mut cluster = others.block_on(TestCluster::start(1));
-    let mut console = own.block_on(officer(&cluster));
+    let mut console = own.block_on(activate_and_log_in(&cluster));
     others.block_on(cluster.restart(0));
     assert_eq!(own.block_on(console.lost(&[0])), [0]);
     assert!(!console.servers()[0].is_connected());
@@ -260,24 +267,27 @@ fn a_console_of_one_thread_sees_that_a_connection_is_gone_and_the_login_with_it(
     assert!(console.servers()[0].is_connected() && console.servers()[0].login().is_none());
 }
 
-/// A login that takes seconds of hashing; meanwhile the same HSM serves others.
+/// The login takes seconds to hash, and the same HSM serves another session meanwhile.
 #[tokio::test(flavor = "multi_thread")]
-async fn hashing_a_password_does_not_hold_up_other_sessions() {
+async fn hashing_a_password_does_not_block_other_sessions() {
     let cost = HashCost { memory_kib: 64 * 1024, iterations: 15, parallelism: 1 };
     let cluster = TestCluster::start_with(1, cost).await;
     let limits = Limits { call: Duration::from_secs(300), ..Limits::default() };
-    let patient = || Cluster::new(cluster.dials(), limits, Interrupt::default());
-    let (mut busy, mut other) = (patient(), patient());
+    let connect = || Cluster::new(cluster.dials(), limits, Interrupt::default());
+    let mut busy = connect();
+    let mut other = connect();
     for console in [&mut busy, &mut other] {
         console.open(&[0], |_| (), |_, _| ()).await;
     }
     let login = |user_type, password: &str| {
-        let (name, password) = ("admin".to_owned(), Secret::new(password.to_owned()));
+        let name = "admin".to_owned();
+        let password = Secret::new(password.to_owned());
         Question::new(Login { user_type, name, password, second_factor: None }).unwrap()
     };
     busy.perform(&[0], &login(UserType::PreCo, "password")).await[0].clone().unwrap();
-    let (user_type, name, password) =
-        (UserType::PreCo, "admin".to_owned(), Secret::new("password1".to_owned()));
+    let user_type = UserType::PreCo;
+    let name = "admin".to_owned();
+    let password = Secret::new("password1".to_owned());
     let change = ChangePassword { user_type, name, password, second_factor: None };
     busy.perform(&[0], &Question::new(change).unwrap()).await[0].clone().unwrap();
     let login = login(UserType::Co, "password1");
@@ -292,14 +302,14 @@ async fn hashing_a_password_does_not_hold_up_other_sessions() {
     logging_in.await.unwrap()[0].clone().unwrap();
 }
 
-/// Whose faults are soon over.
+/// Starts a cluster with short timeouts, so that faults are detected soon.
 async fn faulty_cluster() -> TestCluster {
     let mut cluster = TestCluster::start(3).await;
     cluster.limits = SHORT_TIMEOUTS;
     cluster
 }
 
-async fn officer(cluster: &TestCluster) -> Cluster {
+async fn activate_and_log_in(cluster: &TestCluster) -> Cluster {
     let mut console = cluster.console(&Interrupt::default());
     let scope = console.everywhere();
     console.open(&scope, |_| (), |_, _| ()).await;
@@ -320,22 +330,22 @@ async fn officer(cluster: &TestCluster) -> Cluster {
     console
 }
 
-/// Reconnects where that is needed, and logs in everywhere.
+/// Reconnects where necessary, and logs in on every server.
 async fn log_in(console: &mut Cluster) {
     let scope = console.everywhere();
     console.reconnect(&scope).await;
     let password = Secret::new(PASSWORD.to_owned());
     let login = Login { user_type: UserType::Co, name: "admin".to_owned(), password, second_factor: None };
     let login = Question::new(login).unwrap();
-    let answers = console.perform(&scope, &login).await;
-    assert!(answers.iter().all(Answer::is_ok), "{answers:?}");
+    let responses = console.perform(&scope, &login).await;
+    assert!(responses.iter().all(Answer::is_ok), "{responses:?}");
 }
 
 fn create_user(number: u32) -> Question<CreateUser> {
-    named(&format!("user_{number}"))
+    create_user_named(&format!("user_{number}"))
 }
 
-fn named(name: &str) -> Question<CreateUser> {
+fn create_user_named(name: &str) -> Question<CreateUser> {
     let password = Secret::new("password1".to_owned());
     Question::new(CreateUser {
         user_type: UserType::Cu,
@@ -347,13 +357,13 @@ fn named(name: &str) -> Question<CreateUser> {
 }
 
 async fn count_users(console: &mut Cluster) -> Vec<usize> {
-    let question = Question::new(ListUsers).unwrap();
+    let request = Question::new(ListUsers).unwrap();
     let scope = console.everywhere();
-    let answers = console.perform(&scope, &question).await;
-    answers.into_iter().map(|answer| answer.unwrap().len()).collect()
+    let responses = console.perform(&scope, &request).await;
+    responses.into_iter().map(|response| response.unwrap().len()).collect()
 }
 
-fn tell(opened: &Opened) -> String {
+fn describe(opened: &Opened) -> String {
     match opened {
         Opened::Trusted(_) => "trusted".to_owned(),
         Opened::Limited(..) => "limited".to_owned(),
@@ -361,7 +371,7 @@ fn tell(opened: &Opened) -> String {
     }
 }
 
-/// What the program promises for a command of two rounds, and as much again for a loaded machine.
+/// Returns twice the sum of the timeouts of a two-round command. The factor allows for a loaded machine.
 fn limit() -> Duration {
     2 * (SHORT_TIMEOUTS.connect + SHORT_TIMEOUTS.handshake + SHORT_TIMEOUTS.hello + 2 * SHORT_TIMEOUTS.call)
 }

@@ -1,4 +1,4 @@
-//! A password that is used in every way there is, and looked for in everything that is left of it.
+//! Uses passwords in every possible way, and then searches all output and files for them.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -12,10 +12,10 @@ use testutils::terminal::without_status;
 
 use crate::mode::Mode;
 
-/// In every password of the story, which is otherwise different each time.
+/// The substring that all the passwords share.
 const CANARY: &str = "Canary";
 
-/// A session that is the same in every mode: all that it makes it deletes.
+/// A session that deletes what it creates, so that it can be repeated in every mode.
 const COMMANDS: &str = "\
 loginHSM CO admin Canary-wrong
 loginHSM CO admin -hpswd
@@ -57,8 +57,9 @@ listUsers
 quit
 ";
 
-/// What succeeds in it on both servers, and how often on one of them.
-const DONE: [(&str, usize); 4] = [("loginHSM", 6), ("createUser", 4), ("changePswd", 4), ("deleteUser", 4)];
+/// The commands that succeed, with their numbers of success lines for both servers together.
+const SUCCESSES: [(&str, usize); 4] =
+    [("loginHSM", 6), ("createUser", 4), ("changePswd", 4), ("deleteUser", 4)];
 
 #[test]
 fn no_password_reaches_a_stream_a_log_a_page_or_a_file() {
@@ -77,20 +78,20 @@ fn no_password_reaches_a_stream_a_log_a_page_or_a_file() {
     fs::write(&file, "Canary0012\n").unwrap();
     let lines: Vec<_> = COMMANDS.replace("{file}", utf8(&file)).lines().map(str::to_owned).collect();
     for mode in Mode::ALL {
-        let played = mode.run(&cluster, &lines);
+        let result = mode.run(&cluster, &lines);
         if matches!(mode, Mode::Json) {
-            assert_eq!(done_as_data(&played.text), DONE.map(|(name, count)| (name, count / 2)));
+            assert_eq!(successes_in_json(&result.text), SUCCESSES.map(|(name, count)| (name, count / 2)));
         } else {
-            let text = without_status(&played.text);
+            let text = without_status(&result.text);
             let done = |name| text.matches(&format!("\n{name} success on")).count();
-            assert_eq!(DONE.map(|(name, _)| (name, done(name))), DONE, "{mode:?}: {}", played.text);
+            assert_eq!(SUCCESSES.map(|(name, _)| (name, done(name))), SUCCESSES, "{mode:?}: {}", result.text);
         }
         let is_at_terminal = matches!(mode, Mode::Typed | Mode::Burst | Mode::Person);
-        assert_eq!(played.log.is_empty(), is_at_terminal, "{mode:?}");
-        assert_eq!(played.kept.is_empty(), !matches!(mode, Mode::Person), "{mode:?}: {}", played.kept);
-        written.push((format!("{mode:?}: output"), played.text));
-        written.push((format!("{mode:?}: log"), played.log));
-        written.push((format!("{mode:?}: history"), played.kept));
+        assert_eq!(result.log.is_empty(), is_at_terminal, "{mode:?}");
+        assert_eq!(result.kept.is_empty(), !matches!(mode, Mode::Person), "{mode:?}: {}", result.kept);
+        written.push((format!("{mode:?}: output"), result.text));
+        written.push((format!("{mode:?}: log"), result.log));
+        written.push((format!("{mode:?}: history"), result.kept));
     }
 
     written.extend(["/metrics", "/health"].map(|page| (page.to_owned(), get(&metrics, page))));
@@ -112,24 +113,24 @@ fn no_password_reaches_a_stream_a_log_a_page_or_a_file() {
     assert!(files >= 13, "{files}");
 }
 
-/// The same, as data have it.
-fn done_as_data(json: &str) -> [(&'static str, usize); 4] {
+/// Counts the successful commands in JSON output.
+fn successes_in_json(json: &str) -> [(&'static str, usize); 4] {
     let objects: Vec<Value> = json.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let is_done = |object: &&Value| object["ok"] == true && object["servers"].as_array().unwrap().len() == 2;
     let done = |name| objects.iter().filter(is_done).filter(|object| object["command"] == name).count();
-    DONE.map(|(name, _)| (name, done(name)))
+    SUCCESSES.map(|(name, _)| (name, done(name)))
 }
 
 fn get(address: &str, page: &str) -> String {
     let mut stream = TcpStream::connect(address).unwrap();
     write!(stream, "GET {page} HTTP/1.1\r\nHost: hsmd\r\nConnection: close\r\n\r\n").unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    answer
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    response
 }
 
-fn search(folder: &Path, files: &mut usize) {
-    for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
+fn search(dir: &Path, files: &mut usize) {
+    for entry in fs::read_dir(dir).unwrap().map(Result::unwrap) {
         let path = entry.path();
         if path.is_dir() {
             search(&path, files);

@@ -1,5 +1,5 @@
-//! One story in every way there is to run it: at a terminal, typed or in a burst, from a pipe, a file or options, and
-//! as JSON.
+//! Runs the same commands in every input mode: typed or pasted at a terminal, from a pipe, a file or options, and with
+//! JSON output.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod canary;
@@ -11,7 +11,7 @@ use mode::Mode;
 use serde_json::Value;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 
-/// The commands that are run in every mode, and how each session ends.
+/// Returns the sessions that run in every mode, each with its exit code.
 fn table() -> Vec<(Vec<String>, i32)> {
     let login = &format!("loginHSM CO admin {CO_PASSWORD}");
     let rows: [(&[&str], i32); 9] = [
@@ -54,7 +54,7 @@ fn every_mode_agrees_on_text_outcome_and_exit_code() {
             // Only a terminal gets hints.
             let text: String =
                 same.text.split_inclusive('\n').filter(|line| !line.starts_with("hint: ")).collect();
-            // Who sat there has seen what failed.
+            // At a terminal the exit code is 0, because the operator has seen the failures.
             assert_eq!((text, same.code), (piped.text.clone(), 0), "{mode:?}");
         }
         let json = Mode::Json.run(&cluster, &lines);
@@ -63,7 +63,7 @@ fn every_mode_agrees_on_text_outcome_and_exit_code() {
     }
 }
 
-/// The exit code that the single outcomes stand for.
+/// Returns the exit code that the commands' outcomes imply.
 fn outcome(json: &str) -> i32 {
     let objects = json.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let outcomes = objects.map(|object| match object["outcome"].as_str().unwrap() {
@@ -76,17 +76,17 @@ fn outcome(json: &str) -> i32 {
     outcomes.max().unwrap()
 }
 
-/// Nothing is asked then, of nobody.
+/// No prompt is shown in that case.
 #[test]
-fn every_mode_says_that_no_server_is_there() {
+fn every_mode_reports_that_no_server_is_reachable() {
     let cluster = Cluster::new(2);
     let lines = ["listUsers".to_owned()];
     for mode in [Mode::Pipe, Mode::Options, Mode::File, Mode::Burst] {
-        let played = mode.run(&cluster, &lines);
-        assert_eq!(played.code, 3, "{mode:?}");
-        // A line that comes when the program is gone is echoed by the terminal.
+        let result = mode.run(&cluster, &lines);
+        assert_eq!(result.code, 3, "{mode:?}");
+        // The terminal echoes a line that arrives after the program has exited.
         let (text, rest) =
-            played.text.split_once("\nConnection to one of servers failed, exiting...\n").unwrap();
+            result.text.split_once("\nConnection to one of servers failed, exiting...\n").unwrap();
         let echo = rest.rsplit_once("rewrites it\n").map_or(rest, |(_, echo)| echo);
         assert!("listUsers\n".starts_with(echo), "{mode:?}: {rest}");
         assert!(!text.contains("aws-cloudhsm>"), "{mode:?}: {text}");
@@ -95,9 +95,9 @@ fn every_mode_says_that_no_server_is_there() {
     assert_eq!((outcome(&json.text), json.code), (3, 3), "{}", json.text);
 }
 
-/// What is sent before the first prompt is not lost, whatever ends its lines.
+/// Input sent before the first prompt is not lost, whatever its line endings.
 #[test]
-fn a_burst_may_end_its_lines_in_any_way() {
+fn pasted_input_may_have_any_line_ending() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let lines = ["listUsers", "nonsense", "quit"].map(str::to_owned);

@@ -1,4 +1,4 @@
-//! The ways to run a console.
+//! The input modes of the console.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +8,7 @@ use testutils::process::PROMPT;
 use testutils::process::{Exited, console, run, utf8};
 use testutils::terminal::Session;
 
-/// How the lines get to the console.
+/// The way in which the console gets its input.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Mode {
     /// On standard input.
@@ -19,21 +19,21 @@ pub(crate) enum Mode {
     File,
     /// On standard input, with `--output json`.
     Json,
-    /// At a terminal, each when it is asked for.
+    /// At a terminal, one line at each prompt.
     Typed,
     /// At a terminal, all at once and before the first prompt.
     Burst,
-    /// At a terminal, all at once behind an editing key.
+    /// At a terminal, all at once after an editing key.
     Person,
 }
 
-/// What came of it.
-pub(crate) struct Played {
+/// The result of a session.
+pub(crate) struct SessionResult {
     /// Standard output, or all that the terminal shows.
     pub(crate) text: String,
-    /// Standard error, where it is apart; nothing at a terminal.
+    /// Standard error; empty at a terminal.
     pub(crate) log: String,
-    /// What is kept for later sessions.
+    /// The contents of the history file.
     pub(crate) kept: String,
     pub(crate) code: i32,
 }
@@ -42,7 +42,7 @@ impl Mode {
     pub(crate) const ALL: [Self; 7] =
         [Self::Pipe, Self::Options, Self::File, Self::Json, Self::Typed, Self::Burst, Self::Person];
 
-    pub(crate) fn run(self, cluster: &Cluster, lines: &[String]) -> Played {
+    pub(crate) fn run(self, cluster: &Cluster, lines: &[String]) -> SessionResult {
         let input = lines.join("\n") + "\n";
         match self {
             Self::Pipe => play(cluster, &[], &input),
@@ -53,9 +53,9 @@ impl Mode {
             Self::File => {
                 let file = cluster.path("commands.txt");
                 fs::write(&file, input).unwrap();
-                let played = play_file(cluster, &file);
+                let result = play_file(cluster, &file);
                 fs::remove_file(file).unwrap();
-                played
+                result
             }
             Self::Json => play(cluster, &["--output", "json"], &input),
             Self::Typed => typed(cluster, lines),
@@ -65,23 +65,23 @@ impl Mode {
     }
 }
 
-pub(crate) fn play_file(cluster: &Cluster, file: &Path) -> Played {
+pub(crate) fn play_file(cluster: &Cluster, file: &Path) -> SessionResult {
     play(cluster, &["--on-error", "continue", "-f", utf8(file)], "")
 }
 
-fn play(cluster: &Cluster, arguments: &[&str], input: &str) -> Played {
+fn play(cluster: &Cluster, arguments: &[&str], input: &str) -> SessionResult {
     let config = cluster.config();
     let mut console = console(&[&[utf8(&config)], arguments].concat());
-    // At a terminal the log would stand between the session's lines.
+    // Only without a terminal, where the log would be mixed with the session's output.
     let Exited { code, stdout, stderr, .. } = run(console.env("RUST_LOG", "trace"), input);
-    Played { text: stdout, log: stderr, kept: String::new(), code: code.unwrap() }
+    SessionResult { text: stdout, log: stderr, kept: String::new(), code: code.unwrap() }
 }
 
-/// Each line once its prompt or its question is there.
-fn typed(cluster: &Cluster, lines: &[String]) -> Played {
+/// Types each line when its prompt appears.
+fn typed(cluster: &Cluster, lines: &[String]) -> SessionResult {
     let mut session = start(cluster);
     for line in lines {
-        session.wait_until(|output| ASKED.iter().any(|asked| output.ends_with(asked)));
+        session.wait_until(|output| PROMPT_ENDINGS.iter().any(|ending| output.ends_with(ending)));
         session.skip();
         session.send(&format!("{line}\r"));
         session.wait_for("\r\n");
@@ -89,17 +89,17 @@ fn typed(cluster: &Cluster, lines: &[String]) -> Played {
     end(session)
 }
 
-/// What is last when something is asked.
-const ASKED: [&str; 6] = [PROMPT, "server0>", "server1>", ":", ": ", "?"];
+/// The endings of the prompts.
+const PROMPT_ENDINGS: [&str; 6] = [PROMPT, "server0>", "server1>", ":", ": ", "?"];
 
-pub(crate) fn burst(cluster: &Cluster, lines: &[String], line_end: &str) -> Played {
+pub(crate) fn burst(cluster: &Cluster, lines: &[String], line_end: &str) -> SessionResult {
     let mut session = start(cluster);
     session.wait_for("onnect");
     session.send(&(lines.join(line_end) + line_end));
     end(session)
 }
 
-fn person(cluster: &Cluster, lines: &[String]) -> Played {
+fn person(cluster: &Cluster, lines: &[String]) -> SessionResult {
     let mut session = start(cluster);
     session.wait_for(PROMPT);
     session.send(&format!("x\x7f{}\r", lines.join("\r")));
@@ -112,13 +112,13 @@ fn start(cluster: &Cluster) -> Session {
     Session::start(&console.map(str::to_owned), "xterm")
 }
 
-fn end(mut session: Session) -> Played {
+fn end(mut session: Session) -> SessionResult {
     let code = session.wait_for_end().exit_code();
-    session.wait_until(|output| ENDS.iter().any(|end| output.contains(end)));
+    session.wait_until(|output| LAST_LINES.iter().any(|end| output.contains(end)));
     let text = session.everything().replace("\r\n", "\n");
     let kept = session.kept("cloudhsm_mgmt_util");
-    Played { text, log: String::new(), kept, code: i32::try_from(code).unwrap() }
+    SessionResult { text, log: String::new(), kept, code: i32::try_from(code).unwrap() }
 }
 
-/// The last words of a session.
-const ENDS: [&str; 2] = ["disconnecting from servers, please wait...\r\n", "failed, exiting...\r\n"];
+/// The possible last lines of a session.
+const LAST_LINES: [&str; 2] = ["disconnecting from servers, please wait...\r\n", "failed, exiting...\r\n"];

@@ -23,11 +23,11 @@ const PLACES: [(&str, &[&str], &str); 2] = [
 
 #[test]
 fn the_line_editor_and_files_are_used_in_one_place() {
-    for (what, folders, place) in PLACES {
+    for (what, dirs, place) in PLACES {
         let uses =
             |(path, text): &(PathBuf, String)| paths(path, text).iter().any(|path| begins_with(path, what));
         let users: Vec<_> =
-            folders.iter().copied().flat_map(sources).filter(uses).map(|(path, _)| path).collect();
+            dirs.iter().copied().flat_map(sources).filter(uses).map(|(path, _)| path).collect();
         assert!(!users.is_empty() && users.iter().all(|path| path.starts_with(place)), "{what}: {users:?}");
     }
 }
@@ -142,15 +142,15 @@ fn transcripts() -> Vec<(PathBuf, String)> {
     files(Path::new("tests/transcripts"), "txt")
 }
 
-fn sources(folder: &str) -> Vec<(PathBuf, String)> {
-    let sources = files(Path::new(folder), "rs");
-    assert!(!sources.is_empty(), "{folder}");
+fn sources(dir: &str) -> Vec<(PathBuf, String)> {
+    let sources = files(Path::new(dir), "rs");
+    assert!(!sources.is_empty(), "{dir}");
     sources
 }
 
-fn files(folder: &Path, extension: &str) -> Vec<(PathBuf, String)> {
+fn files(dir: &Path, extension: &str) -> Vec<(PathBuf, String)> {
     let mut found = Vec::new();
-    for entry in fs::read_dir(folder).unwrap() {
+    for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
             found.extend(files(&path, extension));

@@ -1,19 +1,19 @@
-//! The paths that a source names. Comments, documentation and texts name none, and tests are left out.
+//! Extracts the paths that a source file refers to. Comments, string literals and test modules are ignored.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 
-/// The paths of a file below a folder `src/`, each from its beginning on: `crate::room::module::Item` or `package::Item`.
-/// Programs are the room `bin`, and so is what they call `crate`.
+/// Returns the absolute paths in a file under `src/`: `crate::layer::module::Item` or `package::Item`. All programs
+/// count as the layer `bin`, which is also what `crate` means in them.
 pub(crate) fn paths(file: &Path, text: &str) -> BTreeSet<String> {
     let mut reader = Reader { module: module_of(file), paths: BTreeSet::new() };
     reader.read(text.parse().unwrap());
     reader.paths
 }
 
-/// `a/b` of `src/a/b.rs` and of `src/a/b/mod.rs`.
+/// Returns the module path of a file: `a::b` for both `src/a/b.rs` and `src/a/b/mod.rs`.
 pub(crate) fn module_of(file: &Path) -> Vec<String> {
     let module =
         file.iter().skip_while(|name| *name != "src").skip(1).collect::<PathBuf>().with_extension("");
@@ -22,7 +22,7 @@ pub(crate) fn module_of(file: &Path) -> Vec<String> {
 }
 
 struct Reader {
-    /// The module that is read.
+    /// The module being read.
     module: Vec<String>,
     paths: BTreeSet<String>,
 }
@@ -31,8 +31,8 @@ impl Reader {
     fn read(&mut self, tokens: TokenStream) {
         let tokens: Vec<TokenTree> = tokens.into_iter().collect();
         let mut rest = &tokens[..];
-        while let Some((first, behind)) = rest.split_first() {
-            rest = match (first, behind) {
+        while let Some((first, following)) = rest.split_first() {
+            rest = match (first, following) {
                 (TokenTree::Punct(hash), [TokenTree::Group(attribute), item @ ..])
                     if hash.as_char() == '#' && is_test(attribute) =>
                 {
@@ -46,40 +46,40 @@ impl Reader {
                     self.module.pop();
                     rest
                 }
-                // Not `impl Trait + use<'a>`.
+                // This excludes `impl Trait + use<'a>`.
                 (TokenTree::Ident(word), [next, ..]) if word == "use" && !is_punct(next, '<') => {
-                    let length = behind.iter().take_while(|token| !is_punct(token, ';')).count();
-                    self.read_tree(&[], &behind[..length]);
-                    &behind[length..]
+                    let length = following.iter().take_while(|token| !is_punct(token, ';')).count();
+                    self.read_tree(&[], &following[..length]);
+                    &following[length..]
                 }
                 (TokenTree::Ident(_), _) => {
                     let (path, rest) = segments(rest);
                     if path.len() > 1 {
-                        self.note(&path);
+                        self.record(&path);
                     }
                     rest
                 }
                 (TokenTree::Group(group), _) => {
                     self.read(group.stream());
-                    behind
+                    following
                 }
-                (TokenTree::Punct(_) | TokenTree::Literal(_), _) => behind,
+                (TokenTree::Punct(_) | TokenTree::Literal(_), _) => following,
             };
         }
     }
 
-    /// A branch of a `use`, behind what is common to several.
+    /// Reads one branch of a `use` tree, given its prefix.
     fn read_tree(&mut self, before: &[String], branch: &[TokenTree]) {
         let colons = branch.iter().take_while(|token| is_punct(token, ':')).count();
         let (path, rest) = segments(&branch[colons..]);
         let path = [before, &path].concat();
-        let Some(TokenTree::Group(branches)) = rest.first() else { return self.note(&path) };
+        let Some(TokenTree::Group(branches)) = rest.first() else { return self.record(&path) };
         let branches: Vec<TokenTree> = branches.stream().into_iter().collect();
         branches.split(|token| is_punct(token, ',')).for_each(|branch| self.read_tree(&path, branch));
     }
 
-    fn note(&mut self, path: &[String]) {
-        let program = self.module.first().is_some_and(|room| room == "bin");
+    fn record(&mut self, path: &[String]) {
+        let program = self.module.first().is_some_and(|layer| layer == "bin");
         let ups = path.iter().take_while(|name| *name == "super").count();
         let (root, rest) = match path.split_first().map(|(first, rest)| (first.as_str(), rest)) {
             None => return,
@@ -97,25 +97,26 @@ impl Reader {
     }
 }
 
-/// The names between `::` that the tokens begin with, and what follows.
+/// Splits the tokens into the leading path's segments and the rest.
 fn segments(tokens: &[TokenTree]) -> (Vec<String>, &[TokenTree]) {
-    let (mut names, mut rest) = (Vec::new(), tokens);
-    while let [TokenTree::Ident(name), behind @ ..] = rest {
+    let mut names = Vec::new();
+    let mut rest = tokens;
+    while let [TokenTree::Ident(name), following @ ..] = rest {
         names.push(name.to_string());
-        rest = match behind {
+        rest = match following {
             [one, two, next @ ..] if is_punct(one, ':') && is_punct(two, ':') => next,
-            _ => return (names, behind),
+            _ => return (names, following),
         };
     }
     (names, rest)
 }
 
-/// `cfg(test)`
+/// Returns whether the attribute is `cfg(test)`.
 fn is_test(attribute: &Group) -> bool {
     attribute.stream().to_string().replace(' ', "") == "cfg(test)"
 }
 
-/// What follows the item: its body, or a semicolon, ends it.
+/// Returns the tokens after an item, which ends with a body or a semicolon.
 fn after_item(item: &[TokenTree]) -> &[TokenTree] {
     let ends = |token: &TokenTree| {
         let is_body = matches!(token, TokenTree::Group(group) if group.delimiter() == Delimiter::Brace);
@@ -129,9 +130,9 @@ fn is_punct(token: &TokenTree, character: char) -> bool {
     matches!(token, TokenTree::Punct(punct) if punct.as_char() == character)
 }
 
-/// Whether a path is this one, or leads on from it.
-pub(crate) fn begins_with(path: &str, beginning: &str) -> bool {
-    path.strip_prefix(beginning).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
+/// Returns whether a path equals the prefix or continues it.
+pub(crate) fn begins_with(path: &str, prefix: &str) -> bool {
+    path.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
 }
 
 #[test]

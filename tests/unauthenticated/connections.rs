@@ -1,4 +1,4 @@
-//! The limits for connections without a login.
+//! The limits on unauthenticated connections.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -23,26 +23,26 @@ use wire::frame::{Frames, MAX_ANSWER, encode, frames};
 use wire::link::Link;
 use wire::verifier::{Trust, client_config};
 
-type Raw = Frames<TlsStream<TcpStream>>;
+type RawConnection = Frames<TlsStream<TcpStream>>;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_oldest_stranger_goes_and_a_session_with_a_login_stays() {
+async fn the_oldest_unauthenticated_connection_is_evicted_and_a_logged_in_one_stays() {
     let (cluster, _daemon) =
         with_limits(json!({ "max_connections": 4, "max_connections_per_address": 3 }), 5);
     let dial = dial(&cluster, 0);
     let session = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
-    let mut strangers = Vec::new();
+    let mut anonymous = Vec::new();
     for _ in 0..6 {
-        strangers.push(connect(&dial, &LONG_TIMEOUTS).await.unwrap());
+        anonymous.push(connect(&dial, &LONG_TIMEOUTS).await.unwrap());
     }
-    wait_until_closed(&mut strangers[..3]).await;
-    let open: Vec<bool> = strangers.iter_mut().map(Link::is_idle).collect();
+    wait_until_closed(&mut anonymous[..3]).await;
+    let open: Vec<bool> = anonymous.iter_mut().map(Link::is_idle).collect();
     assert_eq!(open, [false, false, false, true, true, true]);
     assert!(send(session, Request::DescribeHsm(DescribeHsm)).await.is_some());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sessions_with_a_login_may_take_all_connections() {
+async fn logged_in_sessions_may_use_all_connections() {
     let (cluster, _daemon) =
         with_limits(json!({ "max_connections": 2, "max_connections_per_address": 1 }), 3);
     let dial = dial(&cluster, 0);
@@ -53,69 +53,69 @@ async fn sessions_with_a_login_may_take_all_connections() {
     let waiting = tokio::spawn(async move { connect_as_co(&dial, &LONG_TIMEOUTS).await });
     sleep(Duration::from_millis(300)).await;
     assert!(!waiting.is_finished() && sessions.iter_mut().all(Link::is_idle));
-    // One who has logged out makes room.
-    let (_stranger, _) = send(sessions.pop().unwrap(), Request::Logout(Logout)).await.unwrap();
+    // A session that has logged out can be evicted.
+    let (_anonymous, _) = send(sessions.pop().unwrap(), Request::Logout(Logout)).await.unwrap();
     assert!(waiting.await.unwrap().is_some());
     assert!(sessions.iter_mut().all(Link::is_idle));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_time_without_a_login_is_limited_whatever_is_called() {
+async fn requests_do_not_extend_the_login_deadline() {
     let (cluster, _daemon) = with_limits(json!({ "seconds": 2 }), 900);
     let dial = dial(&cluster, 0);
     let session = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
-    let began = Instant::now();
-    let mut stranger = connect(&dial, &LONG_TIMEOUTS).await.unwrap();
-    while let Some((again, _)) = send(stranger, Request::DescribeHsm(DescribeHsm)).await {
-        stranger = again;
-        assert!(began.elapsed() < LONG_TIMEOUTS.call, "it is still served");
+    let start = Instant::now();
+    let mut anonymous = connect(&dial, &LONG_TIMEOUTS).await.unwrap();
+    while let Some((again, _)) = send(anonymous, Request::DescribeHsm(DescribeHsm)).await {
+        anonymous = again;
+        assert!(start.elapsed() < LONG_TIMEOUTS.call, "it is still served");
         sleep(Duration::from_millis(100)).await;
     }
-    assert!(began.elapsed() >= Duration::from_millis(1900), "{:?}", began.elapsed());
-    // From the logout on, the time is limited again.
+    assert!(start.elapsed() >= Duration::from_millis(1900), "{:?}", start.elapsed());
+    // After a logout, the time limit applies again.
     let (session, _) = send(session, Request::DescribeHsm(DescribeHsm)).await.unwrap();
     let (session, _) = send(session, Request::Logout(Logout)).await.unwrap();
     wait_until_closed(&mut [session]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_session_ends_that_is_idle_for_longer_than_the_settings_allow() {
+async fn an_idle_session_is_closed_after_the_configured_time() {
     let (cluster, _daemon) = with_settings(|settings| settings["max_idle_seconds"] = 2.into());
     let dial = dial(&cluster, 0);
     let mut idle = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
-    let began = Instant::now();
+    let start = Instant::now();
     let mut busy = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
     while idle.is_idle() {
-        assert!(began.elapsed() < LONG_TIMEOUTS.call, "still open");
+        assert!(start.elapsed() < LONG_TIMEOUTS.call, "still open");
         busy = send(busy, Request::DescribeHsm(DescribeHsm)).await.unwrap().0;
         sleep(Duration::from_millis(100)).await;
     }
-    assert!(began.elapsed() >= Duration::from_millis(1800), "{:?}", began.elapsed());
+    assert!(start.elapsed() >= Duration::from_millis(1800), "{:?}", start.elapsed());
     assert!(send(busy, Request::DescribeHsm(DescribeHsm)).await.is_some());
 }
 
-/// Between two calls it may be idle for ever. In the middle of one it ends, in a minute at most.
+/// A session may be idle indefinitely between requests, but not in the middle of one.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_session_ends_whose_call_is_never_complete() {
+async fn a_session_with_an_incomplete_request_is_closed() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let mut idle = connect_as_co(&dial(&cluster, 0), &LONG_TIMEOUTS).await.unwrap();
     let mut session = raw(&cluster).await;
     exchange(&mut session, &co_login()).await;
-    say(&mut session, &[0]).await;
-    let ended = timeout(4 * Limits::default().call, session.next()).await;
-    assert!(ended.is_ok_and(|frame| frame.is_none_or(|frame| frame.is_err())), "it is still open");
+    write_bytes(&mut session, &[0]).await;
+    let output = timeout(4 * Limits::default().call, session.next()).await;
+    assert!(output.is_ok_and(|frame| frame.is_none_or(|frame| frame.is_err())), "it is still open");
     assert!(idle.is_idle());
 }
 
-/// To go without a goodbye is no mistake.
+/// Disconnecting without a TLS `close_notify` is not an error.
 #[tokio::test(flavor = "multi_thread")]
-async fn the_log_says_what_a_client_did_wrong() {
+async fn protocol_violations_are_logged() {
     let cluster = Cluster::new(1);
     let daemon = cluster.run();
     drop(raw(&cluster).await);
-    let mut stranger = raw(&cluster).await;
-    say(&mut stranger, &u32::MAX.to_be_bytes()).await;
+    let mut anonymous = raw(&cluster).await;
+    write_bytes(&mut anonymous, &u32::MAX.to_be_bytes()).await;
     daemon.wait_for_log("frame size too big");
     daemon.wait_until_asleep();
     assert_eq!(daemon.log().matches("connection ended").count(), 1, "{}", daemon.log());
@@ -128,8 +128,8 @@ fn with_limits(without_login: Value, max_connections: u32) -> (Cluster, testutil
     })
 }
 
-/// A connection on which any bytes can be sent, after the first frames.
-async fn raw(cluster: &Cluster) -> Raw {
+/// Opens a connection and exchanges the hello, so that the test can send arbitrary bytes.
+async fn raw(cluster: &Cluster) -> RawConnection {
     let tcp = TcpStream::connect(socket_address(cluster, 0)).await.unwrap();
     let tls = TlsConnector::from(Arc::new(client_config(Trust::Nobody, None).unwrap()));
     let name = ServerName::try_from("localhost").unwrap();
@@ -138,12 +138,12 @@ async fn raw(cluster: &Cluster) -> Raw {
     raw
 }
 
-async fn exchange(raw: &mut Raw, question: &impl Serialize) {
-    raw.send(encode(question).unwrap()).await.unwrap();
+async fn exchange(raw: &mut RawConnection, message: &impl Serialize) {
+    raw.send(encode(message).unwrap()).await.unwrap();
     raw.next().await.unwrap().unwrap();
 }
 
-async fn say(raw: &mut Raw, bytes: &[u8]) {
+async fn write_bytes(raw: &mut RawConnection, bytes: &[u8]) {
     raw.get_mut().write_all(bytes).await.unwrap();
     raw.get_mut().flush().await.unwrap();
 }
@@ -152,7 +152,7 @@ fn co_login() -> Call {
     Call { round: Round::Perform(OperationId(1)), request: login(UserType::Co, "admin", CO_PASSWORD) }
 }
 
-/// A cluster of one HSM with these settings, running.
+/// Starts a cluster of one HSM with these settings.
 fn with_settings(change: impl FnOnce(&mut Value)) -> (Cluster, testutils::process::Process) {
     let cluster = Cluster::activated(1);
     cluster.set(0, change);
@@ -161,9 +161,9 @@ fn with_settings(change: impl FnOnce(&mut Value)) -> (Cluster, testutils::proces
 }
 
 async fn wait_until_closed(links: &mut [Link]) {
-    let began = Instant::now();
+    let start = Instant::now();
     while links.iter_mut().any(Link::is_idle) {
-        assert!(began.elapsed() < LONG_TIMEOUTS.call, "still open");
+        assert!(start.elapsed() < LONG_TIMEOUTS.call, "still open");
         sleep(Duration::from_millis(20)).await;
     }
 }

@@ -11,18 +11,18 @@ use testutils::raw_client::{
 };
 
 #[tokio::test(flavor = "multi_thread")]
-async fn connections_to_one_node_leave_the_others_their_files() {
+async fn connections_to_one_hsm_do_not_exhaust_the_descriptors_of_the_others() {
     if !raise_file_limit(8192) {
         return;
     }
     let cluster = Cluster::activated(3);
-    let daemon = Process::start(&mut limited(&cluster, "-Sn 1024"));
+    let daemon = Process::start(&mut hsmd_with_ulimit(&cluster, "-Sn 1024"));
     daemon.wait_for_log("ready");
     assert!(daemon.log().contains("raised the limit on open files"), "{}", daemon.log());
-    // With logins, none has to make room for another one.
-    let mut crowd = Vec::new();
+    // These connections stay below the limit, so none is evicted.
+    let mut anonymous = Vec::new();
     for _ in 0..449 {
-        crowd.push(tcp([127, 0, 0, 2].into(), socket_address(&cluster, 0)).await.unwrap());
+        anonymous.push(tcp([127, 0, 0, 2].into(), socket_address(&cluster, 0)).await.unwrap());
     }
     let mut sessions = Vec::new();
     for _ in 0..450 {
@@ -37,18 +37,18 @@ async fn connections_to_one_node_leave_the_others_their_files() {
 }
 
 #[test]
-fn a_hard_limit_that_is_too_low_is_refused_with_numbers() {
+fn an_insufficient_hard_limit_is_reported_with_numbers() {
     let cluster = Cluster::new(3);
-    let refused = run(&mut limited(&cluster, "-n 100"), "").with_code(1);
+    let refused = run(&mut hsmd_with_ulimit(&cluster, "-n 100"), "").with_code(1);
     for number in ["118 open files are needed", "the limit is 100"] {
         assert!(refused.stderr.contains(number), "{}", refused.stderr);
     }
 }
 
 #[test]
-fn a_hard_limit_that_is_low_leaves_fewer_connections() {
+fn a_low_hard_limit_reduces_the_connection_limit() {
     let cluster = Cluster::new(3);
-    let daemon = Process::start(&mut limited(&cluster, "-n 1024"));
+    let daemon = Process::start(&mut hsmd_with_ulimit(&cluster, "-n 1024"));
     daemon.wait_for_log("ready");
     for number in ["each HSM takes 304 connections at most", "raise it to 2812"] {
         assert!(daemon.log().contains(number), "{}", daemon.log());
@@ -56,8 +56,8 @@ fn a_hard_limit_that_is_low_leaves_fewer_connections() {
     cluster.play("listUsers\n").with_code(0);
 }
 
-/// `hsmd run` of the cluster under a limit that the shell sets.
-fn limited(cluster: &Cluster, limit: &str) -> Command {
+/// Returns `hsmd run` for the cluster, under a `ulimit`.
+fn hsmd_with_ulimit(cluster: &Cluster, limit: &str) -> Command {
     let script = format!("ulimit {limit} && exec \"$0\" run \"$1\"");
     let mut command = Command::new("bash");
     command.args(["-c", &script, env!("CARGO_BIN_EXE_hsmd"), utf8(&cluster.path(""))]);

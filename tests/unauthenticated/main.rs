@@ -1,4 +1,4 @@
-//! What somebody who can only open connections can do to a running `hsmd`, and what must hold nevertheless.
+//! Limits that protect a running `hsmd` from unauthenticated clients.
 #![allow(
     clippy::expect_used,
     clippy::unwrap_used,

@@ -1,4 +1,4 @@
-//! What the memory of a running `hsmd` holds.
+//! Passwords do not stay in the memory of a running program.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
@@ -9,11 +9,11 @@ use testutils::process::Process;
 
 const PASSWORDS: [&str; 4] = [CO_PASSWORD, "canaryalice1", "canarybob2", "canarywrong3"];
 
-/// Most of the memory is stacks that were never used.
+/// Most of the memory consists of unused stacks.
 const EMPTY_PAGE: &[u8] = &[0; 4096];
 
 #[test]
-fn after_a_session_the_memory_holds_none_of_its_passwords() {
+fn the_daemon_keeps_no_password_after_a_session() {
     let cluster = Cluster::activated(1);
     let daemon = cluster.run();
     cluster
@@ -30,9 +30,9 @@ fn after_a_session_the_memory_holds_none_of_its_passwords() {
     assert_eq!(copies, [0; 4]);
 }
 
-/// The console's own end of the frames; what was typed in a line is not asked about here.
+/// Covers the console's copies of the frames, but not its copies of the typed lines.
 #[test]
-fn a_console_that_is_still_open_holds_no_password_in_a_frame() {
+fn a_running_console_keeps_no_frame_with_a_password() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let mut console = cluster.at_prompt();
@@ -41,7 +41,7 @@ fn a_console_that_is_still_open_holds_no_password_in_a_frame() {
     console.command(&format!("changePswd CU alice {}\ny", PASSWORDS[2]));
     // A child's memory can be read, but not in every container.
     let Some(memory) = memory(&console) else { return };
-    // In a frame, a password comes after its length and the user's name.
+    // In a frame, a password follows the user's name and the password's length.
     for (name, password) in [("admin", PASSWORDS[0]), ("alice", PASSWORDS[1]), ("alice", PASSWORDS[2])] {
         let length = u8::try_from(password.len()).unwrap();
         let framed = [name.as_bytes(), &[length], password.as_bytes()].concat();
@@ -55,7 +55,7 @@ fn a_console_that_is_still_open_holds_no_password_in_a_frame() {
 }
 
 #[test]
-fn neither_a_core_nor_another_program_gets_the_memory() {
+fn the_daemon_disables_core_dumps_and_is_not_dumpable() {
     let cluster = Cluster::new(1);
     let daemon = cluster.run();
     let limits = prlimit(Pid::from_raw(daemon.id().cast_signed()), Resource::Core, none()).unwrap();
@@ -78,7 +78,7 @@ fn memory(process: &Process) -> Option<Vec<u8>> {
         let (begin, end) = map.split_whitespace().next()?.split_once('-')?;
         let [begin, end] = [begin, end].map(|number| u64::from_str_radix(number, 16).unwrap());
         let mut bytes = vec![0; usize::try_from(end - begin).unwrap()];
-        // The kernel's own maps cannot be read.
+        // Mappings that belong to the kernel cannot be read.
         if memory.read_exact_at(&mut bytes, begin).is_ok() {
             bytes
                 .chunks(EMPTY_PAGE.len())

@@ -1,4 +1,4 @@
-//! What passwords may cost: memory, and everybody else's time.
+//! Password hashing uses bounded memory, and a flood of logins does not starve other users.
 
 use std::fs;
 use std::sync::Arc;
@@ -14,11 +14,11 @@ use testutils::raw_client::{LONG_TIMEOUTS, connect, connect_as_co, dial, login, 
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-/// What is promised after 400 connections have logged in, with the memory that a hash takes by default.
+/// The documented memory limit after 400 connections have logged in, at the default hash cost.
 const MEMORY_KB: u64 = 64 * 1024;
 
-/// Hashes that take the memory of the default, in half of its time.
-fn quicker() -> HashCost {
+/// Returns a cost with the default's memory and half of its time.
+fn single_iteration() -> HashCost {
     HashCost { iterations: 1, ..HashCost::default() }
 }
 
@@ -27,7 +27,7 @@ async fn logins_leave_little_memory_behind() {
     if !raise_file_limit(4096) {
         return;
     }
-    let cluster = Cluster::activated_with(1, quicker());
+    let cluster = Cluster::activated_with(1, single_iteration());
     let daemon = cluster.run();
     let dial = dial(&cluster, 0);
     let before = resident_kb(&daemon);
@@ -48,17 +48,17 @@ async fn a_co_does_not_wait_for_a_flood_of_logins() {
     if !raise_file_limit(4096) {
         return;
     }
-    let cluster = Cluster::activated_with(1, quicker());
+    let cluster = Cluster::activated_with(1, single_iteration());
     let _daemon = cluster.run();
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\n")).with_code(0);
     let dial = dial(&cluster, 0);
     let idle = median(&dial).await;
-    let answered = Arc::<AtomicU64>::default();
+    let completed = Arc::<AtomicU64>::default();
     let mut flood = JoinSet::new();
     for _ in 0..200 {
-        flood.spawn(log_in_again_and_again(dial.clone(), Arc::clone(&answered)));
+        flood.spawn(log_in_repeatedly(dial.clone(), Arc::clone(&completed)));
     }
-    while answered.load(Ordering::Relaxed) < 200 {
+    while completed.load(Ordering::Relaxed) < 200 {
         sleep(Duration::from_millis(20)).await;
     }
     let flooded = median(&dial).await;
@@ -72,26 +72,27 @@ async fn median(dial: &Dial) -> Duration {
     let mut times = Vec::new();
     for _ in 0..15 {
         let link = connect(dial, &LONG_TIMEOUTS).await.unwrap();
-        let began = Instant::now();
-        let (_, answer) = send(link, login(UserType::Co, "admin", CO_PASSWORD)).await.unwrap();
-        times.push(began.elapsed());
-        answer.unwrap();
+        let start = Instant::now();
+        let (_, response) = send(link, login(UserType::Co, "admin", CO_PASSWORD)).await.unwrap();
+        times.push(start.elapsed());
+        response.unwrap();
     }
     times.sort_unstable();
     times[times.len() / 2]
 }
 
-async fn log_in_again_and_again(dial: Dial, answered: Arc<AtomicU64>) {
+async fn log_in_repeatedly(dial: Dial, completed: Arc<AtomicU64>) {
     let mut link = connect(&dial, &LONG_TIMEOUTS).await.unwrap();
     loop {
-        let (again, answer) = send(link, login(UserType::Cu, "alice", "crypto12")).await.unwrap();
-        answer.unwrap();
+        let (again, response) = send(link, login(UserType::Cu, "alice", "crypto12")).await.unwrap();
+        response.unwrap();
         link = again;
-        answered.fetch_add(1, Ordering::Relaxed);
+        completed.fetch_add(1, Ordering::Relaxed);
     }
 }
 
-/// Without what is mapped from the program's file, which is three times as large without optimization.
+/// Returns the anonymous resident memory. The mapped program is excluded, because it is three times as large without
+/// optimization.
 fn resident_kb(daemon: &Process) -> u64 {
     let status = fs::read_to_string(format!("/proc/{}/status", daemon.id())).unwrap();
     let line = status.lines().find(|line| line.starts_with("RssAnon:")).unwrap();
