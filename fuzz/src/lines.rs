@@ -89,12 +89,12 @@ fn login_of_cmu(line: &str) {
     }
     words.insert(secret, CANARY);
     assert_hidden(&CMU, &words.join(" "));
-    // A password with a blank in it.
+    // A password that contains a space.
     words.insert(secret, "first");
     assert_hidden(&CMU, &words.join(" "));
 }
 
-/// The canary after `-p`, wherever that is in a login.
+/// Inserts `-p` and the canary at every position of a login.
 fn login_of_kmu(line: &str) {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
     let Some((&"loginHSM", arguments)) = words.split_first() else { return };

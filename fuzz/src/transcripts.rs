@@ -40,7 +40,7 @@ pub(crate) fn play(transcript: &str) {
     }
 }
 
-/// A stage on which nothing happens.
+/// A stage that ignores all directives.
 struct NullStage;
 
 impl Stage for NullStage {

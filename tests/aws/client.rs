@@ -1,4 +1,4 @@
-//! A client for one call at a time, and what it sees of an account.
+//! A minimal API client, and a snapshot of the account as that client sees it.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::model::{Backup, Call, Cluster, Id, REGIONS, State, World};
+use crate::model::{Backup, Call, Cluster, Id, REGIONS, State, Snapshot};
 
-/// Status and body; `None` if the service is gone before it has answered.
+/// Returns the status and body, or `None` if the service exits before it responds.
 pub(crate) fn call(address: &str, region: usize, operation: &str, input: &Value) -> Option<(u16, Value)> {
     let (body, region) = (input.to_string(), REGIONS[region]);
     let scope = format!("Credential=any/20260101/{region}/cloudhsm/aws4_request");
@@ -29,9 +29,9 @@ pub(crate) fn call(address: &str, region: usize, operation: &str, input: &Value)
     Some((head.split(' ').nth(1)?.parse().ok()?, serde_json::from_str(body).ok()?))
 }
 
-/// Whether it was done, or which exception it got; `None` if the service is gone before it has answered.
-pub(crate) fn ask(address: &str, region: usize, asked: &Call, anchor: &str) -> Option<Result<(), String>> {
-    let (operation, input) = request(asked, region, anchor);
+/// Returns success or the exception's name, or `None` if the service exits before it responds.
+pub(crate) fn send(address: &str, region: usize, api_call: &Call, anchor: &str) -> Option<Result<(), String>> {
+    let (operation, input) = request(api_call, region, anchor);
     let (status, answer) = call(address, region, operation, &input)?;
     Some(if status == 200 { Ok(()) } else { Err(answer["__type"].as_str().unwrap().to_owned()) })
 }
@@ -77,7 +77,7 @@ fn request(call: &Call, region: usize, anchor: &str) -> (&'static str, Value) {
     }
 }
 
-/// The clusters of a region as they are described, in all pages.
+/// Returns the descriptions of a region's clusters, from all pages.
 pub(crate) fn clusters(address: &str, region: usize) -> Vec<Value> {
     all(address, region, "DescribeClusters", "Clusters")
 }
@@ -95,51 +95,51 @@ fn all(address: &str, region: usize, operation: &str, list: &str) -> Vec<Value> 
     }
 }
 
-/// Once all HSMs are ACTIVE, everything; else an HSM that is not.
-pub(crate) fn look(address: &str) -> Result<World, String> {
-    let mut world = World::default();
+/// Returns a snapshot of the account, or the first resource that is still in a transitional state.
+pub(crate) fn snapshot(address: &str) -> Result<Snapshot, String> {
+    let mut state = Snapshot::default();
     for region in 0..REGIONS.len() {
-        for shown in clusters(address, region) {
-            if let Some(hsm) = shown["Hsms"].as_array().unwrap().iter().find(|hsm| hsm["State"] != "ACTIVE") {
+        for description in clusters(address, region) {
+            if let Some(hsm) = description["Hsms"].as_array().unwrap().iter().find(|hsm| hsm["State"] != "ACTIVE") {
                 return Err(hsm.to_string());
             }
-            world.clusters.insert(text(&shown["ClusterId"]), cluster(region, &shown)?);
+            state.clusters.insert(text(&description["ClusterId"]), cluster(region, &description)?);
         }
-        for shown in all(address, region, "DescribeBackups", "Backups") {
-            world.backups.insert(text(&shown["BackupId"]), backup(region, &shown)?);
+        for description in all(address, region, "DescribeBackups", "Backups") {
+            state.backups.insert(text(&description["BackupId"]), backup(region, &description)?);
         }
     }
-    Ok(world)
+    Ok(state)
 }
 
-fn cluster(region: usize, shown: &Value) -> Result<Cluster, String> {
-    let state = match shown["State"].as_str().unwrap() {
+fn cluster(region: usize, description: &Value) -> Result<Cluster, String> {
+    let state = match description["State"].as_str().unwrap() {
         "UNINITIALIZED" => State::Uninitialized,
         "INITIALIZED" => State::Initialized,
         "ACTIVE" => State::Active,
         "DELETED" => State::Deleted,
-        _ => return Err(shown.to_string()),
+        _ => return Err(description.to_string()),
     };
     let place = |hsm: &Value| (text(&hsm["AvailabilityZone"]), text(&hsm["EniIp"]));
-    let hsms = shown["Hsms"].as_array().unwrap().iter().map(|hsm| (text(&hsm["HsmId"]), place(hsm)));
-    let source = shown.get("SourceBackupId").map(text);
-    let days = text(&shown["BackupRetentionPolicy"]["Value"]);
-    Ok(Cluster { region, state, source, days, tags: tags(shown), hsms: hsms.collect() })
+    let hsms = description["Hsms"].as_array().unwrap().iter().map(|hsm| (text(&hsm["HsmId"]), place(hsm)));
+    let source = description.get("SourceBackupId").map(text);
+    let days = text(&description["BackupRetentionPolicy"]["Value"]);
+    Ok(Cluster { region, state, source, days, tags: tags(description), hsms: hsms.collect() })
 }
 
-fn backup(region: usize, shown: &Value) -> Result<Backup, String> {
-    let is_deleted = match shown["BackupState"].as_str().unwrap() {
+fn backup(region: usize, description: &Value) -> Result<Backup, String> {
+    let is_deleted = match description["BackupState"].as_str().unwrap() {
         "READY" => false,
         "PENDING_DELETION" => true,
-        _ => return Err(shown.to_string()),
+        _ => return Err(description.to_string()),
     };
-    let never_expires = shown["NeverExpires"].as_bool().unwrap();
-    let (cluster, copy_of) = (text(&shown["ClusterId"]), shown.get("SourceBackup").map(text));
-    Ok(Backup { region, cluster, copy_of, is_deleted, never_expires, tags: tags(shown) })
+    let never_expires = description["NeverExpires"].as_bool().unwrap();
+    let (cluster, copy_of) = (text(&description["ClusterId"]), description.get("SourceBackup").map(text));
+    Ok(Backup { region, cluster, copy_of, is_deleted, never_expires, tags: tags(description) })
 }
 
-fn tags(shown: &Value) -> std::collections::BTreeMap<String, String> {
-    let all = shown["TagList"].as_array().unwrap().iter();
+fn tags(description: &Value) -> std::collections::BTreeMap<String, String> {
+    let all = description["TagList"].as_array().unwrap().iter();
     all.map(|tag| (text(&tag["Key"]), text(&tag["Value"]))).collect()
 }
 

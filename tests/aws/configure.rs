@@ -1,15 +1,16 @@
-//! `configure-pkcs11 --cluster-id` asks the service for a cluster's addresses, as it asks AWS.
+//! `configure-pkcs11 --cluster-id` looks up a cluster's addresses in the emulated API, as it would at AWS.
 
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+use testutils::slot::unused_port;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::client::{ask, look};
+use crate::client::{send, snapshot};
 use crate::model::Call;
-use crate::service::{Service, unused_port};
+use crate::service::{Service};
 
 /// A service, and a home directory with the packaged configuration.
 struct Client {
@@ -32,9 +33,9 @@ impl Client {
 
     /// Creates a cluster in us-east-1. Returns its id and the address of its HSM.
     fn create_cluster(&self) -> (String, String) {
-        let clusters = || look(&self.service.address).unwrap().clusters;
+        let clusters = || snapshot(&self.service.address).unwrap().clusters;
         let done =
-            |call: Call| assert_eq!(ask(&self.service.address, 0, &call, ""), Some(Ok(())), "{call:?}");
+            |call: Call| assert_eq!(send(&self.service.address, 0, &call, ""), Some(Ok(())), "{call:?}");
         let before = clusters();
         done(Call::CreateCluster { region: 0, source: None });
         let id = clusters().into_keys().find(|id| !before.contains_key(id)).unwrap();
@@ -64,7 +65,7 @@ impl Client {
 }
 
 #[test]
-fn an_id_has_one_entry_with_its_own_addresses() {
+fn each_cluster_id_has_one_entry_with_its_own_addresses() {
     let client = Client::new();
     let [a, b, c] = [(); 3].map(|()| client.create_cluster());
     let add = |id: &str| client.configure(&["add-cluster", "--cluster-id", id], &[]).unwrap();

@@ -1,4 +1,4 @@
-//! The console's part: it activates a cluster, and logs in.
+//! Activates a cluster and logs in, as the console would.
 
 use std::path::Path;
 
@@ -20,11 +20,11 @@ pub(crate) fn activate(address: &str, port: u16, anchor: &Path) -> Result<(), Fa
     let change = ChangePassword { user_type, name, password, second_factor: None };
     Runtime::new().unwrap().block_on(async {
         let mut console = logged_in(user_type, "password", (address, port), anchor).await?;
-        ask(&mut console, change).await
+        send(&mut console, change).await
     })
 }
 
-/// That an HSM has the officer and the password that it got.
+/// Checks that the CO can log in with the password from the activation.
 pub(crate) fn log_in(address: &str, port: u16, anchor: &Path) -> Result<(), Failure> {
     let login = logged_in(UserType::Co, PASSWORD, (address, port), anchor);
     Runtime::new().unwrap().block_on(login).map(drop)
@@ -41,10 +41,10 @@ async fn logged_in(
     let everywhere = console.everywhere();
     console.open(&everywhere, |_| (), |_, _| ()).await;
     let password = Secret::new(password.to_owned());
-    ask(&mut console, Login { user_type, name: "admin".to_owned(), password, second_factor: None }).await?;
+    send(&mut console, Login { user_type, name: "admin".to_owned(), password, second_factor: None }).await?;
     Ok(console)
 }
 
-async fn ask<O: Operation>(console: &mut Cluster, operation: O) -> Result<O::Reply, Failure> {
+async fn send<O: Operation>(console: &mut Cluster, operation: O) -> Result<O::Reply, Failure> {
     console.perform(&[0], &Question::new(operation).unwrap()).await.pop().unwrap()
 }

@@ -1,4 +1,4 @@
-//! When a process is killed: also between two steps on the disk that are microseconds apart.
+//! Chooses when to kill a process, even between two file operations that are microseconds apart.
 
 use std::fs;
 use std::mem::MaybeUninit;
@@ -12,35 +12,35 @@ use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 
 use crate::random::SeededRandom;
 
-/// After so many changes of names in the folder, or after a time; soon, if there are no more changes.
+/// A number of changes to directory entries, or a time.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Moment {
+pub(crate) enum KillPoint {
     Change(usize),
     Time(Duration),
 }
 
-/// Of an account's folder, with all folders in it.
+/// An inotify watch on an account's directory tree.
 pub(crate) struct Watch(OwnedFd);
 
-/// For the next change.
+/// The longest wait for the next change.
 const LIMIT: Duration = Duration::from_millis(500);
 
-impl Moment {
-    pub(crate) fn of(dice: &mut SeededRandom) -> Self {
-        match dice.throw(4) {
-            0 => Self::Time(Duration::from_micros(dice.throw(200_000) as u64)),
-            _ => Self::Change(1 + dice.throw(24)),
+impl KillPoint {
+    pub(crate) fn of(random: &mut SeededRandom) -> Self {
+        match random.below(4) {
+            0 => Self::Time(Duration::from_micros(random.below(200_000) as u64)),
+            _ => Self::Change(1 + random.below(24)),
         }
     }
 
-    /// Returns when it has come, or all calls are answered.
+    /// Waits until the kill point is reached, or all calls have been answered.
     pub(crate) fn wait(self, watch: &Watch, answered: &AtomicBool) {
         let (start, mut last, mut changes) = (Instant::now(), Instant::now(), 0);
-        let has_come = |changes, last: Instant| match self {
+        let is_reached = |changes, last: Instant| match self {
             Self::Change(number) => changes >= number || last.elapsed() > LIMIT,
             Self::Time(time) => start.elapsed() >= time,
         };
-        while !has_come(changes, last) && !answered.load(Ordering::Relaxed) {
+        while !is_reached(changes, last) && !answered.load(Ordering::Relaxed) {
             if matches!(self, Self::Change(_)) && watch.has_changed() {
                 (changes, last) = (changes + 1, Instant::now());
             } else {
@@ -58,10 +58,10 @@ impl Watch {
     }
 
     fn has_changed(&self) -> bool {
-        // For one event: what does not fit stays for the next time.
-        let mut space = [MaybeUninit::uninit(); 300];
-        inotify::Reader::new(&self.0, &mut space).next().is_ok_and(|event| {
-            // Its queue has an end, as has a folder that is removed.
+        // The buffer holds one event, so the others stay queued.
+        let mut buffer = [MaybeUninit::uninit(); 300];
+        inotify::Reader::new(&self.0, &mut buffer).next().is_ok_and(|event| {
+            // `IGNORED` only reports that a watched directory is gone.
             !event.events().contains(ReadFlags::IGNORED)
         })
     }

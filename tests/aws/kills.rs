@@ -1,5 +1,5 @@
-//! Calls in any order, several at once, with `kill -9` in the middle of them and of starts: whatever happens, what is seen
-//! afterwards is what the answered calls have made, and each call that was cut is done or as if it had never been made.
+//! Random concurrent calls, with SIGKILL during calls and during startup. Afterwards, every answered call must have
+//! taken effect, and every interrupted call either completely or not at all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
@@ -10,53 +10,53 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use crate::client::{ask, look};
+use crate::client::{send, snapshot};
 use crate::console::{activate, log_in};
-use crate::kill_point::{Moment, Watch};
-use crate::model::{Asked, Call, Id, Model, State, World};
+use crate::kill_point::{KillPoint, Watch};
+use crate::model::{Exchange, Call, Id, Model, State, Snapshot};
 use crate::owner::Owner;
 use crate::random::SeededRandom;
 use crate::service::{Service, unused_port};
 
-/// A service that is killed and started again, and what its account has to be.
-struct Rehearsal {
+/// A service that is repeatedly killed and restarted, with a model of its account.
+struct Simulation {
     folder: tempfile::TempDir,
     owner: Owner,
     port: u16,
     service: Service,
-    dice: SeededRandom,
+    random: SeededRandom,
     model: Model,
-    /// Every id that was ever seen.
+    /// Every ID seen so far.
     used: BTreeSet<Id>,
-    /// Where each HSM is.
+    /// The address of each HSM.
     addresses: BTreeMap<Id, String>,
     kills: usize,
     trace: Vec<String>,
 }
 
-/// As long as an HSM may take to start, on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// The time that an HSM may take to start on a loaded machine.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// `SEED=… SECONDS=… cargo test --test aws -- kills` repeats the calls; when a process dies is up to the machine.
+/// `SEED=… SECONDS=… cargo test --test aws -- kills` repeats the calls, but not the exact timing of the kills.
 #[test]
-fn whatever_a_kill_cuts_is_done_or_undone_and_no_id_comes_twice() {
+fn interrupted_calls_are_atomic_and_ids_are_never_reused() {
     let number = |name| env::var(name).ok().map(|number| number.parse::<u64>().unwrap());
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     let seed = number("SEED").unwrap_or(u64::from(now.subsec_nanos()) ^ u64::from(process::id()));
     let end = Instant::now() + Duration::from_secs(number("SECONDS").unwrap_or(25));
     println!("SEED={seed}");
-    let mut rehearsal = Rehearsal::start(seed);
-    rehearsal.prepare();
+    let mut simulation = Simulation::start(seed);
+    simulation.prepare();
     let mut steps = 0;
-    while Instant::now() < end || rehearsal.kills < 10 {
-        rehearsal.step();
+    while Instant::now() < end || simulation.kills < 10 {
+        simulation.step();
         steps += 1;
     }
-    println!("{steps} steps, {} kills, {} ids", rehearsal.kills, rehearsal.used.len());
+    println!("{steps} steps, {} kills, {} ids", simulation.kills, simulation.used.len());
 }
 
-impl Rehearsal {
-    /// With an owner's CA.
+impl Simulation {
+    /// Starts the service, and creates the owner's CA.
     fn start(seed: u64) -> Self {
         let (folder, port) = (tempfile::tempdir().unwrap(), unused_port());
         let service = Service::start(&folder.path().join("account"), &port.to_string());
@@ -65,7 +65,7 @@ impl Rehearsal {
             folder,
             port,
             service,
-            dice: SeededRandom::new(seed),
+            random: SeededRandom::new(seed),
             model: Model::default(),
             used: BTreeSet::new(),
             addresses: BTreeMap::new(),
@@ -74,121 +74,121 @@ impl Rehearsal {
         }
     }
 
-    /// An active cluster with two HSMs and a backup: chance alone would take long to get there.
+    /// Creates an active cluster with two HSMs and a backup, which random calls would take long to reach.
     fn prepare(&mut self) {
-        self.one(Call::CreateCluster { region: 0, source: None });
-        let cluster = self.model.world.clusters.keys().next().unwrap().clone();
-        self.one(Call::CreateHsm { cluster: cluster.clone(), zone: 'a' });
-        let hsm = self.model.world.clusters[&cluster].hsms.keys().next().unwrap().clone();
+        self.call_once(Call::CreateCluster { region: 0, source: None });
+        let cluster = self.model.state.clusters.keys().next().unwrap().clone();
+        self.call_once(Call::CreateHsm { cluster: cluster.clone(), zone: 'a' });
+        let hsm = self.model.state.clusters[&cluster].hsms.keys().next().unwrap().clone();
         let certificate = self.owner.certify(&self.service.address, 0, &cluster);
-        self.one(Call::InitializeCluster { cluster: cluster.clone(), hsm, certificate });
+        self.call_once(Call::InitializeCluster { cluster: cluster.clone(), hsm, certificate });
         self.activate();
-        self.one(Call::CreateHsm { cluster, zone: 'b' });
+        self.call_once(Call::CreateHsm { cluster, zone: 'b' });
     }
 
-    /// In the first region, without a kill.
-    fn one(&mut self, call: Call) {
-        let asked = self.ask(vec![(0, call)], None);
-        self.trace.push(format!("{asked:?}"));
-        self.check(&asked);
+    /// Makes one call in the first region, without a kill.
+    fn call_once(&mut self, call: Call) {
+        let exchanges = self.ask(vec![(0, call)], None);
+        self.trace.push(format!("{exchanges:?}"));
+        self.check(&exchanges);
     }
 
-    /// Some calls at once, of which all see the same account.
+    /// Makes a few concurrent calls, all chosen from the same state.
     fn step(&mut self) {
         let mut calls = Vec::new();
-        for _ in 0..[1, 1, 2, 3][self.dice.throw(4)] {
+        for _ in 0..[1, 1, 2, 3][self.random.below(4)] {
             let (owner, address) = (&self.owner, &self.service.address);
             let certify = |region, cluster: &Id| owner.certify(address, region, cluster);
-            calls.push(self.dice.call(&self.model.world, certify));
+            calls.push(self.random.call(&self.model.state, certify));
         }
-        let moment = (self.dice.throw(2) == 0).then(|| Moment::of(&mut self.dice));
-        let asked = self.ask(calls, moment);
-        self.trace.push(format!("{moment:?}: {asked:?}"));
-        if moment.is_some() {
+        let kill_point = (self.random.below(2) == 0).then(|| KillPoint::of(&mut self.random));
+        let exchanges = self.ask(calls, kill_point);
+        self.trace.push(format!("{kill_point:?}: {exchanges:?}"));
+        if kill_point.is_some() {
             self.restart();
         }
-        self.check(&asked);
-        if self.dice.throw(2) == 0 {
+        self.check(&exchanges);
+        if self.random.below(2) == 0 {
             self.activate();
         }
     }
 
-    /// Asks all at once; at the moment, if there is one, the service is killed.
-    fn ask(&self, calls: Vec<(usize, Call)>, moment: Option<Moment>) -> Vec<Asked> {
+    /// Sends the calls concurrently, and kills the service at the kill point, if there is one.
+    fn send(&self, calls: Vec<(usize, Call)>, kill_point: Option<KillPoint>) -> Vec<Exchange> {
         let anchor = self.owner.anchor_text();
         let (account, answered) = (self.account(), AtomicBool::new(false));
         let (service, address) = (&self.service, &self.service.address);
         let watch = Watch::on(&account);
         thread::scope(|scope| {
             let (anchor, watch, answered) = (&anchor, &watch, &answered);
-            let one = move |(region, call): (usize, Call)| {
-                let answer = ask(address, region, &call, anchor);
+            let call_once = move |(region, call): (usize, Call)| {
+                let answer = send(address, region, &call, anchor);
                 (call, answer)
             };
-            let asking: Vec<_> = calls.into_iter().map(|call| scope.spawn(move || one(call))).collect();
-            if let Some(moment) = moment {
+            let threads: Vec<_> = calls.into_iter().map(|call| scope.spawn(move || call_once(call))).collect();
+            if let Some(kill_point) = kill_point {
                 scope.spawn(move || {
-                    moment.wait(watch, answered);
+                    kill_point.wait(watch, answered);
                     service.kill();
                 });
             }
-            let asked = asking.into_iter().map(|asking| asking.join().unwrap()).collect();
+            let exchanges = threads.into_iter().map(|threads| threads.join().unwrap()).collect();
             answered.store(true, Ordering::Relaxed);
-            asked
+            exchanges
         })
     }
 
-    /// Starts the service again. Some starts are cut, too.
+    /// Restarts the service. Some of the startups are killed too.
     fn restart(&mut self) {
         self.service.end();
         self.kills += 1;
-        while self.dice.throw(3) == 0 {
-            let (moment, watch) = (Moment::of(&mut self.dice), Watch::on(&self.account()));
-            let started = Service::begin(&self.account(), &self.port.to_string());
-            moment.wait(&watch, &AtomicBool::new(false));
+        while self.random.below(3) == 0 {
+            let (kill_point, watch) = (KillPoint::of(&mut self.random), Watch::on(&self.account()));
+            let started = Service::launch(&self.account(), &self.port.to_string());
+            kill_point.wait(&watch, &AtomicBool::new(false));
             drop(started);
-            self.trace.push(format!("start cut at {moment:?}"));
+            self.trace.push(format!("start cut at {kill_point:?}"));
             self.kills += 1;
         }
         self.service = Service::start(&self.account(), &self.port.to_string());
     }
 
-    /// What is seen has an explanation, nothing is half there, and every HSM runs where it was.
-    fn check(&mut self, asked: &[Asked]) {
-        let seen = self.look();
-        let Some(model) = self.model.explain(asked, &seen) else {
-            panic!("unexplained: {seen:#?} after {:#?} and {:#?}", self.model.world, self.trace);
+    /// Checks that the model explains the account, that no partial files remain, and that no HSM has moved.
+    fn check(&mut self, exchanges: &[Exchange]) {
+        let observed = self.snapshot();
+        let Some(model) = self.model.explain(exchanges, &observed) else {
+            panic!("unexplained: {observed:#?} after {:#?} and {:#?}", self.model.state, self.trace);
         };
-        let (before, now) = (self.model.world.ids(), seen.ids());
+        let (before, now) = (self.model.state.ids(), observed.ids());
         for new in now.difference(&before) {
             assert!(self.used.insert((*new).clone()), "{new} again: {:#?}", self.trace);
         }
         self.model = model;
-        for (id, (_, address)) in seen.clusters.values().flat_map(|cluster| &cluster.hsms) {
+        for (id, (_, address)) in observed.clusters.values().flat_map(|cluster| &cluster.hsms) {
             let before = self.addresses.entry(id.clone()).or_insert_with(|| address.clone());
             assert_eq!(before, address, "{id} has moved: {:#?}", self.trace);
         }
-        let hsms = seen.clusters.values().flat_map(|cluster| cluster.hsms.keys());
+        let hsms = observed.clusters.values().flat_map(|cluster| cluster.hsms.keys());
         self.expect_files("clusters", &hsms.cloned().collect());
-        self.expect_files("backups", &seen.backups.keys().cloned().collect());
+        self.expect_files("backups", &observed.backups.keys().cloned().collect());
     }
 
-    fn look(&self) -> World {
-        self.wait(|| look(&self.service.address))
+    fn snapshot(&self) -> Snapshot {
+        self.wait(|| snapshot(&self.service.address))
     }
 
-    fn wait<T>(&self, look: impl Fn() -> Result<T, String>) -> T {
-        let deadline = Instant::now() + PATIENCE;
+    fn wait<T>(&self, snapshot: impl Fn() -> Result<T, String>) -> T {
+        let deadline = Instant::now() + TIMEOUT;
         loop {
-            match look() {
+            match snapshot() {
                 Ok(found) => return found,
-                Err(odd) => assert!(Instant::now() < deadline, "{odd} {:#?}", self.trace),
+                Err(error) => assert!(Instant::now() < deadline, "{error} {:#?}", self.trace),
             }
             sleep(Duration::from_millis(20));
         }
     }
 
-    /// What was cut is removed at once, what is deleted soon.
+    /// Waits until the directory has exactly the expected files. Those of deleted resources are removed asynchronously.
     fn expect_files(&self, folder: &str, expected: &BTreeSet<Id>) {
         let (kind, depth) = if folder == "clusters" { ("hsm-", 2) } else { ("backup-", 1) };
         let found = || {
@@ -211,9 +211,9 @@ impl Rehearsal {
         });
     }
 
-    /// A cluster that has an owner is activated; in an active one, all HSMs know their officer.
+    /// Activates the initialized clusters, and checks that the CO can log in to every HSM of the active ones.
     fn activate(&mut self) {
-        let model = &mut self.model.world;
+        let model = &mut self.model.state;
         let with_hsm = model.clusters.iter_mut().filter(|(_, cluster)| !cluster.hsms.is_empty());
         for (id, cluster) in with_hsm {
             let mut hsms = cluster.hsms.values().map(|(_, address)| address);

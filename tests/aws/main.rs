@@ -1,4 +1,4 @@
-//! AWS's own clients, boto3 and the command line, against `hsmd service`.
+//! Runs AWS's clients, boto3 and the AWS CLI, against `hsmd service`.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::print_stdout, reason = "cargo shows it with a failure")]
@@ -40,7 +40,7 @@ fn boto3_drives_every_operation() {
     assert!(output.status.success() && out == "done\n", "{out}{err}");
 }
 
-/// The backup is of a cluster that the console has activated.
+/// The script restores a backup of an activated cluster.
 #[test]
 fn terraform_finds_the_states_that_it_waits_for() {
     needs!("python");

@@ -1,4 +1,4 @@
-//! What an account shows, and what each call makes of it: the rules that the service has to follow, written once more.
+//! An independent model of an account, and of the effect of each call on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ pub(crate) const NOT_FOUND: &str = "CloudHsmResourceNotFoundException";
 
 /// Everything that clients can see, in all regions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct World {
+pub(crate) struct Snapshot {
     pub(crate) clusters: BTreeMap<Id, Cluster>,
     pub(crate) backups: BTreeMap<Id, Backup>,
 }
@@ -23,7 +23,7 @@ pub(crate) struct Cluster {
     pub(crate) source: Option<Id>,
     pub(crate) days: String,
     pub(crate) tags: Tags,
-    /// With the zone and the address of each.
+    /// The zone and address of each HSM.
     pub(crate) hsms: BTreeMap<Id, (String, String)>,
 }
 
@@ -58,7 +58,7 @@ pub(crate) enum Call {
     DeleteCluster {
         cluster: Id,
     },
-    /// With a certificate for the CSR of this HSM.
+    /// The certificate is for the CSR of this HSM.
     InitializeCluster {
         cluster: Id,
         hsm: Id,
@@ -72,7 +72,7 @@ pub(crate) enum Call {
         cluster: Id,
         hsm: Id,
     },
-    /// To the other region.
+    /// Copies to the other region.
     CopyBackup {
         backup: Id,
     },
@@ -97,78 +97,78 @@ pub(crate) enum Call {
     },
 }
 
-/// The world as it should be, and what it does not show.
+/// The expected state, including what clients cannot see.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Model {
-    pub(crate) world: World,
+    pub(crate) state: Snapshot,
     /// Backups of clusters that were ACTIVE.
     active: BTreeSet<Id>,
 }
 
-/// What one call does: all the ways in which it can be done, which differ in the new ids only, or the exception.
-type Done = Result<Vec<Model>, &'static str>;
+/// The possible results of a call, which differ only in the new IDs, or its exception.
+type Outcome = Result<Vec<Model>, &'static str>;
 
-/// A call, and its answer: whether it was done or which exception it got; `None` if nobody knows.
-pub(crate) type Asked = (Call, Option<Result<(), String>>);
+/// A call and its result: success, an exception's name, or `None` if no response arrived.
+pub(crate) type Exchange = (Call, Option<Result<(), String>>);
 
 impl Model {
-    /// How calls that were under way at once lead to what is seen: one after the other, in some order. A call without an
-    /// answer was done, or was not.
-    pub(crate) fn explain(&self, asked: &[Asked], seen: &World) -> Option<Self> {
-        if asked.is_empty() {
-            return (self.world == *seen).then(|| self.clone());
+    /// Searches for a serial order of the concurrent calls that leads to the observed state. A call without a response
+    /// may or may not have taken effect.
+    pub(crate) fn explain(&self, exchanges: &[Exchange], observed: &Snapshot) -> Option<Self> {
+        if exchanges.is_empty() {
+            return (self.state == *observed).then(|| self.clone());
         }
-        (0..asked.len()).find_map(|next| {
-            let (call, answer) = &asked[next];
-            let rest: Vec<Asked> = [&asked[..next], &asked[next + 1..]].concat();
-            let done = self.after(call, seen);
+        (0..exchanges.len()).find_map(|next| {
+            let (call, answer) = &exchanges[next];
+            let rest: Vec<Exchange> = [&exchanges[..next], &exchanges[next + 1..]].concat();
+            let done = self.after(call, observed);
             let skipped = answer.is_none().then(|| self.clone());
             let possible = match (answer, done) {
                 (Some(Ok(())) | None, Ok(models)) => models,
                 (Some(Err(said)), Err(kind)) if said == kind => vec![self.clone()],
                 (Some(_) | None, _) => vec![],
             };
-            skipped.into_iter().chain(possible).find_map(|model| model.explain(&rest, seen))
+            skipped.into_iter().chain(possible).find_map(|model| model.explain(&rest, observed))
         })
     }
 
-    /// With new ids out of those that are seen.
-    pub(crate) fn after(&self, call: &Call, seen: &World) -> Done {
+    /// Applies a call, taking new IDs from the observed state.
+    pub(crate) fn after(&self, call: &Call, observed: &Snapshot) -> Outcome {
         let mut next = self.clone();
         match call {
             Call::CreateCluster { region, source } => {
-                return self.create_cluster(*region, source.as_ref(), seen);
+                return self.create_cluster(*region, source.as_ref(), observed);
             }
             Call::ModifyCluster { cluster, days } => next.cluster(cluster)?.days.clone_from(days),
             Call::DeleteCluster { cluster } => {
                 let cluster = next.cluster(cluster)?;
-                refuse(!cluster.hsms.is_empty())?;
+                reject_if(!cluster.hsms.is_empty())?;
                 cluster.state = State::Deleted;
             }
             Call::InitializeCluster { cluster, hsm, .. } => {
                 let cluster = next.cluster(cluster)?;
-                refuse(cluster.state != State::Uninitialized || !cluster.hsms.contains_key(hsm))?;
+                reject_if(cluster.state != State::Uninitialized || !cluster.hsms.contains_key(hsm))?;
                 cluster.state = State::Initialized;
             }
-            Call::CreateHsm { cluster, zone } => return self.create_hsm(cluster, *zone, seen),
+            Call::CreateHsm { cluster, zone } => return self.create_hsm(cluster, *zone, observed),
             Call::DeleteHsm { cluster, hsm } => {
                 next.cluster(cluster)?.hsms.remove(hsm).ok_or(NOT_FOUND)?;
-                return Ok(next.backed_up(cluster, seen));
+                return Ok(next.backed_up(cluster, observed));
             }
-            Call::CopyBackup { backup } => return self.copy_backup(backup, seen),
+            Call::CopyBackup { backup } => return self.copy_backup(backup, observed),
             Call::DeleteBackup { backup } => {
                 let backup = next.backup(backup)?;
-                refuse(backup.is_deleted)?;
+                reject_if(backup.is_deleted)?;
                 backup.is_deleted = true;
             }
             Call::RestoreBackup { backup } => {
                 let backup = next.backup(backup)?;
-                refuse(!backup.is_deleted)?;
+                reject_if(!backup.is_deleted)?;
                 backup.is_deleted = false;
             }
             Call::KeepBackup { backup, never_expires } => {
                 let backup = next.backup(backup)?;
-                refuse(backup.is_deleted)?;
+                reject_if(backup.is_deleted)?;
                 backup.never_expires = *never_expires;
             }
             Call::Tag { resource, key, value } => {
@@ -179,39 +179,39 @@ impl Model {
         Ok(vec![next])
     }
 
-    fn create_cluster(&self, region: usize, source: Option<&Id>, seen: &World) -> Done {
+    fn create_cluster(&self, region: usize, source: Option<&Id>, observed: &Snapshot) -> Outcome {
         let mut state = State::Uninitialized;
         if let Some(id) = source {
-            let backup = self.world.backups.get(id).filter(|backup| backup.region == region);
-            refuse(backup.ok_or(NOT_FOUND)?.is_deleted)?;
+            let backup = self.state.backups.get(id).filter(|backup| backup.region == region);
+            reject_if(backup.ok_or(NOT_FOUND)?.is_deleted)?;
             state = if self.active.contains(id) { State::Active } else { State::Initialized };
         }
         let (days, source) = ("90".to_owned(), source.cloned());
         let new = Cluster { region, state, source, days, tags: Tags::new(), hsms: BTreeMap::new() };
-        let ids = seen.clusters.keys().filter(|id| !self.world.clusters.contains_key(*id));
+        let ids = observed.clusters.keys().filter(|id| !self.state.clusters.contains_key(*id));
         Ok(ids
             .map(|id| {
                 let mut next = self.clone();
-                next.world.clusters.insert(id.clone(), new.clone());
+                next.state.clusters.insert(id.clone(), new.clone());
                 next
             })
             .collect())
     }
 
-    fn create_hsm(&self, id: &Id, zone: char, seen: &World) -> Done {
+    fn create_hsm(&self, id: &Id, zone: char, observed: &Snapshot) -> Outcome {
         let mut next = self.clone();
         let cluster = next.cluster(id)?.clone();
-        refuse(zone > 'b')?;
-        refuse(cluster.state != State::Active && !cluster.hsms.is_empty())?;
+        reject_if(zone > 'b')?;
+        reject_if(cluster.state != State::Active && !cluster.hsms.is_empty())?;
         let zone = format!("{}{zone}", REGIONS[cluster.region]);
-        let shown = seen.clusters.get(id).map(|cluster| cluster.hsms.clone()).unwrap_or_default();
-        let new = shown.into_iter().filter(|(hsm, at)| !cluster.hsms.contains_key(hsm) && at.0 == zone);
+        let description = observed.clusters.get(id).map(|cluster| cluster.hsms.clone()).unwrap_or_default();
+        let new = description.into_iter().filter(|(hsm, at)| !cluster.hsms.contains_key(hsm) && at.0 == zone);
         let made = new.flat_map(|(hsm, at)| {
             let mut next = self.clone();
-            // A backup of those that are there already.
-            let before = if cluster.hsms.is_empty() { vec![next] } else { next.backed_up(id, seen) };
+            // Adding an HSM backs up the existing ones.
+            let before = if cluster.hsms.is_empty() { vec![next] } else { next.backed_up(id, observed) };
             before.into_iter().map(move |mut next| {
-                if let Some(cluster) = next.world.clusters.get_mut(id) {
+                if let Some(cluster) = next.state.clusters.get_mut(id) {
                     cluster.hsms.insert(hsm.clone(), at.clone());
                 }
                 next
@@ -220,41 +220,41 @@ impl Model {
         Ok(made.collect())
     }
 
-    /// With the backup that is made when an HSM of an initialized cluster comes or goes.
-    fn backed_up(&mut self, cluster_id: &Id, seen: &World) -> Vec<Self> {
-        let cluster = &self.world.clusters[cluster_id];
+    /// Adds the backup that is created when an initialized cluster gains or loses an HSM.
+    fn backed_up(&mut self, cluster_id: &Id, observed: &Snapshot) -> Vec<Self> {
+        let cluster = &self.state.clusters[cluster_id];
         if cluster.state == State::Uninitialized {
             return vec![self.clone()];
         }
         let (is_active, tags) = (cluster.state == State::Active, cluster.tags.clone());
         let (is_deleted, never_expires) = (false, false);
         let (region, cluster) = (cluster.region, cluster_id.clone());
-        self.with(
+        self.with_backup(
             &Backup { region, cluster, copy_of: None, is_deleted, never_expires, tags },
             is_active,
-            seen,
+            observed,
         )
     }
 
-    fn copy_backup(&self, id: &Id, seen: &World) -> Done {
-        let backup = self.world.backups.get(id).ok_or(NOT_FOUND)?.clone();
-        refuse(backup.is_deleted)?;
+    fn copy_backup(&self, id: &Id, observed: &Snapshot) -> Outcome {
+        let backup = self.state.backups.get(id).ok_or(NOT_FOUND)?.clone();
+        reject_if(backup.is_deleted)?;
         let (region, copy_of) = (1 - backup.region, Some(id.clone()));
         let copy = Backup { region, copy_of, is_deleted: false, never_expires: false, ..backup };
-        Ok(self.with(&copy, self.active.contains(id), seen))
+        Ok(self.with_backup(&copy, self.active.contains(id), observed))
     }
 
-    fn with(&self, backup: &Backup, is_active: bool, seen: &World) -> Vec<Self> {
-        let is_it = |id: &&Id| {
-            let shown = &seen.backups[*id];
-            !self.world.backups.contains_key(*id)
-                && (shown.region, &shown.cluster, &shown.copy_of)
+    fn with_backup(&self, backup: &Backup, is_active: bool, observed: &Snapshot) -> Vec<Self> {
+        let matches = |id: &&Id| {
+            let description = &observed.backups[*id];
+            !self.state.backups.contains_key(*id)
+                && (description.region, &description.cluster, &description.copy_of)
                     == (backup.region, &backup.cluster, &backup.copy_of)
         };
-        let ids = seen.backups.keys().filter(is_it);
+        let ids = observed.backups.keys().filter(matches);
         ids.map(|id| {
             let mut next = self.clone();
-            next.world.backups.insert(id.clone(), backup.clone());
+            next.state.backups.insert(id.clone(), backup.clone());
             if is_active {
                 next.active.insert(id.clone());
             }
@@ -264,12 +264,12 @@ impl Model {
     }
 
     fn cluster(&mut self, id: &Id) -> Result<&mut Cluster, &'static str> {
-        let cluster = self.world.clusters.get_mut(id).ok_or(NOT_FOUND)?;
+        let cluster = self.state.clusters.get_mut(id).ok_or(NOT_FOUND)?;
         if cluster.state == State::Deleted { Err(NOT_FOUND) } else { Ok(cluster) }
     }
 
     fn backup(&mut self, id: &Id) -> Result<&mut Backup, &'static str> {
-        self.world.backups.get_mut(id).ok_or(NOT_FOUND)
+        self.state.backups.get_mut(id).ok_or(NOT_FOUND)
     }
 
     fn tags(&mut self, id: &Id) -> Result<&mut Tags, &'static str> {
@@ -280,14 +280,14 @@ impl Model {
     }
 }
 
-impl World {
-    /// Every id in it.
+impl Snapshot {
+    /// Returns the IDs of all clusters, HSMs and backups.
     pub(crate) fn ids(&self) -> BTreeSet<&Id> {
         let hsms = self.clusters.values().flat_map(|cluster| cluster.hsms.keys());
         self.clusters.keys().chain(self.backups.keys()).chain(hsms).collect()
     }
 }
 
-fn refuse(is_wrong: bool) -> Result<(), &'static str> {
+fn reject_if(is_wrong: bool) -> Result<(), &'static str> {
     if is_wrong { Err(INVALID) } else { Ok(()) }
 }

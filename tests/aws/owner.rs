@@ -6,11 +6,11 @@ use std::process::Command;
 
 use testutils::test_keys::rsa_key;
 
-use crate::client::{ask, clusters, look};
+use crate::client::{send, clusters, snapshot};
 use crate::console::activate;
 use crate::model::{Call, Id};
 
-/// In a folder.
+/// A CA whose files are in a directory.
 pub(crate) struct Owner(PathBuf);
 
 impl Owner {
@@ -21,7 +21,7 @@ impl Owner {
         owner
     }
 
-    /// The CA's certificate.
+    /// Returns the path of the CA's certificate.
     pub(crate) fn anchor(&self) -> PathBuf {
         self.0.join("ca.crt")
     }
@@ -30,28 +30,28 @@ impl Owner {
         fs::read_to_string(self.anchor()).unwrap()
     }
 
-    /// What the CA makes from a cluster's CSR.
+    /// Signs a cluster's CSR, and returns the certificate.
     pub(crate) fn certify(&self, address: &str, region: usize, cluster: &Id) -> String {
-        let shown = clusters(address, region).into_iter().find(|shown| shown["ClusterId"] == **cluster);
-        let csr = shown.unwrap()["Certificates"]["ClusterCsr"].as_str().unwrap().to_owned();
+        let description = clusters(address, region).into_iter().find(|description| description["ClusterId"] == **cluster);
+        let csr = description.unwrap()["Certificates"]["ClusterCsr"].as_str().unwrap().to_owned();
         fs::write(self.0.join("c.csr"), csr).unwrap();
         self.openssl("x509 -req -days 3652 -in c.csr -CA ca.crt -CAkey ca.key -CAcreateserial -out c.crt");
         fs::read_to_string(self.0.join("c.crt")).unwrap()
     }
 
-    /// The backup of a new cluster that was activated, and has no HSM now.
+    /// Creates and activates a cluster, deletes its HSM, and returns the resulting backup.
     pub(crate) fn activated_backup(&self, address: &str, port: u16) -> Id {
         let done =
-            |call: Call| assert_eq!(ask(address, 0, &call, &self.anchor_text()), Some(Ok(())), "{call:?}");
+            |call: Call| assert_eq!(send(address, 0, &call, &self.anchor_text()), Some(Ok(())), "{call:?}");
         done(Call::CreateCluster { region: 0, source: None });
-        let cluster = look(address).unwrap().clusters.into_keys().next().unwrap();
+        let cluster = snapshot(address).unwrap().clusters.into_keys().next().unwrap();
         done(Call::CreateHsm { cluster: cluster.clone(), zone: 'a' });
-        let (hsm, (_, at)) = look(address).unwrap().clusters[&cluster].hsms.clone().pop_first().unwrap();
+        let (hsm, (_, at)) = snapshot(address).unwrap().clusters[&cluster].hsms.clone().pop_first().unwrap();
         let certificate = self.certify(address, 0, &cluster);
         done(Call::InitializeCluster { cluster: cluster.clone(), hsm: hsm.clone(), certificate });
         activate(&at, port, &self.anchor()).unwrap();
         done(Call::DeleteHsm { cluster, hsm });
-        look(address).unwrap().backups.into_keys().next().unwrap()
+        snapshot(address).unwrap().backups.into_keys().next().unwrap()
     }
 
     fn openssl(&self, words: &str) {

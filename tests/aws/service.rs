@@ -1,37 +1,29 @@
-//! `hsmd service` as a program.
+//! Runs `hsmd service` as a child process.
 
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread;
 
-/// Killed when dropped, as by `kill -9`.
+/// A running service. Dropping it sends SIGKILL.
 pub(crate) struct Service {
     child: Child,
     pub(crate) address: String,
 }
 
-/// Below those that the system gives away by itself, and no other service's.
-pub(crate) fn unused_port() -> u16 {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
-    let number = 100 * testutils::slot::slot() + COUNT.fetch_add(1, Ordering::Relaxed);
-    u16::try_from(10_000 + number % 20_000).unwrap()
-}
-
 impl Service {
-    /// With HSMs on this port.
+    /// Starts a service whose HSMs listen on this port.
     pub(crate) fn start(account: &Path, port: &str) -> Self {
-        Self::begin(account, port).ready()
+        Self::launch(account, port).ready()
     }
 
-    /// Each state in progress takes a second.
+    /// Starts a service in which each transitional state lasts a second.
     pub(crate) fn start_slow(account: &Path, port: &str) -> Self {
         Self::spawn(account, &["--port", port, "--pace", "1"]).ready()
     }
 
-    /// Does not wait until it listens.
-    pub(crate) fn begin(account: &Path, port: &str) -> Self {
+    /// Starts a service without waiting until it listens.
+    pub(crate) fn launch(account: &Path, port: &str) -> Self {
         Self::spawn(account, &["--port", port])
     }
 
@@ -44,29 +36,29 @@ impl Service {
 
     fn ready(mut self) -> Self {
         let mut log = BufReader::new(self.child.stderr.take().unwrap());
-        let mut seen = String::new();
+        let mut observed = String::new();
         self.address = loop {
             let mut line = String::new();
-            assert!(log.read_line(&mut line).unwrap() > 0, "it ended: {seen}");
-            seen.push_str(&line);
+            assert!(log.read_line(&mut line).unwrap() > 0, "it ended: {observed}");
+            observed.push_str(&line);
             let line: serde_json::Value = serde_json::from_str(&line).unwrap();
-            // Its HSMs listen, too.
+            // The HSMs log the same message.
             if line["message"] == "listening" && line.get("hsm_id").is_none() {
                 break line["address"].as_str().unwrap().to_owned();
             }
         };
-        // Nobody may be kept from writing to its log.
+        // Drain the log, so that the service never blocks on it.
         thread::spawn(move || log.read_to_end(&mut Vec::new()));
         self
     }
 
-    /// As `kill -9` does, from another thread, too.
+    /// Sends SIGKILL. Another thread may call this.
     pub(crate) fn kill(&self) {
         let id = rustix::process::Pid::from_child(&self.child);
         rustix::process::kill_process(id, rustix::process::Signal::KILL).unwrap();
     }
 
-    /// Once it is gone, another one may take its place.
+    /// Kills the service and waits for it, so that another can use its directory.
     pub(crate) fn end(&mut self) {
         self.child.kill().unwrap();
         self.child.wait().unwrap();

@@ -1,4 +1,4 @@
-//! Ciphers and authentication codes for programs' data, and RSA in the ways that only programs ask for.
+//! Ciphers, MACs, and the RSA variants that only applications use.
 
 use hsmd::cryptography::data::{authenticate, decrypt, encrypt, verify};
 use hsmd::cryptography::signing;
@@ -11,11 +11,11 @@ use crate::openssl::{Openssl, RSA_2048, hex};
 const KEYS: [&[u8]; 3] = [&[0x3c; 16], &[0x4d; 24], &[0x5e; 32]];
 
 #[test]
-fn aes_modes_are_openssls() {
-    let desk = Openssl::new();
+fn aes_modes_match_openssl() {
+    let openssl = Openssl::new();
     let iv: [u8; 16] = std::array::from_fn(|place| u8::try_from(place).unwrap());
     let data: Vec<u8> = (0..=255).collect();
-    desk.write("data", &data);
+    openssl.write("data", &data);
     for key in KEYS {
         for (mechanism, mode, given_iv) in [
             (CipherMechanism::AesEcb, "ecb", String::new()),
@@ -23,7 +23,7 @@ fn aes_modes_are_openssls() {
             (CipherMechanism::AesCtr(iv), "ctr", format!("-iv {}", hex(&iv))),
         ] {
             let cipher = format!("aes-{}-{mode} -K {} {given_iv}", key.len() * 8, hex(key));
-            let theirs = desk.openssl(&format!("enc -e -{cipher} -nopad -in data"));
+            let theirs = openssl.run(&format!("enc -e -{cipher} -nopad -in data"));
             let ours = encrypt(&mechanism, key, &data).unwrap();
             assert_eq!(ours.bytes, theirs, "{mode}");
             assert_eq!(*decrypt(&mechanism, key, &ours).unwrap(), data);
@@ -35,16 +35,16 @@ fn aes_modes_are_openssls() {
 }
 
 #[test]
-fn triple_des_is_openssls() {
-    let desk = Openssl::new();
+fn triple_des_matches_openssl() {
+    let openssl = Openssl::new();
     let key: [u8; 24] = std::array::from_fn(|place| u8::try_from(place * 7 + 1).unwrap());
     let data: Vec<u8> = (0..=255).collect();
-    desk.write("data", &data);
+    openssl.write("data", &data);
     for (mechanism, options) in [
         (CipherMechanism::TripleDesEcb, "-des-ede3".to_owned()),
         (CipherMechanism::TripleDesCbc([9; 8]), format!("-des-ede3-cbc -iv {}", hex(&[9; 8]))),
     ] {
-        let theirs = desk.openssl(&format!("enc -e {options} -K {} -nopad -in data", hex(&key)));
+        let theirs = openssl.run(&format!("enc -e {options} -K {} -nopad -in data", hex(&key)));
         let ours = encrypt(&mechanism, &key, &data).unwrap();
         assert_eq!(ours.bytes, theirs, "{options}");
         assert_eq!(*decrypt(&mechanism, &key, &ours).unwrap(), data);
@@ -56,11 +56,11 @@ fn triple_des_is_openssls() {
 }
 
 #[test]
-fn authentication_codes_are_openssls() {
-    let desk = Openssl::new();
-    desk.write("data", b"an order");
+fn macs_match_openssl() {
+    let openssl = Openssl::new();
+    openssl.write("data", b"an order");
     let check = |mechanism: MacMechanism, key: &[u8], options: &str| {
-        let theirs = desk.openssl(&format!("mac -binary -in data -macopt hexkey:{} {options}", hex(key)));
+        let theirs = openssl.run(&format!("mac -binary -in data -macopt hexkey:{} {options}", hex(key)));
         assert_eq!(authenticate(mechanism, key, b"an order").unwrap(), theirs, "{options}");
         verify(mechanism, key, b"an order", &theirs).unwrap();
         assert!(verify(mechanism, key, b"another", &theirs).is_err());
@@ -83,34 +83,34 @@ fn authentication_codes_are_openssls() {
 
 #[test]
 fn rsa_signs_any_bytes_with_any_salt_and_without_padding() {
-    let desk = Openssl::new();
-    let pair = desk.pair(RSA_2048);
-    desk.write("public", &pair.public);
+    let openssl = Openssl::new();
+    let pair = openssl.pair(RSA_2048);
+    openssl.write("public", &pair.public);
     let sign = |scheme, data: &[u8]| {
         let mechanism = SignMechanism { scheme, hash: Hash::Sha256 };
         let signature = signing::sign(&pair.private, mechanism, data).unwrap();
         signing::verify(&pair.public, mechanism, data, &signature).unwrap();
         assert!(signing::verify(&pair.public, mechanism, data, &[7; 256]).is_err());
-        desk.write("signature", &signature);
+        openssl.write("signature", &signature);
         signature
     };
     let recover = "pkeyutl -verifyrecover -pubin -keyform DER -inkey public -in signature -pkeyopt";
     sign(SignScheme::RsaPkcsAny, b"anything");
-    assert_eq!(desk.openssl(&format!("{recover} rsa_padding_mode:pkcs1")), b"anything");
+    assert_eq!(openssl.run(&format!("{recover} rsa_padding_mode:pkcs1")), b"anything");
     let number = [&[0; 200][..], &[9; 56]].concat();
     let signature = sign(SignScheme::RsaRaw, &number);
-    assert_eq!(desk.openssl(&format!("{recover} rsa_padding_mode:none")), number);
-    // To encrypt is the reverse of to sign.
+    assert_eq!(openssl.run(&format!("{recover} rsa_padding_mode:none")), number);
+    // Raw encryption is the inverse of raw signing.
     assert_eq!(encrypt(&CipherMechanism::RsaRaw, &pair.public, &signature).unwrap().bytes, number);
     let encrypted = WrappedBytes { bytes: number.clone(), iv: Vec::new() };
     assert_eq!(*decrypt(&CipherMechanism::RsaRaw, &pair.private, &encrypted).unwrap(), signature);
 
-    desk.write("hash", &[5; 32]);
+    openssl.write("hash", &[5; 32]);
     for salt in [0, 20, 222] {
         sign(SignScheme::RsaPssWithSalt(salt), &[5; 32]);
         let options =
             format!("-pkeyopt digest:sha256 -pkeyopt rsa_padding_mode:pss -pkeyopt rsa_pss_saltlen:{salt}");
-        desk.openssl(&format!(
+        openssl.run(&format!(
             "pkeyutl -verify -pubin -keyform DER -inkey public -in hash -sigfile signature {options}"
         ));
     }

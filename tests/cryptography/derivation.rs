@@ -1,4 +1,4 @@
-//! Keys that are computed from others: openssl computes the same.
+//! Key derivation, compared with openssl.
 
 use hsmd::cryptography::data::authenticate;
 use hsmd::cryptography::derivation::derive;
@@ -25,7 +25,7 @@ fn agreement(with: &Pair, kdf: Option<X963>) -> Derivation {
     Derivation::Agreement { public: point(with), kdf }
 }
 
-/// The value of a generic secret.
+/// Derives a generic secret, and returns its value.
 fn derived(derivation: &Derivation, base: &[u8], bytes: usize) -> Result<Vec<u8>, NotAKey> {
     let key = derive(derivation, base, (KeyType::GenericSecret, u32::try_from(bytes).unwrap()))?;
     assert!(key.attributes.local);
@@ -33,27 +33,27 @@ fn derived(derivation: &Derivation, base: &[u8], bytes: usize) -> Result<Vec<u8>
 }
 
 #[test]
-fn both_sides_of_an_agreement_get_openssls_keys() {
-    let desk = Openssl::new();
+fn ecdh_matches_openssl_on_both_sides() {
+    let openssl = Openssl::new();
     for kind in KINDS.into_iter().filter(|kind| kind.key_type == KeyType::Ec) {
-        let (own, other) = (desk.pair(kind), desk.pair(kind));
+        let (own, other) = (openssl.pair(kind), openssl.pair(kind));
         if kind.source == Source::Curve("secp256k1") {
             assert!(derived(&agreement(&other, None), &own.private, 32).is_err());
             continue;
         }
-        desk.write("own", &own.private);
-        desk.write("other", &other.public);
-        let common = desk.openssl("pkeyutl -derive -keyform DER -inkey own -peerform DER -peerkey other");
+        openssl.write("own", &own.private);
+        openssl.write("other", &other.public);
+        let shared_secret = openssl.run("pkeyutl -derive -keyform DER -inkey own -peerform DER -peerkey other");
         let bare = |bytes| derived(&agreement(&other, None), &own.private, bytes);
-        assert_eq!(bare(common.len()).as_ref(), Ok(&common), "{kind:?}");
-        assert_eq!(bare(16).unwrap(), common[common.len() - 16..], "without its first bytes");
-        assert!(bare(common.len() + 1).is_err());
+        assert_eq!(bare(shared_secret.len()).as_ref(), Ok(&shared_secret), "{kind:?}");
+        assert_eq!(bare(16).unwrap(), shared_secret[shared_secret.len() - 16..], "without its first bytes");
+        assert!(bare(shared_secret.len() + 1).is_err());
         for (hash, name) in HASHES {
             for (shared_info, bytes) in [(&b""[..], 16), (b"about", 100)] {
                 let info =
                     if shared_info.is_empty() { String::new() } else { hex_option("info", shared_info) };
-                let secret = hex_option("secret", &common);
-                let theirs = desk.openssl(&format!(
+                let secret = hex_option("secret", &shared_secret);
+                let theirs = openssl.run(&format!(
                     "kdf -binary -keylen {bytes} -kdfopt digest:{name} {secret} {info} X963KDF"
                 ));
                 let kdf = || Some(X963 { hash, shared_info: shared_info.to_vec() });
@@ -74,9 +74,9 @@ fn both_sides_of_an_agreement_get_openssls_keys() {
 
 #[test]
 fn a_point_must_be_on_the_curve() {
-    let desk = Openssl::new();
+    let openssl = Openssl::new();
     let curves: Vec<Pair> =
-        KINDS.into_iter().filter(|kind| kind.key_type == KeyType::Ec).map(|kind| desk.pair(kind)).collect();
+        KINDS.into_iter().filter(|kind| kind.key_type == KeyType::Ec).map(|kind| openssl.pair(kind)).collect();
     let [p256, p384] = [&curves[0], &curves[1]];
     assert!(derived(&agreement(p384, None), &p256.private, 16).is_err());
     let mut public = point(p256);
@@ -85,15 +85,15 @@ fn a_point_must_be_on_the_curve() {
 }
 
 #[test]
-fn a_counter_makes_openssls_keys() {
-    let desk = Openssl::new();
+fn counter_mode_kdf_matches_openssl() {
+    let openssl = Openssl::new();
     let (label, context) = (b"label", b"context");
     let check = |mechanism: MacMechanism, key: &[u8], options: &str| {
         for bytes in [16, 24, 100] {
             let bits = u32::try_from(bytes * 8).unwrap().to_be_bytes();
             let after = [&label[..], &[0], context, &bits].concat();
             let derivation = Derivation::Counter { mechanism, before: Vec::new(), counter_bytes: 4, after };
-            let theirs = desk.openssl(&format!(
+            let theirs = openssl.run(&format!(
                 "kdf -binary -keylen {bytes} -kdfopt mode:counter {options} {} {} {} KBKDF",
                 hex_option("key", key),
                 hex_option("salt", label),
@@ -113,16 +113,16 @@ fn a_counter_makes_openssls_keys() {
 }
 
 #[test]
-fn the_counter_is_where_and_as_long_as_the_caller_says() {
+fn the_counter_has_the_requested_position_and_width() {
     let mechanism = MacMechanism::Hmac(Hash::Sha256);
     let with = |counter_bytes, bytes| {
         let (before, after) = (b"before".to_vec(), b"after".to_vec());
         derived(&Derivation::Counter { mechanism, before, counter_bytes, after }, b"key", bytes)
     };
-    let code = |message: &[u8]| authenticate(mechanism, b"key", message).unwrap();
-    let expected = [code(b"before\x00\x01after"), code(b"before\x00\x02after")].concat();
+    let mac = |message: &[u8]| authenticate(mechanism, b"key", message).unwrap();
+    let expected = [mac(b"before\x00\x01after"), mac(b"before\x00\x02after")].concat();
     assert_eq!(with(2, 50).unwrap(), expected[..50]);
-    assert_eq!(with(1, 32).unwrap(), code(b"before\x01after"));
+    assert_eq!(with(1, 32).unwrap(), mac(b"before\x01after"));
     assert!(with(1, 3584).is_ok() && with(1, 3585).is_err());
     assert!(with(0, 32).is_err() && with(5, 32).is_err());
 }

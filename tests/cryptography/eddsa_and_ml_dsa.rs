@@ -21,24 +21,24 @@ fn pair(spec: KeySpec) -> [Fresh; 2] {
     keys::generate(spec).unwrap().try_into().ok().unwrap()
 }
 
-/// The key behind the frame that names its algorithm.
-fn bare(public: &Fresh, length: usize) -> &[u8] {
+/// Returns the raw key, without its algorithm identifier.
+fn raw_key(public: &Fresh, length: usize) -> &[u8] {
     &public.value[public.value.len() - length..]
 }
 
 #[test]
-fn ed25519_is_that_of_aws_lc() {
+fn ed25519_matches_aws_lc() {
     let ed25519 = mechanism(SignScheme::Ed25519);
     let [public, private] = pair(KeySpec::Ec(Curve::Ed25519));
     let signature = sign(&private.value, ed25519, MESSAGE).unwrap();
-    UnparsedPublicKey::new(&ED25519, bare(&public, 32)).verify(MESSAGE, &signature).unwrap();
+    UnparsedPublicKey::new(&ED25519, raw_key(&public, 32)).verify(MESSAGE, &signature).unwrap();
 
     let theirs = Ed25519KeyPair::generate().unwrap();
     let pkcs8 = theirs.to_pkcs8v1().unwrap();
-    let taken = keys::private(KeyType::Ec, pkcs8.as_ref()).unwrap();
-    assert_eq!(taken.value.as_slice(), pkcs8.as_ref());
-    assert_eq!(taken.attributes.modulus.as_deref(), Some(theirs.public_key().as_ref()));
-    assert_eq!(sign(&taken.value, ed25519, MESSAGE).unwrap(), theirs.sign(MESSAGE).as_ref());
+    let imported = keys::private(KeyType::Ec, pkcs8.as_ref()).unwrap();
+    assert_eq!(imported.value.as_slice(), pkcs8.as_ref());
+    assert_eq!(imported.attributes.modulus.as_deref(), Some(theirs.public_key().as_ref()));
+    assert_eq!(sign(&imported.value, ed25519, MESSAGE).unwrap(), theirs.sign(MESSAGE).as_ref());
 }
 
 /// RFC 8032, 7.3.
@@ -62,8 +62,8 @@ fn ed25519ph_signs_as_published() {
 }
 
 #[test]
-fn ml_dsa_is_that_of_aws_lc_and_mu_stands_for_a_message() {
-    let desk = Openssl::new();
+fn ml_dsa_matches_aws_lc_and_signs_an_external_mu() {
+    let openssl = Openssl::new();
     let algorithms: [(ParameterSet, &'static PqdsaVerificationAlgorithm); 3] = [
         (ParameterSet::MlDsa44, &ML_DSA_44),
         (ParameterSet::MlDsa65, &ML_DSA_65),
@@ -72,12 +72,12 @@ fn ml_dsa_is_that_of_aws_lc_and_mu_stands_for_a_message() {
     for (set, algorithm) in algorithms {
         let [public, private] = pair(KeySpec::MlDsa(set));
         let length = usize::try_from(set.public_key_bytes()).unwrap();
-        let key = bare(&public, length);
+        let key = raw_key(&public, length);
         // FIPS 204, 5.2 and algorithm 7: the hash of the key, an empty context, and the message.
-        desk.write("key", key);
-        let of_key = desk.openssl("dgst -shake256 -xoflen 64 -binary key");
-        desk.write("message", &[&of_key, &[0, 0][..], MESSAGE].concat());
-        let mu = desk.openssl("dgst -shake256 -xoflen 64 -binary message");
+        openssl.write("key", key);
+        let key_hash = openssl.run("dgst -shake256 -xoflen 64 -binary key");
+        openssl.write("message", &[&key_hash, &[0, 0][..], MESSAGE].concat());
+        let mu = openssl.run("dgst -shake256 -xoflen 64 -binary message");
         for (scheme, signed) in [(SignScheme::MlDsa, MESSAGE), (SignScheme::MlDsaMu, &mu)] {
             let signature = sign(&private.value, mechanism(scheme), signed).unwrap();
             UnparsedPublicKey::new(algorithm, key).verify(MESSAGE, &signature).unwrap();

@@ -1,9 +1,9 @@
-//! Keys that the HSM makes, and keys that it takes over.
+//! Key generation and import.
 
 use hsmd::cryptography::keys::{Fresh, NotAKey, NotGenerated, generate, private, public, secret};
 use protocol::key::{Curve, KeyClass, KeySpec, KeyType};
 
-use crate::openssl::{KINDS, OTHERS, Openssl, hex};
+use crate::openssl::{KINDS, UNSUPPORTED, Openssl, hex};
 
 const fn rsa(bits: u32, exponent: u32) -> KeySpec {
     KeySpec::RsaWithExponent { bits, exponent }
@@ -25,31 +25,31 @@ const PAIRS: [KeySpec; 12] = [
 ];
 
 #[test]
-fn openssl_reads_what_is_made_and_a_made_pair_can_be_given_again() {
-    let desk = Openssl::new();
+fn openssl_reads_generated_pairs_and_they_can_be_imported_again() {
+    let openssl = Openssl::new();
     for spec in PAIRS {
         let [public_half, private_half] = <[Fresh; 2]>::try_from(generate(spec).unwrap()).ok().unwrap();
-        desk.write("private", &private_half.value);
-        // openssl checks DSA keys with what it alone writes into them.
+        openssl.write("private", &private_half.value);
+        // openssl's check of a DSA key needs fields that only openssl writes.
         if !matches!(spec, KeySpec::Dsa { .. }) {
-            desk.openssl("pkey -inform DER -in private -check -noout");
+            openssl.run("pkey -inform DER -in private -check -noout");
         }
-        let derived = desk.openssl("pkey -inform DER -in private -pubout -outform DER");
+        let derived = openssl.run("pkey -inform DER -in private -pubout -outform DER");
         assert_eq!(derived, *public_half.value, "{spec:?}");
-        let text = String::from_utf8(desk.openssl("pkey -inform DER -in private -noout -text")).unwrap();
+        let text = String::from_utf8(openssl.run("pkey -inform DER -in private -noout -text")).unwrap();
         let (bits, exponent) = numbers(spec);
         assert!(text.contains(&format!("({bits} bit")), "{spec:?} {text}");
         assert!(text.contains(&exponent), "{spec:?} {text}");
         let key_type = private_half.attributes.key_type;
-        let given = [public(&public_half.value).unwrap(), private(key_type, &private_half.value).unwrap()];
-        for (made, given) in [public_half, private_half].iter().zip(&given) {
-            assert_eq!(made.value, given.value, "{spec:?}");
-            assert!(made.attributes.local && !given.attributes.local);
+        let imported = [public(&public_half.value).unwrap(), private(key_type, &private_half.value).unwrap()];
+        for (made, imported) in [public_half, private_half].iter().zip(&imported) {
+            assert_eq!(made.value, imported.value, "{spec:?}");
+            assert!(made.attributes.local && !imported.attributes.local);
             assert_eq!(made.attributes.always_sensitive, made.attributes.class == KeyClass::Private);
-            assert!(!given.attributes.always_sensitive && !given.attributes.never_extractable);
+            assert!(!imported.attributes.always_sensitive && !imported.attributes.never_extractable);
             let mut expected = made.attributes.clone();
             (expected.local, expected.always_sensitive, expected.never_extractable) = (false, false, false);
-            assert_eq!(given.attributes, expected, "{spec:?}");
+            assert_eq!(imported.attributes, expected, "{spec:?}");
         }
     }
 }
@@ -72,7 +72,7 @@ fn numbers(spec: KeySpec) -> (u32, String) {
 }
 
 #[test]
-fn sizes_and_exponents_that_the_original_does_not_offer_are_not_made() {
+fn sizes_and_exponents_that_aws_does_not_offer_are_refused() {
     let mut refused = vec![KeySpec::Dsa { bits: 1024 }, KeySpec::Dsa { bits: 3072 }];
     refused.extend([0, 1024, 1792, 2047, 2049, 4352, 8192].map(|bits| KeySpec::Rsa { bits }));
     refused.extend([0, 1792, 2049, 4352].map(|bits| rsa(bits, 195_193)));
@@ -85,26 +85,26 @@ fn sizes_and_exponents_that_the_original_does_not_offer_are_not_made() {
 }
 
 #[test]
-fn pairs_that_openssl_made_come_in() {
-    let desk = Openssl::new();
-    for pair in KINDS.map(|kind| desk.pair(kind)) {
+fn pairs_from_openssl_are_imported() {
+    let openssl = Openssl::new();
+    for pair in KINDS.map(|kind| openssl.pair(kind)) {
         let (kind, key_type) = (pair.kind, pair.kind.key_type);
         let private_half = private(key_type, &pair.private).unwrap();
         let public_half = public(&pair.public).unwrap();
         assert_eq!(*public_half.value, pair.public, "{kind:?}");
-        desk.write("private", &private_half.value);
-        let derived = desk.openssl("pkey -inform DER -in private -pubout -outform DER");
+        openssl.write("private", &private_half.value);
+        let derived = openssl.run("pkey -inform DER -in private -pubout -outform DER");
         assert_eq!(derived, pair.public, "{kind:?}");
         assert_eq!(private(key_type, &private_half.value).unwrap().value, private_half.value, "{kind:?}");
-        desk.write("public", &pair.public);
-        let digest = desk.openssl("dgst -sha1 -binary public");
+        openssl.write("public", &pair.public);
+        let digest = openssl.run("dgst -sha1 -binary public");
         for (half, class) in [(&private_half, KeyClass::Private), (&public_half, KeyClass::Public)] {
             let attributes = &half.attributes;
             assert_eq!((attributes.class, attributes.key_type), (class, key_type));
             assert_eq!(attributes.modulus_bits, Some(kind.bits), "{kind:?}");
             assert_eq!(attributes.kcv.unwrap(), digest[..3], "{kind:?}");
             let number = attributes.modulus.as_ref().unwrap();
-            // DER leaves out the zeros in front, with which one DSA key in 256 begins.
+            // DER omits leading zeros, which one DSA key in 256 has.
             let number = &number[number.iter().position(|byte| *byte != 0).unwrap()..];
             assert!(pair.public.windows(number.len()).any(|part| part == number), "{kind:?}");
             assert_eq!(attributes.sign, class == KeyClass::Private);
@@ -115,51 +115,51 @@ fn pairs_that_openssl_made_come_in() {
         }
         assert_eq!(private_half.attributes.value_len, public_half.attributes.value_len);
         for wrong in [KeyType::Rsa, KeyType::Ec, KeyType::Dsa, KeyType::Aes, KeyType::GenericSecret] {
-            let is_taken = private(wrong, &pair.private).is_ok();
-            assert_eq!(is_taken, wrong == key_type, "{kind:?} as {wrong:?}");
+            let is_accepted = private(wrong, &pair.private).is_ok();
+            assert_eq!(is_accepted, wrong == key_type, "{kind:?} as {wrong:?}");
         }
     }
 }
 
 #[test]
-fn a_private_key_with_a_compressed_point_comes_in_and_a_public_one_does_not() {
-    let desk = Openssl::new();
+fn a_compressed_point_is_accepted_only_in_a_private_key() {
+    let openssl = Openssl::new();
     for curve in ["secp224r1", "prime256v1", "secp384r1", "secp521r1", "secp256k1"] {
-        desk.openssl(&format!("ecparam -genkey -noout -name {curve} -out long.pem"));
-        desk.openssl("ec -in long.pem -conv_form compressed -out short.pem");
-        let der = |name: &str| desk.openssl(&format!("pkcs8 -topk8 -nocrypt -in {name} -outform DER"));
+        openssl.run(&format!("ecparam -genkey -noout -name {curve} -out long.pem"));
+        openssl.run("ec -in long.pem -conv_form compressed -out short.pem");
+        let der = |name: &str| openssl.run(&format!("pkcs8 -topk8 -nocrypt -in {name} -outform DER"));
         let (long, short) = (der("long.pem"), der("short.pem"));
         assert!(short.len() < long.len());
         let [long, short] = [long, short].map(|pkcs8| private(KeyType::Ec, &pkcs8).unwrap());
         assert_eq!((long.value, long.attributes), (short.value, short.attributes), "{curve}");
-        let public_key = desk.openssl("ec -in short.pem -pubout -conv_form compressed -outform DER");
+        let public_key = openssl.run("ec -in short.pem -pubout -conv_form compressed -outform DER");
         assert_eq!(public(&public_key).err(), Some(NotAKey), "{curve}");
     }
 }
 
 #[test]
-fn kinds_that_an_hsm_does_not_hold_stay_out() {
-    let desk = Openssl::new();
-    for pair in OTHERS.map(|kind| desk.pair(kind)) {
+fn unsupported_key_types_are_refused() {
+    let openssl = Openssl::new();
+    for pair in UNSUPPORTED.map(|kind| openssl.pair(kind)) {
         assert_eq!(private(pair.kind.key_type, &pair.private).err(), Some(NotAKey), "{:?}", pair.kind);
         assert_eq!(public(&pair.public).err(), Some(NotAKey), "{:?}", pair.kind);
     }
     for algorithm in ["ED25519", "X25519"] {
-        desk.openssl(&format!("genpkey -algorithm {algorithm} -out other.pem"));
-        let private_key = desk.openssl("pkcs8 -topk8 -nocrypt -in other.pem -outform DER");
-        let public_key = desk.openssl("pkey -in other.pem -pubout -outform DER");
+        openssl.run(&format!("genpkey -algorithm {algorithm} -out other.pem"));
+        let private_key = openssl.run("pkcs8 -topk8 -nocrypt -in other.pem -outform DER");
+        let public_key = openssl.run("pkey -in other.pem -pubout -outform DER");
         assert_eq!(public(&public_key).err(), Some(NotAKey));
         for key_type in [KeyType::Rsa, KeyType::Ec, KeyType::Dsa] {
-            let is_held = (algorithm, key_type) == ("ED25519", KeyType::Ec);
-            assert_eq!(private(key_type, &private_key).is_ok(), is_held, "{algorithm} {key_type:?}");
+            let is_supported = (algorithm, key_type) == ("ED25519", KeyType::Ec);
+            assert_eq!(private(key_type, &private_key).is_ok(), is_supported, "{algorithm} {key_type:?}");
         }
     }
 }
 
 #[test]
-fn secrets_come_in_byte_for_byte_with_openssls_check_value() {
-    let desk = Openssl::new();
-    desk.write("zeros", &[0; 16]);
+fn secret_keys_are_imported_unchanged_with_openssls_check_value() {
+    let openssl = Openssl::new();
+    openssl.write("zeros", &[0; 16]);
     let ciphers = [
         (KeyType::Aes, 16, "-aes-128-ecb"),
         (KeyType::Aes, 24, "-aes-192-ecb"),
@@ -171,7 +171,7 @@ fn secrets_come_in_byte_for_byte_with_openssls_check_value() {
         let key = secret(key_type, &value).unwrap();
         assert_eq!(*key.value, value);
         assert_eq!((key.attributes.value_len, key.attributes.local), (u32::from(length), false));
-        let encrypted = desk.openssl(&format!("enc {cipher} -K {} -nopad -in zeros", hex(&value)));
+        let encrypted = openssl.run(&format!("enc {cipher} -K {} -nopad -in zeros", hex(&value)));
         assert_eq!(key.attributes.kcv.unwrap(), encrypted[..3], "{cipher}");
     }
     for length in [1, 20, 3584] {
@@ -181,14 +181,14 @@ fn secrets_come_in_byte_for_byte_with_openssls_check_value() {
 }
 
 #[test]
-fn secrets_of_other_lengths_and_types_stay_out() {
+fn secret_keys_of_other_lengths_and_types_are_refused() {
     for length in 0..36u8 {
         let value: Vec<u8> = (0..length).map(|byte| byte * 7).collect();
-        let is_taken = |key_type| secret(key_type, &value).is_ok();
-        assert_eq!(is_taken(KeyType::Aes), [16, 24, 32].contains(&length), "{length}");
-        assert_eq!(is_taken(KeyType::TripleDes), length == 24, "{length}");
-        assert_eq!(is_taken(KeyType::GenericSecret), length > 0, "{length}");
-        assert!(![KeyType::Rsa, KeyType::Ec, KeyType::Dsa].into_iter().any(is_taken), "{length}");
+        let is_accepted = |key_type| secret(key_type, &value).is_ok();
+        assert_eq!(is_accepted(KeyType::Aes), [16, 24, 32].contains(&length), "{length}");
+        assert_eq!(is_accepted(KeyType::TripleDes), length == 24, "{length}");
+        assert_eq!(is_accepted(KeyType::GenericSecret), length > 0, "{length}");
+        assert!(![KeyType::Rsa, KeyType::Ec, KeyType::Dsa].into_iter().any(is_accepted), "{length}");
     }
     assert_eq!(secret(KeyType::GenericSecret, &[5; 3585]).err(), Some(NotAKey));
     for third in [5, 7] {

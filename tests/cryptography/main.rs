@@ -1,4 +1,4 @@
-//! The HSM's cryptography against openssl: what goes out is read there, and what openssl made comes in.
+//! The HSM's cryptography interoperates with openssl in both directions.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 

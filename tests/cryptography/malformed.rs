@@ -1,4 +1,4 @@
-//! Bytes that are almost keys.
+//! Malformed keys are refused.
 
 use crypto_bigint::modular::{BoxedMontyForm, BoxedMontyParams};
 use crypto_bigint::{BoxedUint, Odd, Resize};
@@ -14,9 +14,9 @@ use protocol::key::KeyType;
 use crate::openssl::{DSA_2048, KINDS, Openssl, P256, Pair, RSA_2048};
 
 #[test]
-fn what_is_cut_or_followed_by_something_stays_out() {
-    let desk = Openssl::new();
-    for pair in [RSA_2048, P256, DSA_2048].map(|kind| desk.pair(kind)) {
+fn truncated_keys_and_trailing_bytes_are_refused() {
+    let openssl = Openssl::new();
+    for pair in [RSA_2048, P256, DSA_2048].map(|kind| openssl.pair(kind)) {
         let key_type = pair.kind.key_type;
         for end in 0..pair.private.len() {
             assert_eq!(private(key_type, &pair.private[..end]).err(), Some(NotAKey), "{key_type:?} {end}");
@@ -26,30 +26,30 @@ fn what_is_cut_or_followed_by_something_stays_out() {
         }
         assert_eq!(private(key_type, &[pair.private.as_slice(), &[0]].concat()).err(), Some(NotAKey));
         assert_eq!(public(&[pair.public.as_slice(), &[0]].concat()).err(), Some(NotAKey));
-        // A private key is not a public one, and the other way round.
+        // A private key is not accepted as a public one, or vice versa.
         assert_eq!(private(key_type, &pair.public).err(), Some(NotAKey));
         assert_eq!(public(&pair.private).err(), Some(NotAKey));
     }
 }
 
-/// The numbers of a key depend on each other. In a DSA key the private number may be any, and in some bytes of an
-/// encoding anything is allowed; but whatever is taken is written as a key that is taken again.
+/// Most changes are detected, because a key's numbers depend on each other. A DSA private value and some bytes of the
+/// encoding are unconstrained, but any accepted key must round-trip.
 #[test]
-fn an_altered_byte_is_refused_or_makes_another_key() {
-    let desk = Openssl::new();
-    for pair in [RSA_2048, P256, DSA_2048].map(|kind| desk.pair(kind)) {
+fn an_altered_byte_is_refused_or_gives_another_valid_key() {
+    let openssl = Openssl::new();
+    for pair in [RSA_2048, P256, DSA_2048].map(|kind| openssl.pair(kind)) {
         let key_type = pair.kind.key_type;
-        let mut taken = 0;
+        let mut accepted = 0;
         for at in (0..pair.private.len()).step_by(5) {
             let mut altered = pair.private.clone();
             altered[at] ^= 0x10;
             if let Ok(key) = private(key_type, &altered) {
-                taken += 1;
+                accepted += 1;
                 assert_eq!(private(key_type, &key.value).unwrap().value, key.value, "{key_type:?} {at}");
             }
         }
-        let most = if key_type == KeyType::Dsa { 10 } else { 0 };
-        assert!(taken <= most, "{key_type:?}: {taken}");
+        let limit = if key_type == KeyType::Dsa { 10 } else { 0 };
+        assert!(accepted <= limit, "{key_type:?}: {accepted}");
         for at in (0..pair.public.len()).step_by(5) {
             let mut altered = pair.public.clone();
             altered[at] ^= 0x10;
@@ -59,7 +59,7 @@ fn an_altered_byte_is_refused_or_makes_another_key() {
     }
 }
 
-/// p, q, g, then y or x.
+/// The numbers of a DSA key. `last` is y in a public key, and x in a private key.
 struct Dsa {
     p: BoxedUint,
     q: BoxedUint,
@@ -122,13 +122,13 @@ fn length(length: usize) -> Vec<u8> {
     der::Length::try_from(length).unwrap().to_der().unwrap()
 }
 
-/// What is wrong then, and what makes it so.
+/// A description of a defect, and a function that introduces it.
 type Change<'a> = (&'a str, &'a dyn Fn(&mut Dsa));
 
 #[test]
-fn dsa_numbers_that_are_no_key_stay_out() {
-    let desk = Openssl::new();
-    let pair = desk.pair(DSA_2048);
+fn invalid_dsa_parameters_are_refused() {
+    let openssl = Openssl::new();
+    let pair = openssl.pair(DSA_2048);
     let (one, two) = (BoxedUint::one(), BoxedUint::from(2u8));
     let fresh = |change: &dyn Fn(&mut Dsa)| {
         let mut numbers = Dsa::public(&pair);
@@ -157,9 +157,9 @@ fn dsa_numbers_that_are_no_key_stay_out() {
     }
 }
 
-/// q is the product of two primes, and the rest is as it should be. A signature with such a q may never be found.
+/// The key is valid except that q is the product of two primes. Signing with such a q may never terminate.
 #[test]
-fn a_composite_order_stays_out() {
+fn a_composite_order_is_refused() {
     let number = |hex: &str| BoxedUint::from_be_slice_vartime(&HEXLOWER.decode(hex.as_bytes()).unwrap());
     let q = number("ce21ec42889b30e6d4023cbc4f5c2c0278e32cedaec18ae8d737979c4f060c4f");
     let p = number(
@@ -176,11 +176,11 @@ fn a_composite_order_stays_out() {
     assert_eq!(public(&Dsa { p, q, g, last }.spki()).err(), Some(NotAKey));
 }
 
-/// A public number that is a key after a division by p.
+/// The value is congruent to a valid public key modulo p.
 #[test]
-fn a_public_number_above_p_stays_out() {
-    let desk = Openssl::new();
-    let pair = desk.pair(DSA_2048);
+fn a_public_value_above_p_is_refused() {
+    let openssl = Openssl::new();
+    let pair = openssl.pair(DSA_2048);
     let Dsa { p, q, g, .. } = Dsa::public(&pair);
     let keys = (1u32..).map(|number| power(&g, &BoxedUint::from(number), &p));
     let last = keys.map(|key| key.concatenating_add(&p)).find(|number| number.bit_width() <= 2048).unwrap();
@@ -192,12 +192,12 @@ fn power(base: &BoxedUint, exponent: &BoxedUint, modulus: &BoxedUint) -> BoxedUi
     BoxedMontyForm::new(base.resize(modulus.bits_precision()), &parameters).pow(exponent).retrieve()
 }
 
-/// PKCS #8 may have attributes, and in version 2 the public key once more.
+/// PKCS #8 may contain attributes, and in version 2 the public key.
 #[test]
-fn what_stands_beside_a_private_key_is_left_out() {
-    let desk = Openssl::new();
+fn extra_pkcs8_fields_are_dropped() {
+    let openssl = Openssl::new();
     for kind in [RSA_2048, P256, DSA_2048] {
-        let (pair, other) = (desk.pair(kind), desk.pair(kind));
+        let (pair, other) = (openssl.pair(kind), openssl.pair(kind));
         let usual = private(kind.key_type, &pair.private).unwrap().value;
         let info = PrivateKeyInfoRef::from_der(&pair.private).unwrap();
         let algorithm = info.algorithm.to_der().unwrap();
@@ -214,27 +214,27 @@ fn what_stands_beside_a_private_key_is_left_out() {
 }
 
 #[test]
-fn a_private_number_of_dsa_is_below_the_order() {
-    let desk = Openssl::new();
-    let pair = desk.pair(DSA_2048);
-    let take = |last: &BoxedUint| {
+fn a_dsa_private_value_must_be_below_the_order() {
+    let openssl = Openssl::new();
+    let pair = openssl.pair(DSA_2048);
+    let import = |last: &BoxedUint| {
         let numbers = Dsa { last: last.clone(), ..Dsa::private(&pair) };
         private(KeyType::Dsa, &numbers.pkcs8()).map(|key| key.value.to_vec())
     };
     let Dsa { p, q, last, .. } = Dsa::private(&pair);
-    assert_eq!(take(&last), Ok(pair.private.clone()));
-    assert!(take(&BoxedUint::one()).is_ok());
-    assert!(take(&(q.clone() - BoxedUint::one())).is_ok());
+    assert_eq!(import(&last), Ok(pair.private.clone()));
+    assert!(import(&BoxedUint::one()).is_ok());
+    assert!(import(&(q.clone() - BoxedUint::one())).is_ok());
     for wrong in [BoxedUint::zero(), q, p] {
-        assert_eq!(take(&wrong), Err(NotAKey));
+        assert_eq!(import(&wrong), Err(NotAKey));
     }
 }
 
 #[test]
-fn a_point_beside_the_curve_stays_out() {
-    let desk = Openssl::new();
+fn a_point_off_the_curve_is_refused() {
+    let openssl = Openssl::new();
     for kind in KINDS.iter().filter(|kind| kind.key_type == KeyType::Ec) {
-        let pair = desk.pair(*kind);
+        let pair = openssl.pair(*kind);
         for from_the_end in [1, 20, 40] {
             let mut altered = pair.public.clone();
             let at = altered.len() - from_the_end;

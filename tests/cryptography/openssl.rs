@@ -1,4 +1,4 @@
-//! A folder with openssl at work in it, and pairs that openssl made.
+//! Runs openssl in a temporary directory, and provides key pairs that it generated.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,17 +12,17 @@ use testutils::test_keys::nth_pem_key;
 
 pub(crate) struct Openssl {
     folder: TempDir,
-    /// How many pairs of each kind it has.
-    taken: Mutex<BTreeMap<&'static str, usize>>,
+    /// The number of stored pairs of each kind that have been handed out.
+    used: Mutex<BTreeMap<&'static str, usize>>,
 }
 
 impl Openssl {
     pub(crate) fn new() -> Self {
-        Self { folder: tempfile::tempdir().unwrap(), taken: Mutex::default() }
+        Self { folder: tempfile::tempdir().unwrap(), used: Mutex::default() }
     }
 
-    /// What openssl prints. The words are separated by blanks.
-    pub(crate) fn openssl(&self, words: &str) -> Vec<u8> {
+    /// Runs openssl with whitespace-separated arguments, and returns its output.
+    pub(crate) fn run(&self, words: &str) -> Vec<u8> {
         let mut command = Command::new("openssl");
         let done = command.args(words.split_whitespace()).current_dir(self.folder.path()).output().unwrap();
         assert!(done.status.success(), "openssl {words}: {}", String::from_utf8_lossy(&done.stderr));
@@ -33,29 +33,29 @@ impl Openssl {
         fs::write(self.folder.path().join(name), bytes).unwrap();
     }
 
-    /// A pair that openssl made, and that this folder has not had yet.
+    /// Returns a key pair that this instance has not returned before.
     pub(crate) fn pair(&self, kind: Kind) -> Pair {
         match kind.source {
-            Source::Kept(name) => self.write("pair.pem", self.next_key_of(name).as_bytes()),
+            Source::Stored(name) => self.write("pair.pem", self.next_key_of(name).as_bytes()),
             Source::Curve(curve) => {
-                self.openssl(&format!(
+                self.run(&format!(
                     "genpkey -algorithm EC -pkeyopt ec_paramgen_curve:{curve} -out pair.pem"
                 ));
             }
         }
-        let private = self.openssl("pkcs8 -topk8 -nocrypt -in pair.pem -outform DER");
-        Pair { kind, private, public: self.openssl("pkey -in pair.pem -pubout -outform DER") }
+        let private = self.run("pkcs8 -topk8 -nocrypt -in pair.pem -outform DER");
+        Pair { kind, private, public: self.run("pkey -in pair.pem -pubout -outform DER") }
     }
 
     fn next_key_of(&self, kind: &'static str) -> String {
-        let mut taken = self.taken.lock().unwrap();
-        let taken = taken.entry(kind).or_default();
-        *taken += 1;
-        nth_pem_key(kind, *taken - 1)
+        let mut used = self.used.lock().unwrap();
+        let used = used.entry(kind).or_default();
+        *used += 1;
+        nth_pem_key(kind, *used - 1)
     }
 }
 
-/// A kind of pair, and where one comes from.
+/// A kind of key pair, and its source.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Kind {
     pub(crate) key_type: KeyType,
@@ -66,13 +66,13 @@ pub(crate) struct Kind {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Source {
     /// A file of `tests/keys`.
-    Kept(&'static str),
-    /// A curve for a new pair. More options of openssl may follow its name.
+    Stored(&'static str),
+    /// The curve of a newly generated pair, optionally followed by more openssl options.
     Curve(&'static str),
 }
 
 const fn rsa(bits: u32, name: &'static str) -> Kind {
-    Kind { key_type: KeyType::Rsa, bits, source: Source::Kept(name) }
+    Kind { key_type: KeyType::Rsa, bits, source: Source::Stored(name) }
 }
 
 const fn ec(bits: u32, curve: &'static str) -> Kind {
@@ -80,14 +80,14 @@ const fn ec(bits: u32, curve: &'static str) -> Kind {
 }
 
 const fn dsa(bits: u32, name: &'static str) -> Kind {
-    Kind { key_type: KeyType::Dsa, bits, source: Source::Kept(name) }
+    Kind { key_type: KeyType::Dsa, bits, source: Source::Stored(name) }
 }
 
 pub(crate) const RSA_2048: Kind = rsa(2048, "rsa-2048");
 pub(crate) const P256: Kind = ec(256, "P-256");
 pub(crate) const DSA_2048: Kind = dsa(2048, "dsa-2048-256");
 
-/// Every kind that an HSM holds.
+/// The kinds that an HSM supports.
 pub(crate) const KINDS: [Kind; 11] = [
     RSA_2048,
     rsa(2056, "rsa-2056-e195193"),
@@ -102,8 +102,8 @@ pub(crate) const KINDS: [Kind; 11] = [
     dsa(2048, "dsa-2048-224"),
 ];
 
-/// Kinds that an HSM does not hold.
-pub(crate) const OTHERS: [Kind; 9] = [
+/// Kinds that an HSM does not support.
+pub(crate) const UNSUPPORTED: [Kind; 9] = [
     rsa(1024, "rsa-1024"),
     rsa(2040, "rsa-2040"),
     rsa(4104, "rsa-4104"),
@@ -115,7 +115,7 @@ pub(crate) const OTHERS: [Kind; 9] = [
     dsa(1024, "dsa-1024-160"),
 ];
 
-/// In DER.
+/// A key pair in DER.
 #[derive(Clone)]
 pub(crate) struct Pair {
     pub(crate) kind: Kind,

@@ -1,4 +1,4 @@
-//! Signatures.
+//! Signatures, compared with openssl.
 
 use hsmd::cryptography::signing::{NotVerified, Unfit, sign, verify};
 use protocol::key::{Hash, KeyType, SignMechanism, SignScheme};
@@ -20,24 +20,24 @@ const SCHEMES: [SignScheme; 4] =
 
 #[test]
 fn openssl_verifies_every_signature_and_its_own_are_accepted() {
-    let desk = Openssl::new();
-    desk.write("message", b"to be signed");
-    for pair in KINDS.map(|kind| desk.pair(kind)) {
-        desk.write("private", &pair.private);
-        desk.write("public", &pair.public);
+    let openssl = Openssl::new();
+    openssl.write("message", b"to be signed");
+    for pair in KINDS.map(|kind| openssl.pair(kind)) {
+        openssl.write("private", &pair.private);
+        openssl.write("public", &pair.public);
         for (mechanism, name) in mechanisms(|scheme| fits(pair.kind, scheme)) {
             let case = format!("{:?} {mechanism:?}", pair.kind);
-            let hash = desk.openssl(&format!("dgst -{name} -binary message"));
+            let hash = openssl.run(&format!("dgst -{name} -binary message"));
             let options = options(mechanism.scheme);
 
             let signature = sign(&pair.private, mechanism, &hash).unwrap();
-            desk.write("signature", &signature);
+            openssl.write("signature", &signature);
             let check =
                 format!("dgst -{name} -keyform DER -verify public -signature signature {options} message");
-            assert_eq!(desk.openssl(&check), b"Verified OK\n", "{case}");
+            assert_eq!(openssl.run(&check), b"Verified OK\n", "{case}");
             assert_eq!(verify(&pair.public, mechanism, &hash, &signature), Ok(()), "{case}");
 
-            let theirs = desk.openssl(&format!("dgst -{name} -keyform DER -sign private {options} message"));
+            let theirs = openssl.run(&format!("dgst -{name} -keyform DER -sign private {options} message"));
             assert_eq!(verify(&pair.public, mechanism, &hash, &theirs), Ok(()), "{case}");
             for altered in altered(&theirs) {
                 let verified = verify(&pair.public, mechanism, &hash, &altered);
@@ -87,7 +87,7 @@ fn options(scheme: SignScheme) -> &'static str {
     }
 }
 
-/// With one bit changed, cut, followed by something, and nothing at all.
+/// Returns copies of the signature with a flipped bit, truncated, extended, empty and zeroed.
 fn altered(signature: &[u8]) -> Vec<Vec<u8>> {
     let flipped = |at: usize| {
         let mut altered = signature.to_vec();
@@ -108,9 +108,9 @@ fn altered(signature: &[u8]) -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn a_mechanism_for_another_kind_of_key_is_unfit() {
-    let desk = Openssl::new();
-    for pair in [RSA_2048, P256].map(|kind| desk.pair(kind)) {
+fn a_mechanism_for_another_key_type_is_refused() {
+    let openssl = Openssl::new();
+    for pair in [RSA_2048, P256].map(|kind| openssl.pair(kind)) {
         for (mechanism, _) in mechanisms(|scheme| !fits(pair.kind, scheme)) {
             let hash = vec![7; mechanism.hash.bytes()];
             assert_eq!(sign(&pair.private, mechanism, &hash), Err(Unfit), "{:?} {mechanism:?}", pair.kind);
@@ -129,8 +129,8 @@ fn a_mechanism_for_another_kind_of_key_is_unfit() {
 
 #[test]
 fn a_signature_by_another_key_or_with_another_hash_function_is_wrong() {
-    let desk = Openssl::new();
-    let [pair, other] = [RSA_2048, RSA_2048].map(|kind| desk.pair(kind));
+    let openssl = Openssl::new();
+    let [pair, other] = [RSA_2048, RSA_2048].map(|kind| openssl.pair(kind));
     for scheme in [SignScheme::RsaPkcs, SignScheme::RsaPss] {
         for (mechanism, _) in mechanisms(|each| each == scheme) {
             let hash = vec![7; mechanism.hash.bytes()];
@@ -144,7 +144,7 @@ fn a_signature_by_another_key_or_with_another_hash_function_is_wrong() {
     }
 }
 
-/// Two numbers in DER, as DSA and ECDSA sign.
+/// Encodes a DSA or ECDSA signature in DER.
 fn numbers(r: &[u8], s: &[u8]) -> Vec<u8> {
     let number = |bytes: &[u8]| [&[2, 0x82], two_bytes(bytes.len()).as_slice(), bytes].concat();
     let both = [number(r), number(s)].concat();
@@ -156,11 +156,11 @@ fn two_bytes(length: usize) -> [u8; 2] {
 }
 
 #[test]
-fn numbers_that_no_signature_has_are_wrong() {
-    let desk = Openssl::new();
+fn out_of_range_signature_values_are_invalid() {
+    let openssl = Openssl::new();
     let long = vec![0x11; 300];
     for (kind, scheme) in [(DSA_2048, SignScheme::Dsa), (P256, SignScheme::Ecdsa)] {
-        let Pair { public, .. } = desk.pair(kind);
+        let Pair { public, .. } = openssl.pair(kind);
         let mechanism = SignMechanism { scheme, hash: Hash::Sha256 };
         for r in [&[][..], &[0], &[1], &[0xff], &long, &[0x7f; 32]] {
             for s in [&[][..], &[0], &[1], &[0xff], &long, &[0x7f; 32]] {
@@ -172,9 +172,9 @@ fn numbers_that_no_signature_has_are_wrong() {
 }
 
 #[test]
-fn any_bytes_are_a_wrong_signature() {
-    let desk = Openssl::new();
-    let pairs = [RSA_2048, P256, DSA_2048].map(|kind| desk.pair(kind));
+fn arbitrary_bytes_are_an_invalid_signature() {
+    let openssl = Openssl::new();
+    let pairs = [RSA_2048, P256, DSA_2048].map(|kind| openssl.pair(kind));
     proptest!(|(bytes in prop::collection::vec(any::<u8>(), 0..300), hash in any::<[u8; 20]>())| {
         for pair in &pairs {
             for (mechanism, _) in mechanisms(|scheme| fits(pair.kind, scheme)) {

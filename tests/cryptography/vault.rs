@@ -1,4 +1,4 @@
-//! The HSM's cryptography against openssl: key check values, pairs, and values that come back as they went in.
+//! The vault: key check values, key pairs, signatures and masked objects, compared with openssl.
 
 use std::fs;
 use std::path::Path;
@@ -31,15 +31,15 @@ const PAIRS: [KeySpec; 7] = [
     KeySpec::Ec(Curve::Secp256k1),
 ];
 
-/// An HSM's cryptography, and the family that it belongs to.
-static HERE: LazyLock<(Family, Vault)> = LazyLock::new(|| {
+/// A vault and its clone family, shared by the tests.
+static SHARED: LazyLock<(Family, Vault)> = LazyLock::new(|| {
     let family = Family::new().unwrap();
     let vault = vault(&family);
     (family, vault)
 });
 
-/// What it has made. Tests share that, as long RSA keys take their time.
-static MADE: Mutex<Vec<(KeySpec, Vec<NewKey>)>> = Mutex::new(Vec::new());
+/// The keys generated in the shared vault. They are cached because RSA generation is slow.
+static GENERATED: Mutex<Vec<(KeySpec, Vec<NewKey>)>> = Mutex::new(Vec::new());
 
 #[test]
 fn the_check_value_of_a_secret_key_is_openssls_encryption_of_zeros() {
@@ -47,31 +47,31 @@ fn the_check_value_of_a_secret_key_is_openssls_encryption_of_zeros() {
     let zeros = folder.path().join("zeros");
     fs::write(&zeros, [0; 16]).unwrap();
     for (spec, cipher) in SECRETS {
-        let key = made(&vault, spec).pop().unwrap();
+        let key = generate(&vault, spec).pop().unwrap();
         let hex: String =
             vault.value(&key.material).unwrap().iter().map(|byte| format!("{byte:02x}")).collect();
-        let encrypted = openssl(&folder, &["enc", cipher, "-K", &hex, "-nopad", "-in", text(&zeros)]);
+        let encrypted = run(&folder, &["enc", cipher, "-K", &hex, "-nopad", "-in", text(&zeros)]);
         assert_eq!(key.attributes.kcv.unwrap(), encrypted[..3], "{spec:?}");
         assert_eq!(key.attributes.value_len as usize * 2, hex.len(), "{spec:?}");
     }
-    let generic = made(&vault, KeySpec::GenericSecret { bytes: 77 }).pop().unwrap();
+    let generic = generate(&vault, KeySpec::GenericSecret { bytes: 77 }).pop().unwrap();
     assert_eq!((generic.attributes.kcv, generic.attributes.value_len), (None, 77));
 }
 
 #[test]
-fn openssl_knows_both_halves_of_a_pair() {
-    let (vault, folder) = (&HERE.1, tempfile::tempdir().unwrap());
+fn openssl_reads_both_halves_of_a_pair() {
+    let (vault, folder) = (&SHARED.1, tempfile::tempdir().unwrap());
     for spec in PAIRS {
-        let [public, private] = <[NewKey; 2]>::try_from(made_here(spec)).ok().unwrap();
+        let [public, private] = <[NewKey; 2]>::try_from(shared_keys(spec)).ok().unwrap();
         let (public_der, private_der) = (folder.path().join("public"), folder.path().join("private"));
         fs::write(&public_der, vault.value(&public.material).unwrap().as_slice()).unwrap();
         fs::write(&private_der, vault.value(&private.material).unwrap().as_slice()).unwrap();
-        let derived = openssl(
+        let derived = run(
             &folder,
             &["pkey", "-inform", "DER", "-in", text(&private_der), "-pubout", "-outform", "DER"],
         );
         assert_eq!(derived, fs::read(&public_der).unwrap(), "{spec:?}");
-        let digest = openssl(&folder, &["dgst", "-sha1", "-binary", text(&public_der)]);
+        let digest = run(&folder, &["dgst", "-sha1", "-binary", text(&public_der)]);
         assert_eq!(public.attributes.kcv.unwrap(), digest[..3], "{spec:?}");
         assert_eq!(private.attributes.kcv, public.attributes.kcv);
         let modulus = public.attributes.modulus.unwrap();
@@ -82,14 +82,14 @@ fn openssl_knows_both_halves_of_a_pair() {
 
 #[test]
 fn openssl_verifies_what_a_key_of_the_hsm_has_signed() {
-    let (vault, folder) = (&HERE.1, tempfile::tempdir().unwrap());
+    let (vault, folder) = (&SHARED.1, tempfile::tempdir().unwrap());
     let path = |name: &str| folder.path().join(name);
     fs::write(path("message"), "to be signed").unwrap();
     for spec in PAIRS {
-        let [public, private] = <[NewKey; 2]>::try_from(made_here(spec)).ok().unwrap();
+        let [public, private] = <[NewKey; 2]>::try_from(shared_keys(spec)).ok().unwrap();
         fs::write(path("public"), vault.value(&public.material).unwrap().as_slice()).unwrap();
         for (hash, name) in HASHES {
-            let digest = openssl(&folder, &["dgst", name, "-binary", "message"]);
+            let digest = run(&folder, &["dgst", name, "-binary", "message"]);
             for scheme in [SignScheme::RsaPkcs, SignScheme::RsaPss, SignScheme::Ecdsa, SignScheme::Dsa] {
                 let mechanism = SignMechanism { scheme, hash };
                 let signed = vault.sign(&private.material, mechanism, &digest);
@@ -102,7 +102,7 @@ fn openssl_verifies_what_a_key_of_the_hsm_has_signed() {
                 let options = if scheme == SignScheme::RsaPss { &pss[..] } else { &[] };
                 let verify =
                     ["dgst", name, "-keyform", "DER", "-verify", "public", "-signature", "signature"];
-                let verified = openssl(&folder, &[&verify[..], options, &["message"]].concat());
+                let verified = run(&folder, &[&verify[..], options, &["message"]].concat());
                 assert_eq!(verified, b"Verified OK\n", "{spec:?} {mechanism:?}");
             }
         }
@@ -131,17 +131,17 @@ fn fits(spec: KeySpec, mechanism: SignMechanism) -> bool {
 fn signs_and_verifies(folder: &TempDir, private: &Path, public: &Path) {
     let signature = folder.path().join("signature");
     let (sign, key) = (["dgst", "-sha256", "-keyform", "DER", "-sign"], text(private));
-    openssl(folder, &[&sign[..], &[key, "-out", text(&signature), text(public)]].concat());
+    run(folder, &[&sign[..], &[key, "-out", text(&signature), text(public)]].concat());
     let verify = ["dgst", "-sha256", "-keyform", "DER", "-verify", text(public), "-signature"];
-    let verified = openssl(folder, &[&verify[..], &[text(&signature), text(public)]].concat());
+    let verified = run(folder, &[&verify[..], &[text(&signature), text(public)]].concat());
     assert_eq!(verified, b"Verified OK\n");
 }
 
 #[test]
-fn every_kind_of_key_travels_within_its_family_and_nowhere_else() {
-    let (family, here) = &*HERE;
-    let there = vault(family);
-    let stranger = vault(&Family::new().unwrap());
+fn every_key_type_is_unmasked_only_within_its_family() {
+    let (family, source) = &*SHARED;
+    let destination = vault(family);
+    let foreign = vault(&Family::new().unwrap());
     let all = SECRETS.map(|(spec, _)| spec).into_iter().chain(PAIRS);
     let more = [
         KeySpec::GenericSecret { bytes: 1 },
@@ -150,19 +150,19 @@ fn every_kind_of_key_travels_within_its_family_and_nowhere_else() {
         KeySpec::Dsa { bits: 2048 },
     ];
     for spec in all.chain(more) {
-        for key in made_here(spec) {
-            let object = here.mask(copied(&key)).unwrap();
-            let Ok(Copied::Key(arrived)) = there.unmask(&object) else { panic!("{spec:?}") };
-            assert_eq!(there.value(&arrived.material).unwrap(), here.value(&key.material).unwrap());
+        for key in shared_keys(spec) {
+            let object = source.mask(copied(&key)).unwrap();
+            let Ok(Copied::Key(arrived)) = destination.unmask(&object) else { panic!("{spec:?}") };
+            assert_eq!(destination.value(&arrived.material).unwrap(), source.value(&key.material).unwrap());
             assert!(arrived.material.fingerprint == key.material.fingerprint);
             assert!(arrived.material.wrapped != key.material.wrapped, "each HSM has its own master key");
-            assert!(there.value(&key.material).is_err(), "each HSM has its own master key");
-            assert_eq!(stranger.unmask(&object).err(), Some(Refusal::MaskedObjectForeign));
+            assert!(destination.value(&key.material).is_err(), "each HSM has its own master key");
+            assert_eq!(foreign.unmask(&object).err(), Some(Refusal::MaskedObjectForeign));
         }
     }
 }
 
-/// Made by the first release: a private key, which needs approvals.
+/// The first release masked this object: a private key that needs approvals.
 #[test]
 fn an_object_of_the_first_release_still_opens() {
     let family = Family { id: [1; 16], masking_key: Zeroizing::new([2; 32]) };
@@ -186,9 +186,9 @@ fn an_object_of_the_first_release_still_opens() {
 }
 
 #[test]
-fn an_altered_or_cut_object_is_refused() {
+fn an_altered_or_truncated_object_is_refused() {
     let vault = vault(&Family::new().unwrap());
-    let key = made(&vault, KeySpec::Aes { bytes: 32 }).pop().unwrap();
+    let key = generate(&vault, KeySpec::Aes { bytes: 32 }).pop().unwrap();
     let object = vault.mask(copied(&key)).unwrap();
     for at in 0..object.len() {
         for bit in 0..8 {
@@ -204,16 +204,16 @@ fn vault(family: &Family) -> Vault {
     Vault::new(&random_key().unwrap(), family).unwrap()
 }
 
-fn made(vault: &Vault, spec: KeySpec) -> Vec<NewKey> {
+fn generate(vault: &Vault, spec: KeySpec) -> Vec<NewKey> {
     vault.generate(spec).unwrap()
 }
 
-fn made_here(spec: KeySpec) -> Vec<NewKey> {
-    let mut all = MADE.lock().unwrap();
-    if let Some((_, keys)) = all.iter().find(|(made, _)| *made == spec) {
+fn shared_keys(spec: KeySpec) -> Vec<NewKey> {
+    let mut all = GENERATED.lock().unwrap();
+    if let Some((_, keys)) = all.iter().find(|(generate, _)| *generate == spec) {
         return keys.clone();
     }
-    let keys = made(&HERE.1, spec);
+    let keys = generate(&SHARED.1, spec);
     all.push((spec, keys.clone()));
     keys
 }
@@ -231,7 +231,7 @@ fn copied(key: &NewKey) -> Copied {
     })
 }
 
-fn openssl(folder: &TempDir, arguments: &[&str]) -> Vec<u8> {
+fn run(folder: &TempDir, arguments: &[&str]) -> Vec<u8> {
     let done = Command::new("openssl").args(arguments).current_dir(folder.path()).output().unwrap();
     assert!(done.status.success(), "{arguments:?}: {done:?}");
     done.stdout

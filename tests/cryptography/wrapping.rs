@@ -1,4 +1,4 @@
-//! Wrapping.
+//! Key wrapping, compared with openssl.
 
 use hsmd::cryptography::keys;
 use hsmd::cryptography::wrapping::{NotUnwrapped, NotWrapped, WrappingKey, unwrap, unwrap_key, wrap};
@@ -20,8 +20,8 @@ const HASHES: [(Hash, &str); 5] = [
 const KEKS: [&[u8]; 3] = [&[0x3c; 16], &[0x4d; 24], &[0x5e; 32]];
 
 #[test]
-fn aes_key_wrap_is_openssls() {
-    let desk = Openssl::new();
+fn aes_key_wrap_matches_openssl() {
+    let openssl = Openssl::new();
     for kek in KEKS {
         let (bits, key) = (kek.len() * 8, hex(kek));
         for length in [8, 15, 16, 17, 24, 32, 40, 1217, 2400] {
@@ -38,27 +38,27 @@ fn aes_key_wrap_is_openssls() {
                 cases.push((WrapMechanism::AesWrap, value.clone(), &plain));
             }
             for (mechanism, wrapped_by_openssl, cipher) in cases {
-                desk.write("value", &wrapped_by_openssl);
-                let theirs = desk.openssl(&format!("enc -e -{cipher} -in value"));
+                openssl.write("value", &wrapped_by_openssl);
+                let theirs = openssl.run(&format!("enc -e -{cipher} -in value"));
                 let ours = wrap(&mechanism, WrappingKey::Aes(kek), &value).unwrap();
-                assert_eq!(ours, apart(theirs, &[]), "{mechanism:?} {bits} {length}");
+                assert_eq!(ours, wrapped_bytes(theirs, &[]), "{mechanism:?} {bits} {length}");
                 assert_eq!(*unwrap(&mechanism, WrappingKey::Aes(kek), &ours).unwrap(), value);
             }
         }
     }
 }
 
-fn apart(bytes: Vec<u8>, iv: &[u8]) -> WrappedBytes {
+fn wrapped_bytes(bytes: Vec<u8>, iv: &[u8]) -> WrappedBytes {
     WrappedBytes { bytes, iv: iv.to_vec() }
 }
 
 #[test]
-fn rsa_encryption_is_openssls() {
-    let desk = Openssl::new();
-    for pair in KINDS.iter().filter(|kind| kind.key_type == KeyType::Rsa).map(|kind| desk.pair(*kind)) {
-        desk.write("private", &pair.private);
-        desk.write("public", &pair.public);
-        let (wrapping, unwrapping) = both(&pair);
+fn rsa_encryption_matches_openssl() {
+    let openssl = Openssl::new();
+    for pair in KINDS.iter().filter(|kind| kind.key_type == KeyType::Rsa).map(|kind| openssl.pair(*kind)) {
+        openssl.write("private", &pair.private);
+        openssl.write("public", &pair.public);
+        let (wrapping, unwrapping) = wrapping_keys(&pair);
         let oaep = HASHES.map(|(hash, name)| {
             (
                 WrapMechanism::RsaOaep(hash),
@@ -68,19 +68,19 @@ fn rsa_encryption_is_openssls() {
         let pkcs1 = (WrapMechanism::RsaPkcs, "-pkeyopt rsa_padding_mode:pkcs1".to_owned());
         for (mechanism, options) in oaep.into_iter().chain([pkcs1]) {
             for value in [vec![0], vec![0x77; 16], vec![0; 32], vec![0x99; 100]] {
-                desk.write("value", &value);
+                openssl.write("value", &value);
                 let words = format!("-encrypt -pubin -inkey public {options} -in value");
-                let theirs = desk.openssl(&format!("pkeyutl -keyform DER {words}"));
+                let theirs = openssl.run(&format!("pkeyutl -keyform DER {words}"));
                 assert_eq!(
-                    *unwrap(&mechanism, unwrapping, &apart(theirs, &[])).unwrap(),
+                    *unwrap(&mechanism, unwrapping, &wrapped_bytes(theirs, &[])).unwrap(),
                     value,
                     "{mechanism:?}"
                 );
                 let ours = wrap(&mechanism, wrapping, &value).unwrap();
                 assert_eq!((ours.bytes.len(), ours.iv.len()), (modulus(&pair), 0));
-                desk.write("wrapped", &ours.bytes);
+                openssl.write("wrapped", &ours.bytes);
                 let words = format!("-decrypt -inkey private {options} -in wrapped");
-                assert_eq!(desk.openssl(&format!("pkeyutl -keyform DER {words}")), value, "{mechanism:?}");
+                assert_eq!(openssl.run(&format!("pkeyutl -keyform DER {words}")), value, "{mechanism:?}");
             }
         }
     }
@@ -90,52 +90,52 @@ fn modulus(pair: &Pair) -> usize {
     usize::try_from(pair.kind.bits.div_ceil(8)).unwrap()
 }
 
-fn both(pair: &Pair) -> (WrappingKey<'_>, WrappingKey<'_>) {
+fn wrapping_keys(pair: &Pair) -> (WrappingKey<'_>, WrappingKey<'_>) {
     (WrappingKey::RsaPublic(&pair.public), WrappingKey::RsaPrivate(&pair.private))
 }
 
 /// PKCS #11, `CKM_RSA_AES_KEY_WRAP`: first the AES key by OAEP, then the value by AES key wrap with padding.
 #[test]
-fn rsa_with_aes_is_what_two_openssls_make() {
-    let desk = Openssl::new();
-    let pair = desk.pair(RSA_2048);
-    desk.write("private", &pair.private);
-    desk.write("public", &pair.public);
-    let (wrapping, unwrapping) = both(&pair);
+fn rsa_aes_key_wrap_matches_its_two_steps_in_openssl() {
+    let openssl = Openssl::new();
+    let pair = openssl.pair(RSA_2048);
+    openssl.write("private", &pair.private);
+    openssl.write("public", &pair.public);
+    let (wrapping, unwrapping) = wrapping_keys(&pair);
     for (hash, name) in HASHES {
         let oaep = format!("-keyform DER -pkeyopt rsa_padding_mode:oaep -pkeyopt rsa_oaep_md:{name}");
         let mechanism = WrapMechanism::RsaAes(hash);
         let value = vec![0x42; 1217];
-        desk.write("value", &value);
-        let between = [0x24; 32];
-        desk.write("between", &between);
-        let first = desk.openssl(&format!("pkeyutl {oaep} -encrypt -pubin -inkey public -in between"));
+        openssl.write("value", &value);
+        let aes_key = [0x24; 32];
+        openssl.write("between", &aes_key);
+        let first = openssl.run(&format!("pkeyutl {oaep} -encrypt -pubin -inkey public -in between"));
         let cipher = |key: &[u8]| format!("-id-aes256-wrap-pad -K {} -iv A65959A6", hex(key));
-        let second = desk.openssl(&format!("enc -e {} -in value", cipher(&between)));
-        let theirs = apart([first, second].concat(), &[]);
+        let second = openssl.run(&format!("enc -e {} -in value", cipher(&aes_key)));
+        let theirs = wrapped_bytes([first, second].concat(), &[]);
         assert_eq!(*unwrap(&mechanism, unwrapping, &theirs).unwrap(), value, "{name}");
 
         let ours = wrap(&mechanism, wrapping, &value).unwrap();
         let (first, second) = ours.bytes.split_at(256);
-        desk.write("first", first);
-        desk.write("second", second);
-        let between = desk.openssl(&format!("pkeyutl {oaep} -decrypt -inkey private -in first"));
-        assert_eq!(desk.openssl(&format!("enc -d {} -in second", cipher(&between))), value, "{name}");
+        openssl.write("first", first);
+        openssl.write("second", second);
+        let aes_key = openssl.run(&format!("pkeyutl {oaep} -decrypt -inkey private -in first"));
+        assert_eq!(openssl.run(&format!("enc -d {} -in second", cipher(&aes_key))), value, "{name}");
     }
 }
 
 #[test]
 fn values_too_long_for_rsa_and_keys_that_do_not_fit_are_refused() {
-    let desk = Openssl::new();
-    let pair = desk.pair(RSA_2048);
-    let (wrapping, unwrapping) = both(&pair);
+    let openssl = Openssl::new();
+    let pair = openssl.pair(RSA_2048);
+    let (wrapping, unwrapping) = wrapping_keys(&pair);
     let mut limits =
         HASHES.map(|(hash, _)| (WrapMechanism::RsaOaep(hash), 256 - 2 * hash.bytes() - 2)).to_vec();
     limits.push((WrapMechanism::RsaPkcs, 256 - 11));
-    for (mechanism, most) in limits {
-        let value = vec![3; most + 1];
-        let wrapped = wrap(&mechanism, wrapping, &value[..most]).unwrap();
-        assert_eq!(*unwrap(&mechanism, unwrapping, &wrapped).unwrap(), value[..most]);
+    for (mechanism, limit) in limits {
+        let value = vec![3; limit + 1];
+        let wrapped = wrap(&mechanism, wrapping, &value[..limit]).unwrap();
+        assert_eq!(*unwrap(&mechanism, unwrapping, &wrapped).unwrap(), value[..limit]);
         assert_eq!(wrap(&mechanism, wrapping, &value), Err(NotWrapped::LengthUnfit), "{mechanism:?}");
         assert_eq!(wrap(&mechanism, wrapping, &[]), Err(NotWrapped::LengthUnfit), "{mechanism:?}");
     }
@@ -168,13 +168,13 @@ fn mechanisms() -> Vec<WrapMechanism> {
     all
 }
 
-/// All keys under all keys, as wrapKey and unWrapKey do it.
+/// Wraps every key type with every mechanism, as wrapKey and unWrapKey do.
 #[test]
-fn every_kind_of_key_is_wrapped_and_comes_back_equal() {
-    let desk = Openssl::new();
-    let rsa = desk.pair(RSA_2048);
+fn every_key_type_round_trips() {
+    let openssl = Openssl::new();
+    let rsa = openssl.pair(RSA_2048);
     let mut values: Vec<(KeyClass, KeyType, Vec<u8>)> = KINDS
-        .map(|kind| (KeyClass::Private, kind.key_type, desk.pair(kind).private))
+        .map(|kind| (KeyClass::Private, kind.key_type, openssl.pair(kind).private))
         .into_iter()
         .map(|(class, kind, pkcs8)| (class, kind, keys::private(kind, &pkcs8).unwrap().value.to_vec()))
         .collect();
@@ -185,7 +185,7 @@ fn every_kind_of_key_is_wrapped_and_comes_back_equal() {
         for (class, kind, value) in &values {
             let is_aes = mechanism.key_type() == KeyType::Aes;
             let aes = (WrappingKey::Aes(KEKS[2]), WrappingKey::Aes(KEKS[2]));
-            let (wrapping, unwrapping) = if is_aes { aes } else { both(&rsa) };
+            let (wrapping, unwrapping) = if is_aes { aes } else { wrapping_keys(&rsa) };
             let Ok(wrapped) = wrap(&mechanism, wrapping, value) else {
                 assert!(!is_aes || mechanism == WrapMechanism::AesWrap, "{mechanism:?} {kind:?}");
                 continue;
@@ -204,27 +204,27 @@ fn every_kind_of_key_is_wrapped_and_comes_back_equal() {
 }
 
 #[test]
-fn an_iv_is_where_the_mechanism_has_it() {
+fn the_iv_is_separate_or_prepended_depending_on_the_mechanism() {
     let key = WrappingKey::Aes(KEKS[1]);
     let value = [1; 32];
     let gcm = Gcm { aad: Vec::new(), tag: TagLength::default() };
-    let (apart_mechanism, in_front) =
+    let (separate, prepended) =
         (WrapMechanism::AesGcm(gcm.clone()), WrapMechanism::CloudHsmAesGcm(gcm));
-    let wrapped = wrap(&apart_mechanism, key, &value).unwrap();
+    let wrapped = wrap(&separate, key, &value).unwrap();
     assert_eq!((wrapped.iv.len(), wrapped.bytes.len()), (12, 48));
-    let joined = apart([wrapped.iv.as_slice(), &wrapped.bytes].concat(), &[]);
-    assert_eq!(*unwrap(&in_front, key, &joined).unwrap(), value);
-    assert_ne!(wrap(&apart_mechanism, key, &value).unwrap().iv, wrapped.iv);
+    let joined = wrapped_bytes([wrapped.iv.as_slice(), &wrapped.bytes].concat(), &[]);
+    assert_eq!(*unwrap(&prepended, key, &joined).unwrap(), value);
+    assert_ne!(wrap(&separate, key, &value).unwrap().iv, wrapped.iv);
     for iv in [&[][..], &wrapped.iv[..11], &[0; 12], &[0; 16]] {
-        let other = apart(wrapped.bytes.clone(), iv);
-        assert_eq!(unwrap(&apart_mechanism, key, &other), Err(NotUnwrapped), "{iv:?}");
+        let other = wrapped_bytes(wrapped.bytes.clone(), iv);
+        assert_eq!(unwrap(&separate, key, &other), Err(NotUnwrapped), "{iv:?}");
     }
     for mechanism in
-        [in_front, WrapMechanism::AesWrap, WrapMechanism::AesWrapPad, WrapMechanism::AesWrapPkcs5]
+        [prepended, WrapMechanism::AesWrap, WrapMechanism::AesWrapPad, WrapMechanism::AesWrapPkcs5]
     {
         let wrapped = wrap(&mechanism, key, &value).unwrap();
         assert!(wrapped.iv.is_empty());
-        assert_eq!(unwrap(&mechanism, key, &apart(wrapped.bytes, &[0; 12])), Err(NotUnwrapped));
+        assert_eq!(unwrap(&mechanism, key, &wrapped_bytes(wrapped.bytes, &[0; 12])), Err(NotUnwrapped));
     }
 }
 
@@ -232,7 +232,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_aes_wraps_comes_back_and_nothing_altered_does(
+    fn aes_wrapping_round_trips_and_detects_changes(
         mechanism in prop::sample::select(mechanisms()),
         kek in prop::sample::select(KEKS.to_vec()),
         blocks in prop::collection::vec(any::<[u8; 8]>(), 2..40),
@@ -248,13 +248,13 @@ proptest! {
         let at = at.index(altered.bytes.len());
         altered.bytes[at] ^= 1 << bit;
         prop_assert_eq!(unwrap(&mechanism, key, &altered), Err(NotUnwrapped));
-        let cut = apart(wrapped.bytes[..cut.index(wrapped.bytes.len())].to_vec(), &wrapped.iv);
+        let cut = wrapped_bytes(wrapped.bytes[..cut.index(wrapped.bytes.len())].to_vec(), &wrapped.iv);
         prop_assert_eq!(unwrap(&mechanism, key, &cut), Err(NotUnwrapped));
         let another = vec![0x99; kek.len()];
         prop_assert_eq!(unwrap(&mechanism, WrappingKey::Aes(&another), &wrapped), Err(NotUnwrapped));
         for other in mechanisms().into_iter().filter(|other| *other != mechanism) {
             let unwrapped = unwrap(&other, key, &wrapped);
-            // A value may end as PKCS #5 pads.
+            // A value may happen to end with valid PKCS #5 padding.
             prop_assert!(unwrapped.is_err() || other == WrapMechanism::AesWrapPkcs5
                 || mechanism == WrapMechanism::AesWrapPkcs5, "{:?}", other);
         }
@@ -262,16 +262,16 @@ proptest! {
 }
 
 #[test]
-fn what_rsa_wraps_comes_back_and_nothing_altered_does() {
-    let desk = Openssl::new();
-    let [pair, another] = [RSA_2048, RSA_2048].map(|kind| desk.pair(kind));
+fn rsa_wrapping_round_trips_and_detects_changes() {
+    let openssl = Openssl::new();
+    let [pair, another] = [RSA_2048, RSA_2048].map(|kind| openssl.pair(kind));
     let value = [0x31; 32];
     for mechanism in mechanisms().into_iter().filter(|each| each.key_type() == KeyType::Rsa) {
-        let (wrapping, unwrapping) = both(&pair);
+        let (wrapping, unwrapping) = wrapping_keys(&pair);
         let wrapped = wrap(&mechanism, wrapping, &value).unwrap();
         assert_eq!(*unwrap(&mechanism, unwrapping, &wrapped).unwrap(), value);
         assert_ne!(wrap(&mechanism, wrapping, &value).unwrap(), wrapped, "random");
-        // PKCS #1 v1.5 takes one of about 65000 altered values for another one.
+        // PKCS #1 v1.5 accepts about one in 65,000 altered ciphertexts.
         let step = if mechanism == WrapMechanism::RsaPkcs { 200 } else { 9 };
         for at in (0..wrapped.bytes.len()).step_by(step) {
             let mut altered = wrapped.clone();
@@ -279,11 +279,11 @@ fn what_rsa_wraps_comes_back_and_nothing_altered_does() {
             assert_eq!(unwrap(&mechanism, unwrapping, &altered), Err(NotUnwrapped), "{mechanism:?} {at}");
         }
         for end in [0, 1, 255, wrapped.bytes.len() - 1] {
-            let cut = apart(wrapped.bytes[..end].to_vec(), &[]);
+            let cut = wrapped_bytes(wrapped.bytes[..end].to_vec(), &[]);
             assert_eq!(unwrap(&mechanism, unwrapping, &cut), Err(NotUnwrapped), "{mechanism:?} {end}");
         }
-        let longer = apart([wrapped.bytes.as_slice(), &[0; 8]].concat(), &[]);
+        let longer = wrapped_bytes([wrapped.bytes.as_slice(), &[0; 8]].concat(), &[]);
         assert_eq!(unwrap(&mechanism, unwrapping, &longer), Err(NotUnwrapped), "{mechanism:?}");
-        assert_eq!(unwrap(&mechanism, both(&another).1, &wrapped), Err(NotUnwrapped), "{mechanism:?}");
+        assert_eq!(unwrap(&mechanism, wrapping_keys(&another).1, &wrapped), Err(NotUnwrapped), "{mechanism:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! The directory of a killed HSM, damaged: it opens whole, or is refused and left as it is.
+//! A damaged HSM directory either opens completely, or is refused and left unchanged.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,7 +12,7 @@ use proptest::test_runner::{Config, TestRunner};
 use testutils::cluster::Cluster;
 use testutils::process::{hsmd, run, utf8};
 
-use crate::Heritage;
+use crate::Fixture;
 
 const STORE: &str = "hsm.redb";
 const JOURNAL: &str = "hsm.journal";
@@ -24,8 +24,8 @@ fn files(folder: &Path) -> Files {
     entries.filter_map(|entry| Some((entry.file_name().into(), fs::read(entry.path()).ok()?))).collect()
 }
 
-fn left_by(release: &str) -> Files {
-    files(&Heritage::of(release).path("cluster/hsm0"))
+fn files_of(release: &str) -> Files {
+    files(&Fixture::of(release).path("cluster/hsm0"))
 }
 
 fn with(files: &Files, name: &str, change: impl FnOnce(&mut Vec<u8>)) -> Files {
@@ -46,7 +46,7 @@ fn open(given: &Files) -> Result<Hsm, String> {
     opened
 }
 
-/// Where the records of a journal begin, and where the last one ends.
+/// Returns the offsets of a journal's records, followed by the end of the last one.
 fn records(files: &Files) -> Vec<usize> {
     let journal = &files[Path::new(JOURNAL)];
     let length = |at: usize| u32::from_le_bytes(journal[at..at + 4].try_into().unwrap()) as usize;
@@ -55,12 +55,12 @@ fn records(files: &Files) -> Vec<usize> {
 
 #[test]
 fn a_damaged_or_foreign_journal_is_refused() {
-    let (killed, busy) = (left_by("91ca691-killed"), left_by("91ca691-killed-busy"));
+    let (killed, busy) = (files_of("91ca691-killed"), files_of("91ca691-killed-busy"));
     let starts = records(&killed);
     let refused = |how: &str, files: Files| {
         assert!(open(&files).is_err_and(|error| error.contains(JOURNAL)), "{how}");
     };
-    // Length, hash, number of rows, table, row number and value, of an early record and of the last.
+    // Damage the length, hash, row count, table, row number and value, in an early record and in the last.
     for start in [starts[2], starts[starts.len() - 2]] {
         for at in [0, 1, 2, 4, 36, 37, 38, 39, 60] {
             refused(&format!("byte {at} at {start}"), with(&killed, JOURNAL, |bytes| bytes[start + at] ^= 4));
@@ -69,36 +69,36 @@ fn a_damaged_or_foreign_journal_is_refused() {
     refused("cut", with(&killed, JOURNAL, |bytes| bytes.truncate(starts[3])));
     refused("a page of zeros", with(&killed, JOURNAL, |bytes| bytes[..4096].fill(0)));
     refused("all zeros", with(&killed, JOURNAL, |bytes| bytes.fill(0)));
-    for (store, journal) in [(&killed, &busy), (&busy, &killed), (&left_by("91ca691"), &killed)] {
+    for (store, journal) in [(&killed, &busy), (&busy, &killed), (&files_of("91ca691"), &killed)] {
         refused("foreign", with(store, JOURNAL, |bytes| bytes.clone_from(&journal[Path::new(JOURNAL)])));
     }
 }
 
 #[test]
 fn a_torn_write_and_an_interrupted_migration_are_no_damage() {
-    let killed = left_by("91ca691-killed");
-    let (whole, starts) = (open(&killed).unwrap(), records(&killed));
+    let killed = files_of("91ca691-killed");
+    let (expected, starts) = (open(&killed).unwrap(), records(&killed));
     let [.., last, end] = starts[..] else { panic!() };
     for cut in [last + 20, last + 60, end - 20] {
         let torn = open(&with(&killed, JOURNAL, |bytes| bytes[cut..].fill(0))).unwrap();
-        assert_eq!(torn.audit_head().sequence + 1, whole.audit_head().sequence);
+        assert_eq!(torn.audit_head().sequence + 1, expected.audit_head().sequence);
     }
-    let left = Heritage::of("91ca691-killed");
-    drop(Store::open(&left.path("cluster/hsm0/hsm.redb")).unwrap());
-    let migrated = files(&left.path("cluster/hsm0"));
+    let fixture = Fixture::of("91ca691-killed");
+    drop(Store::open(&fixture.path("cluster/hsm0/hsm.redb")).unwrap());
+    let migrated = files(&fixture.path("cluster/hsm0"));
     for journal in [killed[Path::new(JOURNAL)].clone(), Vec::new()] {
-        assert!(open(&with(&migrated, JOURNAL, |bytes| *bytes = journal)).unwrap() == whole);
+        assert!(open(&with(&migrated, JOURNAL, |bytes| *bytes = journal)).unwrap() == expected);
     }
 }
 
 #[test]
 fn commands_that_read_change_no_file() {
     for release in ["91ca691", "91ca691-killed"] {
-        let left = Heritage::of(release);
-        let (folder, backup) = (left.path("cluster/hsm0"), left.path("new.backup"));
+        let fixture = Fixture::of(release);
+        let (folder, backup) = (fixture.path("cluster/hsm0"), fixture.path("new.backup"));
         let state = || (files(&folder), fs::metadata(&folder).unwrap().modified().unwrap());
         let before = state();
-        left.audited();
+        fixture.check_audit_log();
         run(&mut hsmd(&["backup", utf8(&folder), "--out", utf8(&backup)]), "").with_code(0);
         run(&mut hsmd(&["check-backup", utf8(&backup)]), "").with_code(0);
         assert!(state() == before, "{release}");
@@ -108,17 +108,17 @@ fn commands_that_read_change_no_file() {
 /// `PROPTEST_RNG_SEED` repeats a run, and `PROPTEST_CASES` makes it longer.
 #[test]
 fn random_damage_never_silently_returns_to_an_older_state() {
-    for sound in [killed_after_a_change(), left_by("91ca691-killed"), left_by("91ca691-killed-busy")] {
-        let whole = open(&sound).unwrap();
+    for intact in [killed_after_a_change(), files_of("91ca691-killed"), files_of("91ca691-killed-busy")] {
+        let expected = open(&intact).unwrap();
         let in_use = |name| {
-            let bytes = sound.get(Path::new(name))?;
+            let bytes = intact.get(Path::new(name))?;
             Some((name, (0..bytes.len()).filter(|at| bytes[*at] != 0).collect::<Vec<_>>()))
         };
         let targets: Vec<_> = [STORE, JOURNAL].into_iter().filter_map(in_use).collect();
         let mut runner = TestRunner::new(Config { failure_persistence: None, ..Config::default() });
         let damage = |(file, place, how, bit): (Index, Index, u8, u8)| {
             let (name, used) = file.get(&targets);
-            let mut damaged = with(&sound, name, |bytes| match how {
+            let mut damaged = with(&intact, name, |bytes| match how {
                 0..3 => bytes.truncate(place.index(bytes.len())),
                 3..8 => bytes[place.index(320)] ^= 1 << bit,
                 _ => bytes[*place.get(used)] ^= 1 << bit,
@@ -127,7 +127,7 @@ fn random_damage_never_silently_returns_to_an_older_state() {
                 damaged.remove(Path::new(name));
             }
             if let Ok(hsm) = open(&damaged) {
-                prop_assert!(hsm == whole, "{name} has returned to an older state");
+                prop_assert!(hsm == expected, "{name} has returned to an older state");
             }
             Ok(())
         };
@@ -137,16 +137,16 @@ fn random_damage_never_silently_returns_to_an_older_state() {
 
 #[test]
 fn no_bit_of_the_header_or_of_the_last_commit_brings_a_deleted_officer_back() {
-    let sound = killed_after_a_change();
-    let whole = open(&sound).unwrap();
-    let store = &sound[Path::new(STORE)];
+    let intact = killed_after_a_change();
+    let expected = open(&intact).unwrap();
+    let store = &intact[Path::new(STORE)];
     // The flags, and a bit of each slot's roots, transaction id and checksum.
     let header = (0..8).map(|bit| (9, bit)).chain((64..320).step_by(8).map(|at| (at, 0)));
     let names = store.windows(7).enumerate().filter(|(_, bytes)| *bytes == b"mallory");
     let mut refused = 0;
     for (at, bit) in header.chain(names.map(|(at, _)| (at, 0))) {
-        match open(&with(&sound, STORE, |bytes| bytes[at] ^= 1 << bit)) {
-            Ok(hsm) => assert!(hsm == whole, "bit {bit} of byte {at} leads to an older state"),
+        match open(&with(&intact, STORE, |bytes| bytes[at] ^= 1 << bit)) {
+            Ok(hsm) => assert!(hsm == expected, "bit {bit} of byte {at} leads to an older state"),
             Err(_) => refused += 1,
         }
     }

@@ -42,7 +42,7 @@ mod paths {
     use cloudhsm::service::{account, check, control, failure, front, operation, run, shapes};
 }
 
-/// Whether all servers would answer, and the names of their users.
+/// Returns whether the dry run succeeded on all servers, and the names of their users.
 pub(crate) async fn list_users(path: &Path) -> Result<(bool, Vec<String>), Box<dyn std::error::Error>> {
     let config = Config::load(path)?;
     let dials = config.servers().map(Dial::new).collect::<Result<_, _>>()?;

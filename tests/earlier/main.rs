@@ -1,5 +1,5 @@
-//! What an HSM of an earlier release left behind opens whole. `tests/earlier/make` made it with the programs of each release
-//! that users had; none of them ever goes.
+//! Data from earlier releases opens completely. `tests/earlier/make` created each fixture with that release's programs.
+//! Fixtures are never removed.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
@@ -19,7 +19,8 @@ use tempfile::TempDir;
 use testutils::cluster::{listed_users, unused_net};
 use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, utf8};
 
-/// Each by its commit: stores and backups of the first two are told apart by their content, later ones by a number.
+/// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
+/// number.
 const RELEASES: [&str; 12] = [
     "590d861",
     "2e34779",
@@ -40,18 +41,18 @@ const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU al
 const LOGINS: [&str; 4] =
     ["CO admin officer123", "CO olivia officer234", "CU alice crypto123", "CU bob crypto234"];
 
-/// Those of alice.
+/// The handles of alice's keys.
 const KEYS: [u32; 4] = [6, 7, 8, 10];
 
 const ALICE: [&str; 7] = ["loginHSM", "-u", "CU", "-s", "alice", "-p", "crypto123"];
 
-/// A release's cluster of one HSM, and the files that its users saved.
-struct Heritage {
+/// An unpacked release fixture: a cluster of one HSM, and the files that its users saved.
+struct Fixture {
     home: TempDir,
     address: String,
 }
 
-impl Heritage {
+impl Fixture {
     fn of(release: &str) -> Self {
         let home = tempfile::tempdir().unwrap();
         let archive = format!("tests/earlier/{release}.tar.gz");
@@ -68,7 +69,7 @@ impl Heritage {
         format!("{}:2225", self.address).parse().unwrap()
     }
 
-    /// Says in the configuration where the HSM and the certificate are now, and returns its path.
+    /// Updates the HSM's address and the certificate's path in the configuration, and returns the configuration's path.
     fn configure(&self, folder: &str) -> PathBuf {
         let config = self.path(folder).join("cloudhsm_mgmt_util.cfg");
         let mut servers: Value = serde_json::from_slice(&fs::read(&config).unwrap()).unwrap();
@@ -91,15 +92,15 @@ impl Heritage {
         run(&mut console(&[utf8(&self.path(folder).join("cloudhsm_mgmt_util.cfg"))]), commands)
     }
 
-    /// Commands of alice's. With one login for all of them, as these passwords were hashed at the full cost.
+    /// Runs KMU commands as alice. They share one login, because these passwords were hashed at the full cost.
     fn keys(&self, folder: &str, commands: &[String]) -> String {
         let config = self.path(folder).join("cloudhsm_mgmt_util.cfg");
         let lines = [&[ALICE.join(" ")], commands].concat();
         run(&mut kmu(&[utf8(&config)]), &(lines.join("\n") + "\n")).with_code(0).stdout
     }
 
-    /// Users with their passwords and keys, M values, and keys with their values and attributes.
-    fn is_whole(&self, folder: &str) {
+    /// Checks the users with their passwords and keys, the M values, and the keys with their values and attributes.
+    fn assert_complete(&self, folder: &str) {
         let logins = LOGINS.map(|login| format!("loginHSM {login}\nlogoutHSM\n")).concat();
         let commands = format!("listUsers\n{logins}loginHSM CO admin officer123\ngetMValue 4\n");
         let seen = self.play(folder, &commands).with_code(0).stdout;
@@ -118,16 +119,16 @@ impl Heritage {
         ];
         self.keys(folder, &[print.as_slice(), &use_pair].concat());
         for key in KEYS {
-            let then = fs::read_to_string(self.path(&format!("data/key{key}"))).unwrap();
-            // Of an EC key it was the size, until the original was seen to have the number of the curve.
-            let then =
-                then.replace("OBJ_ATTR_MODULUS_BITS\n0x00000100\n", "OBJ_ATTR_MODULUS_BITS\n0x0000019f\n");
-            assert_eq!(fs::read_to_string(now(key)).unwrap(), then, "key {key}");
+            let recorded = fs::read_to_string(self.path(&format!("data/key{key}"))).unwrap();
+            // Earlier releases printed an EC key's size here, but AWS prints the curve's number.
+            let recorded =
+                recorded.replace("OBJ_ATTR_MODULUS_BITS\n0x00000100\n", "OBJ_ATTR_MODULUS_BITS\n0x0000019f\n");
+            assert_eq!(fs::read_to_string(now(key)).unwrap(), recorded, "key {key}");
         }
     }
 
-    /// A program has kept a certificate in the HSM, if the release could.
-    fn has_certificate(&self, folder: &str) {
+    /// Checks the certificate that an application stored, if the release supported that.
+    fn assert_has_certificate(&self, folder: &str) {
         if !self.path("data/certificate").exists() || !testutils::tools::is_installed("pkcs11-tool") {
             return;
         }
@@ -145,12 +146,12 @@ impl Heritage {
         assert_eq!(fs::read(self.path("read")).unwrap(), fs::read(self.path("data/certificate")).unwrap());
     }
 
-    fn audited(&self) -> usize {
+    fn check_audit_log(&self) -> usize {
         let log = run(&mut hsmd(&["audit", utf8(&self.path("cluster/hsm0"))]), "").with_code(0).stdout;
-        let then = fs::read_to_string(self.path("data/audit")).unwrap();
-        // The original does not name a shared key.
-        let then = then.replace("UNKNOWN_LOG_TYPE (5)\nKey Handle : 6\n", "UNKNOWN_LOG_TYPE (5)\n");
-        assert!(log.starts_with(&then), "{log}");
+        let recorded = fs::read_to_string(self.path("data/audit")).unwrap();
+        // AWS's log does not name the key that is shared.
+        let recorded = recorded.replace("UNKNOWN_LOG_TYPE (5)\nKey Handle : 6\n", "UNKNOWN_LOG_TYPE (5)\n");
+        assert!(log.starts_with(&recorded), "{log}");
         log.matches("Sequence No").count()
     }
 }
@@ -158,31 +159,31 @@ impl Heritage {
 #[test]
 fn stores_of_earlier_releases_open_whole_and_go_on() {
     for release in RELEASES {
-        let left = Heritage::of(release);
-        let before = left.audited();
-        let daemon = left.run("cluster");
-        left.is_whole("cluster");
-        let insert = format!("insertMaskedObject -f {}", utf8(&left.path("data/masked")));
-        let copied = left.keys("cluster", &[insert]);
+        let fixture = Fixture::of(release);
+        let before = fixture.check_audit_log();
+        let daemon = fixture.run("cluster");
+        fixture.assert_complete("cluster");
+        let insert = format!("insertMaskedObject -f {}", utf8(&fixture.path("data/masked")));
+        let copied = fixture.keys("cluster", &[insert]);
         assert!(copied.contains("New Key Handle: 11"), "{copied}");
         let create = "loginHSM CO olivia officer234\ncreateUser CU dave crypto456\ny\n";
-        left.play("cluster", create).with_code(0);
+        fixture.play("cluster", create).with_code(0);
         stop(daemon);
-        let daemon = left.run("cluster");
-        left.play("cluster", "loginHSM CU dave crypto456\n").with_code(0);
-        left.play("cluster", "loginHSM CO admin officer123\ndeleteUser CU dave\n").with_code(0);
-        left.is_whole("cluster");
-        left.has_certificate("cluster");
-        let now = left.path("now.backup");
-        run(&mut hsmd(&["backup", utf8(&left.path("cluster/hsm0")), "--out", utf8(&now)]), "").with_code(0);
+        let daemon = fixture.run("cluster");
+        fixture.play("cluster", "loginHSM CU dave crypto456\n").with_code(0);
+        fixture.play("cluster", "loginHSM CO admin officer123\ndeleteUser CU dave\n").with_code(0);
+        fixture.assert_complete("cluster");
+        fixture.assert_has_certificate("cluster");
+        let now = fixture.path("now.backup");
+        run(&mut hsmd(&["backup", utf8(&fixture.path("cluster/hsm0")), "--out", utf8(&now)]), "").with_code(0);
         stop(daemon);
-        restore(&left, &now, "now-restored");
-        let daemon = left.run("now-restored");
-        left.has_certificate("now-restored");
+        restore(&fixture, &now, "now-restored");
+        let daemon = fixture.run("now-restored");
+        fixture.assert_has_certificate("now-restored");
         stop(daemon);
-        assert!(left.audited() > before + 20, "{release}");
-        let daemon = left.run("clone");
-        left.is_whole("clone");
+        assert!(fixture.check_audit_log() > before + 20, "{release}");
+        let daemon = fixture.run("clone");
+        fixture.assert_complete("clone");
         stop(daemon);
     }
 }
@@ -190,48 +191,48 @@ fn stores_of_earlier_releases_open_whole_and_go_on() {
 #[test]
 fn backups_of_earlier_releases_are_restored_whole() {
     for release in RELEASES {
-        let left = Heritage::of(release);
+        let fixture = Fixture::of(release);
         for backup in ["running", "stopped"] {
-            let file = left.path(&format!("data/{backup}.backup"));
+            let file = fixture.path(&format!("data/{backup}.backup"));
             run(&mut hsmd(&["check-backup", utf8(&file)]), "").with_code(0);
-            restore(&left, &file, backup);
-            let daemon = left.run(backup);
-            left.is_whole(backup);
-            // The first release that kept certificates left them out of the backup of a running HSM.
+            restore(&fixture, &file, backup);
+            let daemon = fixture.run(backup);
+            fixture.assert_complete(backup);
+            // The first release with certificates omitted them from the backup of a running HSM.
             if backup == "stopped" {
-                left.has_certificate(backup);
+                fixture.assert_has_certificate(backup);
             }
             stop(daemon);
         }
     }
 }
 
-/// A new cluster from a backup.
-fn restore(left: &Heritage, backup: &Path, name: &str) {
-    let dir = left.path(name);
+/// Creates a cluster from a backup.
+fn restore(fixture: &Fixture, backup: &Path, name: &str) {
+    let dir = fixture.path(name);
     let mut init = hsmd(&["cluster", "init", "--nodes", "1", "--dir", utf8(&dir)]);
     run(init.args(["--from-backup", utf8(backup)]), "").with_code(0);
 }
 
-/// The original's port of HSMs was once the port in the client's file, too.
+/// Earlier releases wrote the HSMs' own port into the client's file.
 #[test]
 fn an_hsm_on_port_2223_is_reached_through_the_clients_file() {
-    let left = Heritage::of(RELEASES[0]);
-    let (hsm, ca) = (left.path("cluster/hsm0"), left.path("cluster/customerCA.crt"));
+    let fixture = Fixture::of(RELEASES[0]);
+    let (hsm, ca) = (fixture.path("cluster/hsm0"), fixture.path("cluster/customerCA.crt"));
     let mut settings: Value = serde_json::from_slice(&fs::read(hsm.join("hsmd.json")).unwrap()).unwrap();
-    settings["listen"] = format!("{}:2223", left.address).into();
-    settings["members"][0] = json!({ "node_id": 0, "hostname": left.address, "port": 2223 });
+    settings["listen"] = format!("{}:2223", fixture.address).into();
+    settings["members"][0] = json!({ "node_id": 0, "hostname": fixture.address, "port": 2223 });
     fs::write(hsm.join("hsmd.json"), settings.to_string()).unwrap();
     let client = json!({
         "client": { "e2e_owner_crt_path": ca },
-        "server": { "hostname": left.address, "port": 2223 },
+        "server": { "hostname": fixture.address, "port": 2223 },
     });
-    fs::write(left.path("client.cfg"), client.to_string()).unwrap();
+    fs::write(fixture.path("client.cfg"), client.to_string()).unwrap();
     let daemon = Process::start(&mut hsmd(&["run", utf8(&hsm)]));
     daemon.wait_for_log("ready");
-    let found = run(kmu(&[utf8(&left.path("client.cfg")), "singlecmd"]).args(ALICE).arg("findKey"), "");
+    let found = run(kmu(&[utf8(&fixture.path("client.cfg")), "singlecmd"]).args(ALICE).arg("findKey"), "");
     assert!(found.with_code(0).stdout.contains("6, 7, 8, 10"));
-    let (client, console) = (left.path("client.cfg"), left.configure("cluster"));
+    let (client, console) = (fixture.path("client.cfg"), fixture.configure("cluster"));
     let options = ["-m", "--client-config", utf8(&client), "--cmu-config", utf8(&console)];
     run(&mut configure(&options), "").with_code(0);
     assert!(fs::read_to_string(console).unwrap().contains("2223"));
@@ -240,10 +241,10 @@ fn an_hsm_on_port_2223_is_reached_through_the_clients_file() {
 
 #[test]
 fn library_programs_of_earlier_releases_list_users_and_create_a_key() {
-    let left = Heritage::of(RELEASES[0]);
-    let daemon = left.run("cluster");
+    let fixture = Fixture::of(RELEASES[0]);
+    let daemon = fixture.run("cluster");
     let runtime = tokio::runtime::Runtime::new().unwrap();
-    let config = left.path("cluster/cloudhsm_mgmt_util.cfg");
+    let config = fixture.path("cluster/cloudhsm_mgmt_util.cfg");
     let (willing, users) = runtime.block_on(library::list_users(&config)).unwrap();
     assert!(willing, "a rehearsal has no reply");
     assert_eq!(users, ["admin", "app_user", "olivia", "alice", "bob"]);

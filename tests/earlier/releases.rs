@@ -25,14 +25,14 @@ use wire::frame::encode;
 use wire::link::{Address, Link};
 use wire::verifier::{Trust, client_config};
 
-use crate::{Heritage, RELEASES, stop};
+use crate::{Fixture, RELEASES, stop};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_older_hsm_refuses_what_it_cannot_do_and_the_login_stays() {
-    let left = Heritage::of(RELEASES[0]);
-    let daemon = left.run("cluster");
-    let config = Config::load(&left.path("cluster/cloudhsm_mgmt_util.cfg")).unwrap();
-    let older = older_hsm(1, &left.path("cluster/hsm0"), left.address()).await;
+    let fixture = Fixture::of(RELEASES[0]);
+    let daemon = fixture.run("cluster");
+    let config = Config::load(&fixture.path("cluster/cloudhsm_mgmt_util.cfg")).unwrap();
+    let older = older_hsm(1, &fixture.path("cluster/hsm0"), fixture.address()).await;
     let dial = Dial { address: Address::Socket(older), ..Dial::new(&config.entries()[0]).unwrap() };
     let mut cluster = Cluster::new(vec![dial], Limits::default(), Interrupt::default());
     cluster.open(&[0], |_| (), |_, _| ()).await;
@@ -48,15 +48,15 @@ async fn an_older_hsm_refuses_what_it_cannot_do_and_the_login_stays() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_older_client_gets_refusals_that_it_knows() {
-    let left = Heritage::of(RELEASES[0]);
-    let daemon = left.run("cluster");
-    let anchor = Anchor::load(&left.path("cluster/customerCA.crt")).unwrap();
+    let fixture = Fixture::of(RELEASES[0]);
+    let daemon = fixture.run("cluster");
+    let anchor = Anchor::load(&fixture.path("cluster/customerCA.crt")).unwrap();
     for (version, created, deleted) in [
         (FIRST, Refusal::UserExists, Refusal::NoSuchUser),
         (VERSION, Refusal::CreatedAlready, Refusal::DeletedAlready),
     ] {
         let tls = Arc::new(client_config(Trust::Owner(anchor.clone()), None).unwrap());
-        let address = Address::Socket(left.address());
+        let address = Address::Socket(fixture.address());
         let mut link = Link::open_as(version, &address, tls, &Limits::default()).await.unwrap();
         let (user_type, name) = (UserType::Cu, format!("eve{version}"));
         let password = Secret::new("crypto999".to_owned());
@@ -79,10 +79,10 @@ async fn an_older_client_gets_refusals_that_it_knows() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_creates_finds_and_deletes_keys_on_an_hsm_without_identities() {
-    let left = Heritage::of("91ca691");
-    let _daemon = left.run("cluster");
-    let config = Config::load(&left.path("cluster/cloudhsm_mgmt_util.cfg")).unwrap();
-    let older = older_hsm(7, &left.path("cluster/hsm0"), left.address()).await;
+    let fixture = Fixture::of("91ca691");
+    let _daemon = fixture.run("cluster");
+    let config = Config::load(&fixture.path("cluster/cloudhsm_mgmt_util.cfg")).unwrap();
+    let older = older_hsm(7, &fixture.path("cluster/hsm0"), fixture.address()).await;
     let dial = Dial { address: Address::Socket(older), ..Dial::new(&config.entries()[0]).unwrap() };
     let mut cluster = Client::new(Settings::of_all(vec![dial])).connection(Interrupt::default());
     let (name, password) = ("alice".to_owned(), Secret::new("crypto123".to_owned()));

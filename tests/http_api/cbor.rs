@@ -1,8 +1,8 @@
-//! Smithy RPC v2 CBOR, which no client of Python speaks: this one is the tests' own.
+//! The Smithy RPC v2 CBOR protocol. No Python client speaks it, so these tests encode it themselves.
 
 use ciborium::Value;
 
-use crate::client::{Answer, ask, post};
+use crate::client::{Response, round_trip, post};
 use crate::service::Service;
 
 const HEADERS: [(&str, &str); 2] = [("smithy-protocol", "rpc-v2-cbor"), ("Content-Type", "application/cbor")];
@@ -11,15 +11,15 @@ pub(crate) fn path(operation: &str) -> String {
     format!("/service/BaldrApiService/operation/{operation}")
 }
 
-fn call(service: &Service, operation: &str, members: &[(&str, Value)]) -> (Answer, Value) {
+fn call(service: &Service, operation: &str, members: &[(&str, Value)]) -> (Response, Value) {
     let members = members.iter().map(|(name, value)| (Value::from(*name), value.clone()));
     let mut body = Vec::new();
     ciborium::into_writer(&Value::Map(members.collect()), &mut body).unwrap();
-    sent(service, operation, &body)
+    call_with_body(service, operation, &body)
 }
 
-fn sent(service: &Service, operation: &str, body: &[u8]) -> (Answer, Value) {
-    let answer = ask(service.address, &post(&path(operation), &HEADERS, body));
+fn call_with_body(service: &Service, operation: &str, body: &[u8]) -> (Response, Value) {
+    let answer = round_trip(service.address, &post(&path(operation), &HEADERS, body));
     assert_eq!(answer.header("content-type"), "application/cbor");
     assert_eq!(answer.header("smithy-protocol"), "rpc-v2-cbor");
     assert_eq!(answer.header("x-amzn-requestid").len(), 36);
@@ -27,7 +27,7 @@ fn sent(service: &Service, operation: &str, body: &[u8]) -> (Answer, Value) {
     (answer, value)
 }
 
-/// A member of a structure, through all of them.
+/// Returns the member at this path of nested structures.
 fn member<'a>(value: &'a Value, names: &[&str]) -> &'a Value {
     names.iter().fold(value, |value, name| {
         let members = value.as_map().unwrap_or_else(|| panic!("{value:?}"));
@@ -36,39 +36,39 @@ fn member<'a>(value: &'a Value, names: &[&str]) -> &'a Value {
     })
 }
 
-fn exception(answer: &(Answer, Value)) -> (u16, &str) {
+fn exception(answer: &(Response, Value)) -> (u16, &str) {
     (answer.0.status, member(&answer.1, &["__type"]).as_text().unwrap())
 }
 
 #[test]
-fn a_call_is_answered_in_its_protocol() {
+fn a_response_uses_the_protocol_of_its_request() {
     let service = Service::open();
     let input = [("MaxResults", Value::from(2)), ("Unknown", Value::Null), ("NextToken", Value::Null)];
     let (answer, value) = call(&service, "DescribeClusters", &input);
     assert_eq!(answer.status, 200);
     assert_eq!(*member(&value, &["Clusters"]), Value::Array(vec![]));
-    assert_eq!(sent(&service, "DescribeClusters", b"").0.status, 200);
-    // A map and a text of unknown length, as the protocol's clients may send them.
+    assert_eq!(call_with_body(&service, "DescribeClusters", b"").0.status, 200);
+    // Clients may send maps and strings of indefinite length.
     let indefinite = b"\xbf\x6aMaxResults\x02\x7f\x64Next\x65Token\xff\xf6\xff";
-    assert_eq!(sent(&service, "DescribeClusters", indefinite).0.status, 200);
+    assert_eq!(call_with_body(&service, "DescribeClusters", indefinite).0.status, 200);
 }
 
 #[test]
-fn a_moment_has_the_tag_of_moments() {
+fn timestamps_have_tag_1() {
     let service = Service::open();
     let subnets = Value::Array(vec!["subnet-0e358c43".into()]);
     let (answer, value) =
         call(&service, "CreateCluster", &[("HsmType", "hsm1.medium".into()), ("SubnetIds", subnets)]);
     assert_eq!(answer.status, 200, "{value:?}");
-    let moment = member(&value, &["Cluster", "CreateTimestamp"]);
-    let Value::Tag(1, seconds) = moment else { panic!("{moment:?}") };
+    let timestamp = member(&value, &["Cluster", "CreateTimestamp"]);
+    let Value::Tag(1, seconds) = timestamp else { panic!("{timestamp:?}") };
     assert!(seconds.as_float().unwrap() > 1.7e9);
     let id = member(&value, &["Cluster", "ClusterId"]).as_text().unwrap();
     assert!(id.starts_with("cluster-"), "{id}");
 }
 
 #[test]
-fn a_failure_names_the_shape_in_full() {
+fn an_error_has_the_full_shape_name() {
     let service = Service::open();
     let missing = call(&service, "DeleteCluster", &[("ClusterId", "cluster-aaaaaaaaaaa".into())]);
     assert_eq!(exception(&missing), (400, "com.amazonaws.cloudhsmv2#CloudHsmResourceNotFoundException"));
@@ -79,14 +79,14 @@ fn a_failure_names_the_shape_in_full() {
     );
     let malformed = (400, "com.amazonaws.cloudhsmv2#SerializationException");
     for body in [&b"\xa1"[..], b"\x80", b"\xa0\xa0", b"\xff", b"\xa1\x01\x01", b"{}"] {
-        assert_eq!(exception(&sent(&service, "DescribeClusters", body)), malformed, "{body:x?}");
+        assert_eq!(exception(&call_with_body(&service, "DescribeClusters", body)), malformed, "{body:x?}");
     }
     let wrong_type = call(&service, "DeleteCluster", &[("ClusterId", Value::Bytes(vec![1]))]);
     assert_eq!(exception(&wrong_type), malformed);
 }
 
-/// Values of every kind in RFC 8949 that no input of the model has.
-const FOREIGN: [&[u8]; 14] = [
+/// A value of every RFC 8949 type that no input of the model uses.
+const UNUSED_TYPES: [&[u8]; 14] = [
     b"\x42\x01\xff",
     b"\x5f\x41\x01\x40\xff",
     b"\xc1\x1a\x51\x4b\x67\xb0",
@@ -106,9 +106,9 @@ const FOREIGN: [&[u8]; 14] = [
 #[test]
 fn an_unknown_member_is_skipped_whatever_its_type_and_a_known_one_is_not() {
     let service = Service::open();
-    for value in FOREIGN {
+    for value in UNUSED_TYPES {
         let with = |name: &[u8]| {
-            sent(&service, "DescribeClusters", &[b"\xbf", name, value, b"\x6aMaxResults\x02\xff"].concat())
+            call_with_body(&service, "DescribeClusters", &[b"\xbf", name, value, b"\x6aMaxResults\x02\xff"].concat())
         };
         assert_eq!(with(b"\x63New").0.status, 200, "{value:x?}");
         for known in [&b"\x69NextToken"[..], b"\x67Filters"] {
@@ -123,11 +123,11 @@ fn values_of_indefinite_length_are_read() {
     let service = Service::open();
     let body = b"\xbf\x7f\x63Hsm\x60\x64Type\xff\x7f\x64hsm1\x67.medium\xff\
         \x69SubnetIds\x9f\x7f\x67subnet-\x680e358c43\xff\xff\xff";
-    let (answer, value) = sent(&service, "CreateCluster", body);
+    let (answer, value) = call_with_body(&service, "CreateCluster", body);
     assert_eq!(answer.status, 200, "{value:?}");
     assert_eq!(member(&value, &["Cluster", "HsmType"]).as_text(), Some("hsm1.medium"));
     for end in 1..body.len() {
-        assert_eq!(sent(&service, "CreateCluster", &body[..end]).0.status, 400, "{end}");
+        assert_eq!(call_with_body(&service, "CreateCluster", &body[..end]).0.status, 400, "{end}");
     }
 }
 
@@ -136,7 +136,7 @@ fn a_request_with_a_target_header_is_rejected() {
     let service = Service::open();
     for name in ["X-Amz-Target", "x-amzn-target"] {
         let headers = [HEADERS[0], HEADERS[1], (name, "BaldrApiService.DescribeClusters")];
-        let answer = ask(service.address, &post(&path("DescribeClusters"), &headers, b"\xa0"));
+        let answer = round_trip(service.address, &post(&path("DescribeClusters"), &headers, b"\xa0"));
         assert_eq!((answer.status, answer.header("smithy-protocol")), (400, "rpc-v2-cbor"));
     }
 }

@@ -1,4 +1,4 @@
-//! A client that sends exactly the bytes that a test wants.
+//! An HTTP client that sends exactly the bytes that a test specifies.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -7,34 +7,34 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-/// One connection, kept for several requests.
+/// A persistent connection.
 pub(crate) struct Connection(BufReader<TcpStream>);
 
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct Response {
     pub(crate) status: u16,
     headers: BTreeMap<String, String>,
     pub(crate) body: Vec<u8>,
 }
 
-/// Longer than a busy machine takes.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// A timeout that suffices on a loaded machine.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Connection {
     pub(crate) fn to(address: SocketAddr) -> Self {
         let tcp = TcpStream::connect(address).unwrap();
-        tcp.set_read_timeout(Some(PATIENCE)).unwrap();
-        tcp.set_write_timeout(Some(PATIENCE)).unwrap();
+        tcp.set_read_timeout(Some(TIMEOUT)).unwrap();
+        tcp.set_write_timeout(Some(TIMEOUT)).unwrap();
         Self(BufReader::new(tcp))
     }
 
-    /// Sends, unless the service has hung up.
+    /// Sends bytes, or returns `None` if the service has closed the connection.
     pub(crate) fn send(&mut self, bytes: &[u8]) -> Option<()> {
         self.0.get_mut().write_all(bytes).ok()
     }
 
-    /// The next answer; `None` if the service hangs up instead.
-    pub(crate) fn answer(&mut self) -> Option<Answer> {
+    /// Reads the next response, or returns `None` if the service closes the connection.
+    pub(crate) fn answer(&mut self) -> Option<Response> {
         let status = self.line()?.split(' ').nth(1)?.parse().ok()?;
         let mut headers = BTreeMap::new();
         loop {
@@ -45,16 +45,16 @@ impl Connection {
         let length = headers.get("content-length").map_or(0, |length| length.parse().unwrap());
         let mut body = vec![0; length];
         self.0.read_exact(&mut body).ok()?;
-        Some(Answer { status, headers, body })
+        Some(Response { status, headers, body })
     }
 
-    pub(crate) fn ask(&mut self, request: &[u8]) -> Option<Answer> {
+    pub(crate) fn round_trip(&mut self, request: &[u8]) -> Option<Response> {
         self.send(request)?;
         self.answer()
     }
 
-    /// Whether the service has hung up.
-    pub(crate) fn has_ended(&mut self) -> bool {
+    /// Waits for more input, and returns whether the service closed the connection instead.
+    pub(crate) fn is_closed(&mut self) -> bool {
         !matches!(self.0.get_mut().read(&mut [0]), Ok(1..))
     }
 
@@ -67,7 +67,7 @@ impl Connection {
     }
 }
 
-impl Answer {
+impl Response {
     pub(crate) fn header(&self, name: &str) -> &str {
         self.headers.get(name).map(String::as_str).unwrap_or_default()
     }
@@ -80,18 +80,18 @@ impl Answer {
         std::str::from_utf8(&self.body).unwrap()
     }
 
-    /// The status, and the exception's name.
+    /// Returns the status and the exception's name.
     pub(crate) fn exception(&self) -> (u16, String) {
         (self.status, self.json()["__type"].as_str().unwrap_or_default().to_owned())
     }
 }
 
-/// On a connection of its own.
-pub(crate) fn ask(address: SocketAddr, request: &[u8]) -> Answer {
-    Connection::to(address).ask(request).unwrap()
+/// Sends a request on a new connection.
+pub(crate) fn round_trip(address: SocketAddr, request: &[u8]) -> Response {
+    Connection::to(address).round_trip(request).unwrap()
 }
 
-/// A request with a body.
+/// Builds a POST request.
 pub(crate) fn post(path: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
     let mut request =
         format!("POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n", body.len());
@@ -102,7 +102,7 @@ pub(crate) fn post(path: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8>
     [request.as_bytes(), body].concat()
 }
 
-/// A request without a body.
+/// Builds a GET request.
 pub(crate) fn get(path: &str) -> Vec<u8> {
     format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").into_bytes()
 }

@@ -1,4 +1,4 @@
-//! Clients that mean harm: whatever they send, they are answered or hung up on, and others are answered as before.
+//! Oversized, slow and malformed requests get an error or a closed connection, and do not affect other clients.
 
 use std::time::{Duration, Instant};
 
@@ -10,12 +10,12 @@ use service::front::auth::Entry;
 use service::front::limits::Limits;
 
 use crate::cbor;
-use crate::client::{Connection, ask, get, post};
+use crate::client::{Connection, round_trip, get, post};
 use crate::json::request;
-use crate::service::{SHORT, Service};
+use crate::service::{SHORT_LIMITS, Service};
 
-fn still_answers(service: &Service) {
-    assert_eq!(ask(service.address, &get("/health")).status, 200);
+fn assert_healthy(service: &Service) {
+    assert_eq!(round_trip(service.address, &get("/health")).status, 200);
 }
 
 #[test]
@@ -29,14 +29,14 @@ fn a_huge_body_is_refused() {
     for (head, piece) in [(claimed, "x".repeat(0x10000)), (chunked, chunk)] {
         let mut connection = Connection::to(service.address);
         connection.send(head.as_bytes());
-        // At most 64 MiB: the service hangs up long before.
+        // Send at most 64 MiB. The service disconnects long before that.
         let sent = (0..1024).take_while(|_| connection.send(piece.as_bytes()).is_some()).count();
         assert!(sent < 1024);
         if let Some(answer) = connection.answer() {
             assert_eq!(answer.exception(), (413, "RequestEntityTooLargeException".to_owned()));
         }
     }
-    still_answers(&service);
+    assert_healthy(&service);
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn a_huge_head_is_refused() {
     if let Some(answer) = connection.answer() {
         assert_eq!(answer.status, 431);
     }
-    still_answers(&service);
+    assert_healthy(&service);
 }
 
 #[test]
@@ -59,18 +59,18 @@ fn a_head_may_have_64_kib() {
     let get = |bytes: usize| {
         format!("GET /health HTTP/1.1\r\nHost: localhost\r\nx-long: {}\r\n\r\n", "x".repeat(bytes))
     };
-    assert_eq!(ask(service.address, get(65_000).as_bytes()).status, 200);
+    assert_eq!(round_trip(service.address, get(65_000).as_bytes()).status, 200);
     for bytes in [66_000, 100_000] {
         let refusal = (431, "RequestHeaderFieldsTooLargeException".to_owned());
-        assert_eq!(ask(service.address, get(bytes).as_bytes()).exception(), refusal);
+        assert_eq!(round_trip(service.address, get(bytes).as_bytes()).exception(), refusal);
     }
 }
 
 #[test]
-fn who_is_slow_is_hung_up_on() {
-    let service = Service::start(Entry::Everybody, SHORT);
+fn slow_clients_are_disconnected() {
+    let service = Service::start(Entry::Everybody, SHORT_LIMITS);
     let begun = Instant::now();
-    // More than there may be at a time: none of them keeps the others out for ever.
+    // These exceed the connection limit, so the last ones are served only after the first have timed out.
     let mut slow: Vec<_> = (0..6).map(|_| Connection::to(service.address)).collect();
     for (connection, sent) in
         slow.iter_mut().zip(["", "P", "POST / HTTP/1.1\r\n", "GET /health HTTP/1.1\r\na: b"])
@@ -80,15 +80,15 @@ fn who_is_slow_is_hung_up_on() {
     let whole = request("DescribeClusters", "{}");
     let without_end = &whole[..whole.len() - 1];
     slow[4].send(without_end);
-    assert!(slow[..4].iter_mut().all(Connection::has_ended));
+    assert!(slow[..4].iter_mut().all(Connection::is_closed));
     assert_eq!(slow[4].answer().unwrap().exception(), (408, "RequestTimeoutException".to_owned()));
-    assert!(slow[5].has_ended());
+    assert!(slow[5].is_closed());
     assert!(begun.elapsed() < Duration::from_secs(50));
-    still_answers(&service);
+    assert_healthy(&service);
 }
 
 #[test]
-fn what_is_not_http_is_refused() {
+fn other_protocols_are_refused() {
     let service = Service::open();
     let tls = b"\x16\x03\x01\x00\xa5\x01\x00\x00\xa1\x03\x03";
     let smuggled = b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\nGET /health";
@@ -107,15 +107,15 @@ fn what_is_not_http_is_refused() {
             assert!((400..500).contains(&answer.status), "{bytes:?}: {answer:?}");
         }
     }
-    still_answers(&service);
+    assert_healthy(&service);
 }
 
 #[test]
-fn a_page_whose_name_leads_here_is_refused() {
+fn a_foreign_host_header_is_refused_to_prevent_dns_rebinding() {
     let service = Service::open();
     let with_host = |host: &str| {
         let request = String::from_utf8(request("DescribeClusters", "{}")).unwrap();
-        ask(service.address, request.replace("Host: localhost", &format!("Host: {host}")).as_bytes())
+        round_trip(service.address, request.replace("Host: localhost", &format!("Host: {host}")).as_bytes())
     };
     for host in ["localhost", "127.0.0.1:4225", "[::1]:4225", "aws.localhost:1", "10.0.0.1"] {
         assert_eq!(with_host(host).status, 200, "{host}");
@@ -133,8 +133,8 @@ fn a_page_whose_name_leads_here_is_refused() {
 }
 
 #[test]
-fn any_bytes_are_answered_or_end_the_connection() {
-    let limits = Limits { head: Duration::from_millis(200), body: Duration::from_millis(200), ..SHORT };
+fn arbitrary_bytes_get_a_response_or_a_closed_connection() {
+    let limits = Limits { head: Duration::from_millis(200), body: Duration::from_millis(200), ..SHORT_LIMITS };
     let service = Service::start(Entry::Everybody, limits);
     let config = ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(300) };
     let bytes = prop_oneof![
@@ -153,7 +153,7 @@ fn any_bytes_are_answered_or_end_the_connection() {
         Ok(())
     });
     outcome.unwrap();
-    still_answers(&service);
+    assert_healthy(&service);
 }
 
 fn operation() -> impl Strategy<Value = String> {
@@ -181,7 +181,7 @@ fn signed(name: &str, authorization: &str) -> Vec<u8> {
     post("/", &[crate::json::JSON, ("X-Amz-Target", &target), ("Authorization", authorization)], b"{}")
 }
 
-/// A good request with one byte changed.
+/// Generates a valid request with one byte changed.
 fn altered() -> impl Strategy<Value = Vec<u8>> {
     (any::<Index>(), any::<u8>()).prop_map(|(at, byte)| {
         let mut bytes =

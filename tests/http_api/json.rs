@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::client::{Answer, Connection, ask, get, post};
+use crate::client::{Response, Connection, round_trip, get, post};
 use crate::service::Service;
 
 pub(crate) const JSON: (&str, &str) = ("Content-Type", "application/x-amz-json-1.1");
@@ -12,12 +12,12 @@ pub(crate) fn request(operation: &str, body: &str) -> Vec<u8> {
     post("/", &[JSON, ("X-Amz-Target", &target)], body.as_bytes())
 }
 
-fn call(service: &Service, operation: &str, body: &str) -> Answer {
-    ask(service.address, &request(operation, body))
+fn call(service: &Service, operation: &str, body: &str) -> Response {
+    round_trip(service.address, &request(operation, body))
 }
 
 #[test]
-fn a_call_is_answered_in_its_protocol() {
+fn a_response_uses_the_protocol_of_its_request() {
     let service = Service::open();
     for body in ["{}", "", "{\"MaxResults\":25,\"NextToken\":null,\"Unknown\":[{}]}"] {
         let answer = call(&service, "DescribeClusters", body);
@@ -28,19 +28,19 @@ fn a_call_is_answered_in_its_protocol() {
 }
 
 #[test]
-fn a_connection_is_good_for_many_calls() {
+fn a_connection_serves_several_calls() {
     let service = Service::open();
     let mut connection = Connection::to(service.address);
-    let mut ask = |bytes: &[u8]| connection.ask(bytes).unwrap();
-    let first = ask(&request("DescribeClusters", "{}"));
-    let second = ask(&request("DescribeBackups", "{}"));
+    let mut round_trip = |bytes: &[u8]| connection.round_trip(bytes).unwrap();
+    let first = round_trip(&request("DescribeClusters", "{}"));
+    let second = round_trip(&request("DescribeBackups", "{}"));
     assert_eq!((first.json(), second.json()), (json!({"Clusters": []}), json!({"Backups": []})));
     assert_ne!(first.header("x-amzn-requestid"), second.header("x-amzn-requestid"));
-    assert_eq!(ask(&get("/health")).text(), "ok\n");
+    assert_eq!(round_trip(&get("/health")).text(), "ok\n");
 }
 
 #[test]
-fn a_failure_of_the_account_is_an_exception_of_the_model() {
+fn account_errors_are_the_models_exceptions() {
     let service = Service::open();
     let answer = call(&service, "DeleteCluster", "{\"ClusterId\":\"cluster-aaaaaaaaaaa\"}");
     assert_eq!(answer.exception(), (400, "CloudHsmResourceNotFoundException".to_owned()));
@@ -53,10 +53,10 @@ fn a_failure_of_the_account_is_an_exception_of_the_model() {
 }
 
 #[test]
-fn what_does_not_reach_the_account_is_an_exception_of_all_services() {
+fn protocol_errors_are_the_common_exceptions() {
     let service = Service::open();
     let exception = |request: &[u8]| {
-        let answer = ask(service.address, request);
+        let answer = round_trip(service.address, request);
         assert_eq!(answer.header("x-amzn-requestid").len(), 36);
         assert!(answer.json()["message"].is_string());
         answer.exception()
@@ -87,12 +87,12 @@ fn what_does_not_reach_the_account_is_an_exception_of_all_services() {
 }
 
 #[test]
-fn the_page_for_monitoring_counts_calls() {
+fn the_metrics_count_calls() {
     let service = Service::open();
     call(&service, "DescribeClusters", "{}");
     call(&service, "DescribeClusters", "{}");
     call(&service, "DescribeClusters", "{");
-    let answer = ask(service.address, &get("/metrics"));
+    let answer = round_trip(service.address, &get("/metrics"));
     assert_eq!(answer.header("content-type"), "application/openmetrics-text; version=1.0.0; charset=utf-8");
     let page = answer.text();
     let row = |operation: &str, outcome: &str| {
@@ -109,12 +109,12 @@ fn the_page_for_monitoring_counts_calls() {
 }
 
 #[test]
-fn a_stop_waits_for_no_idle_connection() {
+fn shutdown_does_not_wait_for_idle_connections() {
     let mut service = Service::open();
     let mut idle = Connection::to(service.address);
-    idle.ask(&request("DescribeClusters", "{}")).unwrap();
+    idle.round_trip(&request("DescribeClusters", "{}")).unwrap();
     let mut silent = Connection::to(service.address);
     service.stop();
-    assert!(idle.has_ended());
-    assert!(silent.has_ended());
+    assert!(idle.is_closed());
+    assert!(silent.is_closed());
 }

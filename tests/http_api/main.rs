@@ -1,4 +1,4 @@
-//! The account over HTTP: both protocols, signatures, and clients that mean harm.
+//! The emulated API over HTTP: both protocols, signatures, and malformed requests.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 

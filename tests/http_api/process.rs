@@ -1,4 +1,4 @@
-//! `hsmd service` as a program.
+//! Runs `hsmd service` as a child process.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
@@ -7,10 +7,10 @@ use std::process::{Child, ChildStderr, Command, Output, Stdio};
 
 use tempfile::TempDir;
 
-use crate::client::{ask, get};
+use crate::client::{round_trip, get};
 use crate::json::request;
 
-/// Killed when dropped.
+/// A running service. Dropping it kills it.
 struct Program {
     child: Child,
     log: BufReader<ChildStderr>,
@@ -34,7 +34,7 @@ impl Program {
         Self { child, log, address }
     }
 
-    /// Stops it, and returns the rest of its log.
+    /// Stops the service, and returns the rest of its log.
     fn stop(mut self) -> String {
         let id = rustix::process::Pid::from_child(&self.child);
         rustix::process::kill_process(id, rustix::process::Signal::TERM).unwrap();
@@ -63,10 +63,10 @@ fn printed(Output { stdout, stderr, .. }: &Output) -> String {
 }
 
 #[test]
-fn a_call_leaves_a_line_in_the_log() {
+fn each_call_is_logged() {
     let folder = tempfile::tempdir().unwrap();
     let program = Program::start(&folder, &["--region", "eu-west-1"]);
-    let answer = ask(program.address.parse().unwrap(), &request("DescribeClusters", "{}"));
+    let answer = round_trip(program.address.parse().unwrap(), &request("DescribeClusters", "{}"));
     assert_eq!(answer.status, 200);
     let log = program.stop();
     let line = log.lines().find(|line| line.contains("DescribeClusters")).unwrap();
@@ -76,12 +76,12 @@ fn a_call_leaves_a_line_in_the_log() {
 }
 
 #[test]
-fn a_service_is_asked_for_its_health() {
+fn check_reports_the_services_health() {
     let folder = tempfile::tempdir().unwrap();
     let program = Program::start(&folder, &[]);
     let check = |listen: &str| hsmd(&["service", "--check", "--listen", listen]).output().unwrap();
-    let well = check(&program.address);
-    assert_eq!((well.status.code(), printed(&well).as_str()), (Some(0), "ok\n"));
+    let healthy = check(&program.address);
+    assert_eq!((healthy.status.code(), printed(&healthy).as_str()), (Some(0), "ok\n"));
     let anywhere = program.address.replace("127.0.0.1", "0.0.0.0");
     assert_eq!(check(&anywhere).status.code(), Some(0));
     let address = program.address.clone();
@@ -92,7 +92,7 @@ fn a_service_is_asked_for_its_health() {
 }
 
 #[test]
-fn an_address_that_others_can_reach_needs_credentials() {
+fn a_public_address_needs_credentials() {
     let folder = tempfile::tempdir().unwrap();
     let account = folder.path().join("account");
     let refused = hsmd(&["service", "--listen", "0.0.0.0:0", "--dir"]).arg(&account).output().unwrap();
@@ -106,25 +106,25 @@ fn an_address_that_others_can_reach_needs_credentials() {
     fs::write(&file, "[default]\naws_access_key_id = AKIDEXAMPLE\naws_secret_access_key = secret\n").unwrap();
     let program = Program::start(&folder, &["--credentials", file.to_str().unwrap()]);
     let address = program.address.parse().unwrap();
-    assert_eq!(ask(address, &request("DescribeClusters", "{}")).status, 403);
-    assert_eq!(ask(address, &get("/health")).status, 200);
+    assert_eq!(round_trip(address, &request("DescribeClusters", "{}")).status, 403);
+    assert_eq!(round_trip(address, &get("/health")).status, 200);
     let log = program.stop();
     assert!(log.contains("MissingAuthenticationTokenException"), "{log}");
 }
 
 #[test]
-fn a_backup_is_made_on_request_while_the_service_runs() {
+fn a_running_service_creates_backups_on_demand() {
     let folder = tempfile::tempdir().unwrap();
     let account = folder.path().join("account");
     let back_up =
         |cluster: &str| hsmd(&["service", "backup", "--dir"]).arg(&account).arg(cluster).output().unwrap();
     let dir = account.display();
-    let nobody = format!(
+    let not_running = format!(
         "hsmd: {dir}: no service is running in this directory; start it with `hsmd service --dir {dir}`\n"
     );
-    assert_eq!(printed(&back_up("cluster-22222222222")), nobody);
+    assert_eq!(printed(&back_up("cluster-22222222222")), not_running);
     let program = Program::start(&folder, &[]);
-    let made = ask(
+    let made = round_trip(
         program.address.parse().unwrap(),
         &request("CreateCluster", r#"{"HsmType": "hsm1.medium", "SubnetIds": ["subnet-0e358c43"]}"#),
     );
@@ -135,15 +135,15 @@ fn a_backup_is_made_on_request_while_the_service_runs() {
     assert_eq!(back_up("cluster-1").status.code(), Some(2));
     let log = program.stop();
     assert!(log.contains("on-demand backup failed") && log.contains(&id), "{log}");
-    assert_eq!(printed(&back_up(&id)), nobody);
+    assert_eq!(printed(&back_up(&id)), not_running);
 }
 
-/// Each is printed once, with what is wrong.
+/// Each error is printed once, with its cause.
 #[test]
-fn a_service_that_cannot_start_says_why() {
+fn startup_errors_name_their_cause() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
-    let says = |arguments: &[&str], expected: &str| {
+    let assert_error = |arguments: &[&str], expected: &str| {
         let output = hsmd(&[&["service"], arguments].concat()).output().unwrap();
         assert_eq!(output.status.code(), Some(1), "{arguments:?}");
         let printed = printed(&output);
@@ -151,21 +151,21 @@ fn a_service_that_cannot_start_says_why() {
         assert_eq!(line, format!("hsmd: {expected}"), "{arguments:?}");
     };
     fs::write(path("file"), "").unwrap();
-    says(&["--dir", &path("file")], &format!("{}: Not a directory", path("file")));
-    says(&["--dir", &path("file/account")], &format!("{}: Not a directory", path("file/account")));
+    assert_error(&["--dir", &path("file")], &format!("{}: Not a directory", path("file")));
+    assert_error(&["--dir", &path("file/account")], &format!("{}: Not a directory", path("file/account")));
     fs::create_dir(path("other")).unwrap();
     fs::write(path("other/notes"), "").unwrap();
     let foreign = format!("{}: not empty, and not an account: it has no account.json", path("other"));
-    says(&["--dir", &path("other")], &foreign);
+    assert_error(&["--dir", &path("other")], &foreign);
     fs::create_dir(path("damaged")).unwrap();
     fs::write(path("damaged/account.json"), "{").unwrap();
     let damaged = "EOF while parsing an object at line 1 column 1";
-    says(&["--dir", &path("damaged")], &format!("{}/account.json: {damaged}", path("damaged")));
+    assert_error(&["--dir", &path("damaged")], &format!("{}/account.json: {damaged}", path("damaged")));
     let missing = format!("--credentials: {}: No such file or directory", path("none"));
-    says(&["--dir", &path("new"), "--credentials", &path("none")], &missing);
+    assert_error(&["--dir", &path("new"), "--credentials", &path("none")], &missing);
     let program = Program::start(&folder, &[]);
-    says(&["--dir", &path("account")], &format!("{}: another hsmd serves this account", path("account")));
+    assert_error(&["--dir", &path("account")], &format!("{}: another hsmd serves this account", path("account")));
     let taken = format!("--listen: cannot listen on {}: Address already in use", program.address);
-    says(&["--listen", &program.address, "--dir", &path("new")], &taken);
+    assert_error(&["--listen", &program.address, "--dir", &path("new")], &taken);
     assert!(!Path::new(&path("new")).exists());
 }

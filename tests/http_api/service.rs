@@ -1,4 +1,4 @@
-//! A service in this process, on a port of its own.
+//! Runs the service in this process, on an ephemeral port.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -17,7 +17,7 @@ use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-/// Stopped when dropped.
+/// A running service. Dropping it stops it.
 pub(crate) struct Service {
     pub(crate) address: SocketAddr,
     stop: CancellationToken,
@@ -27,11 +27,11 @@ pub(crate) struct Service {
     _folder: TempDir,
 }
 
-/// Those of the gate's default.
+/// The default region.
 pub(crate) const REGION: &str = "us-east-1";
 
-/// Short enough to wait for.
-pub(crate) const SHORT: Limits =
+/// Limits with timeouts that a test can wait for.
+pub(crate) const SHORT_LIMITS: Limits =
     Limits { connections: 4, head: Duration::from_secs(1), body: Duration::from_secs(1) };
 
 impl Service {
@@ -58,7 +58,7 @@ impl Service {
         Self { address, stop, serving, account: Some(account), runtime, _folder: folder }
     }
 
-    /// Stops, and waits until the last request is answered.
+    /// Stops the service, and waits for the requests in flight.
     pub(crate) fn stop(&mut self) {
         self.stop.cancel();
         if let Some(serving) = self.serving.take() {

@@ -1,4 +1,4 @@
-//! With a file of credentials, only their owners are answered.
+//! With a credentials file, only correctly signed requests are served.
 
 use std::fs;
 use std::time::{Duration, SystemTime};
@@ -9,7 +9,7 @@ use aws_sigv4::sign::v4::SigningParams;
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::client::{Answer, ask, get, post};
+use crate::client::{Response, round_trip, get, post};
 use crate::json::JSON;
 use crate::service::Service;
 
@@ -18,7 +18,7 @@ const FILE: &str = "[default]\naws_access_key_id = AKIDEXAMPLE\naws_secret_acces
 
 const TARGET: &str = "BaldrApiService.DescribeClusters";
 
-/// What a client signs with.
+/// The parameters of a client's signature.
 #[derive(Clone, Copy)]
 struct Signer {
     access_key: &'static str,
@@ -39,7 +39,7 @@ fn owner() -> Signer {
 }
 
 impl Signer {
-    /// The headers of a request, the signature among them.
+    /// Returns a request's headers, including the signature.
     fn headers(&self, body: &str) -> Vec<(String, String)> {
         let token = self.token.map(str::to_owned);
         let keys = Credentials::new(self.access_key, self.secret, token, None, "test").into();
@@ -62,17 +62,17 @@ impl Signer {
         all
     }
 
-    fn asks(&self, service: &Service, body: &str) -> Answer {
+    fn describe_clusters(&self, service: &Service, body: &str) -> Response {
         send(service, &self.headers(body), body)
     }
 }
 
-fn send(service: &Service, headers: &[(String, String)], body: &str) -> Answer {
+fn send(service: &Service, headers: &[(String, String)], body: &str) -> Response {
     let headers: Vec<_> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
-    ask(service.address, &post("/", &headers, body.as_bytes()))
+    round_trip(service.address, &post("/", &headers, body.as_bytes()))
 }
 
-fn guarded() -> (TempDir, Service) {
+fn with_credentials_file() -> (TempDir, Service) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("credentials");
     fs::write(&file, FILE).unwrap();
@@ -80,57 +80,57 @@ fn guarded() -> (TempDir, Service) {
 }
 
 #[test]
-fn owners_are_answered() {
-    let (_folder, service) = guarded();
+fn requests_with_known_credentials_are_served() {
+    let (_folder, service) = with_credentials_file();
     let temporary =
         Signer { access_key: "ASIAEXAMPLE", secret: "secret-two", token: Some("token"), ..owner() };
     for signer in [owner(), temporary] {
-        let answer = signer.asks(&service, "{}");
+        let answer = signer.describe_clusters(&service, "{}");
         assert_eq!((answer.status, answer.json()), (200, json!({"Clusters": []})));
     }
-    assert_eq!(ask(service.address, &get("/health")).status, 200);
+    assert_eq!(round_trip(service.address, &get("/health")).status, 200);
 }
 
 #[test]
-fn nobody_else_is() {
-    let (_folder, service) = guarded();
+fn other_requests_are_refused() {
+    let (_folder, service) = with_credentials_file();
     let skew = Duration::from_secs(16 * 60);
-    let refused = |answer: Answer| {
+    let refused = |answer: Response| {
         let (status, name) = answer.exception();
         (status, name, answer.json()["message"].as_str().unwrap().to_owned())
     };
-    let expect = |answer: Answer, status: u16, name: &str, message: &str| {
+    let expect = |answer: Response, status: u16, name: &str, message: &str| {
         let refusal = refused(answer);
         assert_eq!((refusal.0, refusal.1.as_str()), (status, name));
         assert!(refusal.2.starts_with(message), "{refusal:?}");
     };
     let plain = [JSON, ("x-amz-target", TARGET)];
-    let unsigned = ask(service.address, &post("/", &plain, b"{}"));
+    let unsigned = round_trip(service.address, &post("/", &plain, b"{}"));
     expect(unsigned, 403, "MissingAuthenticationTokenException", "Missing Authentication Token");
     let bearer = [&plain[..], &[("Authorization", "Bearer x")]].concat();
-    let bearer = ask(service.address, &post("/", &bearer, b"{}"));
+    let bearer = round_trip(service.address, &post("/", &bearer, b"{}"));
     expect(bearer, 400, "IncompleteSignatureException", "Authorization header requires algorithm");
 
     let (unknown, invalid) = ("UnrecognizedClientException", "InvalidSignatureException");
     let token_invalid = "The security token included in the request is invalid.";
     let mismatch = "The request signature we calculated does not match the signature you provided.";
-    let asks = |signer: Signer| signer.asks(&service, "{}");
-    expect(asks(Signer { access_key: "AKIDOTHER", ..owner() }), 403, unknown, token_invalid);
-    expect(asks(Signer { token: Some("token"), ..owner() }), 403, unknown, token_invalid);
-    expect(asks(Signer { secret: "secret-two", ..owner() }), 403, invalid, mismatch);
+    let describe_clusters = |signer: Signer| signer.describe_clusters(&service, "{}");
+    expect(describe_clusters(Signer { access_key: "AKIDOTHER", ..owner() }), 403, unknown, token_invalid);
+    expect(describe_clusters(Signer { token: Some("token"), ..owner() }), 403, unknown, token_invalid);
+    expect(describe_clusters(Signer { secret: "secret-two", ..owner() }), 403, invalid, mismatch);
     let region = "Credential should be scoped to a valid region, not 'here'.";
-    expect(asks(Signer { region: "here", ..owner() }), 403, invalid, region);
+    expect(describe_clusters(Signer { region: "here", ..owner() }), 403, invalid, region);
     expect(send(&service, &owner().headers("{}"), "{ }"), 403, invalid, mismatch);
     let (old, early) = (SystemTime::now() - skew, SystemTime::now() + skew);
-    expect(asks(Signer { time: old, ..owner() }), 403, invalid, "Signature expired: ");
-    expect(asks(Signer { time: early, ..owner() }), 403, invalid, "Signature not yet current: ");
+    expect(describe_clusters(Signer { time: old, ..owner() }), 403, invalid, "Signature expired: ");
+    expect(describe_clusters(Signer { time: early, ..owner() }), 403, invalid, "Signature not yet current: ");
 }
 
 #[test]
-fn without_credentials_the_scope_still_says_the_region() {
+fn without_credentials_the_scope_still_selects_the_region() {
     let service = Service::open();
     let anybody = Signer { access_key: "test", secret: "any", ..owner() };
-    assert_eq!(anybody.asks(&service, "{}").status, 200);
-    let nowhere = Signer { region: "here", ..anybody }.asks(&service, "{}");
+    assert_eq!(anybody.describe_clusters(&service, "{}").status, 200);
+    let nowhere = Signer { region: "here", ..anybody }.describe_clusters(&service, "{}");
     assert_eq!(nowhere.exception(), (403, "InvalidSignatureException".to_owned()));
 }

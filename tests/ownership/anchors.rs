@@ -12,17 +12,18 @@ use wire::anchor::Anchor;
 use wire::certificate::Distrust;
 use wire::pem_file::load_only;
 
-use crate::fixture::Workplace;
+use crate::fixture::Fixture;
 use crate::{ACTIVATE, CONFIG};
 
 const CA: &str = "basicConstraints=critical,CA:TRUE\nkeyUsage=critical,keyCertSign\n";
 
-fn ec_key(desk: &Workplace, curve: &str) -> String {
+fn ec_key(desk: &Fixture, curve: &str) -> String {
     desk.openssl(&format!("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:{curve}"))
 }
 
-/// Makes `NAME.crt` for the key in `NAME.key`, or for a new one. A CA that is its own issuer is a root.
-fn certify(desk: &Workplace, name: &str, issuer: &str, extensions: &str, options: &str) {
+/// Creates `NAME.crt` for the key in `NAME.key`, which is generated if it is missing. A CA that is its own issuer is a
+/// root.
+fn certify(desk: &Fixture, name: &str, issuer: &str, extensions: &str, options: &str) {
     if !desk.path(&format!("{name}.key")).exists() {
         desk.write(&format!("{name}.key"), &ec_key(desk, "P-256"));
     }
@@ -35,16 +36,16 @@ fn certify(desk: &Workplace, name: &str, issuer: &str, extensions: &str, options
     ));
 }
 
-/// Makes `cluster.crt`.
-fn sign(desk: &Workplace, issuer: &str, options: &str) {
-    let csr = desk.owners("ClusterCsr.csr");
+/// Signs the cluster's CSR into `cluster.crt`.
+fn sign(desk: &Fixture, issuer: &str, options: &str) {
+    let csr = desk.owner_file("ClusterCsr.csr");
     desk.openssl(&format!(
         "x509 -req -in {csr} -CA {issuer}.crt -CAkey {issuer}.key -days 9 {options} -out cluster.crt"
     ));
 }
 
-/// Makes `chain.crt`.
-fn join(desk: &Workplace, names: &str) {
+/// Concatenates certificates into `chain.crt`.
+fn join(desk: &Fixture, names: &str) {
     let read = |name| fs::read_to_string(desk.path(&format!("{name}.crt"))).unwrap();
     desk.write("chain.crt", &names.split(' ').map(read).collect::<String>());
 }
@@ -55,7 +56,7 @@ fn now() -> i64 {
 
 #[test]
 fn every_key_and_signature_of_the_guide_is_verified() {
-    let desk = Workplace::with_csr(1);
+    let desk = Fixture::with_csr(1);
     let pss = "-sigopt rsa_padding_mode:pss";
     let rsa = ["", pss, &format!("{pss} -sigopt rsa_pss_saltlen:digest")].map(str::to_owned);
     let rsa_keys = ["rsa-2048", "rsa-3072", "rsa-4096"].map(|name| (pem_key(name), &rsa[..]));
@@ -84,14 +85,14 @@ fn every_key_and_signature_of_the_guide_is_verified() {
     }
 }
 
-fn copy_directory(desk: &Workplace, from: &str, to: &str) {
+fn copy_directory(desk: &Fixture, from: &str, to: &str) {
     desk.program("rm", &format!("-rf {to}"));
     desk.program("cp", &format!("-a {from} {to}"));
 }
 
 #[test]
 fn every_client_trusts_a_chain_or_its_root() {
-    let desk = Workplace::with_csr(2);
+    let desk = Fixture::with_csr(2);
     desk.write("root.key", &rsa_key("root"));
     certify(&desk, "root", "root", "", "-sigopt rsa_padding_mode:pss");
     certify(
@@ -127,7 +128,7 @@ fn every_client_trusts_a_chain_or_its_root() {
     }
     let openssl = desk.openssl(&format!("s_client -connect 127.0.1.1:{port} -showcerts"));
     assert_eq!(openssl.matches("BEGIN CERTIFICATE").count(), 5);
-    // A client that names its intermediate CA trusts no other one of the same root.
+    // A client that trusts an intermediate CA does not trust its siblings.
     certify(&desk, "sibling", "root", CA, "");
     join(&desk, "sibling root");
     fs::copy(desk.path("chain.crt"), desk.path("D/customerCA.crt")).unwrap();
@@ -176,7 +177,7 @@ fn the_pkcs11_library_signs_on_a_cluster_below_an_intermediate_ca() {
     assert!(refused.contains("unable to get local issuer certificate"), "{refused}");
 }
 
-/// The extensions and options of an intermediate CA below `upper`, and what is wrong with it.
+/// Invalid intermediate CAs: the issuer, the extensions, openssl's options, and the expected error.
 const INTERMEDIATES: [(&str, &str, &str, &str); 10] = [
     ("root", CA, "-days -1", "certificate has expired"),
     ("root", CA, "-sha1", "unsupported signature algorithm"),
@@ -197,7 +198,7 @@ const INTERMEDIATES: [(&str, &str, &str, &str); 10] = [
 
 #[test]
 fn a_wrong_expired_or_non_ca_issuer_is_refused_by_the_hsm_and_by_clients() {
-    let desk = Workplace::with_csr(1);
+    let desk = Fixture::with_csr(1);
     certify(&desk, "root", "root", CA, "");
     for extension in ["key", "crt"] {
         fs::rename(desk.path(&format!("root.{extension}")), desk.path(&format!("forged.{extension}")))
@@ -207,16 +208,16 @@ fn a_wrong_expired_or_non_ca_issuer_is_refused_by_the_hsm_and_by_clients() {
     certify(&desk, "last", "root", "basicConstraints=CA:TRUE,pathlen:0", "");
     let der = |name: &str| load_only(&desk.path(&format!("{name}.crt"))).unwrap();
     let root = Anchor::from_der(&der("root"), Path::new("root")).unwrap();
-    for (upper, extensions, options, reason) in INTERMEDIATES {
-        certify(&desk, "issuing", upper, extensions, options);
+    for (issuer, extensions, options, reason) in INTERMEDIATES {
+        certify(&desk, "issuing", issuer, extensions, options);
         sign(&desk, "issuing", "");
-        let chain = if upper == "last" { "issuing last root" } else { "issuing root" };
+        let chain = if issuer == "last" { "issuing last root" } else { "issuing root" };
         join(&desk, chain);
         let refusal = desk.initialize("cluster.crt", "chain.crt").unwrap_err();
         assert!(refusal.contains(reason), "{extensions} {options}: {refusal}");
         let presented: Vec<_> = chain.split(' ').map(der).collect();
-        let distrust = root.check_through(&der("cluster"), &presented, now()).unwrap_err().to_string();
-        assert!(distrust.contains(reason), "{extensions} {options}: {distrust}");
+        let error = root.check_through(&der("cluster"), &presented, now()).unwrap_err().to_string();
+        assert!(error.contains(reason), "{extensions} {options}: {error}");
     }
     certify(&desk, "issuing", "root", CA, "");
     certify(&desk, "bare", "bare", "keyUsage=keyCertSign", "");

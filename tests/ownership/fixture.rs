@@ -1,36 +1,28 @@
-//! An owner's desk: the real programs, and openssl, in a folder of its own.
+//! A working directory in which a cluster's owner runs the programs and openssl.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread;
 
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-/// Below those that the system gives away by itself, and no other desk's.
-fn unused_port() -> u16 {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
-    let desk = 100 * testutils::slot::slot() + COUNT.fetch_add(1, Ordering::Relaxed);
-    u16::try_from(10_000 + desk % 20_000).unwrap()
-}
-
-pub(crate) struct Workplace {
+pub(crate) struct Fixture {
     folder: TempDir,
-    /// What the cluster's files for its owner begin with.
+    /// The cluster's ID, which prefixes the files for its owner.
     pub(crate) id: String,
     pub(crate) port: u16,
 }
 
-impl Workplace {
+impl Fixture {
     pub(crate) fn empty() -> Self {
         Self { folder: tempfile::tempdir().unwrap(), id: String::new(), port: unused_port() }
     }
 
-    /// With a cluster in `D` that waits for its owner.
+    /// Creates an uninitialized cluster in the directory `D`.
     pub(crate) fn with_csr(nodes: u32) -> Self {
         let mut desk = Self::empty();
         let (nodes, port) = (nodes.to_string(), desk.port.to_string());
@@ -49,8 +41,8 @@ impl Workplace {
         self.folder.path().join(name)
     }
 
-    /// One of the cluster's files for its owner.
-    pub(crate) fn owners(&self, name: &str) -> String {
+    /// Returns the path of one of the files that the cluster wrote for its owner.
+    pub(crate) fn owner_file(&self, name: &str) -> String {
         format!("D/{}_{name}", self.id)
     }
 
@@ -58,7 +50,7 @@ impl Workplace {
         fs::write(self.path(name), text).unwrap();
     }
 
-    /// Runs openssl on words divided by blanks.
+    /// Runs openssl with whitespace-separated arguments.
     pub(crate) fn openssl(&self, words: &str) -> String {
         let mut command = Command::new("openssl");
         succeeded(&command.args(words.split_whitespace()).current_dir(self.folder.path()).output().unwrap())
@@ -76,7 +68,7 @@ impl Workplace {
         )
     }
 
-    /// What `hsmd cluster initialize` says: nothing but success, or the reason.
+    /// Runs `hsmd cluster initialize`, and returns its error message on failure.
     pub(crate) fn initialize(&self, signed: &str, anchor: &str) -> Result<(), String> {
         let arguments =
             ["cluster", "initialize", "--dir", "D", "--signed-cert", signed, "--trust-anchor", anchor];
@@ -88,7 +80,7 @@ impl Workplace {
         Err(reason.trim_end().trim_start_matches("hsmd: ").to_owned())
     }
 
-    /// Starts the cluster, and comes back when it is ready.
+    /// Starts the cluster, and waits until it is ready.
     pub(crate) fn run(&self, folder: &str) -> Daemon {
         let mut command = Command::new(env!("CARGO_BIN_EXE_hsmd"));
         command.args(["run", folder]).current_dir(self.folder.path()).stderr(Stdio::piped());
@@ -101,12 +93,12 @@ impl Workplace {
             assert!(log.read_line(&mut line).unwrap() > 0, "no daemon: {seen}");
             seen.push_str(&line);
         }
-        // Nobody may be kept from writing to its log.
+        // Drain the log, so that the daemon never blocks on it.
         thread::spawn(move || log.read_to_end(&mut Vec::new()));
         Daemon(child)
     }
 
-    /// The console's output behind its first prompt, and before.
+    /// Runs the console, and returns its output after and before the first prompt.
     pub(crate) fn console(&self, config: &str, lines: &str) -> (String, String) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"));
         command.arg(config).current_dir(self.folder.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -117,7 +109,7 @@ impl Workplace {
         (session.to_owned(), banner.to_owned())
     }
 
-    /// Every file below `D` but the stores, which change when they are opened.
+    /// Returns every file under `D` except the stores, which change when they are opened.
     pub(crate) fn contents(&self) -> BTreeMap<PathBuf, Vec<u8>> {
         let mut contents = BTreeMap::new();
         collect(&self.path("D"), &mut contents);
@@ -142,7 +134,7 @@ fn succeeded(output: &Output) -> String {
     out.into_owned()
 }
 
-/// A running `hsmd`; it stops when it is dropped.
+/// A running `hsmd`. Dropping it stops it.
 pub(crate) struct Daemon(Child);
 
 impl Drop for Daemon {

@@ -1,4 +1,4 @@
-//! A cluster and its owner: the real `hsmd` and console, and openssl as the guide uses it.
+//! Initializing a cluster with its owner's CA, using `hsmd`, the console, and openssl as in AWS's guide.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
-use fixture::Workplace;
+use fixture::Fixture;
 use protocol::message::{Call, OperationId, Response, Round};
 use protocol::session::Login;
 use protocol::user::{ListUsers, UserType};
@@ -23,9 +23,9 @@ use wire::{Limits, frame};
 const CONFIG: &str = "D/cloudhsm_mgmt_util.cfg";
 
 #[test]
-fn the_owner_signs_the_csr_as_the_guide_has_it() {
-    let desk = Workplace::with_csr(2);
-    let csr = desk.owners("ClusterCsr.csr");
+fn the_owner_signs_the_csr_as_in_the_guide() {
+    let desk = Fixture::with_csr(2);
+    let csr = desk.owner_file("ClusterCsr.csr");
     let request = desk.openssl(&format!("req -in {csr} -verify -noout -subject -text"));
     let subject = "subject=C = US, ST = CA, O = Cavium, OU = N3FIPS, L = SanJose, \
                    CN = \"HSM:";
@@ -34,11 +34,11 @@ fn the_owner_signs_the_csr_as_the_guide_has_it() {
     assert!(digits.bytes().all(|digit| digit.is_ascii_hexdigit()), "{request}");
     assert!(rest.starts_with(":PARTN:4, for FIPS mode\"\n"), "{request}");
     assert!(request.contains("Public-Key: (2048 bit)"), "{request}");
-    where_it_comes_from_can_be_verified(&desk, &csr);
+    verify_hsm_identity(&desk, &csr);
 
-    before_it_has_an_owner(&desk);
+    check_limited_commands_mode(&desk);
 
-    make_customer_ca(&desk);
+    create_customer_ca(&desk);
     desk.openssl(&format!(
         "x509 -req -days 3652 -in {csr} -CA customerCA.crt -CAkey customerCA.key -CAcreateserial \
          -out CustomerHsmCertificate.crt -passin pass:secret"
@@ -64,17 +64,17 @@ fn the_owner_signs_the_csr_as_the_guide_has_it() {
 
 const ACTIVATE: &str = "loginHSM PRECO admin password\nchangePswd PRECO admin newpassword1\ny\n";
 
-/// The guide's checks before one signs.
-fn where_it_comes_from_can_be_verified(desk: &Workplace, csr: &str) {
+/// Runs the checks that the guide recommends before signing.
+fn verify_hsm_identity(desk: &Fixture, csr: &str) {
     let [root, hardware, hsm] = ["ManufacturerRoot", "ManufacturerHardware", "Hsm"]
-        .map(|name| desk.owners(&format!("{name}Certificate.crt")));
+        .map(|name| desk.owner_file(&format!("{name}Certificate.crt")));
     desk.openssl(&format!("verify -CAfile {root} {hardware}"));
     desk.openssl(&format!("verify -CAfile {root} -untrusted {hardware} {hsm}"));
     let certified = desk.openssl(&format!("x509 -in {hsm} -pubkey -noout"));
     assert_eq!(certified, desk.openssl(&format!("req -in {csr} -pubkey -noout")));
 }
 
-fn before_it_has_an_owner(desk: &Workplace) {
+fn check_limited_commands_mode(desk: &Fixture) {
     assert!(!desk.path("D/customerCA.crt").exists());
     let _daemon = desk.run("D");
     let (session, banner) = desk.console(
@@ -90,12 +90,12 @@ fn before_it_has_an_owner(desk: &Workplace) {
     desk.openssl("verify -CAfile 1.crt -untrusted 2.crt 16.crt");
     let chain = format!("s_client -connect 127.0.1.2:{} -CAfile 1.crt", desk.port);
     assert!(desk.openssl(&chain).contains("Verify return code: 0 (ok)"));
-    an_hsm_without_owner_refuses_secrets_itself(SocketAddr::from(([127, 0, 1, 1], desk.port)));
-    who_trusts_the_makers_ca_trusts_no_hsm(desk);
+    check_that_an_uninitialized_hsm_refuses_logins(SocketAddr::from(([127, 0, 1, 1], desk.port)));
+    check_that_the_manufacturer_ca_is_no_trust_anchor(desk);
 }
 
-/// Else whoever keeps that CA's key could play any HSM of an owner who mistook it for the customer's.
-fn who_trusts_the_makers_ca_trusts_no_hsm(desk: &Workplace) {
+/// Otherwise the holder of that CA's key could impersonate any HSM to an owner who mistook it for the customer CA.
+fn check_that_the_manufacturer_ca_is_no_trust_anchor(desk: &Fixture) {
     fs::copy(desk.path("1.crt"), desk.path("D/customerCA.crt")).unwrap();
     let (_, banner) = desk.console(CONFIG, "");
     let refused = "Certificate ERROR: [unable to get local issuer certificate]\nServer";
@@ -103,8 +103,8 @@ fn who_trusts_the_makers_ca_trusts_no_hsm(desk: &Workplace) {
     fs::remove_file(desk.path("D/customerCA.crt")).unwrap();
 }
 
-/// As a client would ask that does not know limited commands mode.
-fn an_hsm_without_owner_refuses_secrets_itself(hsm: SocketAddr) {
+/// Sends the requests of a client that ignores limited commands mode.
+fn check_that_an_uninitialized_hsm_refuses_logins(hsm: SocketAddr) {
     let login = || Login {
         user_type: UserType::PreCo,
         name: "admin".to_owned(),
@@ -112,13 +112,13 @@ fn an_hsm_without_owner_refuses_secrets_itself(hsm: SocketAddr) {
         second_factor: None,
     };
     for round in [Round::Rehearse, Round::Perform(OperationId(1))] {
-        assert_eq!(ask(hsm, round, login().into_request()), Err(Refusal::NotInitialized));
+        assert_eq!(send(hsm, round, login().into_request()), Err(Refusal::NotInitialized));
     }
-    assert!(ask(hsm, Round::Perform(OperationId(2)), ListUsers.into_request()).is_ok());
+    assert!(send(hsm, Round::Perform(OperationId(2)), ListUsers.into_request()).is_ok());
 }
 
 #[tokio::main]
-async fn ask(hsm: SocketAddr, round: Round, request: Request) -> Response {
+async fn send(hsm: SocketAddr, round: Round, request: Request) -> Response {
     let tls = Arc::new(client_config(Trust::Nobody, None).unwrap());
     let link = Link::open(&Address::Socket(hsm), tls, &Limits::default()).await.unwrap();
     let call = frame::encode(&Call { round, request }).unwrap();
@@ -127,7 +127,7 @@ async fn ask(hsm: SocketAddr, round: Round, request: Request) -> Response {
 
 #[test]
 fn chains_verify_where_no_csr_was_signed() {
-    let desk = Workplace::empty();
+    let desk = Fixture::empty();
     let port = desk.port.to_string();
     for arguments in [
         vec!["cluster", "init", "--dir", "D", "--nodes", "1", "--port", &port],
@@ -143,8 +143,8 @@ fn chains_verify_where_no_csr_was_signed() {
     assert_eq!(nothing, "D: the cluster is already initialized");
 }
 
-/// All five types, and that neither chain can be taken for the other.
-fn every_chain_verifies(desk: &Workplace, config: &str) {
+/// Verifies all five certificate types, and that the two chains cannot be confused.
+fn every_chain_verifies(desk: &Fixture, config: &str) {
     let (session, _) = desk.console(
         config,
         "server 0\ngetCert 1.crt 1\ngetCert 2.crt 2\ngetCert 4.crt 4\ngetCert 8.crt 8\ngetCert 16.crt 16\n",
@@ -164,10 +164,10 @@ fn every_chain_verifies(desk: &Workplace, config: &str) {
 }
 
 #[test]
-fn anything_else_than_what_the_csr_asked_for_is_refused_with_the_reason() {
-    let desk = Workplace::with_csr(2);
-    make_customer_ca(&desk);
-    make_unsuitable_files(&desk);
+fn unsuitable_certificates_are_refused_with_the_reason() {
+    let desk = Fixture::with_csr(2);
+    create_customer_ca(&desk);
+    create_unsuitable_files(&desk);
     let before = desk.contents();
     for (signed, anchor, reason) in UNSUITABLE {
         assert_eq!(desk.initialize(signed, anchor).unwrap_err(), *reason, "{signed} {anchor}");
@@ -186,7 +186,7 @@ fn anything_else_than_what_the_csr_asked_for_is_refused_with_the_reason() {
     assert_eq!(desk.initialize("good.crt", "customerCA.crt"), Ok(()));
 }
 
-/// What the owner brings as certificate and as trust anchor, and what is wrong with it.
+/// Invalid combinations of certificate and trust anchor, each with its error.
 const UNSUITABLE: &[(&str, &str, &str)] = &[
     (
         "other_key.crt",
@@ -240,8 +240,8 @@ const UNSUITABLE: &[(&str, &str, &str)] = &[
     ("good.crt", "expired_ca.crt", "expired_ca.crt: certificate has expired"),
 ];
 
-fn make_unsuitable_files(desk: &Workplace) {
-    let csr = desk.owners("ClusterCsr.csr");
+fn create_unsuitable_files(desk: &Fixture) {
+    let csr = desk.owner_file("ClusterCsr.csr");
     let subject = "/C=US/O=owner/CN=customer";
     desk.write("ca.ext", "basicConstraints=critical,CA:TRUE\n");
     let sign = |csr: &str, ca: &str, more: &str, out: &str| {
@@ -249,7 +249,7 @@ fn make_unsuitable_files(desk: &Workplace) {
             "x509 -req -in {csr} -CA {ca}.crt -CAkey {ca}.key -CAcreateserial -passin pass:secret {more} -out {out}"
         ));
     };
-    let make_ca = |name: &str, key: &str, subject: &str, more: &str| {
+    let create_ca = |name: &str, key: &str, subject: &str, more: &str| {
         desk.write(&format!("{name}.key"), key);
         desk.openssl(&format!("req -new -x509 -key {name}.key -subj {subject} {more} -out {name}.crt"));
     };
@@ -264,14 +264,14 @@ fn make_unsuitable_files(desk: &Workplace) {
     desk.openssl("req -new -key intermediate.key -subj /CN=below -out below.csr");
     sign("below.csr", "customerCA", "-days 3652 -extfile ca.ext", "intermediate.crt");
     sign(&csr, "intermediate", "-days 3652", "below.crt");
-    make_renamed_certificate(desk);
-    make_ca("other_ca", &rsa_key("other_ca"), "/CN=other", "-days 3652");
-    make_ca("same_name", &rsa_key("same_name"), subject, "-days 3652");
-    make_ca("rsa1024", &pem_key("rsa-1024"), subject, "-days 3652");
-    make_ca("rsa2050", &pem_key("rsa-2050"), subject, "-days 3652");
+    create_renamed_certificate(desk);
+    create_ca("other_ca", &rsa_key("other_ca"), "/CN=other", "-days 3652");
+    create_ca("same_name", &rsa_key("same_name"), subject, "-days 3652");
+    create_ca("rsa1024", &pem_key("rsa-1024"), subject, "-days 3652");
+    create_ca("rsa2050", &pem_key("rsa-2050"), subject, "-days 3652");
     let k256 = desk.openssl("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:secp256k1");
-    make_ca("ec", &k256, subject, "-days 3652");
-    make_ca("no_ca", &rsa_key("no_ca"), subject, "-days 3652 -addext basicConstraints=CA:FALSE");
+    create_ca("ec", &k256, subject, "-days 3652");
+    create_ca("no_ca", &rsa_key("no_ca"), subject, "-days 3652 -addext basicConstraints=CA:FALSE");
     desk.openssl(&format!("req -new -key expired.key -subj {subject} -out ca.csr"));
     desk.openssl("x509 -req -in ca.csr -signkey expired.key -days -1 -extfile ca.ext -out expired_ca.crt");
     desk.write("garbage", "garbage\n");
@@ -279,8 +279,8 @@ fn make_unsuitable_files(desk: &Workplace) {
     desk.write("two.crt", &format!("{good}{ca}"));
 }
 
-/// About the cluster's key, but in another's name.
-fn make_renamed_certificate(desk: &Workplace) {
+/// Creates a certificate for the cluster's key with another subject.
+fn create_renamed_certificate(desk: &Fixture) {
     fs::copy(desk.path("D/hsm0/cluster.key"), desk.path("cluster.key")).unwrap();
     desk.openssl("req -new -key cluster.key -subj /CN=client -out renamed.csr");
     desk.openssl(
@@ -291,9 +291,9 @@ fn make_renamed_certificate(desk: &Workplace) {
 
 #[test]
 fn an_interrupted_initialize_leaves_no_owner_and_can_be_completed() {
-    let desk = Workplace::with_csr(3);
-    make_customer_ca(&desk);
-    let csr = desk.owners("ClusterCsr.csr");
+    let desk = Fixture::with_csr(3);
+    create_customer_ca(&desk);
+    let csr = desk.owner_file("ClusterCsr.csr");
     for out in ["good.crt", "again.crt"] {
         desk.openssl(&format!(
             "x509 -req -days 3652 -in {csr} -CA customerCA.crt -CAkey customerCA.key -CAcreateserial \
@@ -302,14 +302,14 @@ fn an_interrupted_initialize_leaves_no_owner_and_can_be_completed() {
     }
     let waiting = || (0..3).filter(|hsm| desk.path(&format!("D/hsm{hsm}/cluster.csr")).exists()).count();
     // The last HSM's certificate cannot be written.
-    let in_the_way = desk.path("D/hsm2/cluster.crt");
-    fs::create_dir(&in_the_way).unwrap();
+    let obstacle = desk.path("D/hsm2/cluster.crt");
+    fs::create_dir(&obstacle).unwrap();
     let reason = desk.initialize("good.crt", "customerCA.crt").unwrap_err();
     assert!(reason.ends_with("initialize the cluster again to complete it"), "{reason}");
     assert!(desk.path("D/hsm0/cluster.crt").exists());
     assert_eq!(waiting(), 3);
-    fs::remove_dir(in_the_way).unwrap();
-    // As if it had been killed behind the first of the three last steps; only the same files complete it.
+    fs::remove_dir(obstacle).unwrap();
+    // Simulate a kill after the first of the three final steps. Only the same files may complete the initialization.
     fs::rename(desk.path("D/hsm0/cluster.csr"), desk.path("kept.csr")).unwrap();
     assert_eq!(
         desk.initialize("again.crt", "customerCA.crt").unwrap_err(),
@@ -319,8 +319,8 @@ fn an_interrupted_initialize_leaves_no_owner_and_can_be_completed() {
     assert_eq!(desk.initialize("good.crt", "customerCA.crt"), Ok(()));
     assert_eq!(waiting(), 0);
     let hsms = ["hsm0", "hsm1", "hsm2"];
-    let of_each = hsms.map(|hsm| fs::read(desk.path(&format!("D/{hsm}/cluster.crt"))).unwrap());
-    assert!(of_each.iter().all(|certificate| *certificate == of_each[0]));
+    let certificates = hsms.map(|hsm| fs::read(desk.path(&format!("D/{hsm}/cluster.crt"))).unwrap());
+    assert!(certificates.iter().all(|certificate| *certificate == certificates[0]));
     for file in
         hsms.into_iter().flat_map(|hsm| ["cluster.crt", "customerCA.crt"].map(|name| format!("{hsm}/{name}")))
     {
@@ -332,9 +332,9 @@ fn an_interrupted_initialize_leaves_no_owner_and_can_be_completed() {
 }
 
 #[test]
-fn an_rsa_4096_anchor_will_do_and_only_its_certificate_is_installed() {
-    let desk = Workplace::with_csr(1);
-    let csr = desk.owners("ClusterCsr.csr");
+fn an_rsa_4096_anchor_is_accepted_and_only_its_certificate_is_installed() {
+    let desk = Fixture::with_csr(1);
+    let csr = desk.owner_file("ClusterCsr.csr");
     desk.write("ca.key", &pem_key("rsa-4096"));
     desk.openssl("req -new -x509 -key ca.key -subj /CN=owner -days 3652 -out ca.crt");
     desk.openssl(&format!(
@@ -350,8 +350,8 @@ fn an_rsa_4096_anchor_will_do_and_only_its_certificate_is_installed() {
     assert!(desk.console(CONFIG, "").1.contains("E2E enabled on server 0(127.0.1.1)"));
 }
 
-/// The guide's two commands.
-fn make_customer_ca(desk: &Workplace) {
+/// Runs the guide's two commands.
+fn create_customer_ca(desk: &Fixture) {
     desk.openssl("genrsa -aes256 -passout pass:secret -out customerCA.key 2048");
     desk.openssl(
         "req -new -x509 -days 3652 -key customerCA.key -passin pass:secret -out customerCA.crt \

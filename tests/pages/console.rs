@@ -1,14 +1,13 @@
-//! Sessions that a page shows as a person types them, in `console` blocks.
+//! Interactive sessions, which a page shows in `console` blocks.
 //!
-//! The first block of a session begins with the command that starts it, after `$ `. What follows a prompt or a question is
-//! typed; all else is expected, as in a `text` block. Several sessions can be open at once, each with a name after
-//! `console`: two officers at two terminals.
+//! The first block of a session starts with `$ ` and its command. Text after a prompt is input; everything else is
+//! expected output, as in a `text` block. Several sessions can be open at once, each with a name after `console`.
 
 use cloudhsm::cmu::COMMANDS;
 
 use crate::page::Block;
 
-/// Types into sessions. `shown` counts the characters that a page has seen of each one's output.
+/// Shell functions that drive the sessions. `shown` counts the bytes of each session's output that have been printed.
 pub(crate) const FUNCTIONS: &str = r#"
 declare -A session input shown
 talk=$(mktemp -d)
@@ -47,7 +46,7 @@ prints() {
 }
 "#;
 
-/// The script that types a block's lines, and the output that it expects.
+/// Converts a `console` block into a script and its expected output.
 pub(crate) fn block(name: &str, content: &str) -> Block {
     let name = if name.is_empty() { "first" } else { name };
     let (mut script, mut shown) = (String::new(), String::new());
@@ -57,7 +56,7 @@ pub(crate) fn block(name: &str, content: &str) -> Block {
             continue;
         }
         let (prompt, typed) = line.split_at(prompt(line));
-        // A terminal prompts again after a directive. A pipe shows nothing of it, and reads on.
+        // A terminal prompts again after a directive, but a pipe prints nothing and reads on.
         if typed.starts_with("#!") {
             script.push_str(&format!("printf '%s\\n' '{typed}' >&\"${{input[{name}]}}\"\n"));
             continue;
@@ -65,7 +64,7 @@ pub(crate) fn block(name: &str, content: &str) -> Block {
         if !typed.is_empty() {
             script.push_str(&format!("types {name} '{typed}'\n"));
         }
-        // A question's answer is shown as it is.
+        // Only commands are redacted, not the answers to other prompts.
         let typed = if prompt.ends_with('>') { COMMANDS.redact(typed) } else { typed.to_owned() };
         shown.push_str(&format!("{prompt}{typed}\n"));
     }
@@ -73,10 +72,10 @@ pub(crate) fn block(name: &str, content: &str) -> Block {
     Block { script, shown: Some(shown) }
 }
 
-/// How many bytes of a line are a prompt or a question.
+/// Returns the length of the line's prompt in bytes.
 fn prompt(line: &str) -> usize {
     let is_prompt = |name: &str| name == "aws-cloudhsm" || name.starts_with("server");
     let prompt = line.split_once('>').filter(|(name, _)| is_prompt(name)).map(|(name, _)| name.len() + 1);
-    let question = ["(y/n)?", "(R/I/A):"].into_iter().find_map(|end| Some(line.find(end)? + end.len()));
-    prompt.or(question).unwrap_or(line.len())
+    let confirmation = ["(y/n)?", "(R/I/A):"].into_iter().find_map(|end| Some(line.find(end)? + end.len()));
+    prompt.or(confirmation).unwrap_or(line.len())
 }

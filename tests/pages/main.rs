@@ -1,11 +1,11 @@
-//! README.md, the other top-level pages and every file in docs/ are true: every command in a block runs as written,
-//! the output that a page shows is what was printed, and links lead somewhere.
+//! Checks README.md, the other top-level pages and docs/: every command in a block runs as written, prints the output
+//! that the page shows, and every link resolves.
 //!
 //! Pages assume an installation: the programs under test are in `PATH`, and stand in for those in `/opt/cloudhsm/bin`,
 //! as the library under test does for `/opt/cloudhsm/lib/libcloudhsm_pkcs11.so`.
 //!
-//! A page is a story: its `sh` blocks run in order, in one shell. A `text` block is what the block above it prints,
-//! where a line `…` stands for lines that are left out. A `console` block is a session as a person types it.
+//! A page's `sh` blocks run in order, in one shell. A `text` block is the output of the block above it, where a line
+//! `…` stands for omitted lines. A `console` block is an interactive session.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
@@ -20,7 +20,7 @@ use cloudhsm::transcript::diff;
 use libtest_mimic::{Arguments, Failed, Trial};
 use page::Page;
 
-/// Lines that do not run, and why.
+/// The lines that are not run, each with the reason.
 const NOT_RUN: &[(&str, &str)] = &[
     ("cargo build --release", "cargo has built the programs under test"),
     ("export PATH=\"$PWD/target/release:$PATH\"", "the programs under test are in the path already"),
@@ -101,25 +101,25 @@ const TOOLS: &[(&str, &str)] = &[
     ("ssh-", "ssh"),
 ];
 
-/// A page, and what holds of its output.
+/// A page, and a check of its output.
 type Output = (&'static str, fn(&str));
 
-/// What holds of the output, besides what the pages show of it.
-const MORE: &[Output] = &[
+/// Checks of a page's output beyond what the page shows.
+const OUTPUT_CHECKS: &[Output] = &[
     ("docs/configuration.md", all_hsms_are_configured),
     ("docs/deployment.md", both_hsms_are_up),
     ("docs/quorum.md", the_quorum_creates_a_user),
     ("docs/recovery.md", all_hashes_are_equal),
 ];
 
-/// What holds of all pages, and its check.
-type Claim = (&'static str, fn(&[Page]));
+/// A named check of all pages.
+type Check = (&'static str, fn(&[Page]));
 
 fn main() {
     let pages = Page::all();
-    let stories = pages.iter().enumerate().filter(|(_, page)| !page.blocks.is_empty());
-    let mut trials: Vec<_> = stories.map(|(number, page)| story(number, page.clone())).collect();
-    let claims: [Claim; 7] = [
+    let runnable = pages.iter().enumerate().filter(|(_, page)| !page.blocks.is_empty());
+    let mut trials: Vec<_> = runnable.map(|(number, page)| page_trial(number, page.clone())).collect();
+    let checks: [Check; 7] = [
         ("every exception is needed", every_exception_is_needed),
         ("links lead somewhere", links_lead_somewhere),
         ("the readme leads to every page", the_readme_leads_to_every_page),
@@ -128,7 +128,7 @@ fn main() {
         ("exit codes are those of the help", exit_codes_are_those_of_the_help),
         ("messages are those of the programs", messages_are_those_of_the_programs),
     ];
-    for (name, check) in claims {
+    for (name, check) in checks {
         let pages = pages.clone();
         trials.push(Trial::test(name, move || {
             check(&pages);
@@ -138,7 +138,7 @@ fn main() {
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
 }
 
-fn story(number: usize, page: Page) -> Trial {
+fn page_trial(number: usize, page: Page) -> Trial {
     Trial::test(page.path.clone(), move || {
         let runs = |line: &str| NOT_RUN.iter().all(|(except, _)| *except != line);
         let lines = || page.blocks.iter().flat_map(|block| block.script.lines()).filter(|line| runs(line));
@@ -149,31 +149,31 @@ fn story(number: usize, page: Page) -> Trial {
         let printed = play::play(number, &page, runs);
         for (block, printed) in page.blocks.iter().zip(&printed) {
             if let Some(shown) = &block.shown {
-                shows(shown, printed)?;
+                compare_output(shown, printed)?;
             }
         }
-        for (_, holds) in MORE.iter().filter(|(path, _)| *path == page.path) {
-            holds(&printed.concat());
+        for (_, check) in OUTPUT_CHECKS.iter().filter(|(path, _)| *path == page.path) {
+            check(&printed.concat());
         }
         Ok(())
     })
 }
 
-/// All of what was printed, but for what is left out.
-fn shows(shown: &str, printed: &str) -> Result<(), Failed> {
+/// Compares the output with the page, allowing for omitted lines.
+fn compare_output(shown: &str, printed: &str) -> Result<(), Failed> {
     let mut rest = Some(printed);
     for (number, part) in shown.split("…\n").enumerate() {
         rest = match (number, rest) {
             (0, Some(rest)) => rest.strip_prefix(part),
-            // A part begins where a line does.
+            // A part must start at the start of a line.
             (_, Some(rest)) => {
                 format!("\n{rest}").find(&format!("\n{part}")).map(|at| &rest[at + part.len()..])
             }
             (_, None) => None,
         };
     }
-    let ends_the_same = |rest: &str| rest.is_empty() || shown.ends_with("…\n");
-    if rest.is_some_and(ends_the_same) {
+    let is_complete = |rest: &str| rest.is_empty() || shown.ends_with("…\n");
+    if rest.is_some_and(is_complete) {
         return Ok(());
     }
     Err(diff(shown, printed, "page").into())
@@ -185,7 +185,7 @@ fn every_exception_is_needed(pages: &[Page]) {
     for (line, reason) in NOT_RUN {
         assert!(lines.contains(line), "{line}: is on no page ({reason})");
     }
-    for (path, _) in MORE {
+    for (path, _) in OUTPUT_CHECKS {
         assert!(pages.iter().any(|page| page.path == *path), "{path}");
     }
 }
@@ -223,7 +223,7 @@ fn programs_have_the_options(pages: &[Page]) {
     }
 }
 
-/// What may be longer are tables and what programs print.
+/// Tables and generated text are exempt.
 fn lines_are_short(pages: &[Page]) {
     for page in pages {
         let lines = page.by_hand().lines().filter(|line| !line.starts_with('|'));
@@ -254,7 +254,7 @@ fn exit_codes_are_those_of_the_help(pages: &[Page]) {
     }
 }
 
-/// Those that docs/troubleshooting.md explains are in the source.
+/// Checks that the messages in docs/troubleshooting.md occur in the source.
 fn messages_are_those_of_the_programs(pages: &[Page]) {
     let found =
         Command::new("grep").args(["-rh", "--include=*.rs", "", "src", "crates"]).output().unwrap().stdout;

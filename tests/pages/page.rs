@@ -1,4 +1,4 @@
-//! A page, as far as Markdown matters here.
+//! A minimal Markdown parser for the manual.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,10 +9,10 @@ use crate::console;
 /// A Markdown file.
 #[derive(Clone)]
 pub(crate) struct Page {
-    /// From the project's folder.
+    /// The path relative to the repository's root.
     pub(crate) path: String,
     pub(crate) text: String,
-    /// Those of commands, in order.
+    /// The command blocks, in order.
     pub(crate) blocks: Vec<Block>,
 }
 
@@ -24,7 +24,7 @@ pub(crate) struct Block {
 }
 
 impl Page {
-    /// README.md first, then all others.
+    /// Reads all pages, starting with README.md.
     pub(crate) fn all() -> Vec<Self> {
         let found = fs::read_dir("docs").unwrap().map(|entry| entry.unwrap().path().display().to_string());
         let docs: BTreeSet<String> = found.collect();
@@ -55,24 +55,24 @@ impl Page {
         page
     }
 
-    /// Without what tests/docs.rs generates and checks.
+    /// Returns the text without the part that tests/docs.rs generates.
     pub(crate) fn by_hand(&self) -> &str {
         self.text.split("<!-- Below: generated").next().unwrap()
     }
 
-    /// Those into the project, from its folder.
+    /// Returns the links into the repository, relative to its root.
     pub(crate) fn links(&self) -> impl Iterator<Item = String> {
         let folder = Path::new(&self.path).parent().unwrap();
         let targets = self.text.split("](").skip(1).filter_map(|rest| rest.split_once(')'));
         targets.map(|(target, _)| target).filter(|target| !target.contains("://")).map(move |target| {
             match target.strip_prefix('#') {
                 Some(_) => format!("{}{target}", self.path),
-                None => plain(&folder.join(target)),
+                None => normalized(&folder.join(target)),
             }
         })
     }
 
-    /// The names of its headings in links.
+    /// Returns the link anchors of the headings.
     pub(crate) fn anchors(&self) -> BTreeSet<String> {
         let headings = self.text.lines().filter(|line| line.starts_with('#'));
         let names = headings.map(|line| line.trim_start_matches(['#', ' ']).to_lowercase());
@@ -80,14 +80,14 @@ impl Page {
         names.map(|name| name.replace(' ', "-").chars().filter(is_kept).collect()).collect()
     }
 
-    /// What stands between backticks in a line of prose.
+    /// Returns the code spans outside fenced blocks.
     pub(crate) fn code_spans(&self) -> Vec<&str> {
         let prose = self.by_hand().split("```").step_by(2);
         prose.flat_map(|prose| prose.split('`').skip(1).step_by(2)).collect()
     }
 }
 
-/// The language and the lines of each fenced block.
+/// Returns the language and the content of each fenced block.
 fn fences<'text>(path: &str, text: &'text str) -> Vec<(&'text str, String)> {
     let (mut found, mut open) = (Vec::new(), None);
     for line in text.lines() {
@@ -103,16 +103,16 @@ fn fences<'text>(path: &str, text: &'text str) -> Vec<(&'text str, String)> {
     found
 }
 
-/// Without `..`
-fn plain(path: &Path) -> String {
-    let mut plain = PathBuf::new();
+/// Resolves the `..` components of a path.
+fn normalized(path: &Path) -> String {
+    let mut normalized = PathBuf::new();
     for part in path.components() {
         match part {
-            Component::ParentDir => assert!(plain.pop(), "{}", path.display()),
+            Component::ParentDir => assert!(normalized.pop(), "{}", path.display()),
             Component::Normal(_) | Component::CurDir | Component::RootDir | Component::Prefix(_) => {
-                plain.push(part);
+                normalized.push(part);
             }
         }
     }
-    plain.display().to_string()
+    normalized.display().to_string()
 }

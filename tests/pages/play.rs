@@ -1,4 +1,4 @@
-//! Plays the commands of a page, with the programs under test and on addresses of its own.
+//! Runs the commands of a page with the programs under test, on addresses that no other page uses.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::process::Command;
 use crate::console::FUNCTIONS;
 use crate::page::Page;
 
-/// What the pages run.
+/// The programs that the pages run.
 pub(crate) const PROGRAMS: [&str; 7] = [
     "cloudhsm-cli",
     "cloudhsm_mgmt_util",
@@ -18,16 +18,16 @@ pub(crate) const PROGRAMS: [&str; 7] = [
     "key_mgmt_util",
 ];
 
-/// One of [`PROGRAMS`], as cargo has built it.
+/// Returns a command for one of [`PROGRAMS`].
 pub(crate) fn program(name: &str) -> Command {
-    Command::new(folder().join(name))
+    Command::new(program_directory().join(name))
 }
 
-/// Where the original's configuration is; a page gets such a folder of its own.
+/// AWS's configuration directory. Each page gets its own substitute.
 const ETC: &str = "/opt/cloudhsm/etc";
 
-/// Command lines that use the files there without naming them, and the same with their names.
-const UNNAMED: [(&str, &str); 2] = [
+/// Command lines that use the default configuration files, each with a version that names the substitutes.
+const IMPLICIT_CONFIGS: [(&str, &str); 2] = [
     (
         "configure --cluster ",
         "configure --client-config /opt/cloudhsm/etc/cloudhsm_client.cfg \
@@ -42,17 +42,17 @@ const LEAVES_NO_STATE: &str = r#"
 [ -z "$(jobs -rp)" ] || { echo "the page leaves a job running: $(jobs -r)" >&2; exit 1; }
 "#;
 
-/// Runs those lines of a page that `runs` names, and returns what each of its blocks printed.
+/// Runs the lines of a page that `runs` selects, and returns the output of each block.
 pub(crate) fn play(number: usize, page: &Page, runs: impl Fn(&str) -> bool) -> Vec<String> {
     let home = tempfile::tempdir().unwrap();
-    let place = Place { home: home.path().display().to_string(), number: place_number(number) };
+    let sandbox = Sandbox { home: home.path().display().to_string(), number: sandbox_number(number) };
     let scripts = page.blocks.iter().map(|block| {
         let lines = block.script.lines().filter(|line| runs(line));
-        place.here(&lines.map(|line| format!("{line}\n")).collect::<String>())
+        sandbox.localized(&lines.map(|line| format!("{line}\n")).collect::<String>())
     });
     let script: String =
         scripts.enumerate().map(|(block, script)| format!("{script}echo {}", end(block))).collect();
-    let mut printed = place.documented(&run(&format!("{script}{LEAVES_NO_STATE}")));
+    let mut printed = sandbox.documented(&run(&format!("{script}{LEAVES_NO_STATE}")));
     let mut left = fs::read_dir(home.path()).unwrap().map(|entry| entry.unwrap().path());
     let left = left.find(|path| path.is_dir() && !path.ends_with("opt"));
     assert!(left.is_none(), "{}: leaves a directory behind: {left:?}", page.path);
@@ -69,36 +69,36 @@ fn end(block: usize) -> String {
     format!("--- end of block {block} ---\n")
 }
 
-/// No two pages get the same, in this process or soon in another one.
-fn place_number(page: usize) -> u32 {
+/// Returns a number that no other page gets, in this process or one started soon after.
+fn sandbox_number(page: usize) -> u32 {
     std::process::id().wrapping_mul(64).wrapping_add(u32::try_from(page).unwrap()) % 6000
 }
 
-/// Files and addresses that are not those of the documentation.
-struct Place {
+/// The directory and addresses that replace those of the documentation.
+struct Sandbox {
     home: String,
     number: u32,
 }
 
-impl Place {
-    /// A page as it is run: `127.0.1.` and the nets that follow are replaced, and the net that is not named is named.
-    fn here(&self, script: &str) -> String {
-        let mut here = script.replace("cargo console", "cloudhsm_mgmt_util");
-        here = here.lines().map(with_net).collect();
-        for (unnamed, named) in UNNAMED {
-            here = here.replace(unnamed, named);
+impl Sandbox {
+    /// Rewrites a script to use this sandbox's networks and paths.
+    fn localized(&self, script: &str) -> String {
+        let mut localized = script.replace("cargo console", "cloudhsm_mgmt_util");
+        localized = localized.lines().map(with_net).collect();
+        for (unnamed, named) in IMPLICIT_CONFIGS {
+            localized = localized.replace(unnamed, named);
         }
-        here = here.replace("--metrics ", "--metrics 127.0.0.1:9225 ");
+        localized = localized.replace("--metrics ", "--metrics 127.0.0.1:9225 ");
         for (documented, own) in self.nets() {
-            here = here.replace(&documented, &own);
+            localized = localized.replace(&documented, &own);
         }
-        here = here.replace("/tmp/", &format!("{}/", self.home));
-        here = here.replace("/opt/cloudhsm/bin/", "").replace(ETC, &format!("{}{ETC}", self.home));
-        here = here.replace("/opt/cloudhsm/lib/libcloudhsm_pkcs11.so", &library());
-        here.replace("$PWD/target/release/libcloudhsm_pkcs11.so", &library())
+        localized = localized.replace("/tmp/", &format!("{}/", self.home));
+        localized = localized.replace("/opt/cloudhsm/bin/", "").replace(ETC, &format!("{}{ETC}", self.home));
+        localized = localized.replace("/opt/cloudhsm/lib/libcloudhsm_pkcs11.so", &library());
+        localized.replace("$PWD/target/release/libcloudhsm_pkcs11.so", &library())
     }
 
-    /// The reverse, for what was printed.
+    /// Rewrites output back to the documented networks and paths.
     fn documented(&self, printed: &str) -> String {
         let mut documented = printed
             .replace('\r', "")
@@ -127,8 +127,8 @@ fn with_net(line: &str) -> String {
 
 /// Runs a script with the programs in the path, and returns what it prints.
 fn run(script: &str) -> String {
-    let path = format!("{}:{}", folder().display(), std::env::var("PATH").unwrap());
-    // A daemon left behind would hold the output open, and this test up. `kill %1` wants job control.
+    let path = format!("{}:{}", program_directory().display(), std::env::var("PATH").unwrap());
+    // A leftover daemon would hold the output open and hang the test. `kill %1` needs job control.
     let script =
         format!("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\nbegan_in=$PWD\n{FUNCTIONS}{script}");
     let ran = Command::new("bash").args(["-emc", &script]).env("PATH", path).output().unwrap();
@@ -137,11 +137,11 @@ fn run(script: &str) -> String {
     stdout
 }
 
-/// The PKCS #11 library, as cargo has built it for the tests.
+/// Returns the path of the PKCS #11 library under test.
 fn library() -> String {
-    folder().join("deps/libcloudhsm_pkcs11.so").display().to_string()
+    program_directory().join("deps/libcloudhsm_pkcs11.so").display().to_string()
 }
 
-fn folder() -> &'static Path {
+fn program_directory() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap()
 }

@@ -1,9 +1,8 @@
-//! An account in this process, and what an owner does with it.
+//! A fixture with an account in this process, and the steps that a cluster's owner takes.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use client::cluster::{Cluster, Dial, Failure as NoAnswer, Question};
@@ -26,7 +25,7 @@ use wire::Limits;
 
 pub(crate) const EAST: &str = "us-east-1";
 
-/// Writes outputs in the older protocol.
+/// Encodes outputs as AWS JSON.
 struct Json;
 
 impl Encode for Json {
@@ -42,15 +41,8 @@ pub(crate) struct Desk {
     pub(crate) pace: Duration,
     pub(crate) port: u16,
     pub(crate) ports: Option<Ports>,
-    /// The zones of some.
+    /// The zones of the subnets that have a configured one.
     pub(crate) subnets: BTreeMap<&'static str, &'static str>,
-}
-
-/// Below those that the system gives away by itself, and no other desk's.
-pub(crate) fn unused_port() -> u16 {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
-    let desk = 100 * testutils::slot::slot() + COUNT.fetch_add(1, Ordering::Relaxed);
-    u16::try_from(10_000 + desk % 20_000).unwrap()
 }
 
 impl Desk {
@@ -69,16 +61,16 @@ impl Desk {
         desk
     }
 
-    /// As after a restart.
+    /// Closes and reopens the account, as a restart would.
     pub(crate) async fn reopen(&mut self) {
         if let Some(account) = self.account.take() {
             account.close().await;
         }
         let (pace, port, ports, clock) = (self.pace, self.port, self.ports, self.clock.clone());
-        let told = |(subnet, zone): (&&str, &&str)| {
+        let parse_entry = |(subnet, zone): (&&str, &&str)| {
             (SubnetId::parse(subnet).unwrap(), AvailabilityZone::parse(zone).unwrap())
         };
-        let subnets = self.subnets.iter().map(told).collect();
+        let subnets = self.subnets.iter().map(parse_entry).collect();
         let options = Options { pace, port, ports, subnets, password_hash: HashCost::LEAST, clock };
         self.account = Some(Account::open(&self.folder.path().join("account"), options).await.unwrap());
     }
@@ -151,7 +143,7 @@ impl Desk {
         self.call(Operation::InitializeCluster, input).await
     }
 
-    /// With an owner, one HSM and a CO.
+    /// Creates an activated cluster with one HSM.
     pub(crate) async fn active_cluster(&self) -> String {
         let id = self.new_cluster().await;
         let hsm = self.new_hsm(&id, "us-east-1a").await;
@@ -164,14 +156,14 @@ impl Desk {
     pub(crate) async fn activate(&self, address: &str) {
         let mut console = self.console(address).await;
         let (user_type, name) = (UserType::PreCo, || "admin".to_owned());
-        ask(&mut console, login(user_type, "admin", "password")).await.unwrap();
+        send(&mut console, login(user_type, "admin", "password")).await.unwrap();
         let password = Secret::new(PASSWORD.to_owned());
-        ask(&mut console, ChangePassword { user_type, name: name(), password, second_factor: None })
+        send(&mut console, ChangePassword { user_type, name: name(), password, second_factor: None })
             .await
             .unwrap();
     }
 
-    /// Connected to one HSM, which has proved whose it is.
+    /// Connects to one HSM, and verifies its certificate.
     pub(crate) async fn console(&self, address: &str) -> Cluster {
         self.console_at(address, self.port).await
     }
@@ -193,7 +185,7 @@ pub(crate) fn login(user_type: UserType, name: &str, password: &str) -> Login {
     Login { user_type, name: name.to_owned(), password, second_factor: None }
 }
 
-pub(crate) async fn ask<O: Asked>(console: &mut Cluster, operation: O) -> Result<O::Reply, NoAnswer> {
+pub(crate) async fn send<O: HsmOperation>(console: &mut Cluster, operation: O) -> Result<O::Reply, NoAnswer> {
     let question = Question::new(operation).unwrap();
     console.perform(&[0], &question).await.pop().unwrap()
 }

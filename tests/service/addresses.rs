@@ -1,4 +1,4 @@
-//! Where HSMs are reached, and backups on request.
+//! The addresses and ports of HSMs, and on-demand backups.
 
 use std::net::{Ipv4Addr, TcpListener};
 
@@ -8,16 +8,16 @@ use service::account::Ports;
 use service::account::operation::Operation;
 use service::model::names::ClusterId;
 
-use crate::account::{Desk, PASSWORD, ask, login, unused_port};
+use crate::account::{Desk, PASSWORD, send, login, unused_port};
 
-/// A range of ports in which the HSMs of the first clusters have the first ones.
+/// Returns a port range for the HSMs, and its first port.
 fn ports() -> (u16, Option<Ports>) {
     let first = unused_port();
     (first, Some(Ports::parse(&format!("{first}-{}", first + 2)).unwrap()))
 }
 
-/// The last digits of the port at which an HSM with this address is reached.
-fn digits(address: &str) -> u16 {
+/// Returns the offset in the port range of the HSM with this address.
+fn port_offset(address: &str) -> u16 {
     let [_, net, zone, host] = address.parse::<Ipv4Addr>().unwrap().octets().map(u16::from);
     (net - 10) * 100 + (zone - 1) * 10 + (host - 4)
 }
@@ -30,15 +30,15 @@ async fn an_hsm_is_reached_through_a_port_of_all_interfaces() {
     desk.reopen().await;
     let id = desk.active_cluster().await;
     let hsm = desk.cluster(&id).await["Hsms"][0].clone();
-    let port = first + digits(hsm["EniIp"].as_str().unwrap());
+    let port = first + port_offset(hsm["EniIp"].as_str().unwrap());
     for restart in [false, true] {
         if restart {
             desk.reopen().await;
         }
         let mut console = desk.console_at("127.0.0.1", port).await;
-        ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+        send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     }
-    // The HSM's end is the port's, too.
+    // Deleting the HSM frees the port.
     desk.call(Operation::DeleteHsm, json!({"ClusterId": id, "HsmId": hsm["HsmId"]})).await;
     let other = TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)).unwrap();
     let zone = json!({"ClusterId": id, "AvailabilityZone": "us-east-1a", "IpAddress": hsm["EniIp"]});
@@ -55,22 +55,22 @@ async fn an_hsm_of_a_dualstack_cluster_is_reached_by_its_ipv6_address() {
     let desk = Desk::open().await;
     let input =
         |kind: &str| json!({"HsmType": "hsm1.medium", "SubnetIds": ["subnet-0e358c43"], "NetworkType": kind});
-    for (kind, has_one) in [("IPV4", false), ("DUALSTACK", true)] {
+    for (kind, has_ipv6) in [("IPV4", false), ("DUALSTACK", true)] {
         let made = desk.call(Operation::CreateCluster, input(kind)).await;
         let id = made["Cluster"]["ClusterId"].as_str().unwrap();
         let hsm = desk.new_hsm(id, "us-east-1a").await;
         let address = hsm.get("EniIpV6").map(|address| address.as_str().unwrap());
-        assert_eq!(address.is_some(), has_one, "{hsm}");
+        assert_eq!(address.is_some(), has_ipv6, "{hsm}");
         let Some(address) = address else { continue };
         desk.initialize(id).await;
         let mut console = desk.console(address).await;
-        ask(&mut console, login(UserType::PreCo, "admin", "password")).await.unwrap();
+        send(&mut console, login(UserType::PreCo, "admin", "password")).await.unwrap();
     }
     desk.account.unwrap().close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_backup_on_request_has_what_the_hsm_has_now() {
+async fn an_on_demand_backup_has_the_hsms_current_state() {
     let desk = Desk::open().await;
     let account = desk.account.clone().unwrap();
     let back_up = async |id: &str| account.back_up(ClusterId::parse(id).unwrap()).await;
@@ -91,7 +91,7 @@ async fn a_backup_on_request_has_what_the_hsm_has_now() {
     let clone = desk.call(Operation::CreateCluster, source).await["Cluster"]["ClusterId"].clone();
     let hsm = desk.new_hsm(clone.as_str().unwrap(), "us-east-1a").await;
     let mut console = desk.console(hsm["EniIp"].as_str().unwrap()).await;
-    ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+    send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
 
     let hsm = desk.cluster(&id).await["Hsms"][0]["HsmId"].clone();
     desk.call(Operation::DeleteHsm, json!({"ClusterId": id, "HsmId": hsm})).await;
@@ -99,7 +99,7 @@ async fn a_backup_on_request_has_what_the_hsm_has_now() {
     account.close().await;
 }
 
-/// Also if nobody has looked since the console changed PRECO's password.
+/// This must hold even if the cluster was not described after its activation.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_is_active_even_if_its_activated_hsm_is_gone() {
     let desk = Desk::open().await;

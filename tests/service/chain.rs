@@ -6,7 +6,7 @@ use protocol::user::UserType;
 use serde_json::json;
 use service::account::operation::Operation;
 
-use crate::account::{Desk, PASSWORD, ask, login, openssl};
+use crate::account::{Desk, PASSWORD, send, login, openssl};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_with_only_the_root_trusts_every_hsm() {
@@ -34,6 +34,6 @@ async fn a_client_with_only_the_root_trusts_every_hsm() {
     desk.reopen().await;
     for hsm in [first, second] {
         let mut console = desk.console(hsm["EniIp"].as_str().unwrap()).await;
-        ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+        send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     }
 }

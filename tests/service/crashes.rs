@@ -1,4 +1,4 @@
-//! HSMs that die at any time, also in the middle of a call.
+//! HSMs crash at random times, also during a call.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -9,37 +9,37 @@ use service::failure::Failure;
 use service::model::names::{ClusterId, HsmId};
 use tokio::time::sleep;
 
-use crate::account::{Desk, EAST, PASSWORD, ask, login};
+use crate::account::{Desk, EAST, PASSWORD, send, login};
 
-/// Random numbers of a seed.
-struct Dice(u64);
+/// A linear congruential generator.
+struct Random(u64);
 
-impl Dice {
-    fn throw(&mut self, sides: u64) -> u64 {
+impl Random {
+    fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % sides
+        (self.0 >> 33) % bound
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn hsms_die_at_any_time_and_come_back_with_what_they_had() {
+async fn crashed_hsms_restart_with_their_data() {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     let seed = std::env::var("SEED").map_or(now.subsec_nanos().into(), |seed| seed.parse().unwrap());
-    let (desk, mut dice) = (Desk::open().await, Dice(seed));
+    let (desk, mut random) = (Desk::open().await, Random(seed));
     let cluster = desk.active_cluster().await;
     let end = Instant::now() + Duration::from_secs(8);
     while Instant::now() < end {
         let hsms = hsms(&desk, &cluster).await;
-        let victim = HsmId::parse(&hsms[dice.throw(hsms.len() as u64) as usize].0).unwrap();
-        let after = Duration::from_millis([0, dice.throw(60)][dice.throw(2) as usize]);
+        let victim = HsmId::parse(&hsms[random.below(hsms.len() as u64) as usize].0).unwrap();
+        let after = Duration::from_millis([0, random.below(60)][random.below(2) as usize]);
         let account = desk.account.clone().unwrap();
-        let death = tokio::spawn(async move {
+        let crash = tokio::spawn(async move {
             sleep(after).await;
             account.abort(&victim);
         });
-        let kind = dice.throw(3);
+        let kind = random.below(3);
         let trace = format!("SEED={seed}: call {kind} on {hsms:?}, a death after {after:?}");
-        // A call in which an HSM dies may fail, as a fault of the service that clients try again.
+        // A crash may fail the call with an internal error, which clients retry.
         let mut done = change(&desk, &cluster, kind, &hsms).await;
         let mut tries = 0;
         while let (Err(Failure::InternalFailure(_)), 0..5) = (&done, tries) {
@@ -47,7 +47,7 @@ async fn hsms_die_at_any_time_and_come_back_with_what_they_had() {
             tries += 1;
         }
         assert!(done.is_ok(), "{done:?} after {tries} tries, {trace}");
-        death.await.unwrap();
+        crash.await.unwrap();
         for (id, address) in self::hsms(&desk, &cluster).await {
             wait_for(&desk, &cluster, (&id, &address), &trace).await;
         }
@@ -55,7 +55,7 @@ async fn hsms_die_at_any_time_and_come_back_with_what_they_had() {
     desk.account.unwrap().close().await;
 }
 
-/// Another HSM, one less, or a backup.
+/// Adds an HSM, deletes one, or creates a backup.
 async fn change(desk: &Desk, cluster: &str, kind: u64, hsms: &[(String, String)]) -> Result<(), Failure> {
     let (operation, input) = match kind {
         0 if hsms.len() < 3 => {
@@ -70,27 +70,27 @@ async fn change(desk: &Desk, cluster: &str, kind: u64, hsms: &[(String, String)]
     desk.try_call(EAST, operation, input).await.map(drop)
 }
 
-/// Their ids and addresses.
+/// Returns the ID and address of each HSM.
 async fn hsms(desk: &Desk, cluster: &str) -> Vec<(String, String)> {
-    let shown = desk.cluster(cluster).await["Hsms"].clone();
+    let description = desk.cluster(cluster).await["Hsms"].clone();
     let text = |value: &Value| value.as_str().unwrap().to_owned();
-    shown.as_array().unwrap().iter().map(|hsm| (text(&hsm["HsmId"]), text(&hsm["EniIp"]))).collect()
+    description.as_array().unwrap().iter().map(|hsm| (text(&hsm["HsmId"]), text(&hsm["EniIp"]))).collect()
 }
 
-/// Until it is ACTIVE and knows its officer. One that has died is not DEGRADED in the same microsecond.
+/// Waits until the HSM is ACTIVE and accepts the CO's login. A crashed HSM is still shown as ACTIVE for a moment.
 async fn wait_for(desk: &Desk, cluster: &str, (id, address): (&str, &str), trace: &str) {
     let deadline = Instant::now() + Duration::from_secs(60);
     loop {
-        let shown = desk.cluster(cluster).await["Hsms"].clone();
-        let hsm = shown.as_array().unwrap().iter().find(|hsm| hsm["HsmId"] == id).unwrap();
+        let description = desk.cluster(cluster).await["Hsms"].clone();
+        let hsm = description.as_array().unwrap().iter().find(|hsm| hsm["HsmId"] == id).unwrap();
         let mut console = desk.console(address).await;
-        let known = ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await;
+        let login_result = send(&mut console, login(UserType::Co, "admin", PASSWORD)).await;
         match hsm["State"].as_str().unwrap() {
-            "ACTIVE" if known.is_ok() => return,
+            "ACTIVE" if login_result.is_ok() => return,
             "ACTIVE" | "DEGRADED" => {}
             other => panic!("{other}, {trace}"),
         }
-        assert!(Instant::now() < deadline, "{hsm} {known:?}, {trace}");
+        assert!(Instant::now() < deadline, "{hsm} {login_result:?}, {trace}");
         sleep(Duration::from_millis(20)).await;
     }
 }

@@ -1,24 +1,24 @@
-//! A cluster changes its type of HSM, and goes back.
+//! Changing a cluster's HSM type, and rolling the change back.
 
 use protocol::Secret;
 use protocol::user::{CreateUser, ListUsers, UserType};
 use serde_json::{Value, json};
 use service::account::operation::Operation;
 
-use crate::account::{Desk, PASSWORD, ask, login};
+use crate::account::{Desk, PASSWORD, send, login};
 
 async fn create_user(desk: &Desk, address: &str, name: &str) {
     let mut console = desk.console(address).await;
-    ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+    send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     let (user_type, name) = (UserType::Cu, name.to_owned());
     let password = Secret::new(PASSWORD.to_owned());
-    ask(&mut console, CreateUser { user_type, name, password, second_factor: None }).await.unwrap();
+    send(&mut console, CreateUser { user_type, name, password, second_factor: None }).await.unwrap();
 }
 
 async fn users(desk: &Desk, address: &str) -> Vec<String> {
     let mut console = desk.console(address).await;
-    ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
-    ask(&mut console, ListUsers).await.unwrap().into_iter().map(|user| user.name).collect()
+    send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+    send(&mut console, ListUsers).await.unwrap().into_iter().map(|user| user.name).collect()
 }
 
 fn addresses(cluster: &Value) -> Vec<String> {
@@ -26,9 +26,9 @@ fn addresses(cluster: &Value) -> Vec<String> {
     hsms.map(|hsm| hsm["EniIp"].as_str().unwrap().to_owned()).collect()
 }
 
-/// As the guide warns: what was made meanwhile has to be copied from a cluster that is made of the latest backup.
+/// As AWS's guide warns, later changes must be copied from a cluster restored from the latest backup.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rollback_gives_back_what_was_there_before_the_change() {
+async fn a_rollback_restores_the_state_before_the_change() {
     let mut desk = Desk::open().await;
     let id = desk.new_cluster().await;
     let hsm = desk.new_hsm(&id, "us-east-1a").await;
@@ -39,15 +39,15 @@ async fn a_rollback_gives_back_what_was_there_before_the_change() {
     assert!(reason.contains("not ACTIVE"), "{reason}");
     desk.activate(hsm["EniIp"].as_str().unwrap()).await;
     desk.new_hsm(&id, "us-east-1b").await;
-    let places = addresses(&desk.cluster(&id).await);
-    for address in &places {
+    let hsm_addresses = addresses(&desk.cluster(&id).await);
+    for address in &hsm_addresses {
         create_user(&desk, address, "before").await;
     }
 
     let changed = desk.call(Operation::ModifyCluster, to("hsm2m.medium")).await["Cluster"].clone();
     assert_eq!(changed["State"], "MODIFY_IN_PROGRESS");
     assert!(changed["HsmTypeRollbackExpiration"].is_number());
-    for address in &places {
+    for address in &hsm_addresses {
         assert_eq!(users(&desk, address).await, ["admin", "app_user", "before"]);
         create_user(&desk, address, "between").await;
     }
@@ -57,8 +57,8 @@ async fn a_rollback_gives_back_what_was_there_before_the_change() {
     assert_eq!((&back["State"], &back["HsmType"]), (&json!("ROLLBACK_IN_PROGRESS"), &json!("hsm1.medium")));
     assert!(back.get("HsmTypeRollbackExpiration").is_none(), "{back}");
     let cluster = desk.cluster(&id).await;
-    assert_eq!(addresses(&cluster), places);
-    for address in &places {
+    assert_eq!(addresses(&cluster), hsm_addresses);
+    for address in &hsm_addresses {
         assert_eq!(users(&desk, address).await, ["admin", "app_user", "before"]);
     }
 
@@ -71,14 +71,14 @@ async fn a_rollback_gives_back_what_was_there_before_the_change() {
     let found = users(&desk, hsm["EniIp"].as_str().unwrap()).await;
     assert_eq!(found, ["admin", "app_user", "before", "between"]);
 
-    // There is no way back but the one.
+    // Other type changes are refused.
     let again = desk.refusal(Operation::ModifyCluster, to("hsm3.medium")).await.1;
     assert_eq!(again, "HsmType hsm1.medium cannot be changed to hsm3.medium.");
     desk.account.take().unwrap().close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_day_after_the_change_there_is_no_way_back() {
+async fn a_rollback_is_refused_after_a_day() {
     let desk = Desk::open().await;
     let id = desk.active_cluster().await;
     let to = |hsm_type: &str| json!({"ClusterId": id, "HsmType": hsm_type});

@@ -12,7 +12,7 @@ use protocol::user::{CreateUser, ListUsers, UserType};
 use crate::account::{Desk, PASSWORD, login};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn clients_see_a_joining_hsm_only_when_it_is_active_with_the_users_of_the_joins_start() {
+async fn a_joining_hsm_is_visible_only_once_active_and_has_the_users_from_the_start_of_the_join() {
     for restarts in [false, true] {
         let mut desk = Desk::open().await;
         let id = desk.active_cluster().await;

@@ -1,4 +1,4 @@
-//! Clusters, from their making to their end.
+//! The lifecycle of clusters, from creation to deletion.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ use service::account::{Account, OpenError, Options};
 use service::model::names::HsmId;
 use tokio::time::sleep;
 
-use crate::account::{Desk, EAST, PASSWORD, ask, login};
+use crate::account::{Desk, EAST, PASSWORD, send, login};
 
 const WEST: &str = "us-west-2";
 
@@ -53,29 +53,29 @@ async fn a_cluster_goes_through_the_guides_states() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn hsms_join_with_users_and_keys_and_a_copied_backup_makes_a_clone() {
+async fn hsms_join_with_users_and_keys_and_a_copied_backup_creates_a_clone() {
     let desk = Desk::open().await;
     let id = desk.active_cluster().await;
     assert_eq!(desk.cluster(&id).await["State"], "ACTIVE");
     let first = desk.cluster(&id).await["Hsms"][0]["EniIp"].as_str().unwrap().to_owned();
     let mut console = desk.console(&first).await;
-    ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
-    ask(&mut console, alice()).await.unwrap();
+    send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+    send(&mut console, alice()).await.unwrap();
     let spec = KeySpec::Aes { bytes: 32 };
     let mut alices = desk.console(&first).await;
-    ask(&mut alices, login(UserType::Cu, "alice", PASSWORD)).await.unwrap();
-    ask(&mut alices, GenerateKey { spec, template: Template::default() }).await.unwrap();
+    send(&mut alices, login(UserType::Cu, "alice", PASSWORD)).await.unwrap();
+    send(&mut alices, GenerateKey { spec, template: Template::default() }).await.unwrap();
 
     let second = desk.new_hsm(&id, "us-east-1b").await;
     assert_eq!(desk.cluster(&id).await["Hsms"].as_array().unwrap().len(), 2);
-    let mut beside = desk.console(second["EniIp"].as_str().unwrap()).await;
-    ask(&mut beside, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+    let mut second_console = desk.console(second["EniIp"].as_str().unwrap()).await;
+    send(&mut second_console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     let hash = ListKeys { user: None, hash: true };
-    let keys = ask(&mut console, hash.clone()).await.unwrap();
-    assert_eq!(ask(&mut beside, hash.clone()).await.unwrap(), keys);
-    assert_eq!(ask(&mut beside, ListUsers).await.unwrap().len(), 3);
-    for console in [&mut console, &mut beside] {
-        let members = ask(console, ListMembers).await.unwrap();
+    let keys = send(&mut console, hash.clone()).await.unwrap();
+    assert_eq!(send(&mut second_console, hash.clone()).await.unwrap(), keys);
+    assert_eq!(send(&mut second_console, ListUsers).await.unwrap().len(), 3);
+    for console in [&mut console, &mut second_console] {
+        let members = send(console, ListMembers).await.unwrap();
         assert_eq!(members.iter().map(|member| member.node_id).collect::<Vec<_>>(), [0, 1]);
     }
 
@@ -94,42 +94,42 @@ async fn hsms_join_with_users_and_keys_and_a_copied_backup_makes_a_clone() {
     let input = json!({"ClusterId": west, "AvailabilityZone": "us-west-2a"});
     let hsm = desk.try_call(WEST, Operation::CreateHsm, input).await.unwrap()["Hsm"].clone();
 
-    let late = ask(&mut alices, GenerateKey { spec, template: Template::default() }).await.unwrap()[0];
+    let late = send(&mut alices, GenerateKey { spec, template: Template::default() }).await.unwrap()[0];
     let mut western = desk.console(hsm["EniIp"].as_str().unwrap()).await;
-    ask(&mut western, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
-    assert_eq!(ask(&mut western, hash.clone()).await.unwrap(), keys);
-    let object = ask(&mut console, ExtractKey { handle: late }).await.unwrap();
+    send(&mut western, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+    assert_eq!(send(&mut western, hash.clone()).await.unwrap(), keys);
+    let object = send(&mut console, ExtractKey { handle: late }).await.unwrap();
     let insert = InsertKey { object, place: Place::SameHandle, existing: Existing::Compare };
-    ask(&mut western, insert).await.unwrap();
-    assert_eq!(ask(&mut western, hash.clone()).await.unwrap(), ask(&mut console, hash).await.unwrap());
+    send(&mut western, insert).await.unwrap();
+    assert_eq!(send(&mut western, hash.clone()).await.unwrap(), send(&mut console, hash).await.unwrap());
     desk.account.unwrap().close().await;
 }
 
-/// HSMs that have joined after the start ask each other for keys, too.
+/// HSMs that join later replicate keys too.
 #[tokio::test(flavor = "multi_thread")]
-async fn keys_follow_in_a_cluster_that_grows() {
+async fn keys_replicate_in_a_growing_cluster() {
     let desk = Desk::open().await;
     let id = desk.active_cluster().await;
     let first = desk.cluster(&id).await["Hsms"][0]["EniIp"].as_str().unwrap().to_owned();
     let second = desk.new_hsm(&id, "us-east-1b").await["EniIp"].as_str().unwrap().to_owned();
     for address in [&first, &second] {
         let mut console = desk.console(address).await;
-        ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
-        ask(&mut console, alice()).await.unwrap();
+        send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+        send(&mut console, alice()).await.unwrap();
     }
     let mut alices = desk.console(&first).await;
-    ask(&mut alices, login(UserType::Cu, "alice", PASSWORD)).await.unwrap();
-    ask(&mut alices, GenerateKey { spec: KeySpec::Aes { bytes: 32 }, template: Template::default() })
+    send(&mut alices, login(UserType::Cu, "alice", PASSWORD)).await.unwrap();
+    send(&mut alices, GenerateKey { spec: KeySpec::Aes { bytes: 32 }, template: Template::default() })
         .await
         .unwrap();
     let mut console = desk.console(&first).await;
-    ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
-    let keys = ask(&mut console, ListKeys { user: None, hash: true }).await.unwrap();
+    send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+    let keys = send(&mut console, ListKeys { user: None, hash: true }).await.unwrap();
     desk.new_hsm(&id, "us-east-1a").await;
-    let mut beside = desk.console(&second).await;
-    ask(&mut beside, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+    let mut second_console = desk.console(&second).await;
+    send(&mut second_console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     let began = Instant::now();
-    while ask(&mut beside, ListKeys { user: None, hash: true }).await.unwrap() != keys {
+    while send(&mut second_console, ListKeys { user: None, hash: true }).await.unwrap() != keys {
         assert!(began.elapsed() < Duration::from_secs(60), "no key has followed");
         sleep(Duration::from_millis(100)).await;
     }
@@ -146,7 +146,7 @@ fn alice() -> CreateUser {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_last_hsm_goes_and_the_next_one_has_what_it_had() {
+async fn a_new_hsm_has_the_data_of_the_last_deleted_one() {
     let desk = Desk::open().await;
     let id = desk.active_cluster().await;
     let hsm = desk.cluster(&id).await["Hsms"][0].clone();
@@ -165,19 +165,19 @@ async fn the_last_hsm_goes_and_the_next_one_has_what_it_had() {
     let next = desk.new_hsm(&id, "us-east-1b").await;
     assert_ne!(next["HsmId"], hsm["HsmId"]);
     let mut console = desk.console(next["EniIp"].as_str().unwrap()).await;
-    ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+    send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     desk.account.unwrap().close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_hsm_that_ends_is_degraded_and_comes_back() {
+async fn an_hsm_that_exits_is_degraded_and_then_restarted() {
     let desk = Desk::open().await;
     let id = desk.active_cluster().await;
     let hsm = desk.cluster(&id).await["Hsms"][0].clone();
     let hsm_id = HsmId::parse(hsm["HsmId"].as_str().unwrap()).unwrap();
     let mut seen = vec![];
     for poll in 0..600 {
-        // One that ends just before it would be started again is not seen to be gone.
+        // An HSM that exits just before the restart check is never shown as DEGRADED.
         if poll % 20 == 0 && !seen.contains(&"DEGRADED".to_owned()) {
             desk.account.as_ref().unwrap().abort(&hsm_id);
         }
@@ -186,7 +186,7 @@ async fn an_hsm_that_ends_is_degraded_and_comes_back() {
         seen.push(state);
         if is_back {
             let mut console = desk.console(hsm["EniIp"].as_str().unwrap()).await;
-            ask(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
+            send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
             return desk.account.unwrap().close().await;
         }
         sleep(Duration::from_millis(100)).await;
@@ -194,7 +194,7 @@ async fn an_hsm_that_ends_is_degraded_and_comes_back() {
     panic!("{seen:?} in {EAST}");
 }
 
-/// What later releases have to open, too.
+/// Every later release must open this file too.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_account_of_the_first_version_opens() {
     let mut desk = Desk::open().await;
@@ -202,8 +202,8 @@ async fn an_account_of_the_first_version_opens() {
     let file = desk.folder.path().join("account/account.json");
     fs::write(&file, include_str!("account_1.json")).unwrap();
     desk.reopen().await;
-    let mut shown = desk.cluster("cluster-xv3y33yqvm5").await;
-    shown.as_object_mut().unwrap().retain(|name, _| {
+    let mut description = desk.cluster("cluster-xv3y33yqvm5").await;
+    description.as_object_mut().unwrap().retain(|name, _| {
         !["VpcId", "CreateTimestamp", "HsmTypeRollbackExpiration"].contains(&name.as_str())
     });
     let expected = json!({
@@ -221,7 +221,7 @@ async fn an_account_of_the_first_version_opens() {
         "SubnetMapping": {"us-east-1a": "subnet-0e358c43"},
         "TagList": [{"Key": "Name", "Value": "east"}],
     });
-    assert_eq!(shown, expected);
+    assert_eq!(description, expected);
     desk.account.take().unwrap().close().await;
 
     fs::write(&file, r#"{"version": 2}"#).unwrap();

@@ -1,4 +1,4 @@
-//! An AWS account in a folder, and the HSMs in it.
+//! The emulated AWS account and its HSMs, without HTTP.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 

@@ -1,4 +1,4 @@
-//! Answers of the live service that people have published, word for word.
+//! Compares responses with published ones from the real service, word for word.
 
 use serde_json::{Value, json};
 use service::account::operation::Operation;
@@ -19,7 +19,7 @@ async fn a_second_hsm_has_to_wait_until_the_cluster_is_active() {
     desk.initialize(&id).await;
     assert_eq!(desk.refusal(Operation::CreateHsm, second.clone()).await, refusal);
     desk.activate(first["EniIp"].as_str().unwrap()).await;
-    // Also if nobody has looked at the cluster since.
+    // This must work even if the cluster was not described after its activation.
     desk.call(Operation::CreateHsm, second).await;
     let hsms = desk.cluster(&id).await["Hsms"].clone();
     assert_eq!((&hsms[0]["HsmId"], &hsms[0]["StateMessage"]), (&first["HsmId"], &json!("HSM created.")));
@@ -27,7 +27,7 @@ async fn a_second_hsm_has_to_wait_until_the_cluster_is_active() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn fields_and_words_are_those_of_aws() {
+async fn fields_and_messages_match_aws() {
     let desk = Desk::open().await;
     let tags = json!([{"Key": "Name", "Value": "east"}]);
     let input = json!({"HsmType": "hsm1.medium", "SubnetIds": ["subnet-0e358c43"], "TagList": tags});
@@ -35,9 +35,9 @@ async fn fields_and_words_are_those_of_aws() {
     let id = made["ClusterId"].as_str().unwrap();
     let has = |cluster: &Value, name: &str| cluster.get(name).is_some();
     assert!(!has(&made, "SecurityGroup") && !has(&made, "TagList"), "{made}");
-    let shown = desk.cluster(id).await;
-    assert!(has(&shown, "SecurityGroup") && !has(&shown, "PreCoPassword"), "{shown}");
-    assert_eq!(shown["TagList"], tags);
+    let description = desk.cluster(id).await;
+    assert!(has(&description, "SecurityGroup") && !has(&description, "PreCoPassword"), "{description}");
+    assert_eq!(description["TagList"], tags);
 
     let without_mode = json!({"HsmType": "hsm2m.medium", "SubnetIds": ["subnet-0e358c43"]});
     let refusal = desk.refusal(Operation::CreateCluster, without_mode).await;
@@ -89,14 +89,14 @@ async fn the_first_cluster_that_is_listed_is_not_a_deleted_one() {
         desk.call(Operation::DeleteCluster, json!({"ClusterId": id})).await;
         deleted.push(json!(id));
     }
-    // Those who wait for DELETED have seen it by then.
+    // By now, clients that wait for DELETED have seen it.
     desk.clock.advance(std::time::Duration::from_secs(5 * 60 + 1));
     assert_eq!(desk.call(Operation::DescribeClusters, json!({})).await["Clusters"], json!([]));
     desk.account.unwrap().close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_subnet_is_in_the_zone_that_the_service_was_told() {
+async fn a_subnet_is_in_its_configured_zone() {
     let mut desk = Desk::open().await;
     desk.subnets = [("subnet-1e358c44", "us-east-1a"), ("subnet-2e358c45", "us-east-1a")].into();
     desk.reopen().await;

@@ -15,7 +15,7 @@ use testutils::signer::{create, sign};
 use crate::account::{Desk, PASSWORD, login};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_signs_on_while_all_its_hsms_are_replaced() {
+async fn a_client_keeps_signing_while_all_its_hsms_are_replaced() {
     let desk = Desk::open().await;
     let id = desk.active_cluster().await;
     let address = desk.new_hsm(&id, "us-east-1a").await["EniIp"].as_str().unwrap().to_owned();

@@ -1,4 +1,4 @@
-//! What takes time at AWS, on a clock that is set ahead.
+//! Operations that take time at AWS, tested by advancing the clock.
 
 use std::net::TcpListener;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::account::Desk;
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn states_in_progress_last_as_long_as_the_pace_says() {
+async fn transitional_states_last_as_long_as_configured() {
     let mut desk = Desk::open().await;
     desk.pace = Duration::from_secs(3600);
     desk.reopen().await;
@@ -48,7 +48,7 @@ async fn states_in_progress_last_as_long_as_the_pace_says() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn backups_are_made_daily_and_expire_but_for_the_last() {
+async fn backups_are_created_daily_and_all_but_the_last_expire() {
     let desk = Desk::open().await;
     let id = desk.active_cluster().await;
     let week = json!({"ClusterId": id, "BackupRetentionPolicy": {"Type": "DAYS", "Value": "7"}});
@@ -59,7 +59,7 @@ async fn backups_are_made_daily_and_expire_but_for_the_last() {
     let third = wait_for_another(&desk, &[first.clone(), second.clone()]).await;
     desk.call(Operation::DeleteBackup, json!({"BackupId": third})).await;
     assert_eq!(ids(&desk).await, [third.clone(), second.clone(), first.clone()]);
-    // Without the HSM there are no more daily ones; but the one of its end.
+    // Deleting the HSM creates a final backup, and ends the daily ones.
     let hsm = desk.cluster(&id).await["Hsms"][0]["HsmId"].clone();
     desk.call(Operation::DeleteHsm, json!({"ClusterId": id, "HsmId": hsm})).await;
     let last = ids(&desk).await[0].clone();
@@ -74,7 +74,7 @@ async fn ids(desk: &Desk) -> Vec<String> {
     all.map(|backup| backup["BackupId"].as_str().unwrap().to_owned()).collect()
 }
 
-/// The daily backup of the next day.
+/// Advances the clock by a day, and returns the new daily backup.
 async fn wait_for_another(desk: &Desk, before: &[String]) -> String {
     desk.clock.advance(DAY + Duration::from_secs(60));
     loop {
@@ -87,7 +87,7 @@ async fn wait_for_another(desk: &Desk, before: &[String]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_hsm_whose_address_is_taken_says_so_and_comes_back() {
+async fn an_hsm_whose_address_is_in_use_reports_it_and_recovers() {
     let mut desk = Desk::open().await;
     let id = desk.new_cluster().await;
     let hsm = desk.new_hsm(&id, "us-east-1a").await;
@@ -95,9 +95,9 @@ async fn an_hsm_whose_address_is_taken_says_so_and_comes_back() {
     let address = format!("{}:{}", hsm["EniIp"].as_str().unwrap(), desk.port);
     let other = TcpListener::bind(&address).unwrap();
     desk.reopen().await;
-    let shown = desk.cluster(&id).await["Hsms"][0].clone();
-    assert_eq!(shown["State"], "DEGRADED");
-    assert!(shown["StateMessage"].as_str().unwrap().contains(&address), "{shown}");
+    let description = desk.cluster(&id).await["Hsms"][0].clone();
+    assert_eq!(description["State"], "DEGRADED");
+    assert!(description["StateMessage"].as_str().unwrap().contains(&address), "{description}");
     drop(other);
     while desk.cluster(&id).await["Hsms"][0]["State"] != "ACTIVE" {
         sleep(Duration::from_millis(50)).await;
@@ -106,7 +106,7 @@ async fn an_hsm_whose_address_is_taken_says_so_and_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn calls_at_once_are_done_one_after_the_other() {
+async fn concurrent_calls_are_serialized() {
     let desk = Desk::open().await;
     let id = desk.new_cluster().await;
     let one = || {

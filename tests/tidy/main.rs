@@ -1,4 +1,4 @@
-//! Holds the layering and the writing rules, so that neither needs a document.
+//! Enforces the layering and the writing rules of CONTRIBUTING.md.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
@@ -15,7 +15,7 @@ use cloudhsm::cmu::COMMANDS;
 use cloudhsm::kmu;
 use paths::{begins_with, paths};
 
-/// What only one place of a folder uses: a broken path reads the same in every command.
+/// Paths that only one module of the given directories may use, so that every command reports errors the same way.
 const PLACES: [(&str, &[&str], &str); 2] = [
     ("rustyline", &["src"], "src/console/terminal"),
     ("files::write", &["src/cmu", "src/common"], "src/common/output_file.rs"),
@@ -99,14 +99,14 @@ fn every_command_of_the_key_tool_has_its_file_and_its_transcript() {
 }
 
 #[test]
-fn transcripts_say_what_they_show() {
+fn transcripts_start_with_a_description() {
     for (path, text) in transcripts() {
         let title = text.lines().next().unwrap();
         assert!(title.starts_with("# ") && title.ends_with('.'), "{}: {title}", path.display());
     }
 }
 
-/// The others have the shorthand.
+/// All other transcripts write `[caution]`.
 #[test]
 fn one_transcript_spells_the_banner_out() {
     let spelled: Vec<_> = transcripts().into_iter().filter(|(_, text)| text.contains("CAUTION")).collect();
@@ -123,7 +123,7 @@ fn commands_in(transcript: &str) -> Vec<String> {
     words.filter_map(|word| COMMANDS.find(word).ok()).map(|command| command.name.to_owned()).collect()
 }
 
-/// `getHSMInfo` is in `get_hsm_info.rs`.
+/// Converts a name such as `getHSMInfo` to `get_hsm_info`.
 fn snake_case(name: &str) -> String {
     let mut snake = String::new();
     let letters: Vec<char> = name.chars().collect();
