@@ -22,8 +22,7 @@ fn programs_use_the_keys_of_a_cluster() {
         "legacy_rsa_mechanisms",
         "session_keys_end_with_their_session_and_threads_share_the_login",
     ] {
-        let output = start_scenario(name, &cluster).end().with_code(0);
-        assert!(output.stdout.contains("1 passed"), "{}", output.stdout);
+        start_scenario(name, &cluster).end().with_code(0);
     }
 }
 
@@ -57,7 +56,7 @@ fn an_application_continues_while_an_hsm_is_down_and_after_it_restarts() {
     daemon.kill();
     let first = cluster.run_hsm(0);
     let second = cluster.run_hsm(1);
-    let mut server = start_scenario("signing_server", &cluster);
+    let mut server = start_test("servers::signing_server", &cluster.path("cloudhsm-pkcs11.cfg"));
     let mut sign = |expected: &str| {
         server.send("data\n");
         server.wait_for(expected);
@@ -84,7 +83,7 @@ fn a_missing_key_is_reported_as_not_found_while_an_hsm_is_down() {
     let (cluster, daemon) = cluster(2);
     daemon.kill();
     let _first = cluster.run_hsm(0);
-    let mut program = start_scenario("sign_by_label", &cluster);
+    let mut program = start_test("servers::sign_by_label", &cluster.path("cloudhsm-pkcs11.cfg"));
     program.send("missing\n");
     program.wait_for("no such key\n");
     program.end().with_code(0);
@@ -123,7 +122,7 @@ fn applications_follow_a_keys_sharing_and_quorum() {
         let commands = format!("loginHSM CU bob crypto12\nshareKey 7 3 {is_shared}\ny\n");
         cluster.play(&commands).with_code(0);
     };
-    let mut program = start_scenario("sign_by_label", &cluster);
+    let mut program = start_test("servers::sign_by_label", &cluster.path("cloudhsm-pkcs11.cfg"));
     let mut sign = |label: &str, expected: &str| {
         program.send(&format!("{label}\n"));
         program.wait_for(expected);
@@ -162,7 +161,7 @@ fn a_key_is_created_once_whichever_response_is_lost() {
     let cluster = json!({ "hsm_ca_file": ca, "servers": servers().collect::<Vec<_>>() });
     fs::write(&config, json!({ "clusters": [{ "cluster": cluster }] }).to_string()).unwrap();
 
-    let mut program = start_test("scenarios::generate_by_label", &config);
+    let mut program = start_test("servers::generate_by_label", &config);
     program.send("first\n");
     program.wait_for("), found 1\n");
     for (server, calls) in [0, 1].into_iter().flat_map(|server| (0..5).map(move |calls| (server, calls))) {

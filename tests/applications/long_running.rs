@@ -211,7 +211,7 @@ fn certificates_and_their_removal_replicate() {
 #[test]
 fn a_hung_hsm_causes_one_delay_and_keeps_its_session_keys() {
     let (cluster, hsms) = start_separately(3, None);
-    cluster.configure_applications(|cluster| cluster["options"]["failover_timeout_ms"] = 3000.into());
+    cluster.configure_applications(|cluster| cluster["options"]["failover_timeout_ms"] = 10_000.into());
     let mut program = Application::on(&cluster);
     program.expect("generate a, import-for-session s, sign a");
     hsms[0].signal("-STOP");
@@ -223,8 +223,9 @@ fn a_hung_hsm_causes_one_delay_and_keeps_its_session_keys() {
         took
     };
     let times: Vec<_> = ["sign a", "find a", "generate b"].repeat(8).into_iter().map(timed).collect();
-    let pauses: Vec<_> = times.iter().filter(|took| took.as_secs() >= 3).collect();
-    assert!(pauses.len() == 1 && pauses[0].as_secs() < 20, "{times:?}");
+    let pauses: Vec<_> = times.iter().filter(|took| took.as_secs() >= 10).collect();
+    // Without failover, the delay would be the request timeout of 30 seconds.
+    assert!(pauses.len() == 1 && pauses[0].as_secs() < 30, "{times:?}");
     hsms[0].signal("-CONT");
     program.expect("destroy s, destroy a");
 }

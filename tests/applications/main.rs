@@ -12,6 +12,7 @@ mod openssl;
 mod programs;
 mod pytest;
 mod scenarios;
+mod servers;
 mod shell;
 mod test_suites;
 
@@ -55,5 +56,9 @@ fn start_scenario(name: &str, cluster: &Cluster) -> Process {
 fn start_test(name: &str, config: &Path) -> Process {
     let mut program = Command::new(env::current_exe().unwrap());
     program.args(["--ignored", "--exact", "--nocapture", name]);
-    Process::start(program.env("CLOUDHSM_CONFIG_FILENAME", config))
+    let mut process = Process::start(program.env("CLOUDHSM_CONFIG_FILENAME", config));
+    // For an unknown name, the harness runs nothing and succeeds.
+    process.wait_for("running ");
+    assert_eq!(process.wait_for(" test"), "1", "there is no ignored test named {name}");
+    process
 }

@@ -42,7 +42,7 @@ fn assert_fails<T: std::fmt::Debug>(result: Result<T, Error>, expected: RvError)
     }
 }
 
-fn ec_pair(session: &Session, token: bool, id: &[u8]) -> (ObjectHandle, ObjectHandle) {
+pub(crate) fn ec_pair(session: &Session, token: bool, id: &[u8]) -> (ObjectHandle, ObjectHandle) {
     pair_on(P256, session, token, id)
 }
 
@@ -352,57 +352,4 @@ fn session_keys_end_with_their_session_and_threads_share_the_login() {
     session.logout().unwrap();
     assert!(session.find_objects(&[]).unwrap().is_empty(), "without a login there are no keys");
     assert_fails(sign(&session, private), RvError::KeyHandleInvalid);
-}
-
-/// Signs once for each line of standard input.
-#[test]
-#[ignore = "run by another test"]
-fn signing_server() {
-    let (pkcs11, slot) = initialize();
-    let session = log_in(&pkcs11, slot);
-    let (_, private) = ec_pair(&session, true, b"server");
-    for line in stdin().lines() {
-        let signed = session.sign(&Mechanism::EcdsaSha256, private, line.unwrap().as_bytes());
-        #[expect(clippy::print_stdout, reason = "another test reads it")]
-        match signed {
-            Ok(_) => println!("signed"),
-            Err(error) => println!("not signed: {error}"),
-        }
-    }
-}
-
-/// Signs with the private key whose label is on each line of standard input.
-#[test]
-#[ignore = "run by another test"]
-fn sign_by_label() {
-    let (pkcs11, slot) = initialize();
-    let session = log_in(&pkcs11, slot);
-    for line in stdin().lines() {
-        let label = Attribute::Label(line.unwrap().into_bytes());
-        let found = session.find_objects(&[Attribute::Class(ObjectClass::PRIVATE_KEY), label]).unwrap();
-        let signed = found.first().map(|key| session.sign(&Mechanism::EcdsaSha256, *key, b"data"));
-        #[expect(clippy::print_stdout, reason = "another test reads it")]
-        match signed {
-            None => println!("no such key"),
-            Some(Ok(_)) => println!("signed"),
-            Some(Err(error)) => println!("not signed: {error:?}"),
-        }
-    }
-}
-
-/// Generates a key with the label on each line of standard input, and prints how many keys have that label.
-#[test]
-#[ignore = "run by another test"]
-fn generate_by_label() {
-    let (pkcs11, slot) = initialize();
-    let session = log_in(&pkcs11, slot);
-    for line in stdin().lines() {
-        let label = Attribute::Label(line.unwrap().into_bytes());
-        let template = [Attribute::ValueLen(32.into()), Attribute::Token(true), label.clone()];
-        let created = session.generate_key(&Mechanism::AesKeyGen, &template);
-        #[expect(clippy::print_stdout, reason = "another test reads it")]
-        {
-            println!("{created:?}, found {}", session.find_objects(&[label]).unwrap().len());
-        }
-    }
 }

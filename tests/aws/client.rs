@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::model::{Backup, Call, Cluster, Id, REGIONS, State, Snapshot};
+use crate::model::{Backup, Call, Cluster, Id, REGIONS, Snapshot, State};
 
 /// Returns the status and body, or `None` if the service exits before it responds.
 pub(crate) fn call(address: &str, region: usize, operation: &str, input: &Value) -> Option<(u16, Value)> {
@@ -30,7 +30,12 @@ pub(crate) fn call(address: &str, region: usize, operation: &str, input: &Value)
 }
 
 /// Returns success or the exception's name, or `None` if the service exits before it responds.
-pub(crate) fn send(address: &str, region: usize, api_call: &Call, anchor: &str) -> Option<Result<(), String>> {
+pub(crate) fn send(
+    address: &str,
+    region: usize,
+    api_call: &Call,
+    anchor: &str,
+) -> Option<Result<(), String>> {
     let (operation, input) = request(api_call, region, anchor);
     let (status, answer) = call(address, region, operation, &input)?;
     Some(if status == 200 { Ok(()) } else { Err(answer["__type"].as_str().unwrap().to_owned()) })
@@ -100,7 +105,9 @@ pub(crate) fn snapshot(address: &str) -> Result<Snapshot, String> {
     let mut state = Snapshot::default();
     for region in 0..REGIONS.len() {
         for description in clusters(address, region) {
-            if let Some(hsm) = description["Hsms"].as_array().unwrap().iter().find(|hsm| hsm["State"] != "ACTIVE") {
+            if let Some(hsm) =
+                description["Hsms"].as_array().unwrap().iter().find(|hsm| hsm["State"] != "ACTIVE")
+            {
                 return Err(hsm.to_string());
             }
             state.clusters.insert(text(&description["ClusterId"]), cluster(region, &description)?);

@@ -4,13 +4,13 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
-use testutils::slot::unused_port;
 use serde_json::Value;
 use tempfile::TempDir;
+use testutils::slot::unused_port;
 
 use crate::client::{send, snapshot};
 use crate::model::Call;
-use crate::service::{Service};
+use crate::service::Service;
 
 /// A service, and a home directory with the packaged configuration.
 struct Client {

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use crate::client::{send, snapshot};
 use crate::console::{activate, log_in};
 use crate::kill_point::{KillPoint, Watch};
-use crate::model::{Exchange, Call, Id, Model, State, Snapshot};
+use crate::model::{Call, Exchange, Id, Model, Snapshot, State};
 use crate::owner::Owner;
 use crate::random::SeededRandom;
 use crate::service::{Service, unused_port};
@@ -125,7 +125,8 @@ impl Simulation {
                 let answer = send(address, region, &call, anchor);
                 (call, answer)
             };
-            let threads: Vec<_> = calls.into_iter().map(|call| scope.spawn(move || call_once(call))).collect();
+            let threads: Vec<_> =
+                calls.into_iter().map(|call| scope.spawn(move || call_once(call))).collect();
             if let Some(kill_point) = kill_point {
                 scope.spawn(move || {
                     kill_point.wait(watch, answered);

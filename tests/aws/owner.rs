@@ -6,7 +6,7 @@ use std::process::Command;
 
 use testutils::test_keys::rsa_key;
 
-use crate::client::{send, clusters, snapshot};
+use crate::client::{clusters, send, snapshot};
 use crate::console::activate;
 use crate::model::{Call, Id};
 
@@ -32,7 +32,8 @@ impl Owner {
 
     /// Signs a cluster's CSR, and returns the certificate.
     pub(crate) fn certify(&self, address: &str, region: usize, cluster: &Id) -> String {
-        let description = clusters(address, region).into_iter().find(|description| description["ClusterId"] == **cluster);
+        let description =
+            clusters(address, region).into_iter().find(|description| description["ClusterId"] == **cluster);
         let csr = description.unwrap()["Certificates"]["ClusterCsr"].as_str().unwrap().to_owned();
         fs::write(self.0.join("c.csr"), csr).unwrap();
         self.openssl("x509 -req -days 3652 -in c.csr -CA ca.crt -CAkey ca.key -CAcreateserial -out c.crt");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{Backup, Call, Cluster, Id, State, Snapshot};
+use crate::model::{Backup, Call, Cluster, Id, Snapshot, State};
 
 /// A linear congruential generator.
 pub(crate) struct SeededRandom(u64);

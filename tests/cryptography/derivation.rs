@@ -43,7 +43,8 @@ fn ecdh_matches_openssl_on_both_sides() {
         }
         openssl.write("own", &own.private);
         openssl.write("other", &other.public);
-        let shared_secret = openssl.run("pkeyutl -derive -keyform DER -inkey own -peerform DER -peerkey other");
+        let shared_secret =
+            openssl.run("pkeyutl -derive -keyform DER -inkey own -peerform DER -peerkey other");
         let bare = |bytes| derived(&agreement(&other, None), &own.private, bytes);
         assert_eq!(bare(shared_secret.len()).as_ref(), Ok(&shared_secret), "{kind:?}");
         assert_eq!(bare(16).unwrap(), shared_secret[shared_secret.len() - 16..], "without its first bytes");
@@ -75,8 +76,11 @@ fn ecdh_matches_openssl_on_both_sides() {
 #[test]
 fn a_point_must_be_on_the_curve() {
     let openssl = Openssl::new();
-    let curves: Vec<Pair> =
-        KINDS.into_iter().filter(|kind| kind.key_type == KeyType::Ec).map(|kind| openssl.pair(kind)).collect();
+    let curves: Vec<Pair> = KINDS
+        .into_iter()
+        .filter(|kind| kind.key_type == KeyType::Ec)
+        .map(|kind| openssl.pair(kind))
+        .collect();
     let [p256, p384] = [&curves[0], &curves[1]];
     assert!(derived(&agreement(p384, None), &p256.private, 16).is_err());
     let mut public = point(p256);

@@ -3,7 +3,7 @@
 use hsmd::cryptography::keys::{Fresh, NotAKey, NotGenerated, generate, private, public, secret};
 use protocol::key::{Curve, KeyClass, KeySpec, KeyType};
 
-use crate::openssl::{KINDS, UNSUPPORTED, Openssl, hex};
+use crate::openssl::{KINDS, Openssl, UNSUPPORTED, hex};
 
 const fn rsa(bits: u32, exponent: u32) -> KeySpec {
     KeySpec::RsaWithExponent { bits, exponent }

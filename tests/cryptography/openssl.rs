@@ -38,9 +38,7 @@ impl Openssl {
         match kind.source {
             Source::Stored(name) => self.write("pair.pem", self.next_key_of(name).as_bytes()),
             Source::Curve(curve) => {
-                self.run(&format!(
-                    "genpkey -algorithm EC -pkeyopt ec_paramgen_curve:{curve} -out pair.pem"
-                ));
+                self.run(&format!("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:{curve} -out pair.pem"));
             }
         }
         let private = self.run("pkcs8 -topk8 -nocrypt -in pair.pem -outform DER");

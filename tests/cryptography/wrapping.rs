@@ -208,8 +208,7 @@ fn the_iv_is_separate_or_prepended_depending_on_the_mechanism() {
     let key = WrappingKey::Aes(KEKS[1]);
     let value = [1; 32];
     let gcm = Gcm { aad: Vec::new(), tag: TagLength::default() };
-    let (separate, prepended) =
-        (WrapMechanism::AesGcm(gcm.clone()), WrapMechanism::CloudHsmAesGcm(gcm));
+    let (separate, prepended) = (WrapMechanism::AesGcm(gcm.clone()), WrapMechanism::CloudHsmAesGcm(gcm));
     let wrapped = wrap(&separate, key, &value).unwrap();
     assert_eq!((wrapped.iv.len(), wrapped.bytes.len()), (12, 48));
     let joined = wrapped_bytes([wrapped.iv.as_slice(), &wrapped.bytes].concat(), &[]);
@@ -284,6 +283,10 @@ fn rsa_wrapping_round_trips_and_detects_changes() {
         }
         let longer = wrapped_bytes([wrapped.bytes.as_slice(), &[0; 8]].concat(), &[]);
         assert_eq!(unwrap(&mechanism, unwrapping, &longer), Err(NotUnwrapped), "{mechanism:?}");
-        assert_eq!(unwrap(&mechanism, wrapping_keys(&another).1, &wrapped), Err(NotUnwrapped), "{mechanism:?}");
+        assert_eq!(
+            unwrap(&mechanism, wrapping_keys(&another).1, &wrapped),
+            Err(NotUnwrapped),
+            "{mechanism:?}"
+        );
     }
 }

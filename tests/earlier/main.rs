@@ -121,8 +121,8 @@ impl Fixture {
         for key in KEYS {
             let recorded = fs::read_to_string(self.path(&format!("data/key{key}"))).unwrap();
             // Earlier releases printed an EC key's size here, but AWS prints the curve's number.
-            let recorded =
-                recorded.replace("OBJ_ATTR_MODULUS_BITS\n0x00000100\n", "OBJ_ATTR_MODULUS_BITS\n0x0000019f\n");
+            let recorded = recorded
+                .replace("OBJ_ATTR_MODULUS_BITS\n0x00000100\n", "OBJ_ATTR_MODULUS_BITS\n0x0000019f\n");
             assert_eq!(fs::read_to_string(now(key)).unwrap(), recorded, "key {key}");
         }
     }
@@ -175,7 +175,8 @@ fn stores_of_earlier_releases_open_whole_and_go_on() {
         fixture.assert_complete("cluster");
         fixture.assert_has_certificate("cluster");
         let now = fixture.path("now.backup");
-        run(&mut hsmd(&["backup", utf8(&fixture.path("cluster/hsm0")), "--out", utf8(&now)]), "").with_code(0);
+        run(&mut hsmd(&["backup", utf8(&fixture.path("cluster/hsm0")), "--out", utf8(&now)]), "")
+            .with_code(0);
         stop(daemon);
         restore(&fixture, &now, "now-restored");
         let daemon = fixture.run("now-restored");

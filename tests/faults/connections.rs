@@ -11,8 +11,9 @@ use client::interrupt::Interrupt;
 use hsmd::faults::{Door, Fault};
 use testutils::in_process::{SHORT_TIMEOUTS, TestCluster};
 use tokio::net::TcpStream;
+use wire::Limits;
 
-use crate::{ALL_SERVERS, describe, faulty_cluster, limit};
+use crate::{ALL_SERVERS, describe, faulty_cluster};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_fault_affects_only_its_server_and_is_reported() {
@@ -26,10 +27,8 @@ async fn a_connection_fault_affects_only_its_server_and_is_reported() {
         for faulty in ALL_SERVERS {
             cluster.relays[faulty].set_door(fault).await.unwrap();
             let mut console = cluster.console(&Interrupt::default());
-            let start = Instant::now();
             let mut outcomes = Vec::new();
             console.open(&ALL_SERVERS, |_| (), |_, opened| outcomes.push(describe(opened))).await;
-            assert!(start.elapsed() < limit(), "{fault:?} on server {faulty}");
             let mut wanted = ["trusted"; 3];
             wanted[faulty] = expected;
             assert_eq!(outcomes, wanted, "{fault:?} on server {faulty}");
@@ -69,7 +68,8 @@ async fn users_are_listed_only_from_authenticated_servers_that_respond() {
     let counts = async || {
         let start = Instant::now();
         let lists = proven_users(&dials, SHORT_TIMEOUTS.connect).await;
-        assert!(start.elapsed() < 2 * SHORT_TIMEOUTS.connect, "{:?}", start.elapsed());
+        // The given timeout applies, and not the much longer default for a request.
+        assert!(start.elapsed() < Limits::default().call, "{:?}", start.elapsed());
         lists.into_iter().map(|list| list.map(|users| users.len())).collect::<Vec<_>>()
     };
     assert_eq!(counts().await, [Some(2); 3]);

@@ -2,7 +2,7 @@
 
 use ciborium::Value;
 
-use crate::client::{Response, round_trip, post};
+use crate::client::{Response, post, round_trip};
 use crate::service::Service;
 
 const HEADERS: [(&str, &str); 2] = [("smithy-protocol", "rpc-v2-cbor"), ("Content-Type", "application/cbor")];
@@ -108,7 +108,11 @@ fn an_unknown_member_is_skipped_whatever_its_type_and_a_known_one_is_not() {
     let service = Service::open();
     for value in UNUSED_TYPES {
         let with = |name: &[u8]| {
-            call_with_body(&service, "DescribeClusters", &[b"\xbf", name, value, b"\x6aMaxResults\x02\xff"].concat())
+            call_with_body(
+                &service,
+                "DescribeClusters",
+                &[b"\xbf", name, value, b"\x6aMaxResults\x02\xff"].concat(),
+            )
         };
         assert_eq!(with(b"\x63New").0.status, 200, "{value:x?}");
         for known in [&b"\x69NextToken"[..], b"\x67Filters"] {

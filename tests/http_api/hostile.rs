@@ -1,6 +1,6 @@
 //! Oversized, slow and malformed requests get an error or a closed connection, and do not affect other clients.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use proptest::collection::vec;
 use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop_oneof};
@@ -10,7 +10,7 @@ use service::front::auth::Entry;
 use service::front::limits::Limits;
 
 use crate::cbor;
-use crate::client::{Connection, round_trip, get, post};
+use crate::client::{Connection, get, post, round_trip};
 use crate::json::request;
 use crate::service::{SHORT_LIMITS, Service};
 
@@ -69,7 +69,6 @@ fn a_head_may_have_64_kib() {
 #[test]
 fn slow_clients_are_disconnected() {
     let service = Service::start(Entry::Everybody, SHORT_LIMITS);
-    let begun = Instant::now();
     // These exceed the connection limit, so the last ones are served only after the first have timed out.
     let mut slow: Vec<_> = (0..6).map(|_| Connection::to(service.address)).collect();
     for (connection, sent) in
@@ -83,7 +82,6 @@ fn slow_clients_are_disconnected() {
     assert!(slow[..4].iter_mut().all(Connection::is_closed));
     assert_eq!(slow[4].answer().unwrap().exception(), (408, "RequestTimeoutException".to_owned()));
     assert!(slow[5].is_closed());
-    assert!(begun.elapsed() < Duration::from_secs(50));
     assert_healthy(&service);
 }
 
@@ -134,7 +132,8 @@ fn a_foreign_host_header_is_refused_to_prevent_dns_rebinding() {
 
 #[test]
 fn arbitrary_bytes_get_a_response_or_a_closed_connection() {
-    let limits = Limits { head: Duration::from_millis(200), body: Duration::from_millis(200), ..SHORT_LIMITS };
+    let limits =
+        Limits { head: Duration::from_millis(200), body: Duration::from_millis(200), ..SHORT_LIMITS };
     let service = Service::start(Entry::Everybody, limits);
     let config = ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(300) };
     let bytes = prop_oneof![

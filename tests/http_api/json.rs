@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::client::{Response, Connection, round_trip, get, post};
+use crate::client::{Connection, Response, get, post, round_trip};
 use crate::service::Service;
 
 pub(crate) const JSON: (&str, &str) = ("Content-Type", "application/x-amz-json-1.1");

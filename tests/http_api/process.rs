@@ -7,7 +7,7 @@ use std::process::{Child, ChildStderr, Command, Output, Stdio};
 
 use tempfile::TempDir;
 
-use crate::client::{round_trip, get};
+use crate::client::{get, round_trip};
 use crate::json::request;
 
 /// A running service. Dropping it kills it.
@@ -164,7 +164,10 @@ fn startup_errors_name_their_cause() {
     let missing = format!("--credentials: {}: No such file or directory", path("none"));
     assert_error(&["--dir", &path("new"), "--credentials", &path("none")], &missing);
     let program = Program::start(&folder, &[]);
-    assert_error(&["--dir", &path("account")], &format!("{}: another hsmd serves this account", path("account")));
+    assert_error(
+        &["--dir", &path("account")],
+        &format!("{}: another hsmd serves this account", path("account")),
+    );
     let taken = format!("--listen: cannot listen on {}: Address already in use", program.address);
     assert_error(&["--listen", &program.address, "--dir", &path("new")], &taken);
     assert!(!Path::new(&path("new")).exists());

@@ -9,7 +9,7 @@ use aws_sigv4::sign::v4::SigningParams;
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::client::{Response, round_trip, get, post};
+use crate::client::{Response, get, post, round_trip};
 use crate::json::JSON;
 use crate::service::Service;
 

@@ -8,7 +8,7 @@ use service::account::Ports;
 use service::account::operation::Operation;
 use service::model::names::ClusterId;
 
-use crate::account::{Desk, PASSWORD, send, login, unused_port};
+use crate::account::{Desk, PASSWORD, login, send, unused_port};
 
 /// Returns a port range for the HSMs, and its first port.
 fn ports() -> (u16, Option<Ports>) {

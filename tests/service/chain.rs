@@ -6,7 +6,7 @@ use protocol::user::UserType;
 use serde_json::json;
 use service::account::operation::Operation;
 
-use crate::account::{Desk, PASSWORD, send, login, openssl};
+use crate::account::{Desk, PASSWORD, login, openssl, send};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_with_only_the_root_trusts_every_hsm() {

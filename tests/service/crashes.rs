@@ -9,7 +9,7 @@ use service::failure::Failure;
 use service::model::names::{ClusterId, HsmId};
 use tokio::time::sleep;
 
-use crate::account::{Desk, EAST, PASSWORD, send, login};
+use crate::account::{Desk, EAST, PASSWORD, login, send};
 
 /// A linear congruential generator.
 struct Random(u64);

@@ -5,7 +5,7 @@ use protocol::user::{CreateUser, ListUsers, UserType};
 use serde_json::{Value, json};
 use service::account::operation::Operation;
 
-use crate::account::{Desk, PASSWORD, send, login};
+use crate::account::{Desk, PASSWORD, login, send};
 
 async fn create_user(desk: &Desk, address: &str, name: &str) {
     let mut console = desk.console(address).await;

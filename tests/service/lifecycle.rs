@@ -15,7 +15,7 @@ use service::account::{Account, OpenError, Options};
 use service::model::names::HsmId;
 use tokio::time::sleep;
 
-use crate::account::{Desk, EAST, PASSWORD, send, login};
+use crate::account::{Desk, EAST, PASSWORD, login, send};
 
 const WEST: &str = "us-west-2";
 

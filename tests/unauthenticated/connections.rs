@@ -82,8 +82,8 @@ async fn requests_do_not_extend_the_login_deadline() {
 async fn an_idle_session_is_closed_after_the_configured_time() {
     let (cluster, _daemon) = with_settings(|settings| settings["max_idle_seconds"] = 2.into());
     let dial = dial(&cluster, 0);
-    let mut idle = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
     let start = Instant::now();
+    let mut idle = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
     let mut busy = connect_as_co(&dial, &LONG_TIMEOUTS).await.unwrap();
     while idle.is_idle() {
         assert!(start.elapsed() < LONG_TIMEOUTS.call, "still open");

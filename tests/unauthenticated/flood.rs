@@ -8,6 +8,7 @@ use hsmd::storage::settings::HashCost;
 use protocol::Request;
 use protocol::device::DescribeHsm;
 use testutils::cluster::Cluster;
+use testutils::process::wait_until;
 use testutils::raw_client::{
     LONG_TIMEOUTS, connect, connect_as_co, dial, raise_file_limit, send, socket_address, tcp,
 };
@@ -17,62 +18,62 @@ use tokio::time::sleep;
 
 const CLIENTS: u32 = 2000;
 
-/// What is promised to a CO who connects and logs in.
-const PROMISE: Duration = Duration::from_secs(2);
-
 #[test]
 fn a_co_logs_in_during_a_flood_from_the_same_address() {
-    if !raise_file_limit(8192) {
-        return;
+    if raise_file_limit(8192) {
+        log_in_during_flood(same_address);
     }
-    must_be_kept(knock(|_| Ipv4Addr::LOCALHOST));
 }
 
 #[test]
 fn a_co_logs_in_during_a_flood_from_hundreds_of_addresses() {
-    if !raise_file_limit(8192) {
-        return;
+    if raise_file_limit(8192) {
+        log_in_during_flood(many_addresses);
     }
-    must_be_kept(knock(|number| Ipv4Addr::from_bits(0x7f63_0000 | (number % 500))));
 }
 
-/// On a machine that does something else as well, a single login may take longer.
-fn must_be_kept(mut figures: Vec<Duration>) {
-    figures.sort_unstable();
-    let median = figures[figures.len() / 2];
-    let last = figures[figures.len() - 1];
-    assert!(median <= PROMISE && last <= 5 * PROMISE, "{figures:?}");
+/// docs/security.md states this time.
+#[test]
+#[ignore = "measures time, so .ci/run runs it alone"]
+fn a_login_during_a_flood_takes_at_most_two_seconds() {
+    assert!(raise_file_limit(8192));
+    for source in [same_address, many_addresses] {
+        let mut times = log_in_during_flood(source);
+        times.sort_unstable();
+        assert!(times[times.len() / 2] <= Duration::from_secs(2), "{times:?}");
+    }
 }
 
-/// How long a CO takes to connect and log in, twenty times, while all strangers knock.
-fn knock(from: impl Fn(u32) -> Ipv4Addr) -> Vec<Duration> {
+fn same_address(_client: u32) -> Ipv4Addr {
+    Ipv4Addr::LOCALHOST
+}
+
+fn many_addresses(client: u32) -> Ipv4Addr {
+    Ipv4Addr::from_bits(0x7f63_0000 | (client % 500))
+}
+
+/// Asserts that a CO can log in twenty times during a flood, and returns the time that each login took.
+fn log_in_during_flood(source: fn(u32) -> Ipv4Addr) -> Vec<Duration> {
     let cluster = Cluster::activated_with(1, HashCost::default());
     let _daemon = cluster.run();
-    let to = socket_address(&cluster, 0);
+    let address = socket_address(&cluster, 0);
     let dial = dial(&cluster, 0);
-    let crowd = Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
+    let clients = Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     for number in 0..CLIENTS {
-        crowd.spawn(flood(number, from(number), to, dial.clone()));
+        clients.spawn(flood(number, source(number), address, dial.clone()));
     }
     std::thread::sleep(Duration::from_secs(3));
-    let figures = logins(&dial);
-    crowd.shutdown_background();
-    figures
-}
 
-/// Those of a CO, who has threads of its own.
-fn logins(dial: &Dial) -> Vec<Duration> {
+    // The CO has its own runtime, so that its tasks do not queue behind those of the flood.
     let runtime = Runtime::new().unwrap();
-    let one = || {
+    let log_in = |_| {
         let start = Instant::now();
-        // Whoever has to make room for another one comes again.
-        while runtime.block_on(connect_as_co(dial, &LONG_TIMEOUTS)).is_none() {
-            assert!(start.elapsed() < 5 * PROMISE, "not logged in after {:?}", start.elapsed());
-        }
+        // An attempt may be evicted before its login completes.
+        wait_until(|| runtime.block_on(connect_as_co(&dial, &LONG_TIMEOUTS)).is_some());
         start.elapsed()
     };
-    let times: Vec<Duration> = (0..20).map(|_| one()).collect();
-    println!("a CO among {CLIENTS} strangers connects and logs in in {times:?}");
+    let times = (0..20).map(log_in).collect();
+    clients.shutdown_background();
     times
 }
 

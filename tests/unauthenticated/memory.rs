@@ -1,21 +1,36 @@
 //! Passwords do not stay in the memory of a running program.
 
 use std::fs::{self, File};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
 
-use rustix::process::{Pid, Resource, Rlimit, geteuid, prlimit};
+use rustix::process::geteuid;
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::Process;
+use testutils::process::{Process, hsmd, program_path, run, utf8};
+use testutils::tools::skip;
 
 const PASSWORDS: [&str; 4] = [CO_PASSWORD, "canaryalice1", "canarybob2", "canarywrong3"];
 
 /// Most of the memory consists of unused stacks.
 const EMPTY_PAGE: &[u8] = &[0; 4096];
 
+const UNREADABLE: &str = "this system does not allow reading a child's memory";
+
 #[test]
 fn the_daemon_keeps_no_password_after_a_session() {
     let cluster = Cluster::activated(1);
-    let daemon = cluster.run();
+    // Reading a process that is not dumpable takes a capability. Root has it, and any user has it in a user namespace
+    // of their own.
+    let mut command = Command::new(if geteuid().is_root() { "env" } else { "unshare" });
+    if !geteuid().is_root() {
+        if run(Command::new("unshare").args(["--map-root-user", "true"]), "").code != Some(0) {
+            return skip("user namespaces are not allowed");
+        }
+        command.arg("--map-root-user");
+    }
+    let daemon = Process::start(command.arg(program_path("hsmd")).arg("run").arg(cluster.path("")));
+    daemon.wait_for_log("ready");
     cluster
         .play(&format!(
             "loginHSM CO admin {}\ncreateUser CU alice {}\ny\nchangePswd CU alice {}\ny\nlogoutHSM\nloginHSM CU alice {}\n",
@@ -23,8 +38,7 @@ fn the_daemon_keeps_no_password_after_a_session() {
         ))
         .with_code(1);
     daemon.wait_until_asleep();
-    // Only root may, and in some containers not even root.
-    let Some(memory) = memory(&daemon) else { return };
+    let Some(memory) = memory(&daemon) else { return skip(UNREADABLE) };
     assert!(count(&memory, b"Argon2") > 0 || count(&memory, b"argon2id") > 0, "it is not the memory of hsmd");
     let copies = PASSWORDS.map(|password| count(&memory, password.as_bytes()));
     assert_eq!(copies, [0; 4]);
@@ -39,9 +53,9 @@ fn a_running_console_keeps_no_frame_with_a_password() {
     console.command(&format!("loginHSM CO admin {}", PASSWORDS[0]));
     console.command(&format!("createUser CU alice {}\ny", PASSWORDS[1]));
     console.command(&format!("changePswd CU alice {}\ny", PASSWORDS[2]));
-    // A child's memory can be read, but not in every container.
-    let Some(memory) = memory(&console) else { return };
+    let Some(memory) = memory(&console) else { return skip(UNREADABLE) };
     // In a frame, a password follows the user's name and the password's length.
+    assert!(count(&memory, b"alice") > 0, "it is not the memory of the console");
     for (name, password) in [("admin", PASSWORDS[0]), ("alice", PASSWORDS[1]), ("alice", PASSWORDS[2])] {
         let length = u8::try_from(password.len()).unwrap();
         let framed = [name.as_bytes(), &[length], password.as_bytes()].concat();
@@ -57,19 +71,23 @@ fn a_running_console_keeps_no_frame_with_a_password() {
 #[test]
 fn the_daemon_disables_core_dumps_and_is_not_dumpable() {
     let cluster = Cluster::new(1);
-    let daemon = cluster.run();
-    let limits = prlimit(Pid::from_raw(daemon.id().cast_signed()), Resource::Core, none()).unwrap();
-    assert_eq!(limits.current, Some(0));
-    // The kernel gives the files of a process that is not dumpable to root.
-    let file = format!("/proc/{}/mem", daemon.id());
-    assert!(geteuid().is_root() || File::open(file).is_err());
+    let mut command = hsmd(&["run", utf8(&cluster.path(""))]);
+    if geteuid().is_root() {
+        // Without another group, the owner checked below would be root in any case.
+        command.gid(65534);
+    }
+    let daemon = Process::start(&mut command);
+    daemon.wait_for_log("ready");
+
+    let limits = fs::read_to_string(format!("/proc/{}/limits", daemon.id())).unwrap();
+    let core_limit = limits.lines().find_map(|line| line.strip_prefix("Max core file size")).unwrap();
+    assert_eq!(core_limit.split_whitespace().next(), Some("0"));
+    // The kernel assigns the files of a process that is not dumpable to root.
+    let memory = fs::metadata(format!("/proc/{}/mem", daemon.id())).unwrap();
+    assert_eq!((memory.uid(), memory.gid()), (0, 0));
 }
 
-fn none() -> Rlimit {
-    Rlimit { current: Some(0), maximum: Some(0) }
-}
-
-/// The pages of a process's memory that are not empty, if this one may read it.
+/// Returns the non-empty writable pages of a process, or `None` if its memory cannot be read.
 fn memory(process: &Process) -> Option<Vec<u8>> {
     let maps = fs::read_to_string(format!("/proc/{}/maps", process.id())).ok()?;
     let memory = File::open(format!("/proc/{}/mem", process.id())).ok()?;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use client::cluster::Dial;
 use hsmd::storage::settings::HashCost;
@@ -52,7 +52,6 @@ async fn a_co_does_not_wait_for_a_flood_of_logins() {
     let _daemon = cluster.run();
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\n")).with_code(0);
     let dial = dial(&cluster, 0);
-    let idle = median(&dial).await;
     let completed = Arc::<AtomicU64>::default();
     let mut flood = JoinSet::new();
     for _ in 0..200 {
@@ -61,24 +60,17 @@ async fn a_co_does_not_wait_for_a_flood_of_logins() {
     while completed.load(Ordering::Relaxed) < 200 {
         sleep(Duration::from_millis(20)).await;
     }
-    let flooded = median(&dial).await;
-    println!("a CO's login: {idle:?} idle, {flooded:?} among 200 connections that log in all the time");
-    // About three times on an idle machine. In the order of arrival it would be a hundred times.
-    assert!(flooded <= idle * 20, "{flooded:?} instead of {idle:?}");
-}
-
-/// The time of a CO's login, connected already.
-async fn median(dial: &Dial) -> Duration {
-    let mut times = Vec::new();
+    let mut counts = Vec::new();
     for _ in 0..15 {
-        let link = connect(dial, &LONG_TIMEOUTS).await.unwrap();
-        let start = Instant::now();
+        let link = connect(&dial, &LONG_TIMEOUTS).await.unwrap();
+        let before = completed.load(Ordering::Relaxed);
         let (_, response) = send(link, login(UserType::Co, "admin", CO_PASSWORD)).await.unwrap();
-        times.push(start.elapsed());
+        counts.push(completed.load(Ordering::Relaxed) - before);
         response.unwrap();
     }
-    times.sort_unstable();
-    times[times.len() / 2]
+    counts.sort_unstable();
+    // In order of arrival, about 200 logins of the flood would complete before each of the CO's.
+    assert!(counts[counts.len() / 2] < 50, "{counts:?}");
 }
 
 async fn log_in_repeatedly(dial: Dial, completed: Arc<AtomicU64>) {
