@@ -31,9 +31,9 @@ fn the_kmu_reference_is_current() {
 }
 
 #[test]
-fn the_new_tool_has_its_reference() {
-    let (mut index, mut sections) =
-        ("\n| Command | Description |\n| --- | --- |\n".to_owned(), String::new());
+fn the_cli_reference_is_current() {
+    let mut index = "\n| Command | Description |\n| --- | --- |\n".to_owned();
+    let mut sections = String::new();
     for (name, command) in leaves("", &Line::command()) {
         let about = command.get_about().unwrap();
         index += &format!("| [{name}](#{}) | {about} |\n", name.replace(' ', "-"));

@@ -10,7 +10,8 @@ use crate::model::{Backup, Call, Cluster, Id, REGIONS, Snapshot, State};
 
 /// Returns the status and body, or `None` if the service exits before it responds.
 pub(crate) fn call(address: &str, region: usize, operation: &str, input: &Value) -> Option<(u16, Value)> {
-    let (body, region) = (input.to_string(), REGIONS[region]);
+    let body = input.to_string();
+    let region = REGIONS[region];
     let scope = format!("Credential=any/20260101/{region}/cloudhsm/aws4_request");
     let mut tcp = TcpStream::connect(address).ok()?;
     tcp.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
@@ -22,10 +23,10 @@ pub(crate) fn call(address: &str, region: usize, operation: &str, input: &Value)
         body.len()
     );
     tcp.write_all(request.as_bytes()).ok()?;
-    let mut answer = Vec::new();
-    tcp.read_to_end(&mut answer).ok()?;
-    let answer = String::from_utf8(answer).ok()?;
-    let (head, body) = answer.split_once("\r\n\r\n")?;
+    let mut response = Vec::new();
+    tcp.read_to_end(&mut response).ok()?;
+    let response = String::from_utf8(response).ok()?;
+    let (head, body) = response.split_once("\r\n\r\n")?;
     Some((head.split(' ').nth(1)?.parse().ok()?, serde_json::from_str(body).ok()?))
 }
 
@@ -37,8 +38,8 @@ pub(crate) fn send(
     anchor: &str,
 ) -> Option<Result<(), String>> {
     let (operation, input) = request(api_call, region, anchor);
-    let (status, answer) = call(address, region, operation, &input)?;
-    Some(if status == 200 { Ok(()) } else { Err(answer["__type"].as_str().unwrap().to_owned()) })
+    let (status, response) = call(address, region, operation, &input)?;
+    Some(if status == 200 { Ok(()) } else { Err(response["__type"].as_str().unwrap().to_owned()) })
 }
 
 fn request(call: &Call, region: usize, anchor: &str) -> (&'static str, Value) {
@@ -88,12 +89,13 @@ pub(crate) fn clusters(address: &str, region: usize) -> Vec<Value> {
 }
 
 fn all(address: &str, region: usize, operation: &str, list: &str) -> Vec<Value> {
-    let (mut found, mut input) = (Vec::new(), json!({}));
+    let mut found = Vec::new();
+    let mut input = json!({});
     loop {
-        let (status, answer) = call(address, region, operation, &input).unwrap();
-        assert_eq!(status, 200, "{operation}: {answer}");
-        found.extend(answer[list].as_array().unwrap().iter().cloned());
-        match answer.get("NextToken") {
+        let (status, response) = call(address, region, operation, &input).unwrap();
+        assert_eq!(status, 200, "{operation}: {response}");
+        found.extend(response[list].as_array().unwrap().iter().cloned());
+        match response.get("NextToken") {
             Some(token) => input["NextToken"] = token.clone(),
             None => return found,
         }
@@ -141,7 +143,8 @@ fn backup(region: usize, description: &Value) -> Result<Backup, String> {
         _ => return Err(description.to_string()),
     };
     let never_expires = description["NeverExpires"].as_bool().unwrap();
-    let (cluster, copy_of) = (text(&description["ClusterId"]), description.get("SourceBackup").map(text));
+    let cluster = text(&description["ClusterId"]);
+    let copy_of = description.get("SourceBackup").map(text);
     Ok(Backup { region, cluster, copy_of, is_deleted, never_expires, tags: tags(description) })
 }
 

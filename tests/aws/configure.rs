@@ -52,10 +52,10 @@ impl Client {
             .env("AWS_ACCESS_KEY_ID", "any")
             .env("AWS_SECRET_ACCESS_KEY", "any")
             .env("HOME", self.home.path());
-        let ended =
+        let output =
             program.env("AWS_ENDPOINT_URL", format!("http://{}", self.service.address)).output().unwrap();
-        if !ended.status.success() {
-            return Err(String::from_utf8(ended.stderr).unwrap());
+        if !output.status.success() {
+            return Err(String::from_utf8(output.stderr).unwrap());
         }
         let config: Value = serde_json::from_slice(&fs::read(self.file()).unwrap()).unwrap();
         let text = |value: &Value| value.as_str().unwrap().to_owned();

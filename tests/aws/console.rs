@@ -15,7 +15,8 @@ const PASSWORD: &str = "password1";
 
 /// Changes PRECO's password.
 pub(crate) fn activate(address: &str, port: u16, anchor: &Path) -> Result<(), Failure> {
-    let (user_type, name) = (UserType::PreCo, "admin".to_owned());
+    let user_type = UserType::PreCo;
+    let name = "admin".to_owned();
     let password = Secret::new(PASSWORD.to_owned());
     let change = ChangePassword { user_type, name, password, second_factor: None };
     Runtime::new().unwrap().block_on(async {

@@ -35,14 +35,17 @@ impl KillPoint {
 
     /// Waits until the kill point is reached, or all calls have been answered.
     pub(crate) fn wait(self, watch: &Watch, answered: &AtomicBool) {
-        let (start, mut last, mut changes) = (Instant::now(), Instant::now(), 0);
+        let start = Instant::now();
+        let mut last = Instant::now();
+        let mut changes = 0;
         let is_reached = |changes, last: Instant| match self {
             Self::Change(number) => changes >= number || last.elapsed() > LIMIT,
             Self::Time(time) => start.elapsed() >= time,
         };
         while !is_reached(changes, last) && !answered.load(Ordering::Relaxed) {
             if matches!(self, Self::Change(_)) && watch.has_changed() {
-                (changes, last) = (changes + 1, Instant::now());
+                changes = changes + 1;
+                last = Instant::now();
             } else {
                 sleep(Duration::from_micros(20));
             }
@@ -67,9 +70,9 @@ impl Watch {
     }
 }
 
-fn watch_all(inotify: &OwnedFd, folder: &Path) {
+fn watch_all(inotify: &OwnedFd, dir: &Path) {
     let names = WatchFlags::CREATE | WatchFlags::DELETE | WatchFlags::MOVED_FROM | WatchFlags::MOVED_TO;
-    inotify::add_watch(inotify, folder, names).unwrap();
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    inotify::add_watch(inotify, dir, names).unwrap();
+    let entries = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     entries.filter(|path| path.is_dir()).for_each(|path| watch_all(inotify, &path));
 }

@@ -16,11 +16,12 @@ use crate::kill_point::{KillPoint, Watch};
 use crate::model::{Call, Exchange, Id, Model, Snapshot, State};
 use crate::owner::Owner;
 use crate::random::SeededRandom;
-use crate::service::{Service, unused_port};
+use crate::service::Service;
+use testutils::slot::unused_port;
 
 /// A service that is repeatedly killed and restarted, with a model of its account.
 struct Simulation {
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
     owner: Owner,
     port: u16,
     service: Service,
@@ -58,11 +59,12 @@ fn interrupted_calls_are_atomic_and_ids_are_never_reused() {
 impl Simulation {
     /// Starts the service, and creates the owner's CA.
     fn start(seed: u64) -> Self {
-        let (folder, port) = (tempfile::tempdir().unwrap(), unused_port());
-        let service = Service::start(&folder.path().join("account"), &port.to_string());
+        let dir = tempfile::tempdir().unwrap();
+        let port = unused_port();
+        let service = Service::start(&dir.path().join("account"), &port.to_string());
         Self {
-            owner: Owner::new(folder.path()),
-            folder,
+            owner: Owner::new(dir.path()),
+            dir,
             port,
             service,
             random: SeededRandom::new(seed),
@@ -88,7 +90,7 @@ impl Simulation {
 
     /// Makes one call in the first region, without a kill.
     fn call_once(&mut self, call: Call) {
-        let exchanges = self.ask(vec![(0, call)], None);
+        let exchanges = self.send(vec![(0, call)], None);
         self.trace.push(format!("{exchanges:?}"));
         self.check(&exchanges);
     }
@@ -97,12 +99,13 @@ impl Simulation {
     fn step(&mut self) {
         let mut calls = Vec::new();
         for _ in 0..[1, 1, 2, 3][self.random.below(4)] {
-            let (owner, address) = (&self.owner, &self.service.address);
+            let owner = &self.owner;
+            let address = &self.service.address;
             let certify = |region, cluster: &Id| owner.certify(address, region, cluster);
             calls.push(self.random.call(&self.model.state, certify));
         }
         let kill_point = (self.random.below(2) == 0).then(|| KillPoint::of(&mut self.random));
-        let exchanges = self.ask(calls, kill_point);
+        let exchanges = self.send(calls, kill_point);
         self.trace.push(format!("{kill_point:?}: {exchanges:?}"));
         if kill_point.is_some() {
             self.restart();
@@ -116,14 +119,18 @@ impl Simulation {
     /// Sends the calls concurrently, and kills the service at the kill point, if there is one.
     fn send(&self, calls: Vec<(usize, Call)>, kill_point: Option<KillPoint>) -> Vec<Exchange> {
         let anchor = self.owner.anchor_text();
-        let (account, answered) = (self.account(), AtomicBool::new(false));
-        let (service, address) = (&self.service, &self.service.address);
+        let account = self.account();
+        let answered = AtomicBool::new(false);
+        let service = &self.service;
+        let address = &self.service.address;
         let watch = Watch::on(&account);
         thread::scope(|scope| {
-            let (anchor, watch, answered) = (&anchor, &watch, &answered);
+            let anchor = &anchor;
+            let watch = &watch;
+            let answered = &answered;
             let call_once = move |(region, call): (usize, Call)| {
-                let answer = send(address, region, &call, anchor);
-                (call, answer)
+                let response = send(address, region, &call, anchor);
+                (call, response)
             };
             let threads: Vec<_> =
                 calls.into_iter().map(|call| scope.spawn(move || call_once(call))).collect();
@@ -144,7 +151,8 @@ impl Simulation {
         self.service.end();
         self.kills += 1;
         while self.random.below(3) == 0 {
-            let (kill_point, watch) = (KillPoint::of(&mut self.random), Watch::on(&self.account()));
+            let kill_point = KillPoint::of(&mut self.random);
+            let watch = Watch::on(&self.account());
             let started = Service::launch(&self.account(), &self.port.to_string());
             kill_point.wait(&watch, &AtomicBool::new(false));
             drop(started);
@@ -160,7 +168,8 @@ impl Simulation {
         let Some(model) = self.model.explain(exchanges, &observed) else {
             panic!("unexplained: {observed:#?} after {:#?} and {:#?}", self.model.state, self.trace);
         };
-        let (before, now) = (self.model.state.ids(), observed.ids());
+        let before = self.model.state.ids();
+        let now = observed.ids();
         for new in now.difference(&before) {
             assert!(self.used.insert((*new).clone()), "{new} again: {:#?}", self.trace);
         }
@@ -190,12 +199,12 @@ impl Simulation {
     }
 
     /// Waits until the directory has exactly the expected files. Those of deleted resources are removed asynchronously.
-    fn expect_files(&self, folder: &str, expected: &BTreeSet<Id>) {
-        let (kind, depth) = if folder == "clusters" { ("hsm-", 2) } else { ("backup-", 1) };
+    fn expect_files(&self, dir: &str, expected: &BTreeSet<Id>) {
+        let (kind, depth) = if dir == "clusters" { ("hsm-", 2) } else { ("backup-", 1) };
         let found = || {
-            let mut paths = vec![self.account().join(folder)];
+            let mut paths = vec![self.account().join(dir)];
             for _ in 0..depth {
-                let inside = paths.iter().flat_map(|folder| fs::read_dir(folder).into_iter().flatten());
+                let inside = paths.iter().flat_map(|dir| fs::read_dir(dir).into_iter().flatten());
                 paths = inside.map(|entry| entry.unwrap().path()).collect();
             }
             let names = paths.iter().map(|path| path.file_name().unwrap().to_string_lossy().into_owned());
@@ -232,6 +241,6 @@ impl Simulation {
     }
 
     fn account(&self) -> PathBuf {
-        self.folder.path().join("account")
+        self.dir.path().join("account")
     }
 }

@@ -19,14 +19,16 @@ use std::path::Path;
 use std::process::Command;
 
 use owner::Owner;
-use service::{Service, unused_port};
+use service::Service;
 use testutils::needs;
+use testutils::slot::unused_port;
 
 #[test]
 fn boto3_drives_every_operation() {
     needs!("python");
-    let folder = tempfile::tempdir().unwrap();
-    let (account, port) = (folder.path().join("account"), unused_port().to_string());
+    let dir = tempfile::tempdir().unwrap();
+    let account = dir.path().join("account");
+    let port = unused_port().to_string();
     let service = Service::start(&account, &port);
     let output = Command::new("python3")
         .arg("tests/aws/boto.py")
@@ -36,7 +38,8 @@ fn boto3_drives_every_operation() {
         .env("HSM_PORT", port)
         .output()
         .unwrap();
-    let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let out = String::from_utf8_lossy(&output.stdout);
+    let err = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && out == "done\n", "{out}{err}");
 }
 
@@ -44,10 +47,11 @@ fn boto3_drives_every_operation() {
 #[test]
 fn terraform_finds_the_states_that_it_waits_for() {
     needs!("python");
-    let folder = tempfile::tempdir().unwrap();
-    let (account, port) = (folder.path().join("account"), unused_port());
+    let dir = tempfile::tempdir().unwrap();
+    let account = dir.path().join("account");
+    let port = unused_port();
     let service = Service::start(&account, &port.to_string());
-    let backup = Owner::new(folder.path()).activated_backup(&service.address, port);
+    let backup = Owner::new(dir.path()).activated_backup(&service.address, port);
     drop(service);
     let service = Service::start_slow(&account, &port.to_string());
     let output = Command::new("python3")
@@ -56,23 +60,25 @@ fn terraform_finds_the_states_that_it_waits_for() {
         .env("BACKUP", backup)
         .output()
         .unwrap();
-    let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let out = String::from_utf8_lossy(&output.stdout);
+    let err = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && out == "done\n", "{out}{err}");
 }
 
 #[test]
 fn the_guides_recovery_runs_with_the_aws_command_line() {
     needs!("aws", "jq");
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
     let path = format!("{}:{}", programs.display(), env::var("PATH").unwrap());
     let output = Command::new("examples/recovery/with-aws.sh")
-        .arg(folder.path().join("recovery"))
+        .arg(dir.path().join("recovery"))
         .env("PATH", path)
         .env("SERVICE", format!("127.0.0.1:{}", unused_port()))
         .output()
         .unwrap();
-    let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let out = String::from_utf8_lossy(&output.stdout);
+    let err = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{out}{err}");
     let hashes: Vec<&str> = out.split("Key Hash:\n").skip(1).filter_map(|rest| rest.lines().next()).collect();
     assert_eq!(hashes.len(), 4, "{out}{err}");

@@ -119,13 +119,13 @@ impl Model {
             return (self.state == *observed).then(|| self.clone());
         }
         (0..exchanges.len()).find_map(|next| {
-            let (call, answer) = &exchanges[next];
+            let (call, response) = &exchanges[next];
             let rest: Vec<Exchange> = [&exchanges[..next], &exchanges[next + 1..]].concat();
             let done = self.after(call, observed);
-            let skipped = answer.is_none().then(|| self.clone());
-            let possible = match (answer, done) {
+            let skipped = response.is_none().then(|| self.clone());
+            let possible = match (response, done) {
                 (Some(Ok(())) | None, Ok(models)) => models,
-                (Some(Err(said)), Err(kind)) if said == kind => vec![self.clone()],
+                (Some(Err(message)), Err(kind)) if message == kind => vec![self.clone()],
                 (Some(_) | None, _) => vec![],
             };
             skipped.into_iter().chain(possible).find_map(|model| model.explain(&rest, observed))
@@ -186,7 +186,8 @@ impl Model {
             reject_if(backup.ok_or(NOT_FOUND)?.is_deleted)?;
             state = if self.active.contains(id) { State::Active } else { State::Initialized };
         }
-        let (days, source) = ("90".to_owned(), source.cloned());
+        let days = "90".to_owned();
+        let source = source.cloned();
         let new = Cluster { region, state, source, days, tags: Tags::new(), hsms: BTreeMap::new() };
         let ids = observed.clusters.keys().filter(|id| !self.state.clusters.contains_key(*id));
         Ok(ids
@@ -206,7 +207,7 @@ impl Model {
         let zone = format!("{}{zone}", REGIONS[cluster.region]);
         let description = observed.clusters.get(id).map(|cluster| cluster.hsms.clone()).unwrap_or_default();
         let new = description.into_iter().filter(|(hsm, at)| !cluster.hsms.contains_key(hsm) && at.0 == zone);
-        let made = new.flat_map(|(hsm, at)| {
+        let created = new.flat_map(|(hsm, at)| {
             let mut next = self.clone();
             // Adding an HSM backs up the existing ones.
             let before = if cluster.hsms.is_empty() { vec![next] } else { next.backed_up(id, observed) };
@@ -217,7 +218,7 @@ impl Model {
                 next
             })
         });
-        Ok(made.collect())
+        Ok(created.collect())
     }
 
     /// Adds the backup that is created when an initialized cluster gains or loses an HSM.
@@ -226,9 +227,12 @@ impl Model {
         if cluster.state == State::Uninitialized {
             return vec![self.clone()];
         }
-        let (is_active, tags) = (cluster.state == State::Active, cluster.tags.clone());
-        let (is_deleted, never_expires) = (false, false);
-        let (region, cluster) = (cluster.region, cluster_id.clone());
+        let is_active = cluster.state == State::Active;
+        let tags = cluster.tags.clone();
+        let is_deleted = false;
+        let never_expires = false;
+        let region = cluster.region;
+        let cluster = cluster_id.clone();
         self.with_backup(
             &Backup { region, cluster, copy_of: None, is_deleted, never_expires, tags },
             is_active,
@@ -239,7 +243,8 @@ impl Model {
     fn copy_backup(&self, id: &Id, observed: &Snapshot) -> Outcome {
         let backup = self.state.backups.get(id).ok_or(NOT_FOUND)?.clone();
         reject_if(backup.is_deleted)?;
-        let (region, copy_of) = (1 - backup.region, Some(id.clone()));
+        let region = 1 - backup.region;
+        let copy_of = Some(id.clone());
         let copy = Backup { region, copy_of, is_deleted: false, never_expires: false, ..backup };
         Ok(self.with_backup(&copy, self.active.contains(id), observed))
     }

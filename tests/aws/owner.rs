@@ -14,9 +14,9 @@ use crate::model::{Call, Id};
 pub(crate) struct Owner(PathBuf);
 
 impl Owner {
-    pub(crate) fn new(folder: &Path) -> Self {
-        let owner = Self(folder.to_owned());
-        fs::write(folder.join("ca.key"), rsa_key("owner")).unwrap();
+    pub(crate) fn new(dir: &Path) -> Self {
+        let owner = Self(dir.to_owned());
+        fs::write(dir.join("ca.key"), rsa_key("owner")).unwrap();
         owner.openssl("req -new -x509 -key ca.key -days 3652 -subj /CN=owner -out ca.crt");
         owner
     }

@@ -41,7 +41,8 @@ impl SeededRandom {
         let Some((id, cluster)) = chosen else {
             return (0, Call::CreateCluster { region: 0, source: None });
         };
-        let (mut region, hsm) = (cluster.region, self.choose(cluster.hsms.keys()).cloned());
+        let mut region = cluster.region;
+        let hsm = self.choose(cluster.hsms.keys()).cloned();
         let cluster_id = id.clone();
         if let Some(hsm) = hsm.clone().filter(|_| cluster.state == State::Uninitialized && self.below(3) > 0)
         {

@@ -36,7 +36,8 @@ fn derived(derivation: &Derivation, base: &[u8], bytes: usize) -> Result<Vec<u8>
 fn ecdh_matches_openssl_on_both_sides() {
     let openssl = Openssl::new();
     for kind in KINDS.into_iter().filter(|kind| kind.key_type == KeyType::Ec) {
-        let (own, other) = (openssl.pair(kind), openssl.pair(kind));
+        let own = openssl.pair(kind);
+        let other = openssl.pair(kind);
         if kind.source == Source::Curve("secp256k1") {
             assert!(derived(&agreement(&other, None), &own.private, 32).is_err());
             continue;
@@ -91,7 +92,8 @@ fn a_point_must_be_on_the_curve() {
 #[test]
 fn counter_mode_kdf_matches_openssl() {
     let openssl = Openssl::new();
-    let (label, context) = (b"label", b"context");
+    let label = b"label";
+    let context = b"context";
     let check = |mechanism: MacMechanism, key: &[u8], options: &str| {
         for bytes in [16, 24, 100] {
             let bits = u32::try_from(bytes * 8).unwrap().to_be_bytes();
@@ -120,7 +122,8 @@ fn counter_mode_kdf_matches_openssl() {
 fn the_counter_has_the_requested_position_and_width() {
     let mechanism = MacMechanism::Hmac(Hash::Sha256);
     let with = |counter_bytes, bytes| {
-        let (before, after) = (b"before".to_vec(), b"after".to_vec());
+        let before = b"before".to_vec();
+        let after = b"after".to_vec();
         derived(&Derivation::Counter { mechanism, before, counter_bytes, after }, b"key", bytes)
     };
     let mac = |message: &[u8]| authenticate(mechanism, b"key", message).unwrap();

@@ -42,13 +42,15 @@ fn openssl_reads_generated_pairs_and_they_can_be_imported_again() {
         assert!(text.contains(&exponent), "{spec:?} {text}");
         let key_type = private_half.attributes.key_type;
         let imported = [public(&public_half.value).unwrap(), private(key_type, &private_half.value).unwrap()];
-        for (made, imported) in [public_half, private_half].iter().zip(&imported) {
-            assert_eq!(made.value, imported.value, "{spec:?}");
-            assert!(made.attributes.local && !imported.attributes.local);
-            assert_eq!(made.attributes.always_sensitive, made.attributes.class == KeyClass::Private);
+        for (created, imported) in [public_half, private_half].iter().zip(&imported) {
+            assert_eq!(created.value, imported.value, "{spec:?}");
+            assert!(created.attributes.local && !imported.attributes.local);
+            assert_eq!(created.attributes.always_sensitive, created.attributes.class == KeyClass::Private);
             assert!(!imported.attributes.always_sensitive && !imported.attributes.never_extractable);
-            let mut expected = made.attributes.clone();
-            (expected.local, expected.always_sensitive, expected.never_extractable) = (false, false, false);
+            let mut expected = created.attributes.clone();
+            expected.local = false;
+            expected.always_sensitive = false;
+            expected.never_extractable = false;
             assert_eq!(imported.attributes, expected, "{spec:?}");
         }
     }
@@ -88,7 +90,8 @@ fn sizes_and_exponents_that_aws_does_not_offer_are_refused() {
 fn pairs_from_openssl_are_imported() {
     let openssl = Openssl::new();
     for pair in KINDS.map(|kind| openssl.pair(kind)) {
-        let (kind, key_type) = (pair.kind, pair.kind.key_type);
+        let kind = pair.kind;
+        let key_type = pair.kind.key_type;
         let private_half = private(key_type, &pair.private).unwrap();
         let public_half = public(&pair.public).unwrap();
         assert_eq!(*public_half.value, pair.public, "{kind:?}");
@@ -128,7 +131,8 @@ fn a_compressed_point_is_accepted_only_in_a_private_key() {
         openssl.run(&format!("ecparam -genkey -noout -name {curve} -out long.pem"));
         openssl.run("ec -in long.pem -conv_form compressed -out short.pem");
         let der = |name: &str| openssl.run(&format!("pkcs8 -topk8 -nocrypt -in {name} -outform DER"));
-        let (long, short) = (der("long.pem"), der("short.pem"));
+        let long = der("long.pem");
+        let short = der("short.pem");
         assert!(short.len() < long.len());
         let [long, short] = [long, short].map(|pkcs8| private(KeyType::Ec, &pkcs8).unwrap());
         assert_eq!((long.value, long.attributes), (short.value, short.attributes), "{curve}");

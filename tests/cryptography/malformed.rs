@@ -129,7 +129,8 @@ type Change<'a> = (&'a str, &'a dyn Fn(&mut Dsa));
 fn invalid_dsa_parameters_are_refused() {
     let openssl = Openssl::new();
     let pair = openssl.pair(DSA_2048);
-    let (one, two) = (BoxedUint::one(), BoxedUint::from(2u8));
+    let one = BoxedUint::one();
+    let two = BoxedUint::from(2u8);
     let fresh = |change: &dyn Fn(&mut Dsa)| {
         let mut numbers = Dsa::public(&pair);
         change(&mut numbers);
@@ -197,7 +198,8 @@ fn power(base: &BoxedUint, exponent: &BoxedUint, modulus: &BoxedUint) -> BoxedUi
 fn extra_pkcs8_fields_are_dropped() {
     let openssl = Openssl::new();
     for kind in [RSA_2048, P256, DSA_2048] {
-        let (pair, other) = (openssl.pair(kind), openssl.pair(kind));
+        let pair = openssl.pair(kind);
+        let other = openssl.pair(kind);
         let usual = private(kind.key_type, &pair.private).unwrap().value;
         let info = PrivateKeyInfoRef::from_der(&pair.private).unwrap();
         let algorithm = info.algorithm.to_der().unwrap();

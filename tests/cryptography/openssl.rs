@@ -11,26 +11,26 @@ use tempfile::TempDir;
 use testutils::test_keys::nth_pem_key;
 
 pub(crate) struct Openssl {
-    folder: TempDir,
+    dir: TempDir,
     /// The number of stored pairs of each kind that have been handed out.
     used: Mutex<BTreeMap<&'static str, usize>>,
 }
 
 impl Openssl {
     pub(crate) fn new() -> Self {
-        Self { folder: tempfile::tempdir().unwrap(), used: Mutex::default() }
+        Self { dir: tempfile::tempdir().unwrap(), used: Mutex::default() }
     }
 
     /// Runs openssl with whitespace-separated arguments, and returns its output.
     pub(crate) fn run(&self, words: &str) -> Vec<u8> {
         let mut command = Command::new("openssl");
-        let done = command.args(words.split_whitespace()).current_dir(self.folder.path()).output().unwrap();
+        let done = command.args(words.split_whitespace()).current_dir(self.dir.path()).output().unwrap();
         assert!(done.status.success(), "openssl {words}: {}", String::from_utf8_lossy(&done.stderr));
         done.stdout
     }
 
     pub(crate) fn write(&self, name: &str, bytes: &[u8]) {
-        fs::write(self.folder.path().join(name), bytes).unwrap();
+        fs::write(self.dir.path().join(name), bytes).unwrap();
     }
 
     /// Returns a key pair that this instance has not returned before.

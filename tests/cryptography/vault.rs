@@ -43,14 +43,15 @@ static GENERATED: Mutex<Vec<(KeySpec, Vec<NewKey>)>> = Mutex::new(Vec::new());
 
 #[test]
 fn the_check_value_of_a_secret_key_is_openssls_encryption_of_zeros() {
-    let (vault, folder) = (vault(&Family::new().unwrap()), tempfile::tempdir().unwrap());
-    let zeros = folder.path().join("zeros");
+    let vault = vault(&Family::new().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let zeros = dir.path().join("zeros");
     fs::write(&zeros, [0; 16]).unwrap();
     for (spec, cipher) in SECRETS {
         let key = generate(&vault, spec).pop().unwrap();
         let hex: String =
             vault.value(&key.material).unwrap().iter().map(|byte| format!("{byte:02x}")).collect();
-        let encrypted = run(&folder, &["enc", cipher, "-K", &hex, "-nopad", "-in", text(&zeros)]);
+        let encrypted = run(&dir, &["enc", cipher, "-K", &hex, "-nopad", "-in", text(&zeros)]);
         assert_eq!(key.attributes.kcv.unwrap(), encrypted[..3], "{spec:?}");
         assert_eq!(key.attributes.value_len as usize * 2, hex.len(), "{spec:?}");
     }
@@ -60,36 +61,37 @@ fn the_check_value_of_a_secret_key_is_openssls_encryption_of_zeros() {
 
 #[test]
 fn openssl_reads_both_halves_of_a_pair() {
-    let (vault, folder) = (&SHARED.1, tempfile::tempdir().unwrap());
+    let vault = &SHARED.1;
+    let dir = tempfile::tempdir().unwrap();
     for spec in PAIRS {
         let [public, private] = <[NewKey; 2]>::try_from(shared_keys(spec)).ok().unwrap();
-        let (public_der, private_der) = (folder.path().join("public"), folder.path().join("private"));
+        let public_der = dir.path().join("public");
+        let private_der = dir.path().join("private");
         fs::write(&public_der, vault.value(&public.material).unwrap().as_slice()).unwrap();
         fs::write(&private_der, vault.value(&private.material).unwrap().as_slice()).unwrap();
-        let derived = run(
-            &folder,
-            &["pkey", "-inform", "DER", "-in", text(&private_der), "-pubout", "-outform", "DER"],
-        );
+        let derived =
+            run(&dir, &["pkey", "-inform", "DER", "-in", text(&private_der), "-pubout", "-outform", "DER"]);
         assert_eq!(derived, fs::read(&public_der).unwrap(), "{spec:?}");
-        let digest = run(&folder, &["dgst", "-sha1", "-binary", text(&public_der)]);
+        let digest = run(&dir, &["dgst", "-sha1", "-binary", text(&public_der)]);
         assert_eq!(public.attributes.kcv.unwrap(), digest[..3], "{spec:?}");
         assert_eq!(private.attributes.kcv, public.attributes.kcv);
         let modulus = public.attributes.modulus.unwrap();
         assert!(derived.windows(modulus.len()).any(|part| part == modulus), "{spec:?}");
-        signs_and_verifies(&folder, &private_der, &public_der);
+        signs_and_verifies(&dir, &private_der, &public_der);
     }
 }
 
 #[test]
 fn openssl_verifies_what_a_key_of_the_hsm_has_signed() {
-    let (vault, folder) = (&SHARED.1, tempfile::tempdir().unwrap());
-    let path = |name: &str| folder.path().join(name);
+    let vault = &SHARED.1;
+    let dir = tempfile::tempdir().unwrap();
+    let path = |name: &str| dir.path().join(name);
     fs::write(path("message"), "to be signed").unwrap();
     for spec in PAIRS {
         let [public, private] = <[NewKey; 2]>::try_from(shared_keys(spec)).ok().unwrap();
         fs::write(path("public"), vault.value(&public.material).unwrap().as_slice()).unwrap();
         for (hash, name) in HASHES {
-            let digest = run(&folder, &["dgst", name, "-binary", "message"]);
+            let digest = run(&dir, &["dgst", name, "-binary", "message"]);
             for scheme in [SignScheme::RsaPkcs, SignScheme::RsaPss, SignScheme::Ecdsa, SignScheme::Dsa] {
                 let mechanism = SignMechanism { scheme, hash };
                 let signed = vault.sign(&private.material, mechanism, &digest);
@@ -102,7 +104,7 @@ fn openssl_verifies_what_a_key_of_the_hsm_has_signed() {
                 let options = if scheme == SignScheme::RsaPss { &pss[..] } else { &[] };
                 let verify =
                     ["dgst", name, "-keyform", "DER", "-verify", "public", "-signature", "signature"];
-                let verified = run(&folder, &[&verify[..], options, &["message"]].concat());
+                let verified = run(&dir, &[&verify[..], options, &["message"]].concat());
                 assert_eq!(verified, b"Verified OK\n", "{spec:?} {mechanism:?}");
             }
         }
@@ -128,12 +130,13 @@ fn fits(spec: KeySpec, mechanism: SignMechanism) -> bool {
     }
 }
 
-fn signs_and_verifies(folder: &TempDir, private: &Path, public: &Path) {
-    let signature = folder.path().join("signature");
-    let (sign, key) = (["dgst", "-sha256", "-keyform", "DER", "-sign"], text(private));
-    run(folder, &[&sign[..], &[key, "-out", text(&signature), text(public)]].concat());
+fn signs_and_verifies(dir: &TempDir, private: &Path, public: &Path) {
+    let signature = dir.path().join("signature");
+    let sign = ["dgst", "-sha256", "-keyform", "DER", "-sign"];
+    let key = text(private);
+    run(dir, &[&sign[..], &[key, "-out", text(&signature), text(public)]].concat());
     let verify = ["dgst", "-sha256", "-keyform", "DER", "-verify", text(public), "-signature"];
-    let verified = run(folder, &[&verify[..], &[text(&signature), text(public)]].concat());
+    let verified = run(dir, &[&verify[..], &[text(&signature), text(public)]].concat());
     assert_eq!(verified, b"Verified OK\n");
 }
 
@@ -231,8 +234,8 @@ fn copied(key: &NewKey) -> Copied {
     })
 }
 
-fn run(folder: &TempDir, arguments: &[&str]) -> Vec<u8> {
-    let done = Command::new("openssl").args(arguments).current_dir(folder.path()).output().unwrap();
+fn run(dir: &TempDir, arguments: &[&str]) -> Vec<u8> {
+    let done = Command::new("openssl").args(arguments).current_dir(dir.path()).output().unwrap();
     assert!(done.status.success(), "{arguments:?}: {done:?}");
     done.stdout
 }

@@ -23,7 +23,8 @@ const KEKS: [&[u8]; 3] = [&[0x3c; 16], &[0x4d; 24], &[0x5e; 32]];
 fn aes_key_wrap_matches_openssl() {
     let openssl = Openssl::new();
     for kek in KEKS {
-        let (bits, key) = (kek.len() * 8, hex(kek));
+        let bits = kek.len() * 8;
+        let key = hex(kek);
         for length in [8, 15, 16, 17, 24, 32, 40, 1217, 2400] {
             let value = vec![0xa7; length];
             let padding = 8 - length % 8;
@@ -208,7 +209,8 @@ fn the_iv_is_separate_or_prepended_depending_on_the_mechanism() {
     let key = WrappingKey::Aes(KEKS[1]);
     let value = [1; 32];
     let gcm = Gcm { aad: Vec::new(), tag: TagLength::default() };
-    let (separate, prepended) = (WrapMechanism::AesGcm(gcm.clone()), WrapMechanism::CloudHsmAesGcm(gcm));
+    let separate = WrapMechanism::AesGcm(gcm.clone());
+    let prepended = WrapMechanism::CloudHsmAesGcm(gcm);
     let wrapped = wrap(&separate, key, &value).unwrap();
     assert_eq!((wrapped.iv.len(), wrapped.bytes.len()), (12, 48));
     let joined = wrapped_bytes([wrapped.iv.as_slice(), &wrapped.bytes].concat(), &[]);
@@ -240,7 +242,8 @@ proptest! {
         cut in any::<prop::sample::Index>(),
     ) {
         prop_assume!(mechanism.key_type() == KeyType::Aes);
-        let (key, value) = (WrappingKey::Aes(kek), blocks.concat());
+        let key = WrappingKey::Aes(kek);
+        let value = blocks.concat();
         let wrapped = wrap(&mechanism, key, &value).unwrap();
         prop_assert_eq!(&*unwrap(&mechanism, key, &wrapped).unwrap(), &value);
         let mut altered = wrapped.clone();

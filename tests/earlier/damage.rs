@@ -19,8 +19,8 @@ const JOURNAL: &str = "hsm.journal";
 
 type Files = BTreeMap<PathBuf, Vec<u8>>;
 
-fn files(folder: &Path) -> Files {
-    let entries = fs::read_dir(folder).unwrap().map(Result::unwrap);
+fn files(dir: &Path) -> Files {
+    let entries = fs::read_dir(dir).unwrap().map(Result::unwrap);
     entries.filter_map(|entry| Some((entry.file_name().into(), fs::read(entry.path()).ok()?))).collect()
 }
 
@@ -35,13 +35,12 @@ fn with(files: &Files, name: &str, change: impl FnOnce(&mut Vec<u8>)) -> Files {
 }
 
 fn open(given: &Files) -> Result<Hsm, String> {
-    let folder = tempfile::tempdir().unwrap();
-    given.iter().for_each(|(name, bytes)| fs::write(folder.path().join(name), bytes).unwrap());
-    let opened =
-        Store::open(&folder.path().join(STORE)).map(|(_, hsm)| hsm).map_err(|error| error.to_string());
+    let dir = tempfile::tempdir().unwrap();
+    given.iter().for_each(|(name, bytes)| fs::write(dir.path().join(name), bytes).unwrap());
+    let opened = Store::open(&dir.path().join(STORE)).map(|(_, hsm)| hsm).map_err(|error| error.to_string());
     match &opened {
-        Ok(_) => assert!(!folder.path().join(JOURNAL).exists()),
-        Err(error) => assert!(files(folder.path()) == *given, "changed, though refused: {error}"),
+        Ok(_) => assert!(!dir.path().join(JOURNAL).exists()),
+        Err(error) => assert!(files(dir.path()) == *given, "changed, though refused: {error}"),
     }
     opened
 }
@@ -55,7 +54,8 @@ fn records(files: &Files) -> Vec<usize> {
 
 #[test]
 fn a_damaged_or_foreign_journal_is_refused() {
-    let (killed, busy) = (files_of("91ca691-killed"), files_of("91ca691-killed-busy"));
+    let killed = files_of("91ca691-killed");
+    let busy = files_of("91ca691-killed-busy");
     let starts = records(&killed);
     let refused = |how: &str, files: Files| {
         assert!(open(&files).is_err_and(|error| error.contains(JOURNAL)), "{how}");
@@ -77,7 +77,8 @@ fn a_damaged_or_foreign_journal_is_refused() {
 #[test]
 fn a_torn_write_and_an_interrupted_migration_are_no_damage() {
     let killed = files_of("91ca691-killed");
-    let (expected, starts) = (open(&killed).unwrap(), records(&killed));
+    let expected = open(&killed).unwrap();
+    let starts = records(&killed);
     let [.., last, end] = starts[..] else { panic!() };
     for cut in [last + 20, last + 60, end - 20] {
         let torn = open(&with(&killed, JOURNAL, |bytes| bytes[cut..].fill(0))).unwrap();
@@ -95,11 +96,12 @@ fn a_torn_write_and_an_interrupted_migration_are_no_damage() {
 fn commands_that_read_change_no_file() {
     for release in ["91ca691", "91ca691-killed"] {
         let fixture = Fixture::of(release);
-        let (folder, backup) = (fixture.path("cluster/hsm0"), fixture.path("new.backup"));
-        let state = || (files(&folder), fs::metadata(&folder).unwrap().modified().unwrap());
+        let dir = fixture.path("cluster/hsm0");
+        let backup = fixture.path("new.backup");
+        let state = || (files(&dir), fs::metadata(&dir).unwrap().modified().unwrap());
         let before = state();
         fixture.check_audit_log();
-        run(&mut hsmd(&["backup", utf8(&folder), "--out", utf8(&backup)]), "").with_code(0);
+        run(&mut hsmd(&["backup", utf8(&dir), "--out", utf8(&backup)]), "").with_code(0);
         run(&mut hsmd(&["check-backup", utf8(&backup)]), "").with_code(0);
         assert!(state() == before, "{release}");
     }
@@ -156,7 +158,8 @@ fn no_bit_of_the_header_or_of_the_last_commit_brings_a_deleted_officer_back() {
 /// Returns the files of an HSM that was killed right after it had deleted a CO.
 fn killed_after_a_change() -> Files {
     let cluster = Cluster::activated(1);
-    let (daemon, mut console) = (cluster.run(), cluster.logged_in());
+    let daemon = cluster.run();
+    let mut console = cluster.logged_in();
     (0..10).for_each(|count| drop(console.command(&format!("createUser CU user{count} crypto12\ny"))));
     console.command("createUser CO mallory officer12\ny");
     assert!(console.command("deleteUser CO mallory").contains("success"));

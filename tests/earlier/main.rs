@@ -70,54 +70,59 @@ impl Fixture {
     }
 
     /// Updates the HSM's address and the certificate's path in the configuration, and returns the configuration's path.
-    fn configure(&self, folder: &str) -> PathBuf {
-        let config = self.path(folder).join("cloudhsm_mgmt_util.cfg");
+    fn configure(&self, directory: &str) -> PathBuf {
+        let config = self.path(directory).join("cloudhsm_mgmt_util.cfg");
         let mut servers: Value = serde_json::from_slice(&fs::read(&config).unwrap()).unwrap();
         let server = &mut servers["servers"][0];
         server["hostname"] = self.address.as_str().into();
-        server["e2e_encryption"]["owner_cert_path"] = utf8(&self.path(folder).join("customerCA.crt")).into();
+        server["e2e_encryption"]["owner_cert_path"] =
+            utf8(&self.path(directory).join("customerCA.crt")).into();
         fs::write(&config, servers.to_string()).unwrap();
         config
     }
 
-    fn run(&self, folder: &str) -> Process {
-        self.configure(folder);
-        let (hsm, listen) = (self.path(folder).join("hsm0"), self.address().to_string());
+    fn run(&self, directory: &str) -> Process {
+        self.configure(directory);
+        let hsm = self.path(directory).join("hsm0");
+        let listen = self.address().to_string();
         let daemon = Process::start(&mut hsmd(&["run", utf8(&hsm), "--listen", &listen]));
         daemon.wait_for_log("ready");
         daemon
     }
 
-    fn play(&self, folder: &str, commands: &str) -> Exited {
-        run(&mut console(&[utf8(&self.path(folder).join("cloudhsm_mgmt_util.cfg"))]), commands)
+    fn play(&self, directory: &str, commands: &str) -> Exited {
+        run(&mut console(&[utf8(&self.path(directory).join("cloudhsm_mgmt_util.cfg"))]), commands)
     }
 
     /// Runs KMU commands as alice. They share one login, because these passwords were hashed at the full cost.
-    fn keys(&self, folder: &str, commands: &[String]) -> String {
-        let config = self.path(folder).join("cloudhsm_mgmt_util.cfg");
+    fn keys(&self, directory: &str, commands: &[String]) -> String {
+        let config = self.path(directory).join("cloudhsm_mgmt_util.cfg");
         let lines = [&[ALICE.join(" ")], commands].concat();
         run(&mut kmu(&[utf8(&config)]), &(lines.join("\n") + "\n")).with_code(0).stdout
     }
 
     /// Checks the users with their passwords and keys, the M values, and the keys with their values and attributes.
-    fn assert_complete(&self, folder: &str) {
+    fn assert_complete(&self, directory: &str) {
         let logins = LOGINS.map(|login| format!("loginHSM {login}\nlogoutHSM\n")).concat();
         let commands = format!("listUsers\n{logins}loginHSM CO admin officer123\ngetMValue 4\n");
-        let seen = self.play(folder, &commands).with_code(0).stdout;
+        let seen = self.play(directory, &commands).with_code(0).stdout;
         assert_eq!(listed_users(&seen), [USERS]);
         let with_keys = seen.lines().filter(|line| line.contains("\tYES ")).count();
         assert_eq!(with_keys, 2, "{seen}");
         assert!(seen.contains("MValue of service 4[MISC_CO] on server 0 : [2]"), "{seen}");
         let now = |key: u32| self.path(&format!("now{key}"));
         let print = KEYS.map(|key| format!("getAttribute -o {key} -a 512 -out {}", utf8(&now(key))));
-        let (message, signature) = (self.path("data/message"), self.path("data/signature"));
-        let (message, signature, new) = (utf8(&message), utf8(&signature), self.path("new"));
+        let message = self.path("data/message");
+        let signature = self.path("data/signature");
+        let message = utf8(&message);
+        let signature = utf8(&signature);
+        let new = self.path("new");
         let use_pair = [
             format!("verify -f {message} -s {signature} -k 7 -m 17"),
             format!("sign -f {message} -k 8 -m 17 -out {}", utf8(&new)),
             format!("verify -f {message} -s {} -k 7 -m 17", utf8(&new)),
         ];
-        self.keys(folder, &[print.as_slice(), &use_pair].concat());
+        self.keys(directory, &[print.as_slice(), &use_pair].concat());
         for key in KEYS {
             let recorded = fs::read_to_string(self.path(&format!("data/key{key}"))).unwrap();
             // Earlier releases printed an EC key's size here, but AWS prints the curve's number.
@@ -128,12 +133,12 @@ impl Fixture {
     }
 
     /// Checks the certificate that an application stored, if the release supported that.
-    fn assert_has_certificate(&self, folder: &str) {
+    fn assert_has_certificate(&self, directory: &str) {
         if !self.path("data/certificate").exists() || !testutils::tools::is_installed("pkcs11-tool") {
             return;
         }
         let server = json!({ "hostname": self.address, "port": 2225, "enable": true });
-        let ca = utf8(&self.path(folder).join("customerCA.crt")).to_owned();
+        let ca = utf8(&self.path(directory).join("customerCA.crt")).to_owned();
         let options = json!({ "enable_certificate_storage": true });
         let cluster = json!({ "hsm_ca_file": ca, "servers": [server], "options": options });
         let config = json!({ "clusters": [{ "type": "hsm1", "cluster": cluster }] });
@@ -219,7 +224,8 @@ fn restore(fixture: &Fixture, backup: &Path, name: &str) {
 #[test]
 fn an_hsm_on_port_2223_is_reached_through_the_clients_file() {
     let fixture = Fixture::of(RELEASES[0]);
-    let (hsm, ca) = (fixture.path("cluster/hsm0"), fixture.path("cluster/customerCA.crt"));
+    let hsm = fixture.path("cluster/hsm0");
+    let ca = fixture.path("cluster/customerCA.crt");
     let mut settings: Value = serde_json::from_slice(&fs::read(hsm.join("hsmd.json")).unwrap()).unwrap();
     settings["listen"] = format!("{}:2223", fixture.address).into();
     settings["members"][0] = json!({ "node_id": 0, "hostname": fixture.address, "port": 2223 });
@@ -233,7 +239,8 @@ fn an_hsm_on_port_2223_is_reached_through_the_clients_file() {
     daemon.wait_for_log("ready");
     let found = run(kmu(&[utf8(&fixture.path("client.cfg")), "singlecmd"]).args(ALICE).arg("findKey"), "");
     assert!(found.with_code(0).stdout.contains("6, 7, 8, 10"));
-    let (client, console) = (fixture.path("client.cfg"), fixture.configure("cluster"));
+    let client = fixture.path("client.cfg");
+    let console = fixture.configure("cluster");
     let options = ["-m", "--client-config", utf8(&client), "--cmu-config", utf8(&console)];
     run(&mut configure(&options), "").with_code(0);
     assert!(fs::read_to_string(console).unwrap().contains("2223"));

@@ -19,12 +19,12 @@ fn call(service: &Service, operation: &str, members: &[(&str, Value)]) -> (Respo
 }
 
 fn call_with_body(service: &Service, operation: &str, body: &[u8]) -> (Response, Value) {
-    let answer = round_trip(service.address, &post(&path(operation), &HEADERS, body));
-    assert_eq!(answer.header("content-type"), "application/cbor");
-    assert_eq!(answer.header("smithy-protocol"), "rpc-v2-cbor");
-    assert_eq!(answer.header("x-amzn-requestid").len(), 36);
-    let value = ciborium::from_reader(answer.body.as_slice()).unwrap();
-    (answer, value)
+    let response = round_trip(service.address, &post(&path(operation), &HEADERS, body));
+    assert_eq!(response.header("content-type"), "application/cbor");
+    assert_eq!(response.header("smithy-protocol"), "rpc-v2-cbor");
+    assert_eq!(response.header("x-amzn-requestid").len(), 36);
+    let value = ciborium::from_reader(response.body.as_slice()).unwrap();
+    (response, value)
 }
 
 /// Returns the member at this path of nested structures.
@@ -36,16 +36,16 @@ fn member<'a>(value: &'a Value, names: &[&str]) -> &'a Value {
     })
 }
 
-fn exception(answer: &(Response, Value)) -> (u16, &str) {
-    (answer.0.status, member(&answer.1, &["__type"]).as_text().unwrap())
+fn exception(response: &(Response, Value)) -> (u16, &str) {
+    (response.0.status, member(&response.1, &["__type"]).as_text().unwrap())
 }
 
 #[test]
 fn a_response_uses_the_protocol_of_its_request() {
     let service = Service::open();
     let input = [("MaxResults", Value::from(2)), ("Unknown", Value::Null), ("NextToken", Value::Null)];
-    let (answer, value) = call(&service, "DescribeClusters", &input);
-    assert_eq!(answer.status, 200);
+    let (response, value) = call(&service, "DescribeClusters", &input);
+    assert_eq!(response.status, 200);
     assert_eq!(*member(&value, &["Clusters"]), Value::Array(vec![]));
     assert_eq!(call_with_body(&service, "DescribeClusters", b"").0.status, 200);
     // Clients may send maps and strings of indefinite length.
@@ -57,9 +57,9 @@ fn a_response_uses_the_protocol_of_its_request() {
 fn timestamps_have_tag_1() {
     let service = Service::open();
     let subnets = Value::Array(vec!["subnet-0e358c43".into()]);
-    let (answer, value) =
+    let (response, value) =
         call(&service, "CreateCluster", &[("HsmType", "hsm1.medium".into()), ("SubnetIds", subnets)]);
-    assert_eq!(answer.status, 200, "{value:?}");
+    assert_eq!(response.status, 200, "{value:?}");
     let timestamp = member(&value, &["Cluster", "CreateTimestamp"]);
     let Value::Tag(1, seconds) = timestamp else { panic!("{timestamp:?}") };
     assert!(seconds.as_float().unwrap() > 1.7e9);
@@ -127,8 +127,8 @@ fn values_of_indefinite_length_are_read() {
     let service = Service::open();
     let body = b"\xbf\x7f\x63Hsm\x60\x64Type\xff\x7f\x64hsm1\x67.medium\xff\
         \x69SubnetIds\x9f\x7f\x67subnet-\x680e358c43\xff\xff\xff";
-    let (answer, value) = call_with_body(&service, "CreateCluster", body);
-    assert_eq!(answer.status, 200, "{value:?}");
+    let (response, value) = call_with_body(&service, "CreateCluster", body);
+    assert_eq!(response.status, 200, "{value:?}");
     assert_eq!(member(&value, &["Cluster", "HsmType"]).as_text(), Some("hsm1.medium"));
     for end in 1..body.len() {
         assert_eq!(call_with_body(&service, "CreateCluster", &body[..end]).0.status, 400, "{end}");
@@ -140,7 +140,7 @@ fn a_request_with_a_target_header_is_rejected() {
     let service = Service::open();
     for name in ["X-Amz-Target", "x-amzn-target"] {
         let headers = [HEADERS[0], HEADERS[1], (name, "BaldrApiService.DescribeClusters")];
-        let answer = round_trip(service.address, &post(&path("DescribeClusters"), &headers, b"\xa0"));
-        assert_eq!((answer.status, answer.header("smithy-protocol")), (400, "rpc-v2-cbor"));
+        let response = round_trip(service.address, &post(&path("DescribeClusters"), &headers, b"\xa0"));
+        assert_eq!((response.status, response.header("smithy-protocol")), (400, "rpc-v2-cbor"));
     }
 }

@@ -34,7 +34,7 @@ impl Connection {
     }
 
     /// Reads the next response, or returns `None` if the service closes the connection.
-    pub(crate) fn answer(&mut self) -> Option<Response> {
+    pub(crate) fn response(&mut self) -> Option<Response> {
         let status = self.line()?.split(' ').nth(1)?.parse().ok()?;
         let mut headers = BTreeMap::new();
         loop {
@@ -50,7 +50,7 @@ impl Connection {
 
     pub(crate) fn round_trip(&mut self, request: &[u8]) -> Option<Response> {
         self.send(request)?;
-        self.answer()
+        self.response()
     }
 
     /// Waits for more input, and returns whether the service closed the connection instead.

@@ -32,8 +32,8 @@ fn a_huge_body_is_refused() {
         // Send at most 64 MiB. The service disconnects long before that.
         let sent = (0..1024).take_while(|_| connection.send(piece.as_bytes()).is_some()).count();
         assert!(sent < 1024);
-        if let Some(answer) = connection.answer() {
-            assert_eq!(answer.exception(), (413, "RequestEntityTooLargeException".to_owned()));
+        if let Some(response) = connection.response() {
+            assert_eq!(response.exception(), (413, "RequestEntityTooLargeException".to_owned()));
         }
     }
     assert_healthy(&service);
@@ -47,8 +47,8 @@ fn a_huge_head_is_refused() {
     connection.send(b"GET / HTTP/1.1\r\n");
     let sent = (0..10_000).take_while(|_| connection.send(header.as_bytes()).is_some()).count();
     assert!(sent < 10_000);
-    if let Some(answer) = connection.answer() {
-        assert_eq!(answer.status, 431);
+    if let Some(response) = connection.response() {
+        assert_eq!(response.status, 431);
     }
     assert_healthy(&service);
 }
@@ -80,7 +80,7 @@ fn slow_clients_are_disconnected() {
     let without_end = &whole[..whole.len() - 1];
     slow[4].send(without_end);
     assert!(slow[..4].iter_mut().all(Connection::is_closed));
-    assert_eq!(slow[4].answer().unwrap().exception(), (408, "RequestTimeoutException".to_owned()));
+    assert_eq!(slow[4].response().unwrap().exception(), (408, "RequestTimeoutException".to_owned()));
     assert!(slow[5].is_closed());
     assert_healthy(&service);
 }
@@ -101,8 +101,8 @@ fn other_protocols_are_refused() {
         let mut connection = Connection::to(service.address);
         connection.send(bytes);
         connection.send(b"\r\n\r\n");
-        if let Some(answer) = connection.answer() {
-            assert!((400..500).contains(&answer.status), "{bytes:?}: {answer:?}");
+        if let Some(response) = connection.response() {
+            assert!((400..500).contains(&response.status), "{bytes:?}: {response:?}");
         }
     }
     assert_healthy(&service);
@@ -146,8 +146,8 @@ fn arbitrary_bytes_get_a_response_or_a_closed_connection() {
     let outcome = TestRunner::new(config).run(&bytes, |bytes| {
         let mut connection = Connection::to(service.address);
         connection.send(&bytes);
-        if let Some(answer) = connection.answer() {
-            assert!((200..505).contains(&answer.status));
+        if let Some(response) = connection.response() {
+            assert!((200..505).contains(&response.status));
         }
         Ok(())
     });

@@ -20,10 +20,10 @@ fn call(service: &Service, operation: &str, body: &str) -> Response {
 fn a_response_uses_the_protocol_of_its_request() {
     let service = Service::open();
     for body in ["{}", "", "{\"MaxResults\":25,\"NextToken\":null,\"Unknown\":[{}]}"] {
-        let answer = call(&service, "DescribeClusters", body);
-        assert_eq!((answer.status, answer.json()), (200, json!({"Clusters": []})), "{body}");
-        assert_eq!(answer.header("content-type"), JSON.1);
-        assert_eq!(answer.header("x-amzn-requestid").len(), 36);
+        let response = call(&service, "DescribeClusters", body);
+        assert_eq!((response.status, response.json()), (200, json!({"Clusters": []})), "{body}");
+        assert_eq!(response.header("content-type"), JSON.1);
+        assert_eq!(response.header("x-amzn-requestid").len(), 36);
     }
 }
 
@@ -42,24 +42,24 @@ fn a_connection_serves_several_calls() {
 #[test]
 fn account_errors_are_the_models_exceptions() {
     let service = Service::open();
-    let answer = call(&service, "DeleteCluster", "{\"ClusterId\":\"cluster-aaaaaaaaaaa\"}");
-    assert_eq!(answer.exception(), (400, "CloudHsmResourceNotFoundException".to_owned()));
-    assert!(answer.json()["Message"].as_str().unwrap().contains("cluster-aaaaaaaaaaa"));
-    let answer = call(&service, "DeleteCluster", "{}");
+    let response = call(&service, "DeleteCluster", "{\"ClusterId\":\"cluster-aaaaaaaaaaa\"}");
+    assert_eq!(response.exception(), (400, "CloudHsmResourceNotFoundException".to_owned()));
+    assert!(response.json()["Message"].as_str().unwrap().contains("cluster-aaaaaaaaaaa"));
+    let response = call(&service, "DeleteCluster", "{}");
     let message = "1 validation error detected: Value null at 'clusterId' failed to satisfy constraint: Member must not \
         be null";
     let expected = json!({"__type": "CloudHsmInvalidRequestException", "Message": message});
-    assert_eq!((answer.status, answer.json()), (400, expected));
+    assert_eq!((response.status, response.json()), (400, expected));
 }
 
 #[test]
 fn protocol_errors_are_the_common_exceptions() {
     let service = Service::open();
     let exception = |request: &[u8]| {
-        let answer = round_trip(service.address, request);
-        assert_eq!(answer.header("x-amzn-requestid").len(), 36);
-        assert!(answer.json()["message"].is_string());
-        answer.exception()
+        let response = round_trip(service.address, request);
+        assert_eq!(response.header("x-amzn-requestid").len(), 36);
+        assert!(response.json()["message"].is_string());
+        response.exception()
     };
     let unknown = (404, "UnknownOperationException".to_owned());
     assert_eq!(exception(&request("Describe", "{}")), unknown);
@@ -92,9 +92,9 @@ fn the_metrics_count_calls() {
     call(&service, "DescribeClusters", "{}");
     call(&service, "DescribeClusters", "{}");
     call(&service, "DescribeClusters", "{");
-    let answer = round_trip(service.address, &get("/metrics"));
-    assert_eq!(answer.header("content-type"), "application/openmetrics-text; version=1.0.0; charset=utf-8");
-    let page = answer.text();
+    let response = round_trip(service.address, &get("/metrics"));
+    assert_eq!(response.header("content-type"), "application/openmetrics-text; version=1.0.0; charset=utf-8");
+    let page = response.text();
     let row = |operation: &str, outcome: &str| {
         let labels = format!("operation=\"{operation}\",outcome=\"{outcome}\"");
         let row = format!("hsmd_service_calls_total{{{labels}}} ");

@@ -18,9 +18,9 @@ struct Program {
 }
 
 impl Program {
-    fn start(folder: &TempDir, arguments: &[&str]) -> Self {
+    fn start(directory: &TempDir, arguments: &[&str]) -> Self {
         let mut command = hsmd(&["service", "--listen", "127.0.0.1:0", "--log-format", "json", "--dir"]);
-        command.arg(folder.path().join("account")).args(arguments);
+        command.arg(directory.path().join("account")).args(arguments);
         let mut child = command.stderr(Stdio::piped()).spawn().unwrap();
         let mut log = BufReader::new(child.stderr.take().unwrap());
         let address = loop {
@@ -64,21 +64,21 @@ fn printed(Output { stdout, stderr, .. }: &Output) -> String {
 
 #[test]
 fn each_call_is_logged() {
-    let folder = tempfile::tempdir().unwrap();
-    let program = Program::start(&folder, &["--region", "eu-west-1"]);
-    let answer = round_trip(program.address.parse().unwrap(), &request("DescribeClusters", "{}"));
-    assert_eq!(answer.status, 200);
+    let directory = tempfile::tempdir().unwrap();
+    let program = Program::start(&directory, &["--region", "eu-west-1"]);
+    let response = round_trip(program.address.parse().unwrap(), &request("DescribeClusters", "{}"));
+    assert_eq!(response.status, 200);
     let log = program.stop();
     let line = log.lines().find(|line| line.contains("DescribeClusters")).unwrap();
     let line: serde_json::Value = serde_json::from_str(line).unwrap();
     assert_eq!((&line["region"], &line["outcome"]), (&"eu-west-1".into(), &"ok".into()));
-    assert_eq!(line["request_id"], answer.header("x-amzn-requestid"));
+    assert_eq!(line["request_id"], response.header("x-amzn-requestid"));
 }
 
 #[test]
 fn check_reports_the_services_health() {
-    let folder = tempfile::tempdir().unwrap();
-    let program = Program::start(&folder, &[]);
+    let directory = tempfile::tempdir().unwrap();
+    let program = Program::start(&directory, &[]);
     let check = |listen: &str| hsmd(&["service", "--check", "--listen", listen]).output().unwrap();
     let healthy = check(&program.address);
     assert_eq!((healthy.status.code(), printed(&healthy).as_str()), (Some(0), "ok\n"));
@@ -93,8 +93,8 @@ fn check_reports_the_services_health() {
 
 #[test]
 fn a_public_address_needs_credentials() {
-    let folder = tempfile::tempdir().unwrap();
-    let account = folder.path().join("account");
+    let directory = tempfile::tempdir().unwrap();
+    let account = directory.path().join("account");
     let refused = hsmd(&["service", "--listen", "0.0.0.0:0", "--dir"]).arg(&account).output().unwrap();
     assert_eq!(refused.status.code(), Some(1));
     assert_eq!(
@@ -102,9 +102,9 @@ fn a_public_address_needs_credentials() {
         "hsmd: --listen 0.0.0.0:0: other machines can reach this address, so --credentials is required\n"
     );
     assert!(!account.exists());
-    let file = folder.path().join("credentials");
+    let file = directory.path().join("credentials");
     fs::write(&file, "[default]\naws_access_key_id = AKIDEXAMPLE\naws_secret_access_key = secret\n").unwrap();
-    let program = Program::start(&folder, &["--credentials", file.to_str().unwrap()]);
+    let program = Program::start(&directory, &["--credentials", file.to_str().unwrap()]);
     let address = program.address.parse().unwrap();
     assert_eq!(round_trip(address, &request("DescribeClusters", "{}")).status, 403);
     assert_eq!(round_trip(address, &get("/health")).status, 200);
@@ -114,8 +114,8 @@ fn a_public_address_needs_credentials() {
 
 #[test]
 fn a_running_service_creates_backups_on_demand() {
-    let folder = tempfile::tempdir().unwrap();
-    let account = folder.path().join("account");
+    let directory = tempfile::tempdir().unwrap();
+    let account = directory.path().join("account");
     let back_up =
         |cluster: &str| hsmd(&["service", "backup", "--dir"]).arg(&account).arg(cluster).output().unwrap();
     let dir = account.display();
@@ -123,12 +123,12 @@ fn a_running_service_creates_backups_on_demand() {
         "hsmd: {dir}: no service is running in this directory; start it with `hsmd service --dir {dir}`\n"
     );
     assert_eq!(printed(&back_up("cluster-22222222222")), not_running);
-    let program = Program::start(&folder, &[]);
-    let made = round_trip(
+    let program = Program::start(&directory, &[]);
+    let created = round_trip(
         program.address.parse().unwrap(),
         &request("CreateCluster", r#"{"HsmType": "hsm1.medium", "SubnetIds": ["subnet-0e358c43"]}"#),
     );
-    let id = made.json()["Cluster"]["ClusterId"].as_str().unwrap().to_owned();
+    let id = created.json()["Cluster"]["ClusterId"].as_str().unwrap().to_owned();
     let refused = back_up(&id);
     assert_eq!(refused.status.code(), Some(1));
     assert_eq!(printed(&refused), format!("hsmd: Cluster {id} is not initialized.\n"));
@@ -141,8 +141,8 @@ fn a_running_service_creates_backups_on_demand() {
 /// Each error is printed once, with its cause.
 #[test]
 fn startup_errors_name_their_cause() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
     let assert_error = |arguments: &[&str], expected: &str| {
         let output = hsmd(&[&["service"], arguments].concat()).output().unwrap();
         assert_eq!(output.status.code(), Some(1), "{arguments:?}");
@@ -163,7 +163,7 @@ fn startup_errors_name_their_cause() {
     assert_error(&["--dir", &path("damaged")], &format!("{}/account.json: {damaged}", path("damaged")));
     let missing = format!("--credentials: {}: No such file or directory", path("none"));
     assert_error(&["--dir", &path("new"), "--credentials", &path("none")], &missing);
-    let program = Program::start(&folder, &[]);
+    let program = Program::start(&directory, &[]);
     assert_error(
         &["--dir", &path("account")],
         &format!("{}: another hsmd serves this account", path("account")),

@@ -44,18 +44,19 @@ impl Service {
     }
 
     pub(crate) fn start(entry: Entry, limits: Limits) -> Self {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let runtime = Runtime::new().unwrap();
-        let (stop, _context) = (CancellationToken::new(), runtime.enter());
+        let stop = CancellationToken::new();
+        let _context = runtime.enter();
         let listening = Listening::on("127.0.0.1:0".parse().unwrap()).unwrap();
         let address = listening.address;
         let options = Options { password_hash: HashCost::LEAST, ..Options::default() };
-        let account = runtime.block_on(Account::open(&folder.path().join("account"), options)).unwrap();
+        let account = runtime.block_on(Account::open(&dir.path().join("account"), options)).unwrap();
         let gate = Gate::new(entry, Region::parse(REGION).unwrap());
         let front = Front::new(account.clone(), gate, limits);
         let serving = Some(runtime.spawn(listening.serve(front, stop.clone())));
         drop(_context);
-        Self { address, stop, serving, account: Some(account), runtime, _folder: folder }
+        Self { address, stop, serving, account: Some(account), runtime, _folder: dir }
     }
 
     /// Stops the service, and waits for the requests in flight.

@@ -55,9 +55,9 @@ impl Signer {
         let headers = [("host", "localhost"), ("content-type", JSON.1), ("x-amz-target", TARGET)];
         let body = SignableBody::Bytes(body.as_bytes());
         let request = SignableRequest::new("POST", "http://localhost/", headers.into_iter(), body).unwrap();
-        let (made, _) = sign(request, &params).unwrap().into_parts();
+        let (created, _) = sign(request, &params).unwrap().into_parts();
         let mut all: Vec<_> =
-            made.headers().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+            created.headers().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         all.extend([JSON, ("x-amz-target", TARGET)].map(|(name, value)| (name.to_owned(), value.to_owned())));
         all
     }
@@ -73,10 +73,10 @@ fn send(service: &Service, headers: &[(String, String)], body: &str) -> Response
 }
 
 fn with_credentials_file() -> (TempDir, Service) {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("credentials");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("credentials");
     fs::write(&file, FILE).unwrap();
-    (folder, Service::with_credentials(&file))
+    (dir, Service::with_credentials(&file))
 }
 
 #[test]
@@ -85,8 +85,8 @@ fn requests_with_known_credentials_are_served() {
     let temporary =
         Signer { access_key: "ASIAEXAMPLE", secret: "secret-two", token: Some("token"), ..owner() };
     for signer in [owner(), temporary] {
-        let answer = signer.describe_clusters(&service, "{}");
-        assert_eq!((answer.status, answer.json()), (200, json!({"Clusters": []})));
+        let response = signer.describe_clusters(&service, "{}");
+        assert_eq!((response.status, response.json()), (200, json!({"Clusters": []})));
     }
     assert_eq!(round_trip(service.address, &get("/health")).status, 200);
 }
@@ -95,12 +95,12 @@ fn requests_with_known_credentials_are_served() {
 fn other_requests_are_refused() {
     let (_folder, service) = with_credentials_file();
     let skew = Duration::from_secs(16 * 60);
-    let refused = |answer: Response| {
-        let (status, name) = answer.exception();
-        (status, name, answer.json()["message"].as_str().unwrap().to_owned())
+    let refused = |response: Response| {
+        let (status, name) = response.exception();
+        (status, name, response.json()["message"].as_str().unwrap().to_owned())
     };
-    let expect = |answer: Response, status: u16, name: &str, message: &str| {
-        let refusal = refused(answer);
+    let expect = |response: Response, status: u16, name: &str, message: &str| {
+        let refusal = refused(response);
         assert_eq!((refusal.0, refusal.1.as_str()), (status, name));
         assert!(refusal.2.starts_with(message), "{refusal:?}");
     };
@@ -111,7 +111,8 @@ fn other_requests_are_refused() {
     let bearer = round_trip(service.address, &post("/", &bearer, b"{}"));
     expect(bearer, 400, "IncompleteSignatureException", "Authorization header requires algorithm");
 
-    let (unknown, invalid) = ("UnrecognizedClientException", "InvalidSignatureException");
+    let unknown = "UnrecognizedClientException";
+    let invalid = "InvalidSignatureException";
     let token_invalid = "The security token included in the request is invalid.";
     let mismatch = "The request signature we calculated does not match the signature you provided.";
     let describe_clusters = |signer: Signer| signer.describe_clusters(&service, "{}");
@@ -121,7 +122,8 @@ fn other_requests_are_refused() {
     let region = "Credential should be scoped to a valid region, not 'here'.";
     expect(describe_clusters(Signer { region: "here", ..owner() }), 403, invalid, region);
     expect(send(&service, &owner().headers("{}"), "{ }"), 403, invalid, mismatch);
-    let (old, early) = (SystemTime::now() - skew, SystemTime::now() + skew);
+    let old = SystemTime::now() - skew;
+    let early = SystemTime::now() + skew;
     expect(describe_clusters(Signer { time: old, ..owner() }), 403, invalid, "Signature expired: ");
     expect(describe_clusters(Signer { time: early, ..owner() }), 403, invalid, "Signature not yet current: ");
 }

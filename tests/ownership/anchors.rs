@@ -17,37 +17,37 @@ use crate::{ACTIVATE, CONFIG};
 
 const CA: &str = "basicConstraints=critical,CA:TRUE\nkeyUsage=critical,keyCertSign\n";
 
-fn ec_key(desk: &Fixture, curve: &str) -> String {
-    desk.openssl(&format!("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:{curve}"))
+fn ec_key(fixture: &Fixture, curve: &str) -> String {
+    fixture.openssl(&format!("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:{curve}"))
 }
 
 /// Creates `NAME.crt` for the key in `NAME.key`, which is generated if it is missing. A CA that is its own issuer is a
 /// root.
-fn certify(desk: &Fixture, name: &str, issuer: &str, extensions: &str, options: &str) {
-    if !desk.path(&format!("{name}.key")).exists() {
-        desk.write(&format!("{name}.key"), &ec_key(desk, "P-256"));
+fn certify(fixture: &Fixture, name: &str, issuer: &str, extensions: &str, options: &str) {
+    if !fixture.path(&format!("{name}.key")).exists() {
+        fixture.write(&format!("{name}.key"), &ec_key(fixture, "P-256"));
     }
-    desk.write("extensions", extensions);
-    desk.openssl(&format!("req -new -key {name}.key -subj /CN={name} -out ca.csr"));
+    fixture.write("extensions", extensions);
+    fixture.openssl(&format!("req -new -key {name}.key -subj /CN={name} -out ca.csr"));
     let signer = if name == issuer { "-signkey".to_owned() } else { format!("-CA {issuer}.crt -CAkey") };
     let extensions = if extensions.is_empty() { "" } else { "-extfile extensions" };
-    desk.openssl(&format!(
+    fixture.openssl(&format!(
         "x509 -req -in ca.csr {signer} {issuer}.key -days 9 {extensions} {options} -out {name}.crt"
     ));
 }
 
 /// Signs the cluster's CSR into `cluster.crt`.
-fn sign(desk: &Fixture, issuer: &str, options: &str) {
-    let csr = desk.owner_file("ClusterCsr.csr");
-    desk.openssl(&format!(
+fn sign(fixture: &Fixture, issuer: &str, options: &str) {
+    let csr = fixture.owner_file("ClusterCsr.csr");
+    fixture.openssl(&format!(
         "x509 -req -in {csr} -CA {issuer}.crt -CAkey {issuer}.key -days 9 {options} -out cluster.crt"
     ));
 }
 
 /// Concatenates certificates into `chain.crt`.
-fn join(desk: &Fixture, names: &str) {
-    let read = |name| fs::read_to_string(desk.path(&format!("{name}.crt"))).unwrap();
-    desk.write("chain.crt", &names.split(' ').map(read).collect::<String>());
+fn join(fixture: &Fixture, names: &str) {
+    let read = |name| fs::read_to_string(fixture.path(&format!("{name}.crt"))).unwrap();
+    fixture.write("chain.crt", &names.split(' ').map(read).collect::<String>());
 }
 
 fn now() -> i64 {
@@ -56,84 +56,88 @@ fn now() -> i64 {
 
 #[test]
 fn every_key_and_signature_of_the_guide_is_verified() {
-    let desk = Fixture::with_csr(1);
+    let fixture = Fixture::with_csr(1);
     let pss = "-sigopt rsa_padding_mode:pss";
     let rsa = ["", pss, &format!("{pss} -sigopt rsa_pss_saltlen:digest")].map(str::to_owned);
     let rsa_keys = ["rsa-2048", "rsa-3072", "rsa-4096"].map(|name| (pem_key(name), &rsa[..]));
-    let ec_keys = ["P-256", "P-384", "P-521"].map(|curve| (ec_key(&desk, curve), &rsa[..1]));
-    copy_directory(&desk, "D", "new");
+    let ec_keys = ["P-256", "P-384", "P-521"].map(|curve| (ec_key(&fixture, curve), &rsa[..1]));
+    copy_directory(&fixture, "D", "new");
     for (key, paddings) in rsa_keys.into_iter().chain(ec_keys).chain([(pem_key("rsa-pss-2048"), &rsa[1..2])])
     {
-        desk.write("root.key", &key);
+        fixture.write("root.key", &key);
         for (padding, hash) in paddings.iter().flat_map(|it| [224, 256, 384, 512].map(|bits| (it, bits))) {
             let options = format!("-sha{hash} {padding}");
-            certify(&desk, "root", "root", CA, &options);
-            sign(&desk, "root", &options);
+            certify(&fixture, "root", "root", CA, &options);
+            sign(&fixture, "root", &options);
             let anchor =
-                Anchor::load(&desk.path("root.crt")).unwrap_or_else(|error| panic!("{options}: {error}"));
-            let mut certificate = load_only(&desk.path("cluster.crt")).unwrap().to_vec();
+                Anchor::load(&fixture.path("root.crt")).unwrap_or_else(|error| panic!("{options}: {error}"));
+            let mut certificate = load_only(&fixture.path("cluster.crt")).unwrap().to_vec();
             assert_eq!(anchor.check(&certificate, now()), Ok(()), "{options}");
             let serial_number = 16;
             certificate[serial_number] ^= 1;
             assert_eq!(anchor.check(&certificate, now()), Err(Distrust::Signature), "{options}");
         }
-        assert_eq!(desk.initialize("cluster.crt", "root.crt"), Ok(()));
-        let daemon = desk.run("D");
-        assert!(desk.console(CONFIG, "").1.contains("E2E enabled"));
+        assert_eq!(fixture.initialize("cluster.crt", "root.crt"), Ok(()));
+        let daemon = fixture.run("D");
+        assert!(fixture.console(CONFIG, "").1.contains("E2E enabled"));
         drop(daemon);
-        copy_directory(&desk, "new", "D");
+        copy_directory(&fixture, "new", "D");
     }
 }
 
-fn copy_directory(desk: &Fixture, from: &str, to: &str) {
-    desk.program("rm", &format!("-rf {to}"));
-    desk.program("cp", &format!("-a {from} {to}"));
+fn copy_directory(fixture: &Fixture, from: &str, to: &str) {
+    fixture.program("rm", &format!("-rf {to}"));
+    fixture.program("cp", &format!("-a {from} {to}"));
 }
 
 #[test]
 fn every_client_trusts_a_chain_or_its_root() {
-    let desk = Fixture::with_csr(2);
-    desk.write("root.key", &rsa_key("root"));
-    certify(&desk, "root", "root", "", "-sigopt rsa_padding_mode:pss");
+    let fixture = Fixture::with_csr(2);
+    fixture.write("root.key", &rsa_key("root"));
+    certify(&fixture, "root", "root", "", "-sigopt rsa_padding_mode:pss");
     certify(
-        &desk,
+        &fixture,
         "policy",
         "root",
         &format!("{CA}nameConstraints=critical,permitted;DNS:example.com"),
         "-sha224",
     );
-    certify(&desk, "division", "policy", &format!("{CA}certificatePolicies=critical,1.2.3"), "-sha512");
-    certify(&desk, "issuing", "division", "basicConstraints=CA:TRUE,pathlen:0", "");
-    sign(&desk, "issuing", "");
-    join(&desk, "issuing division policy root");
-    assert_eq!(desk.initialize("cluster.crt", "chain.crt"), Ok(()));
-    assert_eq!(fs::read(desk.path("D/customerCA.crt")).unwrap(), fs::read(desk.path("chain.crt")).unwrap());
-    desk.program(env!("CARGO_BIN_EXE_hsmd"), "backup D/hsm0 --out backup");
-    let port = desk.port;
-    desk.program(
+    certify(&fixture, "division", "policy", &format!("{CA}certificatePolicies=critical,1.2.3"), "-sha512");
+    certify(&fixture, "issuing", "division", "basicConstraints=CA:TRUE,pathlen:0", "");
+    sign(&fixture, "issuing", "");
+    join(&fixture, "issuing division policy root");
+    assert_eq!(fixture.initialize("cluster.crt", "chain.crt"), Ok(()));
+    assert_eq!(
+        fs::read(fixture.path("D/customerCA.crt")).unwrap(),
+        fs::read(fixture.path("chain.crt")).unwrap()
+    );
+    fixture.program(env!("CARGO_BIN_EXE_hsmd"), "backup D/hsm0 --out backup");
+    let port = fixture.port;
+    fixture.program(
         env!("CARGO_BIN_EXE_hsmd"),
         &format!("cluster init --dir C --from-backup backup --nodes 1 --net 127.0.2.0 --port {port}"),
     );
-    let (_daemon, _clone) = (desk.run("D"), desk.run("C"));
-    assert!(desk.console("C/cloudhsm_mgmt_util.cfg", "").1.contains("E2E enabled"));
-    desk.console(CONFIG, &format!("{ACTIVATE}createUser CU app password1\ny\n"));
+    let _daemon = fixture.run("D");
+    let _clone = fixture.run("C");
+    assert!(fixture.console("C/cloudhsm_mgmt_util.cfg", "").1.contains("E2E enabled"));
+    fixture.console(CONFIG, &format!("{ACTIVATE}createUser CU app password1\ny\n"));
     for trusted in ["chain.crt", "root.crt"] {
-        fs::copy(desk.path(trusted), desk.path("D/customerCA.crt")).unwrap();
-        assert_eq!(desk.console(CONFIG, "").1.matches("E2E enabled").count(), 2, "{trusted}");
+        fs::copy(fixture.path(trusted), fixture.path("D/customerCA.crt")).unwrap();
+        assert_eq!(fixture.console(CONFIG, "").1.matches("E2E enabled").count(), 2, "{trusted}");
         let generate = "singlecmd loginHSM -u CU -s app -p password1 genSymKey -t 31 -s 16 -l a -attest";
-        desk.program(env!("CARGO_BIN_EXE_key_mgmt_util"), &format!("{CONFIG} {generate}"));
+        fixture.program(env!("CARGO_BIN_EXE_key_mgmt_util"), &format!("{CONFIG} {generate}"));
         let users =
-            desk.program(env!("CARGO_BIN_EXE_cloudhsm-cli"), "--config D/cloudhsm-pkcs11.cfg user list");
+            fixture.program(env!("CARGO_BIN_EXE_cloudhsm-cli"), "--config D/cloudhsm-pkcs11.cfg user list");
         assert!(users.contains("\"full\""), "{users}");
     }
-    let openssl = desk.openssl(&format!("s_client -connect 127.0.1.1:{port} -showcerts"));
+    let openssl = fixture.openssl(&format!("s_client -connect 127.0.1.1:{port} -showcerts"));
     assert_eq!(openssl.matches("BEGIN CERTIFICATE").count(), 5);
     // A client that trusts an intermediate CA does not trust its siblings.
-    certify(&desk, "sibling", "root", CA, "");
-    join(&desk, "sibling root");
-    fs::copy(desk.path("chain.crt"), desk.path("D/customerCA.crt")).unwrap();
+    certify(&fixture, "sibling", "root", CA, "");
+    join(&fixture, "sibling root");
+    fs::copy(fixture.path("chain.crt"), fixture.path("D/customerCA.crt")).unwrap();
     assert!(
-        desk.console(CONFIG, "").1.contains("Certificate ERROR: [unable to get local issuer certificate]")
+        fixture.console(CONFIG, "").1.contains("Certificate ERROR: [unable to get local issuer certificate]")
     );
 }
 
@@ -198,31 +202,31 @@ const INTERMEDIATES: [(&str, &str, &str, &str); 10] = [
 
 #[test]
 fn a_wrong_expired_or_non_ca_issuer_is_refused_by_the_hsm_and_by_clients() {
-    let desk = Fixture::with_csr(1);
-    certify(&desk, "root", "root", CA, "");
+    let fixture = Fixture::with_csr(1);
+    certify(&fixture, "root", "root", CA, "");
     for extension in ["key", "crt"] {
-        fs::rename(desk.path(&format!("root.{extension}")), desk.path(&format!("forged.{extension}")))
+        fs::rename(fixture.path(&format!("root.{extension}")), fixture.path(&format!("forged.{extension}")))
             .unwrap();
     }
-    certify(&desk, "root", "root", CA, "");
-    certify(&desk, "last", "root", "basicConstraints=CA:TRUE,pathlen:0", "");
-    let der = |name: &str| load_only(&desk.path(&format!("{name}.crt"))).unwrap();
+    certify(&fixture, "root", "root", CA, "");
+    certify(&fixture, "last", "root", "basicConstraints=CA:TRUE,pathlen:0", "");
+    let der = |name: &str| load_only(&fixture.path(&format!("{name}.crt"))).unwrap();
     let root = Anchor::from_der(&der("root"), Path::new("root")).unwrap();
     for (issuer, extensions, options, reason) in INTERMEDIATES {
-        certify(&desk, "issuing", issuer, extensions, options);
-        sign(&desk, "issuing", "");
+        certify(&fixture, "issuing", issuer, extensions, options);
+        sign(&fixture, "issuing", "");
         let chain = if issuer == "last" { "issuing last root" } else { "issuing root" };
-        join(&desk, chain);
-        let refusal = desk.initialize("cluster.crt", "chain.crt").unwrap_err();
+        join(&fixture, chain);
+        let refusal = fixture.initialize("cluster.crt", "chain.crt").unwrap_err();
         assert!(refusal.contains(reason), "{extensions} {options}: {refusal}");
         let presented: Vec<_> = chain.split(' ').map(der).collect();
         let error = root.check_through(&der("cluster"), &presented, now()).unwrap_err().to_string();
         assert!(error.contains(reason), "{extensions} {options}: {error}");
     }
-    certify(&desk, "issuing", "root", CA, "");
-    certify(&desk, "bare", "bare", "keyUsage=keyCertSign", "");
+    certify(&fixture, "issuing", "root", CA, "");
+    certify(&fixture, "bare", "bare", "keyUsage=keyCertSign", "");
     let names: Vec<String> = (0..900).map(|number| format!("DNS:{number}.example.com")).collect();
-    certify(&desk, "large", "large", &format!("{CA}subjectAltName={}", names.join(",")), "");
+    certify(&fixture, "large", "large", &format!("{CA}subjectAltName={}", names.join(",")), "");
     for (chain, reason) in [
         ("root issuing", "not a chain"),
         ("issuing last", "not a chain"),
@@ -233,10 +237,10 @@ fn a_wrong_expired_or_non_ca_issuer_is_refused_by_the_hsm_and_by_clients() {
         ("bare", "not a CA certificate"),
         ("large", "larger than 16384 bytes"),
     ] {
-        join(&desk, chain);
-        let refusal = desk.initialize("cluster.crt", "chain.crt").unwrap_err();
+        join(&fixture, chain);
+        let refusal = fixture.initialize("cluster.crt", "chain.crt").unwrap_err();
         assert!(refusal.contains(reason), "{chain}: {refusal}");
     }
-    join(&desk, "issuing root");
-    assert_eq!(desk.initialize("cluster.crt", "chain.crt"), Ok(()));
+    join(&fixture, "issuing root");
+    assert_eq!(fixture.initialize("cluster.crt", "chain.crt"), Ok(()));
 }

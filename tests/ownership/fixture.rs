@@ -9,9 +9,10 @@ use std::thread;
 
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
+use testutils::slot::unused_port;
 
 pub(crate) struct Fixture {
-    folder: TempDir,
+    dir: TempDir,
     /// The cluster's ID, which prefixes the files for its owner.
     pub(crate) id: String,
     pub(crate) port: u16,
@@ -19,26 +20,27 @@ pub(crate) struct Fixture {
 
 impl Fixture {
     pub(crate) fn empty() -> Self {
-        Self { folder: tempfile::tempdir().unwrap(), id: String::new(), port: unused_port() }
+        Self { dir: tempfile::tempdir().unwrap(), id: String::new(), port: unused_port() }
     }
 
     /// Creates an uninitialized cluster in the directory `D`.
     pub(crate) fn with_csr(nodes: u32) -> Self {
-        let mut desk = Self::empty();
-        let (nodes, port) = (nodes.to_string(), desk.port.to_string());
+        let mut fixture = Self::empty();
+        let nodes = nodes.to_string();
+        let port = fixture.port.to_string();
         let init = ["cluster", "init", "--csr", "--dir", "D", "--nodes", &nodes, "--port", &port];
-        let made = succeeded(&desk.hsmd(&init));
-        let csr = fs::read_dir(desk.path("D")).unwrap().find_map(|entry| {
+        let created = succeeded(&fixture.hsmd(&init));
+        let csr = fs::read_dir(fixture.path("D")).unwrap().find_map(|entry| {
             let name = entry.unwrap().file_name().into_string().unwrap();
             name.strip_suffix("_ClusterCsr.csr").map(str::to_owned)
         });
-        desk.id = csr.unwrap();
-        assert!(made.contains(&format!("Sign D/{}_ClusterCsr.csr", desk.id)), "{made}");
-        desk
+        fixture.id = csr.unwrap();
+        assert!(created.contains(&format!("Sign D/{}_ClusterCsr.csr", fixture.id)), "{created}");
+        fixture
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.dir.path().join(name)
     }
 
     /// Returns the path of one of the files that the cluster wrote for its owner.
@@ -53,19 +55,17 @@ impl Fixture {
     /// Runs openssl with whitespace-separated arguments.
     pub(crate) fn openssl(&self, words: &str) -> String {
         let mut command = Command::new("openssl");
-        succeeded(&command.args(words.split_whitespace()).current_dir(self.folder.path()).output().unwrap())
+        succeeded(&command.args(words.split_whitespace()).current_dir(self.dir.path()).output().unwrap())
     }
 
     pub(crate) fn hsmd(&self, arguments: &[&str]) -> Output {
         let mut command = Command::new(env!("CARGO_BIN_EXE_hsmd"));
-        command.args(arguments).current_dir(self.folder.path()).output().unwrap()
+        command.args(arguments).current_dir(self.dir.path()).output().unwrap()
     }
 
     /// Runs a program that must succeed, and returns its output.
     pub(crate) fn program(&self, path: &str, words: &str) -> String {
-        succeeded(
-            &Command::new(path).args(words.split(' ')).current_dir(self.folder.path()).output().unwrap(),
-        )
+        succeeded(&Command::new(path).args(words.split(' ')).current_dir(self.dir.path()).output().unwrap())
     }
 
     /// Runs `hsmd cluster initialize`, and returns its error message on failure.
@@ -81,9 +81,9 @@ impl Fixture {
     }
 
     /// Starts the cluster, and waits until it is ready.
-    pub(crate) fn run(&self, folder: &str) -> Daemon {
+    pub(crate) fn run(&self, dir: &str) -> Daemon {
         let mut command = Command::new(env!("CARGO_BIN_EXE_hsmd"));
-        command.args(["run", folder]).current_dir(self.folder.path()).stderr(Stdio::piped());
+        command.args(["run", dir]).current_dir(self.dir.path()).stderr(Stdio::piped());
         let mut child = command.spawn().unwrap();
         let mut log = BufReader::new(child.stderr.take().unwrap());
         let mut line = String::new();
@@ -101,7 +101,7 @@ impl Fixture {
     /// Runs the console, and returns its output after and before the first prompt.
     pub(crate) fn console(&self, config: &str, lines: &str) -> (String, String) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"));
-        command.arg(config).current_dir(self.folder.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command.arg(config).current_dir(self.dir.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn().unwrap();
         child.stdin.take().unwrap().write_all(lines.as_bytes()).unwrap();
         let output = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
@@ -117,8 +117,8 @@ impl Fixture {
     }
 }
 
-fn collect(folder: &Path, contents: &mut BTreeMap<PathBuf, Vec<u8>>) {
-    for entry in fs::read_dir(folder).unwrap() {
+fn collect(dir: &Path, contents: &mut BTreeMap<PathBuf, Vec<u8>>) {
+    for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
             collect(&path, contents);
@@ -129,7 +129,8 @@ fn collect(folder: &Path, contents: &mut BTreeMap<PathBuf, Vec<u8>>) {
 }
 
 fn succeeded(output: &Output) -> String {
-    let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let out = String::from_utf8_lossy(&output.stdout);
+    let err = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{out}{err}");
     out.into_owned()
 }

@@ -49,7 +49,8 @@ prints() {
 /// Converts a `console` block into a script and its expected output.
 pub(crate) fn block(name: &str, content: &str) -> Block {
     let name = if name.is_empty() { "first" } else { name };
-    let (mut script, mut shown) = (String::new(), String::new());
+    let mut script = String::new();
+    let mut shown = String::new();
     for line in content.lines() {
         if let Some(command) = line.strip_prefix("$ ") {
             script.push_str(&format!("start {name} {command}\n"));

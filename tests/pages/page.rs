@@ -62,12 +62,12 @@ impl Page {
 
     /// Returns the links into the repository, relative to its root.
     pub(crate) fn links(&self) -> impl Iterator<Item = String> {
-        let folder = Path::new(&self.path).parent().unwrap();
+        let dir = Path::new(&self.path).parent().unwrap();
         let targets = self.text.split("](").skip(1).filter_map(|rest| rest.split_once(')'));
         targets.map(|(target, _)| target).filter(|target| !target.contains("://")).map(move |target| {
             match target.strip_prefix('#') {
                 Some(_) => format!("{}{target}", self.path),
-                None => normalized(&folder.join(target)),
+                None => normalized(&dir.join(target)),
             }
         })
     }
@@ -89,7 +89,8 @@ impl Page {
 
 /// Returns the language and the content of each fenced block.
 fn fences<'text>(path: &str, text: &'text str) -> Vec<(&'text str, String)> {
-    let (mut found, mut open) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut open = None;
     for line in text.lines() {
         match (line.strip_prefix("```"), &mut open) {
             (None, _) if line.contains("```") => panic!("{path}: a fence in a line: {line}"),

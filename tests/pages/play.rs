@@ -111,7 +111,8 @@ impl Sandbox {
     }
 
     fn nets(&self) -> impl Iterator<Item = (String, String)> {
-        let (high, low) = (16 + self.number / 30, self.number % 30 * 8);
+        let high = 16 + self.number / 30;
+        let low = self.number % 30 * 8;
         (0..8).map(move |net| (format!("127.0.{net}."), format!("127.{high}.{}.", low + net)))
     }
 }
@@ -132,7 +133,8 @@ fn run(script: &str) -> String {
     let script =
         format!("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\nbegan_in=$PWD\n{FUNCTIONS}{script}");
     let ran = Command::new("bash").args(["-emc", &script]).env("PATH", path).output().unwrap();
-    let (stdout, stderr) = (String::from_utf8(ran.stdout).unwrap(), String::from_utf8(ran.stderr).unwrap());
+    let stdout = String::from_utf8(ran.stdout).unwrap();
+    let stderr = String::from_utf8(ran.stderr).unwrap();
     assert!(ran.status.success(), "{script}\n{stdout}{stderr}");
     stdout
 }

@@ -12,7 +12,7 @@ use hsmd::engine::clock::Clock;
 use hsmd::storage::settings::HashCost;
 use protocol::session::Login;
 use protocol::user::{ChangePassword, UserType};
-use protocol::{Operation as Asked, Secret};
+use protocol::{Operation as HsmOperation, Secret};
 use serde_json::{Value, json};
 use service::account::operation::{Encode, Operation};
 use service::account::{Account, Options, Ports};
@@ -20,6 +20,7 @@ use service::failure::Failure;
 use service::model::decode::Undecodable;
 use service::model::names::{AvailabilityZone, Region, SubnetId};
 use tempfile::TempDir;
+use testutils::slot::unused_port;
 use testutils::test_keys::rsa_key;
 use wire::Limits;
 
@@ -34,8 +35,8 @@ impl Encode for Json {
     }
 }
 
-pub(crate) struct Desk {
-    pub(crate) folder: TempDir,
+pub(crate) struct Fixture {
+    pub(crate) dir: TempDir,
     pub(crate) account: Option<Account>,
     pub(crate) clock: Clock,
     pub(crate) pace: Duration,
@@ -45,11 +46,11 @@ pub(crate) struct Desk {
     pub(crate) subnets: BTreeMap<&'static str, &'static str>,
 }
 
-impl Desk {
+impl Fixture {
     pub(crate) async fn open() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let mut desk = Self {
-            folder,
+        let dir = tempfile::tempdir().unwrap();
+        let mut fixture = Self {
+            dir,
             account: None,
             clock: Clock::default(),
             pace: Duration::ZERO,
@@ -57,8 +58,8 @@ impl Desk {
             ports: None,
             subnets: BTreeMap::new(),
         };
-        desk.reopen().await;
-        desk
+        fixture.reopen().await;
+        fixture
     }
 
     /// Closes and reopens the account, as a restart would.
@@ -66,13 +67,16 @@ impl Desk {
         if let Some(account) = self.account.take() {
             account.close().await;
         }
-        let (pace, port, ports, clock) = (self.pace, self.port, self.ports, self.clock.clone());
+        let pace = self.pace;
+        let port = self.port;
+        let ports = self.ports;
+        let clock = self.clock.clone();
         let parse_entry = |(subnet, zone): (&&str, &&str)| {
             (SubnetId::parse(subnet).unwrap(), AvailabilityZone::parse(zone).unwrap())
         };
         let subnets = self.subnets.iter().map(parse_entry).collect();
         let options = Options { pace, port, ports, subnets, password_hash: HashCost::LEAST, clock };
-        self.account = Some(Account::open(&self.folder.path().join("account"), options).await.unwrap());
+        self.account = Some(Account::open(&self.dir.path().join("account"), options).await.unwrap());
     }
 
     pub(crate) async fn call(&self, operation: Operation, input: Value) -> Value {
@@ -98,8 +102,8 @@ impl Desk {
 
     pub(crate) async fn new_cluster(&self) -> String {
         let input = json!({"HsmType": "hsm1.medium", "SubnetIds": ["subnet-0e358c43", "subnet-1e358c44"]});
-        let made = self.call(Operation::CreateCluster, input).await;
-        made["Cluster"]["ClusterId"].as_str().unwrap().to_owned()
+        let created = self.call(Operation::CreateCluster, input).await;
+        created["Cluster"]["ClusterId"].as_str().unwrap().to_owned()
     }
 
     pub(crate) async fn new_hsm(&self, cluster: &str, zone: &str) -> Value {
@@ -118,7 +122,7 @@ impl Desk {
     }
 
     pub(crate) fn sign(&self, csr: &str) -> (String, String) {
-        let path = self.folder.path();
+        let path = self.dir.path();
         std::fs::write(path.join("cluster.csr"), csr).unwrap();
         if !path.join("customerCA.crt").exists() {
             std::fs::write(path.join("customerCA.key"), rsa_key("owner")).unwrap();
@@ -155,7 +159,8 @@ impl Desk {
     /// Changes PRECO's password.
     pub(crate) async fn activate(&self, address: &str) {
         let mut console = self.console(address).await;
-        let (user_type, name) = (UserType::PreCo, || "admin".to_owned());
+        let user_type = UserType::PreCo;
+        let name = || "admin".to_owned();
         send(&mut console, login(user_type, "admin", "password")).await.unwrap();
         let password = Secret::new(PASSWORD.to_owned());
         send(&mut console, ChangePassword { user_type, name: name(), password, second_factor: None })
@@ -169,7 +174,7 @@ impl Desk {
     }
 
     pub(crate) async fn console_at(&self, address: &str, port: u16) -> Cluster {
-        let server = ServerConfig::new(address, port, &self.folder.path().join("customerCA.crt"));
+        let server = ServerConfig::new(address, port, &self.dir.path().join("customerCA.crt"));
         let dials = vec![Dial::new(&server).unwrap()];
         let mut console = Cluster::new(dials, Limits::default(), Interrupt::default());
         let everywhere = console.everywhere();
@@ -186,12 +191,12 @@ pub(crate) fn login(user_type: UserType, name: &str, password: &str) -> Login {
 }
 
 pub(crate) async fn send<O: HsmOperation>(console: &mut Cluster, operation: O) -> Result<O::Reply, NoAnswer> {
-    let question = Question::new(operation).unwrap();
-    console.perform(&[0], &question).await.pop().unwrap()
+    let request = Question::new(operation).unwrap();
+    console.perform(&[0], &request).await.pop().unwrap()
 }
 
-pub(crate) fn openssl(folder: &Path, words: &str) -> Vec<u8> {
-    let output = Command::new("openssl").args(words.split_whitespace()).current_dir(folder).output().unwrap();
+pub(crate) fn openssl(dir: &Path, words: &str) -> Vec<u8> {
+    let output = Command::new("openssl").args(words.split_whitespace()).current_dir(dir).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     output.stdout
 }

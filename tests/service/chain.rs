@@ -6,15 +6,15 @@ use protocol::user::UserType;
 use serde_json::json;
 use service::account::operation::Operation;
 
-use crate::account::{Desk, PASSWORD, login, openssl, send};
+use crate::account::{Fixture, PASSWORD, login, openssl, send};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_with_only_the_root_trusts_every_hsm() {
-    let mut desk = Desk::open().await;
-    let id = desk.new_cluster().await;
-    let first = desk.new_hsm(&id, "us-east-1a").await;
-    let directory = desk.folder.path().to_owned();
-    let csr = desk.cluster(&id).await["Certificates"]["ClusterCsr"].as_str().unwrap().to_owned();
+    let mut fixture = Fixture::open().await;
+    let id = fixture.new_cluster().await;
+    let first = fixture.new_hsm(&id, "us-east-1a").await;
+    let directory = fixture.dir.path().to_owned();
+    let csr = fixture.cluster(&id).await["Certificates"]["ClusterCsr"].as_str().unwrap().to_owned();
     fs::write(directory.join("cluster.csr"), csr).unwrap();
     let new_ca = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-384 -nodes -days 9";
     for command in [
@@ -26,14 +26,14 @@ async fn a_client_with_only_the_root_trusts_every_hsm() {
     }
     let read = |name| fs::read_to_string(directory.join(name)).unwrap();
     let with = |anchor| json!({"ClusterId": id, "SignedCert": read("cluster.crt"), "TrustAnchor": anchor});
-    let (_, reason) = desk.refusal(Operation::InitializeCluster, with(read("customerCA.crt"))).await;
+    let (_, reason) = fixture.refusal(Operation::InitializeCluster, with(read("customerCA.crt"))).await;
     assert!(reason.contains("unable to get local issuer certificate"), "{reason}");
-    desk.call(Operation::InitializeCluster, with(read("ca.crt") + &read("customerCA.crt"))).await;
-    desk.activate(first["EniIp"].as_str().unwrap()).await;
-    let second = desk.new_hsm(&id, "us-east-1b").await;
-    desk.reopen().await;
+    fixture.call(Operation::InitializeCluster, with(read("ca.crt") + &read("customerCA.crt"))).await;
+    fixture.activate(first["EniIp"].as_str().unwrap()).await;
+    let second = fixture.new_hsm(&id, "us-east-1b").await;
+    fixture.reopen().await;
     for hsm in [first, second] {
-        let mut console = desk.console(hsm["EniIp"].as_str().unwrap()).await;
+        let mut console = fixture.console(hsm["EniIp"].as_str().unwrap()).await;
         send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     }
 }

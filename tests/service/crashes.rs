@@ -9,7 +9,7 @@ use service::failure::Failure;
 use service::model::names::{ClusterId, HsmId};
 use tokio::time::sleep;
 
-use crate::account::{Desk, EAST, PASSWORD, login, send};
+use crate::account::{EAST, Fixture, PASSWORD, login, send};
 
 /// A linear congruential generator.
 struct Random(u64);
@@ -25,14 +25,15 @@ impl Random {
 async fn crashed_hsms_restart_with_their_data() {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     let seed = std::env::var("SEED").map_or(now.subsec_nanos().into(), |seed| seed.parse().unwrap());
-    let (desk, mut random) = (Desk::open().await, Random(seed));
-    let cluster = desk.active_cluster().await;
+    let fixture = Fixture::open().await;
+    let mut random = Random(seed);
+    let cluster = fixture.active_cluster().await;
     let end = Instant::now() + Duration::from_secs(8);
     while Instant::now() < end {
-        let hsms = hsms(&desk, &cluster).await;
+        let hsms = hsms(&fixture, &cluster).await;
         let victim = HsmId::parse(&hsms[random.below(hsms.len() as u64) as usize].0).unwrap();
         let after = Duration::from_millis([0, random.below(60)][random.below(2) as usize]);
-        let account = desk.account.clone().unwrap();
+        let account = fixture.account.clone().unwrap();
         let crash = tokio::spawn(async move {
             sleep(after).await;
             account.abort(&victim);
@@ -40,50 +41,55 @@ async fn crashed_hsms_restart_with_their_data() {
         let kind = random.below(3);
         let trace = format!("SEED={seed}: call {kind} on {hsms:?}, a death after {after:?}");
         // A crash may fail the call with an internal error, which clients retry.
-        let mut done = change(&desk, &cluster, kind, &hsms).await;
+        let mut done = change(&fixture, &cluster, kind, &hsms).await;
         let mut tries = 0;
         while let (Err(Failure::InternalFailure(_)), 0..5) = (&done, tries) {
-            done = change(&desk, &cluster, kind, &hsms).await;
+            done = change(&fixture, &cluster, kind, &hsms).await;
             tries += 1;
         }
         assert!(done.is_ok(), "{done:?} after {tries} tries, {trace}");
         crash.await.unwrap();
-        for (id, address) in self::hsms(&desk, &cluster).await {
-            wait_for(&desk, &cluster, (&id, &address), &trace).await;
+        for (id, address) in self::hsms(&fixture, &cluster).await {
+            wait_for(&fixture, &cluster, (&id, &address), &trace).await;
         }
     }
-    desk.account.unwrap().close().await;
+    fixture.account.unwrap().close().await;
 }
 
 /// Adds an HSM, deletes one, or creates a backup.
-async fn change(desk: &Desk, cluster: &str, kind: u64, hsms: &[(String, String)]) -> Result<(), Failure> {
+async fn change(
+    fixture: &Fixture,
+    cluster: &str,
+    kind: u64,
+    hsms: &[(String, String)],
+) -> Result<(), Failure> {
     let (operation, input) = match kind {
         0 if hsms.len() < 3 => {
             (Operation::CreateHsm, json!({"ClusterId": cluster, "AvailabilityZone": "us-east-1b"}))
         }
         1 if hsms.len() > 1 => (Operation::DeleteHsm, json!({"ClusterId": cluster, "HsmId": hsms[0].0})),
         _ => {
-            let account = desk.account.as_ref().unwrap();
+            let account = fixture.account.as_ref().unwrap();
             return account.back_up(ClusterId::parse(cluster).unwrap()).await.map(drop);
         }
     };
-    desk.try_call(EAST, operation, input).await.map(drop)
+    fixture.try_call(EAST, operation, input).await.map(drop)
 }
 
 /// Returns the ID and address of each HSM.
-async fn hsms(desk: &Desk, cluster: &str) -> Vec<(String, String)> {
-    let description = desk.cluster(cluster).await["Hsms"].clone();
+async fn hsms(fixture: &Fixture, cluster: &str) -> Vec<(String, String)> {
+    let description = fixture.cluster(cluster).await["Hsms"].clone();
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     description.as_array().unwrap().iter().map(|hsm| (text(&hsm["HsmId"]), text(&hsm["EniIp"]))).collect()
 }
 
 /// Waits until the HSM is ACTIVE and accepts the CO's login. A crashed HSM is still shown as ACTIVE for a moment.
-async fn wait_for(desk: &Desk, cluster: &str, (id, address): (&str, &str), trace: &str) {
+async fn wait_for(fixture: &Fixture, cluster: &str, (id, address): (&str, &str), trace: &str) {
     let deadline = Instant::now() + Duration::from_secs(60);
     loop {
-        let description = desk.cluster(cluster).await["Hsms"].clone();
+        let description = fixture.cluster(cluster).await["Hsms"].clone();
         let hsm = description.as_array().unwrap().iter().find(|hsm| hsm["HsmId"] == id).unwrap();
-        let mut console = desk.console(address).await;
+        let mut console = fixture.console(address).await;
         let login_result = send(&mut console, login(UserType::Co, "admin", PASSWORD)).await;
         match hsm["State"].as_str().unwrap() {
             "ACTIVE" if login_result.is_ok() => return,

@@ -9,34 +9,34 @@ use files::config::ServerConfig;
 use protocol::Secret;
 use protocol::user::{CreateUser, ListUsers, UserType};
 
-use crate::account::{Desk, PASSWORD, login};
+use crate::account::{Fixture, PASSWORD, login};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_joining_hsm_is_visible_only_once_active_and_has_the_users_from_the_start_of_the_join() {
     for restarts in [false, true] {
-        let mut desk = Desk::open().await;
-        let id = desk.active_cluster().await;
-        desk.pace = Duration::from_secs(3600);
-        desk.clock.advance(desk.pace);
-        desk.reopen().await;
-        let first = desk.cluster(&id).await["Hsms"][0]["EniIp"].as_str().unwrap().to_owned();
-        let server = ServerConfig::new(&first, desk.port, &desk.folder.path().join("customerCA.crt"));
+        let mut fixture = Fixture::open().await;
+        let id = fixture.active_cluster().await;
+        fixture.pace = Duration::from_secs(3600);
+        fixture.clock.advance(fixture.pace);
+        fixture.reopen().await;
+        let first = fixture.cluster(&id).await["Hsms"][0]["EniIp"].as_str().unwrap().to_owned();
+        let server = ServerConfig::new(&first, fixture.port, &fixture.dir.path().join("customerCA.crt"));
         let client = Client::new(Settings::new(vec![Dial::new(&server).unwrap()]));
         let mut cluster = client.connection(Interrupt::default());
         cluster.log_in(login(UserType::Co, "admin", PASSWORD)).await.unwrap();
         cluster.change(&[], user("before"), Coverage::All).await.unwrap();
 
-        let joining = desk.new_hsm(&id, "us-east-1a").await["EniIp"].as_str().unwrap().to_owned();
+        let joining = fixture.new_hsm(&id, "us-east-1a").await["EniIp"].as_str().unwrap().to_owned();
         if restarts {
-            desk.reopen().await;
+            fixture.reopen().await;
         }
-        assert_eq!(desk.cluster(&id).await["Hsms"][1]["State"], "CREATE_IN_PROGRESS");
-        assert!(!desk.console(&joining).await.servers()[0].is_connected());
+        assert_eq!(fixture.cluster(&id).await["Hsms"][1]["State"], "CREATE_IN_PROGRESS");
+        assert!(!fixture.console(&joining).await.servers()[0].is_connected());
         cluster.change(&[], user("during"), Coverage::All).await.unwrap();
         assert_eq!(cluster.members().len(), 1);
 
-        desk.clock.advance(desk.pace);
-        assert_eq!(desk.cluster(&id).await["Hsms"][1]["State"], "ACTIVE");
+        fixture.clock.advance(fixture.pace);
+        assert_eq!(fixture.cluster(&id).await["Hsms"][1]["State"], "ACTIVE");
         cluster.change(&[], user("after"), Coverage::All).await.unwrap();
         let lists = cluster.ask_all(&[], ListUsers).await.unwrap();
         let names: Vec<Vec<_>> = lists
@@ -44,7 +44,7 @@ async fn a_joining_hsm_is_visible_only_once_active_and_has_the_users_from_the_st
             .map(|(_, users)| users.iter().skip(2).map(|user| user.name.as_str()).collect())
             .collect();
         assert_eq!(names, [&["before", "during", "after"][..], &["before", "after"]]);
-        desk.account.take().unwrap().close().await;
+        fixture.account.take().unwrap().close().await;
     }
 }
 

@@ -15,60 +15,60 @@ use service::account::{Account, OpenError, Options};
 use service::model::names::HsmId;
 use tokio::time::sleep;
 
-use crate::account::{Desk, EAST, PASSWORD, login, send};
+use crate::account::{EAST, Fixture, PASSWORD, login, send};
 
 const WEST: &str = "us-west-2";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_goes_through_the_guides_states() {
-    let mut desk = Desk::open().await;
+    let mut fixture = Fixture::open().await;
     let input = json!({"HsmType": "hsm1.medium", "SubnetIds": ["subnet-0e358c43", "subnet-0e358c43"]});
-    let made = desk.call(Operation::CreateCluster, input).await;
-    assert_eq!(made["Cluster"]["State"], "CREATE_IN_PROGRESS");
-    let id = made["Cluster"]["ClusterId"].as_str().unwrap();
-    let cluster = desk.cluster(id).await;
+    let created = fixture.call(Operation::CreateCluster, input).await;
+    assert_eq!(created["Cluster"]["State"], "CREATE_IN_PROGRESS");
+    let id = created["Cluster"]["ClusterId"].as_str().unwrap();
+    let cluster = fixture.cluster(id).await;
     assert_eq!(cluster["State"], "UNINITIALIZED");
     assert_eq!(cluster["SubnetMapping"], json!({"us-east-1a": "subnet-0e358c43"}));
     assert_eq!(cluster["Certificates"], json!({}));
 
-    let hsm = desk.new_hsm(id, "us-east-1a").await;
+    let hsm = fixture.new_hsm(id, "us-east-1a").await;
     assert_eq!(hsm["State"], "CREATE_IN_PROGRESS");
-    let cluster = desk.cluster(id).await;
+    let cluster = fixture.cluster(id).await;
     assert_eq!(cluster["Hsms"][0]["State"], "ACTIVE", "{cluster}");
     assert!(cluster["Certificates"]["ClusterCsr"].as_str().unwrap().contains("CERTIFICATE REQUEST"));
     let second = json!({"ClusterId": id, "AvailabilityZone": "us-east-1a"});
-    assert_eq!(desk.refusal(Operation::CreateHsm, second).await.0, "CloudHsmInvalidRequestException");
+    assert_eq!(fixture.refusal(Operation::CreateHsm, second).await.0, "CloudHsmInvalidRequestException");
 
-    let done = desk.initialize(id).await;
+    let done = fixture.initialize(id).await;
     assert_eq!(done["State"], "INITIALIZE_IN_PROGRESS");
-    let cluster = desk.cluster(id).await;
+    let cluster = fixture.cluster(id).await;
     assert_eq!(cluster["State"], "INITIALIZED");
     assert!(cluster["Certificates"]["ClusterCertificate"].is_string());
     assert!(cluster["Certificates"].get("ClusterCsr").is_none());
 
-    desk.reopen().await;
-    assert_eq!(desk.cluster(id).await["State"], "INITIALIZED");
-    assert_eq!(desk.cluster(id).await["Hsms"][0]["EniIp"], hsm["EniIp"]);
-    desk.account.take().unwrap().close().await;
+    fixture.reopen().await;
+    assert_eq!(fixture.cluster(id).await["State"], "INITIALIZED");
+    assert_eq!(fixture.cluster(id).await["Hsms"][0]["EniIp"], hsm["EniIp"]);
+    fixture.account.take().unwrap().close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hsms_join_with_users_and_keys_and_a_copied_backup_creates_a_clone() {
-    let desk = Desk::open().await;
-    let id = desk.active_cluster().await;
-    assert_eq!(desk.cluster(&id).await["State"], "ACTIVE");
-    let first = desk.cluster(&id).await["Hsms"][0]["EniIp"].as_str().unwrap().to_owned();
-    let mut console = desk.console(&first).await;
+    let fixture = Fixture::open().await;
+    let id = fixture.active_cluster().await;
+    assert_eq!(fixture.cluster(&id).await["State"], "ACTIVE");
+    let first = fixture.cluster(&id).await["Hsms"][0]["EniIp"].as_str().unwrap().to_owned();
+    let mut console = fixture.console(&first).await;
     send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     send(&mut console, alice()).await.unwrap();
     let spec = KeySpec::Aes { bytes: 32 };
-    let mut alices = desk.console(&first).await;
+    let mut alices = fixture.console(&first).await;
     send(&mut alices, login(UserType::Cu, "alice", PASSWORD)).await.unwrap();
     send(&mut alices, GenerateKey { spec, template: Template::default() }).await.unwrap();
 
-    let second = desk.new_hsm(&id, "us-east-1b").await;
-    assert_eq!(desk.cluster(&id).await["Hsms"].as_array().unwrap().len(), 2);
-    let mut second_console = desk.console(second["EniIp"].as_str().unwrap()).await;
+    let second = fixture.new_hsm(&id, "us-east-1b").await;
+    assert_eq!(fixture.cluster(&id).await["Hsms"].as_array().unwrap().len(), 2);
+    let mut second_console = fixture.console(second["EniIp"].as_str().unwrap()).await;
     send(&mut second_console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     let hash = ListKeys { user: None, hash: true };
     let keys = send(&mut console, hash.clone()).await.unwrap();
@@ -79,61 +79,61 @@ async fn hsms_join_with_users_and_keys_and_a_copied_backup_creates_a_clone() {
         assert_eq!(members.iter().map(|member| member.node_id).collect::<Vec<_>>(), [0, 1]);
     }
 
-    let backups = desk.call(Operation::DescribeBackups, json!({})).await;
+    let backups = fixture.call(Operation::DescribeBackups, json!({})).await;
     let backup = backups["Backups"][0]["BackupId"].as_str().unwrap();
     let copy = json!({"DestinationRegion": WEST, "BackupId": backup});
-    let copied = desk.call(Operation::CopyBackupToRegion, copy).await;
+    let copied = fixture.call(Operation::CopyBackupToRegion, copy).await;
     assert_eq!(copied["DestinationBackup"]["SourceBackup"], backup);
     let filters = json!({"Filters": {"sourceBackupIds": [backup]}});
-    let there = desk.try_call(WEST, Operation::DescribeBackups, filters).await.unwrap();
+    let there = fixture.try_call(WEST, Operation::DescribeBackups, filters).await.unwrap();
     let copy = there["Backups"][0]["BackupId"].as_str().unwrap();
     let input = json!({"HsmType": "hsm1.medium", "SubnetIds": ["subnet-12345678"], "SourceBackupId": copy});
-    let west = desk.try_call(WEST, Operation::CreateCluster, input).await.unwrap();
+    let west = fixture.try_call(WEST, Operation::CreateCluster, input).await.unwrap();
     let west = west["Cluster"]["ClusterId"].as_str().unwrap();
-    assert_eq!(desk.cluster_in(WEST, west).await["State"], "ACTIVE");
+    assert_eq!(fixture.cluster_in(WEST, west).await["State"], "ACTIVE");
     let input = json!({"ClusterId": west, "AvailabilityZone": "us-west-2a"});
-    let hsm = desk.try_call(WEST, Operation::CreateHsm, input).await.unwrap()["Hsm"].clone();
+    let hsm = fixture.try_call(WEST, Operation::CreateHsm, input).await.unwrap()["Hsm"].clone();
 
     let late = send(&mut alices, GenerateKey { spec, template: Template::default() }).await.unwrap()[0];
-    let mut western = desk.console(hsm["EniIp"].as_str().unwrap()).await;
+    let mut western = fixture.console(hsm["EniIp"].as_str().unwrap()).await;
     send(&mut western, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     assert_eq!(send(&mut western, hash.clone()).await.unwrap(), keys);
     let object = send(&mut console, ExtractKey { handle: late }).await.unwrap();
     let insert = InsertKey { object, place: Place::SameHandle, existing: Existing::Compare };
     send(&mut western, insert).await.unwrap();
     assert_eq!(send(&mut western, hash.clone()).await.unwrap(), send(&mut console, hash).await.unwrap());
-    desk.account.unwrap().close().await;
+    fixture.account.unwrap().close().await;
 }
 
 /// HSMs that join later replicate keys too.
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_replicate_in_a_growing_cluster() {
-    let desk = Desk::open().await;
-    let id = desk.active_cluster().await;
-    let first = desk.cluster(&id).await["Hsms"][0]["EniIp"].as_str().unwrap().to_owned();
-    let second = desk.new_hsm(&id, "us-east-1b").await["EniIp"].as_str().unwrap().to_owned();
+    let fixture = Fixture::open().await;
+    let id = fixture.active_cluster().await;
+    let first = fixture.cluster(&id).await["Hsms"][0]["EniIp"].as_str().unwrap().to_owned();
+    let second = fixture.new_hsm(&id, "us-east-1b").await["EniIp"].as_str().unwrap().to_owned();
     for address in [&first, &second] {
-        let mut console = desk.console(address).await;
+        let mut console = fixture.console(address).await;
         send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
         send(&mut console, alice()).await.unwrap();
     }
-    let mut alices = desk.console(&first).await;
+    let mut alices = fixture.console(&first).await;
     send(&mut alices, login(UserType::Cu, "alice", PASSWORD)).await.unwrap();
     send(&mut alices, GenerateKey { spec: KeySpec::Aes { bytes: 32 }, template: Template::default() })
         .await
         .unwrap();
-    let mut console = desk.console(&first).await;
+    let mut console = fixture.console(&first).await;
     send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     let keys = send(&mut console, ListKeys { user: None, hash: true }).await.unwrap();
-    desk.new_hsm(&id, "us-east-1a").await;
-    let mut second_console = desk.console(&second).await;
+    fixture.new_hsm(&id, "us-east-1a").await;
+    let mut second_console = fixture.console(&second).await;
     send(&mut second_console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
-    let began = Instant::now();
+    let start = Instant::now();
     while send(&mut second_console, ListKeys { user: None, hash: true }).await.unwrap() != keys {
-        assert!(began.elapsed() < Duration::from_secs(60), "no key has followed");
+        assert!(start.elapsed() < Duration::from_secs(60), "no key has followed");
         sleep(Duration::from_millis(100)).await;
     }
-    desk.account.unwrap().close().await;
+    fixture.account.unwrap().close().await;
 }
 
 fn alice() -> CreateUser {
@@ -147,47 +147,47 @@ fn alice() -> CreateUser {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_hsm_has_the_data_of_the_last_deleted_one() {
-    let desk = Desk::open().await;
-    let id = desk.active_cluster().await;
-    let hsm = desk.cluster(&id).await["Hsms"][0].clone();
+    let fixture = Fixture::open().await;
+    let id = fixture.active_cluster().await;
+    let hsm = fixture.cluster(&id).await["Hsms"][0].clone();
     let both = json!({"ClusterId": id, "EniIp": hsm["EniIp"], "HsmId": hsm["HsmId"]});
-    assert_eq!(desk.refusal(Operation::DeleteHsm, both).await.0, "CloudHsmInvalidRequestException");
+    assert_eq!(fixture.refusal(Operation::DeleteHsm, both).await.0, "CloudHsmInvalidRequestException");
     let delete = json!({"ClusterId": id, "EniIp": hsm["EniIp"]});
-    assert_eq!(desk.call(Operation::DeleteHsm, delete.clone()).await["HsmId"], hsm["HsmId"]);
-    assert_eq!(desk.refusal(Operation::DeleteHsm, delete).await.0, "CloudHsmResourceNotFoundException");
-    let backup = desk.call(Operation::DescribeBackups, json!({})).await["Backups"][0].clone();
+    assert_eq!(fixture.call(Operation::DeleteHsm, delete.clone()).await["HsmId"], hsm["HsmId"]);
+    assert_eq!(fixture.refusal(Operation::DeleteHsm, delete).await.0, "CloudHsmResourceNotFoundException");
+    let backup = fixture.call(Operation::DescribeBackups, json!({})).await["Backups"][0].clone();
     assert_eq!((&backup["BackupState"], &backup["ClusterId"]), (&json!("READY"), &json!(id)));
-    let path = desk.folder.path().join("account/backups");
+    let path = fixture.dir.path().join("account/backups");
     let path = path.join(format!("{}.backup", backup["BackupId"].as_str().unwrap()));
     let read = Backup::read(&path, &path.with_extension("backup.key")).unwrap();
     assert_eq!(read.hsm.counts(), (2, 0));
 
-    let next = desk.new_hsm(&id, "us-east-1b").await;
+    let next = fixture.new_hsm(&id, "us-east-1b").await;
     assert_ne!(next["HsmId"], hsm["HsmId"]);
-    let mut console = desk.console(next["EniIp"].as_str().unwrap()).await;
+    let mut console = fixture.console(next["EniIp"].as_str().unwrap()).await;
     send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
-    desk.account.unwrap().close().await;
+    fixture.account.unwrap().close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_hsm_that_exits_is_degraded_and_then_restarted() {
-    let desk = Desk::open().await;
-    let id = desk.active_cluster().await;
-    let hsm = desk.cluster(&id).await["Hsms"][0].clone();
+    let fixture = Fixture::open().await;
+    let id = fixture.active_cluster().await;
+    let hsm = fixture.cluster(&id).await["Hsms"][0].clone();
     let hsm_id = HsmId::parse(hsm["HsmId"].as_str().unwrap()).unwrap();
     let mut seen = vec![];
     for poll in 0..600 {
         // An HSM that exits just before the restart check is never shown as DEGRADED.
         if poll % 20 == 0 && !seen.contains(&"DEGRADED".to_owned()) {
-            desk.account.as_ref().unwrap().abort(&hsm_id);
+            fixture.account.as_ref().unwrap().abort(&hsm_id);
         }
-        let state = desk.cluster(&id).await["Hsms"][0]["State"].as_str().unwrap().to_owned();
+        let state = fixture.cluster(&id).await["Hsms"][0]["State"].as_str().unwrap().to_owned();
         let is_back = state == "ACTIVE" && seen.contains(&"DEGRADED".to_owned());
         seen.push(state);
         if is_back {
-            let mut console = desk.console(hsm["EniIp"].as_str().unwrap()).await;
+            let mut console = fixture.console(hsm["EniIp"].as_str().unwrap()).await;
             send(&mut console, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
-            return desk.account.unwrap().close().await;
+            return fixture.account.unwrap().close().await;
         }
         sleep(Duration::from_millis(100)).await;
     }
@@ -197,12 +197,12 @@ async fn an_hsm_that_exits_is_degraded_and_then_restarted() {
 /// Every later release must open this file too.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_account_of_the_first_version_opens() {
-    let mut desk = Desk::open().await;
-    desk.account.take().unwrap().close().await;
-    let file = desk.folder.path().join("account/account.json");
+    let mut fixture = Fixture::open().await;
+    fixture.account.take().unwrap().close().await;
+    let file = fixture.dir.path().join("account/account.json");
     fs::write(&file, include_str!("account_1.json")).unwrap();
-    desk.reopen().await;
-    let mut description = desk.cluster("cluster-xv3y33yqvm5").await;
+    fixture.reopen().await;
+    let mut description = fixture.cluster("cluster-xv3y33yqvm5").await;
     description.as_object_mut().unwrap().retain(|name, _| {
         !["VpcId", "CreateTimestamp", "HsmTypeRollbackExpiration"].contains(&name.as_str())
     });
@@ -222,10 +222,10 @@ async fn an_account_of_the_first_version_opens() {
         "TagList": [{"Key": "Name", "Value": "east"}],
     });
     assert_eq!(description, expected);
-    desk.account.take().unwrap().close().await;
+    fixture.account.take().unwrap().close().await;
 
     fs::write(&file, r#"{"version": 2}"#).unwrap();
-    let later = Account::open(&desk.folder.path().join("account"), Options::default()).await;
+    let later = Account::open(&fixture.dir.path().join("account"), Options::default()).await;
     assert!(matches!(later, Err(OpenError::Version(_, 2))));
     assert_eq!(fs::read_to_string(&file).unwrap(), r#"{"version": 2}"#);
 }

@@ -12,18 +12,19 @@ use serde_json::json;
 use service::account::operation::Operation;
 use testutils::signer::{create, sign};
 
-use crate::account::{Desk, PASSWORD, login};
+use crate::account::{Fixture, PASSWORD, login};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_keeps_signing_while_all_its_hsms_are_replaced() {
-    let desk = Desk::open().await;
-    let id = desk.active_cluster().await;
-    let address = desk.new_hsm(&id, "us-east-1a").await["EniIp"].as_str().unwrap().to_owned();
-    let server = ServerConfig::new(&address, desk.port, &desk.folder.path().join("customerCA.crt"));
+    let fixture = Fixture::open().await;
+    let id = fixture.active_cluster().await;
+    let address = fixture.new_hsm(&id, "us-east-1a").await["EniIp"].as_str().unwrap().to_owned();
+    let server = ServerConfig::new(&address, fixture.port, &fixture.dir.path().join("customerCA.crt"));
     let mut cluster =
         Client::new(Settings::new(vec![Dial::new(&server).unwrap()])).connection(Interrupt::default());
     cluster.log_in(login(UserType::Co, "admin", PASSWORD)).await.unwrap();
-    let (user_type, password) = (UserType::Cu, Secret::new(PASSWORD.to_owned()));
+    let user_type = UserType::Cu;
+    let password = Secret::new(PASSWORD.to_owned());
     cluster
         .change(
             &[],
@@ -35,9 +36,9 @@ async fn a_client_keeps_signing_while_all_its_hsms_are_replaced() {
     cluster.log_in(login(user_type, "app", PASSWORD)).await.unwrap();
     let key = create(&mut cluster, "key", Vec::new()).await.unwrap();
     for _ in 0..2 {
-        for old in desk.cluster(&id).await["Hsms"].as_array().unwrap() {
-            desk.new_hsm(&id, "us-east-1a").await;
-            desk.call(Operation::DeleteHsm, json!({ "ClusterId": id, "HsmId": old["HsmId"] })).await;
+        for old in fixture.cluster(&id).await["Hsms"].as_array().unwrap() {
+            fixture.new_hsm(&id, "us-east-1a").await;
+            fixture.call(Operation::DeleteHsm, json!({ "ClusterId": id, "HsmId": old["HsmId"] })).await;
             // The list of members may be a quarter of a second old.
             for _ in 0..4 {
                 sign(&mut cluster, &key, "key").await.unwrap();

@@ -3,6 +3,14 @@
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+/// Returns a port below the ephemeral range that no other test uses.
+pub fn unused_port() -> u16 {
+    static COUNT: AtomicU32 = AtomicU32::new(0);
+    let number = 100 * slot() + COUNT.fetch_add(1, Ordering::Relaxed);
+    u16::try_from(10_000 + number % 20_000).unwrap()
+}
 
 /// Returns a number below 200 that no other running test process has. The number is reserved as the name of an abstract
 /// socket, which the kernel frees when the process exits.
