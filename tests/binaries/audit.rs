@@ -10,19 +10,19 @@ fn audit(arguments: &[&str]) -> Exited {
     run(&mut hsmd(&[&["audit"], arguments].concat()), "")
 }
 
-/// Each console leaves two records.
+/// Adds two records to the log.
 fn log_in(cluster: &Cluster) {
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\nlogoutHSM\n")).with_code(0);
 }
 
-/// The sequence numbers that a log shows.
+/// Returns the sequence numbers in a log.
 fn numbers(log: &str) -> Vec<u64> {
     let lines = log.lines().filter_map(|line| line.strip_prefix("Sequence No : 0x"));
     lines.map(|number| u64::from_str_radix(number, 16).unwrap()).collect()
 }
 
 #[test]
-fn pieces_join_with_each_other_and_with_what_is_left() {
+fn exports_chain_with_each_other_and_with_the_remaining_log() {
     let cluster = Cluster::activated(1);
     let hsm = cluster.path("hsm0");
     let piece = |number: u32| cluster.path(&format!("piece{number}"));
@@ -30,13 +30,13 @@ fn pieces_join_with_each_other_and_with_what_is_left() {
     for number in 0..4 {
         let daemon = cluster.run();
         log_in(&cluster);
-        // Every other time the HSM is stopped.
+        // The HSM is stopped in every other round.
         let _running = Some(daemon).filter(|_| number % 2 == 0);
         audit(&["export", utf8(&hsm), utf8(&piece(number))]).with_code(0);
         let before = numbers(&audit(&[utf8(&hsm)]).with_code(0).stdout);
         assert_eq!(before[0], next);
-        let shown = audit(&["prune", utf8(&hsm), utf8(&piece(number))]).with_code(0).stdout;
-        assert!(shown.starts_with(&format!("Pruned audit records {:#x} to ", before[0])), "{shown}");
+        let printed = audit(&["prune", utf8(&hsm), utf8(&piece(number))]).with_code(0).stdout;
+        assert!(printed.starts_with(&format!("Pruned audit records {:#x} to ", before[0])), "{printed}");
         assert_eq!(audit(&[utf8(&hsm)]).with_code(0).stdout, "");
         next = before.last().unwrap() + 1;
     }
@@ -55,7 +55,7 @@ fn pieces_join_with_each_other_and_with_what_is_left() {
     );
     let last = numbers(&audit(&[utf8(&hsm)]).with_code(0).stdout);
     assert_eq!(last[0], next, "the chain goes on");
-    // What is dropped already is dropped.
+    // Pruning is idempotent.
     audit(&["prune", utf8(&hsm), utf8(&piece(3))]).with_code(0);
     drop(daemon);
     audit(&["prune", utf8(&hsm), utf8(&piece(3))]).with_code(0);
@@ -63,26 +63,30 @@ fn pieces_join_with_each_other_and_with_what_is_left() {
 }
 
 #[test]
-fn pieces_may_overlap() {
+fn exports_may_overlap() {
     let cluster = Cluster::activated(2);
-    let (hsm, early, late) = (cluster.path("hsm0"), cluster.path("early"), cluster.path("late"));
+    let hsm = cluster.path("hsm0");
+    let early = cluster.path("early");
+    let late = cluster.path("late");
     audit(&["export", utf8(&hsm), utf8(&early)]).with_code(0);
-    // Nothing was pruned, and nothing is new.
+    // Nothing was pruned, and there are no new records.
     audit(&["verify", utf8(&early), utf8(&hsm)]).with_code(0);
     let _daemon = cluster.run();
     log_in(&cluster);
     audit(&["export", utf8(&hsm), utf8(&late)]).with_code(0);
     audit(&["verify", utf8(&early), utf8(&late), utf8(&hsm)]).with_code(0);
     for wrong in [[&late, &early], [&early, &cluster.path("hsm1")]] {
-        let refused = audit(&["verify", utf8(wrong[0]), utf8(wrong[1])]).with_code(1).stderr;
-        assert!(refused.contains("does not start where the previous file ends"), "{refused}");
+        let error = audit(&["verify", utf8(wrong[0]), utf8(wrong[1])]).with_code(1).stderr;
+        assert!(error.contains("does not start where the previous file ends"), "{error}");
     }
 }
 
 #[test]
-fn an_altered_piece_and_anothers_are_refused() {
+fn altered_and_foreign_exports_are_refused() {
     let cluster = Cluster::activated(2);
-    let (hsm, piece, bad) = (cluster.path("hsm0"), cluster.path("piece"), cluster.path("bad"));
+    let hsm = cluster.path("hsm0");
+    let piece = cluster.path("piece");
+    let bad = cluster.path("bad");
     audit(&["export", utf8(&hsm), utf8(&piece)]).with_code(0);
     let there = audit(&["export", utf8(&hsm), utf8(&piece)]).with_code(1).stderr;
     assert!(there.ends_with("piece: already exists\n"), "{there}");
@@ -96,29 +100,29 @@ fn an_altered_piece_and_anothers_are_refused() {
     altered.push(whole.replacen("\"user\":\"admin\"", "\"user\":\"bdmin\"", 1));
     altered.push(format!("{whole}{}\n", lines[1]));
     altered.push(String::new());
-    for (number, text_of) in altered.iter().enumerate() {
-        assert_ne!(*text_of, whole, "{number}");
-        fs::write(&bad, text_of).unwrap();
+    for (number, content) in altered.iter().enumerate() {
+        assert_ne!(*content, whole, "{number}");
+        fs::write(&bad, content).unwrap();
         for command in [&["verify", utf8(&bad)][..], &["prune", utf8(&hsm), utf8(&bad)]] {
-            let refused = audit(command).with_code(1).stderr;
-            assert!(refused.contains(utf8(&bad)), "{number}: {refused}");
+            let error = audit(command).with_code(1).stderr;
+            assert!(error.contains(utf8(&bad)), "{number}: {error}");
         }
     }
-    // A piece by itself, and yet not all that would be dropped.
+    // This export is valid by itself, but does not cover all the records that would be pruned.
     let second: serde_json::Value = serde_json::from_str(lines[2]).unwrap();
     let begin = format!("{{\"audit_log_after\":{{\"sequence\":0,\"link\":{}}}}}\n", second["previous"]);
     fs::write(&bad, begin + &lines[2..].join("\n")).unwrap();
     audit(&["verify", utf8(&bad)]).with_code(0);
-    let refused = audit(&["prune", utf8(&hsm), utf8(&bad)]).with_code(1).stderr;
-    assert!(refused.contains("records 0x0 to 0x0 were neither pruned nor exported to it"), "{refused}");
+    let error = audit(&["prune", utf8(&hsm), utf8(&bad)]).with_code(1).stderr;
+    assert!(error.contains("records 0x0 to 0x0 were neither pruned nor exported to it"), "{error}");
     let other = cluster.path("hsm1");
-    let refused = audit(&["prune", utf8(&other), utf8(&piece)]).with_code(1).stderr;
-    assert!(refused.contains("not pruned: it is not a segment of this HSM's audit log"), "{refused}");
+    let error = audit(&["prune", utf8(&other), utf8(&piece)]).with_code(1).stderr;
+    assert!(error.contains("not pruned: it is not a segment of this HSM's audit log"), "{error}");
     audit(&["verify", utf8(&piece)]).with_code(0);
 }
 
 #[test]
-fn records_are_lines_of_json_as_well() {
+fn records_can_be_printed_as_json_lines() {
     let cluster = Cluster::activated(1);
     let daemon = cluster.run();
     cluster.play("loginHSM CO mallory guess123\nloginHSM CO mallory guess456\n").with_code(1);
@@ -128,19 +132,19 @@ fn records_are_lines_of_json_as_well() {
     let records: Vec<serde_json::Value> =
         json.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!((&records[0]["command"], &records[0]["sequence"]), (&"CN_INIT_TOKEN".into(), &0.into()));
-    let strange = records.iter().find(|record| record["user"] == "mallory").unwrap();
-    assert_eq!(strange["strangers"]["count"], 1);
-    assert!(strange["strangers"]["from"][0].as_str().unwrap().starts_with("127."), "{strange}");
-    assert!(strange["result"].as_str().unwrap().contains("This user doesn't exist"));
+    let record = records.iter().find(|record| record["user"] == "mallory").unwrap();
+    assert_eq!(record["strangers"]["count"], 1);
+    assert!(record["strangers"]["from"][0].as_str().unwrap().starts_with("127."), "{record}");
+    assert!(record["result"].as_str().unwrap().contains("This user doesn't exist"));
 }
 
-/// As the original's users know them from its log.
+/// The records have the same lines as in AWS's audit log.
 #[test]
-fn records_have_the_originals_lines() {
+fn records_have_the_format_of_aws() {
     let cluster = Cluster::activated(1);
     let daemon = cluster.run();
-    let officer = format!("loginHSM CO admin {CO_PASSWORD}");
-    cluster.play(&format!("{officer}\ncreateUser CU alice alicepassword\ny\nlogoutHSM\n")).with_code(0);
+    let login = format!("loginHSM CO admin {CO_PASSWORD}");
+    cluster.play(&format!("{login}\ncreateUser CU alice alicepassword\ny\nlogoutHSM\n")).with_code(0);
     cluster.play("loginHSM CU ExampleUser guess123\n").with_code(1);
     let commands = cluster.path("commands");
     fs::write(
@@ -151,17 +155,17 @@ fn records_have_the_originals_lines() {
     run(&mut kmu(&[utf8(&cluster.config()), "scriptfile", utf8(&commands)]), "").with_code(0);
     let log = audit(&[utf8(&cluster.path("hsm0"))]).with_code(0).stdout;
     drop(daemon);
-    // From the opcode on: what comes before it is different each time.
+    // Compare from the opcode on, because the earlier lines vary.
     let records = log.split("Opcode : ").skip(1).map(without_session);
-    // The new keys were copied to the other HSMs, of which there are none.
+    // Ignore the extraction of new keys for copying to other HSMs.
     let records: Vec<String> = records.filter(|record| !record.starts_with("CN_EXTRACT_MASKED")).collect();
     assert!(log.contains("\nSequence No : 0x0\nReboot counter : 0x0\n"), "{log}");
     let success = |opcode: &str, rest: &str| format!("{opcode}\nResponse : 0:HSM Return: SUCCESS\n{rest}");
-    let of_keys = |opcode: &str, private: u32, public: u32| {
+    let key_record = |opcode: &str, private: u32, public: u32| {
         let fields = format!("Priv/Secret Key Handle : {private}\nPublic Key Handle : {public}\n");
         success(opcode, &format!("Log type : MGMT_KEY_DETAILS_LOG (1)\n{fields}"))
     };
-    let of_alice = |opcode: &str| {
+    let user_record = |opcode: &str| {
         let user = "User Name : alice\nUser Type : CN_CRYPTO_USER (1)\n";
         success(opcode, &format!("Log type : MGMT_USER_DETAILS_LOG (2)\n{user}"))
     };
@@ -176,15 +180,15 @@ fn records_have_the_originals_lines() {
         last,
         [
             unknown.to_owned(),
-            of_alice("CN_LOGIN (0xd)"),
-            of_keys("CN_GENERATE_KEY_PAIR (0x19)", 7, 6),
-            of_keys("CN_DESTROY_OBJECT (0x11)", 6, 0),
-            of_alice("CN_LOGOUT (0xe)"),
+            user_record("CN_LOGIN (0xd)"),
+            key_record("CN_GENERATE_KEY_PAIR (0x19)", 7, 6),
+            key_record("CN_DESTROY_OBJECT (0x11)", 6, 0),
+            user_record("CN_LOGOUT (0xe)"),
         ]
     );
 }
 
-/// A record without the line that names the connection, and without what belongs to the next record.
+/// Returns one record, without the line that identifies the connection.
 fn without_session(record: &str) -> String {
     let (record, _) = record.split_once("\n\n").unwrap_or((record, ""));
     let lines = record.lines().filter(|line| !line.starts_with("Session Handle : "));

@@ -1,4 +1,4 @@
-//! The same cluster as openssl sees it, and certificates that openssl made.
+//! The cluster's certificates interoperate with openssl in both directions.
 
 use std::fs;
 use std::path::Path;
@@ -11,10 +11,10 @@ use testutils::test_keys::{pem_key, rsa_key};
 const VALID: [&str; 2] = ["-days", "3652"];
 const HSM: &str = "/CN=HSM:hsm-test:PARTN:1, for FIPS mode";
 
-/// Runs openssl in a folder, and returns what it prints.
-pub(crate) fn openssl(folder: &Path, arguments: &[&str]) -> String {
+/// Runs openssl in a directory, and returns its output.
+pub(crate) fn openssl(dir: &Path, arguments: &[&str]) -> String {
     let mut command = Command::new("openssl");
-    let output = command.args(arguments).current_dir(folder).stdin(Stdio::null()).output().unwrap();
+    let output = command.args(arguments).current_dir(dir).stdin(Stdio::null()).output().unwrap();
     assert!(output.status.success(), "openssl {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
@@ -31,13 +31,13 @@ fn openssl_trusts_the_generated_cluster_by_its_ca_certificate() {
     for node in 0..2 {
         let server = format!("{}:{}", cluster.address(node), cluster.port);
         let client = ["s_client", "-connect", &server, "-CAfile", "customerCA.crt", "-tls1_3"];
-        let met = openssl(&cluster.path(""), &client);
-        assert!(met.contains("Verify return code: 0 (ok)"), "{met}");
+        let handshake = openssl(&cluster.path(""), &client);
+        assert!(handshake.contains("Verify return code: 0 (ok)"), "{handshake}");
     }
 }
 
 #[test]
-fn a_version_1_certificate_of_the_owners_rsa_ca_makes_a_cluster() {
+fn a_version_1_certificate_from_the_owners_rsa_ca_is_accepted() {
     assert_installed("openssl");
     for (ca_key, cluster_key) in [("rsa:2048", "rsa:2048"), ("rsa:4096", "rsa:2048")] {
         let cluster = Cluster::new(1);
@@ -45,55 +45,58 @@ fn a_version_1_certificate_of_the_owners_rsa_ca_makes_a_cluster() {
         let installed = openssl(&cluster.path("hsm0"), &["x509", "-in", "cluster.crt", "-noout", "-text"]);
         assert!(installed.contains("Version: 1 (0x0)"), "{installed}");
         let _daemon = cluster.run();
-        let played = cluster.play("loginHSM PRECO admin password\n").with_code(0);
+        let session = cluster.play("loginHSM PRECO admin password\n").with_code(0);
         let trusted = format!("E2E enabled on server 0({})\n", cluster.address(0));
-        assert!(played.stdout.contains(&trusted), "{}", played.stdout);
+        assert!(session.stdout.contains(&trusted), "{}", session.stdout);
         let server = format!("{}:{}", cluster.address(0), cluster.port);
-        let met = openssl(&cluster.path(""), &["s_client", "-connect", &server, "-CAfile", "customerCA.crt"]);
-        assert!(met.contains("Verify return code: 0 (ok)"), "{met}");
+        let handshake =
+            openssl(&cluster.path(""), &["s_client", "-connect", &server, "-CAfile", "customerCA.crt"]);
+        assert!(handshake.contains("Verify return code: 0 (ok)"), "{handshake}");
     }
 }
 
 #[test]
-fn a_certificate_that_the_same_ca_signed_for_somebody_else_is_no_clusters() {
+fn a_certificate_for_another_subject_is_refused() {
     assert_installed("openssl");
     let cluster = Cluster::new(1);
     install(&cluster, "rsa:2048", "rsa:2048", "/CN=client");
-    let refused = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1).stderr;
+    let error = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1).stderr;
     let reason = "cluster.crt cannot be verified with customerCA.crt: subject is not an HSM's";
-    assert!(refused.contains(reason), "{refused}");
+    assert!(error.contains(reason), "{error}");
 }
 
 #[test]
-fn a_certificate_of_another_ca_or_about_another_key_is_no_clusters() {
-    let (cluster, other) = (Cluster::new(1), Cluster::new(1));
+fn a_certificate_from_another_ca_or_for_another_key_is_refused() {
+    let cluster = Cluster::new(1);
+    let other = Cluster::new(1);
     for (file, reason) in [
         ("cluster.key", "cluster.key is not the key of cluster.crt"),
         ("cluster.crt", "cluster.crt cannot be verified with customerCA.crt"),
         ("customerCA.crt", "cluster.crt cannot be verified with customerCA.crt"),
     ] {
-        let (ours, theirs) = (cluster.path("hsm0").join(file), other.path("hsm0").join(file));
+        let ours = cluster.path("hsm0").join(file);
+        let theirs = other.path("hsm0").join(file);
         let right = fs::read(&ours).unwrap();
         fs::write(&ours, fs::read(theirs).unwrap()).unwrap();
-        let refused = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1).stderr;
-        assert!(refused.contains(reason), "{file}: {refused}");
+        let error = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1).stderr;
+        assert!(error.contains(reason), "{file}: {error}");
         fs::write(&ours, right).unwrap();
     }
     cluster.run();
 }
 
 #[test]
-fn an_hsm_that_asks_for_client_certificates_takes_those_of_its_ca_only() {
+fn an_hsm_that_requires_client_certificates_accepts_only_its_ca() {
     assert_installed("openssl");
     let cluster = Cluster::new(1);
     for name in ["clients", "strangers"] {
-        make_ca(&cluster.path(""), name, "rsa:2048");
-        make_client(&cluster.path(""), name);
+        create_ca(&cluster.path(""), name, "rsa:2048");
+        create_client_certificate(&cluster.path(""), name);
     }
     let settings = fs::read_to_string(cluster.path("hsm0/hsmd.json")).unwrap();
-    let asking = settings.replace("\"client_ca\": null", "\"client_ca\": \"../clients.crt\"");
-    assert_ne!(asking, settings);
-    fs::write(cluster.path("hsm0/hsmd.json"), asking).unwrap();
+    let requiring = settings.replace("\"client_ca\": null", "\"client_ca\": \"../clients.crt\"");
+    assert_ne!(requiring, settings);
+    fs::write(cluster.path("hsm0/hsmd.json"), requiring).unwrap();
     let _daemon = cluster.run();
 
     let without = cluster.play("listUsers\n").with_code(3).stdout;
@@ -102,42 +105,48 @@ fn an_hsm_that_asks_for_client_certificates_takes_those_of_its_ca_only() {
     for (name, code) in [("strangers", 3), ("clients", 0)] {
         cluster.configure("certificate", utf8(&cluster.path(&format!("{name}-client.crt"))));
         cluster.configure("pkey", utf8(&cluster.path(&format!("{name}-client.key"))));
-        let played = cluster.play("listUsers\n").with_code(code);
-        assert_eq!(played.stdout.contains("refused the client certificate"), code == 3, "{}", played.stdout);
-        assert_eq!(listed_users(&played.stdout).len(), usize::from(code == 0));
+        let session = cluster.play("listUsers\n").with_code(code);
+        assert_eq!(
+            session.stdout.contains("refused the client certificate"),
+            code == 3,
+            "{}",
+            session.stdout
+        );
+        assert_eq!(listed_users(&session.stdout).len(), usize::from(code == 0));
     }
     cluster.configure("pkey", utf8(&cluster.path("strangers-client.key")));
-    let unfit = cluster.play("listUsers\n").with_code(3).stdout;
+    let mismatch = cluster.play("listUsers\n").with_code(3).stdout;
     let reason =
         "the configured client certificate cannot be used: the private key is not the certificate's\n";
-    assert!(unfit.contains(reason), "{unfit}");
+    assert!(mismatch.contains(reason), "{mismatch}");
 }
 
-/// Does what an owner does: makes a CA, signs the cluster's request with it, and puts all in place.
+/// Creates a CA, signs the cluster's CSR with it, and installs the files, as an owner would.
 fn install(cluster: &Cluster, ca_key: &str, cluster_key: &str, subject: &str) {
     let dir = cluster.path("");
-    make_ca(&dir, "owner-ca", ca_key);
+    create_ca(&dir, "owner-ca", ca_key);
     request(&dir, "cluster", cluster_key, subject);
     sign(&dir, "cluster", "owner-ca", &[]);
-    for (made, place) in [
+    for (created, place) in [
         ("owner-ca.crt", "customerCA.crt"),
         ("owner-ca.crt", "hsm0/customerCA.crt"),
         ("cluster.crt", "hsm0/cluster.crt"),
         ("cluster.key", "hsm0/cluster.key"),
     ] {
-        fs::write(dir.join(place), fs::read(dir.join(made)).unwrap()).unwrap();
+        fs::write(dir.join(place), fs::read(dir.join(created)).unwrap()).unwrap();
     }
 }
 
-fn make_ca(dir: &Path, name: &str, key: &str) {
-    let (key_file, file) = (format!("{name}.key"), format!("{name}.crt"));
+fn create_ca(dir: &Path, name: &str, key: &str) {
+    let key_file = format!("{name}.key");
+    let file = format!("{name}.crt");
     let subject = format!("/C=US/O=Example/CN={name}");
-    make_key(&dir.join(&key_file), name, key);
-    let made = ["req", "-x509", "-key", &key_file, "-subj", &subject, "-out", &file];
-    openssl(dir, &[&made[..], &VALID].concat());
+    write_key(&dir.join(&key_file), name, key);
+    let created = ["req", "-x509", "-key", &key_file, "-subj", &subject, "-out", &file];
+    openssl(dir, &[&created[..], &VALID].concat());
 }
 
-fn make_client(dir: &Path, ca: &str) {
+fn create_client_certificate(dir: &Path, ca: &str) {
     let name = format!("{ca}-client");
     request(dir, &name, "rsa:2048", "/CN=client");
     fs::write(dir.join("version3"), "extendedKeyUsage = clientAuth\n").unwrap();
@@ -145,12 +154,13 @@ fn make_client(dir: &Path, ca: &str) {
 }
 
 fn request(dir: &Path, name: &str, key: &str, subject: &str) {
-    let (key_file, file) = (format!("{name}.key"), format!("{name}.csr"));
-    make_key(&dir.join(&key_file), name, key);
+    let key_file = format!("{name}.key");
+    let file = format!("{name}.csr");
+    write_key(&dir.join(&key_file), name, key);
     openssl(dir, &["req", "-new", "-key", &key_file, "-subj", subject, "-out", &file]);
 }
 
-fn make_key(file: &Path, name: &str, kind: &str) {
+fn write_key(file: &Path, name: &str, kind: &str) {
     let key = match kind.strip_prefix("rsa:").unwrap() {
         "2048" => rsa_key(name),
         bits => pem_key(&format!("rsa-{bits}")),

@@ -1,4 +1,4 @@
-//! The program that start scripts wait for.
+//! `cloudhsm_client`, which start scripts wait for.
 
 use std::fs;
 use std::process::Command;
@@ -8,7 +8,7 @@ use testutils::process::{Process, client, configure, kmu, run, utf8, wait_until}
 
 const READY: &str = "libevmulti_init: Ready !\n";
 
-/// What public start scripts do, with the program and its file as `$0` and `$1`.
+/// A typical published start script. `$0` is the program, and `$1` its configuration.
 const START_SCRIPT: &str = "\
 $0 $1 > $2 2>&1 &
 daemon=$!
@@ -29,13 +29,13 @@ fn a_start_script_waits_until_an_hsm_answers() {
         script.args(["-c", START_SCRIPT, env!("CARGO_BIN_EXE_cloudhsm_client"), utf8(&config), utf8(&log)]);
         let script = Process::start(&mut script);
         if !is_early {
-            let refused = format!("cloudhsm_client: {}:{}: ", cluster.address(1), cluster.port);
-            wait_until(|| fs::read_to_string(&log).is_ok_and(|log| log.starts_with(&refused)));
+            let failure = format!("cloudhsm_client: {}:{}: ", cluster.address(1), cluster.port);
+            wait_until(|| fs::read_to_string(&log).is_ok_and(|log| log.starts_with(&failure)));
             daemon = Some(cluster.run());
         }
         assert_eq!(script.end().with_code(0).stdout, "started, ended with 0\n");
         let log = fs::read_to_string(&log).unwrap();
-        // Either HSM may answer first, and the script may end the program before the other one has.
+        // Either HSM may respond first, and the script may stop the program before the other one does.
         let is_first = |node| log.contains(&format!("({}) is connected\n{READY}", cluster.address(node)));
         assert!(is_first(0) || is_first(1), "{log}");
         assert_eq!(log.matches(READY).count(), 1, "{log}");
@@ -44,16 +44,16 @@ fn a_start_script_waits_until_an_hsm_answers() {
 }
 
 #[test]
-fn hsms_that_go_and_come_are_reported_until_a_signal() {
+fn connection_changes_are_reported_until_a_signal() {
     let cluster = Cluster::new(2);
     let daemons = [cluster.run_hsm(0), cluster.run_hsm(1)];
     for (config, signal) in [(cluster.config(), "-TERM"), (cluster.write_client_config(0, 1), "-INT")] {
         let mut client = Process::start(&mut client(&[utf8(&config)]));
         client.wait_for(READY);
         client.signal(signal);
-        let ended = client.wait().with_code(0);
-        assert_eq!(ended.stderr, "");
-        assert_eq!(ended.stdout.matches(READY).count(), 1, "{}", ended.stdout);
+        let output = client.wait().with_code(0);
+        assert_eq!(output.stderr, "");
+        assert_eq!(output.stdout.matches(READY).count(), 1, "{}", output.stdout);
     }
     let [first, second] = daemons;
     let mut client = Process::start(&mut client(&[utf8(&cluster.config())]));
@@ -66,15 +66,15 @@ fn hsms_that_go_and_come_are_reported_until_a_signal() {
     first.kill();
     client.wait_for(&format!("cloudhsm_client: server 0({}) is not connected: ", cluster.address(0)));
     client.signal("-TERM");
-    let ended = client.wait().with_code(0);
-    assert_eq!(ended.stdout.matches(READY).count(), 1, "{}", ended.stdout);
-    assert_eq!(ended.stdout.matches("is connected").count(), 3, "{}", ended.stdout);
+    let output = client.wait().with_code(0);
+    assert_eq!(output.stdout.matches(READY).count(), 1, "{}", output.stdout);
+    assert_eq!(output.stdout.matches("is connected").count(), 3, "{}", output.stdout);
 }
 
 #[test]
 fn one_hsm_is_enough_and_a_silent_one_delays_nothing() {
     let cluster = Cluster::new(2);
-    // It accepts connections and says nothing.
+    // This listener accepts connections and never responds.
     let _silent = std::net::TcpListener::bind((cluster.address(0), cluster.port)).unwrap();
     let _second = cluster.run_hsm(1);
     let mut client = Process::start(&mut client(&[utf8(&cluster.config())]));
@@ -84,7 +84,7 @@ fn one_hsm_is_enough_and_a_silent_one_delays_nothing() {
 }
 
 #[test]
-fn an_hsm_that_proves_nothing_does_not_count_until_it_can() {
+fn an_unauthenticated_hsm_does_not_count_as_ready() {
     let cluster = Cluster::new(1);
     let _daemon = cluster.run();
     fs::rename(cluster.path("customerCA.crt"), cluster.path("aside")).unwrap();
@@ -97,7 +97,7 @@ fn an_hsm_that_proves_nothing_does_not_count_until_it_can() {
     assert!(before.ends_with(&format!("cloudhsm_client: {name} is connected\n")), "{before}");
 }
 
-/// As the original leaves it: `configure -a` changes the host name alone, and 2223 was its daemon's port.
+/// As at AWS, `configure -a` changes only the host name, and keeps 2223, the port of AWS's client daemon.
 #[test]
 fn the_hsm_is_found_where_the_file_has_the_daemons_port() {
     let cluster = Cluster::on_default_port(2);
@@ -112,25 +112,26 @@ fn the_hsm_is_found_where_the_file_has_the_daemons_port() {
     assert!(listed.stdout.contains("app_user"), "{}", listed.stdout);
     let mut client = Process::start(&mut client(&[utf8(&file)]));
     client.wait_for(READY);
-    let (config, console) = (utf8(&file), cluster.config());
+    let config = utf8(&file);
+    let console = cluster.config();
     let members = ["-m", "--client-config", config, "--cmu-config", utf8(&console)];
     run(&mut configure(&members), "").with_code(0);
 }
 
 #[test]
-fn a_wrong_configuration_ends_it_at_once() {
+fn an_invalid_configuration_is_an_immediate_error() {
     let cluster = Cluster::new(1);
     for wrong in [&["/no/such/file"][..], &["--unknown"], &["a", "b"]] {
-        let ended = run(&mut client(wrong), "").with_code(2);
-        assert!(!ended.stderr.is_empty() && ended.stdout.is_empty(), "{}", ended.stdout);
+        let output = run(&mut client(wrong), "").with_code(2);
+        assert!(!output.stderr.is_empty() && output.stdout.is_empty(), "{}", output.stdout);
     }
     edit_servers(&cluster, Vec::clear);
-    let ended = run(&mut client(&[utf8(&cluster.config())]), "").with_code(2);
+    let output = run(&mut client(&[utf8(&cluster.config())]), "").with_code(2);
     let error = format!("cloudhsm_client: {}: no server is enabled\n", cluster.config().display());
-    assert_eq!((ended.stdout.as_str(), ended.stderr), ("", error));
+    assert_eq!((output.stdout.as_str(), output.stderr), ("", error));
     fs::write(cluster.config(), "{ # mine\n}").unwrap();
-    let ended = run(&mut client(&[utf8(&cluster.config())]), "").with_code(2);
-    assert!(ended.stderr.contains("missing field"), "{}", ended.stderr);
+    let output = run(&mut client(&[utf8(&cluster.config())]), "").with_code(2);
+    assert!(output.stderr.contains("missing field"), "{}", output.stderr);
 }
 
 #[test]

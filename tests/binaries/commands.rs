@@ -1,22 +1,22 @@
-//! `cloudhsm_mgmt_util commands`: the help of the prompt, without one.
+//! `cloudhsm_mgmt_util commands` prints the console's help without starting a session.
 
 use cloudhsm::cmu::COMMANDS;
 use testutils::process::{PROMPT, console, run};
 
 #[test]
-fn it_prints_what_help_prints_at_the_prompt() {
+fn the_output_matches_help_at_the_prompt() {
     let lines = COMMANDS.iter().map(|command| format!("help {}\n", command.name));
     let session =
         run(&mut console(&["--dev", "1"]), &format!("help\nhelp listU\n{}", lines.collect::<String>()));
     let session = session.with_code(0).stdout;
-    let mut said = session.split(PROMPT).skip(1).map(|command| command.split_once('\n').unwrap().1);
+    let mut message = session.split(PROMPT).skip(1).map(|command| command.split_once('\n').unwrap().1);
     let words = [None, Some("listU")].into_iter().chain(COMMANDS.iter().map(|command| Some(command.name)));
     for word in words {
         let arguments: Vec<_> = ["commands"].into_iter().chain(word).collect();
         let printed = run(&mut console(&arguments), "").with_code(0);
         assert_eq!(
             (printed.stdout.as_str(), printed.stderr.as_str()),
-            (said.next().unwrap(), ""),
+            (message.next().unwrap(), ""),
             "{word:?}"
         );
         assert!(word.is_none() || printed.stdout.contains("\nExample: "), "{word:?}");
@@ -24,7 +24,7 @@ fn it_prints_what_help_prints_at_the_prompt() {
 }
 
 #[test]
-fn who_reads_no_further_is_no_failure_and_a_full_disk_is_one() {
+fn a_closed_pipe_is_not_an_error_but_a_full_disk_is() {
     for (redirected, code) in [("| head -1; exit ${PIPESTATUS[0]}", 0), ("> /dev/full", 2)] {
         let mut shell = std::process::Command::new("bash");
         shell.args([
@@ -37,12 +37,12 @@ fn who_reads_no_further_is_no_failure_and_a_full_disk_is_one() {
 }
 
 #[test]
-fn a_word_that_is_no_command_is_refused_in_the_words_of_the_prompt() {
+fn an_unknown_command_gets_the_same_error_as_at_the_prompt() {
     for word in ["lisstUsers", "xyzzy"] {
         let session = run(&mut console(&["--dev", "1"]), &format!("help {word}\n")).stdout;
-        let said = session.split(PROMPT).nth(1).unwrap().split_once('\n').unwrap().1;
-        let refused = run(&mut console(&["commands", word]), "").with_code(2);
-        assert_eq!((refused.stdout, refused.stderr), (String::new(), format!("cloudhsm_mgmt_util: {said}")));
+        let message = session.split(PROMPT).nth(1).unwrap().split_once('\n').unwrap().1;
+        let error = run(&mut console(&["commands", word]), "").with_code(2);
+        assert_eq!((error.stdout, error.stderr), (String::new(), format!("cloudhsm_mgmt_util: {message}")));
     }
     run(&mut console(&["commands", "quit", "exit"]), "").with_code(2);
 }

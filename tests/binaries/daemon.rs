@@ -1,4 +1,4 @@
-//! Two daemons that want the same, daemons that scripts wait for, that lack open files, and that are asked to stop.
+//! `hsmd run` and `hsmd wait`: conflicts between daemons, startup, shutdown, and the limit on open files.
 
 use std::io::Read;
 use std::net::TcpStream;
@@ -8,11 +8,11 @@ use testutils::cluster::{Cluster, listed_users};
 use testutils::process::{Exited, Process, hsmd, run, utf8};
 
 #[test]
-fn two_daemons_on_one_folder_are_one_too_many() {
+fn a_second_daemon_on_the_same_directory_is_refused() {
     let cluster = Cluster::new(1);
     let _first = cluster.run();
-    let folder = cluster.path("hsm0");
-    let second = run(&mut hsmd(&["run", utf8(&folder)]), "").with_code(1);
+    let dir = cluster.path("hsm0");
+    let second = run(&mut hsmd(&["run", utf8(&dir)]), "").with_code(1);
     assert!(second.stderr.contains("hsm.redb: in use by another hsmd"), "{}", second.stderr);
     assert_eq!(listed_users(&cluster.play("listUsers\n").with_code(0).stdout).len(), 1);
 }
@@ -22,15 +22,15 @@ fn an_occupied_port_is_named_and_the_rest_of_the_cluster_does_not_run_either() {
     let cluster = Cluster::new(2);
     let last = format!("{}:{}", cluster.address(1), cluster.port);
     let occupant = std::net::TcpListener::bind(&last).unwrap();
-    let refused = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1);
+    let failure = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1);
     let reason = format!("cannot listen on {last}: Address already in use");
-    assert!(refused.stderr.contains(&reason), "{}", refused.stderr);
+    assert!(failure.stderr.contains(&reason), "{}", failure.stderr);
     drop(occupant);
     let _daemon = cluster.run();
 }
 
 #[test]
-fn listen_moves_one_hsm_and_only_one() {
+fn listen_applies_only_to_a_single_hsm() {
     let cluster = Cluster::new(2);
     let elsewhere = format!("{}:{}", cluster.address(9), cluster.port);
     let all = run(&mut hsmd(&["run", utf8(&cluster.path("")), "--listen", &elsewhere]), "").with_code(1);
@@ -42,18 +42,18 @@ fn listen_moves_one_hsm_and_only_one() {
 }
 
 #[test]
-fn both_signals_end_it_cleanly_whoever_is_connected() {
+fn sigterm_and_sigint_stop_the_daemon_despite_open_connections() {
     for signal in ["-TERM", "-INT"] {
         let cluster = Cluster::activated(2);
         let daemon = cluster.run();
         let mut console = cluster.logged_in();
-        let mut stranger = TcpStream::connect((cluster.address(0), cluster.port)).unwrap();
+        let mut anonymous = TcpStream::connect((cluster.address(0), cluster.port)).unwrap();
         daemon.signal(signal);
-        let ended = daemon.end().with_code(0);
-        assert!(ended.stderr.contains("stopping"), "{}", ended.stderr);
-        assert_eq!(stranger.read(&mut [0]).unwrap_or(0), 0);
-        let answer = console.command("listUsers");
-        assert_eq!(answer.matches("listUsers failed on server").count(), 2, "{answer}");
+        let output = daemon.end().with_code(0);
+        assert!(output.stderr.contains("stopping"), "{}", output.stderr);
+        assert_eq!(anonymous.read(&mut [0]).unwrap_or(0), 0);
+        let response = console.command("listUsers");
+        assert_eq!(response.matches("listUsers failed on server").count(), 2, "{response}");
     }
 }
 
@@ -68,16 +68,16 @@ fn a_daemon_that_was_stopped_can_be_started_at_once() {
     }
 }
 
-fn wait(folder: &str, seconds: &str) -> Exited {
-    run(&mut hsmd(&["wait", folder, "--timeout", seconds]), "")
+fn wait(dir: &str, seconds: &str) -> Exited {
+    run(&mut hsmd(&["wait", dir, "--timeout", seconds]), "")
 }
 
 #[test]
-fn a_script_goes_on_when_all_hsms_listen() {
+fn wait_returns_when_all_hsms_listen() {
     let cluster = Cluster::new(2);
-    let folder = cluster.path("");
+    let dir = cluster.path("");
     let too_early = |missing: &str| {
-        let error = wait(utf8(&folder), "0").with_code(1).stderr;
+        let error = wait(utf8(&dir), "0").with_code(1).stderr;
         let expected = format!("{}: not running after 0 s", utf8(&cluster.path(missing)));
         assert!(error.contains(&expected), "{error}");
     };
@@ -86,7 +86,7 @@ fn a_script_goes_on_when_all_hsms_listen() {
     wait(utf8(&cluster.path("hsm0")), "60").with_code(0);
     too_early("hsm1");
     let _second = Process::start(&mut hsmd(&["run", utf8(&cluster.path("hsm1"))]));
-    wait(utf8(&folder), "60").with_code(0);
+    wait(utf8(&dir), "60").with_code(0);
     for node in 0..2 {
         assert!(TcpStream::connect((cluster.address(node), cluster.port)).is_ok());
     }
@@ -97,7 +97,7 @@ fn a_script_goes_on_when_all_hsms_listen() {
 }
 
 #[test]
-fn a_script_goes_on_when_the_service_listens() {
+fn wait_returns_when_the_service_listens() {
     let home = tempfile::tempdir().unwrap();
     let account = home.path().join("account");
     let service = ["service", "--dir", utf8(&account), "--listen", "127.0.0.1:0"];
@@ -106,7 +106,7 @@ fn a_script_goes_on_when_the_service_listens() {
 }
 
 #[test]
-fn a_folder_may_have_a_long_path() {
+fn a_directory_may_have_a_long_path() {
     let home = tempfile::tempdir().unwrap();
     let hsm = home.path().join("long".repeat(30));
     let address = format!("{}.1:2225", testutils::cluster::unused_net().0);
@@ -116,24 +116,24 @@ fn a_folder_may_have_a_long_path() {
     run(&mut hsmd(&["backup", utf8(&hsm), "--out", utf8(&home.path().join("backup"))]), "").with_code(0);
 }
 
-/// `hsmd run` with a hard limit on open files.
+/// Starts `hsmd run` with a hard limit on open files.
 fn run_with_files(cluster: &Cluster, limit: u32) -> Process {
     let script = format!("ulimit -n {limit} && exec \"$0\" run \"$1\"");
-    let folder = cluster.path("");
-    Process::start(Command::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_hsmd"), utf8(&folder)]))
+    let dir = cluster.path("");
+    Process::start(Command::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_hsmd"), utf8(&dir)]))
 }
 
 #[test]
-fn with_few_open_files_there_are_few_connections() {
+fn a_low_file_limit_reduces_the_connection_limit() {
     let cluster = Cluster::new(2);
     let daemon = run_with_files(&cluster, 200);
     daemon.wait_for_log("ready");
     assert!(daemon.log().contains("each HSM takes 52 connections at most"), "{}", daemon.log());
-    let strangers: Vec<_> =
+    let anonymous: Vec<_> =
         (0..60).map(|_| TcpStream::connect((cluster.address(0), cluster.port)).unwrap()).collect();
-    // They cannot take the files that the other HSM needs.
+    // These connections cannot use up the descriptors that the other HSM needs.
     assert_eq!(listed_users(&cluster.play("listUsers\n").with_code(0).stdout).len(), 2);
-    drop((strangers, daemon));
-    let refused = run_with_files(&cluster, 98).wait().with_code(1).stderr;
-    assert!(refused.contains("100 open files are needed for so many HSMs, but the limit is 98"), "{refused}");
+    drop((anonymous, daemon));
+    let failure = run_with_files(&cluster, 98).wait().with_code(1).stderr;
+    assert!(failure.contains("100 open files are needed for so many HSMs, but the limit is 98"), "{failure}");
 }

@@ -1,4 +1,4 @@
-//! Folders that are not, or no longer, an HSM's: each is refused by name, and left as it is.
+//! A damaged or foreign HSM directory is refused with its path, and left unchanged.
 
 use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions, Permissions};
@@ -10,11 +10,11 @@ use testutils::cluster::Cluster;
 use testutils::process::{Exited, Process, hsmd, run, utf8};
 
 #[test]
-fn a_damaged_store_is_refused_and_never_taken_for_an_empty_one() {
+fn a_damaged_store_is_refused_and_never_treated_as_empty() {
     for (how, damage) in [
-        ("emptied", (|path| cut(path, 0)) as fn(&Path)),
-        ("cut to one page", |path| cut(path, 4096)),
-        ("cut in half", |path| cut(path, length(path) / 2)),
+        ("emptied", (|path| truncate(path, 0)) as fn(&Path)),
+        ("cut to one page", |path| truncate(path, 4096)),
+        ("cut in half", |path| truncate(path, length(path) / 2)),
         ("with another magic number", |path| overwrite(path, 0, b"SQLite format 3")),
         ("with another header", |path| overwrite(path, 0, &[0xa5; 4096])),
         ("with other pages", |path| {
@@ -27,47 +27,49 @@ fn a_damaged_store_is_refused_and_never_taken_for_an_empty_one() {
             stop(cluster.run(), signal);
             let store = cluster.path("hsm0/hsm.redb");
             damage(&store);
-            let refused = refused(&cluster.path("hsm0"));
-            assert!(refused.contains(utf8(&store)), "{how}: {refused}");
-            assert!(refused.contains("not an HSM's store, or damaged"), "{how}: {refused}");
+            let error = assert_refused(&cluster.path("hsm0"));
+            assert!(error.contains(utf8(&store)), "{how}: {error}");
+            assert!(error.contains("not an HSM's store, or damaged"), "{how}: {error}");
         }
     }
 }
 
 #[test]
-fn a_store_that_somebody_altered_is_refused() {
+fn an_altered_store_is_refused() {
     let cluster = Cluster::activated(1);
     let daemon = cluster.run();
     cluster.play("loginHSM CO mallory guess123\nloginHSM CO mallory guess456\n").with_code(1);
     stop(daemon, "-TERM");
-    let (folder, store) = (cluster.path("hsm0"), cluster.path("hsm0/hsm.redb"));
-    run(&mut hsmd(&["audit", utf8(&folder)]), "").with_code(0);
+    let dir = cluster.path("hsm0");
+    let store = cluster.path("hsm0/hsm.redb");
+    run(&mut hsmd(&["audit", utf8(&dir)]), "").with_code(0);
     let mut bytes = fs::read(&store).unwrap();
     for at in (0..bytes.len() - 7).filter(|at| bytes[*at..].starts_with(b"mallory")).collect::<Vec<_>>() {
         bytes[at..at + 7].copy_from_slice(b"nobody_");
     }
     fs::write(&store, bytes).unwrap();
-    let audit = run(&mut hsmd(&["audit", utf8(&folder)]), "").with_code(1).stderr;
+    let audit = run(&mut hsmd(&["audit", utf8(&dir)]), "").with_code(1).stderr;
     assert!(audit.contains("not an HSM's store, or damaged"), "{audit}");
-    assert!(audit.contains(utf8(&folder)), "{audit}");
+    assert!(audit.contains(utf8(&dir)), "{audit}");
 }
 
 #[test]
-fn a_missing_file_is_named_and_not_made_again() {
+fn a_missing_file_is_named_and_not_recreated() {
     let cluster = Cluster::new(2);
     for file in ["hsm.redb", "cluster.key", "cluster.crt", "customerCA.crt"] {
-        let (path, aside) = (cluster.path("hsm1").join(file), cluster.path("aside"));
+        let path = cluster.path("hsm1").join(file);
+        let aside = cluster.path("aside");
         fs::rename(&path, &aside).unwrap();
-        let refused = refused(&cluster.path("hsm1"));
-        assert!(refused.contains(utf8(&cluster.path("hsm1"))), "{refused}");
-        assert!(refused.contains(&format!("{file} is missing")), "{refused}");
+        let error = assert_refused(&cluster.path("hsm1"));
+        assert!(error.contains(utf8(&cluster.path("hsm1"))), "{error}");
+        assert!(error.contains(&format!("{file} is missing")), "{error}");
         fs::rename(&aside, &path).unwrap();
     }
     let settings = cluster.path("hsm1/hsmd.json");
     fs::remove_file(settings).unwrap();
-    let whole = refused(&cluster.path(""));
+    let whole = assert_refused(&cluster.path(""));
     assert!(whole.contains("hsm1") && whole.contains("hsmd.json is missing"), "{whole}");
-    let alone = refused(&cluster.path("hsm1"));
+    let alone = assert_refused(&cluster.path("hsm1"));
     assert!(alone.contains("hsmd.json is missing"), "{alone}");
 }
 
@@ -76,19 +78,19 @@ fn a_cluster_that_lacks_an_hsm_is_refused() {
     let cluster = Cluster::new(3);
     for lost in ["hsm2", "hsm1", "hsm0"] {
         fs::remove_dir_all(cluster.path(lost)).unwrap();
-        let refused = refused(&cluster.path(""));
-        assert!(refused.contains(utf8(&cluster.path(""))), "{refused}");
+        let error = assert_refused(&cluster.path(""));
+        assert!(error.contains(utf8(&cluster.path(""))), "{error}");
     }
 }
 
 #[test]
-fn what_others_may_read_is_refused_with_the_remedy() {
+fn files_readable_by_others_are_refused_with_the_remedy() {
     let cluster = Cluster::new(1);
     for (name, private) in [("hsm0/cluster.key", 0o600), ("hsm0/hsm.redb", 0o600), ("hsm0", 0o700)] {
         let path = cluster.path(name);
         fs::set_permissions(&path, Permissions::from_mode(private | 0o044)).unwrap();
-        let refused = refused(&cluster.path("hsm0"));
-        assert!(refused.contains(&format!("`chmod go= {}`", utf8(&path))), "{refused}");
+        let error = assert_refused(&cluster.path("hsm0"));
+        assert!(error.contains(&format!("`chmod go= {}`", utf8(&path))), "{error}");
         fs::set_permissions(&path, Permissions::from_mode(private)).unwrap();
     }
     cluster.run();
@@ -109,24 +111,24 @@ fn wrong_settings_are_refused_with_the_path_of_the_key() {
         let wrong = right.replacen(from, to, 1);
         assert_ne!(wrong, right, "{from}");
         fs::write(&path, wrong).unwrap();
-        let refused = failure(&["run", utf8(&cluster.path("hsm0"))]).stderr;
-        assert!(refused.contains(expected), "{expected}: {refused}");
-        assert!(refused.contains(utf8(&cluster.path("hsm0"))), "{refused}");
+        let error = failure(&["run", utf8(&cluster.path("hsm0"))]).stderr;
+        assert!(error.contains(expected), "{expected}: {error}");
+        assert!(error.contains(utf8(&cluster.path("hsm0"))), "{error}");
     }
 }
 
 #[test]
-fn settings_that_are_a_pipe_are_refused_and_not_waited_for() {
+fn a_fifo_as_settings_file_is_refused_without_blocking() {
     let cluster = Cluster::new(1);
     let path = cluster.path("hsm0/hsmd.json");
     fs::remove_file(&path).unwrap();
     assert!(Command::new("mkfifo").args(["-m", "600", utf8(&path)]).status().unwrap().success());
-    let refused = failure(&["run", utf8(&cluster.path("hsm0"))]).stderr;
-    assert!(refused.contains(&format!("{}: ", utf8(&path))) && refused.contains("not a file"), "{refused}");
+    let error = failure(&["run", utf8(&cluster.path("hsm0"))]).stderr;
+    assert!(error.contains(&format!("{}: ", utf8(&path))) && error.contains("not a file"), "{error}");
 }
 
 #[test]
-fn other_folders_files_and_nothing_are_refused_by_name() {
+fn unrelated_and_missing_paths_are_refused_by_name() {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name);
     fs::create_dir(path("empty")).unwrap();
@@ -140,16 +142,16 @@ fn other_folders_files_and_nothing_are_refused_by_name() {
         ("absent", "no such directory"),
     ] {
         let before = contents(home.path());
-        let refused = failure(&["run", utf8(&path(name))]);
-        assert!(refused.stderr.contains(utf8(&path(name))), "{}", refused.stderr);
-        assert!(refused.stderr.contains(reason), "{name}: {}", refused.stderr);
+        let error = failure(&["run", utf8(&path(name))]);
+        assert!(error.stderr.contains(utf8(&path(name))), "{}", error.stderr);
+        assert!(error.stderr.contains(reason), "{name}: {}", error.stderr);
         assert!(failure(&["audit", utf8(&path(name))]).stderr.contains(utf8(&path(name))), "{name}");
         assert_eq!(contents(home.path()), before, "{name}");
     }
 }
 
 #[test]
-fn init_touches_nothing_that_is_there_and_leaves_nothing_if_it_fails() {
+fn init_changes_no_existing_file_and_cleans_up_after_a_failure() {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name);
     fs::create_dir(path("foreign")).unwrap();
@@ -158,8 +160,8 @@ fn init_touches_nothing_that_is_there_and_leaves_nothing_if_it_fails() {
     let before = contents(home.path());
     for name in ["foreign", "file"] {
         for arguments in [&["init"][..], &["cluster", "init", "--dir"]] {
-            let refused = failure(&[arguments, &[utf8(&path(name))]].concat());
-            assert!(refused.stderr.contains(utf8(&path(name))), "{}", refused.stderr);
+            let error = failure(&[arguments, &[utf8(&path(name))]].concat());
+            assert!(error.stderr.contains(utf8(&path(name))), "{}", error.stderr);
         }
     }
     for wrong in [["--nodes", "0"], ["--nodes", "33"], ["--net", "255.255.255.254"]] {
@@ -168,15 +170,15 @@ fn init_touches_nothing_that_is_there_and_leaves_nothing_if_it_fails() {
     assert_eq!(contents(home.path()), before);
 }
 
-/// Asserts that neither running nor reading the folder is possible or makes a file, and returns why.
-fn refused(folder: &Path) -> String {
-    let before = contents(folder);
-    let audit = failure(&["audit", utf8(folder)]);
-    assert!(audit.stderr.contains(utf8(folder)), "{}", audit.stderr);
-    let refused = failure(&["run", utf8(folder)]);
-    assert!(refused.stderr.contains(utf8(folder)), "{}", refused.stderr);
-    assert!(contents(folder).keys().eq(before.keys()), "{}", folder.display());
-    refused.stderr
+/// Asserts that `run` and `audit` refuse the directory without creating a file, and returns the error of `run`.
+fn assert_refused(dir: &Path) -> String {
+    let before = contents(dir);
+    let audit = failure(&["audit", utf8(dir)]);
+    assert!(audit.stderr.contains(utf8(dir)), "{}", audit.stderr);
+    let error = failure(&["run", utf8(dir)]);
+    assert!(error.stderr.contains(utf8(dir)), "{}", error.stderr);
+    assert!(contents(dir).keys().eq(before.keys()), "{}", dir.display());
+    error.stderr
 }
 
 fn failure(arguments: &[&str]) -> Exited {
@@ -185,10 +187,10 @@ fn failure(arguments: &[&str]) -> Exited {
     failed
 }
 
-/// Everything in a folder, byte for byte.
-fn contents(folder: &Path) -> BTreeMap<PathBuf, Option<Vec<u8>>> {
+/// Returns the contents of every file in a directory tree.
+fn contents(dir: &Path) -> BTreeMap<PathBuf, Option<Vec<u8>>> {
     let mut found = BTreeMap::new();
-    for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
+    for entry in fs::read_dir(dir).unwrap().map(Result::unwrap) {
         let path = entry.path();
         if path.is_dir() {
             found.extend(contents(&path));
@@ -208,7 +210,7 @@ fn length(path: &Path) -> u64 {
     fs::metadata(path).unwrap().len()
 }
 
-fn cut(path: &Path, length: u64) {
+fn truncate(path: &Path, length: u64) {
     OpenOptions::new().write(true).open(path).unwrap().set_len(length).unwrap();
 }
 

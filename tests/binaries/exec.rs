@@ -1,4 +1,4 @@
-//! `hsmd exec` stands between a job's runner and its program without changing what either sees.
+//! `hsmd exec` passes signals, output and the exit status between its caller and its program.
 
 use std::fs;
 use std::path::Path;
@@ -36,14 +36,15 @@ fn a_program_that_handles_a_signal_keeps_its_cluster_and_chooses_its_exit_code()
 }
 
 #[test]
-fn a_program_that_is_killed_is_reported_as_a_shell_does() {
+fn a_killed_program_gives_the_exit_code_that_a_shell_would() {
     start("READY; kill -KILL $$").0.end().with_code(137);
 }
 
 #[test]
 fn a_signal_during_the_set_up_keeps_the_program_from_starting() {
     let home = tempfile::tempdir().unwrap();
-    let (setup, fifo) = (home.path().join("setup"), home.path().join("password"));
+    let setup = home.path().join("setup");
+    let fifo = home.path().join("password");
     run(Command::new("mkfifo").arg(&fifo), "").with_code(0);
     fs::write(&setup, format!("createUser CU app -file {}\n", utf8(&fifo))).unwrap();
     let mut exec = Process::start(&mut hsmd(&["exec", "--setup", utf8(&setup), "--", "echo", "started"]));
@@ -54,7 +55,7 @@ fn a_signal_during_the_set_up_keeps_the_program_from_starting() {
     };
     wait_until(catches_sigusr1);
     exec.signal("-USR1");
-    // Enough for whoever reads it, and open until the end.
+    // Write enough lines for any reader, and keep the FIFO open until the end.
     let mut passwords = fs::OpenOptions::new().read(true).write(true).open(&fifo).unwrap();
     std::io::Write::write_all(&mut passwords, "password1\n".repeat(4).as_bytes()).unwrap();
     assert_eq!(exec.wait().with_code(138).stdout, "");
@@ -103,8 +104,8 @@ print(lines.readline().decode().strip("^C\r\n"), os.waitpid(pid, 0)[1])
 #[test]
 fn ctrl_c_reaches_the_program_once() {
     needs!("python");
-    let ended = run(Command::new("python3").args(["-c", CTRL_C, env!("CARGO_BIN_EXE_hsmd")]), "");
-    assert_eq!(ended.with_code(0).stdout, "once 0\n");
+    let output = run(Command::new("python3").args(["-c", CTRL_C, env!("CARGO_BIN_EXE_hsmd")]), "");
+    assert_eq!(output.with_code(0).stdout, "once 0\n");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use testutils::process::{console, run, utf8};
 const CREATE: &str = "createUser CU alice crypto12";
 
 #[test]
-fn the_worst_command_decides() {
+fn the_worst_outcome_decides_the_exit_code() {
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
     let login = format!("loginHSM CO admin {CO_PASSWORD}\n");
@@ -39,43 +39,43 @@ fn the_worst_command_decides() {
         (0, format!("{login}findAllKeys 0 1 /dev/null\n")),
         (1, format!("{login}findAllKeys 0 1 /\n")),
     ] {
-        let played = cluster.play(&commands);
-        assert_eq!(played.code, Some(code), "{commands}{}", played.stdout);
-        assert_eq!(played.stderr.is_empty(), code == 0, "{}", played.stderr);
-        let is_blamed = played.stderr.lines().any(|line| line.starts_with("stdin:"));
-        assert_eq!(is_blamed, code != 0, "{}", played.stderr);
+        let session = cluster.play(&commands);
+        assert_eq!(session.code, Some(code), "{commands}{}", session.stdout);
+        assert_eq!(session.stderr.is_empty(), code == 0, "{}", session.stderr);
+        let has_location = session.stderr.lines().any(|line| line.starts_with("stdin:"));
+        assert_eq!(has_location, code != 0, "{}", session.stderr);
     }
 }
 
-/// On standard error, too, a difference is not a failure.
+/// Standard error reports a difference, not a failure.
 #[test]
-fn four_if_servers_differ_which_is_said() {
+fn differences_exit_with_4_and_are_reported() {
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
     let change = format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\n{CREATE}\ny\nexit\n");
-    let played = cluster.play(&format!("{change}compareHSM\n")).with_code(4);
+    let session = cluster.play(&format!("{change}compareHSM\n")).with_code(4);
     let advice = "To make the others match server <number>: server <number>, then syncHSM all, then exit\n";
-    assert_eq!(played.stderr, format!("{advice}stdin:6: compareHSM found differences\n"));
+    assert_eq!(session.stderr, format!("{advice}stdin:6: compareHSM found differences\n"));
 }
 
 #[test]
-fn one_if_the_output_cannot_be_written_for_then_nothing_more_is_run() {
+fn unwritable_output_exits_with_1() {
     let cluster = Cluster::new(1);
     let _daemon = cluster.run();
-    let mut unseen = Command::new("sh");
-    unseen.args(["-c", "\"$0\" \"$1\" > /dev/full", env!("CARGO_BIN_EXE_cloudhsm_mgmt_util")]);
-    run(unseen.arg(cluster.config()), "listUsers\n").with_code(1);
+    let mut shell = Command::new("sh");
+    shell.args(["-c", "\"$0\" \"$1\" > /dev/full", env!("CARGO_BIN_EXE_cloudhsm_mgmt_util")]);
+    run(shell.arg(cluster.config()), "listUsers\n").with_code(1);
 }
 
 #[test]
-fn two_for_wrong_usage_or_configuration() {
+fn usage_and_configuration_errors_exit_with_2() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("console.cfg");
     let config = utf8(&path);
     for arguments in [&[][..], &["--dev", "1", config], &["--dev", "0"], &["--nonsense"]] {
-        let ended = run(&mut console(arguments), "listUsers\n").with_code(2);
-        assert_eq!(ended.stdout, "", "{arguments:?}");
-        assert_ne!(ended.stderr, "", "{arguments:?}");
+        let output = run(&mut console(arguments), "listUsers\n").with_code(2);
+        assert_eq!(output.stdout, "", "{arguments:?}");
+        assert_ne!(output.stderr, "", "{arguments:?}");
     }
     assert!(run(&mut console(&[]), "").stderr.contains("Usage: cloudhsm_mgmt_util"));
 
@@ -101,7 +101,7 @@ fn two_for_wrong_usage_or_configuration() {
 }
 
 #[test]
-fn three_if_a_server_is_down() {
+fn an_unreachable_server_exits_with_3() {
     let cluster = Cluster::new(2);
     let down = cluster.play("listUsers\n").with_code(3);
     assert!(down.stdout.ends_with("Connection to one of servers failed, exiting...\n"), "{}", down.stdout);
@@ -109,7 +109,7 @@ fn three_if_a_server_is_down() {
 }
 
 #[test]
-fn a_server_that_is_not_enabled_is_not_missed() {
+fn a_disabled_server_is_ignored() {
     let cluster = Cluster::new(2);
     let written = fs::read_to_string(cluster.config()).unwrap();
     let (first, second) = written
@@ -120,6 +120,6 @@ fn a_server_that_is_not_enabled_is_not_missed() {
         .unwrap();
     fs::write(cluster.config(), format!("{first}\"enable\": \"no\", \"hostname\"{second}")).unwrap();
     let _first = cluster.run_hsm(0);
-    let played = cluster.play("listUsers\n").with_code(0);
-    assert!(!played.stdout.contains(&cluster.address(1)), "{}", played.stdout);
+    let session = cluster.play("listUsers\n").with_code(0);
+    assert!(!session.stdout.contains(&cluster.address(1)), "{}", session.stdout);
 }

@@ -1,4 +1,4 @@
-//! Faults and directives: what goes wrong on purpose.
+//! Fault injection, by options and by directives.
 
 use std::fs;
 use std::process::Command;
@@ -7,8 +7,8 @@ use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
 use testutils::process::{Exited, Process, cli, console, hsmd, kmu, run, utf8, wait_until};
 
 #[test]
-fn a_development_cluster_fails_as_it_is_told_and_says_so() {
-    for (fault, code, shown) in [
+fn a_development_cluster_injects_and_announces_faults() {
+    for (fault, code, printed) in [
         ("server 1 refuses", 3, "Connection to one of servers failed, exiting..."),
         ("server 1 is no HSM", 3, "Connection to one of servers failed, exiting..."),
         ("server 1 has another key", 0, "limited commands mode"),
@@ -16,10 +16,10 @@ fn a_development_cluster_fails_as_it_is_told_and_says_so() {
         ("server 1 hangs up on a call after 0", 4, "listUsers failed on server 1(127.0.1.2)"),
         ("server 1 trickles after 0", 0, "Users on server 1(127.0.1.2):"),
     ] {
-        let ended = run(&mut console(&["--dev", "2", "--fault", fault, "-c", "listUsers"]), "");
-        assert_eq!(ended.code, Some(code), "{fault}: {} {}", ended.stdout, ended.stderr);
-        let written = ended.stdout + &ended.stderr;
-        assert!(written.contains(shown), "{fault}: {written}");
+        let output = run(&mut console(&["--dev", "2", "--fault", fault, "-c", "listUsers"]), "");
+        assert_eq!(output.code, Some(code), "{fault}: {} {}", output.stdout, output.stderr);
+        let written = output.stdout + &output.stderr;
+        assert!(written.contains(printed), "{fault}: {written}");
         assert!(written.contains(&format!("FAULT ON PURPOSE: {fault}\n")), "{fault}: {written}");
     }
 }
@@ -27,40 +27,40 @@ fn a_development_cluster_fails_as_it_is_told_and_says_so() {
 #[test]
 fn a_server_lacks_a_user() {
     let arguments = ["--dev", "2", "--fault", "server 1 lacks AU app_user", "-c", "listUsers"];
-    let ended = run(&mut console(&arguments), "").with_code(0);
-    assert_eq!(listed_users(&ended.stdout), [&["1 PRECO admin", "2 AU app_user"][..], &["1 PRECO admin"]]);
+    let output = run(&mut console(&arguments), "").with_code(0);
+    assert_eq!(listed_users(&output.stdout), [&["1 PRECO admin", "2 AU app_user"][..], &["1 PRECO admin"]]);
 }
 
 #[test]
-fn what_cannot_happen_is_refused() {
-    for (fault, why) in [
+fn impossible_faults_are_refused() {
+    for (fault, reason) in [
         ("server 7 refuses", "--fault server 7 refuses: there is no server 7"),
         ("server 1 lacks CU alice", "--fault server 1 lacks CU alice: HSM Error: This user doesn't exist"),
         ("server 1 lacks key 9", "--fault server 1 lacks key 9: HSM Error: Invalid object handle"),
         ("rain", "rain: not a fault; they are: server N refuses"),
     ] {
         for program in [console, kmu, |arguments: &[&str]| cli(&[arguments, &["interactive"]].concat())] {
-            let refused = run(&mut program(&["--dev", "2", "--fault", fault]), "").with_code(2);
-            assert!(refused.stderr.contains(why), "{}", refused.stderr);
+            let error = run(&mut program(&["--dev", "2", "--fault", fault]), "").with_code(2);
+            assert!(error.stderr.contains(reason), "{}", error.stderr);
         }
     }
-    let refused = run(&mut kmu(&["--fault", "server 1 refuses"]), "").with_code(2);
-    assert!(refused.stderr.contains("--fault is for a development cluster"), "{}", refused.stderr);
-    let refused = run(&mut console(&["/none", "--fault", "server 1 refuses"]), "").with_code(2);
-    assert!(refused.stderr.contains("cannot be used with"), "{}", refused.stderr);
+    let error = run(&mut kmu(&["--fault", "server 1 refuses"]), "").with_code(2);
+    assert!(error.stderr.contains("--fault is for a development cluster"), "{}", error.stderr);
+    let error = run(&mut console(&["/none", "--fault", "server 1 refuses"]), "").with_code(2);
+    assert!(error.stderr.contains("cannot be used with"), "{}", error.stderr);
 }
 
-/// An HSM that refuses from the start is there for a client that knows where to look, and its folder stays whole.
+/// The faults last only for this run, and do not damage the directories.
 #[test]
-fn a_cluster_of_processes_fails_as_it_is_told() {
+fn hsmd_run_injects_faults() {
     let cluster = Cluster::activated(2);
-    let folder = cluster.path("");
+    let dir = cluster.path("");
     let faults = ["--fault", "server 1 dies after 0", "--fault", "server 0 clock +1 day"];
-    let daemon = Process::start(&mut hsmd(&[&["run", utf8(&folder)][..], &faults].concat()));
+    let daemon = Process::start(&mut hsmd(&[&["run", utf8(&dir)][..], &faults].concat()));
     daemon.wait_for_log("ready");
     assert!(daemon.log().contains("Injected fault: server 1 dies after 0"), "{}", daemon.log());
-    let ended = cluster.play("listUsers\n").with_code(4);
-    assert_eq!(listed_users(&ended.stdout), [["1 CO admin", "2 AU app_user"]]);
+    let output = cluster.play("listUsers\n").with_code(4);
+    assert_eq!(listed_users(&output.stdout), [["1 CO admin", "2 AU app_user"]]);
     cluster.play("listUsers\n").with_code(3);
     daemon.signal("-TERM");
     daemon.end().with_code(0);
@@ -70,7 +70,7 @@ fn a_cluster_of_processes_fails_as_it_is_told() {
     daemon.end().with_code(0);
 }
 
-/// Every fault, with what a console that lists the users twice then reports about server 1.
+/// Every fault, with what the console then reports about server 1 when it lists the users twice.
 const EFFECTS: [(&str, &str); 21] = [
     ("is down", "closed the connection before it answered"),
     ("hangs", "not done within 2s"),
@@ -112,7 +112,7 @@ const STARTS: [(&str, &str); 4] = [
     ),
 ];
 
-fn started(start: &str, tool: &Command, arguments: &str, input: &str) -> Exited {
+fn run_tool(start: &str, tool: &Command, arguments: &str, input: &str) -> Exited {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("setup.txt"), SETUP).unwrap();
     let mut shell = Command::new("sh");
@@ -123,10 +123,10 @@ fn started(start: &str, tool: &Command, arguments: &str, input: &str) -> Exited 
 fn every_fault_has_its_effect(start: &str) {
     for (faults, effect) in EFFECTS {
         let directives: String = faults.split("; ").map(|fault| format!("#! server 1 {fault}\n")).collect();
-        let ended =
-            started(start, &console(&[]), "--timeout 2", &format!("{directives}listUsers\nlistUsers\n"));
-        assert!(ended.stdout.contains(effect), "{faults}: {}{}", ended.stdout, ended.stderr);
-        assert!(!ended.stderr.contains("ignored"), "{faults}: {}", ended.stderr);
+        let output =
+            run_tool(start, &console(&[]), "--timeout 2", &format!("{directives}listUsers\nlistUsers\n"));
+        assert!(output.stdout.contains(effect), "{faults}: {}{}", output.stdout, output.stderr);
+        assert!(!output.stderr.contains("ignored"), "{faults}: {}", output.stderr);
     }
 }
 
@@ -141,8 +141,8 @@ fn every_fault_works_through_the_control_socket() {
 }
 
 #[test]
-fn every_tool_obeys_every_directive_however_its_cluster_was_started() {
-    let lead = "#! cluster 2\n#!setup loginHSM CO admin password1\n#! setup createUser CU carol crypto123\n#! clone 1\n";
+fn every_tool_supports_every_directive_however_its_cluster_was_started() {
+    let preamble = "#! cluster 2\n#!setup loginHSM CO admin password1\n#! setup createUser CU carol crypto123\n#! clone 1\n";
     let tools = [
         (console(&[]), "", "listUsers", "listUsers failed on server 1"),
         (kmu(&[]), "", "loginHSM -u CU -s carol -p crypto123", "Node id 1 and err state 0x3"),
@@ -151,9 +151,9 @@ fn every_tool_obeys_every_directive_however_its_cluster_was_started() {
     for (name, start) in STARTS {
         for (tool, arguments, command, effect) in &tools {
             let script = format!(
-                "{lead}#!server 1 is down\n{command}\n#! tool cloudhsm_mgmt_util on clone\nloginHSM CU carol crypto123\n"
+                "{preamble}#!server 1 is down\n{command}\n#! tool cloudhsm_mgmt_util on clone\nloginHSM CU carol crypto123\n"
             );
-            let Exited { stdout, stderr, .. } = started(start, tool, arguments, &script);
+            let Exited { stdout, stderr, .. } = run_tool(start, tool, arguments, &script);
             for part in [effect, "loginHSM success on server 0(127.0.2.1)"] {
                 assert!(stdout.contains(part), "{name}, {command}: no {part:?} in {stdout}{stderr}");
             }
@@ -166,20 +166,20 @@ fn every_tool_obeys_every_directive_however_its_cluster_was_started() {
 fn the_hsms_of_a_configuration_ignore_directives() {
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
-    let ended = cluster.play("#! server 1 lacks AU app_user\nlistUsers\n").with_code(0);
-    assert!(ended.stderr.contains("warning: ignored #! server 1 lacks AU app_user"), "{}", ended.stderr);
-    assert_eq!(listed_users(&ended.stdout), [["1 CO admin", "2 AU app_user"]; 2]);
+    let output = cluster.play("#! server 1 lacks AU app_user\nlistUsers\n").with_code(0);
+    assert!(output.stderr.contains("warning: ignored #! server 1 lacks AU app_user"), "{}", output.stderr);
+    assert_eq!(listed_users(&output.stdout), [["1 CO admin", "2 AU app_user"]; 2]);
 }
 
 #[test]
-fn hsmd_fault_takes_the_words_of_the_option() {
+fn hsmd_fault_accepts_the_same_faults_as_the_option() {
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
     let inject =
         |fault: &str| run(&mut hsmd(&["fault", "--dir", utf8(&cluster.path("")), fault]), "").with_code(0);
     inject("server 1 dies after 2");
-    let ended = cluster.play("listUsers\nlistUsers\nlistUsers\n").with_code(4);
-    assert_eq!(listed_users(&ended.stdout).len(), 5);
+    let output = cluster.play("listUsers\nlistUsers\nlistUsers\n").with_code(4);
+    assert_eq!(listed_users(&output.stdout).len(), 5);
     cluster.play("listUsers\n").with_code(3);
     inject("server 1 is back");
     cluster.play("listUsers\n").with_code(0);

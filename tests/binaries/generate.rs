@@ -1,4 +1,4 @@
-//! `--generate`: completion scripts and manual pages that know every option.
+//! `--generate`: the completion scripts and manual pages cover every option.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,7 +7,7 @@ use std::process::Command;
 use cloudhsm::{cmu, kmu};
 use testutils::process::{cli, client, configure, console, hsmd, kmu, run, utf8};
 
-/// A program's name, how it is run, and its subcommands, in the order of its help.
+/// A program's name, its constructor, and its subcommands in the order of its help.
 type Program = (&'static str, fn(&[&str]) -> Command, &'static [&'static [&'static str]]);
 
 const PROGRAMS: [Program; 6] = [
@@ -125,12 +125,12 @@ fn every_kind_has_every_long_option_of_the_help() {
         let options: BTreeSet<String> =
             subcommands.iter().flat_map(|words| long_options(program, words)).collect();
         assert!(options.contains("generate") && options.contains("help"), "{name}: {options:?}");
-        // The generator for fish knows two words.
-        let near = subcommands.iter().filter(|words| words.len() < 3);
-        let near: BTreeSet<String> = near.flat_map(|words| long_options(program, words)).collect();
+        // The generator for fish supports only two levels of subcommands.
+        let shallow = subcommands.iter().filter(|words| words.len() < 3);
+        let shallow: BTreeSet<String> = shallow.flat_map(|words| long_options(program, words)).collect();
         for kind in ["bash", "zsh", "fish", "man"] {
             let generated = generated(program, kind).replace("\\-", "-");
-            for option in if kind == "fish" { &near } else { &options } {
+            for option in if kind == "fish" { &shallow } else { &options } {
                 let written = if kind == "fish" { format!("-l {option}") } else { format!("--{option}") };
                 assert!(has_word(&generated, &written), "{name}: {kind} lacks {written}");
             }
@@ -148,7 +148,7 @@ fn a_script_completes_the_program_that_wrote_it() {
 }
 
 #[test]
-fn bash_reads_its_completions() {
+fn the_bash_completions_are_valid_syntax() {
     let home = tempfile::tempdir().unwrap();
     for (name, program, _) in PROGRAMS {
         let script = home.path().join(name);
@@ -161,8 +161,8 @@ fn bash_reads_its_completions() {
 #[test]
 fn a_manual_page_is_named_after_its_program_and_has_its_version() {
     for (name, program, _) in PROGRAMS {
-        let (section, title) =
-            (if ["hsmd", "cloudhsm_client"].contains(&name) { 8 } else { 1 }, name.to_uppercase());
+        let section = if ["hsmd", "cloudhsm_client"].contains(&name) { 8 } else { 1 };
+        let title = name.to_uppercase();
         let version = env!("CARGO_PKG_VERSION");
         let title = format!(".TH {title} {section} \"\" \"{name} {version}\"\n");
         let page = generated(program, "man");
@@ -220,7 +220,7 @@ fn a_manual_page_has_the_usage_and_the_notes_of_every_help() {
 }
 
 #[test]
-fn a_manual_page_tells_once_what_every_subcommand_takes() {
+fn a_manual_page_lists_global_options_once() {
     for (name, program, _) in PROGRAMS {
         let page = plain(&generated(program, "man"));
         for option in ["\n--log-format <", "\n--generate <", "\n-h, --help\n"] {
@@ -231,7 +231,7 @@ fn a_manual_page_tells_once_what_every_subcommand_takes() {
 }
 
 #[test]
-fn it_stands_alone() {
+fn generate_cannot_be_combined_with_other_arguments() {
     for arguments in [
         (console as fn(&[&str]) -> Command, &["--generate", "man", "--dev"][..]),
         (kmu, &["--generate", "man", "--dev"]),
@@ -248,12 +248,12 @@ fn it_stands_alone() {
 }
 
 fn generated(program: fn(&[&str]) -> Command, kind: &str) -> String {
-    let ended = run(&mut program(&["--generate", kind]), "").with_code(0);
-    assert_eq!(ended.stderr, "");
-    ended.stdout
+    let output = run(&mut program(&["--generate", kind]), "").with_code(0);
+    assert_eq!(output.stderr, "");
+    output.stdout
 }
 
-/// A page without its fonts.
+/// Removes the font escapes from a manual page.
 fn plain(page: &str) -> String {
     let page = page.replace("\\-", "-").replace("\\*(Aq", "'");
     ["\\fB", "\\fI", "\\fR"].iter().fold(page, |page, font| page.replace(font, ""))
@@ -270,7 +270,7 @@ fn long_options(program: fn(&[&str]) -> Command, words: &[&str]) -> Vec<String> 
     declared.map(|long| long.split([' ', '[', '=']).next().unwrap().to_owned()).collect()
 }
 
-/// Whether it is there, and no longer option that begins the same.
+/// Returns whether the text contains the word itself, and not only a longer option that starts with it.
 fn has_word(text: &str, word: &str) -> bool {
     let ends = |rest: &str| !rest.starts_with(|next: char| next.is_alphanumeric() || next == '-');
     text.match_indices(word).any(|(at, _)| ends(&text[at + word.len()..]))

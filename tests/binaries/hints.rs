@@ -1,40 +1,42 @@
-//! The way out of a dead end, on standard error, for whoever starts a program or writes a script.
+//! Errors on standard error name the next step.
 
 use testutils::cluster::{Cluster, unused_net};
 use testutils::process::{console, hsmd, kmu, run, utf8};
 
 #[test]
-fn a_cluster_without_an_owner_sends_to_its_initialization() {
+fn an_uninitialized_cluster_suggests_its_initialization() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("owned");
     let (net, port) = unused_net();
-    let (net, port) = (format!("{net}.0"), port.to_string());
+    let net = format!("{net}.0");
+    let port = port.to_string();
     let init = ["cluster", "init", "--csr", "--nodes", "1", "--net", &net, "--port", &port];
     run(hsmd(&init).args(["--dir", utf8(&dir)]), "").with_code(0);
     let daemon = testutils::process::Process::start(hsmd(&["run", utf8(&dir)]).env("RUST_LOG", "info"));
     daemon.wait_for_log("ready");
     let config = dir.join("cloudhsm_mgmt_util.cfg");
     for command in ["loginHSM PRECO admin password\n", "enable_e2e\n"] {
-        let played = run(&mut console(&[utf8(&config)]), command).with_code(1);
-        let way_out = "The cluster has no owner yet: hsmd cluster initialize --help\n";
-        assert!(played.stderr.contains(way_out), "{}", played.stderr);
-        assert!(!played.stdout.contains("initialize"), "{}", played.stdout);
+        let output = run(&mut console(&[utf8(&config)]), command).with_code(1);
+        let hint = "The cluster has no owner yet: hsmd cluster initialize --help\n";
+        assert!(output.stderr.contains(hint), "{}", output.stderr);
+        assert!(!output.stdout.contains("initialize"), "{}", output.stdout);
     }
 }
 
 #[test]
-fn a_command_on_the_command_line_is_told_its_option() {
-    let (config, canary) = ("config/cloudhsm_mgmt_util.cfg", "canary77");
+fn a_command_given_as_an_argument_suggests_the_option() {
+    let config = "config/cloudhsm_mgmt_util.cfg";
+    let canary = "canary77";
     for (words, option) in [
         (&[config, "listUsers"][..], "-c listUsers"),
         (&["listUsers"], "-c listUsers"),
         (&[config, "createUser", "CU", "alice", canary], "-c 'createUser …'"),
         (&[config, "singlecmd", "listUsers"], "-c listUsers"),
     ] {
-        let refused = run(&mut console(words), "").with_code(2);
-        let way_out = format!("\nTo run a command: cloudhsm_mgmt_util <CONFIG> {option}\n");
-        assert!(refused.stderr.ends_with(&way_out), "{}", refused.stderr);
-        assert!(!refused.stderr.contains(canary), "{}", refused.stderr);
+        let error = run(&mut console(words), "").with_code(2);
+        let hint = format!("\nTo run a command: cloudhsm_mgmt_util <CONFIG> {option}\n");
+        assert!(error.stderr.ends_with(&hint), "{}", error.stderr);
+        assert!(!error.stderr.contains(canary), "{}", error.stderr);
     }
     for (words, end) in [
         (&[config, "listUsers"][..], "singlecmd listUsers\n"),
@@ -42,14 +44,14 @@ fn a_command_on_the_command_line_is_told_its_option() {
         (&[config, "-c", "listUsers"], "singlecmd listUsers\n"),
         (&[config, "-f", "commands"], "scriptfile <FILE>\n"),
     ] {
-        let refused = run(&mut kmu(words), "").with_code(2);
-        assert!(refused.stderr.ends_with(end), "{}", refused.stderr);
+        let error = run(&mut kmu(words), "").with_code(2);
+        assert!(error.stderr.ends_with(end), "{}", error.stderr);
     }
 }
 
-/// Of a line that key_mgmt_util does not understand.
+/// The password is on the line after one that key_mgmt_util does not understand.
 #[test]
-fn a_password_below_a_misspelt_line_is_not_shown_and_a_command_is_run() {
+fn a_password_after_a_misspelled_line_is_hidden_but_a_command_runs() {
     let cluster = Cluster::new(1);
     let _daemon = cluster.run();
     let config = cluster.config();
@@ -60,10 +62,10 @@ fn a_password_below_a_misspelt_line_is_not_shown_and_a_command_is_run() {
         ("loginHSM -u CU -s alice canary77\nlistUsers\n", 1),
         ("canary77\nlistUsers\n", 1),
     ] {
-        let played = run(&mut kmu(&[utf8(&config)]), lines).with_code(1);
-        assert_eq!(played.stdout.matches("Number Of Users found").count(), users, "{}", played.stdout);
-        assert!(!played.stderr.contains("canary77"), "{}", played.stderr);
+        let output = run(&mut kmu(&[utf8(&config)]), lines).with_code(1);
+        assert_eq!(output.stdout.matches("Number Of Users found").count(), users, "{}", output.stdout);
+        assert!(!output.stderr.contains("canary77"), "{}", output.stderr);
         let is_alone = lines.starts_with("canary77");
-        assert_eq!(played.stdout.contains("canary77"), is_alone, "{}", played.stdout);
+        assert_eq!(output.stdout.contains("canary77"), is_alone, "{}", output.stdout);
     }
 }

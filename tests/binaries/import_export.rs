@@ -1,4 +1,4 @@
-//! What openssl makes goes into the HSM and works there, and what comes out openssl reads, and it is the same.
+//! Keys from openssl can be imported, used and exported unchanged, and openssl reads the keys that the HSM generates.
 
 use std::fs;
 use std::path::Path;
@@ -7,20 +7,20 @@ use testutils::process::{assert_installed, kmu, run, utf8};
 use testutils::test_keys::pem_key;
 
 use crate::certificates::openssl;
-use crate::keys::Kept;
+use crate::keys::DevCluster;
 
-/// A session of the key tool, with its handles from 6; `{}` in a command is the folder of the kept cluster.
-fn play<T: AsRef<str>>(kept: &Kept, commands: &[T]) -> String {
-    let folder = kept.path("");
+/// Runs a `key_mgmt_util` session, whose handles start at 6. `{}` in a command stands for the working directory.
+fn play<T: AsRef<str>>(dev: &DevCluster, commands: &[T]) -> String {
+    let dir = dev.path("");
     let mut lines = "loginHSM -u CU -s alice -p crypto12\n".to_owned();
     for command in commands {
-        lines.push_str(&command.as_ref().replace("{}", &folder));
+        lines.push_str(&command.as_ref().replace("{}", &dir));
         lines.push('\n');
     }
-    run(&mut kmu(&["--dev-dir", &kept.dir()]), &lines).with_code(0).stdout
+    run(&mut kmu(&["--dev-dir", &dev.dir()]), &lines).with_code(0).stdout
 }
 
-/// How openssl makes a private key, and with which mechanism and hash the key signs.
+/// The openssl parameters of a private key, and the mechanism and hash that it signs with.
 struct Sample {
     name: &'static str,
     algorithm: &'static str,
@@ -48,30 +48,34 @@ const SAMPLES: [Sample; 7] = [
 ];
 
 impl Sample {
-    /// Has openssl make it, in PKCS #8 and in the encoding before that.
-    fn make(&self, folder: &Path) {
+    /// Generates the key with openssl, in PKCS #8 and in the traditional encoding.
+    fn generate(&self, dir: &Path) {
         let file = |end: &str| format!("{}{end}", self.name);
-        let (key, old) = (file(".pem"), file(".old.pem"));
-        let (public, old_public) = (file(".pub.pem"), file(".old.pub.pem"));
+        let key = file(".pem");
+        let old = file(".old.pem");
+        let public = file(".pub.pem");
+        let old_public = file(".old.pub.pem");
         if let Some(bits) = self.option.strip_prefix("rsa_keygen_bits:") {
-            fs::write(folder.join(&key), pem_key(&format!("rsa-{bits}"))).unwrap();
+            fs::write(dir.join(&key), pem_key(&format!("rsa-{bits}"))).unwrap();
         } else {
-            openssl(folder, &["genpkey", "-algorithm", "EC", "-pkeyopt", self.option, "-out", &key]);
+            openssl(dir, &["genpkey", "-algorithm", "EC", "-pkeyopt", self.option, "-out", &key]);
         }
-        openssl(folder, &["pkey", "-in", &key, "-traditional", "-out", &old]);
-        openssl(folder, &["pkey", "-in", &key, "-pubout", "-out", &public]);
+        openssl(dir, &["pkey", "-in", &key, "-traditional", "-out", &old]);
+        openssl(dir, &["pkey", "-in", &key, "-pubout", "-out", &public]);
         match self.algorithm {
-            "RSA" => openssl(folder, &["rsa", "-in", &key, "-RSAPublicKey_out", "-out", &old_public]),
-            _ => openssl(folder, &["pkey", "-in", &key, "-pubout", "-out", &old_public]),
+            "RSA" => openssl(dir, &["rsa", "-in", &key, "-RSAPublicKey_out", "-out", &old_public]),
+            _ => openssl(dir, &["pkey", "-in", &key, "-pubout", "-out", &old_public]),
         };
-        let content = |file: &str| fs::read(folder.join(file)).unwrap();
+        let content = |file: &str| fs::read(dir.join(file)).unwrap();
         assert_ne!(content(&key), content(&old));
     }
 
-    /// Both private encodings go in, and out again, and the public one; the old one signs.
+    /// Returns commands that import and export the key in each encoding, and sign with the traditional one.
     fn commands(&self, first: u32) -> [String; 9] {
-        let (name, mechanism) = (self.name, self.mechanism);
-        let (old, public) = (first + 1, first + 2);
+        let name = self.name;
+        let mechanism = self.mechanism;
+        let old = first + 1;
+        let public = first + 2;
         [
             format!("importPrivateKey -f {{}}/{name}.pem -l {name} -w 6"),
             format!("importPrivateKey -f {{}}/{name}.old.pem -l {name} -w 6"),
@@ -85,66 +89,68 @@ impl Sample {
         ]
     }
 
-    fn check(&self, folder: &Path) {
+    fn check(&self, dir: &Path) {
         let name = self.name;
         let der = |end: &str| {
-            openssl(folder, &["pkey", "-in", &format!("{name}{end}"), "-outform", "DER", "-out", "der"]);
-            fs::read(folder.join("der")).unwrap()
+            openssl(dir, &["pkey", "-in", &format!("{name}{end}"), "-outform", "DER", "-out", "der"]);
+            fs::read(dir.join("der")).unwrap()
         };
         assert!(der(".pem") == der(".out.pem") && der(".pem") == der(".old.out.pem"), "{name}");
-        let content = |end: &str| fs::read(folder.join(format!("{name}{end}"))).unwrap();
+        let content = |end: &str| fs::read(dir.join(format!("{name}{end}"))).unwrap();
         assert_eq!(content(".pub.pem"), content(".pub.out.pem"), "{name}");
-        let (public, signature) = (format!("{name}.pub.pem"), format!("{name}.sig"));
+        let public = format!("{name}.pub.pem");
+        let signature = format!("{name}.sig");
         let verified =
-            openssl(folder, &["dgst", self.hash, "-verify", &public, "-signature", &signature, "message"]);
+            openssl(dir, &["dgst", self.hash, "-verify", &public, "-signature", &signature, "message"]);
         assert_eq!(verified, "Verified OK\n", "{name}");
-        self.check_fake(folder);
+        self.check_fake(dir);
     }
 
-    /// The public numbers of a fake PEM are the key's.
-    fn check_fake(&self, folder: &Path) {
-        let (real, fake) = (format!("{}.pem", self.name), format!("{}.fake.pem", self.name));
+    /// Checks that the fake PEM has the key's public numbers.
+    fn check_fake(&self, dir: &Path) {
+        let real = format!("{}.pem", self.name);
+        let fake = format!("{}.fake.pem", self.name);
         if self.algorithm == "RSA" {
-            let modulus = |file: &str| openssl(folder, &["rsa", "-in", file, "-noout", "-modulus"]);
+            let modulus = |file: &str| openssl(dir, &["rsa", "-in", file, "-noout", "-modulus"]);
             assert_eq!(modulus(&real), modulus(&fake));
         } else {
-            let shown = openssl(folder, &["asn1parse", "-in", &fake]);
-            assert!(shown.contains("OBJECT"), "{shown}");
+            let listing = openssl(dir, &["asn1parse", "-in", &fake]);
+            assert!(listing.contains("OBJECT"), "{listing}");
         }
     }
 }
 
 #[test]
-fn private_keys_of_openssl_go_in_work_and_come_out_the_same() {
+fn private_keys_from_openssl_sign_and_round_trip() {
     assert_installed("openssl");
-    let kept = Kept::new("1");
-    let folder = kept.path("");
-    let folder = Path::new(&folder);
-    fs::write(folder.join("message"), "signed inside").unwrap();
+    let dev = DevCluster::new("1");
+    let dir = dev.path("");
+    let dir = Path::new(&dir);
+    fs::write(dir.join("message"), "signed inside").unwrap();
     let mut commands = vec!["genSymKey -t 31 -s 32 -l wrapping".to_owned()];
     for (sample, number) in SAMPLES.iter().zip(0..) {
-        sample.make(folder);
+        sample.generate(dir);
         commands.extend(sample.commands(7 + 3 * number));
     }
-    let printed = play(&kept, &commands);
+    let printed = play(&dev, &commands);
     for (sample, number) in SAMPLES.iter().zip(0..) {
-        sample.check(folder);
+        sample.check(dir);
         assert!(printed.contains(&format!("Input file has key handle: {}\n", 7 + 3 * number)), "{printed}");
     }
 }
 
 #[test]
-fn symmetric_keys_of_openssl_go_in_encrypt_alike_and_come_out_the_same() {
+fn symmetric_keys_from_openssl_round_trip_with_the_right_check_value() {
     assert_installed("openssl");
-    let kept = Kept::new("1");
-    let folder = kept.path("");
-    let folder = Path::new(&folder);
-    let made =
+    let dev = DevCluster::new("1");
+    let dir = dev.path("");
+    let dir = Path::new(&dir);
+    let created =
         [("aes128", 31, 16), ("aes192", 31, 24), ("aes256", 31, 32), ("des3", 21, 24), ("generic", 16, 5)];
     let mut commands = vec!["genSymKey -t 31 -s 24 -l wrapping".to_owned()];
-    for ((name, number, bytes), handle) in made.iter().zip(7..) {
-        let path = |end: &str| utf8(&folder.join(format!("{name}{end}"))).to_owned();
-        openssl(folder, &["rand", "-out", &path(""), &bytes.to_string()]);
+    for ((name, number, bytes), handle) in created.iter().zip(7..) {
+        let path = |end: &str| utf8(&dir.join(format!("{name}{end}"))).to_owned();
+        openssl(dir, &["rand", "-out", &path(""), &bytes.to_string()]);
         commands.push(format!("imSymKey -f {} -w 6 -t {number} -l {name}", path("")));
         commands.push(format!("exSymKey -k {handle} -w 6 -out {}", path(".out")));
         // A generic secret has no check value.
@@ -152,9 +158,9 @@ fn symmetric_keys_of_openssl_go_in_encrypt_alike_and_come_out_the_same() {
             commands.push(format!("getAttribute -o {handle} -a 371 -out {}", path(".kcv")));
         }
     }
-    let printed = play(&kept, &commands);
-    for (name, number, _) in made {
-        let bytes = |end: &str| fs::read(folder.join(format!("{name}{end}"))).unwrap();
+    let printed = play(&dev, &commands);
+    for (name, number, _) in created {
+        let bytes = |end: &str| fs::read(dir.join(format!("{name}{end}"))).unwrap();
         assert_eq!(bytes(""), bytes(".out"), "{name}: {printed}");
         let cipher = match (number, bytes("").len()) {
             (31, length) => format!("-aes-{}-ecb", 8 * length),
@@ -162,23 +168,23 @@ fn symmetric_keys_of_openssl_go_in_encrypt_alike_and_come_out_the_same() {
             _ => continue,
         };
         // The check value is the start of an encrypted block of zeros.
-        fs::write(folder.join("zeros"), [0; 16]).unwrap();
+        fs::write(dir.join("zeros"), [0; 16]).unwrap();
         let hex: String = bytes("").iter().map(|byte| format!("{byte:02x}")).collect();
-        openssl(folder, &["enc", &cipher, "-K", &hex, "-in", "zeros", "-nopad", "-out", "encrypted"]);
-        let encrypted = fs::read(folder.join("encrypted")).unwrap();
+        openssl(dir, &["enc", &cipher, "-K", &hex, "-in", "zeros", "-nopad", "-out", "encrypted"]);
+        let encrypted = fs::read(dir.join("encrypted")).unwrap();
         let kcv: String = encrypted[..3].iter().map(|byte| format!("{byte:02x}")).collect();
-        let shown = fs::read_to_string(folder.join(format!("{name}.kcv"))).unwrap();
-        assert!(shown.to_lowercase().contains(&kcv), "{name}: {kcv}, {shown}");
+        let listing = fs::read_to_string(dir.join(format!("{name}.kcv"))).unwrap();
+        assert!(listing.to_lowercase().contains(&kcv), "{name}: {kcv}, {listing}");
     }
 }
 
 #[test]
-fn what_the_hsm_makes_openssl_reads() {
+fn openssl_reads_generated_keys() {
     assert_installed("openssl");
-    let kept = Kept::new("1");
-    let folder = kept.path("");
+    let dev = DevCluster::new("1");
+    let dir = dev.path("");
     let printed = play(
-        &kept,
+        &dev,
         &[
             "genSymKey -t 31 -s 32 -l wrapping",
             "genRSAKeyPair -m 2048 -e 65537 -l rsa",
@@ -189,33 +195,33 @@ fn what_the_hsm_makes_openssl_reads() {
             "exportPrivateKey -k 10 -w 6 -out {}/ec.pem",
         ],
     );
-    let folder = Path::new(&folder);
+    let dir = Path::new(&dir);
     for name in ["rsa", "ec"] {
-        let public = openssl(folder, &["pkey", "-in", &format!("{name}.pem"), "-pubout"]);
-        assert_eq!(public, fs::read_to_string(folder.join(format!("{name}.pub"))).unwrap(), "{printed}");
+        let public = openssl(dir, &["pkey", "-in", &format!("{name}.pem"), "-pubout"]);
+        assert_eq!(public, fs::read_to_string(dir.join(format!("{name}.pub"))).unwrap(), "{printed}");
         assert!(
-            openssl(folder, &["pkey", "-in", &format!("{name}.pem"), "-noout", "-check"])
+            openssl(dir, &["pkey", "-in", &format!("{name}.pem"), "-noout", "-check"])
                 .contains("Key is valid")
         );
     }
 }
 
 #[test]
-fn the_local_wrapping_is_rfc_3394_with_the_padding_of_pkcs_5() {
+fn local_wrapping_is_rfc_3394_with_pkcs_5_padding() {
     assert_installed("openssl");
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for bytes in [16, 24, 32] {
         let key: Vec<u8> = (0..bytes).collect();
         let hex: String = key.iter().map(|byte| format!("{byte:02x}")).collect();
         let value = b"a value of 29 bytes, not of 8";
         let wrapped = crypto::key_wrap::wrap_pkcs5(&key, value).unwrap();
-        fs::write(folder.path().join("wrapped"), wrapped).unwrap();
+        fs::write(dir.path().join("wrapped"), wrapped).unwrap();
         let cipher = format!("-id-aes{}-wrap", 8 * u32::from(bytes));
         let iv = "a6a6a6a6a6a6a6a6";
         openssl(
-            folder.path(),
+            dir.path(),
             &["enc", "-d", &cipher, "-K", &hex, "-iv", iv, "-in", "wrapped", "-out", "padded", "-nopad"],
         );
-        assert_eq!(fs::read(folder.path().join("padded")).unwrap(), [value.as_slice(), &[3; 3]].concat());
+        assert_eq!(fs::read(dir.path().join("padded")).unwrap(), [value.as_slice(), &[3; 3]].concat());
     }
 }

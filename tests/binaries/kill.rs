@@ -1,4 +1,4 @@
-//! Three daemons, and what `kill -9` leaves of a change under way or just acknowledged.
+//! The effect of SIGKILL on one of three daemons, during a change or just after it was acknowledged.
 
 use std::thread;
 use std::time::Duration;
@@ -13,8 +13,8 @@ const ALICE: &str = "createUser CU alice crypto12\n";
 const NEW_USERS: [&str; 2] = ["1 CO admin", "2 AU app_user"];
 
 #[test]
-fn a_daemon_killed_at_the_caution_costs_its_row_and_abort_changes_nothing_anywhere() {
-    let (cluster, mut daemons, mut console) = three();
+fn abort_changes_nothing_after_a_daemon_is_killed_at_the_caution() {
+    let (cluster, mut daemons, mut console) = start_three_daemons();
     console.send(ALICE);
     console.wait_for(YES_NO);
     daemons.remove(1).kill();
@@ -33,7 +33,7 @@ fn a_daemon_killed_at_the_caution_costs_its_row_and_abort_changes_nothing_anywhe
 
 #[test]
 fn a_daemon_killed_at_the_caution_is_repaired_as_the_summary_says() {
-    let (cluster, mut daemons, mut console) = three();
+    let (cluster, mut daemons, mut console) = start_three_daemons();
     console.send(ALICE);
     console.wait_for(YES_NO);
     daemons.remove(1).kill();
@@ -54,8 +54,8 @@ fn a_daemon_killed_at_the_caution_is_repaired_as_the_summary_says() {
 }
 
 #[test]
-fn retry_goes_on_with_a_daemon_that_was_killed_and_restarted() {
-    let (cluster, mut daemons, mut console) = three();
+fn retry_continues_with_a_daemon_that_was_killed_and_restarted() {
+    let (cluster, mut daemons, mut console) = start_three_daemons();
     console.send(ALICE);
     console.wait_for(YES_NO);
     daemons.remove(0).kill();
@@ -70,9 +70,9 @@ fn retry_goes_on_with_a_daemon_that_was_killed_and_restarted() {
 }
 
 #[test]
-fn a_daemon_killed_at_the_question_of_a_failure_is_told_apart_and_repaired() {
-    let (cluster, mut daemons, mut console) = three();
-    // Server 1 has the user already: its refusal brings up the question.
+fn a_daemon_killed_at_the_retry_prompt_is_reported_separately_and_repaired() {
+    let (cluster, mut daemons, mut console) = start_three_daemons();
+    // Server 1 already has the user, so its refusal brings up the prompt.
     console.send(&format!("server 1\n{ALICE}y\nexit\n"));
     console.wait_for("exit\n");
     console.wait_for(PROMPT);
@@ -100,31 +100,34 @@ fn a_daemon_killed_at_the_question_of_a_failure_is_told_apart_and_repaired() {
 }
 
 #[test]
-fn whenever_a_daemon_dies_the_others_are_equal_and_what_differs_there_is_told() {
-    let (cluster, mut daemons, mut console) = three();
+fn whenever_a_daemon_dies_the_others_agree_and_its_difference_is_reported() {
+    let (cluster, mut daemons, mut console) = start_three_daemons();
     for delay in [0, 5, 10, 20, 30, 45, 60, 90] {
         let name = format!("user{delay}");
         console.send(&format!("createUser CU {name} crypto12\n"));
         console.wait_for(YES_NO);
-        // Without a question `I` is an unknown command; server mode marks the end either way.
+        // If no prompt appears, `I` is an unknown command. Either way, server mode marks the end.
         console.send("y\nI\nserver 0\nexit\n");
         thread::sleep(Duration::from_millis(delay));
         daemons.remove(1).kill();
-        let told = console.wait_for("server0>exit\n");
+        let message = console.wait_for("server0>exit\n");
         console.wait_for(PROMPT);
         daemons.insert(1, cluster.run_hsm(1));
         let users = listed_users(&console.command("listUsers"));
-        let there: Vec<_> =
+        let has_user: Vec<_> =
             users.iter().map(|users| users.iter().any(|user| user.ends_with(&name))).collect();
-        assert_eq!(there[0], there[2], "{told}");
-        assert!(there[1] == there[0] || told.contains("To repair server 1, enter these lines"), "{told}");
+        assert_eq!(has_user[0], has_user[2], "{message}");
+        assert!(
+            has_user[1] == has_user[0] || message.contains("To repair server 1, enter these lines"),
+            "{message}"
+        );
         console.command(&format!("loginHSM CO admin {CO_PASSWORD}"));
     }
 }
 
 #[test]
-fn what_was_acknowledged_survives_the_death_of_all_three() {
-    let (cluster, daemons, mut console) = three();
+fn an_acknowledged_change_survives_killing_all_daemons() {
+    let (cluster, daemons, mut console) = start_three_daemons();
     console.send(&format!("{ALICE}y\n"));
     for node in 0..3 {
         console.wait_for(&format!("createUser success on server {node}({})\n", cluster.address(node)));
@@ -134,26 +137,26 @@ fn what_was_acknowledged_survives_the_death_of_all_three() {
     }
     drop(console);
     for node in 0..3 {
-        let folder = cluster.path(&format!("hsm{node}"));
-        let audit = run(&mut hsmd(&["audit", utf8(&folder)]), "").with_code(0);
+        let dir = cluster.path(&format!("hsm{node}"));
+        let audit = run(&mut hsmd(&["audit", utf8(&dir)]), "").with_code(0);
         let (_, created) = audit.stdout.split_once("CN_CREATE_USER").expect(&audit.stdout);
         assert!(created.contains("Response : 0:HSM Return: SUCCESS"), "{created}");
         assert!(created.contains("User Name : alice"), "{created}");
     }
     let _daemons: Vec<_> = (0..3).map(|node| cluster.run_hsm(node)).collect();
-    let played = cluster.play(&format!("listUsers\nloginHSM CU alice {PASSWORD}\n")).with_code(0);
-    assert_eq!(listed_users(&played.stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]; 3]);
+    let output = cluster.play(&format!("listUsers\nloginHSM CU alice {PASSWORD}\n")).with_code(0);
+    assert_eq!(listed_users(&output.stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]; 3]);
 }
 
-/// An activated cluster served by a daemon for each HSM, and a console with `admin` logged in.
-fn three() -> (Cluster, Vec<Process>, Process) {
+/// Starts a cluster with a daemon for each of three HSMs, and a console with `admin` logged in.
+fn start_three_daemons() -> (Cluster, Vec<Process>, Process) {
     let cluster = Cluster::activated(3);
     let daemons = (0..3).map(|node| cluster.run_hsm(node)).collect();
     let console = cluster.logged_in();
     (cluster, daemons, console)
 }
 
-/// Enters the lines that the summary gives, word by word, and answers what they ask.
+/// Enters the repair commands from the summary, and answers their prompts.
 fn repair(console: &mut Process, summary: &str) {
     assert_eq!(summary.matches("To repair server ").count(), 1, "{summary}");
     let (_, lines) = summary.split_once(", enter these lines, one at a time:\n").unwrap();

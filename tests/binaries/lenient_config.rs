@@ -1,4 +1,4 @@
-//! Configuration files that are not quite what they should be: read all the same, with a warning.
+//! Configuration files with minor mistakes are read with a warning.
 
 use std::fs;
 use std::process::Command;
@@ -6,9 +6,10 @@ use std::process::Command;
 use testutils::cluster::{Cluster, listed_users};
 use testutils::process::{cli, client, console, kmu, run, utf8};
 
-/// A configuration of these HSMs, by node, as somebody might write it.
+/// Writes a configuration for these HSMs, with the mistakes of a hand-edited file.
 fn write_by_hand(cluster: &Cluster, nodes: &[u32]) {
-    let (port, ca) = (cluster.port, cluster.path("customerCA.crt"));
+    let port = cluster.port;
+    let ca = cluster.path("customerCA.crt");
     let entry = |node: &u32| {
         format!(
             "  {{\"port\": \"{port}\", \"enable\": true, \"owner_cert_path\": {ca:?}, \"hostname\": \"{}\",}}, // {node}\n",
@@ -24,17 +25,17 @@ fn warning(cluster: &Cluster, program: &str, what: &str) -> String {
 }
 
 #[test]
-fn what_is_not_json_is_reported_on_standard_error_and_the_session_is_the_same() {
+fn non_json_syntax_is_reported_on_standard_error_and_tolerated() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
     write_by_hand(&cluster, &[0, 1]);
     for (name, program) in [("cloudhsm_mgmt_util", console as fn(&[&str]) -> Command), ("key_mgmt_util", kmu)]
     {
-        let played = run(&mut program(&[utf8(&cluster.config())]), "listUsers\n").with_code(0);
-        assert!(played.stdout.contains("app_user"), "{}", played.stdout);
+        let session = run(&mut program(&[utf8(&cluster.config())]), "listUsers\n").with_code(0);
+        assert!(session.stdout.contains("app_user"), "{}", session.stdout);
         let warning = |what: &str| warning(&cluster, name, what);
-        assert!(!played.stdout.contains("JSON"), "{}", played.stdout);
-        let entry = played.stderr.lines().nth(3).unwrap();
+        assert!(!session.stdout.contains("JSON"), "{}", session.stdout);
+        let entry = session.stderr.lines().nth(3).unwrap();
         let expected = warning("line 1, column 1: a comment is not JSON; it is ignored (3 in all)")
             + &warning(&format!(
                 "line 3, column 12: \"{}\" should be a number, without quotes (2 in all)",
@@ -46,7 +47,7 @@ fn what_is_not_json_is_reported_on_standard_error_and_the_session_is_the_same() 
             entry.ends_with(": a comma before a closing bracket is not JSON; it is ignored (4 in all)"),
             "{entry}"
         );
-        assert_eq!(played.stderr, expected);
+        assert_eq!(session.stderr, expected);
     }
 }
 
@@ -55,19 +56,20 @@ fn an_hsm_that_is_listed_twice_is_reported_and_used_once() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
     write_by_hand(&cluster, &[0, 1, 0]);
-    let played = cluster.play("listUsers\n").with_code(0);
-    assert_eq!(listed_users(&played.stdout).len(), 2, "{}", played.stdout);
-    let (address, port) = (cluster.address(0), cluster.port);
+    let session = cluster.play("listUsers\n").with_code(0);
+    assert_eq!(listed_users(&session.stdout).len(), 2, "{}", session.stdout);
+    let address = cluster.address(0);
+    let port = cluster.port;
     let twice = format!("line 5, column 3: {address}:{port} is listed twice; this entry is ignored");
     let twice = warning(&cluster, "cloudhsm_mgmt_util", &twice);
-    assert!(played.stderr.contains(&twice), "{}", played.stderr);
-    let played = run(&mut kmu(&[utf8(&cluster.config()), "singlecmd", "listUsers"]), "").with_code(0);
-    assert!(played.stderr.contains(": line 5, column 3: "), "{}", played.stderr);
-    assert!(!played.stdout.contains("exiting"), "{}", played.stdout);
+    assert!(session.stderr.contains(&twice), "{}", session.stderr);
+    let session = run(&mut kmu(&[utf8(&cluster.config()), "singlecmd", "listUsers"]), "").with_code(0);
+    assert!(session.stderr.contains(": line 5, column 3: "), "{}", session.stderr);
+    assert!(!session.stdout.contains("exiting"), "{}", session.stdout);
 }
 
 #[test]
-fn what_cannot_be_meant_is_an_error() {
+fn an_ambiguous_configuration_is_an_error() {
     let cluster = Cluster::new(1);
     for (text, error) in [
         (
@@ -77,9 +79,9 @@ fn what_cannot_be_meant_is_an_error() {
         ("{\"servers\": [{\"hostname\": \"a\"}] /* }", "expected `,` or `}` at line 1 column 33"),
     ] {
         fs::write(cluster.config(), text).unwrap();
-        let ended = cluster.play("").with_code(2);
-        assert!(ended.stderr.contains(error), "{}", ended.stderr);
-        assert_eq!(ended.stdout, "");
+        let output = cluster.play("").with_code(2);
+        assert!(output.stderr.contains(error), "{}", output.stderr);
+        assert_eq!(output.stdout, "");
     }
 }
 
@@ -97,17 +99,20 @@ fn the_configuration_of_another_program_is_named_with_the_one_that_is_needed() {
         (new_tool(), for_console, "cloudhsm-cli.cfg"),
         (new_tool(), for_client, "cloudhsm-cli.cfg"),
     ] {
-        let said = run(program.arg(file), "").with_code(2).stderr;
-        assert!(said.contains(&format!("this file configures {readers}; use a {needed}")), "{said}");
+        let message = run(program.arg(file), "").with_code(2).stderr;
+        assert!(message.contains(&format!("this file configures {readers}; use a {needed}")), "{message}");
     }
 }
 
 #[test]
-fn a_mistake_in_the_right_configuration_is_not_blamed_on_its_format() {
+fn an_error_in_the_right_kind_of_file_does_not_suggest_another_kind() {
     let file = tempfile::NamedTempFile::new().unwrap();
     for content in ["{}", "[", r#"{"clusters": 1, "servers": []}"#] {
         fs::write(&file, content).unwrap();
-        let said = run(&mut cli(&["user", "list", "--config", utf8(file.path())]), "").with_code(2).stderr;
-        assert!(said.contains(utf8(file.path())) && !said.contains("this file configures"), "{said}");
+        let message = run(&mut cli(&["user", "list", "--config", utf8(file.path())]), "").with_code(2).stderr;
+        assert!(
+            message.contains(utf8(file.path())) && !message.contains("this file configures"),
+            "{message}"
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! The main job: a cluster is made, served, activated and used, and is still there after a restart.
+//! The main workflow: a cluster is created, started, activated and used, and survives a restart.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -9,8 +9,8 @@ use testutils::cluster::{Cluster, listed_users, unused_net};
 use testutils::needs;
 use testutils::process::{Process, console, hsmd, run, utf8};
 
-/// From the PRECO of a new HSM to a user that is gone again, with each password used once it is set.
-const LIFE: &str = "\
+/// Activates a new HSM, then creates, changes and deletes a user. Each password is used after it is set.
+const SCRIPT: &str = "\
 loginHSM PRECO admin password
 changePswd PRECO admin officer123
 y
@@ -32,7 +32,7 @@ listUsers
 quit
 ";
 
-const COMMANDS_OF_LIFE: [(&str, usize); 5] =
+const COMMAND_COUNTS: [(&str, usize); 5] =
     [("loginHSM", 4), ("logoutHSM", 3), ("changePswd", 2), ("createUser", 2), ("deleteUser", 1)];
 
 const FILES_OF_AN_HSM: [&str; 10] = [
@@ -49,14 +49,15 @@ const FILES_OF_AN_HSM: [&str; 10] = [
 ];
 
 #[test]
-fn cluster_init_prints_the_way_to_a_session() {
+fn cluster_init_prints_the_steps_to_a_first_session() {
     let home = tempfile::tempdir().unwrap();
-    let (dir, net) = (home.path().join("cluster"), format!("{}.0", unused_net().0));
+    let dir = home.path().join("cluster");
+    let net = format!("{}.0", unused_net().0);
     let init = ["cluster", "init", "--nodes", "1", "--net", &net, "--dir", utf8(&dir)];
-    let made = run(&mut hsmd(&init), "").with_code(0).stdout;
+    let created = run(&mut hsmd(&init), "").with_code(0).stdout;
     let steps: Vec<&str> =
-        made.lines().skip(1).map(|line| line.split_once(':').unwrap().1.trim_start()).collect();
-    let [serve, open, log_in, activate, applications] = steps[..] else { panic!("{made}") };
+        created.lines().skip(1).map(|line| line.split_once(':').unwrap().1.trim_start()).collect();
+    let [serve, open, log_in, activate, applications] = steps[..] else { panic!("{created}") };
     let variable = format!("export CLOUDHSM_CONFIG_FILENAME={}", dir.join("cloudhsm-pkcs11.cfg").display());
     assert_eq!(applications, variable);
     let config = open.strip_prefix("cloudhsm_mgmt_util ").unwrap();
@@ -64,12 +65,12 @@ fn cluster_init_prints_the_way_to_a_session() {
     let daemon = Process::start(&mut hsmd(&serve[1..]));
     daemon.wait_for_log("ready");
     let commands = format!("{log_in}\n{}\ny\n", activate.replace("<new password>", "officer123"));
-    let played = run(&mut console(&[config]), &commands).with_code(0).stdout;
-    assert!(played.contains("changePswd success on server 0"), "{played}");
+    let output = run(&mut console(&[config]), &commands).with_code(0).stdout;
+    assert!(output.contains("changePswd success on server 0"), "{output}");
 }
 
 #[test]
-fn cluster_init_makes_the_documented_files_for_their_owner_only() {
+fn cluster_init_creates_the_documented_files_for_their_owner_only() {
     let cluster = Cluster::new(3);
     let mut expected = vec![
         "700 .".to_owned(),
@@ -90,21 +91,21 @@ fn cluster_init_makes_the_documented_files_for_their_owner_only() {
 }
 
 #[test]
-fn a_users_whole_life_plays_from_a_file_and_survives_a_restart() {
+fn a_users_lifecycle_runs_from_a_script_and_survives_a_restart() {
     let cluster = Cluster::new(3);
     let daemon = cluster.run();
-    let played = cluster.play(LIFE).with_code(0);
-    for (command, times) in COMMANDS_OF_LIFE {
+    let output = cluster.play(SCRIPT).with_code(0);
+    for (command, times) in COMMAND_COUNTS {
         for node in 0..3 {
             let line = format!("{command} success on server {node}({})\n", cluster.address(node));
-            assert_eq!(played.stdout.matches(&line).count(), times, "{line}{}", played.stdout);
+            assert_eq!(output.stdout.matches(&line).count(), times, "{line}{}", output.stdout);
         }
     }
     let first = ["1 CO admin", "2 AU app_user", "3 CU alice", "4 CO bob"];
     let last = ["1 CO admin", "2 AU app_user", "4 CO bob"];
-    assert_eq!(listed_users(&played.stdout), [[first.as_slice(); 3], [last.as_slice(); 3]].concat());
-    assert!(played.stdout.ends_with("aws-cloudhsm>quit\ndisconnecting from servers, please wait...\n"));
-    assert_eq!(played.stderr, "");
+    assert_eq!(listed_users(&output.stdout), [[first.as_slice(); 3], [last.as_slice(); 3]].concat());
+    assert!(output.stdout.ends_with("aws-cloudhsm>quit\ndisconnecting from servers, please wait...\n"));
+    assert_eq!(output.stderr, "");
 
     daemon.signal("-TERM");
     daemon.end().with_code(0);
@@ -123,25 +124,25 @@ fn a_config_that_jq_rewrote_still_works() {
         let rewritten = Command::new("jq").args(arguments).arg(cluster.config()).output().unwrap();
         assert!(rewritten.status.success());
         fs::write(cluster.config(), rewritten.stdout).unwrap();
-        let played = cluster.play("listUsers\n").with_code(0);
-        assert_eq!(listed_users(&played.stdout).len(), 2);
+        let output = cluster.play("listUsers\n").with_code(0);
+        assert_eq!(listed_users(&output.stdout).len(), 2);
     }
 }
 
 #[test]
-fn init_makes_one_hsm_that_runs_and_is_managed_by_its_own_config() {
+fn init_creates_one_hsm_with_its_own_config() {
     let (home, (net, port)) = (tempfile::tempdir().unwrap(), unused_net());
-    let folder = home.path().join("hsm");
+    let dir = home.path().join("hsm");
     let listen = format!("{net}.1:{port}");
-    run(&mut hsmd(&["init", utf8(&folder), "--listen", &listen, "--node-id", "7"]), "").with_code(0);
-    let daemon = Process::start(&mut hsmd(&["run", utf8(&folder)]));
+    run(&mut hsmd(&["init", utf8(&dir), "--listen", &listen, "--node-id", "7"]), "").with_code(0);
+    let daemon = Process::start(&mut hsmd(&["run", utf8(&dir)]));
     daemon.wait_for_log("ready");
-    let config = folder.join("cloudhsm_mgmt_util.cfg");
-    let played = run(&mut console(&[utf8(&config)]), "listUsers\n").with_code(0);
-    assert_eq!(listed_users(&played.stdout), [["1 PRECO admin", "2 AU app_user"]]);
+    let config = dir.join("cloudhsm_mgmt_util.cfg");
+    let output = run(&mut console(&[utf8(&config)]), "listUsers\n").with_code(0);
+    assert_eq!(listed_users(&output.stdout), [["1 PRECO admin", "2 AU app_user"]]);
 }
 
-/// The permissions and path of everything in a folder, the folder first.
+/// Returns the permissions and path of a directory and of everything in it.
 fn modes(path: &Path, name: &str) -> Vec<String> {
     let metadata = fs::metadata(path).unwrap();
     let mut found = vec![format!("{:03o} {name}", metadata.permissions().mode() & 0o7777)];

@@ -1,4 +1,4 @@
-//! The log of `hsmd` as programs read it.
+//! The JSON log of `hsmd`.
 
 use std::fs;
 use std::io::Write;
@@ -9,7 +9,7 @@ use testutils::cluster::Cluster;
 use testutils::process::{Process, hsmd, run, utf8};
 
 #[test]
-fn every_line_is_an_object_from_the_start_to_the_end() {
+fn every_line_is_a_json_object() {
     let cluster = Cluster::new(1);
     let dir = cluster.path("");
     let daemon = Process::start(hsmd(&["run", utf8(&dir), "--log-format", "json"]).env("RUST_LOG", "debug"));
@@ -28,7 +28,7 @@ fn every_line_is_an_object_from_the_start_to_the_end() {
 }
 
 #[test]
-fn why_a_command_failed_is_an_object_too() {
+fn a_commands_error_is_a_json_object() {
     let home = tempfile::tempdir().unwrap();
     let absent = home.path().join("absent");
     let absent = utf8(&absent);
@@ -50,7 +50,7 @@ fn why_a_command_failed_is_an_object_too() {
 }
 
 #[test]
-fn a_panic_within_is_an_object_too() {
+fn a_panic_is_a_json_object() {
     let cluster = Cluster::new(1);
     let daemon = cluster.run();
     daemon.signal("-TERM");
@@ -59,16 +59,16 @@ fn a_panic_within_is_an_object_too() {
     let mut bytes = fs::read(&store).unwrap();
     bytes[4096..].fill(0xa5);
     fs::write(&store, bytes).unwrap();
-    let folder = cluster.path("hsm0");
-    let plain = run(&mut hsmd(&["run", utf8(&folder)]), "").with_code(1).stderr;
+    let dir = cluster.path("hsm0");
+    let plain = run(&mut hsmd(&["run", utf8(&dir)]), "").with_code(1).stderr;
     assert!(plain.contains("panicked"), "nothing to see here any more: {plain}");
-    let failed = run(&mut hsmd(&["run", utf8(&folder), "--log-format", "json"]), "").with_code(1);
+    let failed = run(&mut hsmd(&["run", utf8(&dir), "--log-format", "json"]), "").with_code(1);
     let lines = objects(&failed.stderr);
     assert!(lines.iter().any(|line| line["message"].as_str().unwrap().contains("panicked")), "{lines:?}");
 }
 
 #[test]
-fn people_get_text_unless_they_ask_for_more() {
+fn the_default_format_is_text() {
     let cluster = Cluster::new(1);
     for arguments in [&[][..], &["--log-format", "text"]] {
         let dir = cluster.path("");
@@ -82,7 +82,7 @@ fn people_get_text_unless_they_ask_for_more() {
     assert!(wrong.stderr.contains("[possible values: text, json]"), "{}", wrong.stderr);
 }
 
-/// Each line as what it must be.
+/// Parses each line as a JSON object, and checks its common fields.
 fn objects(log: &str) -> Vec<Value> {
     let objects: Vec<Value> = log.lines().map(|line| serde_json::from_str(line).expect(line)).collect();
     for object in &objects {

@@ -1,5 +1,5 @@
-//! The programs as processes: `hsmd` and the console as they are installed, and what happens to both when they are
-//! signalled, killed, misconfigured, or met by somebody else's certificates.
+//! The programs as processes: their options and exit codes, and what happens when they are signalled, killed or
+//! misconfigured.
 #![allow(
     clippy::expect_used,
     clippy::unwrap_used,

@@ -11,7 +11,7 @@ use testutils::process::{cli, client, configure, console, kmu, run, utf8};
 /// Returns the warnings about a file, or its error.
 type Read = fn(&str) -> Result<Vec<Warning>, files::config::ConfigError>;
 
-/// Each format, with every key that has an effect.
+/// Returns the reader of each format, and a file with every key that has an effect.
 fn complete() -> [(Read, Value); 3] {
     let server = json!({"hostname": "a", "port": 1, "name": "a", "enable": "yes", "certificate": "c", "pkey": "k",
         "owner_cert_path": "ca", "e2e_encryption": {"owner_cert_path": "ca"}});
@@ -71,7 +71,7 @@ fn every_unknown_value_is_reported() {
 }
 
 #[test]
-fn a_value_in_another_case_is_obeyed_and_a_misspelt_key_is_shown() {
+fn a_value_in_another_case_applies_and_a_misspelled_key_is_reported() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let log = cluster.path("client.log");
@@ -99,8 +99,13 @@ fn a_packaged_file_has_only_a_placeholder() {
         cli(&["--config", "config/cloudhsm-cli.cfg", "user", "list"]),
         cli(&["--config", "config/cloudhsm-pkcs11.cfg", "user", "list"]),
     ] {
-        let ended = run(&mut program, "");
-        let is_named = ended.stderr.contains(&format!("Config key hostname has invalid value {PLACEHOLDER}"));
-        assert!(ended.code != Some(0) && is_named && ended.stderr.lines().count() == 1, "{}", ended.stderr);
+        let output = run(&mut program, "");
+        let is_named =
+            output.stderr.contains(&format!("Config key hostname has invalid value {PLACEHOLDER}"));
+        assert!(
+            output.code != Some(0) && is_named && output.stderr.lines().count() == 1,
+            "{}",
+            output.stderr
+        );
     }
 }

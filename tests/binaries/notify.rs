@@ -1,4 +1,4 @@
-//! `hsmd run` under a service manager that wants to be told how far it is.
+//! The notifications that `hsmd` sends to a service manager.
 
 use std::net::TcpStream;
 use std::os::linux::net::SocketAddrExt;
@@ -9,15 +9,16 @@ use tempfile::TempDir;
 use testutils::cluster::Cluster;
 use testutils::process::{Process, hsmd, run, utf8};
 
-/// What systemd is for a service of `Type=notify`.
-struct Manager {
+/// The socket that systemd provides to a service of `Type=notify`.
+struct ServiceManager {
     home: TempDir,
     socket: UnixDatagram,
 }
 
 #[test]
-fn it_is_ready_once_all_hsms_listen_and_says_that_it_stops() {
-    let (cluster, manager) = (Cluster::new(2), Manager::new());
+fn readiness_and_stopping_are_announced() {
+    let cluster = Cluster::new(2);
+    let manager = ServiceManager::new();
     let daemon = manager.start(&cluster, None);
     assert_eq!(manager.next(), "READY=1\nSTATUS=HSMs listening: 2\n");
     for node in 0..2 {
@@ -26,14 +27,16 @@ fn it_is_ready_once_all_hsms_listen_and_says_that_it_stops() {
     daemon.signal("-TERM");
     assert_eq!(manager.next(), "STOPPING=1\nSTATUS=finishing open calls\n");
     daemon.end().with_code(0);
-    assert!(manager.heard_all());
+    assert!(manager.is_drained());
 }
 
 #[test]
-fn the_watchdog_hears_of_hsms_that_answer_if_it_wants_to() {
-    let (cluster, manager) = (Cluster::new(2), Manager::new());
+fn the_watchdog_is_fed_if_it_is_enabled() {
+    let cluster = Cluster::new(2);
+    let manager = ServiceManager::new();
     let daemon = manager.start(&cluster, Some("200000"));
-    let (mut fed, mut ready) = (0, 0);
+    let mut fed = 0;
+    let mut ready = 0;
     while fed < 3 || ready < 1 {
         match manager.next().as_str() {
             "WATCHDOG=1\n" => fed += 1,
@@ -45,14 +48,16 @@ fn the_watchdog_hears_of_hsms_that_answer_if_it_wants_to() {
     daemon.end().with_code(0);
 }
 
-/// At a socket without a file, as containers and user sessions have it.
+/// Uses an abstract socket, as containers and user sessions do.
 #[test]
 fn the_service_feeds_its_watchdog_too() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let name = format!("hsmd-test-{}", std::process::id());
     let address = SocketAddr::from_abstract_name(&name).unwrap();
-    let manager =
-        Manager { socket: Manager::patient(UnixDatagram::bind_addr(&address).unwrap()), home: folder };
+    let manager = ServiceManager {
+        socket: ServiceManager::with_timeout(UnixDatagram::bind_addr(&address).unwrap()),
+        home: dir,
+    };
     let account = manager.home.path().join("account");
     let mut service = hsmd(&["service", "--listen", "127.0.0.1:0", "--dir", utf8(&account)]);
     let service =
@@ -68,15 +73,17 @@ fn the_service_feeds_its_watchdog_too() {
 
 #[test]
 fn a_daemon_that_cannot_run_is_never_ready() {
-    let (cluster, manager) = (Cluster::new(2), Manager::new());
+    let cluster = Cluster::new(2);
+    let manager = ServiceManager::new();
     let _occupant = std::net::TcpListener::bind((cluster.address(1), cluster.port)).unwrap();
     run(&mut manager.daemon(&cluster), "").with_code(1);
-    assert!(manager.heard_all());
+    assert!(manager.is_drained());
 }
 
 #[test]
-fn a_manager_that_is_gone_is_no_reason_to_stop() {
-    let (cluster, manager) = (Cluster::new(1), Manager::new());
+fn a_missing_manager_does_not_stop_the_daemon() {
+    let cluster = Cluster::new(1);
+    let manager = ServiceManager::new();
     std::fs::remove_file(manager.home.path().join("notify")).unwrap();
     let daemon = manager.start(&cluster, None);
     daemon.wait_for_log("ready");
@@ -85,14 +92,14 @@ fn a_manager_that_is_gone_is_no_reason_to_stop() {
     daemon.end().with_code(0);
 }
 
-impl Manager {
+impl ServiceManager {
     fn new() -> Self {
         let home = tempfile::tempdir().unwrap();
-        let socket = Self::patient(UnixDatagram::bind(home.path().join("notify")).unwrap());
+        let socket = Self::with_timeout(UnixDatagram::bind(home.path().join("notify")).unwrap());
         Self { home, socket }
     }
 
-    fn patient(socket: UnixDatagram) -> UnixDatagram {
+    fn with_timeout(socket: UnixDatagram) -> UnixDatagram {
         socket.set_read_timeout(Some(Duration::from_secs(120))).unwrap();
         socket
     }
@@ -103,19 +110,19 @@ impl Manager {
         daemon
     }
 
-    /// With so many microseconds for the watchdog.
+    /// Starts the daemon, optionally with a watchdog interval in microseconds.
     fn start(&self, cluster: &Cluster, watchdog: Option<&str>) -> Process {
         Process::start(self.daemon(cluster).envs(watchdog.map(|limit| ("WATCHDOG_USEC", limit))))
     }
 
-    /// The next datagram.
+    /// Receives the next datagram.
     fn next(&self) -> String {
         let mut bytes = [0; 1024];
         let length = self.socket.recv(&mut bytes).unwrap();
         String::from_utf8(bytes[..length].to_vec()).unwrap()
     }
 
-    fn heard_all(&self) -> bool {
+    fn is_drained(&self) -> bool {
         self.socket.set_nonblocking(true).unwrap();
         self.socket.recv(&mut [0]).is_err()
     }

@@ -1,4 +1,4 @@
-//! Files that the programs write where somebody else has put a symbolic link, and labels that try to control a terminal.
+//! Output files behind another user's symbolic link, and labels with terminal control characters.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -6,21 +6,22 @@ use std::path::Path;
 
 use testutils::process::{console, run};
 
-use crate::keys::Kept;
+use crate::keys::DevCluster;
 
 /// A right-to-left override, an escape sequence and a line separator.
 const LABEL: &str = "a\u{202e}b\u{1b}[2Jc\u{2028}d";
 
 #[test]
-fn no_output_file_is_written_where_a_link_leads_that_others_could_have_made() {
-    let kept = Kept::new("1");
-    let (victim, link) = (kept.path("victim"), kept.path("shared/link"));
+fn output_is_not_written_through_a_link_that_others_could_have_created() {
+    let dev = DevCluster::new("1");
+    let victim = dev.path("victim");
+    let link = dev.path("shared/link");
     fs::write(&victim, "precious").unwrap();
-    fs::create_dir(kept.path("shared")).unwrap();
-    fs::set_permissions(kept.path("shared"), Permissions::from_mode(0o777)).unwrap();
+    fs::create_dir(dev.path("shared")).unwrap();
+    fs::set_permissions(dev.path("shared"), Permissions::from_mode(0o777)).unwrap();
     symlink(&victim, &link).unwrap();
-    kept.single("genSymKey -t 31 -s 32 -l wrapping").with_code(0);
-    kept.single("genECCKeyPair -i 2 -l pair").with_code(0);
+    dev.singlecmd("genSymKey -t 31 -s 32 -l wrapping").with_code(0);
+    dev.singlecmd("genECCKeyPair -i 2 -l pair").with_code(0);
     for command in [
         "getAttribute -o 6 -a 512 -out",
         "getCert -s 4 -f",
@@ -33,44 +34,46 @@ fn no_output_file_is_written_where_a_link_leads_that_others_could_have_made() {
         "aesWrapUnwrap -f /etc/hostname -w 6 -m 1 -out",
         "sign -f /etc/hostname -k 8 -m 17 -out",
     ] {
-        let refused = kept.single(&format!("{command} {link}")).with_code(1).stdout;
-        assert!(refused.contains("a symbolic link; name the file itself"), "{command}: {refused}");
-        assert!(refused.contains(&link), "{command}: {refused}");
+        let error = dev.singlecmd(&format!("{command} {link}")).with_code(1).stdout;
+        assert!(error.contains("a symbolic link; name the file itself"), "{command}: {error}");
+        assert!(error.contains(&link), "{command}: {error}");
     }
     let login = ["-c", "loginHSM CO admin officer123"];
     for command in [format!("findAllKeys 3 0 {link}"), format!("getToken 3 -f {link}")] {
-        let dir = kept.dir();
+        let dir = dev.dir();
         let arguments = [&["--dev", "1", "--dev-dir", &dir][..], &login, &["-c", &command]].concat();
-        let refused = run(&mut console(&arguments), "").with_code(1).stdout;
-        assert!(refused.contains("symbolic link") || refused.contains("quorum"), "{command}: {refused}");
+        let error = run(&mut console(&arguments), "").with_code(1).stdout;
+        assert!(error.contains("symbolic link") || error.contains("quorum"), "{command}: {error}");
     }
     assert_eq!(fs::read_to_string(&victim).unwrap(), "precious");
-    // One in the user's own folder is the user's wish.
-    let own = kept.path("own");
+    // A link in the user's own directory is followed.
+    let own = dev.path("own");
     symlink("victim", &own).unwrap();
-    kept.single(&format!("getAttribute -o 6 -a 3 -out {own}")).with_code(0);
+    dev.singlecmd(&format!("getAttribute -o 6 -a 3 -out {own}")).with_code(0);
     assert!(fs::read_to_string(&victim).unwrap().contains("wrapping"));
     assert!(fs::symlink_metadata(&own).unwrap().is_symlink());
 }
 
 #[test]
 fn a_label_does_not_control_the_terminal() {
-    let kept = Kept::new("1");
-    let (label, dump) = (kept.path("label"), kept.path("dump"));
-    kept.single(&format!("genSymKey -t 31 -s 32 -l {LABEL}")).with_code(0);
-    kept.single(&format!("getAttribute -o 6 -a 3 -out {label}")).with_code(0);
-    kept.single(&format!("getAttribute -o 6 -a 512 -out {dump}")).with_code(0);
-    let dir = kept.dir();
-    let ask = |options: &[&str]| {
+    let dev = DevCluster::new("1");
+    let label = dev.path("label");
+    let dump = dev.path("dump");
+    dev.singlecmd(&format!("genSymKey -t 31 -s 32 -l {LABEL}")).with_code(0);
+    dev.singlecmd(&format!("getAttribute -o 6 -a 3 -out {label}")).with_code(0);
+    dev.singlecmd(&format!("getAttribute -o 6 -a 512 -out {dump}")).with_code(0);
+    let dir = dev.dir();
+    let query = |options: &[&str]| {
         let session = ["-c", "loginHSM CU alice crypto12", "-c", "getAttribute 6 3"];
         let arguments = [&["--dev", "1", "--dev-dir", &dir][..], options, &session].concat();
         run(&mut console(&arguments), "").with_code(0).stdout
     };
-    let (shown, json) = (ask(&[]), ask(&["--output", "json"]));
+    let printed = query(&[]);
+    let json = query(&["--output", "json"]);
     let content = |file: &str| fs::read_to_string(Path::new(file)).unwrap();
-    for text in [&shown, &json, &content(&label), &content(&dump)] {
+    for text in [&printed, &json, &content(&label), &content(&dump)] {
         assert!(!text.contains(['\u{202e}', '\u{1b}', '\u{2028}']), "{text:?}");
     }
-    assert!(shown.contains("a?b?[2Jc?d"), "{shown}");
+    assert!(printed.contains("a?b?[2Jc?d"), "{printed}");
     assert!(json.contains("a\\u202eb\\u001b[2Jc\\u2028d"), "{json}");
 }

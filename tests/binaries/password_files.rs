@@ -1,4 +1,4 @@
-//! Password files as editors and other systems save them.
+//! Password files in the encodings and line endings that editors produce.
 
 use std::fs;
 
@@ -12,36 +12,38 @@ fn every_form_of_a_password_file_is_the_same_password() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let file = cluster.path("password");
-    for (form, content) in saved(&format!("{CO_PASSWORD}\n")) {
+    for (form, content) in encodings(&format!("{CO_PASSWORD}\n")) {
         fs::write(&file, content).unwrap();
         let config = cluster.config();
         let login = format!("loginHSM CO admin -file {}", utf8(&file));
-        let played = run(&mut console(&[utf8(&config), "-c", &login]), "");
-        assert_eq!(played.code, Some(0), "{form}: {}", played.stdout);
+        let output = run(&mut console(&[utf8(&config), "-c", &login]), "");
+        assert_eq!(output.code, Some(0), "{form}: {}", output.stdout);
     }
-    for (content, why) in [
+    for (content, reason) in [
         (b"officer\xe4\n".as_slice(), "not valid UTF-8"),
         (b"o\0f\0f\0i\0c\0e\0r\0\n\0", "has NUL characters; if it is UTF-16, save it as UTF-8"),
     ] {
         fs::write(&file, content).unwrap();
-        let played = cluster.play(&format!("loginHSM CO admin -file {}\n", utf8(&file))).with_code(1);
+        let output = cluster.play(&format!("loginHSM CO admin -file {}\n", utf8(&file))).with_code(1);
         assert!(
-            played.stdout.contains(&format!("No password: {}: {why}\n", utf8(&file))),
+            output.stdout.contains(&format!("No password: {}: {reason}\n", utf8(&file))),
             "{}",
-            played.stdout
+            output.stdout
         );
     }
 }
 
-/// Nobody sees them in the file, but a user may have such a password.
+/// Trailing spaces are invisible in a file, but may be part of a password.
 #[test]
-fn blanks_at_the_end_of_a_password_count_and_are_mentioned() {
+fn trailing_spaces_are_part_of_a_password_and_are_reported() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
-    let (blank, bare) = (cluster.path("blank"), cluster.path("bare"));
+    let blank = cluster.path("blank");
+    let bare = cluster.path("bare");
     fs::write(&blank, "crypto12 \n").unwrap();
     fs::write(&bare, "crypto12\n").unwrap();
-    let (blank, bare) = (utf8(&blank), utf8(&bare));
+    let blank = utf8(&blank);
+    let bare = utf8(&bare);
     let words = "The password ends with whitespace, which is part of the password.\n";
     let create = |name: &str, file: &str| {
         cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU {name} -file {file}\ny\n"))

@@ -1,4 +1,4 @@
-//! What automation needs: commands from options and files, where one failed, passwords that no line shows, and JSON.
+//! The console in scripts: commands from options and files, error locations, hidden passwords, and JSON output.
 
 use std::fs;
 use std::process::Command;
@@ -8,7 +8,7 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::needs;
 use testutils::process::{Exited, Process, console, run, utf8};
 
-/// A password that must not be seen anywhere.
+/// A password that must not appear in any output.
 const CANARY: &str = "canary-password-77";
 
 #[test]
@@ -28,13 +28,13 @@ fn a_file_stops_at_its_first_failure_and_says_where_it_was() {
     let piped = play(&cluster, &["--on-error", "stop"], "\nxyzzy\nlistUsers\n").with_code(1);
     assert!(!piped.stdout.contains("Number of users found"), "{}", piped.stdout);
     assert_eq!(piped.stderr, "stdin:2: unknown command\n");
-    for (arguments, why) in [
+    for (arguments, reason) in [
         (&["-f", "/none"][..], "/none: No such file or directory"),
         (&["-f", "/"], "/: Is a directory"),
         (&["-f", "/none", "-c", "listUsers"], "cannot be used with"),
     ] {
         let wrong = play(&cluster, arguments, "").with_code(2);
-        assert!(wrong.stderr.contains(why) && wrong.stdout.is_empty(), "{}", wrong.stderr);
+        assert!(wrong.stderr.contains(reason) && wrong.stdout.is_empty(), "{}", wrong.stderr);
     }
 }
 
@@ -55,7 +55,7 @@ fn yes_answers_the_caution_and_nothing_else() {
 }
 
 #[test]
-fn passwords_come_from_where_no_line_shows_them() {
+fn passwords_can_come_from_variables_files_and_descriptors() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let file = cluster.path("password");
@@ -64,22 +64,22 @@ fn passwords_come_from_where_no_line_shows_them() {
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
     let create = format!("createUser CU alice -file {file}");
     play(&cluster, &["-y", "-c", &login, "-c", &create], "").with_code(0);
-    let ways = [
+    let sources = [
         "loginHSM CU alice -env CANARY",
         &format!("loginHSM CU alice -file {file}"),
         "loginHSM CU alice -fd 7",
     ];
-    for way in ways {
+    for source in sources {
         let mut shell = Command::new("bash");
         shell.args(["-c", "\"$0\" \"$1\" -c \"$2\" 7< <(echo \"$CANARY\")"]).env("CANARY", CANARY);
         shell
-            .args([env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), utf8(&cluster.config()), way])
+            .args([env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), utf8(&cluster.config()), source])
             .env("RUST_LOG", "trace");
         let done = run(&mut shell, "").with_code(0);
-        assert!(done.stdout.contains(&format!("aws-cloudhsm>{way}\nloginHSM success")), "{}", done.stdout);
-        assert!(!done.stdout.contains(CANARY) && !done.stderr.contains(CANARY), "{way}");
+        assert!(done.stdout.contains(&format!("aws-cloudhsm>{source}\nloginHSM success")), "{}", done.stdout);
+        assert!(!done.stdout.contains(CANARY) && !done.stderr.contains(CANARY), "{source}");
     }
-    for (way, why) in [
+    for (source, reason) in [
         ("-env NOT_THERE", "No password: environment variable NOT_THERE is unset, empty or not UTF-8\n"),
         ("-env EMPTY", "No password: environment variable EMPTY is unset, empty or not UTF-8\n"),
         ("-file /dev/null", "No password: /dev/null: empty\n"),
@@ -90,19 +90,21 @@ fn passwords_come_from_where_no_line_shows_them() {
         ("-file", "loginHSM failed: path of the password file is missing\n"),
     ] {
         let config = cluster.config();
-        let mut console = console(&[utf8(&config), "-c", &format!("loginHSM CU alice {way}")]);
-        let refused = run(console.env("EMPTY", ""), "").with_code(1);
-        assert!(refused.stdout.contains(why), "{}", refused.stdout);
-        assert!(!refused.stdout.contains("LOGIN_FAILURE"), "no HSM is asked: {}", refused.stdout);
+        let mut console = console(&[utf8(&config), "-c", &format!("loginHSM CU alice {source}")]);
+        let error = run(console.env("EMPTY", ""), "").with_code(1);
+        assert!(error.stdout.contains(reason), "{}", error.stdout);
+        assert!(!error.stdout.contains("LOGIN_FAILURE"), "no HSM is asked: {}", error.stdout);
     }
 }
 
-/// Of a pipe and of a file: one line after the other. Standard input has them only if it has no commands.
+/// Passwords are read line by line from a pipe or a file. Standard input may supply them only if it supplies no
+/// commands.
 #[test]
 fn an_open_file_gives_one_password_after_the_other() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
-    let (passwords, config) = (cluster.path("passwords"), cluster.config());
+    let passwords = cluster.path("passwords");
+    let config = cluster.config();
     fs::write(&passwords, format!("{CO_PASSWORD}\r\n{CANARY}\n{CANARY}")).unwrap();
     let lines = ["loginHSM CO admin -fd N", "createUser CU alice -fd N", "loginHSM CU alice -fd N"];
     for (number, open) in [("7", "7< \"$0\""), ("7", "7< <(cat \"$0\")"), ("0", "< \"$0\"")] {
@@ -110,8 +112,8 @@ fn an_open_file_gives_one_password_after_the_other() {
         shell.args(["-c", &format!("exec \"$@\" {open}"), utf8(&passwords)]);
         shell.args([env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), utf8(&config), "--yes"]);
         let lines = lines.map(|line| line.replace('N', number));
-        let played = run(shell.args(lines.iter().flat_map(|line| ["-c", line])), "").with_code(0);
-        assert_eq!(played.stdout.matches(" success on server 0").count(), 3, "{}", played.stdout);
+        let session = run(shell.args(lines.iter().flat_map(|line| ["-c", line])), "").with_code(0);
+        assert_eq!(session.stdout.matches(" success on server 0").count(), 3, "{}", session.stdout);
         run(
             &mut console(&[
                 utf8(&config),
@@ -125,19 +127,20 @@ fn an_open_file_gives_one_password_after_the_other() {
         )
         .with_code(0);
     }
-    let played = cluster.play(&format!("loginHSM CO admin -fd 0\n# {CO_PASSWORD}\n")).with_code(1);
-    let refused = "No password: standard input carries the commands; use -hpswd to read its next line\n";
-    assert!(played.stdout.contains(refused), "{}", played.stdout);
-    let played = cluster.play("loginHSM CO admin -file /dev/stdin\n").with_code(1);
-    assert!(played.stdout.contains(refused), "{}", played.stdout);
+    let session = cluster.play(&format!("loginHSM CO admin -fd 0\n# {CO_PASSWORD}\n")).with_code(1);
+    let error = "No password: standard input carries the commands; use -hpswd to read its next line\n";
+    assert!(session.stdout.contains(error), "{}", session.stdout);
+    let session = cluster.play("loginHSM CO admin -file /dev/stdin\n").with_code(1);
+    assert!(session.stdout.contains(error), "{}", session.stdout);
 }
 
-/// Whoever writes to a pipe may never come.
+/// A pipe may never get a writer.
 #[test]
 fn waiting_for_a_password_can_be_interrupted() {
     let cluster = Cluster::new(1);
     let _daemon = cluster.run();
-    let (pipe, config) = (cluster.path("pipe"), cluster.config());
+    let pipe = cluster.path("pipe");
+    let config = cluster.config();
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     let login = format!("loginHSM PRECO admin -file {}", utf8(&pipe));
     let mut console = Process::start(&mut console(&[utf8(&config), "-c", &login]));
@@ -151,40 +154,40 @@ fn waiting_for_a_password_can_be_interrupted() {
     assert_eq!(console.wait().signal, Some(15));
 }
 
-/// Where nobody answers, the reason is told, and a row for each server says that it was not asked.
+/// The reason is reported, and each server's row says that no request was sent.
 #[test]
-fn what_the_input_does_not_say_is_told() {
+fn missing_input_is_reported() {
     needs!("python");
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
-    for (lines, why) in [
+    for (lines, reason) in [
         (&["loginHSM CO admin -hpswd"][..], "No password: the input has ended"),
         (&["loginHSM CO admin -hpswd", "", ""], "No password: the input has ended"),
         (&[&login, "createUser CU alice crypto12"], "Not confirmed: the input has ended"),
         (&[&login, "listUsers now then"], "listUsers failed: too many arguments"),
     ] {
         let options: Vec<&str> = lines.iter().flat_map(|line| ["-c", line]).collect();
-        let played = play(&cluster, &options, "").with_code(1);
-        assert!(played.stdout.contains(&format!("{why}\n")), "{}", played.stdout);
+        let session = play(&cluster, &options, "").with_code(1);
+        assert!(session.stdout.contains(&format!("{reason}\n")), "{}", session.stdout);
         let data = play(&cluster, &[&options[..], &["--output", "json"]].concat(), "").with_code(1);
         let last = objects(&data).pop().unwrap();
-        assert!(last["text"].as_array().unwrap().contains(&why.into()), "{last}");
+        assert!(last["text"].as_array().unwrap().contains(&reason.into()), "{last}");
         let outcomes: Vec<_> =
             last["servers"].as_array().unwrap().iter().map(|row| &row["outcome"]).collect();
         assert_eq!(outcomes, ["not_attempted"; 2], "{last}");
     }
 }
 
-/// It is no failure, and all the same not done: the words say why.
+/// Declining is not a failure, but the text explains why nothing was done.
 #[test]
-fn a_change_that_nobody_wants_is_told_in_data() {
+fn a_declined_change_is_reported_in_json() {
     needs!("python");
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let lines = format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\nn\n");
-    let played = play(&cluster, &["--output", "json"], &lines).with_code(0);
-    let last = objects(&played).pop().unwrap();
+    let session = play(&cluster, &["--output", "json"], &lines).with_code(0);
+    let last = objects(&session).pop().unwrap();
     assert_eq!(
         (&last["ok"], &last["servers"][0]["outcome"]),
         (&true.into(), &"not_attempted".into()),
@@ -194,7 +197,7 @@ fn a_change_that_nobody_wants_is_told_in_data() {
 }
 
 #[test]
-fn a_line_that_is_no_text_is_told_in_every_way() {
+fn invalid_utf8_is_reported_in_every_mode() {
     let cluster = Cluster::new(1);
     let _daemon = cluster.run();
     let file = cluster.path("latin");
@@ -208,24 +211,24 @@ fn a_line_that_is_no_text_is_told_in_every_way() {
             } else {
                 fs::File::open("/dev/null").unwrap()
             };
-            let played = console.stdin(input).output().unwrap();
-            let (stdout, stderr) =
-                (String::from_utf8(played.stdout).unwrap(), String::from_utf8(played.stderr).unwrap());
-            assert_eq!(played.status.code(), Some(1), "{stdout}");
+            let session = console.stdin(input).output().unwrap();
+            let stdout = String::from_utf8(session.stdout).unwrap();
+            let stderr = String::from_utf8(session.stderr).unwrap();
+            assert_eq!(session.status.code(), Some(1), "{stdout}");
             assert_eq!(stderr, format!("{name}:2: the line is not valid UTF-8\n"));
             assert!(stdout.contains("Line ignored: not valid UTF-8"), "{stdout}");
         }
     }
 }
 
-/// `info` is about connections: a server that has none makes it partial, and its row still has what is known of it.
+/// `info` describes connections. A disconnected server makes it partial, and still has a row.
 #[test]
 fn info_of_a_server_that_is_gone_is_partial() {
     needs!("python");
     let cluster = Cluster::new(2);
     let _daemon = cluster.run_hsm(0);
-    let played = play(&cluster, &["--allow-unreachable", "--output", "json", "-c", "info"], "").with_code(4);
-    let info = objects(&played).pop().unwrap();
+    let session = play(&cluster, &["--allow-unreachable", "--output", "json", "-c", "info"], "").with_code(4);
+    let info = objects(&session).pop().unwrap();
     assert_eq!((&info["ok"], &info["outcome"]), (&false.into(), &"partial".into()), "{info}");
     let rows = &info["servers"];
     assert_eq!((&rows[0]["outcome"], &rows[0]["data"]["connected"]), (&"ok".into(), &true.into()), "{info}");
@@ -247,29 +250,29 @@ fn each_command_is_one_line_of_the_published_schema() {
          createUser CU alice {CANARY}\ny\nA\nnonsense\n\nlistUsers now\nquit\n",
         utf8(&cluster.path("certificate")),
     );
-    let played = play(&cluster, &["--output", "json"], &commands).with_code(1);
-    let lines = objects(&played);
+    let session = play(&cluster, &["--output", "json"], &commands).with_code(1);
+    let lines = objects(&session);
     let names: Vec<_> = lines.iter().map(|line| line["command"].as_str().unwrap()).collect();
     assert_eq!(names[..4], ["loginHSM", "createUser", "listUsers", "info"]);
     assert_eq!(names.last(), Some(&"quit"));
     assert_eq!(lines.len(), commands.lines().filter(|line| !["", "y", "A"].contains(line)).count());
-    assert!(!played.stdout.contains(CANARY), "{}", played.stdout);
+    assert!(!session.stdout.contains(CANARY), "{}", session.stdout);
     assert_eq!(lines[2]["servers"][1]["data"]["users"][2]["name"], "alice");
     assert_eq!(lines[10]["scope"]["server"], 1, "{}", lines[10]);
-    // What the rows contain is not in the text as well; a command that asks no HSM has no rows.
+    // The text does not repeat the rows, and a command that contacts no HSM has no rows.
     assert_eq!(lines[2]["text"], json!([]), "{}", lines[2]);
     let help = lines.iter().find(|line| line["command"] == "help").unwrap();
     assert_eq!(help["servers"], json!([]), "{help}");
     assert_ne!(help["text"], json!([]), "{help}");
-    let refused = lines.iter().rfind(|line| line["command"] == "createUser").unwrap();
-    assert_eq!(refused["servers"][0]["outcome"], "refused");
-    assert_eq!(refused["servers"][0]["text"], "HSM Error: This user is already created");
+    let error = lines.iter().rfind(|line| line["command"] == "createUser").unwrap();
+    assert_eq!(error["servers"][0]["outcome"], "refused");
+    assert_eq!(error["servers"][0]["text"], "HSM Error: This user is already created");
     drop(daemons);
 }
 
-/// The servers that are not reached have their rows, too, also if the session does not begin.
+/// Unreachable servers have rows too, even if the session does not start.
 #[test]
-fn who_is_missing_has_a_row() {
+fn an_unreachable_server_has_a_row() {
     needs!("python");
     let cluster = Cluster::activated(2);
     let daemon = cluster.run_hsm(0);
@@ -288,7 +291,7 @@ fn who_is_missing_has_a_row() {
 }
 
 #[test]
-fn what_differs_and_what_was_copied_has_rows() {
+fn differences_and_copies_have_rows() {
     needs!("python");
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
@@ -299,34 +302,34 @@ fn what_differs_and_what_was_copied_has_rows() {
     let lines = [login.as_str(), "compareHSM 0", "server 0", "syncHSM all", "exit", "compareHSM"];
     let lines = lines.map(|line| ["-c", line]).concat();
     let options = ["--yes", "--output", "json", "--on-error", "continue"];
-    let played = objects(&play(&cluster, &[&options[..], &lines[..]].concat(), "").with_code(4));
+    let session = objects(&play(&cluster, &[&options[..], &lines[..]].concat(), "").with_code(4));
     let states = json!([{ "servers": [0], "present": true }, { "servers": [1], "present": false }]);
     let user = json!({ "type": "CU", "name": "alice" });
-    assert_eq!(played[1]["differences"], json!([{ "user": user, "states": states }]));
-    assert_eq!(played[1]["plan"], json!([{ "server": 1, "lines": ["syncUser 3 1"], "left": [] }]));
-    assert_eq!((&played[1]["outcome"], &played[1]["ok"]), (&json!("different"), &json!(false)));
-    let synced = &played[3]["servers"][1]["data"];
-    assert_eq!((&synced["copied_users"], &synced["alike"]), (&json!(1), &json!(true)), "{}", played[3]);
-    assert_eq!((&played[5]["outcome"], &played[5]["differences"]), (&json!("ok"), &json!([])));
+    assert_eq!(session[1]["differences"], json!([{ "user": user, "states": states }]));
+    assert_eq!(session[1]["plan"], json!([{ "server": 1, "lines": ["syncUser 3 1"], "left": [] }]));
+    assert_eq!((&session[1]["outcome"], &session[1]["ok"]), (&json!("different"), &json!(false)));
+    let synced = &session[3]["servers"][1]["data"];
+    assert_eq!((&synced["copied_users"], &synced["alike"]), (&json!(1), &json!(true)), "{}", session[3]);
+    assert_eq!((&session[5]["outcome"], &session[5]["differences"]), (&json!("ok"), &json!([])));
 }
 
-/// The first server is gone, and nobody goes on without it: what the others said to the rehearsal counts all the same.
+/// The first server is down and the change is aborted, but the others' dry-run results are still reported.
 #[test]
-fn a_change_that_ends_at_the_first_server_has_the_answers_of_all() {
+fn a_change_aborted_at_the_first_server_reports_all_servers() {
     needs!("python");
     let cluster = Cluster::new(3);
     let _daemons = [1, 2].map(|node| cluster.run_hsm(node));
     let arguments = ["--allow-unreachable", "--output", "json", "-c", "deleteUser CU alice"];
-    let ended = play(&cluster, &arguments, "").with_code(1);
-    let object = &objects(&ended)[0];
+    let exited = play(&cluster, &arguments, "").with_code(1);
+    let object = &objects(&exited)[0];
     let outcomes = object["servers"].as_array().unwrap().iter().map(|row| row["outcome"].as_str().unwrap());
     assert_eq!(outcomes.collect::<Vec<_>>(), ["not_reached", "refused", "refused"], "{object}");
     assert_eq!(object["outcome"], "failed", "{object}");
 }
 
-/// Simply to run it again is right only for a command that reached no server.
+/// Only a command that reached no server can simply be run again.
 #[test]
-fn a_change_that_one_server_agreed_to_has_reached_it() {
+fn a_change_that_passed_one_dry_run_is_partial() {
     needs!("python");
     let cluster = Cluster::activated(2);
     let json = ["--allow-unreachable", "--on-error", "continue", "--yes", "--output", "json"];
@@ -334,20 +337,21 @@ fn a_change_that_one_server_agreed_to_has_reached_it() {
     let lines = [&login, "createUser CU alice crypto12"].map(|line| ["-c", line]).concat();
     for (running, outcome) in [(0, "unreached"), (1, "partial")] {
         let daemons: Vec<_> = (0..running).map(|_| cluster.run_hsm(1)).collect();
-        let ended = play(&cluster, &[&json[..], &lines[..]].concat(), "");
-        let created = objects(&ended).pop().unwrap();
+        let exited = play(&cluster, &[&json[..], &lines[..]].concat(), "");
+        let created = objects(&exited).pop().unwrap();
         assert_eq!(created["outcome"], outcome, "{created}");
         drop(daemons);
     }
 }
 
-/// A repair that finds its work done: the server counts as one that did it.
+/// In a repair, a server that already has the change counts as successful.
 #[test]
-fn a_change_that_a_server_has_made_already_is_ok_in_data() {
+fn a_change_that_a_server_already_has_is_ok_in_json() {
     needs!("python");
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
-    let (login, create) = (format!("loginHSM CO admin {CO_PASSWORD}"), "createUser CU alice crypto12");
+    let login = format!("loginHSM CO admin {CO_PASSWORD}");
+    let create = "createUser CU alice crypto12";
     let lines = [&login, create, "server 0", create].map(|line| ["-c", line]).concat();
     let repaired = play(&cluster, &[&["--yes", "--output", "json"], &lines[..]].concat(), "").with_code(0);
     let last = objects(&repaired).pop().unwrap();
@@ -359,15 +363,16 @@ fn play(cluster: &Cluster, arguments: &[&str], input: &str) -> Exited {
     run(&mut console(&[&[utf8(&config)], arguments].concat()), input)
 }
 
-/// The lines of the output, each of which the schema allows.
-fn objects(ended: &Exited) -> Vec<Value> {
+/// Parses the output's lines, and validates each against the schema.
+fn objects(exited: &Exited) -> Vec<Value> {
     let mut validator = Command::new("python3");
-    let wrong = run(validator.args(["-c", VALIDATE, "schema/output.schema.json"]), &ended.stdout);
-    assert_eq!((wrong.stdout.as_str(), wrong.stderr.as_str()), ("", ""), "{}", ended.stdout);
-    ended.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    let wrong = run(validator.args(["-c", VALIDATE, "schema/output.schema.json"]), &exited.stdout);
+    assert_eq!((wrong.stdout.as_str(), wrong.stderr.as_str()), ("", ""), "{}", exited.stdout);
+    exited.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
-/// Prints each line that the schema does not allow, and why. It names all fields of today, and allows new ones.
+/// Prints each line that violates the schema, with the reason. The schema must name all current fields, and allow new
+/// ones.
 const VALIDATE: &str = "
 import json, sys
 from jsonschema import Draft202012Validator

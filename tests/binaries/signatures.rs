@@ -1,4 +1,4 @@
-//! openssl verifies what the key tool signs, and the key tool verifies what openssl signs, by every mechanism.
+//! `key_mgmt_util` and openssl verify each other's signatures, with every mechanism.
 
 use std::fs;
 use std::path::PathBuf;
@@ -6,15 +6,15 @@ use std::path::PathBuf;
 use testutils::process::{assert_installed, kmu, run};
 
 use crate::certificates::openssl;
-use crate::keys::Kept;
+use crate::keys::DevCluster;
 
-/// A kept cluster with openssl's keys, and their folder.
-struct Desk {
-    kept: Kept,
-    folder: PathBuf,
+/// A development cluster, and a directory for openssl's keys.
+struct Fixture {
+    dev: DevCluster,
+    dir: PathBuf,
 }
 
-/// The mechanism's number, the key's file, and how openssl names the mechanism.
+/// A mechanism's number, its key's name, and openssl's options for it.
 type Mechanism = (u32, &'static str, &'static [&'static str]);
 
 const PSS: [&str; 4] = ["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest"];
@@ -37,7 +37,7 @@ const MECHANISMS: [Mechanism; 15] = [
     (19, "p384", &["-sha512"]),
 ];
 
-/// The public and the private key's handles.
+/// Returns the handles of the public and the private key.
 fn handles(key: &str) -> (u32, u32) {
     match key {
         "rsa" => (7, 8),
@@ -47,32 +47,32 @@ fn handles(key: &str) -> (u32, u32) {
     }
 }
 
-impl Desk {
+impl Fixture {
     fn new() -> Self {
         assert_installed("openssl");
-        let kept = Kept::new("1");
-        let folder = PathBuf::from(kept.path(""));
-        fs::write(folder.join("message"), "signed on either side").unwrap();
-        fs::write(folder.join("other"), "signed on neither side").unwrap();
-        Self { kept, folder }
+        let dev = DevCluster::new("1");
+        let dir = PathBuf::from(dev.path(""));
+        fs::write(dir.join("message"), "signed on either side").unwrap();
+        fs::write(dir.join("other"), "signed on neither side").unwrap();
+        Self { dev, dir }
     }
 
-    /// Runs commands; `{}` in one is the folder.
+    /// Runs KMU commands. `{}` in a command stands for the directory.
     fn play(&self, commands: &[String], code: i32) -> String {
         let mut lines = "loginHSM -u CU -s alice -p crypto12\n".to_owned();
         for command in commands {
-            lines.push_str(&command.replace("{}", &self.folder.display().to_string()));
+            lines.push_str(&command.replace("{}", &self.dir.display().to_string()));
             lines.push('\n');
         }
-        run(&mut kmu(&["--dev-dir", &self.kept.dir()]), &lines).with_code(code).stdout
+        run(&mut kmu(&["--dev-dir", &self.dev.dir()]), &lines).with_code(code).stdout
     }
 
     fn openssl(&self, arguments: &[&str]) -> String {
-        openssl(&self.folder, arguments)
+        openssl(&self.dir, arguments)
     }
 
-    /// openssl makes keys, which go in.
-    fn bring_keys(&self) {
+    /// Generates keys with openssl, and imports them.
+    fn import_keys(&self) {
         let mut commands = vec!["genSymKey -t 31 -s 32 -l wrapping".to_owned()];
         for (name, option) in [
             ("rsa", "rsa_keygen_bits:2048"),
@@ -80,7 +80,8 @@ impl Desk {
             ("p384", "ec_paramgen_curve:P-384"),
             ("secp256k1", "ec_paramgen_curve:secp256k1"),
         ] {
-            let (private, public) = (format!("{name}.pem"), format!("{name}.pub"));
+            let private = format!("{name}.pem");
+            let public = format!("{name}.pub");
             let algorithm = if name == "rsa" { "RSA" } else { "EC" };
             self.openssl(&["genpkey", "-algorithm", algorithm, "-pkeyopt", option, "-out", &private]);
             self.openssl(&["pkey", "-in", &private, "-pubout", "-out", &public]);
@@ -92,40 +93,44 @@ impl Desk {
 }
 
 #[test]
-fn every_mechanism_is_that_of_openssl() {
-    let desk = Desk::new();
-    desk.bring_keys();
-    let (mut signing, mut verifying, mut failing) = (Vec::new(), Vec::new(), Vec::new());
+fn every_mechanism_matches_openssl() {
+    let fixture = Fixture::new();
+    fixture.import_keys();
+    let mut signing = Vec::new();
+    let mut verifying = Vec::new();
+    let mut failing = Vec::new();
     for (number, key, names) in MECHANISMS {
         let (public, private) = handles(key);
         signing.push(format!("sign -f {{}}/message -k {private} -m {number} -out {{}}/ours{number}"));
-        let (theirs, file) = (format!("theirs{number}"), format!("{key}.pem"));
-        desk.openssl(&[&["dgst"], names, &["-sign", &file, "-out", &theirs, "message"]].concat());
+        let theirs = format!("theirs{number}");
+        let file = format!("{key}.pem");
+        fixture.openssl(&[&["dgst"], names, &["-sign", &file, "-out", &theirs, "message"]].concat());
         verifying.push(format!("verify -f {{}}/message -s {{}}/{theirs} -k {public} -m {number}"));
         failing.push(format!("verify -f {{}}/other -s {{}}/{theirs} -k {public} -m {number}"));
-        let mut altered = fs::read(desk.folder.join(&theirs)).unwrap();
+        let mut altered = fs::read(fixture.dir.join(&theirs)).unwrap();
         *altered.last_mut().unwrap() ^= 1;
-        fs::write(desk.folder.join(format!("altered{number}")), altered).unwrap();
+        fs::write(fixture.dir.join(format!("altered{number}")), altered).unwrap();
         failing.push(format!("verify -f {{}}/message -s {{}}/altered{number} -k {public} -m {number}"));
     }
-    desk.play(&signing, 0);
+    fixture.play(&signing, 0);
     for (number, key, names) in MECHANISMS {
-        let (ours, file) = (format!("ours{number}"), format!("{key}.pub"));
+        let ours = format!("ours{number}");
+        let file = format!("{key}.pub");
         let verify = [&["dgst"], names, &["-verify", &file, "-signature", &ours, "message"]].concat();
-        assert_eq!(desk.openssl(&verify), "Verified OK\n", "{number}");
+        assert_eq!(fixture.openssl(&verify), "Verified OK\n", "{number}");
     }
-    let verified = desk.play(&verifying, 0);
+    let verified = fixture.play(&verifying, 0);
     assert_eq!(verified.matches("Signature verification successful").count(), MECHANISMS.len(), "{verified}");
-    let failed = desk.play(&failing, 1);
+    let failed = fixture.play(&failing, 1);
     assert_eq!(failed.matches("CSP Error: ERR_BAD_PKCS_DATA").count(), failing.len(), "{failed}");
     assert!(!failed.contains("successful"), "{failed}");
 }
 
-/// By default openssl makes the salt as long as it can be.
+/// By default, openssl uses the longest possible salt.
 #[test]
 fn salts_may_have_any_length() {
-    let desk = Desk::new();
-    desk.bring_keys();
+    let fixture = Fixture::new();
+    fixture.import_keys();
     let pss = ["-sigopt", "rsa_padding_mode:pss"];
     let mut verifying = Vec::new();
     for (number, hash) in [(5, "-sha1"), (6, "-sha256"), (7, "-sha384"), (8, "-sha512"), (9, "-sha224")] {
@@ -133,20 +138,20 @@ fn salts_may_have_any_length() {
             let salt: &[&str] = if length.is_empty() { &[] } else { &["-sigopt", length] };
             let file = format!("salted{}", verifying.len());
             let sign = ["-sign", "rsa.pem", "-out", &file, "message"];
-            desk.openssl(&[&["dgst", hash], pss.as_slice(), salt, &sign].concat());
+            fixture.openssl(&[&["dgst", hash], pss.as_slice(), salt, &sign].concat());
             verifying.push(format!("verify -f {{}}/message -s {{}}/{file} -k 7 -m {number}"));
         }
     }
-    let verified = desk.play(&verifying, 0);
+    let verified = fixture.play(&verifying, 0);
     assert_eq!(verified.matches("Signature verification successful").count(), 20, "{verified}");
 }
 
 #[test]
-fn dsa_pairs_go_in_and_out() {
-    let desk = Desk::new();
-    desk.openssl(&["dsaparam", "-genkey", "-out", "theirs.pem", "2048"]);
-    desk.openssl(&["pkey", "-in", "theirs.pem", "-pubout", "-out", "theirs.pub"]);
-    let printed = desk.play(
+fn dsa_pairs_round_trip() {
+    let fixture = Fixture::new();
+    fixture.openssl(&["dsaparam", "-genkey", "-out", "theirs.pem", "2048"]);
+    fixture.openssl(&["pkey", "-in", "theirs.pem", "-pubout", "-out", "theirs.pub"]);
+    let printed = fixture.play(
         &[
             "genSymKey -t 31 -s 32 -l wrapping",
             "genDSAKeyPair -m 2048 -l dsa",
@@ -160,38 +165,38 @@ fn dsa_pairs_go_in_and_out() {
         .map(str::to_owned),
         0,
     );
-    let public = |file: &str| desk.openssl(&["pkey", "-in", file, "-pubout"]);
-    let content = |file: &str| fs::read_to_string(desk.folder.join(file)).unwrap();
+    let public = |file: &str| fixture.openssl(&["pkey", "-in", file, "-pubout"]);
+    let content = |file: &str| fs::read_to_string(fixture.dir.join(file)).unwrap();
     assert_eq!(public("ours.pem"), content("ours.pub"), "{printed}");
     assert_eq!(content("back.pub"), content("theirs.pub"));
     let der = |file: &str| {
-        desk.openssl(&["pkey", "-in", file, "-outform", "DER", "-out", "der"]);
-        fs::read(desk.folder.join("der")).unwrap()
+        fixture.openssl(&["pkey", "-in", file, "-outform", "DER", "-out", "der"]);
+        fs::read(fixture.dir.join("der")).unwrap()
     };
     assert_eq!(der("back.pem"), der("theirs.pem"));
 }
 
 #[test]
 fn pairs_with_unusual_exponents_and_sizes_are_read_by_openssl() {
-    let desk = Desk::new();
+    let fixture = Fixture::new();
     let exponents = [65539, 65541, 195_193, 2_147_483_647];
     let mut commands: Vec<_> =
         exponents.iter().map(|exponent| format!("genRSAKeyPair -m 2048 -e {exponent} -l rsa")).collect();
     commands.push("genRSAKeyPair -m 2304 -e 65537 -l rsa".to_owned());
     commands.extend((0..5).map(|pair| format!("exportPubKey -k {} -out {{}}/{pair}.pub", 6 + 2 * pair)));
-    desk.play(&commands, 0);
-    let shown =
-        |pair: usize| desk.openssl(&["pkey", "-pubin", "-in", &format!("{pair}.pub"), "-noout", "-text"]);
+    fixture.play(&commands, 0);
+    let listing =
+        |pair: usize| fixture.openssl(&["pkey", "-pubin", "-in", &format!("{pair}.pub"), "-noout", "-text"]);
     for (pair, exponent) in exponents.iter().enumerate() {
-        assert!(shown(pair).contains(&format!("Exponent: {exponent} ")), "{}", shown(pair));
+        assert!(listing(pair).contains(&format!("Exponent: {exponent} ")), "{}", listing(pair));
     }
-    assert!(shown(4).contains("(2304 bit)"), "{}", shown(4));
+    assert!(listing(4).contains("(2304 bit)"), "{}", listing(4));
 }
 
 #[test]
-fn pairs_of_unusual_sizes_go_out_and_in_again() {
-    let desk = Desk::new();
-    let printed = desk.play(
+fn pairs_of_unusual_sizes_round_trip() {
+    let fixture = Fixture::new();
+    let printed = fixture.play(
         &[
             "genSymKey -t 31 -s 32 -l wrapping",
             "genRSAKeyPair -m 2304 -e 65541 -l rsa",
@@ -206,5 +211,5 @@ fn pairs_of_unusual_sizes_go_out_and_in_again() {
         0,
     );
     assert!(printed.contains("Input file has key handle: 8\n"), "{printed}");
-    assert!(desk.openssl(&["pkey", "-in", "rsa.pem", "-noout", "-check"]).contains("Key is valid"));
+    assert!(fixture.openssl(&["pkey", "-in", "rsa.pem", "-noout", "-check"]).contains("Key is valid"));
 }

@@ -1,4 +1,4 @@
-//! What the console says when its servers are not as it would like them, byte for byte.
+//! The console's exact output when a server is unreachable or untrusted at startup.
 
 use std::fs;
 use std::io::Write;
@@ -31,8 +31,8 @@ Enabling E2E failed
 ";
 
 #[test]
-fn nobody_listens() {
-    assert_eq!(gives_up(&Cluster::new(1)), "Connection refused");
+fn the_connection_is_refused() {
+    assert_eq!(connection_error(&Cluster::new(1)), "Connection refused");
 }
 
 #[test]
@@ -41,25 +41,25 @@ fn the_port_speaks_no_tls() {
     let listener = TcpListener::bind((cluster.address(0), cluster.port)).unwrap();
     thread::spawn(move || {
         for stream in listener.incoming() {
-            // The console hangs up once it has seen enough.
+            // The console may disconnect before the write completes.
             let _ = stream.unwrap().write_all(b"SSH-2.0-OpenSSH_9.6\r\n");
         }
     });
-    assert_eq!(gives_up(&cluster), "the TLS handshake failed (the answer was not TLS)");
+    assert_eq!(connection_error(&cluster), "the TLS handshake failed (the answer was not TLS)");
 }
 
 #[test]
 fn the_port_never_answers() {
     let cluster = Cluster::new(1);
     let _silent = TcpListener::bind((cluster.address(0), cluster.port)).unwrap();
-    assert_eq!(gives_up(&cluster), "Connection timed out (TLS handshake not done within 5s)");
+    assert_eq!(connection_error(&cluster), "Connection timed out (TLS handshake not done within 5s)");
 }
 
 #[test]
-fn three_of_three_say_so_one_by_one_and_one_is_enough_to_give_up() {
+fn each_server_is_reported_and_one_failure_ends_the_session() {
     let cluster = Cluster::new(3);
     let _first = cluster.run_hsm(0);
-    let played = cluster.play("listUsers\n").with_code(3);
+    let session = cluster.play("listUsers\n").with_code(3);
     let expected = format!(
         "{BANNER}\
 Connected to server '10.0.0.1': hostname '10.0.0.1', port 2225.
@@ -71,54 +71,58 @@ Connection to server 10.0.0.3(10.0.0.3) on port 2225 failed:Connection refused
 Connection to one of servers failed, exiting...
 "
     );
-    assert_eq!(cluster.as_documented(&played.stdout), expected);
+    assert_eq!(cluster.as_documented(&session.stdout), expected);
 }
 
 #[test]
-fn allow_unreachable_goes_on_and_says_at_each_command_who_is_missing() {
+fn allow_unreachable_continues_and_each_command_names_the_missing_server() {
     let cluster = Cluster::new(2);
     let _first = cluster.run_hsm(0);
-    let mut console = Process::start(&mut allowing(&cluster));
+    let mut console = Process::start(&mut allowing_unreachable(&cluster));
     console.wait_for(PROMPT);
     for command in ["listUsers", "loginHSM PRECO admin password", "logoutHSM"] {
-        let answer = cluster.as_documented(&console.command(command));
+        let response = cluster.as_documented(&console.command(command));
         let (name, _) = command.split_once(' ').unwrap_or((command, ""));
         let failure = format!(
             "{name} failed: HSM CLUSTER ERROR: Server in cluster is unavailable (Connection refused)\n\
              {name} failed on server 1(10.0.0.2)\n"
         );
-        assert!(answer.ends_with(&failure), "{answer}");
+        assert!(response.ends_with(&failure), "{response}");
     }
     let _second = cluster.run_hsm(1);
-    let answer = cluster.as_documented(&console.command("listUsers"));
-    assert!(answer.contains("Reconnected to server 1(10.0.0.2)\n"), "{answer}");
-    assert_eq!(listed_users(&answer).len(), 2);
+    let response = cluster.as_documented(&console.command("listUsers"));
+    assert!(response.contains("Reconnected to server 1(10.0.0.2)\n"), "{response}");
+    assert_eq!(listed_users(&response).len(), 2);
     assert_eq!(console.end().code, Some(4));
 }
 
 #[test]
 fn allow_unreachable_needs_one_server_at_least() {
     let cluster = Cluster::new(2);
-    let ended = Process::start(&mut allowing(&cluster)).end().with_code(3);
-    assert!(ended.stdout.ends_with("Connection to one of servers failed, exiting...\n"), "{}", ended.stdout);
+    let output = Process::start(&mut allowing_unreachable(&cluster)).end().with_code(3);
+    assert!(
+        output.stdout.ends_with("Connection to one of servers failed, exiting...\n"),
+        "{}",
+        output.stdout
+    );
 }
 
 #[test]
-fn no_session_begins_with_one_hsm_under_two_names() {
+fn one_hsm_under_two_names_is_refused() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
     edit_servers(&cluster, |servers| {
         servers[1]["hostname"] = without_third_number(&cluster.address(0)).into()
     });
     for (program, code) in [(console as fn(&[&str]) -> Command, 3), (kmu, 255)] {
-        let ended = run(&mut program(&[utf8(&cluster.config())]), "listUsers\n").with_code(code).stdout;
-        let written = cluster.as_documented(&ended);
-        let told = "server 0(10.0.0.1) and server 1(10.0.0.2) are the same HSM, exiting...\n";
-        assert!(written.ends_with(told), "{written}");
+        let output = run(&mut program(&[utf8(&cluster.config())]), "listUsers\n").with_code(code).stdout;
+        let written = cluster.as_documented(&output);
+        let message = "server 0(10.0.0.1) and server 1(10.0.0.2) are the same HSM, exiting...\n";
+        assert!(written.ends_with(message), "{written}");
     }
 }
 
-/// Another way to write the address.
+/// Returns another spelling of an IPv4 address, in the three-part form.
 fn without_third_number(address: &str) -> String {
     let numbers: Vec<u32> = address.split('.').map(|number| number.parse().unwrap()).collect();
     format!("{}.{}.{}", numbers[0], numbers[1], numbers[2] * 256 + numbers[3])
@@ -177,7 +181,7 @@ fn assert_distrusted(cluster: &Cluster, reason: &str) {
     in_limited_mode(cluster, &format!("Certificate ERROR: [{reason}]"), &failure);
 }
 
-/// Starts a console that cannot trust its one server, and tries what it still does.
+/// Starts a console that cannot trust its only server, and checks which commands still work.
 fn in_limited_mode(cluster: &Cluster, reason: &str, failure: &str) -> Process {
     let mut console = Process::start(&mut console(&[utf8(&cluster.config())]));
     let banner = cluster.as_documented(&console.wait_for(PROMPT));
@@ -190,16 +194,16 @@ fn in_limited_mode(cluster: &Cluster, reason: &str, failure: &str) -> Process {
     console
 }
 
-/// Asserts that the console ends because of its one server, and returns the reason that it gives.
-fn gives_up(cluster: &Cluster) -> String {
-    let played = cluster.play("listUsers\n").with_code(3);
-    let written = cluster.as_documented(&played.stdout);
+/// Asserts that the console exits because of its only server, and returns the reason.
+fn connection_error(cluster: &Cluster) -> String {
+    let session = cluster.play("listUsers\n").with_code(3);
+    let written = cluster.as_documented(&session.stdout);
     let rest = written.strip_prefix(BANNER).expect(&written);
     let rest =
         rest.strip_prefix("Connection to server 10.0.0.1(10.0.0.1) on port 2225 failed:").expect(&written);
     rest.strip_suffix("\nConnection to one of servers failed, exiting...\n").expect(&written).to_owned()
 }
 
-fn allowing(cluster: &Cluster) -> Command {
+fn allowing_unreachable(cluster: &Cluster) -> Command {
     console(&["--allow-unreachable", utf8(&cluster.config())])
 }

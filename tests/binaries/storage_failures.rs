@@ -12,14 +12,14 @@ use testutils::process::{Process, hsmd, kmu, run, utf8, wait_until};
 
 use crate::metrics::{endpoint, get, page};
 
-/// Lets files be written up to this length, or without limit.
-pub(crate) fn limit_files(daemon: &Process, size: Option<u64>) {
+/// Limits the size of the files that the daemon may write, or removes the limit.
+pub(crate) fn limit_file_size(daemon: &Process, size: Option<u64>) {
     let limit = Rlimit { current: size, maximum: None };
     prlimit(Pid::from_raw(daemon.id().cast_signed()), Resource::Fsize, limit).unwrap();
 }
 
-/// An `hsmd` that a limit does not end.
-pub(crate) fn limitable(arguments: &[&str]) -> Process {
+/// Starts an `hsmd` that survives exceeding a file size limit.
+pub(crate) fn start_ignoring_sigxfsz(arguments: &[&str]) -> Process {
     let ignoring = ["-c", "trap '' XFSZ; exec \"$@\"", "-", env!("CARGO_BIN_EXE_hsmd")];
     let daemon = Process::start(Command::new("sh").args(ignoring).args(arguments));
     daemon.wait_for_log("ready");
@@ -27,16 +27,18 @@ pub(crate) fn limitable(arguments: &[&str]) -> Process {
 }
 
 #[test]
-fn a_full_disk_ends_changes_until_there_is_space_and_nothing_else() {
+fn a_full_disk_blocks_only_changes_and_only_until_there_is_space() {
     let cluster = Cluster::activated(1);
-    let (dir, address, hsm) = (cluster.path(""), endpoint(&cluster), cluster.path("hsm0"));
-    let daemon = limitable(&["run", utf8(&dir), "--metrics", &address]);
+    let dir = cluster.path("");
+    let address = endpoint(&cluster);
+    let hsm = cluster.path("hsm0");
+    let daemon = start_ignoring_sigxfsz(&["run", utf8(&dir), "--metrics", &address]);
     let mut console = cluster.logged_in();
     console.command("createUser CU alice crypto12\ny");
     assert_eq!(get(&cluster, "/health").body, "ok\n");
 
-    limit_files(&daemon, Some(4096));
-    // Refused, and recorded.
+    limit_file_size(&daemon, Some(4096));
+    // The command is refused, but each attempt adds an audit record.
     let again = "createUser CU alice crypto12\ny\nA";
     let full = (0..5000).any(|_| console.command(again).contains("The change could not be stored"));
     assert!(full);
@@ -54,9 +56,9 @@ fn a_full_disk_ends_changes_until_there_is_space_and_nothing_else() {
     let backup = dir.join("full.backup");
     run(&mut hsmd(&["backup", utf8(&hsm), "--out", utf8(&backup)]), "").with_code(0);
 
-    limit_files(&daemon, None);
-    let made = console.command("createUser CU bob crypto12\ny");
-    assert!(made.contains("createUser success"), "{made}");
+    limit_file_size(&daemon, None);
+    let created = console.command("createUser CU bob crypto12\ny");
+    assert!(created.contains("createUser success"), "{created}");
     assert_eq!(get(&cluster, "/health").body, "ok\n");
     assert_eq!(listed_users(&console.command("listUsers"))[0].len(), 4);
     drop(console);
@@ -65,9 +67,9 @@ fn a_full_disk_ends_changes_until_there_is_space_and_nothing_else() {
     run(&mut hsmd(&["audit", utf8(&hsm)]), "").with_code(0);
 }
 
-/// The power fails some time after a sync has failed, with or without a restart of `hsmd` in between.
+/// Simulates a power failure some time after a failed sync, with or without a restart of `hsmd` in between.
 #[test]
-fn nothing_is_acknowledged_on_the_word_of_the_page_cache() {
+fn no_change_is_acknowledged_that_is_only_in_the_page_cache() {
     for restarts in [false, true] {
         let cluster = Cluster::activated(1);
         let [shim, failing, store, disk] =
@@ -84,11 +86,11 @@ fn nothing_is_acknowledged_on_the_word_of_the_page_cache() {
             (daemon, cluster.logged_in())
         };
         let (mut daemon, mut console) = start();
-        // Many times, as the next commit replaces most pages of the failed one.
+        // Repeat, because the next commit replaces most pages of the failed one.
         for round in 0..12 {
             fs::write(&failing, "").unwrap();
-            let refused = console.command(&format!("createUser CU refused{round} crypto12\ny\nA"));
-            assert!(refused.contains("The change could not be stored"), "{refused}");
+            let error = console.command(&format!("createUser CU refused{round} crypto12\ny\nA"));
+            assert!(error.contains("The change could not be stored"), "{error}");
             if restarts {
                 daemon.kill();
                 fs::remove_file(&failing).unwrap();
@@ -109,38 +111,40 @@ fn nothing_is_acknowledged_on_the_word_of_the_page_cache() {
     }
 }
 
-/// The second HSM's disk is full when the first one makes the key.
+/// The second HSM's disk is full when the first one generates the key.
 #[test]
 fn a_key_is_copied_once_the_other_disk_has_space() {
     let cluster = Cluster::activated(2);
-    let (_first, second) = (cluster.run_hsm(0), limitable(&["run", utf8(&cluster.path("hsm1"))]));
+    let _first = cluster.run_hsm(0);
+    let second = start_ignoring_sigxfsz(&["run", utf8(&cluster.path("hsm1"))]);
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\n")).with_code(0);
     let mut tool = Process::start(&mut kmu(&[utf8(&cluster.config())]));
     tool.send("loginHSM -u CU -s alice -p crypto12\n");
     tool.wait_for("Node id 1 and err state 0x00000000");
-    limit_files(&second, Some(0));
+    limit_file_size(&second, Some(0));
     tool.send("genSymKey -t 31 -s 32 -l some -min_srv 2 -timeout 600\n");
     tool.wait_for("Checking key status (1 seconds)..");
-    limit_files(&second, None);
+    limit_file_size(&second, None);
     tool.wait_for("Cfm3GenerateSymmetricKey returned: 0x00 : HSM Return: SUCCESS");
     tool.send("exit\n");
     assert_eq!(tool.wait().code, Some(0));
 }
 
 #[test]
-fn a_suspended_hsmd_is_not_waited_for() {
+fn requests_to_a_suspended_hsmd_time_out() {
     let cluster = Cluster::activated(1);
-    let (daemon, hsm) = (cluster.run(), cluster.path("hsm0"));
+    let daemon = cluster.run();
+    let hsm = cluster.path("hsm0");
     daemon.signal("-STOP");
-    let begun = Instant::now();
+    let started = Instant::now();
     let out = cluster.path("backup");
     let commands: [&[&str]; 3] = [
         &["backup", utf8(&hsm), "--out", utf8(&out)],
         &["audit", utf8(&hsm)],
         &["unlock", utf8(&hsm), "CO", "admin"],
     ];
-    let asking: Vec<_> = commands.iter().map(|command| Process::start(&mut hsmd(command))).collect();
-    for one in asking {
+    let clients: Vec<_> = commands.iter().map(|command| Process::start(&mut hsmd(command))).collect();
+    for one in clients {
         let failed = one.end().with_code(1).stderr;
         let line = format!(
             "hsmd: {}: the running HSM does not respond: no response for 10 s; is it suspended?\n",
@@ -148,7 +152,7 @@ fn a_suspended_hsmd_is_not_waited_for() {
         );
         assert_eq!(failed, line);
     }
-    assert!(begun.elapsed() > Duration::from_secs(9));
+    assert!(started.elapsed() > Duration::from_secs(9));
     daemon.signal("-CONT");
     run(&mut hsmd(commands[0]), "").with_code(0);
 }
@@ -158,11 +162,11 @@ struct ReadOnly<'a>(&'a Path);
 
 impl<'a> ReadOnly<'a> {
     /// `None` where mounting is not permitted.
-    fn mount(folder: &Path, at: &'a Path) -> Option<Self> {
+    fn mount(dir: &Path, at: &'a Path) -> Option<Self> {
         fs::create_dir(at).unwrap();
         let mount =
             |arguments: &[&str]| Command::new("mount").args(arguments).output().unwrap().status.success();
-        let is_mounted = mount(&["--bind", utf8(folder), utf8(at)]);
+        let is_mounted = mount(&["--bind", utf8(dir), utf8(at)]);
         let mounted = is_mounted.then_some(Self(at))?;
         mount(&["-o", "remount,bind,ro", utf8(at)]).then_some(mounted)
     }
@@ -174,8 +178,8 @@ impl Drop for ReadOnly<'_> {
     }
 }
 
-/// `hsmd` without root's power to write what it may not.
-fn powerless(arguments: &[&str]) -> Command {
+/// Returns `hsmd` without root's capability to override file permissions.
+fn unprivileged(arguments: &[&str]) -> Command {
     if !rustix::process::getuid().is_root() {
         return hsmd(arguments);
     }
@@ -187,7 +191,8 @@ fn powerless(arguments: &[&str]) -> Command {
 #[test]
 fn what_cannot_be_written_is_read_and_named() {
     let cluster = Cluster::activated(1);
-    let (hsm, at) = (cluster.path("hsm0"), cluster.path("mounted"));
+    let hsm = cluster.path("hsm0");
+    let at = cluster.path("mounted");
     cluster.run().kill();
     if let Some(_mounted) = ReadOnly::mount(&hsm, &at) {
         is_read_and_named(&cluster, &at, "Read-only file system");
@@ -196,15 +201,15 @@ fn what_cannot_be_written_is_read_and_named() {
     is_read_and_named(&cluster, &hsm, "Permission denied");
 }
 
-fn is_read_and_named(cluster: &Cluster, folder: &Path, cause: &str) {
-    let audit = run(&mut powerless(&["audit", utf8(folder)]), "").with_code(0).stdout;
+fn is_read_and_named(cluster: &Cluster, dir: &Path, cause: &str) {
+    let audit = run(&mut unprivileged(&["audit", utf8(dir)]), "").with_code(0).stdout;
     assert!(audit.contains("CN_CHANGE_PSWD"), "{audit}");
     let out = cluster.path(cause);
-    run(&mut powerless(&["backup", utf8(folder), "--out", utf8(&out)]), "").with_code(0);
+    run(&mut unprivileged(&["backup", utf8(dir), "--out", utf8(&out)]), "").with_code(0);
     run(&mut hsmd(&["check-backup", utf8(&out)]), "").with_code(0);
-    for command in [&["run", utf8(folder)][..], &["unlock", utf8(folder), "CO", "admin"]] {
-        let refused = run(&mut powerless(command), "").with_code(1).stderr;
-        assert!(refused.ends_with(&format!("hsm.redb: {cause}\n")), "{refused}");
-        assert!(!refused.contains("damaged"), "{refused}");
+    for command in [&["run", utf8(dir)][..], &["unlock", utf8(dir), "CO", "admin"]] {
+        let error = run(&mut unprivileged(command), "").with_code(1).stderr;
+        assert!(error.ends_with(&format!("hsm.redb: {cause}\n")), "{error}");
+        assert!(!error.contains("damaged"), "{error}");
     }
 }

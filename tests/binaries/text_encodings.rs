@@ -1,4 +1,4 @@
-//! Every program that reads a text file, on every form in which people save one.
+//! Every program that reads a text file accepts every common encoding and line ending.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::process::Command;
 use testutils::cluster::Cluster;
 use testutils::process::{Exited, console, run, utf8};
 
-/// A way in which a program reads a file.
+/// A command that reads a file.
 struct Reader {
     /// A shell command that reads `$FILE`. It runs in the directory of a running cluster.
     command: &'static str,
@@ -20,9 +20,9 @@ struct Reader {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Script,
-    /// `content` names a file of the cluster.
+    /// `content` names a configuration file of the cluster.
     Config,
-    /// The same. Only its ASCII matters.
+    /// `content` names a PEM file of the cluster. Only its ASCII text matters.
     Pem,
 }
 
@@ -75,8 +75,8 @@ const READERS: [Reader; 20] = [
     },
 ];
 
-/// A text as it may be saved: the name of the form, and the bytes.
-pub(crate) fn saved(content: &str) -> Vec<(&'static str, Vec<u8>)> {
+/// Returns the text in each supported encoding, with the encoding's name.
+pub(crate) fn encodings(content: &str) -> Vec<(&'static str, Vec<u8>)> {
     let windows = content.replace('\n', "\r\n");
     let utf16 =
         |unit: fn(u16) -> [u8; 2]| format!("\u{feff}{windows}").encode_utf16().flat_map(unit).collect();
@@ -112,16 +112,16 @@ fn for_each_reader(test: impl Fn(&Reader, &str, &Path, &dyn Fn() -> Exited)) {
 }
 
 #[track_caller]
-fn assert_refused(reader: &Reader, ended: &Exited, reasons: &[&str]) {
+fn assert_refused(reader: &Reader, exited: &Exited, reasons: &[&str]) {
     let is_named =
-        reasons.iter().any(|reason| ended.stderr.contains(reason) || ended.stdout.contains(reason));
-    assert!(ended.code != Some(0) && is_named, "{}: {:?}\n{}", reader.command, ended.code, ended.stderr);
+        reasons.iter().any(|reason| exited.stderr.contains(reason) || exited.stdout.contains(reason));
+    assert!(exited.code != Some(0) && is_named, "{}: {:?}\n{}", reader.command, exited.code, exited.stderr);
 }
 
 #[test]
 fn every_form_has_the_same_meaning() {
     for_each_reader(|reader, content, file, read| {
-        let mut forms = saved(&format!("# für 宽\n{content}"));
+        let mut forms = encodings(&format!("# für 宽\n{content}"));
         forms.push(("with a comment in Latin-1", [b"# f\xfcr alle\n", content.as_bytes()].concat()));
         forms.push(("with blank lines around it", format!("\n{content}\n \n").into()));
         match reader.kind {
@@ -160,7 +160,7 @@ fn a_line_that_is_not_text_is_named() {
 fn a_file_beyond_its_limit_is_refused() {
     for_each_reader(|reader, _, file, read| {
         let limit = if reader.kind == Kind::Script { 10_000_000 } else { 1024 * 1024 };
-        // It is sparse, and too large for any reader that would take all of it.
+        // The file is sparse, and too large for any reader to load completely.
         File::create(file).unwrap().set_len(1 << 40).unwrap();
         assert_refused(reader, &read(), &[&format!("larger than {limit} bytes")]);
     });
@@ -171,10 +171,10 @@ fn a_line_beyond_its_limit_is_named() {
     for_each_reader(|reader, content, file, read| {
         if [" < $FILE", "-f $FILE", "scriptfile $FILE"].iter().any(|end| reader.command.ends_with(end)) {
             fs::write(file, format!("{content}{}\n", "x".repeat(70_000))).unwrap();
-            let ended = read();
+            let exited = read();
             let number = content.lines().count() + 1;
-            assert_refused(reader, &ended, &[&format!(":{number}: the line is larger than 65536 bytes\n")]);
-            assert_eq!(ended.stderr.lines().count(), 1, "{}", ended.stderr);
+            assert_refused(reader, &exited, &[&format!(":{number}: the line is larger than 65536 bytes\n")]);
+            assert_eq!(exited.stderr.lines().count(), 1, "{}", exited.stderr);
         }
     });
 }
@@ -184,9 +184,9 @@ fn a_non_breaking_space_in_a_command_is_named() {
     for_each_reader(|reader, content, file, read| {
         if reader.kind == Kind::Script {
             fs::write(file, format!("# a\u{a0}comment\n{}", content.replacen(' ', "\u{a0}", 1))).unwrap();
-            let ended = read();
-            assert_refused(reader, &ended, &[":2: warning: a non-breaking space (U+00A0)"]);
-            assert_eq!(ended.stderr.matches("U+00A0").count(), 1, "{}", ended.stderr);
+            let exited = read();
+            assert_refused(reader, &exited, &[":2: warning: a non-breaking space (U+00A0)"]);
+            assert_eq!(exited.stderr.matches("U+00A0").count(), 1, "{}", exited.stderr);
         }
     });
 }
@@ -197,7 +197,7 @@ fn an_update_keeps_the_encoding() {
     let file = home.path().join("session.transcript");
     let forms = |comment: &str, output: &str| {
         let session = format!("aws-cloudhsm>server 0\n{output}\n");
-        let mut forms = saved(&format!("# {comment}\n{session}"));
+        let mut forms = encodings(&format!("# {comment}\n{session}"));
         forms.retain(|(_, bytes)| !bytes.ends_with(output.as_bytes()));
         forms.push(("with a comment in Latin-1", [b"# f\xfcr alle\n", session.as_bytes()].concat()));
         forms

@@ -15,10 +15,10 @@ use cloudhsm::{cmu, kmu};
 use tempfile::TempDir;
 use testutils::process::{Exited, console, hsmd, run};
 
-/// Each old command stands in one of them.
+/// The scripts, which together contain every old command.
 const ALL: [&str; 4] = ["users.txt", "keys.txt", "sharing.txt", "lost.txt"];
 
-/// The whole path of a script, as the programs run elsewhere.
+/// Returns a script's absolute path, because the programs run in another directory.
 fn path(name: &str) -> String {
     format!("{}/tests/binaries/translate/{name}", env!("CARGO_MANIFEST_DIR"))
 }
@@ -31,7 +31,7 @@ const CMU: &str = r#"cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG""#;
 const KMU: &str =
     r#"key_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" singlecmd loginHSM -u CU -s alice -p crypto123"#;
 
-/// A directory with the files `old` and `setup`, and the variables of all programs that run there.
+/// A directory with the files `old` and `setup`, and the environment of the programs that run there.
 struct Case {
     home: TempDir,
     variables: Vec<(String, String)>,
@@ -79,13 +79,14 @@ impl Case {
         self.run(exec.args(arguments).env("PINS", pins.join("\n"))).with_code(0).stdout
     }
 
-    /// Translates a shell script, runs both whole, and returns the cluster that each must leave.
+    /// Translates a shell script, runs both versions, asserts that they leave the same cluster, and returns its
+    /// description.
     #[track_caller]
-    fn same(&self, arguments: &[&str], pins: &[String]) -> String {
+    fn assert_equivalent(&self, arguments: &[&str], pins: &[String]) -> String {
         let old = fs::read_to_string(self.home.path().join("old")).unwrap();
         let new = self.translate(&["--setup", "setup"]).with_code(0).stdout;
-        let (before, after) =
-            (self.cluster_after(&old, arguments, pins), self.cluster_after(&new, arguments, pins));
+        let before = self.cluster_after(&old, arguments, pins);
+        let after = self.cluster_after(&new, arguments, pins);
         assert_eq!(
             before,
             after,
@@ -114,8 +115,8 @@ fn the_example_is_a_script_that_runs() {
     let new =
         run(&mut console(&["translate", "examples/from_old_to_new/runbook.txt"]), "").with_code(0).stdout;
     assert_eq!(new, fs::read_to_string("examples/from_old_to_new/runbook.sh").unwrap());
-    let refused = run(Command::new("sh").args(["-c", &new]), "");
-    assert!(refused.code != Some(0) && refused.stderr.contains("must be the password of CO admin"));
+    let error = run(Command::new("sh").args(["-c", &new]), "");
+    assert!(error.code != Some(0) && error.stderr.contains("must be the password of CO admin"));
     let case =
         Case::new("").with(&[("CO_ADMIN_PASSWORD", "officer $1"), ("CU_ALICE_PASSWORD", "cry\"p'to\\123")]);
     let on_new_cluster = new.replace("cloudhsm-cli ", "cloudhsm-cli --dev-dir cluster ");

@@ -1,4 +1,4 @@
-//! The consoles' warning of HSMs that the file lacks.
+//! The consoles warn about members that their configuration file lacks.
 
 use std::fs;
 use std::process::Command;
@@ -7,24 +7,26 @@ use testutils::cluster::{Cluster, edit_servers};
 use testutils::process::{PROMPT, Process, configure, hsmd, kmu, run, utf8};
 
 #[test]
-fn hsms_that_the_file_lacks_are_told_on_standard_error_with_the_way_out() {
+fn unlisted_hsms_are_reported_on_standard_error_with_the_remedy() {
     let cluster = Cluster::new(3);
     let _daemon = cluster.run();
     edit_servers(&cluster, |servers| servers.truncate(1));
-    let played = cluster.play("quit\n").with_code(0);
-    let (address, port, config) = (cluster.address(0), cluster.port, cluster.config());
+    let session = cluster.play("quit\n").with_code(0);
+    let address = cluster.address(0);
+    let port = cluster.port;
+    let config = cluster.config();
     let command = format!("configure --cmu {address} --port {port} --cmu-config {}", config.display());
     let missing = format!("{}:{port}, {}:{port}", cluster.address(1), cluster.address(2));
     let warning =
         format!("the cluster has HSMs that {} lacks: {missing}; `{command}` adds them", config.display());
-    assert_eq!(played.stderr, format!("cloudhsm_mgmt_util: {warning}\n"));
-    assert_eq!(cluster.as_documented(&played.stdout), SESSION);
+    assert_eq!(session.stderr, format!("cloudhsm_mgmt_util: {warning}\n"));
+    assert_eq!(cluster.as_documented(&session.stdout), SESSION);
 
     let words: Vec<&str> = command.split(' ').skip(1).collect();
     run(&mut configure(&words), "").with_code(0);
-    let played = cluster.play("quit\n").with_code(0);
-    assert_eq!(played.stderr, "");
-    assert_eq!(played.stdout.matches("Connected to server").count(), 3, "{}", played.stdout);
+    let session = cluster.play("quit\n").with_code(0);
+    assert_eq!(session.stderr, "");
+    assert_eq!(session.stdout.matches("Connected to server").count(), 3, "{}", session.stdout);
 }
 
 const SESSION: &str = "\
@@ -40,9 +42,9 @@ aws-cloudhsm>quit
 disconnecting from servers, please wait...
 ";
 
-/// The command that adds members removes all others.
+/// `configure --cmu` would remove the other cluster's servers.
 #[test]
-fn nobody_is_told_to_remove_another_clusters_hsms() {
+fn configure_is_not_suggested_for_a_file_with_two_clusters() {
     let cluster = Cluster::new(2);
     let backup = cluster.path("backup");
     run(&mut hsmd(&["backup", utf8(&cluster.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
@@ -64,7 +66,7 @@ fn nobody_is_told_to_remove_another_clusters_hsms() {
 }
 
 #[test]
-fn a_server_that_the_file_leaves_out_on_purpose_is_not_missing() {
+fn a_disabled_server_is_not_reported() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
     edit_servers(&cluster, |servers| servers[1]["enable"] = "no".into());
@@ -72,7 +74,7 @@ fn a_server_that_the_file_leaves_out_on_purpose_is_not_missing() {
 }
 
 #[test]
-fn the_warning_stands_before_the_first_prompt() {
+fn the_warning_precedes_the_first_prompt() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
     edit_servers(&cluster, |servers| servers.truncate(1));
@@ -85,7 +87,7 @@ fn the_warning_stands_before_the_first_prompt() {
 }
 
 #[test]
-fn a_server_that_proves_nothing_is_not_asked() {
+fn an_unauthenticated_server_is_not_queried_for_members() {
     let cluster = Cluster::new(2);
     edit_servers(&cluster, |servers| servers.truncate(1));
     let daemon = Process::start(hsmd(&["run", utf8(&cluster.path(""))]).env("RUST_LOG", "debug"));
@@ -103,24 +105,26 @@ fn a_server_that_proves_nothing_is_not_asked() {
 }
 
 #[test]
-fn the_key_tool_tells_it_too_if_the_file_is_the_consoles() {
+fn key_mgmt_util_warns_too_if_it_uses_the_consoles_file() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
-    let told = |arguments: &[&str]| {
+    let stderr_of = |arguments: &[&str]| {
         let config = cluster.config();
         let words: Vec<_> = [utf8(&config)].into_iter().chain(arguments.iter().copied()).collect();
-        let ended = run(&mut kmu(&words), "exit\n").with_code(0);
-        assert!(!ended.stdout.contains("lacks"), "{}", ended.stdout);
-        ended.stderr
+        let output = run(&mut kmu(&words), "exit\n").with_code(0);
+        assert!(!output.stdout.contains("lacks"), "{}", output.stdout);
+        output.stderr
     };
-    assert_eq!((told(&[]), told(&["singlecmd", "listUsers"])), (String::new(), String::new()));
+    assert_eq!((stderr_of(&[]), stderr_of(&["singlecmd", "listUsers"])), (String::new(), String::new()));
     edit_servers(&cluster, |servers| servers.truncate(1));
-    let (address, port, config) = (cluster.address(0), cluster.port, cluster.config());
+    let address = cluster.address(0);
+    let port = cluster.port;
+    let config = cluster.config();
     let warning = format!(
         "key_mgmt_util: the cluster has HSMs that {config} lacks: {}:{port}; \
          `configure --cmu {address} --port {port} --cmu-config {config}` adds them\n",
         cluster.address(1),
         config = config.display()
     );
-    assert_eq!((told(&[]), told(&["singlecmd", "listUsers"])), (warning.clone(), warning));
+    assert_eq!((stderr_of(&[]), stderr_of(&["singlecmd", "listUsers"])), (warning.clone(), warning));
 }

@@ -1,4 +1,4 @@
-//! `hsmd unlock`: the way back in for an HSM whose only CO is locked out.
+//! `hsmd unlock` recovers an HSM whose only CO is locked out.
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{hsmd, run, utf8};
@@ -12,8 +12,9 @@ fn lock_out(cluster: &Cluster) {
 }
 
 fn unlock(cluster: &Cluster, user_type: &str, name: &str, code: i32) -> String {
-    let ended = run(&mut hsmd(&["unlock", utf8(&cluster.path("hsm0")), user_type, name]), "").with_code(code);
-    ended.stdout + &ended.stderr
+    let output =
+        run(&mut hsmd(&["unlock", utf8(&cluster.path("hsm0")), user_type, name]), "").with_code(code);
+    output.stdout + &output.stderr
 }
 
 fn assert_unlocked(cluster: &Cluster) {

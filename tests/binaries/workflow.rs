@@ -1,4 +1,4 @@
-//! The CI workflow that people copy: its steps run as they stand, but for the one that builds the programs.
+//! Runs the steps of the example CI workflow unchanged, except the one that builds the programs.
 
 use std::fs;
 use std::path::Path;
@@ -6,9 +6,10 @@ use std::process::Command;
 
 use testutils::cluster::{listed_users, unused_net};
 
-/// The commands of each step.
+/// Returns the commands of each step.
 fn steps(workflow: &str) -> Vec<String> {
-    let (mut steps, mut is_open) = (Vec::new(), false);
+    let mut steps = Vec::new();
+    let mut is_open = false;
     for line in workflow.lines() {
         match (line.strip_prefix("        run: "), line.strip_prefix("          ")) {
             (Some("|"), _) => steps.push(String::new()),
@@ -22,7 +23,7 @@ fn steps(workflow: &str) -> Vec<String> {
 }
 
 #[test]
-fn it_runs_a_runbook() {
+fn the_workflow_runs_a_runbook() {
     let steps = steps(&fs::read_to_string("examples/ci/github.yml").unwrap());
     let [build, find, start, run] = &steps[..] else { panic!("{steps:#?}") };
     assert!(build.contains("--root ~/cloudhsm") && find.contains("~/cloudhsm/bin"), "{build}{find}");
@@ -36,7 +37,8 @@ fn it_runs_a_runbook() {
     let mut job = Command::new("bash");
     job.args(["-ec", &script]).current_dir(&home).env("PATH", path).env("RUNNER_TEMP", home.path());
     let ran = job.output().unwrap();
-    let (stdout, stderr) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
+    let stdout = String::from_utf8_lossy(&ran.stdout);
+    let stderr = String::from_utf8_lossy(&ran.stderr);
     assert!(ran.status.success(), "{stdout}{stderr}");
     assert_eq!(listed_users(&stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]], "{stdout}");
 }

@@ -1,4 +1,4 @@
-//! `hsmd zeroize`: the end of all keys on one HSM, and its way back into its cluster.
+//! `hsmd zeroize` destroys an HSM's keys, after which the HSM can rejoin its cluster.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +8,7 @@ use testutils::process::{Exited, Process, hsmd, run, utf8};
 use testutils::test_keys::rsa_key;
 
 use crate::certificates::openssl;
-use crate::replication::{held, keys_of, officer, single, two};
+use crate::replication::{key_listings, keys_of, run_as_co, singlecmd, start_two_hsms};
 
 fn zeroize(cluster: &Cluster, typed: &str) -> Exited {
     run(&mut hsmd(&["zeroize", utf8(&cluster.path("hsm1"))]), &format!("{typed}\n"))
@@ -23,7 +23,7 @@ fn id_of(hsm: &Process) -> String {
     hsm.log().split("hsm_id=").nth(1).unwrap().split_whitespace().next().unwrap().to_owned()
 }
 
-/// Names and contents, in order.
+/// Returns the name and content of each of the HSM's files, sorted by name.
 fn content(cluster: &Cluster) -> Vec<(String, Vec<u8>)> {
     let entries = fs::read_dir(cluster.path("hsm1")).unwrap().map(|entry| entry.unwrap());
     let named = |entry: fs::DirEntry| entry.file_name().to_string_lossy().into_owned();
@@ -42,39 +42,36 @@ fn file<'a>(content: &'a [(String, Vec<u8>)], name: &str) -> Option<&'a [u8]> {
 
 #[test]
 fn only_a_stopped_hsm_is_zeroized_and_only_if_its_id_is_typed() {
-    let (cluster, first, second) = two();
+    let (cluster, first, second) = start_two_hsms();
     let id = id_of(&second);
-    let refused = zeroize(&cluster, &id).with_code(1);
-    assert!(
-        refused.stderr.contains("this HSM is running; stop it before you zeroize it"),
-        "{}",
-        refused.stderr
-    );
+    let error = zeroize(&cluster, &id).with_code(1);
+    assert!(error.stderr.contains("this HSM is running; stop it before you zeroize it"), "{}", error.stderr);
     let other = id_of(&first);
     stop(second);
     let before = content(&cluster);
     for typed in ["", "y", &other] {
-        let refused = zeroize(&cluster, typed).with_code(1);
-        assert!(refused.stderr.contains(&format!("not zeroized: that is not {id}")), "{}", refused.stderr);
+        let error = zeroize(&cluster, typed).with_code(1);
+        assert!(error.stderr.contains(&format!("not zeroized: that is not {id}")), "{}", error.stderr);
     }
     let whole = run(&mut hsmd(&["zeroize", utf8(&cluster.path(""))]), "").with_code(1);
     assert!(whole.stderr.contains("a cluster's directory"), "{}", whole.stderr);
-    // The store notes that it was opened, and nothing else.
-    let but_store = |mut files: Vec<(String, Vec<u8>)>| {
+    // Ignore the store, which records that it was opened.
+    let without_store = |mut files: Vec<(String, Vec<u8>)>| {
         files.retain(|(name, _)| name != "hsm.redb");
         files
     };
-    assert!(but_store(content(&cluster)) == but_store(before));
+    assert!(without_store(content(&cluster)) == without_store(before));
     let second = cluster.run_hsm(1);
-    assert!(officer(&cluster, "listUsers").with_code(0).stdout.matches("alice").count() == 2);
+    assert!(run_as_co(&cluster, "listUsers").with_code(0).stdout.matches("alice").count() == 2);
     drop((first, second));
 }
 
 #[test]
 fn a_zeroized_member_empties_no_other_and_rejoins_with_the_users_and_keys_of_the_cluster() {
-    let (cluster, first, second) = two();
-    single(&cluster, "genSymKey -t 31 -s 32 -l key").with_code(0);
-    let (id, held_before) = (id_of(&second), held(&cluster));
+    let (cluster, first, second) = start_two_hsms();
+    singlecmd(&cluster, "genSymKey -t 31 -s 32 -l key").with_code(0);
+    let id = id_of(&second);
+    let held_before = key_listings(&cluster);
     stop(second);
     let before = content(&cluster);
     let zeroized = zeroize(&cluster, &id).with_code(0);
@@ -91,16 +88,17 @@ fn a_zeroized_member_empties_no_other_and_rejoins_with_the_users_and_keys_of_the
     let (earlier, last) = audit.rsplit_once("Opcode : ").unwrap();
     assert!(last.starts_with("CN_ZEROIZE_HSM (0x1009)") && earlier.contains("alice"), "{last}");
 
-    // As long as nobody owns it, it has no part in the cluster.
+    // An uninitialized HSM does not take part in replication.
     let second = cluster.run_hsm(1);
     second.wait_for_log("not initialized");
     first.wait_for_log("keys do not follow from this member");
     let both = cluster.servers();
     cluster.write_servers(&both[..1]);
-    assert_eq!(held(&cluster), held_before[..1]);
+    assert_eq!(key_listings(&cluster), held_before[..1]);
     stop(second);
 
-    let (dir, member) = (cluster.path("hsm1"), cluster.path("hsm0"));
+    let dir = cluster.path("hsm1");
+    let member = cluster.path("hsm0");
     let join = ["cluster", "initialize", "--dir", utf8(&dir), "--member", utf8(&member)];
     let joined = run(&mut hsmd(&join), "").with_code(0).stdout;
     assert!(joined.contains("are those of the cluster") && !joined.contains("PRECO"), "{joined}");
@@ -109,20 +107,20 @@ fn a_zeroized_member_empties_no_other_and_rejoins_with_the_users_and_keys_of_the
     cluster.write_servers(&both[1..]);
     cluster.play("loginHSM PRECO admin password\n").with_code(1);
     cluster.write_servers(&both);
-    assert_eq!(keys_of(&held(&cluster)), ["6(o)"; 2]);
-    assert_eq!(held(&cluster), held_before);
-    officer(&cluster, "compareHSM").with_code(0);
+    assert_eq!(keys_of(&key_listings(&cluster)), ["6(o)"; 2]);
+    assert_eq!(key_listings(&cluster), held_before);
+    run_as_co(&cluster, "compareHSM").with_code(0);
     let audit = run(&mut hsmd(&["audit", utf8(&dir)]), "").with_code(0).stdout;
     assert!(audit.split_once("CN_ZEROIZE_HSM").unwrap().1.contains("CN_REJOIN_CLUSTER"), "{audit}");
 }
 
 #[test]
-fn no_way_back_into_the_cluster_leaves_the_default_password() {
-    let (cluster, first, second) = two();
+fn rejoining_never_leaves_the_default_password() {
+    let (cluster, first, second) = start_two_hsms();
     let id = id_of(&second);
     stop(first);
     stop(second);
-    // The owner's files, with a CA of a kind that AWS accepts.
+    // Give the cluster an owner CA of a kind that AWS accepts.
     fs::write(cluster.path("ca.key"), rsa_key("owner")).unwrap();
     let ca = openssl(&cluster.path(""), &["req", "-new", "-x509", "-key", "ca.key", "-subj", "/CN=owner"]);
     fs::write(cluster.path("customerCA.crt"), ca).unwrap();
@@ -136,8 +134,8 @@ fn no_way_back_into_the_cluster_leaves_the_default_password() {
     zeroize(&cluster, &id).with_code(0);
     fs::create_dir(cluster.path("away")).unwrap();
     fs::rename(&hsm, &away).unwrap();
-    let refused = initialize(&away).with_code(1).stderr;
-    assert!(refused.contains("must get the users of its cluster"), "{refused}");
+    let error = initialize(&away).with_code(1).stderr;
+    assert!(error.contains("must get the users of its cluster"), "{error}");
     fs::rename(&away, &hsm).unwrap();
     let backup = cluster.path("backup");
     run(&mut hsmd(&["backup", utf8(&cluster.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
@@ -155,7 +153,7 @@ fn no_way_back_into_the_cluster_leaves_the_default_password() {
     }
 }
 
-/// Has another CA, whose files are in `ca_directory`, issue the certificate of the HSM in `hsm`.
+/// Reissues the certificate of the HSM in `hsm` from the CA in `ca_directory`.
 pub(crate) fn reissue(hsm: &Path, ca_directory: &Path, ca_key: &str) {
     let ca = ca_directory.join("customerCA.crt");
     let request = openssl(hsm, &["x509", "-x509toreq", "-in", "cluster.crt", "-signkey", "cluster.key"]);

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use testutils::cluster::{Cluster, listed_users};
 use testutils::process::{Process, hsmd, kmu, run, utf8};
 
-use super::{ADMIN, ALICE, Desk};
+use super::{ADMIN, ALICE, Fixture};
 use crate::zeroize::reissue;
 
 const CREATE: &str = "user create --username carol --role crypto-user --password crypto12";
@@ -34,18 +34,18 @@ fn run_at(cluster: &Cluster, host: &str, port: u16) -> Process {
 #[test]
 fn a_list_with_two_clusters_is_refused_by_every_client_but_the_management_console() {
     for other in [clone_of, sister_of] {
-        let (desk, mut members) = Desk::apart(2);
-        let cluster = &desk.cluster;
+        let (fixture, mut members) = Fixture::with_separate_hsms(2);
+        let cluster = &fixture.cluster;
         let other = other(cluster);
         members.pop();
         let _other = run_at(&other, &cluster.address(1), cluster.port);
         for _order in 0..2 {
             for command in [CREATE, "user list", "cluster hsm-info"] {
-                let refused = desk.refused(ADMIN, &Vec::from_iter(command.split(' ')));
-                assert!(refused.contains("belong to different clusters"), "{command}: {refused}");
+                let error = fixture.expect_error(ADMIN, &Vec::from_iter(command.split(' ')));
+                assert!(error.contains("belong to different clusters"), "{command}: {error}");
             }
-            let refused = run(&mut kmu(&[utf8(&cluster.config())]), "listUsers\n").with_code(255).stdout;
-            assert!(refused.contains("belong to different clusters"), "{refused}");
+            let error = run(&mut kmu(&[utf8(&cluster.config())]), "listUsers\n").with_code(255).stdout;
+            assert!(error.contains("belong to different clusters"), "{error}");
             let users = listed_users(&cluster.play("listUsers\n").with_code(0).stdout);
             assert_eq!(users.len(), 2);
             assert!(!users.concat().concat().contains("carol"), "{users:?}");
@@ -58,17 +58,17 @@ fn a_list_with_two_clusters_is_refused_by_every_client_but_the_management_consol
 #[test]
 fn another_cluster_that_takes_the_address_of_a_member_later_gets_no_request() {
     for other in [clone_of, sister_of] {
-        let (desk, mut members) = Desk::apart(2);
-        let cluster = &desk.cluster;
+        let (fixture, mut members) = Fixture::with_separate_hsms(2);
+        let cluster = &fixture.cluster;
         let other = other(cluster);
-        let mut session = desk.session();
+        let mut session = fixture.session();
         session.log_in(ADMIN);
         let mut key_tool = Process::start(&mut kmu(&[utf8(&cluster.config())]));
         key_tool.wait_for("Command:");
         members.pop();
         let impostor = run_at(&other, &cluster.address(1), cluster.port);
-        let refused = session.refused(CREATE);
-        assert!(refused.contains("of another cluster is at this address"), "{refused}");
+        let error = session.expect_error(CREATE);
+        assert!(error.contains("of another cluster is at this address"), "{error}");
         key_tool.send(&format!("loginHSM -u CU -s {} -p {}\n", ALICE.1, ALICE.2));
         key_tool.wait_for("Node id 1 and err state 0x30000085");
         let audit = run(&mut hsmd(&["audit", utf8(&other.path("hsm0"))]), "").with_code(0).stdout;
@@ -76,7 +76,7 @@ fn another_cluster_that_takes_the_address_of_a_member_later_gets_no_request() {
         assert!(!since_start.contains("CN_LOGIN"), "{since_start}");
         drop(impostor);
         let _member = cluster.run_hsm(1);
-        assert_eq!(session.done(CREATE), json!({ "username": "carol", "role": "crypto-user" }));
+        assert_eq!(session.expect_ok(CREATE), json!({ "username": "carol", "role": "crypto-user" }));
     }
 }
 
@@ -96,8 +96,8 @@ fn a_bundle_replaces_that_of_another_cluster_only_by_force() {
         bundle(&cluster, &["--force"]).with_code(0);
         let before = content();
         bundle(&cluster, &[]).with_code(0);
-        let refused = bundle(&other, &[]).with_code(1).stderr;
-        assert!(refused.contains(&format!("{file}: belongs to another cluster")), "{refused}");
+        let error = bundle(&other, &[]).with_code(1).stderr;
+        assert!(error.contains(&format!("{file}: belongs to another cluster")), "{error}");
         assert_eq!(content(), before);
         bundle(&other, &["--force"]).with_code(0);
         let config: Value = serde_json::from_slice(&content()[1]).unwrap();

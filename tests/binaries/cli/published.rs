@@ -1,6 +1,7 @@
-//! The published outputs of the original, story by story: what stands behind the prompt is typed, and the answer must be the
-//! one below it. `[..]` stands for anything, as keys are random. `#!` begins what happens beside the program: `equip` makes
-//! a user's pair of keys, `sign` signs a token file, `ca` makes a CA. `TRANSCRIPTS=overwrite` writes the answers anew.
+//! Replays sessions that AWS has published: the text after each prompt is entered, and the result must match the lines
+//! below it. `[..]` matches anything, because keys are random. `#!` starts a step outside the program: `equip` creates
+//! a user's key pair, `sign` signs a token file, and `ca` creates a CA. `TRANSCRIPTS=overwrite` regenerates the
+//! results.
 
 use std::path::Path;
 use std::{env, fs};
@@ -11,8 +12,8 @@ use cloudhsm::transcript::{Stage, Strictness, replay_with};
 use tempfile::tempdir;
 use testutils::cluster::Cluster;
 
-use super::Desk;
-use super::mtls::make_ca;
+use super::Fixture;
+use super::mtls::create_ca;
 
 const PROMPT: &str = "aws-cloudhsm > ";
 
@@ -21,10 +22,10 @@ fn play(name: &str) {
     let expected = fs::read_to_string(&path).unwrap();
     let cluster = Cluster::new(2);
     let daemon = cluster.run();
-    let desk = Desk { cluster, home: tempdir().unwrap(), _daemon: daemon };
-    let mut session = desk.session();
+    let fixture = Fixture { cluster, home: tempdir().unwrap(), _daemon: daemon };
+    let mut session = fixture.session();
     let testbed = Testbed::existing(Vec::new());
-    let played = replay_with(&expected, &testbed, &desk, Strictness::Exact, |player, _| {
+    let played = replay_with(&expected, &testbed, &fixture, Strictness::Exact, |player, _| {
         while let Input::Given(command) = player.line(PROMPT) {
             session.0.send(&format!("{command}\n"));
             player.print(&format!("{}\n}}\n", session.0.wait_for("\n}\n")));
@@ -41,12 +42,12 @@ fn play(name: &str) {
     }
 }
 
-impl Stage for &Desk {
+impl Stage for &Fixture {
     fn direct(&mut self, directive: &str) -> Result<String, String> {
         match directive.split(' ').collect::<Vec<_>>()[..] {
-            ["equip", name] => self.equip(name),
+            ["equip", name] => self.create_keys(name),
             ["sign", file, name, role] => self.sign(file, name, role),
-            ["ca"] => make_ca(self.home.path(), "clients"),
+            ["ca"] => create_ca(self.home.path(), "clients"),
             _ => return Err("no such directive".to_owned()),
         }
         Ok(String::new())

@@ -1,4 +1,4 @@
-//! The scripts of `examples/cloudhsm_cli`, which work as those that people have for the original.
+//! The scripts of `examples/cloudhsm_cli`, which are modelled on those that users have for AWS's CLI.
 
 use std::path::Path;
 use std::process::Command;
@@ -7,9 +7,9 @@ use testutils::cluster::Cluster;
 use testutils::needs;
 use testutils::process::{Exited, cli, run};
 
-use super::{ALICE, Desk};
+use super::{ALICE, Fixture};
 
-/// Runs a script on a cluster, with the programs under test in the path.
+/// Runs a script on a cluster, with the programs under test in `PATH`.
 fn script(cluster: &Cluster, name: &str, arguments: &[&str], variables: &[(&str, &str)]) -> Exited {
     let program = cli(&[]);
     let programs = Path::new(program.get_program()).parent().unwrap();
@@ -27,23 +27,23 @@ fn a_new_cluster_gets_its_first_key() {
     let passwords = [("ADMIN_PASSWORD", "officer123"), ("APP_PASSWORD", "crypto123")];
     let first = script(&cluster, "first_key.sh", &[], &passwords).with_code(0);
     assert_eq!(first.stdout, "0x0000000000000006\n");
-    // It stops where the first command fails.
+    // The script stops at its first failing command.
     script(&cluster, "first_key.sh", &[], &passwords).with_code(1);
 }
 
 #[test]
 fn keys_are_found_page_by_page() {
     needs!("jq", "python");
-    let desk = Desk::new(1);
-    let mut session = desk.session();
+    let fixture = Fixture::new(1);
+    let mut session = fixture.session();
     session.log_in(ALICE);
     for label in ["old"; 12].into_iter().chain(["new"]) {
-        session.done(&format!("key generate-symmetric aes --key-length-bytes 16 --label {label}"));
+        session.expect_ok(&format!("key generate-symmetric aes --key-length-bytes 16 --label {label}"));
     }
     let pin = format!("{}:{}", ALICE.1, ALICE.2);
     let alice = [("CLOUDHSM_ROLE", ALICE.0), ("CLOUDHSM_PIN", pin.as_str())];
-    let deleted = script(&desk.cluster, "delete_by_label.sh", &["old"], &alice).with_code(0);
+    let deleted = script(&fixture.cluster, "delete_by_label.sh", &["old"], &alice).with_code(0);
     assert_eq!(deleted.stdout.matches(": Key deleted successfully\n").count(), 12, "{}", deleted.stdout);
-    let left = script(&desk.cluster, "key_users.py", &[], &alice).with_code(0);
+    let left = script(&fixture.cluster, "key_users.py", &[], &alice).with_code(0);
     assert_eq!(left.stdout, "0x0000000000000012 new alice\n");
 }

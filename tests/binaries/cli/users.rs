@@ -6,29 +6,29 @@ use serde_json::{Value, json};
 use testutils::cluster::Cluster;
 use testutils::process::{Process, cli, run, wait_until};
 
-use super::{ADMIN, ALICE, Desk};
+use super::{ADMIN, ALICE, Fixture};
 
 #[test]
 fn a_new_cluster_is_activated_once() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
-    let answer = |arguments: &[&str], typed: &str| -> Value {
+    let response = |arguments: &[&str], typed: &str| -> Value {
         let mut program = cli(arguments);
-        let ended = run(program.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), typed);
-        serde_json::from_str(&ended.stdout).unwrap()
+        let output = run(program.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), typed);
+        serde_json::from_str(&output.stdout).unwrap()
     };
-    let first = |answer: &Value| answer["data"]["users"][0]["role"].clone();
-    assert_eq!(first(&answer(&["user", "list"], "")), "unactivated-admin");
-    assert_eq!(answer(&["cluster", "hsm-info"], "")["data"]["hsms"].as_array().unwrap().len(), 2);
-    let activated = answer(&["cluster", "activate"], "officer123\nofficer123\n");
+    let first = |response: &Value| response["data"]["users"][0]["role"].clone();
+    assert_eq!(first(&response(&["user", "list"], "")), "unactivated-admin");
+    assert_eq!(response(&["cluster", "hsm-info"], "")["data"]["hsms"].as_array().unwrap().len(), 2);
+    let activated = response(&["cluster", "activate"], "officer123\nofficer123\n");
     assert_eq!(activated, json!({ "error_code": 0, "data": "Cluster activation successful" }));
-    assert_eq!(first(&answer(&["user", "list"], "")), "admin");
-    let again = answer(&["cluster", "activate", "--password", "officer123"], "");
+    assert_eq!(first(&response(&["user", "list"], "")), "admin");
+    let again = response(&["cluster", "activate", "--password", "officer123"], "");
     assert_eq!(again, json!({ "error_code": 1, "data": "Cluster has already been activated" }));
 }
 
 #[test]
-fn a_session_goes_on_with_the_password_that_it_has_changed() {
+fn a_session_reconnects_with_the_password_that_it_changed() {
     let cluster = Cluster::activated(2);
     let daemon = cluster.run();
     let mut program = cli(&["interactive"]);
@@ -47,9 +47,12 @@ fn a_session_goes_on_with_the_password_that_it_has_changed() {
 
 #[test]
 fn users_are_managed_by_name() {
-    let desk = Desk::new(2);
+    let fixture = Fixture::new(2);
     let create = |name: &str, password: &str| {
-        desk.answer(ADMIN, &["user", "create", "--username", name, "--role", "admin", "--password", password])
+        fixture.execute(
+            ADMIN,
+            &["user", "create", "--username", name, "--role", "admin", "--password", password],
+        )
     };
     assert_eq!(create("Carl", "officer123")["data"], json!({ "username": "carl", "role": "admin" }));
     assert_eq!(create("carl", "officer123")["data"], "User already exists");
@@ -57,11 +60,11 @@ fn users_are_managed_by_name() {
         assert_eq!(create(name, password)["error_code"], 1, "{name}");
     }
     let change = ["user", "change-password", "--username", "alice", "--role", "crypto-user", "--password"];
-    desk.done(ADMIN, &[&change[..], &["another123"]].concat());
-    assert_eq!(desk.refused(ALICE, &["key", "list"]), "Wrong password");
-    // The user may do it, too.
-    desk.done(("crypto-user", "alice", "another123"), &[&change[..], &[ALICE.2]].concat());
-    let listed = desk.done(ADMIN, &["user", "list"]);
+    fixture.expect_ok(ADMIN, &[&change[..], &["another123"]].concat());
+    assert_eq!(fixture.expect_error(ALICE, &["key", "list"]), "Wrong password");
+    // Users may also change their own password.
+    fixture.expect_ok(("crypto-user", "alice", "another123"), &[&change[..], &[ALICE.2]].concat());
+    let listed = fixture.expect_ok(ADMIN, &["user", "list"]);
     let expected = |username: &str, role: &str| {
         json!({
             "username": username, "role": role, "locked": "false", "mfa": [], "quorum": [],
@@ -77,22 +80,23 @@ fn users_are_managed_by_name() {
     ];
     assert_eq!(listed["users"], json!(users.map(|(username, role)| expected(username, role))));
     let delete = ["user", "delete", "--username", "carl", "--role", "admin"];
-    assert_eq!(desk.done(ADMIN, &delete), json!({ "username": "carl", "role": "admin" }));
-    assert_eq!(desk.refused(ADMIN, &delete), "User does not exist");
+    assert_eq!(fixture.expect_ok(ADMIN, &delete), json!({ "username": "carl", "role": "admin" }));
+    assert_eq!(fixture.expect_error(ADMIN, &delete), "User does not exist");
 }
 
 #[test]
 fn a_command_that_missed_an_hsm_is_repeated() {
     let cluster = Cluster::activated(2);
-    let (first, second) = (cluster.run_hsm(0), cluster.run_hsm(1));
+    let first = cluster.run_hsm(0);
+    let second = cluster.run_hsm(1);
     let create = |code: i32| -> Value {
         let mut program =
             cli(&["user", "create", "--username", "eve", "--role", "crypto-user", "--password", "crypto123"]);
         program.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg"));
         program.env("CLOUDHSM_ROLE", ADMIN.0).env("CLOUDHSM_PIN", format!("{}:{}", ADMIN.1, ADMIN.2));
-        let ended = run(program.arg("--allow-unreachable"), "");
-        assert_eq!(ended.code, Some(code), "{}", ended.stdout);
-        serde_json::from_str(&ended.stdout).unwrap()
+        let output = run(program.arg("--allow-unreachable"), "");
+        assert_eq!(output.code, Some(code), "{}", output.stdout);
+        serde_json::from_str(&output.stdout).unwrap()
     };
     second.kill();
     let missed = create(1)["data"].as_str().unwrap().to_owned();
@@ -113,9 +117,9 @@ fn an_activation_that_missed_an_hsm_is_repeated() {
     let _first = cluster.run_hsm(0);
     let activate = |code: i32| -> Value {
         let mut program = cli(&["cluster", "activate", "--password", "officer123", "--allow-unreachable"]);
-        let ended = run(program.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "");
-        assert_eq!(ended.code, Some(code), "{}", ended.stdout);
-        serde_json::from_str(&ended.stdout).unwrap()
+        let output = run(program.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "");
+        assert_eq!(output.code, Some(code), "{}", output.stdout);
+        serde_json::from_str(&output.stdout).unwrap()
     };
     assert!(activate(1)["data"].as_str().unwrap().starts_with("Done on 1 of 2 HSMs only"));
     let _second = cluster.run_hsm(1);
@@ -124,31 +128,31 @@ fn an_activation_that_missed_an_hsm_is_repeated() {
 }
 
 #[test]
-fn a_wrong_password_says_beside_the_answer_how_many_tries_are_left() {
-    let desk = Desk::new(2);
-    let mut program = desk.program(&["key", "list"]);
-    let ended = run(program.env("CLOUDHSM_ROLE", ALICE.0).env("CLOUDHSM_PIN", "alice:wrong_password"), "");
-    assert_eq!(ended.stdout, "{\n  \"error_code\": 1,\n  \"data\": \"Wrong password\"\n}\n");
+fn a_wrong_password_reports_the_remaining_attempts_on_standard_error() {
+    let fixture = Fixture::new(2);
+    let mut program = fixture.program(&["key", "list"]);
+    let output = run(program.env("CLOUDHSM_ROLE", ALICE.0).env("CLOUDHSM_PIN", "alice:wrong_password"), "");
+    assert_eq!(output.stdout, "{\n  \"error_code\": 1,\n  \"data\": \"Wrong password\"\n}\n");
     assert!(
-        ended.stderr.contains("4 tries are left, then crypto-user alice is locked out"),
+        output.stderr.contains("4 tries are left, then crypto-user alice is locked out"),
         "{}",
-        ended.stderr
+        output.stderr
     );
 }
 
 #[test]
 fn passwords_of_the_command_line_are_not_in_the_list_of_processes() {
-    let desk = Desk::new(1);
+    let fixture = Fixture::new(1);
     let create = ["user", "create", "--username", "carl", "--role", "crypto-user", "--password=crypto_carl"];
-    desk.done(ADMIN, &create);
-    desk.equip("alice");
+    fixture.expect_ok(ADMIN, &create);
+    fixture.create_keys("alice");
     let change = ["user", "change-mfa", "token-sign", "--username", "alice", "--role", "crypto-user"];
     let options = ["--change-password", "crypto456", "--token", "digests"];
-    let mut program = desk.program(&[&change[..], &options].concat());
-    // It waits until the file is signed.
+    let mut program = fixture.program(&[&change[..], &options].concat());
+    // The program waits until the file is signed.
     let program =
         Process::start(program.env("CLOUDHSM_ROLE", ALICE.0).env("CLOUDHSM_PIN", "alice:crypto123"));
-    wait_until(|| desk.home.path().join("digests").exists());
-    let shown = fs::read_to_string(format!("/proc/{}/cmdline", program.id())).unwrap();
-    assert!(shown.contains("\0--change-password\0********\0--token\0digests"), "{shown}");
+    wait_until(|| fixture.home.path().join("digests").exists());
+    let printed = fs::read_to_string(format!("/proc/{}/cmdline", program.id())).unwrap();
+    assert!(printed.contains("\0--change-password\0********\0--token\0digests"), "{printed}");
 }

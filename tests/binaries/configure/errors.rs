@@ -1,4 +1,4 @@
-//! What `configure` says when it changes nothing.
+//! The errors of `configure`, after which no file is changed.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -11,39 +11,41 @@ use testutils::process::{assert_installed, configure, run, utf8};
 use super::Files;
 
 #[test]
-fn a_missing_file_is_named_with_the_command_that_makes_it() {
+fn a_missing_file_is_named_with_the_command_that_creates_it() {
     for (name, template) in [(".client", "client"), (".cmu", "cmu")] {
         let files = Files::new();
         fs::remove_file(files.path(name)).unwrap();
         let path = files.path(name);
         let path = utf8(&path);
-        let refused = files.refuse(&["-a", "10.7.7.7"]);
+        let error = files.expect_error(&["-a", "10.7.7.7"]);
         let command = format!("configure --template {template} > {path}");
-        assert_eq!(refused, format!("configure: {path}: there is no such file\n`{command}` creates one\n"));
+        assert_eq!(error, format!("configure: {path}: there is no such file\n`{command}` creates one\n"));
     }
 }
 
 #[test]
-fn two_missing_files_and_their_folder_are_named_at_once() {
+fn two_missing_files_and_their_directory_are_reported_together() {
     let home = tempfile::tempdir().unwrap();
-    let folder = home.path().join("etc");
-    let (client, console) = (folder.join("client.cfg"), folder.join("cmu.cfg"));
+    let dir = home.path().join("etc");
+    let client = dir.join("client.cfg");
+    let console = dir.join("cmu.cfg");
     let files = ["--client-config", utf8(&client), "--cmu-config", utf8(&console)];
-    for order in [&["--cmu", "10.7.7.7"][..], &["-m"], &["-a", "10.7.7.7"]] {
-        let refused = run(&mut configure(&[order, &files].concat()), "").with_code(1).stderr;
+    for options in [&["--cmu", "10.7.7.7"][..], &["-m"], &["-a", "10.7.7.7"]] {
+        let error = run(&mut configure(&[options, &files].concat()), "").with_code(1).stderr;
         let line = |path: &Path, template: &str| {
-            let (folder, path) = (folder.display(), path.display());
+            let dir = dir.display();
+            let path = path.display();
             format!(
                 "{path}: there is no such file\n\
-                 `mkdir -p {folder} && configure --template {template} > {path}` creates one\n"
+                 `mkdir -p {dir} && configure --template {template} > {path}` creates one\n"
             )
         };
-        assert_eq!(refused, format!("configure: {}{}", line(&client, "client"), line(&console, "cmu")));
+        assert_eq!(error, format!("configure: {}{}", line(&client, "client"), line(&console, "cmu")));
     }
 }
 
 #[test]
-fn what_is_no_configuration_is_not_changed() {
+fn an_invalid_configuration_is_not_changed() {
     for (name, content, reason) in [
         (".cmu", "{", "EOF while parsing an object"),
         (".cmu", "{\"servers\": []}", "no server is enabled"),
@@ -55,47 +57,47 @@ fn what_is_no_configuration_is_not_changed() {
     ] {
         let files = Files::new();
         fs::write(files.path(name), content).unwrap();
-        let refused = files.refuse(&["-a", "10.7.7.7"]);
+        let error = files.expect_error(&["-a", "10.7.7.7"]);
         let path = files.path(name);
-        assert!(refused.starts_with(&format!("configure: {}: ", path.display())), "{refused}");
-        assert!(refused.contains(reason), "{refused}");
+        assert!(error.starts_with(&format!("configure: {}: ", path.display())), "{error}");
+        assert!(error.contains(reason), "{error}");
     }
 }
 
 #[test]
-fn a_directory_is_no_file() {
+fn a_directory_is_refused() {
     let files = Files::new();
     fs::remove_file(&files.console).unwrap();
     fs::create_dir(&files.console).unwrap();
-    let refused = files.refuse(&["-a", "10.7.7.7"]);
-    assert!(refused.contains(&format!("{}: Is a directory", files.console.display())), "{refused}");
+    let error = files.expect_error(&["-a", "10.7.7.7"]);
+    assert!(error.contains(&format!("{}: Is a directory", files.console.display())), "{error}");
 }
 
 #[test]
-fn a_folder_that_may_not_be_written_is_told() {
+fn an_unwritable_directory_is_reported() {
     let files = Files::new();
-    fs::set_permissions(files.folder(), fs::Permissions::from_mode(0o555)).unwrap();
+    fs::set_permissions(files.dir(), fs::Permissions::from_mode(0o555)).unwrap();
     let copy = tempfile::tempdir().unwrap();
     let before = files.snapshot();
-    let mut command = held_back(copy.path());
+    let mut command = unprivileged(copy.path());
     command.args(["-a", "10.7.7.7", "--client-config", utf8(&files.client)]);
     command.args(["--cmu-config", utf8(&files.console)]);
-    let refused = run(&mut command, "").with_code(1);
-    assert_eq!(refused.stdout, "");
+    let error = run(&mut command, "").with_code(1);
+    assert_eq!(error.stdout, "");
     let reason = format!("configure: {}: cannot be replaced: Permission denied", files.client.display());
-    assert!(refused.stderr.starts_with(&reason), "{}", refused.stderr);
+    assert!(error.stderr.starts_with(&reason), "{}", error.stderr);
     assert_eq!(files.snapshot(), before);
 }
 
-/// `configure` as somebody whom permissions hold back, unlike root.
-fn held_back(folder: &Path) -> Command {
+/// Returns `configure` for a user who, unlike root, is subject to file permissions.
+fn unprivileged(dir: &Path) -> Command {
     if !rustix::process::geteuid().is_root() {
         return configure(&[]);
     }
     assert_installed("setpriv");
-    fs::set_permissions(folder, fs::Permissions::from_mode(0o755)).unwrap();
-    let program = folder.join("configure");
-    // Written by another process: one that this process has open for writing cannot be run.
+    fs::set_permissions(dir, fs::Permissions::from_mode(0o755)).unwrap();
+    let program = dir.join("configure");
+    // Copy in another process, because a file that this process has open for writing cannot be executed.
     let copied = Command::new("cp").args([env!("CARGO_BIN_EXE_configure"), utf8(&program)]).status();
     assert!(copied.unwrap().success());
     let mut command = Command::new("setpriv");
@@ -104,39 +106,42 @@ fn held_back(folder: &Path) -> Command {
 }
 
 #[test]
-fn an_hsm_that_does_not_answer_is_told() {
+fn an_unreachable_hsm_is_reported() {
     let cluster = Cluster::new(2);
     let files = Files::of(&cluster);
-    let (address, port) = (cluster.address(0), cluster.port.to_string());
-    let refused = files.refuse(&["--cmu", &address, "--port", &port]);
+    let address = cluster.address(0);
+    let port = cluster.port.to_string();
+    let error = files.expect_error(&["--cmu", &address, "--port", &port]);
     let reason = format!("configure: {address}:{port}: ");
-    assert!(refused.starts_with(&reason) && refused.contains("Connection refused"), "{refused}");
+    assert!(error.starts_with(&reason) && error.contains("Connection refused"), "{error}");
 }
 
 #[test]
-fn an_hsm_that_proves_nothing_is_not_asked() {
-    let (cluster, other) = (Cluster::new(2), Cluster::new(1));
+fn an_unauthenticated_hsm_is_not_queried() {
+    let cluster = Cluster::new(2);
+    let other = Cluster::new(1);
     let _daemon = cluster.run();
-    let (address, port) = (cluster.address(0), cluster.port.to_string());
+    let address = cluster.address(0);
+    let port = cluster.port.to_string();
     let files = Files::of(&other);
-    let unproved =
+    let unauthenticated =
         format!("configure: {address}:{port}: the server has not proved that it belongs to the cluster");
-    let refused = files.refuse(&["--cmu", &address, "--port", &port]);
+    let error = files.expect_error(&["--cmu", &address, "--port", &port]);
     let ca = other.path("customerCA.crt");
-    let way_out = format!("{} must be the customerCA.crt of this HSM's cluster", ca.display());
+    let hint = format!("{} must be the customerCA.crt of this HSM's cluster", ca.display());
     assert_eq!(
-        refused,
-        format!("{unproved} (Certificate ERROR: [unable to get local issuer certificate])\n{way_out}\n")
+        error,
+        format!("{unauthenticated} (Certificate ERROR: [unable to get local issuer certificate])\n{hint}\n")
     );
     fs::remove_file(&ca).unwrap();
-    let refused = files.refuse(&["--cmu", &address, "--port", &port]);
+    let error = files.expect_error(&["--cmu", &address, "--port", &port]);
     let missing = "partition owner certificate not exist at given path";
     let install = "`configure --cluster DIR` installs it from a cluster directory";
-    assert_eq!(refused, format!("{unproved} ({missing}, {})\n{way_out}; {install}\n", ca.display()));
+    assert_eq!(error, format!("{unauthenticated} ({missing}, {})\n{hint}; {install}\n", ca.display()));
 }
 
 #[test]
-fn wrong_usage_is_told_apart() {
+fn usage_errors_exit_with_2() {
     let files = Files::new();
     for wrong in [
         &[][..],
@@ -152,8 +157,8 @@ fn wrong_usage_is_told_apart() {
         &["--unknown"],
     ] {
         let before = files.snapshot();
-        let ended = files.configure(wrong).with_code(2);
-        assert_eq!(ended.stdout, "", "{wrong:?}");
+        let output = files.configure(wrong).with_code(2);
+        assert_eq!(output.stdout, "", "{wrong:?}");
         assert_eq!(files.snapshot(), before, "{wrong:?}");
     }
     run(&mut configure(&["--template", "hsmd"]), "").with_code(2);

@@ -1,4 +1,4 @@
-//! The two files, in a folder of their own.
+//! A fixture with the client's and the console's configuration files.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,19 +11,19 @@ use testutils::test_keys::rsa_key;
 
 use crate::certificates::openssl;
 
-/// As no program would write it.
+/// A valid configuration with unusual formatting.
 const ODD: &str = "{ \"comment\":\"kept\", \"servers\" :[ {\n\t\"zone\":{\"x\":[1,2.50]},\t\"name\" : \"east\",\r\n\
      \"hostname\":\"hsm-a.example\" , \"e2e_encryption\": {\"owner_cert_path\":\"CA\"},\n\
      \"certificate\": \"\", \"pkey\":\"\" ,\"port\":2225 } , {\"name\": \"west\",\n\
      \"hostname\": \"hsm-b.example\", \"port\":2226, \"e2e_encryption\": {\"owner_cert_path\":\"CA\"} } ],\n\n\
      \"path\": \"\\/a\\u0062\" }\n\n";
 
-/// `.client` and `.cmu`, gone at the end of the story.
+/// The files `.client` and `.cmu` in a temporary directory.
 pub(super) struct Files {
     home: TempDir,
     pub(super) client: PathBuf,
     pub(super) console: PathBuf,
-    /// The first server.
+    /// The first server's original entry.
     pub(super) model: Value,
 }
 
@@ -32,7 +32,7 @@ impl Files {
         Self::with(ODD)
     }
 
-    /// With a server that is gone, and the second one of the cluster.
+    /// Creates files that name one unreachable server and the cluster's second HSM.
     pub(super) fn of(cluster: &Cluster) -> Self {
         let known = ODD.replace("hsm-b.example", &cluster.address(1));
         let known = known.replace("2226", &cluster.port.to_string());
@@ -41,7 +41,8 @@ impl Files {
 
     fn with(text: &str) -> Self {
         let home = tempfile::tempdir().unwrap();
-        let (client, console) = (home.path().join(".client"), home.path().join(".cmu"));
+        let client = home.path().join(".client");
+        let console = home.path().join(".cmu");
         let template = fs::read_to_string("config/cloudhsm_client.cfg").unwrap();
         fs::write(&client, template.replace("%%HSM_IP_ADDRESS%%", "10.10.4.20")).unwrap();
         fs::write(&console, text).unwrap();
@@ -49,7 +50,7 @@ impl Files {
         Self { home, client, console, model }
     }
 
-    pub(super) fn folder(&self) -> &Path {
+    pub(super) fn dir(&self) -> &Path {
         self.home.path()
     }
 
@@ -74,7 +75,7 @@ impl Files {
         config["servers"].as_array().unwrap().clone()
     }
 
-    /// Of everything in the folder.
+    /// Returns the names of all files in the directory.
     pub(super) fn names(&self) -> Vec<String> {
         let entries = fs::read_dir(self.home.path()).unwrap();
         let mut names: Vec<_> =
@@ -88,33 +89,35 @@ impl Files {
         run(configure(arguments).args(files), "")
     }
 
-    /// With the folder as the working directory.
+    /// Runs `configure` with the files' directory as the working directory.
     pub(super) fn configure_here(&self, arguments: &[&str]) -> Exited {
         let files = ["--client-config", utf8(&self.client), "--cmu-config", utf8(&self.console)];
         run(configure(arguments).args(files).current_dir(self.home.path()), "")
     }
 
-    /// Asserts that it fails and changes nothing, and returns what it says.
+    /// Asserts that `configure` fails and changes nothing, and returns its error.
     #[track_caller]
-    pub(super) fn refuse(&self, arguments: &[&str]) -> String {
+    pub(super) fn expect_error(&self, arguments: &[&str]) -> String {
         let before = self.snapshot();
-        let ended = self.configure_here(arguments).with_code(1);
-        assert_eq!(ended.stdout, "");
+        let output = self.configure_here(arguments).with_code(1);
+        assert_eq!(output.stdout, "");
         assert_eq!(self.snapshot(), before);
-        ended.stderr
+        output.stderr
     }
 
     pub(super) fn announcement(&self, what: &str) -> String {
-        let (client, console) = (self.client.display(), self.console.display());
+        let client = self.client.display();
+        let console = self.console.display();
         format!("Updating {what} config in {client}\nUpdating {what} config in {console}\n")
     }
 
-    /// A client certificate and its key.
-    pub(super) fn make_pair(&self, name: &str) {
-        let (key, certificate) = (format!("{name}.key"), format!("{name}.crt"));
-        fs::write(self.folder().join(&key), rsa_key(name)).unwrap();
+    /// Creates a client certificate and its key.
+    pub(super) fn create_certificate(&self, name: &str) {
+        let key = format!("{name}.key");
+        let certificate = format!("{name}.crt");
+        fs::write(self.dir().join(&key), rsa_key(name)).unwrap();
         let make = ["req", "-x509", "-subj", "/CN=client", "-key", &key, "-out", &certificate];
-        openssl(self.folder(), &make);
+        openssl(self.dir(), &make);
     }
 
     pub(super) fn snapshot(&self) -> Vec<(String, Option<Vec<u8>>)> {

@@ -1,4 +1,4 @@
-//! `configure`: what it changes in the two files, and what it leaves as it was.
+//! `configure` changes the intended values in both files, and nothing else.
 
 mod errors;
 mod files;
@@ -18,15 +18,16 @@ use testutils::process::{assert_installed, configure, console, hsmd, kmu, run, u
 #[test]
 fn one_address_goes_into_both_files_and_every_other_byte_stays() {
     let files = Files::new();
-    let (client, console) = (files.client_text(), files.console_text());
-    let ended = files.configure(&["-a", "10.7.7.7"]).with_code(0);
-    assert_eq!(ended.stdout, files.announcement("server"));
+    let client = files.client_text();
+    let console = files.console_text();
+    let exited = files.configure(&["-a", "10.7.7.7"]).with_code(0);
+    assert_eq!(exited.stdout, files.announcement("server"));
     assert!(
-        ended.stderr.contains("hsm-a.example:2225, hsm-b.example:2226; the previous"),
+        exited.stderr.contains("hsm-a.example:2225, hsm-b.example:2226; the previous"),
         "{}",
-        ended.stderr
+        exited.stderr
     );
-    // The original's daemon port stays.
+    // The port of AWS's client daemon is kept.
     assert_eq!(files.client_text(), client.replace("10.10.4.20", "10.7.7.7"));
     let first = console.replace("hsm-a.example", "10.7.7.7").replace("\"east\"", "\"10.7.7.7\"");
     let (start, second) = first.split_once(" , {").unwrap();
@@ -35,7 +36,7 @@ fn one_address_goes_into_both_files_and_every_other_byte_stays() {
 }
 
 #[test]
-fn a_port_other_than_the_daemons_is_replaced_and_one_that_is_asked_for_is_written() {
+fn the_daemon_port_is_kept_and_any_other_is_replaced() {
     let files = Files::new();
     let client = files.client_text().replace("10.10.4.20", "10.7.7.7");
     for (arguments, port) in
@@ -47,26 +48,27 @@ fn a_port_other_than_the_daemons_is_replaced_and_one_that_is_asked_for_is_writte
 }
 
 #[test]
-fn what_is_not_json_stays_but_is_reported() {
+fn non_json_syntax_is_kept_and_reported() {
     let files = Files::new();
     let console = "# mine\n{\"servers\": [ // east\n  {\"hostname\": \"a\", \"port\": \"2225\", \"enable\": true,},\n\
                    # west\n  {\"hostname\": \"b\", },\n], }\n";
     let client = files.client_text().replacen('{', "{ // mine", 1).replace("2223", "\"2223\"");
     fs::write(&files.console, console).unwrap();
     fs::write(&files.client, &client).unwrap();
-    let ended = files.configure(&["-a", "10.7.7.7"]).with_code(0);
-    assert_eq!(ended.stdout, files.announcement("server"));
-    let (of_client, of_console) = (files.client.display(), files.console.display());
+    let exited = files.configure(&["-a", "10.7.7.7"]).with_code(0);
+    assert_eq!(exited.stdout, files.announcement("server"));
+    let client_path = files.client.display();
+    let console_path = files.console.display();
     let expected = format!(
-        "configure: {of_client}: line 1, column 3: a comment is not JSON; it is ignored\n\
-         configure: {of_client}: line 33, column 17: \"2223\" should be a number, without quotes\n\
-         configure: {of_console}: line 1, column 1: a comment is not JSON; it is ignored (3 in all)\n\
-         configure: {of_console}: line 3, column 29: \"2225\" should be a number, without quotes\n\
-         configure: {of_console}: line 3, column 47: true should be \"yes\"\n\
-         configure: {of_console}: line 3, column 51: \
+        "configure: {client_path}: line 1, column 3: a comment is not JSON; it is ignored\n\
+         configure: {client_path}: line 33, column 17: \"2223\" should be a number, without quotes\n\
+         configure: {console_path}: line 1, column 1: a comment is not JSON; it is ignored (3 in all)\n\
+         configure: {console_path}: line 3, column 29: \"2225\" should be a number, without quotes\n\
+         configure: {console_path}: line 3, column 47: true should be \"yes\"\n\
+         configure: {console_path}: line 3, column 51: \
          a comma before a closing bracket is not JSON; it is ignored (4 in all)\n"
     );
-    assert_eq!(ended.stderr.split("configure: removed").next().unwrap(), expected);
+    assert_eq!(exited.stderr.split("configure: removed").next().unwrap(), expected);
     assert_eq!(files.client_text(), client.replace("10.10.4.20", "10.7.7.7"));
     let first = console.replace("\"a\"", "\"10.7.7.7\"").replace("true,", "true, \"name\": \"10.7.7.7\",");
     let (start, rest) = first.split_once(",\n# west").unwrap();
@@ -91,7 +93,7 @@ fn jq_sees_no_change_but_the_intended_ones() {
 }
 
 #[test]
-fn what_was_replaced_is_kept_and_nothing_is_replaced_by_itself() {
+fn only_changed_files_are_backed_up() {
     let files = Files::new();
     fs::set_permissions(&files.console, fs::Permissions::from_mode(0o640)).unwrap();
     let before = [files.client_text(), files.console_text()];
@@ -108,7 +110,7 @@ fn what_was_replaced_is_kept_and_nothing_is_replaced_by_itself() {
 }
 
 #[test]
-fn a_symbolic_link_stays_one() {
+fn a_symbolic_link_is_preserved() {
     let files = Files::new();
     fs::create_dir(files.path("real")).unwrap();
     fs::rename(&files.console, files.path("real/file")).unwrap();
@@ -120,7 +122,7 @@ fn a_symbolic_link_stays_one() {
 }
 
 #[test]
-fn a_file_that_is_not_named_is_left_alone_while_the_other_is() {
+fn naming_one_file_leaves_the_other_unchanged() {
     let files = Files::new();
     let client = files.client_text();
     let only =
@@ -140,8 +142,8 @@ fn all_members_are_found_and_the_console_reaches_them() {
     let _daemon = cluster.run();
     let files = Files::of(&cluster);
     let known = files.servers().remove(1);
-    let ended = files.configure(&["--cmu", &cluster.address(2), "--port", &cluster.port.to_string()]);
-    assert_eq!(ended.with_code(0).stdout, files.announcement("server"));
+    let exited = files.configure(&["--cmu", &cluster.address(2), "--port", &cluster.port.to_string()]);
+    assert_eq!(exited.with_code(0).stdout, files.announcement("server"));
     assert!(files.client_text().contains(&format!("\"hostname\": \"{}\"", cluster.address(2))));
 
     let servers = files.servers();
@@ -154,9 +156,9 @@ fn all_members_are_found_and_the_console_reaches_them() {
         expected["port"] = cluster.port.into();
         assert_eq!(servers[node as usize], expected);
     }
-    let played = run(&mut console(&[utf8(&files.console)]), "listUsers\n").with_code(0);
-    assert_eq!(listed_users(&played.stdout).len(), 3);
-    assert_eq!(played.stderr, "");
+    let session = run(&mut console(&[utf8(&files.console)]), "listUsers\n").with_code(0);
+    assert_eq!(listed_users(&session.stdout).len(), 3);
+    assert_eq!(session.stderr, "");
     files.configure(&["--cmu", &cluster.address(0), "--port", &cluster.port.to_string()]).with_code(0);
     assert_eq!(files.servers(), servers);
     assert_eq!(files.names(), [".client", ".client.bak", ".client.bak2", ".cmu", ".cmu.bak"]);
@@ -173,8 +175,8 @@ fn all_members_are_found_by_the_clients_file() {
     for (arguments, port) in [(&["-m", "-i", "7", "--port"][..], Some(cluster.port)), (&["-m"], None)] {
         let port = port.map(|port| port.to_string());
         let arguments: Vec<&str> = arguments.iter().copied().chain(port.as_deref()).collect();
-        let ended = files.configure(&arguments).with_code(0);
-        assert_eq!(ended.stdout, format!("Updating '{}' from cluster state\n", files.console.display()));
+        let exited = files.configure(&arguments).with_code(0);
+        assert_eq!(exited.stdout, format!("Updating '{}' from cluster state\n", files.console.display()));
         let found: Vec<_> = files.servers().iter().map(|server| server["hostname"].clone()).collect();
         assert_eq!(found, [0, 1, 2].map(|node| cluster.address(node)));
         fs::write(&files.client, client.replace("2223", &cluster.port.to_string())).unwrap();
@@ -184,15 +186,18 @@ fn all_members_are_found_by_the_clients_file() {
 }
 
 #[test]
-fn a_clusters_configuration_goes_where_scripts_look_for_it() {
+fn a_clusters_configuration_is_installed_at_the_default_paths() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
     let etc = cluster.path("opt/cloudhsm/etc");
-    let (client, cmu) = (etc.join("cloudhsm_client.cfg"), etc.join("cloudhsm_mgmt_util.cfg"));
+    let client = etc.join("cloudhsm_client.cfg");
+    let cmu = etc.join("cloudhsm_mgmt_util.cfg");
     let files = ["--client-config", utf8(&client), "--cmu-config", utf8(&cmu)];
     let copy = || run(configure(&["--cluster", utf8(&cluster.path("."))]).args(files), "").with_code(0);
     let owner = etc.join("customerCA.crt");
-    let (owner, client_name, cmu_name) = (owner.display(), client.display(), cmu.display());
+    let owner = owner.display();
+    let client_name = client.display();
+    let cmu_name = cmu.display();
     let announced = format!(
         "Updating {owner}\nUpdating server config in {client_name}\nUpdating server config in {cmu_name}\n\
          Updating {0}/cloudhsm-pkcs11.cfg\nUpdating {0}/cloudhsm-cli.cfg\nUpdating {0}/cloudhsm-jce.cfg\n\
@@ -200,7 +205,7 @@ fn a_clusters_configuration_goes_where_scripts_look_for_it() {
         etc.display()
     );
     assert_eq!(copy().stdout, announced);
-    // Nothing leads back to the cluster's folder.
+    // The files do not refer to the cluster's directory.
     for path in [&client, &cmu] {
         let written = fs::read_to_string(path).unwrap();
         assert!(written.contains(&owner.to_string()), "{written}");
@@ -217,17 +222,17 @@ fn a_clusters_configuration_goes_where_scripts_look_for_it() {
     copy();
     assert_eq!(fs::read_to_string(etc.join("cloudhsm_mgmt_util.cfg.bak")).unwrap(), "not a configuration");
     assert_eq!(names(), 6);
-    let refused = run(configure(&["--cluster", utf8(&etc.join("absent"))]).args(files), "").with_code(1);
-    assert!(refused.stderr.contains("not the folder of a cluster"), "{}", refused.stderr);
+    let error = run(configure(&["--cluster", utf8(&etc.join("absent"))]).args(files), "").with_code(1);
+    assert!(error.stderr.contains("not the folder of a cluster"), "{}", error.stderr);
 }
 
 #[test]
 fn a_client_certificate_goes_to_every_server() {
     assert_installed("openssl");
     let files = Files::new();
-    files.make_pair("mine");
-    let ended = files.configure_here(&["--ssl", "--pkey", "mine.key", "--cert", "mine.crt"]).with_code(0);
-    assert_eq!(ended.stdout, files.announcement("ssl"));
+    files.create_certificate("mine");
+    let exited = files.configure_here(&["--ssl", "--pkey", "mine.key", "--cert", "mine.crt"]).with_code(0);
+    assert_eq!(exited.stdout, files.announcement("ssl"));
     let [certificate, pkey] = ["mine.crt", "mine.key"].map(|name| utf8(&files.path(name)).to_owned());
     for server in files.servers() {
         assert_eq!(
@@ -240,15 +245,12 @@ fn a_client_certificate_goes_to_every_server() {
 }
 
 #[test]
-fn a_certificate_that_no_connection_can_be_made_with_is_refused() {
+fn an_unusable_client_certificate_is_refused() {
     assert_installed("openssl");
     let files = Files::new();
-    files.make_pair("mine");
-    files.make_pair("other");
-    openssl(
-        files.folder(),
-        &["pkey", "-in", "mine.key", "-aes256", "-passout", "pass:x", "-out", "locked.key"],
-    );
+    files.create_certificate("mine");
+    files.create_certificate("other");
+    openssl(files.dir(), &["pkey", "-in", "mine.key", "-aes256", "-passout", "pass:x", "-out", "locked.key"]);
     fs::write(files.path("empty"), "").unwrap();
     for (cert, pkey, reason) in [
         ("mine.crt", "other.key", "the private key is not the certificate's"),
@@ -257,13 +259,13 @@ fn a_certificate_that_no_connection_can_be_made_with_is_refused() {
         ("mine.crt", "mine.crt", "mine.crt: no PEM private key in the file"),
         ("empty", "mine.key", "empty: no PEM certificate in the file"),
     ] {
-        let refused = files.refuse(&["--ssl", "--pkey", pkey, "--cert", cert]);
-        assert!(refused.contains(reason), "{refused}");
+        let error = files.expect_error(&["--ssl", "--pkey", pkey, "--cert", cert]);
+        assert!(error.contains(reason), "{error}");
     }
 }
 
 #[test]
-fn a_template_is_a_whole_file() {
+fn templates_match_the_packaged_files() {
     for (arguments, file) in [
         (&["--template"][..], "cloudhsm_mgmt_util.cfg"),
         (&["--template", "cmu"], "cloudhsm_mgmt_util.cfg"),
@@ -285,11 +287,14 @@ fn jq(filter: &str, path: &Path) -> String {
 }
 
 #[test]
-fn a_clone_is_neither_dropped_from_a_file_nor_mistaken_for_its_source_in_silence() {
+fn dropping_a_clone_or_reusing_its_sources_address_is_reported() {
     let east = Cluster::activated(1);
-    let (_daemon, backup, config) = (east.run(), east.path("east.backup"), east.config());
+    let _daemon = east.run();
+    let backup = east.path("east.backup");
+    let config = east.config();
     run(&mut hsmd(&["backup", utf8(&east.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
-    let (address, port) = (east.address(0), east.port.to_string());
+    let address = east.address(0);
+    let port = east.port.to_string();
     for (net, warns) in
         [(format!("{}0", address.strip_suffix('1').unwrap()), true), ("127.0.8.0".to_owned(), false)]
     {
@@ -312,11 +317,11 @@ fn a_clone_is_neither_dropped_from_a_file_nor_mistaken_for_its_source_in_silence
     east.write_servers(&[east.servers(), west.servers()].concat());
     let before = fs::read(&config).unwrap();
     let config = utf8(&config);
-    let ended =
+    let exited =
         run(&mut configure(&["--cmu", &address, "--port", &port, "--cmu-config", config]), "").with_code(0);
     let removed = format!("{}:{}", west.address(0), west.port);
     assert_eq!(
-        ended.stderr,
+        exited.stderr,
         format!("configure: removed from {config}: {removed}; the previous file is kept as {config}.bak\n")
     );
     assert_eq!(fs::read(format!("{config}.bak")).unwrap(), before);

@@ -1,4 +1,4 @@
-//! `configure-pkcs11`: what it changes in the library's file.
+//! `configure-pkcs11` and the configuration tools of the other components.
 
 use std::fs;
 use std::path::Path;
@@ -16,9 +16,9 @@ fn configure(file: &Path, arguments: &[&str]) -> Exited {
 
 #[test]
 fn settings_are_written_and_all_else_stays() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("cloudhsm-pkcs11.cfg");
-    // With a comment, and a key that nobody knows.
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("cloudhsm-pkcs11.cfg");
+    // Add a comment and an unknown key.
     let written = TEMPLATE.replacen('{', "{ // mine\n  \"other\": 1,", 1);
     fs::write(&file, &written).unwrap();
     configure(&file, &["-a", "10.0.2.9", "10.0.2.10", "--disable-key-availability-check"]).with_code(0);
@@ -49,9 +49,9 @@ fn settings_are_written_and_all_else_stays() {
 }
 
 #[test]
-fn every_option_of_the_original_is_taken() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("cloudhsm-pkcs11.cfg");
+fn every_aws_option_is_accepted() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("cloudhsm-pkcs11.cfg");
     fs::write(&file, TEMPLATE).unwrap();
     let options = [
         "--enable-certificate-storage",
@@ -77,25 +77,25 @@ fn every_option_of_the_original_is_taken() {
 }
 
 #[test]
-fn only_a_cluster_that_is_there_and_not_alone_is_removed() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("cloudhsm-pkcs11.cfg");
+fn a_missing_or_last_cluster_cannot_be_removed() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("cloudhsm-pkcs11.cfg");
     fs::write(&file, TEMPLATE.replace("\"hsm_ca_file\"", "\"cluster_id\": \"cluster-a\", \"hsm_ca_file\""))
         .unwrap();
     let remove = |id| configure(&file, &["remove-cluster", "--cluster-id", id]).with_code(1).stderr;
     assert!(remove("cluster-b").ends_with("no cluster has the ID cluster-b\n"));
     assert!(remove("cluster-a").ends_with("cluster-a is the only cluster, and cannot be removed\n"));
-    // AWS's own service has no HSMs for this library.
-    let ask =
+    // The real AWS endpoint has no HSMs that this library could use.
+    let arguments =
         ["--cluster-id", "cluster-22222222222", "--endpoint", "https://cloudhsmv2.us-east-1.amazonaws.com"];
-    let refused = configure(&file, &ask).with_code(1).stderr;
-    assert!(refused.contains("not the address of an `hsmd service`"), "{refused}");
+    let error = configure(&file, &arguments).with_code(1).stderr;
+    assert!(error.contains("not the address of an `hsmd service`"), "{error}");
 }
 
 #[test]
 fn a_file_that_is_missing_or_damaged_is_named() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("cloudhsm-pkcs11.cfg");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("cloudhsm-pkcs11.cfg");
     let missing = configure(&file, &["-a", "10.0.2.9"]).with_code(1).stderr;
     assert!(missing.contains("configure --template pkcs11 > "), "{missing}");
     fs::write(&file, "{\"clusters\": 1}").unwrap();
@@ -104,7 +104,7 @@ fn a_file_that_is_missing_or_damaged_is_named() {
     configure(&file, &[]).with_code(2);
 }
 
-/// Returns a file with a cluster for each id; an empty one stands for a cluster without an id.
+/// Writes a file with a cluster for each ID. An empty ID stands for a cluster without one.
 fn with_clusters(directory: &Path, ids: &[&str]) -> std::path::PathBuf {
     let entry = |id: &&str| {
         let id = if id.is_empty() { String::new() } else { format!(r#", "cluster_id": "{id}""#) };

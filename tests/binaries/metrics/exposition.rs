@@ -1,8 +1,8 @@
-//! A strict reader of OpenMetrics text, of as much of it as `hsmd` writes.
+//! A strict parser for the subset of OpenMetrics text that `hsmd` writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A page, read.
+/// A parsed metrics page.
 pub(crate) struct Page(BTreeMap<String, u64>);
 
 /// A family whose samples are being read.
@@ -12,11 +12,12 @@ struct Family<'a> {
 }
 
 impl Page {
-    /// Reads every line, and panics at the first that should not be there.
+    /// Parses a page, and panics at the first invalid line.
     pub(crate) fn read(text: &str) -> Self {
         let lines = text.strip_suffix("# EOF\n").unwrap_or_else(|| panic!("no end: {text}"));
         assert!(lines.ends_with('\n') && !lines.contains("\n\n"), "{text}");
-        let (mut samples, mut families) = (BTreeMap::new(), BTreeSet::new());
+        let mut samples = BTreeMap::new();
+        let mut families = BTreeSet::new();
         let mut lines = lines.lines().peekable();
         while let Some(help) = lines.next() {
             let family = family(help, lines.next().unwrap_or_default());
@@ -29,24 +30,24 @@ impl Page {
         Self(samples)
     }
 
-    /// The names of all samples, without their labels.
+    /// Returns the names of all samples, without their labels.
     pub(crate) fn names(&self) -> BTreeSet<&str> {
         self.0.keys().filter_map(|sample| Some(sample.split_once('{')?.0)).collect()
     }
 
-    /// A sample by its name and labels, as they are written.
+    /// Returns the value of the sample with this exact name and labels.
     #[track_caller]
     pub(crate) fn value(&self, sample: &str) -> u64 {
         *self.0.get(sample).unwrap_or_else(|| panic!("no {sample} in {:?}", self.0))
     }
 
-    /// The values of a family without operations, one for each HSM.
+    /// Returns each HSM's value of a metric that has no operation label.
     pub(crate) fn each(&self, name: &str) -> Vec<u64> {
         let start = format!("{name}{{hsm=\"hsm-");
         self.0.iter().filter(|(sample, _)| sample.starts_with(&start)).map(|(_, value)| *value).collect()
     }
 
-    /// How often an operation ended so, one for each HSM.
+    /// Returns each HSM's count of requests with this operation and outcome.
     pub(crate) fn requests(&self, operation: &str, outcome: &str) -> Vec<u64> {
         let end = format!(",operation=\"{operation}\",outcome=\"{outcome}\"}}");
         self.0.iter().filter(|(sample, _)| sample.ends_with(&end)).map(|(_, value)| *value).collect()

@@ -1,4 +1,4 @@
-//! `hsmd run --metrics`: what a monitor sees of the HSMs, and what it cannot do to them.
+//! `hsmd run --metrics`: the metrics and health endpoints, and their limits.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -12,14 +12,14 @@ use testutils::process::{Process, hsmd, kmu, run, utf8, wait_until};
 
 mod exposition;
 
-/// What the endpoint said.
+/// An HTTP response.
 pub(crate) struct Reply {
     pub(crate) head: String,
     pub(crate) body: String,
 }
 
 #[test]
-fn nothing_but_the_hsms_listens_unless_it_is_wanted() {
+fn the_endpoint_listens_only_if_requested() {
     let cluster = Cluster::new(2);
     let daemon = cluster.run();
     assert_eq!(listeners(&daemon), 2);
@@ -28,7 +28,7 @@ fn nothing_but_the_hsms_listens_unless_it_is_wanted() {
 }
 
 #[test]
-fn a_page_tells_what_consoles_did() {
+fn the_metrics_count_requests_and_sessions() {
     let cluster = Cluster::activated(2);
     let _daemon = with_metrics(&cluster);
     let fresh = page(&cluster);
@@ -60,7 +60,7 @@ fn a_page_tells_what_consoles_did() {
 }
 
 #[test]
-fn a_page_tells_of_lockouts_and_keys() {
+fn the_metrics_count_lockouts_and_keys() {
     let cluster = Cluster::activated(1);
     let _daemon = with_metrics(&cluster);
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\n")).with_code(0);
@@ -79,7 +79,7 @@ fn a_page_tells_of_lockouts_and_keys() {
 }
 
 #[test]
-fn a_page_counts_who_does_not_log_in_in_time() {
+fn the_metrics_count_login_timeouts() {
     let cluster = Cluster::new(1);
     cluster.set(0, |settings| settings["without_login"] = json!({ "seconds": 1 }));
     let _daemon = with_metrics(&cluster);
@@ -88,7 +88,7 @@ fn a_page_counts_who_does_not_log_in_in_time() {
 }
 
 #[test]
-fn only_two_pages_are_there_and_only_to_read() {
+fn only_metrics_and_health_are_served_and_only_for_reading() {
     let cluster = Cluster::new(1);
     let _daemon = with_metrics(&cluster);
     let metrics = get(&cluster, "/metrics");
@@ -98,10 +98,10 @@ fn only_two_pages_are_there_and_only_to_read() {
     let health = get(&cluster, "/health");
     assert!(health.head.starts_with("HTTP/1.1 200 OK\r\n"), "{}", health.head);
     assert_eq!(health.body, "ok\n");
-    let head = ask(&cluster, "HEAD /metrics HTTP/1.1\r\nHost: hsmd\r\n\r\n");
+    let head = send(&cluster, "HEAD /metrics HTTP/1.1\r\nHost: hsmd\r\n\r\n");
     assert!(head.head.contains(content_type) && head.body.is_empty(), "{}", head.head);
     assert!(get(&cluster, "/").head.starts_with("HTTP/1.1 404 "));
-    let posted = ask(&cluster, "POST /health HTTP/1.1\r\nHost: hsmd\r\nContent-Length: 2\r\n\r\nup");
+    let posted = send(&cluster, "POST /health HTTP/1.1\r\nHost: hsmd\r\nContent-Length: 2\r\n\r\nup");
     assert!(posted.head.starts_with("HTTP/1.1 405 "), "{}", posted.head);
 }
 
@@ -109,7 +109,8 @@ fn only_two_pages_are_there_and_only_to_read() {
 fn the_documentation_names_every_metric() {
     let cluster = Cluster::new(1);
     let _daemon = with_metrics(&cluster);
-    let (documentation, page) = (fs::read_to_string("docs/deployment.md").unwrap(), page(&cluster));
+    let documentation = fs::read_to_string("docs/deployment.md").unwrap();
+    let page = page(&cluster);
     assert_eq!(page.names().len(), 22);
     for name in page.names() {
         assert!(documentation.contains(&format!("`{name}`")), "{name}");
@@ -126,20 +127,20 @@ fn a_cluster_without_an_owner_is_not_healthy() {
     let address = format!("{net}.101:{port}");
     let daemon = Process::start(&mut hsmd(&["run", utf8(&dir), "--metrics", &address]));
     daemon.wait_for_log("ready");
-    let health = ask_at(&address, "GET /health HTTP/1.1\r\nHost: hsmd\r\n\r\n");
+    let health = send_to(&address, "GET /health HTTP/1.1\r\nHost: hsmd\r\n\r\n");
     assert!(health.head.starts_with("HTTP/1.1 503 "), "{}", health.head);
     let lines: Vec<_> = health.body.lines().collect();
     assert_eq!(lines.len(), 2, "{}", health.body);
     assert!(lines.iter().all(|line| line.starts_with("hsm-") && line.ends_with(": not initialized")));
-    let page = Page::read(&ask_at(&address, "GET /metrics HTTP/1.1\r\nHost: hsmd\r\n\r\n").body);
+    let page = Page::read(&send_to(&address, "GET /metrics HTTP/1.1\r\nHost: hsmd\r\n\r\n").body);
     assert_eq!((page.each("hsmd_up"), page.each("hsmd_takes_changes")), (vec![1; 2], vec![0; 2]));
 }
 
 #[test]
-fn who_does_not_finish_a_request_or_never_ends_one_is_cut_off_and_hsms_serve_meanwhile() {
+fn slow_and_endless_requests_are_disconnected_while_the_hsms_keep_serving() {
     let cluster = Cluster::new(1);
     let _daemon = with_metrics(&cluster);
-    // As many as there may be, and one more.
+    // One more than the connection limit.
     let mut half: Vec<_> = (0..9).map(|_| connect(&endpoint(&cluster))).collect();
     for stream in &mut half {
         stream.write_all(b"GET /metrics HTTP/1.1\r\nHo").unwrap();
@@ -162,7 +163,7 @@ fn an_address_that_cannot_be_used_is_named() {
     let dir = cluster.path("");
     let nonsense = run(&mut hsmd(&["run", utf8(&dir), "--metrics", "here"]), "").with_code(2);
     assert!(nonsense.stderr.contains("invalid value 'here' for '--metrics [<ADDR>]'"), "{}", nonsense.stderr);
-    // Whoever has it already: the default is this one.
+    // Occupy the default address, unless something else already has.
     let _occupant = TcpListener::bind("127.0.0.1:9225");
     let taken = run(&mut hsmd(&["run", utf8(&dir), "--metrics"]), "").with_code(1);
     let expected = "hsmd: --metrics: cannot listen on 127.0.0.1:9225: Address already in use";
@@ -171,7 +172,7 @@ fn an_address_that_cannot_be_used_is_named() {
 }
 
 #[test]
-fn an_address_that_others_reach_is_warned_about() {
+fn a_public_address_gets_a_warning() {
     let cluster = Cluster::new(1);
     let dir = cluster.path("");
     for (address, warnings) in [("0.0.0.0:0", 1), ("127.0.0.1:0", 0), ("[::ffff:127.0.0.1]:0", 0)] {
@@ -179,8 +180,9 @@ fn an_address_that_others_reach_is_warned_about() {
         daemon.wait_for_log("ready");
         daemon.signal("-TERM");
         let log = daemon.end().with_code(0).stderr;
-        let told = log.lines().filter(|line| line.contains("WARN") && line.contains("anyone who can reach"));
-        assert_eq!(told.count(), warnings, "{log}");
+        let message =
+            log.lines().filter(|line| line.contains("WARN") && line.contains("anyone who can reach"));
+        assert_eq!(message.count(), warnings, "{log}");
     }
 }
 
@@ -204,7 +206,7 @@ fn no_page_and_no_log_line_holds_a_password_a_user_or_a_label() {
     let pages = ["/metrics", "/health", "/canary"].map(|path| get(&cluster, path));
     daemon.signal("-TERM");
     let log = daemon.end().with_code(0).stderr;
-    // It is all there but what must not be.
+    // The requests are logged, but without their secrets.
     assert!(log.contains("\"call\":\"CreateUser\"") && log.contains("\"call\":\"GenerateKey\""), "{log}");
     for written in pages.iter().map(|page| &page.body).chain([&log]) {
         for secret in ["canary", CO_PASSWORD] {
@@ -213,9 +215,10 @@ fn no_page_and_no_log_line_holds_a_password_a_user_or_a_label() {
     }
 }
 
-/// `hsmd run` of the whole cluster, ready, with an endpoint.
+/// Starts the cluster with a metrics endpoint, and waits until it is ready.
 fn with_metrics(cluster: &Cluster) -> Process {
-    let (dir, address) = (cluster.path(""), endpoint(cluster));
+    let dir = cluster.path("");
+    let address = endpoint(cluster);
     let daemon = Process::start(&mut hsmd(&["run", utf8(&dir), "--metrics", &address]));
     daemon.wait_for_log("ready");
     daemon
@@ -230,14 +233,14 @@ pub(crate) fn page(cluster: &Cluster) -> Page {
 }
 
 pub(crate) fn get(cluster: &Cluster, path: &str) -> Reply {
-    ask(cluster, &format!("GET {path} HTTP/1.1\r\nHost: hsmd\r\n\r\n"))
+    send(cluster, &format!("GET {path} HTTP/1.1\r\nHost: hsmd\r\n\r\n"))
 }
 
-fn ask(cluster: &Cluster, request: &str) -> Reply {
-    ask_at(&endpoint(cluster), request)
+fn send(cluster: &Cluster, request: &str) -> Reply {
+    send_to(&endpoint(cluster), request)
 }
 
-fn ask_at(address: &str, request: &str) -> Reply {
+fn send_to(address: &str, request: &str) -> Reply {
     let mut stream = connect(address);
     stream.write_all(request.as_bytes()).unwrap();
     let reply = rest(&mut stream);
@@ -251,7 +254,7 @@ fn connect(address: &str) -> TcpStream {
     stream
 }
 
-/// All that comes until the other end hangs up, politely or not.
+/// Reads until the peer closes or resets the connection.
 fn rest(stream: &mut TcpStream) -> String {
     let mut bytes = Vec::new();
     match stream.read_to_end(&mut bytes) {
@@ -262,7 +265,7 @@ fn rest(stream: &mut TcpStream) -> String {
     }
 }
 
-/// How many TCP sockets of a process listen.
+/// Counts the listening TCP sockets of a process.
 fn listeners(process: &Process) -> usize {
     let own: Vec<_> = fs::read_dir(format!("/proc/{}/fd", process.id()))
         .unwrap()

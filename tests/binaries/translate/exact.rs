@@ -1,4 +1,4 @@
-//! What is translated with exit code 0 does the same. The old and the new script run whole, with the real programs.
+//! A translation with exit code 0 has the same effect as the old script. Both run completely, with the real programs.
 
 use testutils::needs;
 use testutils::process::hsmd;
@@ -12,8 +12,8 @@ fn the_shell_around_a_call_stays() {
     needs!("jq");
     let old =
         format!("test -n \"$GO\" && {CMU} <<EOF | tee log\n{ADMIN}\ndeleteUser CU bob\nEOF\necho done\n");
-    assert!(Case::new(&old).same(&[], &[]).contains("bob"));
-    assert!(!Case::new(&old).with(&[("GO", "1")]).same(&[], &[]).contains("bob"));
+    assert!(Case::new(&old).assert_equivalent(&[], &[]).contains("bob"));
+    assert!(!Case::new(&old).with(&[("GO", "1")]).assert_equivalent(&[], &[]).contains("bob"));
     let new =
         Case::new(&old.replace(CMU, "sudo cloudhsm_mgmt_util west.cfg")).translate(&[]).with_code(0).stdout;
     let expected = r#"test -n "$GO" && sudo cloudhsm-cli --config "$CLI_CONFIG_WEST" interactive <<EOF | tee log
@@ -31,7 +31,7 @@ fn a_command_that_was_declined_is_not_run() {
     let old = format!(
         "{CMU} <<EOF\n{ADMIN}\ncreateUser CO x officer123\nn\ncreateUser CO z officer123\n\n# sure\nyes\nEOF\n"
     );
-    let cluster = Case::new(&old).with(&[("CO_Z_PASSWORD", "officer123")]).same(&[], &[]);
+    let cluster = Case::new(&old).with(&[("CO_Z_PASSWORD", "officer123")]).assert_equivalent(&[], &[]);
     assert!(!cluster.contains(r#""x""#) && cluster.contains(r#""z""#), "{cluster}");
 }
 
@@ -44,7 +44,7 @@ fn variables_and_arguments_keep_their_values() {
     );
     let cluster = Case::new(&old)
         .with(&[("H", "6")])
-        .same(&["carl", r#"-a"b\\c'd$e"#], &[r#"carl:-a"b\\c'd$e"#.to_owned()]);
+        .assert_equivalent(&["carl", r#"-a"b\\c'd$e"#], &[r#"carl:-a"b\\c'd$e"#.to_owned()]);
     assert!(
         ["app-one", "app-t'wo", "0 carl:"].iter().all(|part| cluster.contains(part))
             && !cluster.contains("kek"),
@@ -60,7 +60,7 @@ fn each_password_file_has_its_own_variable() {
     );
     let case = Case::new(&old).file("first", "password A\n").file("second", "password B\n");
     let case = case.with(&[("CU_CARL_PASSWORD", "password A"), ("CU_CARL_PASSWORD_2", "password B")]);
-    assert!(case.same(&[], &["carl:password B".to_owned()]).contains("0 carl:"));
+    assert!(case.assert_equivalent(&[], &["carl:password B".to_owned()]).contains("0 carl:"));
     case.translate(&["--check"]).with_code(0);
 }
 
@@ -74,7 +74,7 @@ fn the_users_text_stays_text() {
         "{CMU} <<'EOF' | tee 'a \"b\" $(touch x)'\n{lines}{ADMIN}\ncreateUser CU $(touch>x) crypto123\ny\nEOF\n"
     );
     let case = Case::new(&old).with(&[("CU___TOUCH_X__PASSWORD", "crypto123")]);
-    assert!(case.same(&[], &[]).contains("$(touch$IFS"));
+    assert!(case.assert_equivalent(&[], &[]).contains("$(touch$IFS"));
     assert!(!case.home.path().join("x").exists());
 }
 
@@ -88,7 +88,7 @@ fn pipes_session_keys_and_the_scripts_own_handles() {
          echo -e \"loginHSM CU alice $PIN\\nshareKey 9 4 1\\ny\" | {CMU} >/dev/null 2>&1\n"
     );
     let case = Case::new(&old).with(&[("PIN", r"crypto\x3123")]);
-    let cluster = case.same(&[], &[]);
+    let cluster = case.assert_equivalent(&[], &[]);
     assert!(
         cluster.contains("private-key") && cluster.contains("bob\",\"key") && !cluster.contains("public-key"),
         "{cluster}"
@@ -122,14 +122,14 @@ fn straight_line_expect() {
         expect \"aws-cloudhsm>\"; send \"loginHSM CO admin password1\\r\";\nexpect -timeout 9 -re {aws-cloudhsm> ?}\n\
         send -- \"createUser CU $name -hpswd\\r\"\nexpect \"password:\"\nsend \"a\\\"b\\$cdefgh\\r\"\nexpect \"password:\"\n\
         send \"a\\\"b\\$cdefgh\\r\"\nexpect \"(y/n)?\"\nsend \"y\\r\"\nexpect \">\"\nsend \"quit\\r\"\nexpect eof\n";
-    let (case, pins) =
-        (Case::new(old).with(&[("CU_1_PASSWORD", "a\"b$cdefgh")]), ["carl:a\"b$cdefgh".to_owned()]);
+    let case = Case::new(old).with(&[("CU_1_PASSWORD", "a\"b$cdefgh")]);
+    let pins = ["carl:a\"b$cdefgh".to_owned()];
     let new = case.cluster_after(&case.translate(&[]).with_code(0).stdout, &["carl"], &pins);
     assert_eq!(new, case.cluster_after("expect old carl", &[], &pins));
     assert!(new.contains("0 carl:"), "{new}");
 }
 
-/// It has a loop, a branch, a failed login, a hidden password and a handle that it reads from the output.
+/// A program with a loop, a branch, a failed login, a hidden password, and a handle that it reads from the output.
 const PEXPECT: &str = r#"#!/usr/bin/env python3
 import os, pexpect
 def session(tool, prompt):
@@ -159,8 +159,8 @@ send("exit")
 fn a_program_with_logic_is_translated_through_its_log() {
     needs!("jq", "python");
     let case = Case::new(PEXPECT).with(&[("CU_CARL_PASSWORD", "carl-secret")]);
-    let refused = case.translate(&[]).with_code(4);
-    assert!(refused.stderr.contains("CLOUDHSM_COMMAND_LOG") && !refused.stdout.contains("secret"));
+    let error = case.translate(&[]).with_code(4);
+    assert!(error.stderr.contains("CLOUDHSM_COMMAND_LOG") && !error.stdout.contains("secret"));
     let pins = ["carl:carl-secret".to_owned()];
     let old = case.cluster_after("CLOUDHSM_COMMAND_LOG=commands python3 old", &[], &pins);
     let log = std::fs::read_to_string(case.home.path().join("commands")).unwrap();
@@ -188,7 +188,7 @@ fn a_log_of_sessions_that_overlap_is_marked() {
 }
 
 #[test]
-fn a_saved_session_tells_handles_names_and_failures() {
+fn a_saved_session_supplies_handles_names_and_failures() {
     let script = "loginHSM -u CU -s alice -p crypto123\nlistUsers\ngenSymKey -t 31 -s 16 -l new -u 4\ndeleteKey -k 99\ndeleteKey -k 7\n";
     let case = Case::new("").file("script", script);
     let session = r#"key_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" <script >old"#;

@@ -27,7 +27,7 @@ type Word = (&'static str, bool);
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// A command with a user and a password, and its answer.
+    /// A command with a user and a password, and the answer to its confirmation.
     User(&'static str, Word, Word, &'static str),
     Delete(Word),
     Generate(Word),
@@ -37,10 +37,11 @@ enum Step {
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let (name, word) = (|| (select(&NAMES), any::<bool>()), || (select(&WORDS), any::<bool>()));
+    let name = || (select(&NAMES), any::<bool>());
+    let word = || (select(&WORDS), any::<bool>());
     prop_oneof![
         4 => (select(&["createUser", "createUser", "changePswd"]), name(), word(), select(&["y", "y", "Yes", "n"]))
-            .prop_map(|(command, name, password, answer)| Step::User(command, name, password, answer)),
+            .prop_map(|(command, name, password, confirmation)| Step::User(command, name, password, confirmation)),
         1 => name().prop_map(Step::Delete),
         3 => word().prop_map(Step::Generate),
         1 => (6..8_u32, word()).prop_map(|(handle, label)| Step::Rename(handle, label)),
@@ -64,15 +65,16 @@ impl Runbook {
         for step in steps {
             let console =
                 |login: &str, lines: String| format!("{CMU} <<EOF\nloginHSM {login}\n{lines}\nEOF\n");
-            let (admin, alice) = ("CO admin password1", "CU alice crypto123");
+            let admin = "CO admin password1";
+            let alice = "CU alice crypto123";
             let call = match *step {
-                Step::User(command, name, password, answer) => {
+                Step::User(command, name, password, confirmation) => {
                     this.pins.push(format!("{}:{}", name.0, password.0));
                     let user = this.word(name);
-                    if !password.1 && answer != "n" {
+                    if !password.1 && confirmation != "n" {
                         this.name_literal(if name.1 { &user[2..user.len() - 1] } else { name.0 }, password.0);
                     }
-                    console(admin, format!("{command} CU {user} {}\n{answer}", this.word(password)))
+                    console(admin, format!("{command} CU {user} {}\n{confirmation}", this.word(password)))
                 }
                 Step::Delete(name) => console(admin, format!("deleteUser CU {}", this.word(name))),
                 Step::Generate(label) => {
@@ -89,7 +91,7 @@ impl Runbook {
         this
     }
 
-    /// As a here-document has it.
+    /// Quotes a word for a here-document, or puts it in a variable.
     fn word(&mut self, (value, is_variable): Word) -> String {
         if !is_variable {
             return value.replace('\\', "\\\\").replace('$', "\\$").replace('`', "\\`");
@@ -99,7 +101,8 @@ impl Runbook {
         format!("${{{name}}}")
     }
 
-    /// As docs/translate.md says: one variable for each password of a user, numbered from the second on.
+    /// Names a password's variable as docs/translate.md describes: one for each password of a user, numbered from the
+    /// second on.
     fn name_literal(&mut self, user: &str, password: &'static str) {
         let first = format!("CU_{}_PASSWORD", user.replace(['$', '(', ')'], "_").to_uppercase());
         let own: Vec<_> = self.literals.iter().filter(|(known, ..)| *known == first).collect();
@@ -133,7 +136,7 @@ fn exit_code_0_implies_equal_clusters() {
         );
         if case.translate(&["--setup", "setup"]).code == Some(0) {
             translated.set(translated.get() + 1);
-            case.same(&[], &pins);
+            case.assert_equivalent(&[], &pins);
         }
         Ok(())
     };

@@ -1,4 +1,4 @@
-//! What cannot be translated exactly is named by its line, is not copied, and stops the new script.
+//! A line that cannot be translated exactly is reported by number, is not copied, and stops the new script.
 
 use std::process::Command;
 
@@ -81,13 +81,14 @@ fn the_new_script_stops_before_its_first_command() {
         let old = old.replace("@CMU", "cloudhsm_mgmt_util a.cfg <<EOF\nloginHSM CO admin hunter2secret");
         let old = old.replace("@KMU", "key_mgmt_util singlecmd loginHSM -u CU -s alice -p hunter2secret");
         let case = Case::new(&old).file("public.pem", &public);
-        let ended = case.translate(&[]);
-        let is_named = |said: &str| said.starts_with(&format!("old:{line}: ")) && said.contains(reason);
-        let all = format!("{old}\n---\n{}{}", ended.stderr, ended.stdout);
-        assert!(ended.code == Some(4) && ended.stderr.lines().any(is_named), "{all}");
-        assert!(ended.stdout.contains(&format!("# TODO line {line}: ")), "{all}");
-        assert!(!ended.stdout.contains("hunter2") && !ended.stderr.contains("hunter2"), "{all}");
-        let ran = case.run(Command::new("sh").args(["-xc", &ended.stdout])).with_code(4);
+        let output = case.translate(&[]);
+        let is_named =
+            |message: &str| message.starts_with(&format!("old:{line}: ")) && message.contains(reason);
+        let all = format!("{old}\n---\n{}{}", output.stderr, output.stdout);
+        assert!(output.code == Some(4) && output.stderr.lines().any(is_named), "{all}");
+        assert!(output.stdout.contains(&format!("# TODO line {line}: ")), "{all}");
+        assert!(!output.stdout.contains("hunter2") && !output.stderr.contains("hunter2"), "{all}");
+        let ran = case.run(Command::new("sh").args(["-xc", &output.stdout])).with_code(4);
         assert_eq!(ran.stderr.lines().filter(|line| line.starts_with('+')).count(), 2, "{}", ran.stderr);
     }
 }
@@ -100,6 +101,6 @@ fn public_key() -> String {
 #[test]
 fn a_handle_is_not_replaced_by_a_label_that_several_keys_have() {
     let old = "loginHSM -u CU -s alice -p crypto123\ngenSymKey -t 31 -s 16 -l kek\ndeleteKey -k 7\n";
-    let ended = Case::new(old).translate(&["--setup", "setup"]).with_code(4);
-    assert!(ended.stderr.starts_with("old:3: key 7 is one of several"), "{}", ended.stderr);
+    let output = Case::new(old).translate(&["--setup", "setup"]).with_code(4);
+    assert!(output.stderr.starts_with("old:3: key 7 is one of several"), "{}", output.stderr);
 }

@@ -1,4 +1,4 @@
-//! `--check` proves something, or fails.
+//! `--check` succeeds only if it has shown that both scripts have the same effect.
 
 use std::fs;
 
@@ -12,19 +12,19 @@ fn check(scripts: &[&str]) -> Exited {
 
 #[test]
 fn the_rules_do_the_same_as_the_old_commands() {
-    let ended = check(&ALL[..3]).with_code(0);
+    let output = check(&ALL[..3]).with_code(0);
     assert!(
-        ended.stderr.starts_with("Old script: 57 commands ran, 57 succeeded. New script: "),
+        output.stderr.starts_with("Old script: 57 commands ran, 57 succeeded. New script: "),
         "{}",
-        ended.stderr
+        output.stderr
     );
 }
 
 #[test]
-fn what_differs_is_shown() {
-    let ended = check(&["users.txt", "keys.txt", "lost.txt"]).with_code(1);
-    assert!(ended.stdout.contains("-original: key \"old\" of alice"), "{}", ended.stdout);
-    let marked = ended
+fn differences_are_shown() {
+    let output = check(&["users.txt", "keys.txt", "lost.txt"]).with_code(1);
+    assert!(output.stdout.contains("-original: key \"old\" of alice"), "{}", output.stdout);
+    let marked = output
         .stderr
         .lines()
         .filter_map(|line| line.split("lost.txt:").nth(1)?.split(':').next()?.parse().ok());
@@ -44,11 +44,11 @@ fn the_users_and_keys_that_a_script_assumes_are_created() {
     let old = "cloudhsm_mgmt_util a.cfg -y <<EOF\nloginHSM CO boss $BOSS\ndeleteUser CU gone\nchangePswd CU $1 $2\n\
         loginHSM CU carl crypto7\nsetAttribute 8 3 x$STAGE\nsetAttribute $H 3 other\nEOF\ntouch ran\n";
     let case = Case::new(old);
-    let ended = case.translate(&["--check"]).with_code(0);
+    let output = case.translate(&["--check"]).with_code(0);
     assert!(
-        ended.stderr.contains("6 commands ran, 6 succeeded. New script: 6 commands ran, 6 succeeded."),
+        output.stderr.contains("6 commands ran, 6 succeeded. New script: 6 commands ran, 6 succeeded."),
         "{}",
-        ended.stderr
+        output.stderr
     );
     assert!(!case.home.path().join("ran").exists());
 }
@@ -63,8 +63,12 @@ fn nothing_is_proven_by_commands_that_fail_or_do_not_run() {
             "no command other than a login ran",
         ),
     ] {
-        let ended = Case::new(old).translate(&["--check", "--setup", "setup"]).with_code(4);
-        assert!(ended.stderr.contains(verdict) && !ended.stderr.contains("are the same"), "{}", ended.stderr);
+        let output = Case::new(old).translate(&["--check", "--setup", "setup"]).with_code(4);
+        assert!(
+            output.stderr.contains(verdict) && !output.stderr.contains("are the same"),
+            "{}",
+            output.stderr
+        );
     }
 }
 
@@ -73,14 +77,14 @@ fn nothing_is_proven_by_commands_that_fail_or_do_not_run() {
 fn outcomes_and_passwords_are_compared() {
     let case = Case::new("loginHSM CO admin password1\nchangePswd CU bob -env NEW\ny\n")
         .with(&[("NEW", "with:colon")]);
-    let ended = case.translate(&["--check", "--setup", "setup"]).with_code(1);
+    let output = case.translate(&["--check", "--setup", "setup"]).with_code(1);
     assert!(
-        ended.stderr.contains("old:2: changePswd succeeded, but its translation failed"),
+        output.stderr.contains("old:2: changePswd succeeded, but its translation failed"),
         "{}",
-        ended.stderr
+        output.stderr
     );
-    assert!(ended.stdout.contains("+server 1: CU bob, password: none of the script's"), "{}", ended.stdout);
-    assert!(!(ended.stdout + &ended.stderr).contains("with:colon"));
+    assert!(output.stdout.contains("+server 1: CU bob, password: none of the script's"), "{}", output.stdout);
+    assert!(!(output.stdout + &output.stderr).contains("with:colon"));
 }
 
 #[test]

@@ -34,8 +34,9 @@ done"#;
 #[test]
 fn a_translated_call_fails_when_the_old_one_does() {
     let case = Case::new("").with(&[("CU_BOB_PASSWORD", "crypto456"), ("CU_X_PASSWORD", "crypto123")]);
-    let ended = case.run(&mut hsmd(&["exec", "--nodes", "1", "--setup", "setup", "--", "sh", "-c", COMPARE]));
-    assert_eq!(ended.with_code(0).stdout, "");
+    let output =
+        case.run(&mut hsmd(&["exec", "--nodes", "1", "--setup", "setup", "--", "sh", "-c", COMPARE]));
+    assert_eq!(output.with_code(0).stdout, "");
     let translated = fs::read_to_string(case.home.path().join("translated")).unwrap();
     assert!(translated.lines().count() >= 90, "{translated}");
 }
@@ -43,8 +44,8 @@ fn a_translated_call_fails_when_the_old_one_does() {
 /// Translates a script in which `@` is a call.
 fn translate(old: &str) -> (Option<i32>, String) {
     let call = "cloudhsm_mgmt_util $CFG <<EOF\nlistUsers\nEOF";
-    let ended = Case::new(&format!("#!/bin/bash\n{}\n", old.replace('@', call))).translate(&[]);
-    (ended.code, ended.stderr)
+    let output = Case::new(&format!("#!/bin/bash\n{}\n", old.replace('@', call))).translate(&[]);
+    (output.code, output.stderr)
 }
 
 #[test]
@@ -101,7 +102,7 @@ fn whatever_may_change_the_cluster_or_the_program_is_marked() {
 }
 
 #[test]
-fn what_cannot_change_them_is_copied() {
+fn harmless_lines_are_copied() {
     for old in [
         "set -euo pipefail\nexport PATH=$PATH:/opt/cloudhsm/bin\nPIN=$(aws ssm get-parameter | jq -r .x)\n@",
         "CFG=/opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg\ncd /tmp\n[ -f $CFG ] || exit\necho \"Using $CFG\"\n@",
