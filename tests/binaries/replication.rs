@@ -216,7 +216,9 @@ fn members_need_no_client_certificates() {
     let first = cluster.run_hsm(0);
     let second = cluster.run_hsm(1);
     second.wait_for_log(REPLICATED);
-    assert!(cluster.play("listUsers\n").with_code(3).stdout.is_empty() || !first.log().is_empty());
+    let refused = cluster.play("listUsers\n").with_code(3).stdout;
+    assert!(refused.contains("refused the client certificate"), "{refused}");
+    drop(first);
 }
 
 /// The client has neither the cluster's key nor any other credential.

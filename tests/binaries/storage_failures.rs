@@ -2,13 +2,13 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
-use testutils::process::{Process, hsmd, kmu, run, utf8, wait_until};
+use testutils::process::{Process, hsmd, kmu, program_path, run, utf8, wait_until};
+use testutils::tools::skip;
 
 use crate::metrics::{endpoint, get, page};
 
@@ -157,25 +157,29 @@ fn requests_to_a_suspended_hsmd_time_out() {
     run(&mut hsmd(commands[0]), "").with_code(0);
 }
 
-/// A folder that only shows, at another place, what is in this one; gone when dropped.
-struct ReadOnly<'a>(&'a Path);
-
-impl<'a> ReadOnly<'a> {
-    /// `None` where mounting is not permitted.
-    fn mount(dir: &Path, at: &'a Path) -> Option<Self> {
-        fs::create_dir(at).unwrap();
-        let mount =
-            |arguments: &[&str]| Command::new("mount").args(arguments).output().unwrap().status.success();
-        let is_mounted = mount(&["--bind", utf8(dir), utf8(at)]);
-        let mounted = is_mounted.then_some(Self(at))?;
-        mount(&["-o", "remount,bind,ro", utf8(at)]).then_some(mounted)
+#[test]
+fn an_hsm_on_a_read_only_file_system_can_be_read_but_not_run() {
+    let cluster = Cluster::activated(1);
+    cluster.run().kill();
+    if run(Command::new("unshare").args(["--map-root-user", "--mount", "true"]), "").code != Some(0) {
+        return skip("mount namespaces are not allowed");
     }
+    let script = r#"mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && exec "$@""#;
+    let with_read_only_mount = |arguments: &[&str]| {
+        let mut command = Command::new("unshare");
+        command.args(["--map-root-user", "--mount", "sh", "-c", script]);
+        command.arg(cluster.path("hsm0")).arg(program_path("hsmd")).args(arguments);
+        command
+    };
+    assert_read_only(&cluster, with_read_only_mount, "Read-only file system");
 }
 
-impl Drop for ReadOnly<'_> {
-    fn drop(&mut self) {
-        let _ = Command::new("umount").arg(self.0).output();
-    }
+#[test]
+fn an_hsm_with_an_unwritable_store_can_be_read_but_not_run() {
+    let cluster = Cluster::activated(1);
+    cluster.run().kill();
+    fs::set_permissions(cluster.path("hsm0/hsm.redb"), Permissions::from_mode(0o400)).unwrap();
+    assert_read_only(&cluster, unprivileged, "Permission denied");
 }
 
 /// Returns `hsmd` without root's capability to override file permissions.
@@ -188,27 +192,16 @@ fn unprivileged(arguments: &[&str]) -> Command {
     command
 }
 
-#[test]
-fn what_cannot_be_written_is_read_and_named() {
-    let cluster = Cluster::activated(1);
-    let hsm = cluster.path("hsm0");
-    let at = cluster.path("mounted");
-    cluster.run().kill();
-    if let Some(_mounted) = ReadOnly::mount(&hsm, &at) {
-        is_read_and_named(&cluster, &at, "Read-only file system");
-    }
-    fs::set_permissions(hsm.join("hsm.redb"), Permissions::from_mode(0o400)).unwrap();
-    is_read_and_named(&cluster, &hsm, "Permission denied");
-}
-
-fn is_read_and_named(cluster: &Cluster, dir: &Path, cause: &str) {
-    let audit = run(&mut unprivileged(&["audit", utf8(dir)]), "").with_code(0).stdout;
+/// Asserts that the commands that only read succeed, and that the others name the cause.
+fn assert_read_only(cluster: &Cluster, restricted_hsmd: impl Fn(&[&str]) -> Command, cause: &str) {
+    let dir = &cluster.path("hsm0");
+    let audit = run(&mut restricted_hsmd(&["audit", utf8(dir)]), "").with_code(0).stdout;
     assert!(audit.contains("CN_CHANGE_PSWD"), "{audit}");
-    let out = cluster.path(cause);
-    run(&mut unprivileged(&["backup", utf8(dir), "--out", utf8(&out)]), "").with_code(0);
+    let out = cluster.path("backup");
+    run(&mut restricted_hsmd(&["backup", utf8(dir), "--out", utf8(&out)]), "").with_code(0);
     run(&mut hsmd(&["check-backup", utf8(&out)]), "").with_code(0);
     for command in [&["run", utf8(dir)][..], &["unlock", utf8(dir), "CO", "admin"]] {
-        let error = run(&mut unprivileged(command), "").with_code(1).stderr;
+        let error = run(&mut restricted_hsmd(command), "").with_code(1).stderr;
         assert!(error.ends_with(&format!("hsm.redb: {cause}\n")), "{error}");
         assert!(!error.contains("damaged"), "{error}");
     }
