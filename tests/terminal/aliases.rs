@@ -1,4 +1,4 @@
-//! What people type because other consoles take it.
+//! Conventions from other consoles that people expect to work.
 
 use cloudhsm::cmu::COMMANDS;
 use testutils::terminal::{Session, console, without_wait_hint};
@@ -6,7 +6,7 @@ use testutils::terminal::{Session, console, without_wait_hint};
 use crate::cluster::Cluster;
 use crate::operator::Operator;
 
-/// The output of a line, without its echo.
+/// Returns the output of a line, without its echo.
 fn printed(operator: &mut Operator, line: &str) -> String {
     without_wait_hint(operator.attempt(line).split_once('\n').unwrap().1)
 }
@@ -27,7 +27,7 @@ fn a_question_mark_and_dash_h_give_help() {
 
 #[test]
 fn dash_h_is_still_a_label_and_a_password() {
-    let cluster = Cluster::furnished(1);
+    let cluster = Cluster::populated(1);
     let mut operator = Operator::logged_in(&cluster.console(), "CU alice");
     operator.run("setAttribute 6 3 -h");
     assert!(operator.run("listKeys").ends_with("  -h\n"));
@@ -47,7 +47,7 @@ fn a_aborts_at_the_prompt_of_delete_user() {
     let mut operator = Operator::start(&console());
     assert!(operator.enter("deleteUser CU nobody").text.contains("Retry/rollBack/Ignore?"));
     let aborted = operator.enter("a");
-    assert!(!aborted.asks && !aborted.text.contains("Invalid"), "{aborted:?}");
+    assert!(!aborted.needs_decision && !aborted.text.contains("Invalid"), "{aborted:?}");
 }
 
 #[test]

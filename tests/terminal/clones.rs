@@ -5,12 +5,12 @@ use crate::operator::{Operator, PASSWORD};
 
 #[test]
 fn the_members_that_the_procedure_misses_are_named_and_can_be_reached() {
-    let east = Cluster::furnished(2);
+    let east = Cluster::populated(2);
     let west = east.cloned(2);
     let ([_, east_1], [west_0, west_1]) = (east.names(), west.names());
     east.play(&[format!("loginHSM CO admin {PASSWORD}"), format!("createUser CU dave {PASSWORD}")]);
-    east.make_key("dave", "later");
-    let console = east.console_of(&[&east.servers()[0], &west.servers()[0]]);
+    east.generate_key("dave", "later");
+    let console = east.console_with(&[&east.servers()[0], &west.servers()[0]]);
     let mut operator = Operator::logged_in(&console, "CO admin");
     let banner = operator.session.everything();
     for member in [&east_1, &west_1] {
@@ -59,12 +59,12 @@ fn the_members_that_the_procedure_misses_are_named_and_can_be_reached() {
 
 #[test]
 fn a_member_that_is_disabled_or_down_is_named_too() {
-    let mut cluster = Cluster::furnished(3);
+    let mut cluster = Cluster::populated(3);
     let mut servers = cluster.servers();
     servers[2]["enable"] = "no".into();
     let [_, _, disabled] = cluster.names();
     cluster.stop(2);
-    let mut operator = Operator::logged_in(&cluster.console_of(&Vec::from_iter(&servers)), "CO admin");
+    let mut operator = Operator::logged_in(&cluster.console_with(&Vec::from_iter(&servers)), "CO admin");
     assert!(operator.run("compareHSM").contains(&format!("Not compared: {disabled}, ")));
     operator.run("server 0");
     assert!(operator.run("syncUser bob 1").contains(&format!("bob(CU) may be missing on {disabled}, ")));
@@ -76,6 +76,6 @@ fn two_entries_with_one_name_are_reported() {
     let mut servers = cluster.servers();
     assert!(!Operator::start(&cluster.console()).session.everything().contains("same name"));
     servers[1]["name"] = servers[0]["name"].clone();
-    let banner = Operator::start(&cluster.console_of(&Vec::from_iter(&servers))).session.everything();
+    let banner = Operator::start(&cluster.console_with(&Vec::from_iter(&servers))).session.everything();
     assert!(banner.contains("servers 0 and 1 of ") && banner.contains(" have the same name, "), "{banner}");
 }

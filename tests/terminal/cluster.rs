@@ -15,12 +15,12 @@ use testutils::terminal::wait_for_text;
 use super::operator::PASSWORD;
 
 pub(crate) struct Cluster {
-    folder: TempDir,
+    dir: TempDir,
     daemons: Vec<Child>,
     net: String,
 }
 
-/// Of this cluster alone.
+/// Returns a loopback network that no other cluster uses.
 fn net() -> String {
     static COUNT: AtomicUsize = AtomicUsize::new(0);
     let cluster = COUNT.fetch_add(1, Ordering::SeqCst);
@@ -32,17 +32,17 @@ impl Cluster {
         Self::run_with(nodes, &[])
     }
 
-    /// A cluster with the COs admin and carol, the CUs alice and bob, and alice's key 6.
-    pub(crate) fn furnished(nodes: usize) -> Self {
+    /// Starts a cluster with the COs admin and carol, the CUs alice and bob, and alice's key 6.
+    pub(crate) fn populated(nodes: usize) -> Self {
         let cluster = Self::run(nodes);
         let users = ["CU alice", "CU bob", "CO carol"].map(|user| format!("createUser {user} {PASSWORD}"));
         let activation = format!("changePswd PRECO admin {PASSWORD}");
         cluster.play(&[&["loginHSM PRECO admin password".to_owned(), activation][..], &users].concat());
-        cluster.make_key("alice", "first");
+        cluster.generate_key("alice", "first");
         cluster
     }
 
-    /// A clone of this cluster as it is now.
+    /// Starts a clone of this cluster's current state.
     pub(crate) fn cloned(&self, nodes: usize) -> Self {
         let backup = self.path("backup");
         succeed(hsmd().args(["backup", &self.path("cluster/hsm0"), "--out", &backup]));
@@ -50,11 +50,11 @@ impl Cluster {
     }
 
     fn run_with(nodes: usize, options: &[&str]) -> Self {
-        let mut cluster = Self { folder: tempfile::tempdir().unwrap(), daemons: Vec::new(), net: net() };
+        let mut cluster = Self { dir: tempfile::tempdir().unwrap(), daemons: Vec::new(), net: net() };
         let init = ["cluster", "init", "--nodes", &nodes.to_string(), "--net", &cluster.net];
         succeed(hsmd().args(init).args(["--dir", &cluster.path("cluster")]).args(options));
         for node in 0..nodes {
-            // What these sessions see of an HSM must not change by itself, and logins need not be slow.
+            // Turn replication off, so that an HSM changes only when the test changes it, and make logins fast.
             let settings = cluster.path(&format!("cluster/hsm{node}/hsmd.json"));
             let mut changed: Value = serde_json::from_slice(&fs::read(&settings).unwrap()).unwrap();
             changed["follow_keys_seconds"] = Value::Null;
@@ -97,38 +97,38 @@ impl Cluster {
     }
 
     /// Generates an AES key on every HSM.
-    pub(crate) fn make_key(&self, owner: &str, label: &str) {
+    pub(crate) fn generate_key(&self, owner: &str, label: &str) {
         let mut tool = Command::new(env!("CARGO_BIN_EXE_key_mgmt_util"));
         tool.args([&self.console()[1], "singlecmd", "loginHSM", "-u", "CU", "-s", owner, "-p", PASSWORD]);
         succeed(tool.args(["genSymKey", "-t", "31", "-s", "32", "-l", label]));
     }
 
-    /// The entries of the console's configuration.
+    /// Returns the entries of the console's configuration.
     pub(crate) fn servers(&self) -> Vec<Value> {
         let config: Value = serde_json::from_slice(&fs::read(&self.console()[1]).unwrap()).unwrap();
         config["servers"].as_array().unwrap().clone()
     }
 
-    /// The console with a configuration of these entries.
-    pub(crate) fn console_of(&self, servers: &[&Value]) -> Vec<String> {
+    /// Returns the command line of a console that is configured with these entries.
+    pub(crate) fn console_with(&self, servers: &[&Value]) -> Vec<String> {
         let config = self.path("chosen.cfg");
         fs::write(&config, json!({ "servers": servers }).to_string()).unwrap();
         vec![self.console().remove(0), config]
     }
 
-    /// The path of a file that is removed with the cluster.
+    /// Returns the path of a file that is removed with the cluster.
     pub(crate) fn path(&self, name: &str) -> String {
-        self.folder.path().join(name).display().to_string()
+        self.dir.path().join(name).display().to_string()
     }
 
-    /// What the console calls the HSMs.
+    /// Returns the names that the console shows for the HSMs.
     pub(crate) fn names<const N: usize>(&self) -> [String; N] {
         let prefix = self.net.trim_end_matches('0');
         std::array::from_fn(|node| format!("{prefix}{}", node + 1))
     }
 
     pub(crate) fn console(&self) -> Vec<String> {
-        let config = self.folder.path().join("cluster/cloudhsm_mgmt_util.cfg");
+        let config = self.dir.path().join("cluster/cloudhsm_mgmt_util.cfg");
         [env!("CARGO_BIN_EXE_cloudhsm_mgmt_util").to_owned(), config.display().to_string()].to_vec()
     }
 
@@ -137,13 +137,13 @@ impl Cluster {
     }
 
     pub(crate) fn log_file(&self, node: usize) -> PathBuf {
-        self.folder.path().join(format!("log{node}"))
+        self.dir.path().join(format!("log{node}"))
     }
 
     pub(crate) fn signal(&self, node: usize, name: &str) {
         let process = self.daemons[node].id().to_string();
         assert!(Command::new("kill").args([name, &process]).status().unwrap().success());
-        // On a busy machine it would go on for a moment.
+        // Signals are asynchronous, so wait until the process has stopped.
         while name == "-STOP"
             && !fs::read_to_string(format!("/proc/{process}/stat")).unwrap().contains(") T ")
         {
@@ -165,7 +165,7 @@ pub(crate) fn succeed(command: &mut Command) {
 impl Drop for Cluster {
     fn drop(&mut self) {
         for daemon in &mut self.daemons {
-            // It may have ended already.
+            // The daemon may have exited already.
             let _ = daemon.kill();
             let _ = daemon.wait();
         }

@@ -1,4 +1,4 @@
-//! Many differences, for a person and for a script.
+//! `compareHSM` with many differences, for a person and for a script.
 
 use std::fmt::Write;
 use std::process::{Command, Output};
@@ -11,8 +11,8 @@ use crate::interactive::person;
 const USERS: usize = 70;
 
 fn play(cluster: &Cluster, script: &str) -> Output {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("script");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("script");
     std::fs::write(&file, script).unwrap();
     let [program, config] = <[String; 2]>::try_from(cluster.console()).unwrap();
     Command::new(program).args([&config, "--yes", "-f"]).arg(file).output().unwrap()
@@ -26,8 +26,8 @@ fn many_differences_fit_a_persons_screen_and_a_script_gets_them_all() {
     for user in 0..USERS {
         writeln!(script, "createUser CU somebody_with_a_name_{user} sesame0001").unwrap();
     }
-    let made = play(&cluster, &script);
-    assert!(made.status.success(), "{made:?}");
+    let created = play(&cluster, &script);
+    assert!(created.status.success(), "{created:?}");
 
     let compared = play(&cluster, "loginHSM CO admin officer123\ncompareHSM\n");
     let text = String::from_utf8(compared.stdout).unwrap();

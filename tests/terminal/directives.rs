@@ -8,7 +8,7 @@ use testutils::terminal::Session;
 const SETUP: &str =
     "createUser CU alice crypto123\nloginHSM CU alice crypto123\ngenSymKey -t 31 -s 32 -l kek\n";
 
-const QUESTION: &str = "Retry/Ignore/Abort?(R/I/A):";
+const RETRY_PROMPT: &str = "Retry/Ignore/Abort?(R/I/A):";
 
 fn start(options: &[&str]) -> Session {
     let home = tempfile::tempdir().unwrap();
@@ -23,14 +23,14 @@ fn start(options: &[&str]) -> Session {
     session
 }
 
-/// Types a line, and returns what comes before the next such prompt.
+/// Types a line, and returns the output up to the given prompt.
 fn enter(session: &mut Session, line: &str, prompt: &str) -> String {
     session.send(&format!("{line}\r"));
     session.wait_for(prompt)
 }
 
 #[test]
-fn the_console_gets_both_clusters_and_obeys_a_typed_outage() {
+fn the_console_connects_to_both_clusters_and_injects_a_typed_outage() {
     let mut session = start(&["--clone", "2"]);
     assert_eq!(
         enter(&mut session, "loginHSM CO admin password1", PROMPT).matches("loginHSM success").count(),
@@ -49,14 +49,17 @@ fn the_console_gets_both_clusters_and_obeys_a_typed_outage() {
 }
 
 #[test]
-fn a_fault_can_be_typed_at_a_question_and_a_clone_at_the_prompt() {
+fn a_fault_can_be_typed_at_the_retry_prompt_and_a_clone_at_the_main_prompt() {
     let mut session = start(&[]);
     enter(&mut session, "loginHSM CO admin password1", PROMPT);
     enter(&mut session, "#! server 1 is down", PROMPT);
     enter(&mut session, "createUser CU bob crypto456", "Do you want to continue(y/n)?");
-    enter(&mut session, "y", QUESTION);
-    let asked_again = enter(&mut session, "#! server 1 is back", QUESTION);
-    assert!(asked_again.contains("FAULT ON PURPOSE") && !asked_again.contains("Invalid"), "{asked_again}");
+    enter(&mut session, "y", RETRY_PROMPT);
+    let prompted_again = enter(&mut session, "#! server 1 is back", RETRY_PROMPT);
+    assert!(
+        prompted_again.contains("FAULT ON PURPOSE") && !prompted_again.contains("Invalid"),
+        "{prompted_again}"
+    );
     enter(&mut session, "A", PROMPT);
     assert!(enter(&mut session, "#! clone 1", PROMPT).contains("Connected to server '127.0.2.1'"));
     assert_eq!(enter(&mut session, "listUsers", PROMPT).matches("alice").count(), 3);

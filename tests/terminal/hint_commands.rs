@@ -5,18 +5,18 @@ use std::process::Command;
 use testutils::bulk_keys::generate_keys;
 
 use crate::cluster::{Cluster, succeed};
-use crate::operator::{Operator, PASSWORD, advised, has_failed};
+use crate::operator::{Operator, PASSWORD, has_failed, suggested_commands};
 
-/// A command that fails on a furnished cluster of two HSMs.
+/// A command that fails on a populated cluster of two HSMs.
 struct Case {
     /// The lines that lead to the failure, separated by semicolons.
     before: &'static str,
     line: &'static str,
     /// A part of the first hint.
     hint: &'static str,
-    /// The user whom the operator puts into a placeholder of the same type.
+    /// The user who replaces a placeholder of the same type.
     user: &'static str,
-    /// Whether the advice is a command in place of `line`.
+    /// Whether the hint's command replaces `line`.
     replaces: bool,
 }
 
@@ -95,7 +95,7 @@ const IN_BOTH_MODES: &[Case] = &[
     },
 ];
 
-/// Cases that run in the mode that their lines leave.
+/// Cases that run in whichever mode their setup leaves.
 const IN_ONE_MODE: &[Case] = &[
     Case { before: "server 0", line: "syncKey 6 1", hint: "Nobody is logged in on servers 0,1", ..CASE },
     Case { before: "server 0; loginHSM CO admin -hpswd", line: "syncKey 6 1", hint: "on server 1", ..CASE },
@@ -175,7 +175,7 @@ fn advice_about_two_servers_leads_to_success() {
 }
 
 fn play(case: &Case, mode: Option<&str>) {
-    let cluster = Cluster::furnished(2);
+    let cluster = Cluster::populated(2);
     let mut operator = Operator::start(&cluster.console());
     for line in [case.before, mode.unwrap_or_default()].iter().flat_map(|lines| lines.split_terminator("; "))
     {
@@ -184,14 +184,14 @@ fn play(case: &Case, mode: Option<&str>) {
     follow(&mut operator, case);
 }
 
-/// Follows the hints until the command succeeds. Every advised line must succeed, and no advice may come twice.
+/// Follows the hints until the command succeeds. Every suggested line must succeed, and no hint may repeat.
 #[track_caller]
 fn follow(operator: &mut Operator, case: &Case) {
     let mut text = operator.attempt(case.line);
     assert!(has_failed(&text) && text.contains(case.hint), "{}:\n{text}", case.line);
     let mut followed = Vec::new();
     while has_failed(&text) {
-        let steps = advised(&text);
+        let steps = suggested_commands(&text);
         assert!(!steps.is_empty() && !followed.contains(&steps), "{}", operator.session.everything());
         for step in &steps {
             let user_type = case.user.split(' ').next().unwrap();
@@ -211,7 +211,7 @@ const MODES: [&str; 2] = ["info", "server 1"];
 #[test]
 fn a_key_whose_owner_is_missing_is_copied_after_its_owner() {
     for login in ["CO admin", "CU dave"] {
-        let cluster = Cluster::furnished(2);
+        let cluster = Cluster::populated(2);
         cluster.play(&[
             &format!("loginHSM CO admin {PASSWORD}"),
             "server 0",
@@ -228,7 +228,7 @@ fn a_key_whose_owner_is_missing_is_copied_after_its_owner() {
 
 #[test]
 fn a_key_that_one_server_lacks_is_copied() {
-    let cluster = Cluster::furnished(2);
+    let cluster = Cluster::populated(2);
     generate_keys(cluster.console()[1].as_ref(), 0, ("alice", PASSWORD), 2);
     let mut operator = Operator::logged_in(&cluster.console(), "CU alice");
     follow(&mut operator, &Case { line: "getKeyInfo 7", hint: "Key 7 is missing on server 1", ..CASE });
@@ -242,7 +242,7 @@ fn a_user_with_an_open_session_is_logged_out_where_it_matters() {
         ("server 1", "changePswd CU bob -hpswd"),
         ("server 0; closeSessions CU bob; changePswd CU bob another12", "syncUser bob 1"),
     ] {
-        let cluster = Cluster::furnished(2);
+        let cluster = Cluster::populated(2);
         let _application = Operator::logged_in(&cluster.console(), "CU bob");
         let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
         before.split("; ").for_each(|line| drop(operator.run(line)));
@@ -270,8 +270,8 @@ fn hsms_that_are_not_activated_are_activated() {
 #[test]
 fn a_locked_user_is_unlocked() {
     for mode in MODES {
-        let cluster = Cluster::furnished(2);
-        // A refused login leaves the earlier one.
+        let cluster = Cluster::populated(2);
+        // A refused login keeps the earlier one.
         let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
         operator.run(mode);
         (0..5).for_each(|_| drop(operator.attempt("loginHSM CU bob wrong123")));
@@ -281,7 +281,7 @@ fn a_locked_user_is_unlocked() {
 
 #[test]
 fn approvals_are_collected_for_the_server_that_needs_them() {
-    let cluster = Cluster::furnished(2);
+    let cluster = Cluster::populated(2);
     let sign = |officer: &str, arguments: &[&str]| {
         let key = cluster.path(&format!("{officer}.key"));
         succeed(Command::new(&cluster.console()[0]).args(["sign", "--key", &key]).args(arguments));
@@ -298,16 +298,19 @@ fn approvals_are_collected_for_the_server_that_needs_them() {
         operator.run(&format!("registerQuorumPubKey CO {officer} {token} {token}.sig {public}"));
     }
     operator.run("setMValue 3 2");
-    let (token, approval) = (cluster.path("token"), cluster.path("approval"));
+    let token = cluster.path("token");
+    let approval = cluster.path("approval");
     for (mode, line) in
         [("info", "deleteUser CU bob"), ("server 0", "syncUser dave 1"), ("server 1", "deleteUser CU dave")]
     {
         operator.run(mode);
         let text = operator.attempt(line);
         assert!(text.contains("hint: 0 of 2 approvals; next: "), "{text}");
-        advised(&text).iter().for_each(|step| drop(operator.run(&step.replace("TOKEN-FILE", &token))));
+        suggested_commands(&text)
+            .iter()
+            .for_each(|step| drop(operator.run(&step.replace("TOKEN-FILE", &token))));
         for officer in ["carol", "admin"] {
-            let steps = advised(&operator.attempt(line));
+            let steps = suggested_commands(&operator.attempt(line));
             assert!(steps[0].starts_with(&format!("others sign {token} ")), "{steps:?}");
             sign(officer, &["--approval", &format!("{approval}{officer}"), "--approver", officer, &token]);
             steps[1..].iter().for_each(|step| {

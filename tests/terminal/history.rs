@@ -1,4 +1,4 @@
-//! The lines that later sessions bring back, and those that no file may hold.
+//! The command history, and the secrets that it must never contain.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -8,7 +8,7 @@ use testutils::terminal::{Session, console};
 
 use crate::{LEFT, UP};
 
-/// In every password below.
+/// The substring that all passwords below share.
 const CANARY: &str = "sesame";
 
 const CONSOLE: &str = "cloudhsm_mgmt_util";
@@ -19,7 +19,7 @@ fn enter(session: &mut Session, line: &str) {
 }
 
 #[test]
-fn a_later_session_brings_lines_back() {
+fn a_later_session_recalls_earlier_lines() {
     let state = tempfile::tempdir().unwrap();
     let variables = [("TERM", "xterm"), ("XDG_STATE_HOME", state.path().to_str().unwrap())];
     let mut earlier = Session::start_with(&console(), &variables);
@@ -58,7 +58,7 @@ fn a_later_session_brings_lines_back() {
     assert_eq!(fs::read_to_string(file).unwrap(), "#V2\nlistUsers\ngetMValue 3\ninfo\n");
 }
 
-/// However the line came to be.
+/// This must hold however the line was edited.
 #[test]
 fn no_file_holds_a_secret() {
     let mut session = Session::at_prompt();
@@ -71,7 +71,7 @@ fn no_file_holds_a_secret() {
         "sesame01",
         "createUser CU sesame sesame01 sesame02 sesame03",
         "loginHSM CO admin -hpswd sesame01",
-        // Edited: brought to its place, and out of it.
+        // Edit a password into its position, and out of it.
         &format!("loginHSM CO admin{LEFT}\x05 sesame01"),
         &format!("sesame01{LEFT}\x01loginHSM CO admin "),
         &format!("loginHSM CO admin sesame01{LEFT}\x01\x1bd\x1bd\x1bdhelp"),
@@ -80,7 +80,7 @@ fn no_file_holds_a_secret() {
     }
     session.wait_for_row(PROMPT);
     session.skip();
-    // Pasted in several lines.
+    // Paste several lines at once.
     session.send("loginHSM CO admin -hpswd\rsesame01\rcreateUser CU alice\rsesame02\rsesame03\r");
     (0..2).for_each(|_| drop(session.wait_for(PROMPT)));
     session.send("createUser CU alice -hpswd\rsesame01\rsesame02\r");

@@ -1,4 +1,4 @@
-//! What only a person sees: somebody who has pressed an editing key.
+//! Features that are enabled only for a person, who is recognized by pressing an editing key.
 
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console, without_wait_hint};
@@ -6,7 +6,7 @@ use testutils::terminal::{Session, console, without_wait_hint};
 use crate::cluster::Cluster;
 use crate::{LEFT, LOGIN};
 
-/// A session of somebody who has shown to be a person.
+/// Starts a session, and presses an editing key.
 pub(crate) fn person(arguments: &[String], variables: &[(&str, &str)]) -> Session {
     let mut session = Session::start_with(arguments, &[&[("TERM", "xterm")], variables].concat());
     session.wait_for(PROMPT);
@@ -20,13 +20,13 @@ pub(crate) fn person(arguments: &[String], variables: &[(&str, &str)]) -> Sessio
 }
 
 #[test]
-fn a_pause_shows_what_could_follow() {
+fn a_pause_shows_the_remaining_arguments() {
     let mut session = person(&console(), &[]);
     session.send("deleteUser");
     session.wait_for_row("aws-cloudhsm>deleteUser <user-type> <user-name>");
     session.send(" CU ");
     session.wait_for_row("aws-cloudhsm>deleteUser CU <user-name>");
-    // It is no part of the line.
+    // The hint is not part of the line.
     session.send("\x1b[C\x05\r");
     session.wait_for("user-name is missing");
     session.wait_for_row(PROMPT);
@@ -44,18 +44,18 @@ fn a_pause_shows_what_could_follow() {
 }
 
 #[test]
-fn nobody_else_gets_hints() {
-    let mut anybody = Session::at_prompt();
+fn programs_and_sessions_without_color_get_no_inline_hints() {
+    let mut program = Session::at_prompt();
     let mut without_colours = person(&console(), &[("NO_COLOR", "1")]);
     let mut with_colours = person(&console(), &[]);
-    for session in [&mut anybody, &mut without_colours] {
+    for session in [&mut program, &mut without_colours] {
         session.send("deleteUser");
         session.wait_for_row("aws-cloudhsm>deleteUser");
     }
-    // By now the others would have theirs.
+    // Once this session shows its hint, the others would have shown theirs.
     with_colours.send("deleteUser");
     with_colours.wait_for_row("aws-cloudhsm>deleteUser <user-type> <user-name>");
-    for session in [&mut anybody, &mut without_colours] {
+    for session in [&mut program, &mut without_colours] {
         session.send("\x03");
         session.wait_for_row(PROMPT);
         assert!(!session.everything().contains("user-name"), "{}", session.everything());
@@ -72,14 +72,14 @@ fn a_wide_table_is_readable_on_a_narrow_screen() {
         "{listed}"
     );
     assert!(listed.split("\r\n").all(|row| row.len() <= 80), "{listed}");
-    let mut anybody = Session::at_prompt();
-    anybody.send("listUsers\r");
-    let listed = anybody.wait_for(PROMPT);
+    let mut program = Session::at_prompt();
+    program.send("listUsers\r");
+    let listed = program.wait_for(PROMPT);
     assert!(listed.contains("\t\tUser Type\tUser Name\t\t\t   MofnPubKey\t"), "{listed}");
 }
 
 #[test]
-fn a_command_that_takes_its_time_says_for_whom_it_waits() {
+fn a_slow_command_names_the_servers_that_it_waits_for() {
     let cluster = Cluster::run(3);
     let mut session = person(&cluster.console(), &[]);
     let [_, one, two] = cluster.names();
@@ -95,28 +95,28 @@ fn a_command_that_takes_its_time_says_for_whom_it_waits() {
     assert!(listed.contains("Users on server 1("), "{listed}");
     assert!(listed.contains("interrupted before the server answered"), "{listed}");
     assert!(listed.contains(&format!("listUsers failed on server 2({two})")), "{listed}");
-    // Enter was for the command; what stands between is no prompt.
+    // The Enter was consumed during the wait, so it produces no extra prompt.
     session.wait_for_row(PROMPT);
     cluster.signal(2, "-CONT");
 }
 
-/// A program's lines wait for their prompts, blank ones, too.
+/// A program's lines, including blank ones, wait for their prompts.
 #[test]
-fn nobody_else_gets_a_status_line_and_what_is_typed_ahead_waits() {
+fn a_program_gets_no_status_line_and_typeahead_is_kept() {
     let cluster = Cluster::run(1);
-    let mut anybody = Session::start(&cluster.console(), "xterm");
-    anybody.wait_for(PROMPT);
+    let mut program = Session::start(&cluster.console(), "xterm");
+    program.wait_for(PROMPT);
     let mut person = person(&cluster.console(), &[]);
     cluster.signal(0, "-STOP");
-    anybody.send("listUsers\r\r");
-    anybody.wait_for("listUsers\r\n");
+    program.send("listUsers\r\r");
+    program.wait_for("listUsers\r\n");
     person.send(&format!("listUsers\r{LOGIN}\rpassword\r"));
-    // Asked later, and told already.
+    // This session started its command later, and already shows the status line.
     person.wait_for("Waiting ");
     cluster.signal(0, "-CONT");
-    let listed = without_wait_hint(&anybody.wait_for(PROMPT));
+    let listed = without_wait_hint(&program.wait_for(PROMPT));
     assert!(listed.starts_with("Users on server 0("), "{listed}");
-    assert_eq!(anybody.wait_for(PROMPT), "\r\n");
+    assert_eq!(program.wait_for(PROMPT), "\r\n");
     person.wait_for(LOGIN);
     person.wait_for("loginHSM success");
 }

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use crate::cluster::{Cluster, succeed};
-use crate::operator::{Operator, PASSWORD, advised};
+use crate::operator::{Operator, PASSWORD, suggested_commands};
 
 /// A line that stays in global mode, and one that enters server mode.
 const MODES: [&str; 2] = ["info", "server 1"];
@@ -11,10 +11,10 @@ const MODES: [&str; 2] = ["info", "server 1"];
 #[test]
 fn a_user_is_deleted_after_its_keys() {
     for mode in MODES {
-        let cluster = Cluster::furnished(2);
+        let cluster = Cluster::populated(2);
         let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
         operator.run(mode);
-        assert_eq!(advised(&operator.attempt("deleteUser CU alice")), ["findKey, deleteKey"]);
+        assert_eq!(suggested_commands(&operator.attempt("deleteUser CU alice")), ["findKey, deleteKey"]);
         for command in [&["findKey"][..], &["deleteKey", "-k", "6"]] {
             let mut tool = Command::new(env!("CARGO_BIN_EXE_key_mgmt_util"));
             tool.args([
@@ -30,7 +30,7 @@ fn a_user_is_deleted_after_its_keys() {
             ]);
             succeed(tool.args(command));
         }
-        // The HSMs may not have noticed yet that the tool has ended.
+        // The HSMs may not have noticed yet that the tool has exited.
         operator.run("closeSessions CU alice");
         operator.run("deleteUser CU alice");
     }
@@ -39,10 +39,10 @@ fn a_user_is_deleted_after_its_keys() {
 #[test]
 fn the_key_of_another_user_is_shared_by_its_owner() {
     for mode in MODES {
-        let cluster = Cluster::furnished(2);
+        let cluster = Cluster::populated(2);
         let mut operator = Operator::logged_in(&cluster.console(), "CU bob");
         operator.run(mode);
-        assert_eq!(advised(&operator.attempt("getAttribute 6 3")), ["shareKey"]);
+        assert_eq!(suggested_commands(&operator.attempt("getAttribute 6 3")), ["shareKey"]);
         Operator::logged_in(&cluster.console(), "CU alice").run("shareKey 6 bob 1");
         assert!(operator.run("getAttribute 6 3").contains("first"));
     }
@@ -51,19 +51,19 @@ fn the_key_of_another_user_is_shared_by_its_owner() {
 #[test]
 fn two_keys_under_one_handle_are_shown() {
     // Two clones of one cluster have the same node IDs, so they assign the same handles.
-    let source = Cluster::furnished(1);
+    let source = Cluster::populated(1);
     let clones = ["east", "west"].map(|label| {
         let clone = source.cloned(1);
         ["backup", "backup.key"].iter().for_each(|name| std::fs::remove_file(source.path(name)).unwrap());
-        clone.make_key("alice", label);
+        clone.generate_key("alice", label);
         clone
     });
-    let console = source.console_of(&[&clones[0].servers()[0], &clones[1].servers()[0]]);
+    let console = source.console_with(&[&clones[0].servers()[0], &clones[1].servers()[0]]);
     let mut operator = Operator::logged_in(&console, "CO admin");
     operator.run("server 0");
     let listed = operator.run("listKeys east");
     let handle = listed.lines().last().unwrap().split(' ').next().unwrap();
-    let steps = advised(&operator.attempt(&format!("syncKey {handle} 1")));
+    let steps = suggested_commands(&operator.attempt(&format!("syncKey {handle} 1")));
     let shown: String = steps.iter().map(|step| operator.run(step)).collect();
     assert!(shown.contains("  1           east\n") && shown.contains("  0           west\n"), "{shown}");
 }

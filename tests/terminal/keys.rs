@@ -1,4 +1,4 @@
-//! `key_mgmt_util` at a terminal: its lines, its hints and its words for what it waits for.
+//! `key_mgmt_util` at a terminal: its history, hints and status line.
 
 use testutils::terminal::Session;
 
@@ -58,7 +58,7 @@ fn no_history_works_on_either_side_of_the_configuration() {
 }
 
 #[test]
-fn an_empty_password_is_asked_for_again_and_not_sent() {
+fn an_empty_password_is_prompted_for_again_and_not_sent() {
     let cluster = Cluster::run(1);
     let mut session = at_prompt(&cluster);
     session.send("loginHSM -u CU -s app_user -hpswd\r\r\r");
@@ -69,7 +69,7 @@ fn an_empty_password_is_asked_for_again_and_not_sent() {
 }
 
 #[test]
-fn it_says_for_which_nodes_it_waits() {
+fn the_status_line_names_the_pending_nodes() {
     let cluster = Cluster::run(2);
     let mut session = at_prompt(&cluster);
     session.send("x\x7f\x03");

@@ -15,9 +15,9 @@ const HOSTILE: &str = "a\x1b[2J\u{202e}b";
 
 #[test]
 fn each_user_sees_what_the_hsm_allows_in_one_table() {
-    let cluster = Cluster::furnished(2);
-    cluster.make_key("bob", HOSTILE);
-    cluster.make_key("bob", "private");
+    let cluster = Cluster::populated(2);
+    cluster.generate_key("bob", HOSTILE);
+    cluster.generate_key("bob", "private");
     let bob = format!("loginHSM CU bob {PASSWORD}");
     cluster.play(&[&bob, "shareKey 7 alice 1", "server 0", "setAttribute 8 3 renamed"]);
     generate_keys(cluster.console()[1].as_ref(), 1, ("alice", PASSWORD), 1);
@@ -63,7 +63,7 @@ Handle       Type  Owner  Shared with  Missing on  Label
 
 #[test]
 fn a_server_that_does_not_answer_is_not_said_to_lack_a_key() {
-    let mut cluster = Cluster::furnished(2);
+    let mut cluster = Cluster::populated(2);
     let mut operator = Operator::logged_in(&cluster.console(), "CU alice");
     cluster.stop(0);
     let listed = operator.attempt("listKeys");
@@ -76,7 +76,7 @@ fn a_server_that_does_not_answer_is_not_said_to_lack_a_key() {
 
 #[test]
 fn thousands_of_keys_take_a_request_for_each_page() {
-    let cluster = Cluster::furnished(1);
+    let cluster = Cluster::populated(1);
     generate_keys(cluster.console()[1].as_ref(), 0, ("alice", PASSWORD), 4100);
     let mut operator = Operator::logged_in(&cluster.console(), "CU alice");
     let requests = || cluster.log(0).matches(" call=").count();
@@ -95,7 +95,7 @@ fn logged_in(cluster: &Cluster) -> Session {
     session
 }
 
-/// Presses Tab twice after a line, until the servers answer in time.
+/// Presses Tab twice after a line, and retries until the servers respond in time.
 fn assert_offered(session: &mut Session, line: &str, listed: &str) {
     let is_listed = (0..10).any(|_| {
         session.send(&format!("\x15{line}"));
@@ -112,9 +112,9 @@ fn assert_offered(session: &mut Session, line: &str, listed: &str) {
 
 #[test]
 fn tab_offers_handles_with_labels_and_ids_with_names() {
-    let cluster = Cluster::furnished(2);
-    cluster.make_key("alice", HOSTILE);
-    cluster.make_key("bob", "private");
+    let cluster = Cluster::populated(2);
+    cluster.generate_key("alice", HOSTILE);
+    cluster.generate_key("bob", "private");
     let mut session = logged_in(&cluster);
     assert_offered(&mut session, "shareKey ", "6 (first)    7 (a?[2J?b)\r\n");
     assert_offered(&mut session, "shareKey 6 ", "3 (CU alice)  4 (CU bob)");
@@ -124,7 +124,7 @@ fn tab_offers_handles_with_labels_and_ids_with_names() {
 
 #[test]
 fn tab_gives_up_on_a_hung_server_without_losing_the_login() {
-    let cluster = Cluster::furnished(1);
+    let cluster = Cluster::populated(1);
     let mut session = logged_in(&cluster);
     cluster.signal(0, "-STOP");
     session.send("getAttribute ");

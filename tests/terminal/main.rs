@@ -1,4 +1,4 @@
-//! The console at a terminal: exact bytes for programs, an editor for people, and a terminal left as it was.
+//! The console at a terminal: exact bytes for programs, a line editor for people, and terminal modes that are restored.
 #![allow(
     clippy::expect_used,
     clippy::unwrap_used,
@@ -47,16 +47,16 @@ const LEFT: &str = "\x1b[D";
 const LOGIN: &str = "loginHSM PRECO admin -hpswd";
 const LOGGED_IN: &str = "loginHSM success on server 0(127.0.1.1)";
 
-/// What stands between two prompts must begin with the command, once, and hold nothing that a program that splits
-/// it into words would stumble over.
-fn assert_answered(between: &str, command: &str) {
+/// Asserts that the output between two prompts starts with the command, echoed once, and has no control characters that
+/// would confuse a script.
+fn assert_echoed_once(between: &str, command: &str) {
     assert!(between.starts_with(&format!("{command}\r\n")), "{between:?}");
     assert_eq!(between.matches(command).count(), 1, "{between:?}");
     assert!(!between.contains(['\x1b', '\x08']), "{between:?}");
 }
 
 #[test]
-fn a_line_is_echoed_once_whatever_ends_it_and_however_it_comes() {
+fn a_line_is_echoed_once_whatever_its_ending_and_typing_speed() {
     for end in ["\r", "\n", "\r\n"] {
         let mut session = Session::at_prompt();
         for gap in [0, 1, 5, 30, 100] {
@@ -65,7 +65,7 @@ fn a_line_is_echoed_once_whatever_ends_it_and_however_it_comes() {
                 0 => session.send(&line),
                 _ => session.send_slowly(&line, Duration::from_millis(gap)),
             }
-            assert_answered(&session.wait_for(PROMPT), "listUsers");
+            assert_echoed_once(&session.wait_for(PROMPT), "listUsers");
         }
         session.send(&format!("quit{end}"));
         let goodbye = session.wait_for("disconnecting from servers, please wait...");
@@ -79,16 +79,16 @@ fn a_line_is_echoed_once_whatever_ends_it_and_however_it_comes() {
 fn two_lines_in_one_write_are_two_commands() {
     let mut session = Session::at_prompt();
     session.send("listUsers\rlistUsers\r");
-    assert_answered(&session.wait_for(PROMPT), "listUsers");
-    assert_answered(&session.wait_for(PROMPT), "listUsers");
+    assert_echoed_once(&session.wait_for(PROMPT), "listUsers");
+    assert_echoed_once(&session.wait_for(PROMPT), "listUsers");
 }
 
 #[test]
-fn a_pasted_tab_is_a_blank() {
+fn a_pasted_tab_is_a_space() {
     let mut session = Session::at_prompt();
     session.send("listUsers\t\rlistUsers\r");
     assert!(session.wait_for(PROMPT).starts_with("listUsers \r\n"));
-    assert_answered(&session.wait_for(PROMPT), "listUsers");
+    assert_echoed_once(&session.wait_for(PROMPT), "listUsers");
 }
 
 #[test]
@@ -101,20 +101,20 @@ fn blank_lines_are_prompts_only() {
 }
 
 #[test]
-fn what_is_typed_before_the_first_prompt_waits_for_it() {
+fn input_before_the_first_prompt_is_kept() {
     let mut session = Session::start(&console(), "xterm");
     session.wait_for("onnect");
     session.send("listUsers\r");
     assert!(!session.wait_for(PROMPT).contains("listUsers"));
-    assert_answered(&session.wait_for(PROMPT), "listUsers");
+    assert_echoed_once(&session.wait_for(PROMPT), "listUsers");
 }
 
 #[test]
-fn ctrl_c_abandons_a_line_and_a_question_but_not_what_is_typed_after_it() {
+fn ctrl_c_abandons_a_line_or_confirmation_but_not_later_input() {
     let mut session = Session::at_prompt();
     session.send("listUs\x03listUsers\r");
     assert_eq!(session.wait_for(PROMPT), "listUs^C\r\n");
-    assert_answered(&session.wait_for(PROMPT), "listUsers");
+    assert_echoed_once(&session.wait_for(PROMPT), "listUsers");
     session.send("createUser CU crypto opensesame\r");
     assert!(
         session.wait_for("Do you want to continue(y/n)?").starts_with("createUser CU crypto **********\r\n")
@@ -140,7 +140,7 @@ fn ctrl_d_quits_on_a_blank_line_only() {
 }
 
 #[test]
-fn ctrl_d_at_a_question_is_no_and_ends_the_session() {
+fn ctrl_d_at_a_confirmation_declines_and_ends_the_session() {
     let mut session = Session::at_prompt();
     session.send("createUser CU crypto opensesame\rn\x7f\x04");
     session.wait_for("Do you want to continue(y/n)?");
@@ -170,7 +170,7 @@ fn a_person_can_edit() {
 }
 
 #[test]
-fn history_brings_lines_back() {
+fn the_history_recalls_lines() {
     let mut session = Session::at_prompt();
     session.send("listUsers\r");
     session.wait_for(PROMPT);
@@ -189,7 +189,7 @@ fn history_brings_lines_back() {
 }
 
 #[test]
-fn a_line_typed_behind_an_editing_key_is_not_lost() {
+fn a_line_typed_after_an_editing_key_is_not_lost() {
     let mut session = Session::at_prompt();
     session.send(&format!("listUers{LEFT}{LEFT}{LEFT}s\r\n{LOGIN}\rpassword\rlistUsers\r"));
     let edited = session.wait_for(LOGIN);
@@ -197,11 +197,11 @@ fn a_line_typed_behind_an_editing_key_is_not_lost() {
     session.wait_for("Enter password:");
     assert_eq!(without_status(&session.wait_for(LOGGED_IN)).trim(), "");
     session.wait_for(PROMPT);
-    assert_answered(&session.wait_for(PROMPT), "listUsers");
+    assert_echoed_once(&session.wait_for(PROMPT), "listUsers");
 }
 
 #[test]
-fn a_line_longer_than_the_screen_is_taken_over_in_place() {
+fn a_line_longer_than_the_screen_is_edited_in_place() {
     let mut session = Session::at_prompt();
     let line = "a".repeat(140);
     session.send(&format!("{line}b{LEFT}c"));
@@ -227,13 +227,13 @@ fn a_dumb_terminal_gets_no_escape_sequence() {
 }
 
 #[test]
-fn the_terminal_is_as_it_was_after_every_signal() {
+fn the_terminal_modes_are_restored_after_every_signal() {
     for before in ["", "listUsers", &format!("listUsers{LEFT}")] {
         for signal in ["-INT", "-TERM", "-HUP", "-QUIT"] {
             let mut session = Session::at_prompt();
             session.send(before);
             session.wait_for_row(&format!("{PROMPT}{}", before.trim_end_matches(LEFT)));
-            // The editor paints once it is there.
+            // Wait for the editor's first redraw.
             session.wait_until(|output| !before.ends_with(LEFT) || output.contains('\x1b'));
             session.signal(signal);
             let end = session.wait_for_end();
@@ -253,7 +253,7 @@ fn ctrl_c_ends_the_waiting_for_a_server_that_does_not_answer() {
     let [_, one] = cluster.names();
     cluster.signal(1, "-STOP");
     session.send("listUsers\r");
-    // Only a person hears that the other server has answered.
+    // Only a person gets the status line, which shows that the other server has responded.
     session.wait_for(&format!(" s for server 1({one})"));
     session.send("\x03");
     let listed = session.wait_for(PROMPT);
@@ -268,11 +268,11 @@ fn ctrl_c_ends_the_waiting_for_a_server_that_does_not_answer() {
     session.assert_modes_restored();
 }
 
-/// A pipe that nobody writes to, and a terminal, where the password would be seen.
+/// The sources are a pipe without a writer, and a terminal, which would echo the password.
 #[test]
-fn a_password_that_does_not_come_can_be_given_up() {
-    let folder = tempfile::tempdir().unwrap();
-    let pipe = folder.path().join("pipe");
+fn waiting_for_a_password_file_can_be_interrupted() {
+    let dir = tempfile::tempdir().unwrap();
+    let pipe = dir.path().join("pipe");
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     let mut session = Session::at_prompt();
     session.send(&format!("x\x7floginHSM PRECO admin -file {}\r", pipe.display()));
@@ -288,7 +288,7 @@ fn a_password_that_does_not_come_can_be_given_up() {
 }
 
 #[test]
-fn data_are_not_for_who_types() {
+fn json_output_is_refused_at_a_terminal() {
     let mut session =
         Session::start(&[console(), ["--output", "json"].map(str::to_owned).to_vec()].concat(), "xterm");
     session.wait_for("--output json reads commands from -c, -f or a pipe, not from a terminal");

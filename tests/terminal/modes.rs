@@ -9,7 +9,7 @@ fn start(option: Option<&str>, variables: &[(&str, &str)]) -> Session {
     Session::start_with(&arguments, &[&[("TERM", "xterm")], variables].concat())
 }
 
-/// Whether a bad password is refused before the caution, which only a person gets.
+/// Returns whether an invalid password is refused before the caution, as it is only for a person.
 fn validates_early(session: &mut Session) -> bool {
     session.send("createUser CU bob short\r");
     let (_, seen) = session.wait_for_any(&["(y/n)?", "A password has 7 to 32 characters"]);

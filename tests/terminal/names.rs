@@ -3,7 +3,7 @@
 use crate::cluster::Cluster;
 use crate::operator::Operator;
 
-/// An operator on a cluster where dave and erin have each other's IDs, 6 and 7, on server 1.
+/// Logs in, and creates dave and erin with the IDs 6 and 7 on server 0, and swapped on server 1.
 fn with_swapped_ids(cluster: &Cluster) -> Operator {
     let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
     for (server, users) in [(0, ["dave", "erin"]), (1, ["erin", "dave"])] {
@@ -16,7 +16,7 @@ fn with_swapped_ids(cluster: &Cluster) -> Operator {
 
 #[test]
 fn a_name_is_resolved_on_each_server() {
-    let cluster = Cluster::furnished(2);
+    let cluster = Cluster::populated(2);
     let mut operator = with_swapped_ids(&cluster);
     operator.run("loginHSM CU alice -hpswd");
     assert!(operator.attempt("shareKey 6 6 1").contains("user 6 is dave on one server and erin on another"));
@@ -33,11 +33,11 @@ fn a_name_is_resolved_on_each_server() {
 
 #[test]
 fn a_server_that_retry_brings_back_gets_its_own_id() {
-    let mut cluster = Cluster::furnished(2);
+    let mut cluster = Cluster::populated(2);
     let mut operator = with_swapped_ids(&cluster);
     operator.run("loginHSM CU alice -hpswd");
     cluster.stop(1);
-    assert!(operator.enter("shareKey 6 dave 1").asks);
+    assert!(operator.enter("shareKey 6 dave 1").needs_decision);
     cluster.start(1);
     assert!(operator.enter("R").text.contains("shareKey success on server 1("));
     assert!(operator.run("compareHSM").contains("is the same on servers 0,1"));
@@ -45,7 +45,7 @@ fn a_server_that_retry_brings_back_gets_its_own_id() {
 
 #[test]
 fn a_number_is_an_id_and_an_ambiguous_name_is_refused() {
-    let cluster = Cluster::furnished(2);
+    let cluster = Cluster::populated(2);
     let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
     for line in ["createUser CO bob -hpswd", "createUser CU 3 -hpswd"] {
         operator.run(line);

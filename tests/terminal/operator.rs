@@ -1,4 +1,4 @@
-//! An operator at a terminal, who answers the routine prompts and follows the console's advice to the letter.
+//! A simulated operator, who answers the routine prompts and follows the console's hints literally.
 
 use testutils::terminal::Session;
 
@@ -17,7 +17,7 @@ pub(crate) struct Operator {
 pub(crate) struct Output {
     pub(crate) text: String,
     /// Whether the prompt is Retry/Ignore/Abort.
-    pub(crate) asks: bool,
+    pub(crate) needs_decision: bool,
 }
 
 impl Operator {
@@ -35,13 +35,13 @@ impl Operator {
         operator
     }
 
-    /// Types a line. Confirms the caution, and gives the password where one is asked for.
+    /// Types a line. Confirms the caution, and enters the password when prompted.
     pub(crate) fn enter(&mut self, line: &str) -> Output {
         self.session.send(&format!("{line}\r"));
         self.output(if line.starts_with("loginHSM PRECO") { "password" } else { PASSWORD })
     }
 
-    /// Reads on to the next prompt that needs a decision.
+    /// Reads up to the next prompt that needs a decision.
     pub(crate) fn output(&mut self, password: &str) -> Output {
         let prompts = [&COMMAND_PROMPTS[..], &RETRY_PROMPTS, &["(y/n)?", "password: "]].concat();
         let mut text = String::new();
@@ -51,15 +51,15 @@ impl Operator {
             match prompt {
                 "(y/n)?" => self.session.send("y\r"),
                 "password: " => self.session.send(&format!("{password}\r")),
-                _ => return Output { text, asks: RETRY_PROMPTS.contains(&prompt) },
+                _ => return Output { text, needs_decision: RETRY_PROMPTS.contains(&prompt) },
             }
         }
     }
 
     /// Types a line, and aborts if a server fails.
     pub(crate) fn attempt(&mut self, line: &str) -> String {
-        let Output { text, asks } = self.enter(line);
-        if asks { text + &self.enter("A").text } else { text }
+        let Output { text, needs_decision } = self.enter(line);
+        if needs_decision { text + &self.enter("A").text } else { text }
     }
 
     /// Types a line that must succeed.
@@ -77,8 +77,8 @@ pub(crate) fn has_failed(text: &str) -> bool {
         .any(|word| text.contains(word))
 }
 
-/// Returns the command lines that the last hint names, with its placeholders as they are.
-pub(crate) fn advised(text: &str) -> Vec<String> {
+/// Returns the command lines in the last hint, with their placeholders unchanged.
+pub(crate) fn suggested_commands(text: &str) -> Vec<String> {
     let hint = text.lines().filter_map(|line| line.strip_prefix("hint: ")).next_back();
     let steps = hint.and_then(|hint| hint.rsplit_once(": ")).map(|(_, steps)| steps);
     steps.into_iter().flat_map(|steps| steps.split(", then ")).map(str::to_owned).collect()

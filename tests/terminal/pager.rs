@@ -9,8 +9,8 @@ use crate::interactive::person;
 const EARLY: &str = "changePswd ";
 const LAST: &str = "help <command> explains one.";
 
-/// Says that it runs, and waits for a line.
-const WAITS: &str = "cat > /dev/null; echo paged; read line < /dev/tty; echo \"got $line\"";
+/// A pager that announces itself, and waits for a line.
+const WAITING_PAGER: &str = "cat > /dev/null; echo paged; read line < /dev/tty; echo \"got $line\"";
 
 #[test]
 fn a_person_reads_a_long_list_page_by_page_and_may_leave_it() {
@@ -30,11 +30,11 @@ fn a_person_reads_a_long_list_page_by_page_and_may_leave_it() {
 }
 
 #[test]
-fn the_pager_has_the_terminal_for_itself() {
-    let mut session = person(&console(), &[("PAGER", WAITS)]);
+fn the_pager_has_exclusive_use_of_the_terminal() {
+    let mut session = person(&console(), &[("PAGER", WAITING_PAGER)]);
     session.send("help\r");
     session.wait_for("paged\r\n");
-    // Ctrl-Z does nothing, and the line is the pager's.
+    // Ctrl-Z is ignored, and the line goes to the pager.
     session.send("\x1anext\r");
     session.wait_for("got ");
     session.wait_for("next\r\n");
@@ -56,8 +56,8 @@ fn a_list_is_printed_where_no_pager_can_or_should_run() {
         session.wait_for(LAST);
         session.wait_for_row(PROMPT);
     }
-    let mut session = person(&console(), &[("PAGER", WAITS)]);
-    // Who has typed the next command does not read the list.
+    let mut session = person(&console(), &[("PAGER", WAITING_PAGER)]);
+    // Typeahead suppresses the pager.
     session.send("help\rlistUsers\r");
     session.wait_for(LAST);
     session.wait_for("app_user");
@@ -67,7 +67,7 @@ fn a_list_is_printed_where_no_pager_can_or_should_run() {
 
 #[test]
 fn a_program_gets_no_pager() {
-    let mut session = Session::start_with(&console(), &[("TERM", "xterm"), ("PAGER", WAITS)]);
+    let mut session = Session::start_with(&console(), &[("TERM", "xterm"), ("PAGER", WAITING_PAGER)]);
     session.wait_for(PROMPT);
     session.send("help\r");
     let listed = session.wait_for(PROMPT);

@@ -5,7 +5,7 @@ use std::process::Command;
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console, without_wait_hint};
 
-/// The output of each line.
+/// Pastes four lines, and returns the output of each.
 fn paste(variables: &[(&str, &str)]) -> [String; 4] {
     let mut session = Session::start_with(&console(), variables);
     session.wait_for(PROMPT);
@@ -34,7 +34,8 @@ fn hints_follow_failures_from_the_first_command_and_change_nothing_else() {
 
 #[test]
 fn ctrl_c_ends_the_prompt_of_zeroize() {
-    let (hsmd, home) = (env!("CARGO_BIN_EXE_hsmd"), tempfile::tempdir().unwrap());
+    let hsmd = env!("CARGO_BIN_EXE_hsmd");
+    let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("hsm").display().to_string();
     assert!(Command::new(hsmd).args(["init", &dir]).output().unwrap().status.success());
     let mut session = Session::start(&[hsmd, "zeroize", &dir].map(str::to_owned), "xterm");

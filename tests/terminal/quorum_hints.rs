@@ -1,26 +1,28 @@
-//! Hints on the way from an officer's key to an approved change.
+//! The hints that lead from an officer's key to an approved change.
 
 use std::fs;
 use std::process::Command;
 
 use crate::cluster::{Cluster, succeed};
-use crate::operator::{Operator, advised};
+use crate::operator::{Operator, suggested_commands};
 
 #[test]
 fn hints_about_keys_and_tokens_lead_to_an_approved_change() {
     for mode in ["info", "server 1"] {
-        let cluster = Cluster::furnished(2);
+        let cluster = Cluster::populated(2);
         let path = |name: &str| cluster.path(name);
         let sign = |officer: &str, arguments: &[&str]| {
             let key = path(&format!("{officer}.key"));
             succeed(Command::new(&cluster.console()[0]).args(["sign", "--key", &key]).args(arguments));
         };
-        let (token, public, approval) = (path("token"), path("public"), path("approval"));
+        let token = path("token");
+        let public = path("public");
+        let approval = path("approval");
         let prove = |officer: &str| {
             fs::write(&token, "registration").unwrap();
             sign(officer, &["--public-key", &public, &token]);
         };
-        let make_key = |officer: &str| {
+        let generate_key = |officer: &str| {
             succeed(Command::new("openssl").args([
                 "genrsa",
                 "-out",
@@ -33,12 +35,15 @@ fn hints_about_keys_and_tokens_lead_to_an_approved_change() {
             |officer: &str| format!("registerQuorumPubKey CO {officer} {token} {token}.sig {public}");
         let mut operator = Operator::logged_in(&cluster.console(), "CO carol");
         operator.run(mode);
-        make_key("carol");
+        generate_key("carol");
         operator.run(&register("carol"));
 
         operator.run("loginHSM CO admin -hpswd");
-        assert_eq!(advised(&operator.attempt(&register("admin"))), ["openssl genrsa -out FILE 2048"]);
-        make_key("admin");
+        assert_eq!(
+            suggested_commands(&operator.attempt(&register("admin"))),
+            ["openssl genrsa -out FILE 2048"]
+        );
+        generate_key("admin");
         operator.run(&register("admin"));
         operator.run("setMValue 3 2");
 
@@ -50,7 +55,7 @@ fn hints_about_keys_and_tokens_lead_to_an_approved_change() {
         operator.run(&get_token);
         // A login ends the session's tokens.
         operator.run("loginHSM CO admin -hpswd");
-        assert_eq!(advised(&operator.attempt(&approve("admin"))), ["getToken"]);
+        assert_eq!(suggested_commands(&operator.attempt(&approve("admin"))), ["getToken"]);
         operator.run(&get_token);
         operator.run(&approve("admin"));
         operator.run(&approve("carol"));

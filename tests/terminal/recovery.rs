@@ -1,10 +1,10 @@
 //! After any sequence of changes, outages, hangs and interrupts, following the console's advice leads to equal HSMs.
 //!
-//! `RECOVERY_SEEDS=4..100` plays other sequences.
+//! `RECOVERY_SEEDS=4..100` runs other sequences.
 
 use std::{env, thread};
 
-use crate::operator::{Operator, Output, PASSWORD, advised, has_failed};
+use crate::operator::{Operator, Output, PASSWORD, has_failed, suggested_commands};
 
 const SERVERS: usize = 3;
 const CHANGES: usize = 10;
@@ -25,20 +25,20 @@ fn following_the_advice_leads_to_equal_hsms() {
     let seeds = env::var("RECOVERY_SEEDS").unwrap_or_else(|_| "1..4".to_owned());
     let (first, end) = seeds.split_once("..").unwrap();
     for seed in first.parse().unwrap()..end.parse().unwrap() {
-        let story =
-            thread::Builder::new().name(format!("seed {seed}")).spawn(move || Story::start(seed).play());
-        assert!(story.unwrap().join().is_ok(), "seed {seed}");
+        let thread =
+            thread::Builder::new().name(format!("seed {seed}")).spawn(move || Scenario::start(seed).play());
+        assert!(thread.unwrap().join().is_ok(), "seed {seed}");
     }
 }
 
-struct Story {
+struct Scenario {
     operator: Operator,
     random: u64,
     /// The server that has a fault.
     faulty: usize,
 }
 
-impl Story {
+impl Scenario {
     fn start(seed: u64) -> Self {
         let setup = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/clone_setup.txt");
         let program = env!("CARGO_BIN_EXE_cloudhsm_mgmt_util");
@@ -64,7 +64,7 @@ impl Story {
         }
     }
 
-    /// Returns a change, and the user who makes it. It may be one that every server refuses.
+    /// Returns a user and a change for that user to make. Every server may refuse it.
     fn change(&mut self, step: usize) -> (&'static str, String) {
         let user = ["dave", "erin"][self.below(2)];
         match self.below(6) {
@@ -79,11 +79,11 @@ impl Story {
     /// Runs a change, and decides at random when a server fails or hangs.
     fn under_fault(&mut self, line: &str, fault: &str) -> String {
         self.operator.session.send(&format!("{line}\r"));
-        let is_impatient = fault == "hangs" && self.below(2) == 0;
-        let mut output = if is_impatient { self.interrupt() } else { self.operator.output(PASSWORD) };
+        let interrupts = fault == "hangs" && self.below(2) == 0;
+        let mut output = if interrupts { self.interrupt() } else { self.operator.output(PASSWORD) };
         let mut text = output.text.clone();
         let mut retries = 0;
-        while output.asks {
+        while output.needs_decision {
             let answer = match self.below(4) {
                 _ if retries == 2 => "A",
                 0 => "A",
@@ -108,11 +108,11 @@ impl Story {
         }
         session.send("\x03");
         let output = self.operator.output(PASSWORD);
-        if !output.asks {
+        if !output.needs_decision {
             return output;
         }
-        // The timeout came first, so Ctrl-C ends its prompt.
-        Output { text: output.text + &self.operator.output(PASSWORD).text, asks: false }
+        // The timeout came first, so Ctrl-C cancels the retry prompt.
+        Output { text: output.text + &self.operator.output(PASSWORD).text, needs_decision: false }
     }
 
     /// Ends the fault, at either kind of prompt.
@@ -127,14 +127,14 @@ impl Story {
             if !has_failed(&text) {
                 return text;
             }
-            for step in advised(&text).iter().filter(|step| !step.starts_with("Waiting")) {
+            for step in suggested_commands(&text).iter().filter(|step| !step.starts_with("Waiting")) {
                 self.operator.attempt(step);
             }
         }
         panic!("{line} does not succeed:\n{}", self.operator.session.everything());
     }
 
-    /// Asserts that the HSMs are equal after following the advice of `compareHSM` at most so many times.
+    /// Asserts that the HSMs are equal after following the hints of `compareHSM` at most `repairs` times.
     fn compare(&mut self, repairs: usize) {
         self.complete("loginHSM CO admin -hpswd");
         for _ in 0..=repairs {
@@ -142,12 +142,12 @@ impl Story {
             if text.contains("are the same on servers 0-2") {
                 return;
             }
-            advised(&text).iter().for_each(|line| drop(self.complete(line)));
+            suggested_commands(&text).iter().for_each(|line| drop(self.complete(line)));
         }
         panic!("the HSMs differ:\n{}", self.operator.session.everything());
     }
 
-    /// SplitMix64.
+    /// Returns a random number below `end`, from SplitMix64.
     fn below(&mut self, end: usize) -> usize {
         self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.random ^ (self.random >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

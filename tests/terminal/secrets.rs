@@ -1,9 +1,9 @@
-//! Passwords, typed in a line or asked for, edited or not.
+//! Passwords stay hidden, whether they are typed in a line or at a prompt, edited or not.
 
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console, wait_for_text};
 
-use crate::{LEFT, LOGGED_IN, LOGIN, UP, assert_answered};
+use crate::{LEFT, LOGGED_IN, LOGIN, UP, assert_echoed_once};
 
 #[test]
 fn an_edited_secret_stays_hidden() {
@@ -12,7 +12,7 @@ fn an_edited_secret_stays_hidden() {
     session.wait_for_row("aws-cloudhsm>loginHSM CO admin ******");
     session.send(&format!("open{LEFT}{LEFT}"));
     session.wait_for_row("aws-cloudhsm>loginHSM CO admin **********");
-    // Without its command, moved by cut and paste, and brought back by the history.
+    // Separate the password from its command, move it by cut and paste, and recall it from the history.
     session.send("\x01\x1b[3~\x1b[3~");
     session.wait_for_row("aws-cloudhsm>ginHSM CO admin **********");
     session.send("\x05\x17\x01\x19lo");
@@ -30,7 +30,7 @@ fn an_edited_secret_stays_hidden() {
 }
 
 #[test]
-fn a_secret_out_of_its_place_is_neither_shown_nor_brought_back() {
+fn a_misplaced_secret_is_neither_shown_nor_recalled() {
     let mut session = Session::start_with(&console(), &[("TERM", "xterm"), ("NO_COLOR", "1")]);
     session.wait_for(PROMPT);
     session.send(&format!("loginHSM CO admin opensesame{}\x15", LEFT.repeat(6)));
@@ -57,9 +57,9 @@ fn a_secret_out_of_its_place_is_neither_shown_nor_brought_back() {
     assert!(!session.everything().contains("sesame"), "{:?}", session.everything());
 }
 
-/// A wrong password counts on every HSM.
+/// Sending it would count as a failed login on every HSM.
 #[test]
-fn an_empty_password_is_asked_for_again_and_not_sent() {
+fn an_empty_password_is_prompted_for_again_and_not_sent() {
     let mut session = Session::at_prompt();
     session.send("loginHSM PRECO admin -hpswd\r");
     for _ in 0..6 {
@@ -82,9 +82,9 @@ fn an_empty_password_is_asked_for_again_and_not_sent() {
     assert!(session.everything().contains("No password: the input has ended"), "{:?}", session.everything());
 }
 
-/// Guessing would make one password of several.
+/// Dropping the bytes would map several inputs to one password.
 #[test]
-fn bytes_that_are_no_text_are_not_left_out_of_a_password() {
+fn a_password_with_invalid_utf8_is_refused() {
     let mut session = Session::at_prompt();
     for keys in
         [&b"loginHSM PRECO admin pass\xe4word\r"[..], b"loginHSM PRECO admin pass\xff\x1b[Dword\x05\r"]
@@ -105,13 +105,13 @@ fn bytes_that_are_no_text_are_not_left_out_of_a_password() {
 }
 
 #[test]
-fn what_is_typed_ahead_of_a_hidden_password_is_neither_lost_nor_shown() {
+fn typeahead_around_a_hidden_password_is_neither_lost_nor_shown() {
     let mut session = Session::at_prompt();
     session.send(&format!("{LOGIN}\rpassword\rlistUsers\r"));
     assert_eq!(session.wait_for("Enter password:"), format!("{LOGIN}\r\n"));
     assert_eq!(session.wait_for(LOGGED_IN).trim(), "");
     session.wait_for(PROMPT);
-    assert_answered(&session.wait_for(PROMPT), "listUsers");
+    assert_echoed_once(&session.wait_for(PROMPT), "listUsers");
 }
 
 #[test]
@@ -125,8 +125,8 @@ fn a_hidden_password_can_be_corrected() {
 
 #[test]
 fn a_password_stays_hidden_when_the_output_goes_elsewhere() {
-    let folder = tempfile::tempdir().unwrap();
-    let output = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let output = dir.path().join("log");
     let redirected = format!("{} > {} 2>&1", console().join(" "), output.display());
     let mut session = Session::start(&["sh", "-c", &redirected].map(str::to_owned), "xterm");
     wait_for_text(&output, PROMPT);
@@ -136,7 +136,7 @@ fn a_password_stays_hidden_when_the_output_goes_elsewhere() {
     wait_for_text(&output, LOGGED_IN);
     session.send("\x04");
     session.wait_for_end();
-    // The kernel echoes what is not hidden.
+    // The kernel echoes everything that the console does not hide.
     session.wait_until(|output| output.contains("-hpswd"));
     assert!(!session.everything().contains("password"), "{:?}", session.everything());
     session.assert_modes_restored();

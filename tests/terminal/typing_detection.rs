@@ -1,4 +1,4 @@
-//! Who types by hand is a person from the first line on, and a program never is.
+//! Typing by hand identifies a person from the first line on. A program is never mistaken for one.
 
 use std::process::Command;
 
@@ -6,14 +6,14 @@ use testutils::needs;
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console};
 
-/// By which the console asks whether there is a terminal, and the terminal's answer.
-const ARE_YOU_THERE: &str = "\x1b[5n";
-const HERE: &str = "\x1b[0n";
+/// The device status report that the console requests, and a terminal's reply.
+const STATUS_QUERY: &str = "\x1b[5n";
+const STATUS_REPLY: &str = "\x1b[0n";
 
-const AS_THE_ORIGINAL: &str = "\t\tUser Type\tUser Name\t\t\t   MofnPubKey\t";
-const FITTED: &str = "User Id  User Type  User Name  MofnPubKey  LoginFailureCnt  2FA\r\n";
+const AWS_HEADER: &str = "\t\tUser Type\tUser Name\t\t\t   MofnPubKey\t";
+const FITTED_HEADER: &str = "User Id  User Type  User Name  MofnPubKey  LoginFailureCnt  2FA\r\n";
 
-/// A console that a shell has started.
+/// Starts a console from a shell.
 fn in_a_shell() -> Session {
     let mut session = Session::start(&["sh", "-i"].map(str::to_owned), "xterm");
     session.wait_for("shell$ ");
@@ -23,37 +23,37 @@ fn in_a_shell() -> Session {
 }
 
 #[test]
-fn who_types_by_hand_gets_the_first_table_fitted() {
+fn typing_by_hand_gets_the_first_table_fitted() {
     let mut session = in_a_shell();
     session.type_by_hand("listUsers");
-    session.wait_for(ARE_YOU_THERE);
-    session.send(HERE);
+    session.wait_for(STATUS_QUERY);
+    session.send(STATUS_REPLY);
     let listed = session.wait_for(PROMPT);
-    assert!(listed.contains(FITTED), "{listed:?}");
+    assert!(listed.contains(FITTED_HEADER), "{listed:?}");
 }
 
 #[test]
-fn a_terminal_that_does_not_answer_is_asked_once_and_may_answer_late() {
+fn a_silent_terminal_is_queried_once_and_may_reply_late() {
     let mut session = in_a_shell();
     session.type_by_hand("listUsers");
-    session.wait_for(ARE_YOU_THERE);
+    session.wait_for(STATUS_QUERY);
     let listed = session.wait_for(PROMPT);
-    assert!(listed.contains(AS_THE_ORIGINAL), "{listed:?}");
+    assert!(listed.contains(AWS_HEADER), "{listed:?}");
     session.type_by_hand("listUsers");
     let listed = session.wait_for(PROMPT);
-    assert!(listed.contains(AS_THE_ORIGINAL) && !listed.contains('\x1b'), "{listed:?}");
-    session.send(&format!("{HERE}listUsers\r"));
+    assert!(listed.contains(AWS_HEADER) && !listed.contains('\x1b'), "{listed:?}");
+    session.send(&format!("{STATUS_REPLY}listUsers\r"));
     let listed = session.wait_for("app_user");
-    assert!(listed.starts_with("listUsers\r\n") && listed.contains(FITTED), "{listed:?}");
+    assert!(listed.starts_with("listUsers\r\n") && listed.contains(FITTED_HEADER), "{listed:?}");
 }
 
-/// As expect and pexpect do.
+/// expect and pexpect create the terminal themselves.
 #[test]
-fn who_made_the_terminal_is_a_program_however_it_types() {
+fn a_parent_that_created_the_terminal_is_a_program_however_it_types() {
     let mut session = Session::at_prompt();
     session.type_by_hand("listUsers");
     let listed = session.wait_for(PROMPT);
-    assert!(listed.contains(AS_THE_ORIGINAL), "{listed:?}");
+    assert!(listed.contains(AWS_HEADER), "{listed:?}");
     assert!(!session.everything().contains('\x1b'), "{listed:?}");
 }
 
