@@ -68,7 +68,9 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
             || (node.kind() == "heredoc_redirect" && script.extent(**node).is_none())
     };
     if let Some(node) = script.nodes.iter().find(is_misread) {
-        return source.mark(*lines(*node).start(), "this cannot be read as shell syntax. If it is another language, run it with CLOUDHSM_COMMAND_LOG=FILE on a development cluster, and translate FILE");
+        // A closing token that is missing at the end of the text is positioned after the last line.
+        let line = text.lines().count().min(*lines(*node).start());
+        return source.mark(line, "this cannot be read as shell syntax. If it is another language, run it with CLOUDHSM_COMMAND_LOG=FILE on a development cluster, and translate FILE");
     }
     let calls = understood_calls(&script, position, source);
     let mut shell = Shell::default();
