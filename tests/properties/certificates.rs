@@ -1,4 +1,4 @@
-//! An HSM's certificates, and what it answers before it has an owner.
+//! An HSM's certificates, and the requests that it serves before it has an owner.
 
 use std::path::Path;
 
@@ -17,7 +17,7 @@ use wire::certificate::Distrust;
 #[test]
 fn each_kind_has_its_own_certificate() {
     for (kind, expected) in CertificateKind::ALL.into_iter().zip(1..) {
-        let reply = ask(&GetCertificate { kind }.into_request(), owned());
+        let reply = send(&GetCertificate { kind }.into_request(), owned());
         assert_eq!(reply, Ok(Reply::GetCertificate(Certificate(vec![expected]))), "{kind:?}");
     }
 }
@@ -27,29 +27,30 @@ fn without_an_owner_there_are_no_owners_certificates() {
     let without: Vec<_> = CertificateKind::ALL
         .into_iter()
         .filter(|kind| {
-            ask(&GetCertificate { kind: *kind }.into_request(), None) == Err(Refusal::NotInitialized)
+            send(&GetCertificate { kind: *kind }.into_request(), None) == Err(Refusal::NotInitialized)
         })
         .collect();
     assert_eq!(without, [CertificateKind::CustomerRoot, CertificateKind::ClusterByCustomer]);
 }
 
 #[test]
-fn without_an_owner_only_public_questions_are_answered_in_either_round() {
+fn without_an_owner_only_public_requests_are_served_in_either_round() {
     for request in [DescribeHsm.into_request(), ListMembers.into_request(), ListUsers.into_request()] {
-        assert!(ask(&request, None).is_ok(), "{}", request.name());
+        assert!(send(&request, None).is_ok(), "{}", request.name());
     }
     for request in not_public() {
         let name = request.name();
         for round in [Round::Rehearse, Round::Perform(OperationId(1))] {
-            let answer = ask_in(round, &request, None);
-            assert_eq!(answer, Err(Refusal::NotInitialized), "{name}");
+            let response = send_in(round, &request, None);
+            assert_eq!(response, Err(Refusal::NotInitialized), "{name}");
         }
-        assert_ne!(ask(&request, owned()), Err(Refusal::NotInitialized), "{name}");
+        assert_ne!(send(&request, owned()), Err(Refusal::NotInitialized), "{name}");
     }
 }
 
 fn not_public() -> Vec<Request> {
-    let (user_type, name) = (UserType::Co, "admin".to_owned());
+    let user_type = UserType::Co;
+    let name = "admin".to_owned();
     let password = || Secret::new("password1".to_owned());
     vec![
         Login { user_type, name: name.clone(), password: password(), second_factor: None }.into_request(),
@@ -61,11 +62,11 @@ fn not_public() -> Vec<Request> {
     ]
 }
 
-fn ask(request: &Request, owner: Option<OwnerCertificates>) -> Result<Reply, Refusal> {
-    ask_in(Round::Perform(OperationId(1)), request, owner)
+fn send(request: &Request, owner: Option<OwnerCertificates>) -> Result<Reply, Refusal> {
+    send_in(Round::Perform(OperationId(1)), request, owner)
 }
 
-fn ask_in(round: Round, request: &Request, owner: Option<OwnerCertificates>) -> Result<Reply, Refusal> {
+fn send_in(round: Round, request: &Request, owner: Option<OwnerCertificates>) -> Result<Reply, Refusal> {
     let certificates = Certificates {
         manufacturer_root: certificate(1),
         hardware: certificate(2),
@@ -95,9 +96,9 @@ fn certificate(byte: u8) -> Certificate {
     Certificate(vec![byte])
 }
 
-/// Whoever stands between a client and an HSM can alter what they send.
+/// An attacker on the network can alter any byte.
 #[test]
-fn a_certificate_that_was_altered_anywhere_is_not_one_of_the_cluster() {
+fn a_certificate_altered_anywhere_is_rejected() {
     let named = |name: &str| {
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, name);
@@ -106,31 +107,31 @@ fn a_certificate_that_was_altered_anywhere_is_not_one_of_the_cluster() {
     let (ca, ca_key) = named("owner");
     let anchor = Anchor::from_der(ca.self_signed(&ca_key).unwrap().der(), Path::new("ca")).unwrap();
     let (hsm, key) = named("HSM:cluster");
-    let made = hsm.signed_by(&key, &Issuer::from_params(&ca, &ca_key)).unwrap();
+    let created = hsm.signed_by(&key, &Issuer::from_params(&ca, &ca_key)).unwrap();
     let now = OffsetDateTime::now_utc().unix_timestamp();
-    assert_eq!(anchor.check(made.der(), now), Ok(()));
-    for at in 0..made.der().len() {
+    assert_eq!(anchor.check(created.der(), now), Ok(()));
+    for at in 0..created.der().len() {
         for bit in [0x01, 0x20, 0x80] {
-            let mut altered = made.der().to_vec();
+            let mut altered = created.der().to_vec();
             altered[at] ^= bit;
             assert!(anchor.check(&altered, now).is_err(), "byte {at}, bit {bit:#x}");
         }
     }
-    // The same length in another encoding.
-    assert_eq!(made.der()[..2], [0x30, 0x82]);
-    let longer = [&[0x30, 0x83, 0][..], &made.der()[2..]].concat();
-    let appended = [made.der(), &[0][..]].concat();
+    // Encode the same length in another form.
+    assert_eq!(created.der()[..2], [0x30, 0x82]);
+    let longer = [&[0x30, 0x83, 0][..], &created.der()[2..]].concat();
+    let appended = [created.der(), &[0][..]].concat();
     for other in [longer, appended] {
         assert_eq!(anchor.check(&other, now), Err(Distrust::Malformed));
     }
 }
 
-/// A machine without a clock counts from 1970, and may date a certificate back from there.
+/// A machine without a clock starts at 1970, and may backdate a certificate from there.
 #[test]
-fn a_ca_that_is_older_than_the_clock_of_its_machine_is_taken() {
+fn a_ca_from_before_1970_is_accepted() {
     let mut params = CertificateParams::default();
     params.not_before = rcgen::date_time_ymd(1960, 1, 1);
-    let made = params.self_signed(&KeyPair::generate().unwrap()).unwrap();
-    assert!(Anchor::from_der(made.der(), Path::new("ca")).is_ok());
-    assert!(Certificate(made.der().to_vec()).checked().is_ok());
+    let created = params.self_signed(&KeyPair::generate().unwrap()).unwrap();
+    assert!(Anchor::from_der(created.der(), Path::new("ca")).is_ok());
+    assert!(Certificate(created.der().to_vec()).checked().is_ok());
 }

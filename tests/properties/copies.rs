@@ -1,4 +1,4 @@
-//! What an HSM is after its store came back, after its keys were encrypted anew, and as a clone.
+//! The state of an HSM after its store has recovered, after its keys were re-encrypted, and in a clone.
 
 use hsm::{Hsm, Identity, Material, SessionId, Verdict, Wrapped};
 use protocol::attribute::Attribute;
@@ -11,33 +11,33 @@ use protocol::{Operation, Refusal, Secret};
 use wire::frame::{decode, encode};
 
 use crate::approvals::with_two_keys;
-use crate::key_users::{AES, ALICE, BOB, KeyUsers, id};
+use crate::key_users::{AES, ALICE, BOB, Simulation, id};
 use crate::{model, officers};
 
-/// On it, a CO with a second factor has asked for a digest.
-const STRANGER: SessionId = SessionId(9);
+/// The session on which a CO with a second factor has requested a digest.
+const ANONYMOUS: SessionId = SessionId(9);
 
-/// The fourth of the officers' keys, and the user with the id 6.
+/// The index of the officer's key that belongs to user 6.
 const SIGNER: usize = 3;
 
 #[test]
-fn a_store_that_comes_back_as_it_was_ends_nothing() {
-    let Open { lab, .. } = Open::new();
-    let hsm = &lab.world.hsm;
+fn a_store_that_recovers_unchanged_ends_no_session() {
+    let InUse { sim, .. } = InUse::new();
+    let hsm = &sim.world.hsm;
     assert!(stored(hsm) != *hsm, "sessions are not stored");
     assert!(hsm.resumed(stored(hsm)) == *hsm);
 }
 
-/// It may have used up a token or an answer to a digest.
+/// The change may have consumed a token or a signed digest.
 #[test]
-fn a_change_that_was_in_doubt_ends_tokens_and_digests_if_it_was_made() {
-    let Open { mut lab, digest, session_key } = Open::new();
-    assert_eq!(lab.ask(ALICE, ListTokens).unwrap().len(), 1);
-    let mut made = stored(&lab.world.hsm);
-    made.apply(&model::user(7, UserType::Cu, "dora"));
-    lab.world.hsm = lab.world.hsm.resumed(made);
-    assert_eq!(lab.ask(ALICE, ListTokens), Ok(Vec::new()));
-    assert_eq!(lab.ask(ALICE, DescribeKey { handle: session_key }).unwrap().lifetime, Lifetime::Session);
+fn an_uncertain_change_that_was_stored_ends_tokens_and_digests() {
+    let InUse { mut sim, digest, session_key } = InUse::new();
+    assert_eq!(sim.send(ALICE, ListTokens).unwrap().len(), 1);
+    let mut created = stored(&sim.world.hsm);
+    created.apply(&model::user(7, UserType::Cu, "dora"));
+    sim.world.hsm = sim.world.hsm.resumed(created);
+    assert_eq!(sim.send(ALICE, ListTokens), Ok(Vec::new()));
+    assert_eq!(sim.send(ALICE, DescribeKey { handle: session_key }).unwrap().lifetime, Lifetime::Session);
     let signed = SignedDigests(vec![(digest, officers::sign_digest(SIGNER, &digest.0))]);
     let login = Login {
         user_type: UserType::Co,
@@ -45,24 +45,24 @@ fn a_change_that_was_in_doubt_ends_tokens_and_digests_if_it_was_made() {
         password: Secret::new("password".to_owned()),
         second_factor: Some(signed),
     };
-    let verdict = lab.world.perform(&login.into_request(), STRANGER).verdict;
+    let verdict = sim.world.execute(&login.into_request(), ANONYMOUS).verdict;
     assert!(matches!(verdict, Verdict::Refused(Refusal::DigestUnknown)));
 }
 
 #[test]
 fn a_session_key_that_has_become_a_token_key_is_one_key() {
-    let Open { mut lab, session_key, .. } = Open::new();
-    let open = lab.world.hsm.clone();
-    lab.set(ALICE, session_key, Attribute::Token, 1).unwrap();
-    lab.world.hsm = open.resumed(stored(&lab.world.hsm));
-    assert_eq!(lab.world.hsm.counts(), (6, 3));
-    assert_eq!(lab.ask(ALICE, DescribeKey { handle: session_key }).unwrap().lifetime, Lifetime::Token);
+    let InUse { mut sim, session_key, .. } = InUse::new();
+    let open = sim.world.hsm.clone();
+    sim.set(ALICE, session_key, Attribute::Token, 1).unwrap();
+    sim.world.hsm = open.resumed(stored(&sim.world.hsm));
+    assert_eq!(sim.world.hsm.counts(), (6, 3));
+    assert_eq!(sim.send(ALICE, DescribeKey { handle: session_key }).unwrap().lifetime, Lifetime::Token);
 }
 
 #[test]
-fn keys_that_are_encrypted_anew_are_all_that_changes() {
-    let Open { lab, .. } = Open::new();
-    let hsm = &lab.world.hsm;
+fn reencrypting_changes_only_the_keys() {
+    let InUse { sim, .. } = InUse::new();
+    let hsm = &sim.world.hsm;
     let flip = |material: &Material| {
         let flipped = material.wrapped.0.iter().map(|byte| !byte).collect();
         Ok::<_, ()>(Material { wrapped: Wrapped(flipped), ..material.clone() })
@@ -78,43 +78,44 @@ fn keys_that_are_encrypted_anew_are_all_that_changes() {
 
 #[test]
 fn a_clone_has_the_users_and_token_keys_and_a_history_of_its_own() {
-    let Open { mut lab, .. } = Open::new();
+    let InUse { mut sim, .. } = InUse::new();
     let identity =
         Identity { hsm_id: "hsm-bbbbbbbbbbb".to_owned(), serial_number: "2".to_owned(), node_id: 1 };
-    let clone = lab.world.hsm.clone_as(identity.clone());
-    assert_eq!(lab.world.hsm.counts(), (6, 3));
+    let clone = sim.world.hsm.clone_as(identity.clone());
+    assert_eq!(sim.world.hsm.counts(), (6, 3));
     assert_eq!(clone.counts(), (6, 2));
     assert_eq!(clone.identity(), &identity);
     assert_eq!(clone.audit_head(), Hsm::default().audit_head());
-    lab.world.hsm = clone;
+    sim.world.hsm = clone;
     let handle = KeyHandle(6);
-    assert_eq!(lab.ask(ALICE, DescribeKey { handle }), Err(Refusal::NotLoggedIn));
-    lab.log_in();
-    assert_eq!(lab.ask(ALICE, DescribeKey { handle }).unwrap().shared_with, [id(BOB)]);
-    assert_eq!(lab.make_aes(ALICE), KeyHandle(HANDLES_PER_NODE + 6));
+    assert_eq!(sim.send(ALICE, DescribeKey { handle }), Err(Refusal::NotLoggedIn));
+    sim.log_in();
+    assert_eq!(sim.send(ALICE, DescribeKey { handle }).unwrap().shared_with, [id(BOB)]);
+    assert_eq!(sim.generate_aes(ALICE), KeyHandle(HANDLES_PER_NODE + 6));
 }
 
-/// An HSM in use: of two token keys, Alice has a token for one; and she has a session key.
-struct Open {
-    lab: KeyUsers,
+/// An HSM in use: alice has two token keys, a quorum token for one of them, and a session key.
+struct InUse {
+    sim: Simulation,
     digest: Digest,
     session_key: KeyHandle,
 }
 
-impl Open {
+impl InUse {
     fn new() -> Self {
-        let (mut lab, key, _) = with_two_keys();
-        lab.world.apply(vec![officers::registered(SIGNER, true)]);
+        let (mut sim, key, _) = with_two_keys();
+        sim.world.apply(vec![officers::registered(SIGNER, true)]);
         let template = Template { lifetime: Lifetime::Session, ..Template::default() };
-        let session_key = lab.ask(ALICE, GenerateKey { spec: AES, template }).unwrap()[0];
-        lab.ask(ALICE, GetToken { service: Service::UseKey, name: "alice".to_owned(), key }).unwrap();
-        let (user_type, name) = (UserType::Co, "officer".to_owned());
-        let digest = lab.ask(STRANGER, GetDigest { purpose: Purpose::Login, user_type, name }).unwrap();
-        Self { lab, digest, session_key }
+        let session_key = sim.send(ALICE, GenerateKey { spec: AES, template }).unwrap()[0];
+        sim.send(ALICE, GetToken { service: Service::UseKey, name: "alice".to_owned(), key }).unwrap();
+        let user_type = UserType::Co;
+        let name = "officer".to_owned();
+        let digest = sim.send(ANONYMOUS, GetDigest { purpose: Purpose::Login, user_type, name }).unwrap();
+        Self { sim, digest, session_key }
     }
 }
 
-/// What a restart would find.
+/// Returns the state that a restart would load.
 fn stored(hsm: &Hsm) -> Hsm {
     decode(&encode(hsm).unwrap()).unwrap()
 }

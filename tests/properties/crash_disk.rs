@@ -1,5 +1,4 @@
-//! A disk that stops taking writes at a chosen moment, and shows both what had been synced by then and what had
-//! only been written.
+//! A simulated disk that stops accepting writes at a chosen point, and distinguishes synced from unsynced data.
 
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -17,11 +16,11 @@ struct Images {
     durable: Vec<u8>,
 }
 
-/// One opening of a file.
+/// An open handle on the file.
 #[derive(Debug)]
 pub(crate) struct Backend {
     file: File,
-    /// Writes and syncs on the disk that still succeed; `None` is all.
+    /// The number of writes and syncs that will still succeed. `None` means all.
     countdown: Mutex<Option<usize>>,
 }
 
@@ -38,7 +37,7 @@ impl Disk {
         self.0.lock().unwrap().live.len()
     }
 
-    /// The disk as a crash or a power cut leaves it: what was not synced is there or not.
+    /// Returns the two states after a crash: with and without the unsynced writes.
     pub(crate) fn left(&self) -> [Self; 2] {
         let Images { live, durable } = self.0.lock().unwrap().clone();
         [live, durable]

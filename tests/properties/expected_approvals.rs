@@ -1,4 +1,4 @@
-//! What an HSM should know of approvals, kept in another way.
+//! An independent model of an HSM's tokens and approvals.
 
 use std::collections::BTreeMap;
 
@@ -12,16 +12,16 @@ use protocol::{Refusal, Reply, Request};
 
 use crate::model::{self, World};
 use crate::officers::{self, NAMES, REGISTERED};
-use crate::quorum::{Act, What, get_token};
+use crate::quorum::{Action, Change, get_token};
 
-/// What the HSM should know, kept in another way.
+/// The expected state, beside the HSM under test.
 pub(crate) struct ExpectedApprovals {
     pub(crate) world: World,
     logged_in: Vec<(SessionId, usize)>,
     pub(crate) tokens: Vec<Entry>,
-    /// Of services 3 and 4.
+    /// The M values of services 3 and 4.
     m: [u8; 2],
-    /// Those of the officers who are there, and the key that each has registered.
+    /// The existing officers, each with their registered key.
     present: BTreeMap<usize, Option<usize>>,
 }
 
@@ -30,7 +30,7 @@ pub(crate) struct Entry {
     service: Service,
     session: SessionId,
     minutes_left: i64,
-    /// By whom, with which key.
+    /// The key with which each officer has approved.
     pub(crate) approvals: BTreeMap<usize, usize>,
     is_gone: bool,
 }
@@ -45,50 +45,50 @@ impl ExpectedApprovals {
         Self { world, logged_in: Vec::new(), tokens: Vec::new(), m: [2, 0], present }
     }
 
-    pub(crate) fn happen(&mut self, act: &Act) -> Result<(), TestCaseError> {
-        match act {
-            Act::LogIn { session, officer } => {
+    pub(crate) fn run_step(&mut self, action: &Action) -> Result<(), TestCaseError> {
+        match action {
+            Action::LogIn { session, officer } => {
                 let login = model::login(UserType::Co, NAMES[*officer], true);
-                if let Verdict::Reply(_) = self.world.perform(&login, *session).verdict {
+                if let Verdict::Reply(_) = self.world.execute(&login, *session).verdict {
                     self.end(*session);
                     self.logged_in.push((*session, *officer));
                 }
             }
-            Act::LogOut(session) => {
-                self.world.perform(&Request::Logout(Logout), *session);
+            Action::LogOut(session) => {
+                self.world.execute(&Request::Logout(Logout), *session);
                 self.end(*session);
             }
-            Act::Close(session) => {
+            Action::Close(session) => {
                 self.world.hsm.close(*session);
                 self.end(*session);
             }
-            Act::Restart => {
+            Action::Restart => {
                 self.world.apply(vec![Event::Started]);
                 self.end(SessionId(1));
                 self.end(SessionId(2));
             }
-            Act::Wait { minutes } => {
+            Action::Wait { minutes } => {
                 self.world.wait(*minutes);
                 let minutes = i64::try_from(*minutes).unwrap();
                 self.tokens.iter_mut().for_each(|token| token.minutes_left -= minutes);
             }
-            Act::Register { session, key } => self.register(*session, *key)?,
-            Act::Get { session, service } => self.get(*session, *service)?,
-            Act::Approve { session, token, approver, signer, over } => {
+            Action::Register { session, key } => self.register(*session, *key)?,
+            Action::Get { session, service } => self.get(*session, *service)?,
+            Action::Approve { session, token, approver, signer, over } => {
                 self.approve(*session, [*token, *over], *approver, *signer)?;
             }
-            Act::Do { session, what } => self.attempt(*session, what)?,
+            Action::Do { session, what } => self.attempt(*session, what)?,
         }
         self.compare()
     }
 
-    /// The HSM holds the tokens that are not gone; M values are in order, and can be reached.
+    /// Checks that the HSM holds exactly the live tokens, and that the M values are consistent and attainable.
     fn compare(&mut self) -> Result<(), TestCaseError> {
         let [user_management, misc_co] = self.m;
         prop_assert!(misc_co == 0 || misc_co >= user_management);
         prop_assert!(usize::from(user_management.max(misc_co)) <= self.officers());
         let Some((session, _)) = self.logged_in.first() else { return Ok(()) };
-        let listed = self.world.perform(&Request::ListTokens(ListTokens), *session).verdict;
+        let listed = self.world.execute(&Request::ListTokens(ListTokens), *session).verdict;
         let Verdict::Reply(Reply::ListTokens(listed)) = listed else { panic!("who is logged in may list") };
         let held: Vec<_> = self.tokens.iter().filter(|token| !token.is_gone).collect();
         let expected: Vec<_> = held.iter().map(|token| (token.service, self.counted(token))).collect();
@@ -97,9 +97,9 @@ impl ExpectedApprovals {
         Ok(())
     }
 
-    /// How many COs there are, with a registered key or without.
+    /// Counts the COs, with or without a registered key.
     fn officers(&mut self) -> usize {
-        let listed = self.world.perform(&Request::ListUsers(ListUsers), SessionId(1)).verdict;
+        let listed = self.world.execute(&Request::ListUsers(ListUsers), SessionId(1)).verdict;
         let Verdict::Reply(Reply::ListUsers(rows)) = listed else { panic!("anybody may list") };
         rows.iter().filter(|row| row.user_type == UserType::Co).count()
     }
@@ -112,18 +112,19 @@ impl ExpectedApprovals {
             .for_each(|token| token.is_gone = true);
     }
 
-    fn who(&self, session: SessionId) -> Option<usize> {
+    fn caller_of(&self, session: SessionId) -> Option<usize> {
         self.logged_in.iter().find(|(of, _)| *of == session).map(|(_, officer)| *officer)
     }
 
     fn get(&mut self, session: SessionId, service: Service) -> Result<(), TestCaseError> {
-        let Some(officer) = self.who(session) else { return Ok(()) };
-        let verdict = self.world.perform(&get_token(service, officer), session).verdict;
+        let Some(officer) = self.caller_of(session) else { return Ok(()) };
+        let verdict = self.world.execute(&get_token(service, officer), session).verdict;
         let Verdict::Reply(Reply::GetToken(token)) = verdict else {
             prop_assert!(self.m_of(service).is_none());
             return Ok(());
         };
-        let (bytes, approvals) = (Token::to_bytes(&token), BTreeMap::new());
+        let bytes = Token::to_bytes(&token);
+        let approvals = BTreeMap::new();
         prop_assert!(self.tokens.iter().all(|earlier| earlier.bytes != bytes), "no two are alike");
         self.tokens.push(Entry { bytes, service, session, minutes_left: 10, approvals, is_gone: false });
         Ok(())
@@ -144,7 +145,7 @@ impl ExpectedApprovals {
             name: NAMES[approver].to_owned(),
             signature: officers::sign(signer, &self.tokens[over].bytes),
         };
-        let verdict = self.world.perform(&Request::ApproveToken(op), session).verdict;
+        let verdict = self.world.execute(&Request::ApproveToken(op), session).verdict;
         let key = self.present.get(&approver).copied().flatten();
         let entry = &mut self.tokens[at];
         let is_live = entry.session == session && !entry.is_gone && entry.minutes_left > 0;
@@ -157,8 +158,8 @@ impl ExpectedApprovals {
         Ok(())
     }
 
-    fn attempt(&mut self, session: SessionId, what: &What) -> Result<(), TestCaseError> {
-        let Some(caller) = self.who(session) else { return Ok(()) };
+    fn attempt(&mut self, session: SessionId, what: &Change) -> Result<(), TestCaseError> {
+        let Some(caller) = self.caller_of(session) else { return Ok(()) };
         let request = what.request();
         let token = match self.m_of(what.service()).filter(|_| !what.is_own(caller)) {
             None => None,
@@ -166,26 +167,26 @@ impl ExpectedApprovals {
                 Some(token) => Some(token),
                 None => {
                     let refused = |verdict| matches!(verdict, Verdict::Refused(Refusal::MxnAuthFailed));
-                    prop_assert!(refused(self.world.rehearse(&request, session).verdict));
-                    prop_assert!(refused(self.world.perform(&request, session).verdict));
+                    prop_assert!(refused(self.world.dry_run(&request, session).verdict));
+                    prop_assert!(refused(self.world.execute(&request, session).verdict));
                     return Ok(());
                 }
             },
         };
-        // A rehearsal uses nothing up; a second performance under the same id neither does nor uses anything.
-        self.world.rehearse(&request, session);
+        // A dry run consumes nothing, and a second commit with the same ID has no effect.
+        self.world.dry_run(&request, session);
         let id = OperationId(self.world.history.len() as u128);
-        let done = self.world.perform_as(&request, session, id).verdict;
+        let done = self.world.execute_with_id(&request, session, id).verdict;
         prop_assert!(!matches!(done, Verdict::Refused(Refusal::MxnAuthFailed)));
         if matches!(done, Verdict::Reply(_)) {
-            prop_assert!(self.world.perform_as(&request, session, id).events.is_empty());
+            prop_assert!(self.world.execute_with_id(&request, session, id).events.is_empty());
             token.into_iter().for_each(|token| self.tokens[token].is_gone = true);
-            self.note(what);
+            self.record(what);
         }
         Ok(())
     }
 
-    /// The oldest token that is approved enough.
+    /// Returns the oldest token that has enough approvals.
     fn approved(&self, session: SessionId, service: Service, m: u8) -> Option<usize> {
         self.tokens.iter().position(|token| {
             (token.session, token.service) == (session, service)
@@ -195,15 +196,15 @@ impl ExpectedApprovals {
         })
     }
 
-    /// Approvals of officers who are there and have the key still.
+    /// Counts the approvals of officers who still exist and still have the same key.
     fn counted(&self, token: &Entry) -> usize {
-        let is_good = |(officer, key): &(&usize, &usize)| self.present.get(officer) == Some(&Some(**key));
-        token.approvals.iter().filter(is_good).count()
+        let is_valid = |(officer, key): &(&usize, &usize)| self.present.get(officer) == Some(&Some(**key));
+        token.approvals.iter().filter(is_valid).count()
     }
 
-    /// A key is one officer's at a time, whoever has it.
+    /// Registers a key, which can belong to only one officer at a time.
     fn register(&mut self, session: SessionId, key: usize) -> Result<(), TestCaseError> {
-        let Some(officer) = self.who(session) else { return Ok(()) };
+        let Some(officer) = self.caller_of(session) else { return Ok(()) };
         let token = vec![1, 2, 3];
         let op = RegisterQuorumKey {
             user_type: UserType::Co,
@@ -212,7 +213,7 @@ impl ExpectedApprovals {
             token,
             public_key: officers::public_key(key),
         };
-        let verdict = self.world.perform(&Request::RegisterQuorumKey(op), session).verdict;
+        let verdict = self.world.execute(&Request::RegisterQuorumKey(op), session).verdict;
         let is_free = self.present.iter().all(|(other, of)| *other == officer || *of != Some(key));
         prop_assert_eq!(matches!(verdict, Verdict::Reply(_)), is_free);
         if is_free {
@@ -227,14 +228,14 @@ impl ExpectedApprovals {
         Some(m).filter(|m| *m > 1)
     }
 
-    fn note(&mut self, what: &What) {
+    fn record(&mut self, what: &Change) {
         match what {
-            // Only with those of service 4 can it be changed.
-            What::SetM(Service::UserManagement, _) if self.m[1] == 0 => panic!("changed by one alone"),
-            What::SetM(Service::UserManagement, m) => self.m[0] = *m,
-            What::SetM(_, m) => self.m[1] = *m,
-            What::Delete(name) => self.present.retain(|officer, _| NAMES[*officer] != *name),
-            What::Create(_) | What::ChangePassword(_) => {}
+            // Changing it needs the approvals of service 4.
+            Change::SetM(Service::UserManagement, _) if self.m[1] == 0 => panic!("changed by one alone"),
+            Change::SetM(Service::UserManagement, m) => self.m[0] = *m,
+            Change::SetM(_, m) => self.m[1] = *m,
+            Change::Delete(name) => self.present.retain(|officer, _| NAMES[*officer] != *name),
+            Change::Create(_) | Change::ChangePassword(_) => {}
         }
     }
 }

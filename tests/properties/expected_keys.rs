@@ -1,4 +1,4 @@
-//! What an HSM should have, kept beside it: who is logged in where, and whose the keys are.
+//! An independent model of an HSM's logins and key ownership.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,15 +11,15 @@ use protocol::key::{
 use protocol::user::{UserId, UserType};
 use protocol::{Reply, Request};
 
-use crate::model::{self, Asked, Step, World};
+use crate::model::{self, Step, TestRequest, World};
 
-/// Those of [`World::with_users`] who may own keys.
+/// The users of [`World::with_users`] who may own keys.
 pub(crate) const OWNERS: [(u32, &str); 3] = [(3, "alice"), (4, "bob"), (5, "carl")];
 
-/// The one who may not.
+/// The user who may not own keys.
 pub(crate) const OFFICER: (u32, &str) = (6, "officer");
 
-/// Who is logged in and who holds which key, kept beside the HSM.
+/// The expected logins and keys.
 #[derive(Default)]
 pub(crate) struct ExpectedKeys {
     sessions: BTreeMap<SessionId, u32>,
@@ -30,28 +30,28 @@ struct Entry {
     owner: u32,
     sharers: BTreeSet<u32>,
     is_public: bool,
-    /// The session that it ends with.
+    /// The session of a session key.
     session: Option<SessionId>,
 }
 
 impl ExpectedKeys {
-    pub(crate) fn happen(&mut self, world: &mut World, step: &Step) -> Result<(), TestCaseError> {
+    pub(crate) fn run_step(&mut self, world: &mut World, step: &Step) -> Result<(), TestCaseError> {
         match step {
             Step::Close(session) => self.end(*session),
             Step::Restart => {
                 self.sessions.clear();
                 self.keys.retain(|_, key| key.session.is_none());
             }
-            Step::Ask { request: Asked(request), session } => {
-                let Verdict::Reply(reply) = world.perform(request, *session).verdict else { return Ok(()) };
+            Step::Send { request: TestRequest(request), session } => {
+                let Verdict::Reply(reply) = world.execute(request, *session).verdict else { return Ok(()) };
                 return self.granted(request, &reply, *session);
             }
         }
-        world.happen(step);
+        world.run_step(step);
         Ok(())
     }
 
-    /// What was granted was the caller's to ask.
+    /// Checks that the caller was entitled to a successful request, and applies it to the model.
     fn granted(&mut self, request: &Request, reply: &Reply, session: SessionId) -> Result<(), TestCaseError> {
         let caller = self.sessions.get(&session).copied();
         let is_owner = |handle| self.keys.get(handle).is_some_and(|key| Some(key.owner) == caller);
@@ -65,7 +65,7 @@ impl ExpectedKeys {
                 let Reply::GenerateKey(handles) = reply else { panic!("another reply") };
                 let is_public = |at| handles.len() == 2 && at == 0;
                 for (at, handle) in handles.iter().enumerate() {
-                    self.made(&op.template, is_public(at), *handle, caller.unwrap(), session);
+                    self.insert_key(&op.template, is_public(at), *handle, caller.unwrap(), session);
                 }
             }
             Request::UnwrapKey(op) => {
@@ -73,11 +73,11 @@ impl ExpectedKeys {
                 prop_assert!(
                     self.keys.get(&op.wrapping).is_some_and(|key| key.is_usable_by(caller.unwrap()))
                 );
-                self.made(&op.template, false, *handle, caller.unwrap(), session);
+                self.insert_key(&op.template, false, *handle, caller.unwrap(), session);
             }
             Request::CreatePublicKey(_) => {
                 let Reply::CreatePublicKey(handle) = reply else { panic!("another reply") };
-                self.made(&Template::default(), true, *handle, caller.unwrap(), session);
+                self.insert_key(&Template::default(), true, *handle, caller.unwrap(), session);
             }
             Request::WrapKey(op) => prop_assert!(is_owner(&op.handle)),
             Request::DeleteKey(op) => {
@@ -106,7 +106,7 @@ impl ExpectedKeys {
         Ok(())
     }
 
-    fn made(
+    fn insert_key(
         &mut self,
         template: &Template,
         is_public: bool,
@@ -136,7 +136,7 @@ impl ExpectedKeys {
         self.keys.retain(|_, key| key.session != Some(session));
     }
 
-    /// The HSM has what the book has.
+    /// Checks that the HSM has the keys that the model has.
     pub(crate) fn compare(&self, world: &mut World) -> Result<(), TestCaseError> {
         let token = self.keys.iter().filter(|(_, key)| key.session.is_none());
         let expected: Vec<_> = token.clone().map(|(handle, _)| (*handle, None)).collect();
@@ -168,19 +168,19 @@ impl Entry {
 
 pub(crate) type Listed = (Vec<(KeyHandle, Option<Hold>)>, Option<[u8; 32]>);
 
-/// As an officer sees it, on a session of its own.
+/// Lists the keys as a CO, on a separate session.
 pub(crate) fn listed(world: &mut World, user: Option<UserId>) -> Listed {
-    world.perform(&model::login(UserType::Co, OFFICER.1, true), SessionId(8));
+    world.execute(&model::login(UserType::Co, OFFICER.1, true), SessionId(8));
     let list = Request::ListKeys(ListKeys { user, hash: true });
-    match world.perform(&list, SessionId(8)).verdict {
+    match world.execute(&list, SessionId(8)).verdict {
         Verdict::Reply(Reply::ListKeys(list)) => (list.keys, list.hash),
         _ => panic!("an officer may list"),
     }
 }
 
 fn found(world: &mut World, name: &str) -> Vec<KeyHandle> {
-    world.perform(&model::login(UserType::Cu, name, true), SessionId(9));
-    match world.perform(&Request::FindKeys(FindKeys::default()), SessionId(9)).verdict {
+    world.execute(&model::login(UserType::Cu, name, true), SessionId(9));
+    match world.execute(&Request::FindKeys(FindKeys::default()), SessionId(9)).verdict {
         Verdict::Reply(Reply::FindKeys(handles)) => handles,
         _ => panic!("a CU may search"),
     }

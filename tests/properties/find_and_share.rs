@@ -8,22 +8,22 @@ use protocol::key::{
 use protocol::masked::Place;
 use protocol::user::{UserId, UserType};
 
-use crate::key_users::{AES, ALICE, BOB, CARL, KeyUsers, OFFICER, RSA, id};
+use crate::key_users::{AES, ALICE, BOB, CARL, OFFICER, RSA, Simulation, id};
 use crate::masked_copies::altered;
 use crate::model;
 use crate::symbolic_crypto::Value;
 
 #[test]
-fn keys_are_found_by_all_that_is_asked() {
-    let mut lab = KeyUsers::new();
-    let [public, private] = <[KeyHandle; 2]>::try_from(lab.make(ALICE, RSA)).unwrap();
+fn a_search_matches_all_its_criteria() {
+    let mut sim = Simulation::new();
+    let [public, private] = <[KeyHandle; 2]>::try_from(sim.generate(ALICE, RSA)).unwrap();
     let named = Template { label: "sun".to_owned(), id: "1".to_owned(), ..Template::default() };
-    let aes = lab.ask(ALICE, GenerateKey { spec: AES, template: named }).unwrap()[0];
+    let aes = sim.send(ALICE, GenerateKey { spec: AES, template: named }).unwrap()[0];
     let template = Template { lifetime: Lifetime::Session, ..Template::default() };
-    let session = lab.ask(ALICE, GenerateKey { spec: AES, template }).unwrap()[0];
-    let modulus = lab.attributes(ALICE, private).modulus;
-    let with_kcv = altered(&lab.mask(ALICE, aes).unwrap(), |copied| copied.attributes.kcv = Some([1, 2, 3]));
-    lab.insert(OFFICER, &with_kcv, Place::SameHandle).unwrap();
+    let session = sim.send(ALICE, GenerateKey { spec: AES, template }).unwrap()[0];
+    let modulus = sim.attributes(ALICE, private).modulus;
+    let with_kcv = altered(&sim.mask(ALICE, aes).unwrap(), |copied| copied.attributes.kcv = Some([1, 2, 3]));
+    sim.insert(OFFICER, &with_kcv, Place::SameHandle).unwrap();
     let any = FindKeys::default;
     for (op, expected) in [
         (any(), vec![public, private, aes, session]),
@@ -38,89 +38,90 @@ fn keys_are_found_by_all_that_is_asked() {
         (FindKeys { kcv: Some(vec![1, 2, 3]), ..any() }, vec![aes]),
         (FindKeys { kcv: Some(vec![9; 3]), ..any() }, vec![]),
         (FindKeys { users: vec![id(BOB)], ..any() }, vec![public]),
-        // All of it, not any of it.
+        // A key must match every criterion.
         (FindKeys { class: Some(KeyClass::Private), key_type: Some(KeyType::Aes), ..any() }, vec![]),
         (FindKeys { label: Some("sun".to_owned()), id: Some("2".to_owned()), ..any() }, vec![]),
         (FindKeys { id: Some("1".to_owned()), lifetime: Some(Lifetime::Session), ..any() }, vec![]),
     ] {
-        assert_eq!(lab.ask(ALICE, op.clone()).unwrap(), expected, "{op:?}");
+        assert_eq!(sim.send(ALICE, op.clone()).unwrap(), expected, "{op:?}");
     }
-    lab.share(ALICE, aes, &[BOB, CARL]);
+    sim.share(ALICE, aes, &[BOB, CARL]);
     let both = FindKeys { users: vec![id(BOB), id(CARL)], ..any() };
-    assert_eq!(lab.ask(ALICE, both).unwrap(), [public, aes]);
+    assert_eq!(sim.send(ALICE, both).unwrap(), [public, aes]);
 }
 
 #[test]
-fn an_imported_public_key_has_what_was_said_of_it() {
-    let mut lab = KeyUsers::new();
+fn an_imported_public_key_has_the_given_attributes() {
+    let mut sim = Simulation::new();
     let create = CreatePublicKey {
         key: Value::public(9),
         label: "sun".to_owned(),
         id: "1".to_owned(),
         lifetime: Lifetime::Session,
     };
-    let handle = lab.ask(ALICE, create).unwrap();
-    let attributes = lab.attributes(ALICE, handle);
+    let handle = sim.send(ALICE, create).unwrap();
+    let attributes = sim.attributes(ALICE, handle);
     assert_eq!((attributes.label.as_str(), attributes.id.as_str()), ("sun", "1"));
     assert!(!attributes.token);
-    assert_eq!(lab.ask(ALICE, DescribeKey { handle }).unwrap().lifetime, Lifetime::Session);
+    assert_eq!(sim.send(ALICE, DescribeKey { handle }).unwrap().lifetime, Lifetime::Session);
 }
 
 #[test]
 fn a_key_is_shared_with_one_to_eight_others() {
-    let mut lab = KeyUsers::new();
+    let mut sim = Simulation::new();
     let others: Vec<_> = (7..=14).map(UserId).collect();
     let users = others.iter().map(|id| model::user(id.0, UserType::Cu, &format!("cu_{}", id.0)));
-    lab.world.apply(users.collect());
-    let handle = lab.make_aes(ALICE);
-    let change = |lab: &mut KeyUsers, users: &[UserId], sharing| {
-        lab.ask(ALICE, ShareKey { handle, users: users.to_vec(), sharing })
+    sim.world.apply(users.collect());
+    let handle = sim.generate_aes(ALICE);
+    let change = |sim: &mut Simulation, users: &[UserId], sharing| {
+        sim.send(ALICE, ShareKey { handle, users: users.to_vec(), sharing })
     };
-    assert_eq!(change(&mut lab, &[], Sharing::Share), Err(Refusal::InvalidInput));
-    assert_eq!(change(&mut lab, &[], Sharing::Unshare), Err(Refusal::InvalidInput));
-    assert_eq!(change(&mut lab, &others, Sharing::Share), Ok(()));
-    assert_eq!(change(&mut lab, &[id(BOB)], Sharing::Share), Err(Refusal::InvalidInput));
-    assert_eq!(change(&mut lab, &[id(BOB)], Sharing::Unshare), Err(Refusal::InvalidInput), "not shared");
-    assert_eq!(change(&mut lab, &others[..1], Sharing::Unshare), Ok(()));
-    assert_eq!(change(&mut lab, &[id(BOB)], Sharing::Share), Ok(()));
-    assert_eq!(lab.ask(ALICE, DescribeKey { handle }).unwrap().shared_with.len(), 8);
+    assert_eq!(change(&mut sim, &[], Sharing::Share), Err(Refusal::InvalidInput));
+    assert_eq!(change(&mut sim, &[], Sharing::Unshare), Err(Refusal::InvalidInput));
+    assert_eq!(change(&mut sim, &others, Sharing::Share), Ok(()));
+    assert_eq!(change(&mut sim, &[id(BOB)], Sharing::Share), Err(Refusal::InvalidInput));
+    assert_eq!(change(&mut sim, &[id(BOB)], Sharing::Unshare), Err(Refusal::InvalidInput), "not shared");
+    assert_eq!(change(&mut sim, &others[..1], Sharing::Unshare), Ok(()));
+    assert_eq!(change(&mut sim, &[id(BOB)], Sharing::Share), Ok(()));
+    assert_eq!(sim.send(ALICE, DescribeKey { handle }).unwrap().shared_with.len(), 8);
 }
 
 #[test]
 fn only_token_keys_that_are_not_public_are_shared() {
-    let mut lab = KeyUsers::new();
+    let mut sim = Simulation::new();
     let template = Template { lifetime: Lifetime::Session, ..Template::default() };
-    let session = lab.ask(ALICE, GenerateKey { spec: AES, template }).unwrap()[0];
-    let public = lab.make(ALICE, RSA)[0];
+    let session = sim.send(ALICE, GenerateKey { spec: AES, template }).unwrap()[0];
+    let public = sim.generate(ALICE, RSA)[0];
     for handle in [session, public] {
         let share = ShareKey { handle, users: vec![id(BOB)], sharing: Sharing::Share };
-        assert_eq!(lab.ask(ALICE, share), Err(Refusal::InvalidInput));
+        assert_eq!(sim.send(ALICE, share), Err(Refusal::InvalidInput));
     }
 }
 
 #[test]
 fn the_quorum_of_a_key_is_set_once_and_for_no_more_than_may_use_it() {
-    let mut lab = KeyUsers::new();
-    let (handle, public) = (lab.make_aes(ALICE), lab.make(ALICE, RSA)[0]);
-    let set = |lab: &mut KeyUsers, who, handle, m| lab.ask(who, SetKeyQuorum { handle, m });
-    assert_eq!(set(&mut lab, ALICE, handle, 2), Err(Refusal::InvalidInput), "nobody else may use it");
-    lab.ask(ALICE, ShareKey { handle, users: vec![id(BOB)], sharing: Sharing::Share }).unwrap();
-    assert_eq!(set(&mut lab, BOB, handle, 2), Err(Refusal::KeyAccessDenied));
+    let mut sim = Simulation::new();
+    let handle = sim.generate_aes(ALICE);
+    let public = sim.generate(ALICE, RSA)[0];
+    let set = |sim: &mut Simulation, caller, handle, m| sim.send(caller, SetKeyQuorum { handle, m });
+    assert_eq!(set(&mut sim, ALICE, handle, 2), Err(Refusal::InvalidInput), "nobody else may use it");
+    sim.send(ALICE, ShareKey { handle, users: vec![id(BOB)], sharing: Sharing::Share }).unwrap();
+    assert_eq!(set(&mut sim, BOB, handle, 2), Err(Refusal::KeyAccessDenied));
     for (handle, m) in [(handle, 1), (handle, 3), (public, 2)] {
-        assert_eq!(set(&mut lab, ALICE, handle, m), Err(Refusal::InvalidInput), "{m}");
+        assert_eq!(set(&mut sim, ALICE, handle, m), Err(Refusal::InvalidInput), "{m}");
     }
-    assert_eq!(set(&mut lab, ALICE, handle, 2), Ok(()));
-    let key = lab.ask(ALICE, DescribeKey { handle }).unwrap();
+    assert_eq!(set(&mut sim, ALICE, handle, 2), Ok(()));
+    let key = sim.send(ALICE, DescribeKey { handle }).unwrap();
     assert_eq!((key.m_value, key.shared_with), (2, vec![id(BOB)]));
-    assert_eq!(set(&mut lab, ALICE, handle, 2), Err(Refusal::MxnAuthFailed));
+    assert_eq!(set(&mut sim, ALICE, handle, 2), Err(Refusal::MxnAuthFailed));
 }
 
 #[test]
-fn keys_are_hashed_if_there_are_any_and_that_is_asked() {
-    let mut lab = KeyUsers::new();
-    let list = |lab: &mut KeyUsers, hash| lab.ask(OFFICER, ListKeys { user: None, hash }).unwrap().hash;
-    assert_eq!(list(&mut lab, true), None);
-    lab.make_aes(ALICE);
-    assert_eq!(list(&mut lab, false), None);
-    assert!(list(&mut lab, true).is_some());
+fn keys_are_hashed_only_on_request_and_if_there_are_any() {
+    let mut sim = Simulation::new();
+    let list = |sim: &mut Simulation, hash| sim.send(OFFICER, ListKeys { user: None, hash }).unwrap().hash;
+    assert_eq!(list(&mut sim, true), None);
+    sim.generate_aes(ALICE);
+    assert_eq!(list(&mut sim, false), None);
+    assert!(list(&mut sim, true).is_some());
 }

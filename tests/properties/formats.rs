@@ -1,8 +1,8 @@
-//! The bytes on the wire and in the store, and the text of the audit log, as the first release writes them. A test
-//! here that fails says that another release could not read them.
+//! Golden bytes of the wire format, the store and the audit log. If a test here fails, another release could not read
+//! the data.
 //!
-//! Bytes are added here, never edited: somebody's store has the old ones. A type that has to change gets a format of its
-//! own in `src/hsm/stored.rs`, and the old one stays there beside it.
+//! Add bytes here, but never edit them, because existing stores contain the old ones. A type that has to change gets a
+//! new format, and the reader of the old one stays.
 
 use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
@@ -22,7 +22,7 @@ use protocol::{Refusal, Reply, Request, Secret, SecretBytes};
 use serde::Serialize;
 use wire::frame::{decode, encode};
 
-use crate::key_users::{ALICE, KeyUsers};
+use crate::key_users::{ALICE, Simulation};
 use crate::keys::own_template;
 use crate::model::World;
 use protocol::search::KeyRef;
@@ -39,12 +39,12 @@ fn the_wire_format_is_the_first_releases() {
         login_failures: 1,
         second_factor: true,
     };
-    let answer: Response = Ok(Some(Reply::ListUsers(vec![row])));
-    assert_eq!(hex(&answer), "0001020103010462696c6c000101");
+    let response: Response = Ok(Some(Reply::ListUsers(vec![row])));
+    assert_eq!(hex(&response), "0001020103010462696c6c000101");
     assert_eq!(hex(&Response::Err(Refusal::CopyIsOlder)), "0135");
 }
 
-/// Whatever its fields are filed under.
+/// The encoding does not depend on how the fields are grouped.
 #[test]
 fn a_request_for_a_key_is_as_in_the_first_release() {
     let template = Template {
@@ -59,10 +59,10 @@ fn a_request_for_a_key_is_as_in_the_first_release() {
     assert_eq!(hex(&Call { round: Round::Rehearse, request }), "00080401016c01690101010402");
 }
 
-/// As in the third version of the protocol.
+/// These bytes are from protocol version 3.
 #[test]
 fn requests_with_templates_are_as_programs_send_them() {
-    let template = || own_template("l", "i");
+    let template = || key_template("l", "i");
     let generate =
         GenerateByTemplate { spec: KeySpec::Ec(Curve::P384), templates: vec![template(), template()] };
     let request = Request::GenerateByTemplate(generate);
@@ -78,7 +78,7 @@ fn requests_with_templates_are_as_programs_send_them() {
     );
 }
 
-/// The number of each on the wire and in the store is its place in the list.
+/// An operation's number on the wire and in the store is its position in this list.
 #[test]
 fn operations_keep_their_order() {
     let expected = "DescribeHsm ListMembers ListUsers Login Logout CreateUser DeleteUser ChangePassword \
@@ -93,7 +93,7 @@ fn operations_keep_their_order() {
     assert!(Request::NAMES.join(" ").starts_with(expected));
 }
 
-/// So do the changes of a history, which differ in content, too.
+/// The same holds for events.
 #[test]
 fn changes_keep_their_order() {
     for (change, bytes) in [
@@ -117,19 +117,19 @@ fn changes_keep_their_order() {
     }
 }
 
-/// The members of a cluster compare these, whatever their releases are.
+/// Members of different releases compare these bytes.
 #[test]
 fn the_past_of_a_key_is_as_other_members_have_it() {
-    let mut lab = KeyUsers::new();
-    let handle = lab.make_aes(ALICE);
-    lab.ask(ALICE, DeleteKey { handle }).unwrap();
-    let past = lab.world.hsm.offer(&[handle]).pop().unwrap().past;
+    let mut sim = Simulation::new();
+    let handle = sim.generate_aes(ALICE);
+    sim.send(ALICE, DeleteKey { handle }).unwrap();
+    let past = sim.world.hsm.offer(&[handle]).pop().unwrap().past;
     let expected = "0101002ee86eb672d4795cc6bc82417de283f00107";
     assert_eq!(hex(&past), expected);
     let followed = Event::BareKeyFollowed { handle, key: None, past: past.clone() };
     assert_eq!(hex(&followed), format!("170600{expected}"));
     assert_eq!(hex(&Event::KeyFollowed { handle, key: None, past }), format!("260600{expected}"));
-    let second = format!("{}0106{expected}", hex(&lab.world.hsm));
+    let second = format!("{}0106{expected}", hex(&sim.world.hsm));
     let third = format!("{second}00");
     let fourth = format!("{third}000000");
     let fifth = format!("{fourth}00");
@@ -150,23 +150,22 @@ fn the_past_of_a_key_is_as_other_members_have_it() {
         assert!(Hsm::read_snapshot(&bytes(&earlier)).is_ok_and(|hsm| hex(&hsm.snapshot()) == snapshot));
     }
     let ninth = format!("{fourth}00030000010003010006b7e83caadf1aefca6fda45d1cd33557401");
-    assert_eq!(hex(&lab.world.hsm.snapshot()), ninth);
+    assert_eq!(hex(&sim.world.hsm.snapshot()), ninth);
     let read = Hsm::read_snapshot(&bytes(&format!("09{ninth}")));
     assert!(read.is_ok_and(|hsm| hex(&hsm.snapshot()) == ninth));
 }
 
-/// What an officer's createUser leaves in the store: the user, the answer to be given again, with what the officer gave
-/// the user, and the audit record.
+/// Checks what createUser stores: the user, the response for retries with the credentials given, and the audit record.
 #[test]
 fn the_stores_format_is_the_first_releases() {
     let mut world = World::new();
     world.create_users(1);
     let user = "0302040106757365725f300870617373776f72640000";
-    let answer = "080304ace486ca393f3f9a70de9d05377bdc60cb4862b88d407aef11a64c944389ed0504\
+    let response = "080304ace486ca393f3f9a70de9d05377bdc60cb4862b88d407aef11a64c944389ed0504\
         01030870617373776f726400";
     let record = "090203010301000101\
         06757365725f3000cf4736ea86dff42e0e7153d66365d0772b63492a746fe5ba68322d79c9c89424";
-    assert_eq!(hex(world.history.last().unwrap()), format!("{user}{answer}{record}"));
+    assert_eq!(hex(world.history.last().unwrap()), format!("{user}{response}{record}"));
     let identity = "0f68736d2d616161616161616161616101310001";
     let users = "04\
         010405 61646d696e 08 70617373776f7264 00 00\
@@ -176,28 +175,29 @@ fn the_stores_format_is_the_first_releases() {
         05"
     .replace(' ', "");
     let audit = "0299c82e87701946ab6efb4b3f598aeed0b4eacbc268af50fb370c707c9be989080000";
-    assert_eq!(hex(&world.hsm), format!("{identity}{users}000000010304{}{audit}", &answer[6..]));
+    assert_eq!(hex(&world.hsm), format!("{identity}{users}000000010304{}{audit}", &response[6..]));
 
-    // What an officer gave a user was not in the store of November 2026, whose format has the same number as the next one.
-    let (earlier, gave) = answer.split_at(answer.len() - 24);
+    // The store of November 2026 lacks the credentials given, although its format has the same number as the next one.
+    let (earlier, gave) = response.split_at(response.len() - 24);
     assert_eq!(gave, "01030870617373776f726400");
-    let row =
-        |format: u8, answer: &str| Event::read_stored(&bytes(&format!("{format:02x}{user}{answer}{record}")));
+    let row = |format: u8, response: &str| {
+        Event::read_stored(&bytes(&format!("{format:02x}{user}{response}{record}")))
+    };
     let today = hex(world.history.last().unwrap());
     for format in [1, EVENTS] {
-        assert!(row(format, answer).is_ok_and(|events| hex(&events) == today), "format {format}");
+        assert!(row(format, response).is_ok_and(|events| hex(&events) == today), "format {format}");
     }
     let without = today.replace(gave, "00");
     assert!(row(1, earlier).is_ok_and(|events| hex(&events) == without));
-    assert!(row(EVENTS, earlier).is_err_and(|why| why == NotRead::Damaged));
-    assert!(row(EVENTS + 1, answer).is_err_and(|why| why == NotRead::Newer));
-    let snapshot = |format: u8, answer: &str| {
-        let hsm = format!("{format:02x}{identity}{users}000000010304{}{audit}", &answer[6..]);
+    assert!(row(EVENTS, earlier).is_err_and(|reason| reason == NotRead::Damaged));
+    assert!(row(EVENTS + 1, response).is_err_and(|reason| reason == NotRead::Newer));
+    let snapshot = |format: u8, response: &str| {
+        let hsm = format!("{format:02x}{identity}{users}000000010304{}{audit}", &response[6..]);
         Hsm::read_snapshot(&bytes(&hsm)).map(|hsm| hex(&hsm))
     };
-    assert_eq!(snapshot(1, answer), Ok(hex(&world.hsm)));
+    assert_eq!(snapshot(1, response), Ok(hex(&world.hsm)));
     assert_eq!(snapshot(1, earlier), Ok(hex(&world.hsm).replace(gave, "00")));
-    assert_eq!(snapshot(SNAPSHOT + 1, answer), Err(NotRead::Newer));
+    assert_eq!(snapshot(SNAPSHOT + 1, response), Err(NotRead::Newer));
     assert_eq!(
         Hsm::read_snapshot(&store_row(SNAPSHOT, &world.hsm.snapshot())).map(|hsm| hex(&hsm)),
         Ok(hex(&world.hsm))
@@ -212,7 +212,7 @@ fn bytes(text: &str) -> Vec<u8> {
     HEXLOWER.decode(text.as_bytes()).unwrap()
 }
 
-/// Keys made, shared and deleted, among them one that was trusted and one with an approved change.
+/// The history creates, shares and deletes keys, including a trusted one and one with an approved change.
 #[test]
 fn a_history_and_a_snapshot_of_the_first_release_are_read() {
     let history = "06000568736d2d610131000a06020201036f6c6400010100000000000000010100010100050000000003010203070707\
@@ -229,11 +229,11 @@ fn a_history_and_a_snapshot_of_the_first_release_are_read() {
     assert_eq!(hex(&read), snapshot);
     let mut replayed = Hsm::default();
     events.iter().for_each(|event| replayed.apply(event));
-    // What is new is remembered in its place: the value of the deleted key was a trusted one's.
+    // Replay also records that the deleted key's value was trusted, which the first release did not.
     assert_eq!(hex(&replayed), snapshot.replace("0703000000", "078380808008000000"));
 }
 
-/// A record hashes what it says: whoever changes a word of it makes older logs look forged.
+/// A record's hash covers its text, so changing a word would make older logs look forged.
 #[test]
 fn an_audit_record_has_the_first_releases_words_and_hash() {
     let record = AuditRecord {
@@ -266,7 +266,7 @@ fn an_audit_record_has_the_first_releases_words_and_hash() {
     );
 }
 
-/// The original does not print the key either. It is hashed all the same.
+/// AWS does not print the key either, but the hash still covers it.
 #[test]
 fn the_record_of_a_share_does_not_name_the_key_and_has_the_first_releases_hash() {
     let record = AuditRecord {
@@ -289,7 +289,7 @@ fn the_record_of_a_share_does_not_name_the_key_and_has_the_first_releases_hash()
     );
 }
 
-/// A log may begin with records like the ones above and go on with these.
+/// A log may start with records like those above, and continue with these.
 #[test]
 fn a_record_of_a_pair_keeps_its_bytes_its_words_and_its_hash() {
     let record = AuditRecord {
@@ -321,8 +321,8 @@ fn a_record_of_a_pair_keeps_its_bytes_its_words_and_its_hash() {
 
 #[test]
 fn refusals_have_the_first_releases_words_in_the_audit_log() {
-    let said = |refusal: &Refusal| format!("{}:{}\n", refusal.code(), refusal.logged());
-    let text: String = Refusal::ALL.iter().take(54).map(said).collect();
+    let printed = |refusal: &Refusal| format!("{}:{}\n", refusal.code(), refusal.logged());
+    let text: String = Refusal::ALL.iter().take(54).map(printed).collect();
     assert!(text.ends_with("65584:HSM Error: The copy is older than what was approved for this key since\n"));
     assert_eq!(
         HEXLOWER.encode(digest(&SHA256, text.as_bytes()).as_ref()),
@@ -335,7 +335,9 @@ fn templates() -> KeyTemplates {
 }
 
 fn create_user() -> Request {
-    let (user_type, name, password) = (UserType::Cu, "bill".to_owned(), Secret::new("password".to_owned()));
+    let user_type = UserType::Cu;
+    let name = "bill".to_owned();
+    let password = Secret::new("password".to_owned());
     Request::CreateUser(CreateUser { user_type, name, password, second_factor: None })
 }
 

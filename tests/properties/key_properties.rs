@@ -9,7 +9,7 @@ use protocol::key_templates::KeyTemplates;
 use protocol::masked::Place;
 use wire::frame::{decode, encode};
 
-use crate::key_users::{AES, ALICE, KeyUsers, OFFICER};
+use crate::key_users::{AES, ALICE, OFFICER, Simulation};
 use crate::keys::own_template;
 
 fn templates() -> KeyTemplates {
@@ -17,7 +17,7 @@ fn templates() -> KeyTemplates {
 }
 
 /// Creates and commits a key with the properties that the bits select, and returns what it should have.
-fn create(lab: &mut KeyUsers, bits: u8) -> (KeyHandle, KeyProperties) {
+fn create(sim: &mut Simulation, bits: u8) -> (KeyHandle, KeyProperties) {
     let expected = KeyProperties {
         templates: (bits & 1 != 0).then(|| templates().into()),
         unmodifiable: bits & 2 != 0,
@@ -29,10 +29,10 @@ fn create(lab: &mut KeyUsers, bits: u8) -> (KeyHandle, KeyProperties) {
     properties.extend(expected.templates.as_deref().cloned().map(Property::Templates));
     properties.extend(expected.unmodifiable.then_some(Property::Unmodifiable));
     properties.push(Property::UseQuorum(expected.use_quorum.unwrap_or(2)));
-    let source = KeySource::Generate(GenerateByTemplate { spec: AES, templates: vec![own_template("", "")] });
-    let handle = lab.ask(ALICE, CreateKeys { source, properties: vec![properties] }).unwrap()[0].handle;
-    let object = lab.mask(ALICE, handle).unwrap();
-    lab.insert(ALICE, &object, Place::SameHandle).unwrap();
+    let source = KeySource::Generate(GenerateByTemplate { spec: AES, templates: vec![key_template("", "")] });
+    let handle = sim.send(ALICE, CreateKeys { source, properties: vec![properties] }).unwrap()[0].handle;
+    let object = sim.mask(ALICE, handle).unwrap();
+    sim.insert(ALICE, &object, Place::SameHandle).unwrap();
     (handle, expected)
 }
 
@@ -44,26 +44,26 @@ fn properties_on(hsm: &Hsm, handle: KeyHandle) -> KeyProperties {
 fn properties_survive_events_snapshots_copies_and_replication() {
     let mut states = Vec::new();
     for bits in 0..8 {
-        let mut lab = KeyUsers::new();
-        let mut member = lab.world.hsm.clone();
+        let mut sim = Simulation::new();
+        let mut member = sim.world.hsm.clone();
         let mut replayed = member.clone();
-        let before = lab.world.history.len();
-        let (handle, expected) = create(&mut lab, bits);
-        assert_eq!(lab.ask(OFFICER, ReadKeyProperties { handle }).as_ref(), Ok(&expected));
+        let before = sim.world.history.len();
+        let (handle, expected) = create(&mut sim, bits);
+        assert_eq!(sim.send(OFFICER, ReadKeyProperties { handle }).as_ref(), Ok(&expected));
 
         let stored = |events: &[Event]| Event::read_stored(&encode(&(EVENTS, events)).unwrap()).unwrap();
-        lab.world.history[before..].iter().for_each(|events| replayed.apply_all(&stored(events)));
-        let restored = Hsm::read_snapshot(&encode(&(SNAPSHOT, lab.world.hsm.snapshot())).unwrap()).unwrap();
-        member.apply_all(&stored(&member.follow(lab.world.hsm.offer(&[handle]), 0).events));
+        sim.world.history[before..].iter().for_each(|events| replayed.apply_all(&stored(events)));
+        let restored = Hsm::read_snapshot(&encode(&(SNAPSHOT, sim.world.hsm.snapshot())).unwrap()).unwrap();
+        member.apply_all(&stored(&member.follow(sim.world.hsm.offer(&[handle]), 0).events));
         for hsm in [&replayed, &restored, &member] {
             assert_eq!(properties_on(hsm, handle), expected);
-            assert_eq!(hsm.version(handle), lab.world.hsm.version(handle));
+            assert_eq!(hsm.version(handle), sim.world.hsm.version(handle));
         }
         states.push(member.version(handle));
 
-        let object = lab.mask(ALICE, handle).unwrap();
-        let copy = lab.insert(ALICE, &object, Place::NewHandle).unwrap();
-        assert_eq!(properties_on(&lab.world.hsm, copy), expected);
+        let object = sim.mask(ALICE, handle).unwrap();
+        let copy = sim.insert(ALICE, &object, Place::NewHandle).unwrap();
+        assert_eq!(properties_on(&sim.world.hsm, copy), expected);
         // Earlier releases read the variants up to 3.
         let Copied::Key(copied) = decode(&object.0).unwrap() else { panic!("it is a key") };
         let (variant, since) =
@@ -77,20 +77,20 @@ fn properties_survive_events_snapshots_copies_and_replication() {
 
 #[test]
 fn the_events_of_earlier_releases_give_the_same_key() {
-    let mut lab = KeyUsers::new();
-    let mut earlier = lab.world.hsm.clone();
-    let (handle, expected) = create(&mut lab, 3);
-    let key = lab.world.history.iter().flatten().find_map(|event| match event {
+    let mut sim = Simulation::new();
+    let mut earlier = sim.world.hsm.clone();
+    let (handle, expected) = create(&mut sim, 3);
+    let key = sim.world.history.iter().flatten().find_map(|event| match event {
         Event::KeyCreated { key, .. } => Some(key.clone()),
         _ => None,
     });
     let bare = Event::BareKeyCreated { handle, key: key.unwrap(), session: None };
     let copied = Event::KeyTemplatesCopied { handle, templates: templates() };
-    // The second copy of the key keeps what the first has got.
+    // The second copy of the key keeps the properties of the first.
     let events = vec![bare.clone(), copied, Event::KeyCameFrozen(handle), bare];
     earlier.apply_all(&decode::<Vec<Event>>(&encode(&events).unwrap()).unwrap());
     assert_eq!(properties_on(&earlier, handle), expected);
-    assert_eq!(earlier.version(handle), lab.world.hsm.version(handle));
+    assert_eq!(earlier.version(handle), sim.world.hsm.version(handle));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Three CUs and a CO on the model HSM, all logged in, and short words for what they ask.
+//! The model HSM with three CUs and a CO logged in, and shorthands for their requests.
 
 use hsm::{SessionId, Verdict};
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, Value as Setting};
@@ -17,7 +17,7 @@ pub(crate) const BOB: SessionId = SessionId(2);
 pub(crate) const CARL: SessionId = SessionId(3);
 pub(crate) const OFFICER: SessionId = SessionId(4);
 
-/// The CUs' ids, by their sessions.
+/// Returns the user ID of the CU on this session.
 pub(crate) fn id(session: SessionId) -> UserId {
     UserId(session.0 + 2)
 }
@@ -25,51 +25,55 @@ pub(crate) fn id(session: SessionId) -> UserId {
 pub(crate) const AES: KeySpec = KeySpec::Aes { bytes: 32 };
 pub(crate) const RSA: KeySpec = KeySpec::Rsa { bits: 2048 };
 
-pub(crate) struct KeyUsers {
+pub(crate) struct Simulation {
     pub(crate) world: World,
 }
 
-impl KeyUsers {
+impl Simulation {
     pub(crate) fn new() -> Self {
-        let mut lab = Self { world: World::with_users() };
-        lab.log_in();
-        lab
+        let mut sim = Self { world: World::with_users() };
+        sim.log_in();
+        sim
     }
 
     pub(crate) fn log_in(&mut self) {
         for (session, name) in [(ALICE, "alice"), (BOB, "bob"), (CARL, "carl")] {
-            self.world.perform(&model::login(UserType::Cu, name, true), session);
+            self.world.execute(&model::login(UserType::Cu, name, true), session);
         }
-        self.world.perform(&model::login(UserType::Co, "officer", true), OFFICER);
+        self.world.execute(&model::login(UserType::Co, "officer", true), OFFICER);
     }
 
-    pub(crate) fn ask<O: Operation>(&mut self, who: SessionId, operation: O) -> Result<O::Reply, Refusal> {
-        match self.world.perform(&operation.into_request(), who).verdict {
+    pub(crate) fn send<O: Operation>(
+        &mut self,
+        caller: SessionId,
+        operation: O,
+    ) -> Result<O::Reply, Refusal> {
+        match self.world.execute(&operation.into_request(), caller).verdict {
             Verdict::Reply(reply) => Ok(O::reply(reply).unwrap()),
             Verdict::Refused(refusal) => Err(refusal),
             Verdict::Needs(_) => panic!("all work was done"),
         }
     }
 
-    pub(crate) fn make(&mut self, who: SessionId, spec: KeySpec) -> Vec<KeyHandle> {
-        self.ask(who, GenerateKey { spec, template: Template::default() }).unwrap()
+    pub(crate) fn generate(&mut self, caller: SessionId, spec: KeySpec) -> Vec<KeyHandle> {
+        self.send(caller, GenerateKey { spec, template: Template::default() }).unwrap()
     }
 
-    pub(crate) fn make_aes(&mut self, who: SessionId) -> KeyHandle {
-        self.make(who, AES)[0]
+    pub(crate) fn generate_aes(&mut self, caller: SessionId) -> KeyHandle {
+        self.generate(caller, AES)[0]
     }
 
-    /// One that a CO trusts, and that the others may use.
-    pub(crate) fn make_trusted(&mut self, who: SessionId, others: &[SessionId]) -> KeyHandle {
-        let key = self.make_aes(who);
-        self.share(who, key, others);
+    /// Generates a key that a CO trusts and that is shared with the others.
+    pub(crate) fn generate_trusted(&mut self, caller: SessionId, others: &[SessionId]) -> KeyHandle {
+        let key = self.generate_aes(caller);
+        self.share(caller, key, others);
         self.trust(key);
         key
     }
 
-    pub(crate) fn share(&mut self, who: SessionId, handle: KeyHandle, others: &[SessionId]) {
+    pub(crate) fn share(&mut self, caller: SessionId, handle: KeyHandle, others: &[SessionId]) {
         let users = others.iter().map(|other| id(*other)).collect();
-        self.ask(who, ShareKey { handle, users, sharing: Sharing::Share }).unwrap();
+        self.send(caller, ShareKey { handle, users, sharing: Sharing::Share }).unwrap();
     }
 
     pub(crate) fn trust(&mut self, handle: KeyHandle) {
@@ -78,84 +82,86 @@ impl KeyUsers {
 
     pub(crate) fn set(
         &mut self,
-        who: SessionId,
+        caller: SessionId,
         handle: KeyHandle,
         attribute: Attribute,
         flag: u8,
     ) -> Result<(), Refusal> {
-        self.ask(who, SetAttribute { handle, attribute, value: Setting::Byte(flag) })
+        self.send(caller, SetAttribute { handle, attribute, value: Setting::Byte(flag) })
     }
 
-    pub(crate) fn attributes(&mut self, who: SessionId, handle: KeyHandle) -> Attributes {
-        self.ask(who, ReadAttributes { handle }).unwrap()
+    pub(crate) fn attributes(&mut self, caller: SessionId, handle: KeyHandle) -> Attributes {
+        self.send(caller, ReadAttributes { handle }).unwrap()
     }
 
     pub(crate) fn wrap(
         &mut self,
-        who: SessionId,
+        caller: SessionId,
         handle: KeyHandle,
         wrapping: KeyHandle,
     ) -> Result<WrappedBytes, Refusal> {
         let mechanism = WrapMechanism::AesWrapPad;
-        self.ask(who, WrapKey { handle, wrapping, mechanism })
+        self.send(caller, WrapKey { handle, wrapping, mechanism })
     }
 
-    /// By the mechanism and as the kind of key that the bytes speak of.
+    /// Unwraps with the mechanism and key type that the symbolic bytes name.
     pub(crate) fn unwrap(
         &mut self,
-        who: SessionId,
+        caller: SessionId,
         wrapping: KeyHandle,
         wrapped: &WrappedBytes,
     ) -> Result<KeyHandle, Refusal> {
-        self.unwrap_as(who, wrapping, wrapped, Template::default())
+        self.unwrap_as(caller, wrapping, wrapped, Template::default())
     }
 
     pub(crate) fn unwrap_as(
         &mut self,
-        who: SessionId,
+        caller: SessionId,
         wrapping: KeyHandle,
         wrapped: &WrappedBytes,
         template: Template,
     ) -> Result<KeyHandle, Refusal> {
         let Blob { mechanism, value: Value { class, key_type, .. }, .. } = Blob::read(wrapped).unwrap();
         let wrapped = wrapped.clone();
-        self.ask(who, UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags: None, template })
+        self.send(caller, UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags: None, template })
     }
 
     pub(crate) fn wrap_data(
         &mut self,
-        who: SessionId,
+        caller: SessionId,
         wrapping: KeyHandle,
         mechanism: WrapMechanism,
         value: Value,
     ) -> Result<WrappedBytes, Refusal> {
         let data = SecretBytes::new(value.to_bytes().into());
-        self.ask(who, WrapHost { wrapping, mechanism, data })
+        self.send(caller, WrapHost { wrapping, mechanism, data })
     }
 
-    /// What the caller then knows.
+    /// Decrypts a wrapped value, and returns what the caller learns.
     pub(crate) fn decrypt(
         &mut self,
-        who: SessionId,
+        caller: SessionId,
         wrapping: KeyHandle,
         wrapped: &WrappedBytes,
     ) -> Result<Value, Refusal> {
-        let (mechanism, wrapped) = (Blob::read(wrapped).unwrap().mechanism, wrapped.clone());
-        let sealed = self.ask(who, UnwrapHost { wrapping, mechanism, wrapped, recipient: vec![4] })?;
+        let mechanism = Blob::read(wrapped).unwrap().mechanism;
+        let wrapped = wrapped.clone();
+        let sealed = self.send(caller, UnwrapHost { wrapping, mechanism, wrapped, recipient: vec![4] })?;
         Ok(Value::from_bytes(&sealed.sealed).unwrap())
     }
 
-    pub(crate) fn mask(&mut self, who: SessionId, handle: KeyHandle) -> Result<MaskedObject, Refusal> {
-        self.ask(who, ExtractKey { handle })
+    pub(crate) fn mask(&mut self, caller: SessionId, handle: KeyHandle) -> Result<MaskedObject, Refusal> {
+        self.send(caller, ExtractKey { handle })
     }
 
     pub(crate) fn insert(
         &mut self,
-        who: SessionId,
+        caller: SessionId,
         object: &MaskedObject,
         place: Place,
     ) -> Result<KeyHandle, Refusal> {
-        let (object, existing) = (object.clone(), Existing::Replace);
-        self.ask(who, InsertKey { object, place, existing }).map(|inserted: Inserted<_>| *inserted.id())
+        let object = object.clone();
+        let existing = Existing::Replace;
+        self.send(caller, InsertKey { object, place, existing }).map(|inserted: Inserted<_>| *inserted.id())
     }
 }

@@ -1,4 +1,4 @@
-//! Keys on the model HSM: whose they are, who may do what with them, and how long they live.
+//! Keys on the model HSM: their owners, permissions and lifetimes.
 
 use hsm::{Event, Hsm, Key, Material, Prints, SessionId, Verdict, Wrapped};
 use proptest::option;
@@ -18,8 +18,8 @@ use protocol::{Refusal, Reply, Request, Secret};
 use wire::frame::{decode, encode};
 
 use crate::expected_keys::{ExpectedKeys, OFFICER, OWNERS, listed};
-use crate::key_users::{ALICE, KeyUsers};
-use crate::model::{self, Asked, Step, World};
+use crate::key_users::{ALICE, Simulation};
+use crate::model::{self, Step, TestRequest, World};
 use crate::symbolic_crypto::{Blob, Value as Symbol};
 
 proptest! {
@@ -27,20 +27,21 @@ proptest! {
 
     #[test]
     fn only_owners_change_keys_and_only_officers_trust_them(steps in prop::collection::vec(step(), 1..80)) {
-        let (mut world, mut book) = (World::with_users(), ExpectedKeys::default());
-        for step in opening().iter().chain(&steps) {
-            book.happen(&mut world, step)?;
+        let mut world = World::with_users();
+        let mut expected = ExpectedKeys::default();
+        for step in initial_steps().iter().chain(&steps) {
+            expected.run_step(&mut world, step)?;
         }
-        book.compare(&mut world)?;
+        expected.compare(&mut world)?;
     }
 
     #[test]
     fn a_snapshot_and_what_came_after_it_give_the_state(steps in prop::collection::vec(step(), 1..60)) {
         let mut world = World::with_users();
         let mut snapshots = Vec::new();
-        for step in opening().iter().chain(&steps) {
+        for step in initial_steps().iter().chain(&steps) {
             snapshots.push((encode(&world.hsm).unwrap(), world.history.len()));
-            world.happen(step);
+            world.run_step(step);
         }
         for (snapshot, length) in snapshots {
             let mut replayed: Hsm = decode(&snapshot).unwrap();
@@ -49,20 +50,20 @@ proptest! {
         }
     }
 
-    /// An HSM keeps the prints that it has made; one that has just started has none.
+    /// An HSM caches fingerprints, and a restarted one has none cached.
     #[test]
-    fn prints_are_those_of_what_the_keys_are_now(steps in prop::collection::vec(step(), 1..60)) {
+    fn cached_fingerprints_are_current(steps in prop::collection::vec(step(), 1..60)) {
         let mut world = World::with_users();
-        for step in opening().iter().chain(&steps) {
-            world.happen(step);
-            let prints = printed(&mut world);
+        for step in initial_steps().iter().chain(&steps) {
+            world.run_step(step);
+            let prints = fingerprints(&mut world);
             let mut started = World { hsm: decode(&encode(&world.hsm).unwrap()).unwrap(), ..World::new() };
-            prop_assert_eq!(prints, printed(&mut started));
+            prop_assert_eq!(prints, fingerprints(&mut started));
         }
     }
 }
 
-/// HSMs number their users differently; whoever compares hashes compares keys.
+/// User IDs differ between HSMs, so the hash must not depend on them.
 #[test]
 fn the_key_hash_tells_handles_values_owners_sharers_and_quorums_apart() {
     let key = |owner, shared_with: &[u32], m_value, fingerprint| Key {
@@ -113,98 +114,97 @@ fn an_hsm_holds_16666_keys_and_1024_users() {
     let handles = (6..).map(KeyHandle).take(16_666 - 1);
     world.apply(handles.map(|handle| Event::KeyCreated { handle, key: key(), session: None }).collect());
     let session = SessionId(1);
-    world.perform(&model::login(UserType::Cu, &owner.name, true), session);
+    world.execute(&model::login(UserType::Cu, &owner.name, true), session);
     let aes = Request::GenerateKey(template(KeySpec::Aes { bytes: 16 }, Lifetime::Token));
     let pair = Request::GenerateKey(template(KeySpec::Rsa { bits: 2048 }, Lifetime::Token));
     let refused = |verdict| matches!(verdict, Verdict::Refused(Refusal::TooManyKeys));
-    assert!(refused(world.perform(&pair, session).verdict), "two are one too many");
-    assert!(matches!(world.perform(&aes, session).verdict, Verdict::Reply(_)));
-    assert!(refused(world.perform(&aes, session).verdict));
+    assert!(refused(world.execute(&pair, session).verdict), "two are one too many");
+    assert!(matches!(world.execute(&aes, session).verdict, Verdict::Reply(_)));
+    assert!(refused(world.execute(&aes, session).verdict));
 
     let many = (1000..).map(|id| model::user(id, UserType::Cu, &format!("user_{id}")));
     let missing = 1024 - world.users().len();
     world.apply(many.take(missing).chain([model::user(9999, UserType::Co, "last")]).skip(1).collect());
-    world.perform(&model::login(UserType::Co, "last", true), session);
-    let (user_type, name) = (UserType::Cu, "one_more".to_owned());
+    world.execute(&model::login(UserType::Co, "last", true), session);
+    let user_type = UserType::Cu;
+    let name = "one_more".to_owned();
     let create =
         CreateUser { user_type, name, password: Secret::new("password".to_owned()), second_factor: None };
-    let refused = world.perform(&Request::CreateUser(create), session).verdict;
+    let refused = world.execute(&Request::CreateUser(create), session).verdict;
     assert!(matches!(refused, Verdict::Refused(Refusal::TooManyUsers)));
 }
 
-/// Beyond its last handle a node would take those of the next.
+/// Handles beyond a node's range belong to the next node.
 #[test]
-fn a_node_that_gave_all_its_handles_gives_the_free_ones_again() {
+fn a_node_reuses_free_handles_when_its_range_is_exhausted() {
     let mut world = World::with_users();
-    world.perform(&model::login(UserType::Cu, "alice", true), SessionId(1));
+    world.execute(&model::login(UserType::Cu, "alice", true), SessionId(1));
     let pair = Request::GenerateKey(template(KeySpec::Rsa { bits: 2048 }, Lifetime::Token));
-    world.perform(&pair, SessionId(1));
+    world.execute(&pair, SessionId(1));
     let last = HANDLES_PER_NODE - 2;
     let Some(Event::KeyCreated { key, .. }) = world.history.last().unwrap().first().cloned() else {
         panic!("no key was made")
     };
     world.apply(vec![Event::KeyCreated { handle: KeyHandle(last), key, session: None }]);
-    let Verdict::Reply(Reply::GenerateKey(handles)) = world.perform(&pair, SessionId(1)).verdict else {
+    let Verdict::Reply(Reply::GenerateKey(handles)) = world.execute(&pair, SessionId(1)).verdict else {
         panic!("there are free handles")
     };
     // 6 and 7 are the first pair.
     assert_eq!(handles, [KeyHandle(last + 1), KeyHandle(8)]);
 }
 
-/// As far as a template says it; the original's `-m` and `-e` go so far.
+/// The limits are those of AWS's `-m` and `-e` options.
 #[test]
 fn keys_of_other_sizes_and_exponents_are_against_the_policy() {
     let rsa = |bits, exponent| KeySpec::RsaWithExponent { bits, exponent };
-    let (good, bad) = (
-        [rsa(2048, 65537), rsa(2304, 65539), rsa(4096, 0x7fff_ffff), KeySpec::Dsa { bits: 2048 }],
-        [
-            rsa(2048, 65538),
-            rsa(2048, 65535),
-            rsa(2048, 3),
-            rsa(2048, 0x8000_0001),
-            rsa(2049, 65537),
-            rsa(1792, 65537),
-            rsa(4352, 65537),
-            KeySpec::Rsa { bits: 2304 },
-            KeySpec::Dsa { bits: 1024 },
-            KeySpec::Dsa { bits: 3072 },
-        ],
-    );
-    let mut lab = KeyUsers::new();
-    let mut ask = |spec| lab.ask(ALICE, template(spec, Lifetime::Token)).map(|handles| handles.len());
-    assert!(good.into_iter().all(|spec| ask(spec) == Ok(2)));
-    assert!(bad.into_iter().all(|spec| ask(spec) == Err(Refusal::PolicyViolation)));
+    let good = [rsa(2048, 65537), rsa(2304, 65539), rsa(4096, 0x7fff_ffff), KeySpec::Dsa { bits: 2048 }];
+    let bad = [
+        rsa(2048, 65538),
+        rsa(2048, 65535),
+        rsa(2048, 3),
+        rsa(2048, 0x8000_0001),
+        rsa(2049, 65537),
+        rsa(1792, 65537),
+        rsa(4352, 65537),
+        KeySpec::Rsa { bits: 2304 },
+        KeySpec::Dsa { bits: 1024 },
+        KeySpec::Dsa { bits: 3072 },
+    ];
+    let mut sim = Simulation::new();
+    let mut send = |spec| sim.send(ALICE, template(spec, Lifetime::Token)).map(|handles| handles.len());
+    assert!(good.into_iter().all(|spec| send(spec) == Ok(2)));
+    assert!(bad.into_iter().all(|spec| send(spec) == Err(Refusal::PolicyViolation)));
 }
 
-/// What happens to the keys of a few users on a few sessions.
+/// Generates steps for the keys of a few users on a few sessions.
 pub(crate) fn step() -> impl Strategy<Value = Step> {
     let session = || (1..4u32).prop_map(SessionId);
     let user = prop::sample::select(vec![(UserType::Cu, 0), (UserType::Cu, 1), (UserType::Co, 0)]);
     let login = user.prop_map(|(user_type, number)| {
         let name = if user_type == UserType::Co { OFFICER.1 } else { OWNERS[number].1 };
-        Asked(model::login(user_type, name, true))
+        TestRequest(model::login(user_type, name, true))
     });
-    let ask = |request, session| Step::Ask { request, session };
+    let send = |request, session| Step::Send { request, session };
     prop_oneof![
-        12 => (request(), session()).prop_map(move |(request, session)| ask(request, session)),
-        6 => (login, session()).prop_map(move |(request, session)| ask(request, session)),
-        1 => session().prop_map(move |session| ask(Asked(Request::Logout(Logout)), session)),
+        12 => (request(), session()).prop_map(move |(request, session)| send(request, session)),
+        6 => (login, session()).prop_map(move |(request, session)| send(request, session)),
+        1 => session().prop_map(move |session| send(TestRequest(Request::Logout(Logout)), session)),
         1 => session().prop_map(Step::Close),
         1 => Just(Step::Restart),
     ]
 }
 
-/// As an officer sees them, on a session of its own.
-fn printed(world: &mut World) -> KeyPrints {
-    world.perform(&model::login(UserType::Co, OFFICER.1, true), SessionId(8));
-    match world.perform(&Request::PrintKeys(PrintKeys { after: None }), SessionId(8)).verdict {
+/// Returns the keys' fingerprints, as a CO on a separate session sees them.
+fn fingerprints(world: &mut World) -> KeyPrints {
+    world.execute(&model::login(UserType::Co, OFFICER.1, true), SessionId(8));
+    match world.execute(&Request::PrintKeys(PrintKeys { after: None }), SessionId(8)).verdict {
         Verdict::Reply(Reply::PrintKeys(prints)) => prints,
         _ => panic!("an officer may compare"),
     }
 }
 
-/// Users on all sessions, and keys of every kind, so that the steps that follow find some.
-fn opening() -> Vec<Step> {
+/// Returns steps that log users in and create keys of every kind, so that random steps find some.
+fn initial_steps() -> Vec<Step> {
     let aes = KeySpec::Aes { bytes: 16 };
     let with_bob = Template { shared_with: vec![UserId(4)], ..Template::default() };
     let shared = GenerateKey { spec: aes, template: with_bob };
@@ -216,12 +216,12 @@ fn opening() -> Vec<Step> {
         (Request::GenerateKey(template(aes, Lifetime::Session)), 2),
         (Request::GenerateKey(template(KeySpec::Rsa { bits: 2048 }, Lifetime::Token)), 1),
     ];
-    let ask = |(request, session)| Step::Ask { request: Asked(request), session: SessionId(session) };
-    requests.map(ask).into()
+    let send = |(request, session)| Step::Send { request: TestRequest(request), session: SessionId(session) };
+    requests.map(send).into()
 }
 
-/// Few handles and users, so that they meet; some of them do not exist.
-fn request() -> impl Strategy<Value = Asked> {
+/// Generates requests from few handles and users, so that they collide. Some do not exist.
+fn request() -> impl Strategy<Value = TestRequest> {
     let handle = || (6..11u32).prop_map(KeyHandle);
     let users = || {
         let some = |ids: std::ops::Range<u32>, count| prop::collection::vec(ids.prop_map(UserId), count);
@@ -246,22 +246,23 @@ fn request() -> impl Strategy<Value = Asked> {
     prop_oneof![
         4 => new.prop_map(|(spec, lifetime, shared_with, m_value)| {
             let template = Template { lifetime, shared_with, m_value, ..Template::default() };
-            Asked(Request::GenerateKey(GenerateKey { spec, template }))
+            TestRequest(Request::GenerateKey(GenerateKey { spec, template }))
         }),
         2 => handle().prop_map(|handle| {
-            let (attribute, value) = (Attribute::Token, Value::Byte(1));
-            Asked(Request::SetAttribute(SetAttribute { handle, attribute, value }))
+            let attribute = Attribute::Token;
+            let value = Value::Byte(1);
+            TestRequest(Request::SetAttribute(SetAttribute { handle, attribute, value }))
         }),
-        1 => handle().prop_map(|handle| Asked(Request::DeleteKey(DeleteKey { handle }))),
+        1 => handle().prop_map(|handle| TestRequest(Request::DeleteKey(DeleteKey { handle }))),
         4 => (handle(), attribute, value).prop_map(|(handle, attribute, value)| {
-            Asked(Request::SetAttribute(SetAttribute { handle, attribute, value }))
+            TestRequest(Request::SetAttribute(SetAttribute { handle, attribute, value }))
         }),
         4 => (handle(), users(), sharing).prop_map(|(handle, users, sharing)| {
-            Asked(Request::ShareKey(ShareKey { handle, users, sharing }))
+            TestRequest(Request::ShareKey(ShareKey { handle, users, sharing }))
         }),
-        4 => in_and_out(),
-        1 => handle().prop_map(|handle| Asked(Request::DescribeKey(DescribeKey { handle }))),
-        1 => handle().prop_map(|handle| Asked(Request::ReadAttributes(ReadAttributes { handle }))),
+        4 => wrap_request(),
+        1 => handle().prop_map(|handle| TestRequest(Request::DescribeKey(DescribeKey { handle }))),
+        1 => handle().prop_map(|handle| TestRequest(Request::ReadAttributes(ReadAttributes { handle }))),
     ]
 }
 
@@ -277,20 +278,21 @@ fn flags() -> impl Strategy<Value = Flags> {
     })
 }
 
-/// Names are small numbers, so that what is unwrapped was often wrapped by a key that is there.
-fn in_and_out() -> impl Strategy<Value = Asked> {
+/// Generates wrap, unwrap and import requests. Names are small numbers, so that the wrapping key often exists.
+fn wrap_request() -> impl Strategy<Value = TestRequest> {
     let handle = || (6..11u32).prop_map(KeyHandle);
     let blob = (5..9u32, 5..9u32).prop_map(|(under, name)| Blob::new(under, Symbol::secret(name)));
     prop_oneof![
         (handle(), handle()).prop_map(|(handle, wrapping)| {
-            Asked(Request::WrapKey(WrapKey { handle, wrapping, mechanism: WrapMechanism::AesWrapPad }))
+            TestRequest(Request::WrapKey(WrapKey { handle, wrapping, mechanism: WrapMechanism::AesWrapPad }))
         }),
         (handle(), blob, any::<bool>(), option::of(flags())).prop_map(
             |(wrapping, blob, extractable, flags)| {
                 let template = Template { extractable, ..Template::default() };
                 let Symbol { class, key_type, .. } = blob.value;
-                let (mechanism, wrapped) = (blob.mechanism.clone(), blob.wrapped());
-                Asked(Request::UnwrapKey(UnwrapKey {
+                let mechanism = blob.mechanism.clone();
+                let wrapped = blob.wrapped();
+                TestRequest(Request::UnwrapKey(UnwrapKey {
                     wrapping,
                     mechanism,
                     wrapped,
@@ -302,14 +304,16 @@ fn in_and_out() -> impl Strategy<Value = Asked> {
             }
         ),
         (5..12u32).prop_map(|name| {
-            let (label, id, lifetime) = (String::new(), String::new(), Lifetime::Token);
+            let label = String::new();
+            let id = String::new();
+            let lifetime = Lifetime::Token;
             let key = Symbol::public(name);
-            Asked(Request::CreatePublicKey(CreatePublicKey { key, label, id, lifetime }))
+            TestRequest(Request::CreatePublicKey(CreatePublicKey { key, label, id, lifetime }))
         }),
     ]
 }
 
-/// A request as proptest may show it; nothing in it is secret.
+/// Formats a request for proptest's output. These requests contain no secrets.
 pub(crate) fn shown(request: &Request) -> Option<String> {
     match request {
         Request::GenerateKey(op) => Some(format!("{op:?}")),
@@ -329,9 +333,11 @@ pub(crate) fn template(spec: KeySpec, lifetime: Lifetime) -> GenerateKey {
     GenerateKey { spec, template: Template { lifetime, ..Template::default() } }
 }
 
-/// For one key.
-pub(crate) fn own_template(label: &str, id: &str) -> KeyTemplate {
-    let (label, id, flags) = (label.to_owned(), id.to_owned(), Flags::default());
+/// Returns a template for one key.
+pub(crate) fn key_template(label: &str, id: &str) -> KeyTemplate {
+    let label = label.to_owned();
+    let id = id.to_owned();
+    let flags = Flags::default();
     KeyTemplate { label, id, flags, extractable: true, lifetime: Lifetime::Token }
 }
 

@@ -1,4 +1,4 @@
-//! What holds for every sequence of requests, every byte sequence and every store failure.
+//! Invariants for every sequence of requests, every byte sequence and every store failure.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
@@ -45,7 +45,7 @@ use hsm::{Event, Hsm, SessionId, Verdict, audit};
 use hsmd::engine::clock::Clock;
 use hsmd::engine::{Attempt, Engine};
 use hsmd::storage::store::Store;
-use model::{Asked, Step, World, new_hsm, request, step};
+use model::{Step, TestRequest, World, new_hsm, request, step};
 use proptest::prelude::*;
 use protocol::message::{Call, Hello, OperationId, Response, Round, Welcome};
 use protocol::user::{ListUsers, UserType};
@@ -59,17 +59,17 @@ proptest! {
     fn a_refusal_changes_nothing_but_counted_failures(steps in prop::collection::vec(any_step(), 1..60)) {
         let mut world = World::with_users();
         for step in &steps {
-            let Step::Ask { request: Asked(request), session } = step else { world.happen(step); continue };
-            let rehearsed = world.rehearse(request, *session);
-            prop_assert!(rehearsed.events.iter().all(|event| event.record().is_some()));
-            let performed = world.perform(request, *session);
+            let Step::Send { request: TestRequest(request), session } = step else { world.run_step(step); continue };
+            let dry_run = world.dry_run(request, *session);
+            prop_assert!(dry_run.events.iter().all(|event| event.record().is_some()));
+            let executed = world.execute(request, *session);
             let allowed = |event: &Event| event.record().is_some()
                 || matches!(event, Event::LoginFailed(_) | Event::ChallengeUsed(_));
-            if let Verdict::Refused(refusal) = performed.verdict {
-                prop_assert!(performed.events.iter().all(allowed));
-                // What a rehearsal lets through is refused only for what takes work to find out.
-                let foreseen = matches!(rehearsed.verdict, Verdict::Refused(foreseen) if foreseen == refusal);
-                let takes_work = matches!(rehearsed.verdict, Verdict::Needs(_)) && [
+            if let Verdict::Refused(refusal) = executed.verdict {
+                prop_assert!(executed.events.iter().all(allowed));
+                // A request that passes its dry run is refused only for reasons that take work to detect.
+                let foreseen = matches!(dry_run.verdict, Verdict::Refused(foreseen) if foreseen == refusal);
+                let takes_work = matches!(dry_run.verdict, Verdict::Needs(_)) && [
                     Refusal::LoginFailure,
                     Refusal::WrappedKeyInvalid,
                     Refusal::CreatedAlready,
@@ -77,7 +77,7 @@ proptest! {
                 ].contains(&refusal);
                 prop_assert!(foreseen || takes_work, "{refusal:?}");
             } else {
-                prop_assert!(!matches!(rehearsed.verdict, Verdict::Refused(_)));
+                prop_assert!(!matches!(dry_run.verdict, Verdict::Refused(_)));
             }
         }
     }
@@ -85,10 +85,10 @@ proptest! {
     #[test]
     fn the_history_gives_the_state_and_the_audit_log_its_chain(steps in prop::collection::vec(any_step(), 1..60)) {
         let mut world = World::with_users();
-        steps.iter().for_each(|step| world.happen(step));
+        steps.iter().for_each(|step| world.run_step(step));
         let mut replayed = Hsm::default();
         world.history.iter().flatten().for_each(|event| replayed.apply(event));
-        // Sessions are not history: the serialized state has none.
+        // Sessions are not part of the history or of the serialized state.
         prop_assert!(encode(&replayed).unwrap() == encode(&world.hsm).unwrap());
         let log: Vec<_> = world.history.iter().flatten().filter_map(Event::record).collect();
         prop_assert_eq!(audit::verify(&log), Ok(()));
@@ -106,24 +106,24 @@ proptest! {
     fn an_operation_id_does_its_operation_once(steps in prop::collection::vec(any_step(), 1..40)) {
         let mut world = World::with_users();
         for step in &steps {
-            let Step::Ask { request: Asked(request), session } = step else { world.happen(step); continue };
+            let Step::Send { request: TestRequest(request), session } = step else { world.run_step(step); continue };
             let id = OperationId(world.history.len() as u128 + 1000);
-            let first = world.perform_as(request, *session, id);
+            let first = world.execute_with_id(request, *session, id);
             let (Verdict::Reply(reply), Effect::Change) = (&first.verdict, request.effect()) else { continue };
-            // Also when nobody is logged in any more: the id is the proof.
-            let again = world.perform_as(request, SessionId(99), id);
+            // A retry needs no login, because the ID identifies the operation.
+            let again = world.execute_with_id(request, SessionId(99), id);
             prop_assert!(again.events.is_empty());
             prop_assert!(matches!(&again.verdict, Verdict::Reply(second) if second == reply));
             let other = Request::ListUsers(ListUsers);
-            let misused = world.perform_as(&other, *session, id);
+            let misused = world.execute_with_id(&other, *session, id);
             prop_assert!(matches!(misused.verdict, Verdict::Refused(Refusal::OperationIdReused)));
             if let Some(another) = model::with_another_password(request) {
-                let misused = world.perform_as(&another, *session, id);
+                let misused = world.execute_with_id(&another, *session, id);
                 prop_assert!(matches!(misused.verdict, Verdict::Refused(Refusal::OperationIdReused)));
             }
             let another = model::about_another(request);
             if another.subject() != request.subject() {
-                let misused = world.perform_as(&another, *session, id);
+                let misused = world.execute_with_id(&another, *session, id);
                 prop_assert!(matches!(misused.verdict, Verdict::Refused(Refusal::OperationIdReused)));
             }
         }
@@ -131,7 +131,7 @@ proptest! {
 
     #[test]
     fn any_bytes_are_a_message_or_an_error(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
-        // It is enough that none of them panics or takes memory by the gigabyte.
+        // The test passes if no decoder panics or allocates gigabytes.
         let decoded = [
             decode::<Hello>(&bytes).is_ok(),
             decode::<Welcome>(&bytes).is_ok(),
@@ -165,18 +165,20 @@ proptest! {
     }
 }
 
-/// Whatever write or sync fails, the store that is opened next has every change that was acknowledged and at most
-/// the one that was under way; whether what was not synced is there or not. The same holds after a crash.
+/// Whichever write or sync fails, the reopened store has every acknowledged change and at most the one in flight, with
+/// or without the unsynced data. The same holds after a crash.
 #[test]
 fn a_store_that_fails_keeps_what_it_acknowledged() {
     let mut world = World::new();
     world.create_users(5);
     let (first, later) = world.history.split_first().unwrap();
-    let (commits, mut failures) = (later.len(), 0);
+    let commits = later.len();
+    let mut failures = 0;
     for countdown in 0.. {
         let disk = Disk::new();
         drop(Store::on(disk.backend(None), first).unwrap());
-        let (mut acknowledged, mut left) = (0, Vec::new());
+        let mut acknowledged = 0;
+        let mut left = Vec::new();
         if let Ok((mut store, _)) = Store::on(disk.backend(Some(countdown)), &[]) {
             acknowledged = later.iter().take_while(|changes| store.commit(&[changes]).is_ok()).count();
             left.extend(disk.left());
@@ -208,7 +210,7 @@ async fn an_hsm_whose_store_failed_refuses_changes_and_goes_on_reading() {
     let (engine, owner) =
         Engine::start(store, hsm, Vec::new(), 900, model::certificates(), Clock::default()).unwrap();
     let session = engine.open(model::CLIENT).await.unwrap();
-    let ask = async |request: &Request| {
+    let send = async |request: &Request| {
         let round = Round::Perform(OperationId(0));
         let worked = Some(model::right_password(request));
         engine
@@ -224,14 +226,14 @@ async fn an_hsm_whose_store_failed_refuses_changes_and_goes_on_reading() {
     let login = model::login(UserType::PreCo, "admin", true);
     let mut failed = false;
     for _ in 0..100 {
-        match ask(&login).await {
+        match send(&login).await {
             Verdict::Refused(Refusal::StoreFailure) => failed = true,
             Verdict::Reply(_) => assert!(!failed, "a change after the store failed"),
             Verdict::Refused(_) | Verdict::Needs(_) => panic!("the login is right"),
         }
     }
     assert!(failed);
-    let Verdict::Reply(Reply::ListUsers(users)) = ask(&Request::ListUsers(ListUsers)).await else {
+    let Verdict::Reply(Reply::ListUsers(users)) = send(&Request::ListUsers(ListUsers)).await else {
         panic!("reads go on")
     };
     assert_eq!(users.len(), 2);
@@ -239,7 +241,7 @@ async fn an_hsm_whose_store_failed_refuses_changes_and_goes_on_reading() {
     owner.await.unwrap();
 }
 
-/// Passwords are hashed and keys are made on the runtime's few threads for such work; changes wait for none of them.
+/// Password hashing and key generation use the runtime's few blocking threads. Commits must not wait for them.
 #[test]
 fn an_hsm_commits_while_all_threads_for_slow_work_are_busy() {
     let runtime =
@@ -269,7 +271,7 @@ fn an_hsm_commits_while_all_threads_for_slow_work_are_busy() {
     runtime.block_on(busy).unwrap().unwrap();
 }
 
-/// What happens to users, keys and sessions.
+/// Generates steps for users, keys and sessions.
 fn any_step() -> impl Strategy<Value = Step> {
     prop_oneof![step(), keys::step()]
 }

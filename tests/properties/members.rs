@@ -1,4 +1,4 @@
-//! HSMs of one cluster as values, and what happens to them: changes, exchanges, cuts and kills.
+//! The HSMs of a cluster as values, with changes, replication, partitions and crashes.
 
 use hsm::{Event, Hsm, Identity, Order, SessionId, Verdict, Version};
 use hsmd::replication::tombstones::Tombstones;
@@ -17,19 +17,19 @@ use crate::model::{self, World};
 
 pub(crate) const NODES: u32 = 3;
 
-/// What a console, or a member, does.
+/// An action of a console or of a member.
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
-    /// On one HSM, and then a copy on others.
+    /// Generates a key on one HSM, and copies it to others.
     Make {
         on: usize,
         copies: [bool; NODES as usize],
     },
-    /// On those HSMs that are not cut off, under one id.
+    /// Changes a key on the reachable HSMs, with one operation ID.
     Change {
         on: [bool; NODES as usize],
         key: usize,
-        what: What,
+        what: KeyChange,
     },
     Exchange {
         to: usize,
@@ -39,7 +39,7 @@ pub(crate) enum Step {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum What {
+pub(crate) enum KeyChange {
     Label(u8),
     Share,
     Unshare,
@@ -51,12 +51,12 @@ pub(crate) enum What {
 pub(crate) fn step() -> impl Strategy<Value = Step> {
     let nodes = NODES as usize;
     let what = prop_oneof![
-        (0..3u8).prop_map(What::Label),
-        Just(What::Share),
-        Just(What::Unshare),
-        (0..2u8).prop_map(What::Trust),
-        Just(What::Templates),
-        Just(What::Delete),
+        (0..3u8).prop_map(KeyChange::Label),
+        Just(KeyChange::Share),
+        Just(KeyChange::Unshare),
+        (0..2u8).prop_map(KeyChange::Trust),
+        Just(KeyChange::Templates),
+        Just(KeyChange::Delete),
     ];
     prop_oneof![
         1 => (0..nodes, any::<[bool; NODES as usize]>()).prop_map(|(on, copies)| Step::Make { on, copies }),
@@ -67,7 +67,7 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// One HSM of a cluster. Its users have numbers of their own.
+/// One HSM of a cluster. Its user IDs differ from those of the others.
 pub(crate) struct Member {
     pub(crate) world: World,
     pub(crate) deletions: Tombstones,
@@ -76,7 +76,7 @@ pub(crate) struct Member {
 pub(crate) struct Cluster {
     pub(crate) members: Vec<Member>,
     pub(crate) keys: Vec<KeyHandle>,
-    /// The newest version of each key, where only those change it who have it.
+    /// The newest version of each key, provided that only members with that version change it.
     pub(crate) newest: Vec<Version>,
     pub(crate) operations: u128,
 }
@@ -84,12 +84,13 @@ pub(crate) struct Cluster {
 impl Member {
     pub(crate) fn new(node_id: u32) -> Self {
         let mut world = World::new();
-        let (hsm_id, serial_number) = (format!("hsm-{node_id}"), node_id.to_string());
+        let hsm_id = format!("hsm-{node_id}");
+        let serial_number = node_id.to_string();
         let others = (0..node_id).map(|other| model::user(3 + other, UserType::Co, &format!("other{other}")));
         let users = [(UserType::Cu, "alice"), (UserType::Cu, "bob"), (UserType::Co, "officer")];
         let users =
             (3 + node_id..).zip(users).map(|(id, (user_type, name))| model::user(id, user_type, name));
-        // A world names the values of keys after the length of its history: no two members may make the same value.
+        // A world names key values after the length of its history, so offset it to keep the members' values distinct.
         (0..node_id * 1000).for_each(|_| world.apply(Vec::new()));
         world.apply(vec![Event::Made(Identity { hsm_id, serial_number, node_id })]);
         world.apply(others.chain(users).collect());
@@ -99,17 +100,17 @@ impl Member {
     }
 
     pub(crate) fn log_in(&mut self) {
-        self.world.perform(&model::login(UserType::Cu, "alice", true), ALICE);
-        self.world.perform(&model::login(UserType::Co, "officer", true), OFFICER);
+        self.world.execute(&model::login(UserType::Cu, "alice", true), ALICE);
+        self.world.execute(&model::login(UserType::Co, "officer", true), OFFICER);
     }
 
-    pub(crate) fn ask<O: Operation>(
+    pub(crate) fn send<O: Operation>(
         &mut self,
-        who: SessionId,
+        caller: SessionId,
         id: u128,
         operation: O,
     ) -> Result<O::Reply, Refusal> {
-        let verdict = self.world.perform_as(&operation.into_request(), who, OperationId(id)).verdict;
+        let verdict = self.world.execute_with_id(&operation.into_request(), caller, OperationId(id)).verdict;
         match verdict {
             Verdict::Reply(reply) => Ok(O::reply(reply).unwrap()),
             Verdict::Refused(refusal) => Err(refusal),
@@ -121,21 +122,24 @@ impl Member {
         self.world.users().into_iter().find(|row| row.name == name).unwrap().id
     }
 
-    pub(crate) fn change(&mut self, id: u128, handle: KeyHandle, what: What) -> Result<(), Refusal> {
+    pub(crate) fn change(&mut self, id: u128, handle: KeyHandle, what: KeyChange) -> Result<(), Refusal> {
         let set = |attribute, value| SetAttribute { handle, attribute, value };
         match what {
-            What::Label(label) => self.ask(ALICE, id, set(Attribute::Label, Value::Text(label.to_string()))),
-            What::Trust(flag) => self.ask(OFFICER, id, set(Attribute::Trusted, Value::Byte(flag))),
-            What::Templates => {
+            KeyChange::Label(label) => {
+                self.send(ALICE, id, set(Attribute::Label, Value::Text(label.to_string())))
+            }
+            KeyChange::Trust(flag) => self.send(OFFICER, id, set(Attribute::Trusted, Value::Byte(flag))),
+            KeyChange::Templates => {
                 let templates =
                     KeyTemplates { wrap: vec![(Attribute::Encrypt, Value::Byte(1))], unwrap: Vec::new() };
-                self.ask(ALICE, id, SetKeyTemplates { handle, templates })
+                self.send(ALICE, id, SetKeyTemplates { handle, templates })
             }
-            What::Delete => self.ask(ALICE, id, DeleteKey { handle }),
-            What::Share | What::Unshare => {
-                let sharing = if matches!(what, What::Share) { Sharing::Share } else { Sharing::Unshare };
+            KeyChange::Delete => self.send(ALICE, id, DeleteKey { handle }),
+            KeyChange::Share | KeyChange::Unshare => {
+                let sharing =
+                    if matches!(what, KeyChange::Share) { Sharing::Share } else { Sharing::Unshare };
                 let users = vec![self.user("bob")];
-                self.ask(ALICE, id, ShareKey { handle, users, sharing })
+                self.send(ALICE, id, ShareKey { handle, users, sharing })
             }
         }
     }
@@ -144,7 +148,7 @@ impl Member {
         &self.world.hsm
     }
 
-    /// Is killed, and opens its store: a snapshot of any moment, and what came after it.
+    /// Simulates a crash and a restart, and checks that the snapshot equals the replayed history.
     pub(crate) fn kill(&mut self) -> Result<(), TestCaseError> {
         let bytes = encode(&self.hsm().snapshot()).unwrap();
         let stored = Hsm::from_snapshot(&bytes).unwrap();
@@ -170,10 +174,10 @@ impl Cluster {
         Self { members, keys: Vec::new(), newest: Vec::new(), operations: 1 << 64 }
     }
 
-    pub(crate) fn happen(&mut self, step: &Step, only_newest: bool) -> Result<(), TestCaseError> {
+    pub(crate) fn run_step(&mut self, step: &Step, only_newest: bool) -> Result<(), TestCaseError> {
         self.operations += 1;
         match step {
-            Step::Make { on, copies } => self.make(*on, copies),
+            Step::Make { on, copies } => self.generate(*on, copies),
             Step::Change { on, key, what } => {
                 if let Some(handle) = self.keys.get(*key).copied() {
                     self.change(on, *key, handle, *what, only_newest)?;
@@ -185,20 +189,22 @@ impl Cluster {
         Ok(())
     }
 
-    pub(crate) fn make(&mut self, on: usize, copies: &[bool]) {
+    pub(crate) fn generate(&mut self, on: usize, copies: &[bool]) {
         if self.keys.len() == 4 {
             return;
         }
         let id = self.operations << 8;
         let maker = &mut self.members[on];
-        let made = maker.ask(ALICE, id, GenerateKey { spec: AES, template: Template::default() });
-        let Ok([handle]) = made.as_deref() else { panic!("alice makes keys") };
-        let object = maker.ask(ALICE, id + 1, ExtractKey { handle: *handle }).unwrap();
+        let created = maker.send(ALICE, id, GenerateKey { spec: AES, template: Template::default() });
+        let Ok([handle]) = created.as_deref() else { panic!("alice makes keys") };
+        let object = maker.send(ALICE, id + 1, ExtractKey { handle: *handle }).unwrap();
         self.newest.push(maker.hsm().version(*handle).unwrap());
         self.keys.push(*handle);
         for (member, _) in self.members.iter_mut().zip(copies).filter(|(_, is_copied)| **is_copied) {
-            let (object, place, existing) = (object.clone(), Place::SameHandle, Existing::Compare);
-            member.ask(ALICE, id + 2, InsertKey { object, place, existing }).unwrap();
+            let object = object.clone();
+            let place = Place::SameHandle;
+            let existing = Existing::Compare;
+            member.send(ALICE, id + 2, InsertKey { object, place, existing }).unwrap();
         }
     }
 
@@ -207,10 +213,11 @@ impl Cluster {
         on: &[bool],
         key: usize,
         handle: KeyHandle,
-        what: What,
+        what: KeyChange,
         only_newest: bool,
     ) -> Result<(), TestCaseError> {
-        let (id, newest) = (self.operations << 8, self.newest[key]);
+        let id = self.operations << 8;
+        let newest = self.newest[key];
         let mut after = None;
         for (member, _) in self.members.iter_mut().zip(on).filter(|(_, is_on)| **is_on) {
             if only_newest && member.hsm().version(handle) != Some(newest) {
@@ -226,16 +233,17 @@ impl Cluster {
         Ok(())
     }
 
-    /// What the daemons do; the number of keys taken.
+    /// Replicates as the daemons do, and returns the number of keys taken.
     pub(crate) fn exchange(&mut self, to: usize, from: usize) -> Result<usize, TestCaseError> {
         let users = self.users();
         let [to, from] = self.members.get_disjoint_mut([to, from]).unwrap();
         let named = to.deletions.of(to.world.hsm.versions());
-        let (own, other) = (to.hsm().identity().node_id, from.hsm().identity().node_id);
+        let own = to.hsm().identity().node_id;
+        let other = from.hsm().identity().node_id;
         from.deletions.learn(&named, own, |handle| from.world.hsm.version(handle));
-        let mut told = from.deletions.of(from.world.hsm.versions());
-        told.extend(from.deletions.settled(&named));
-        to.deletions.learn(&told, other, |handle| to.world.hsm.version(handle));
+        let mut message = from.deletions.of(from.world.hsm.versions());
+        message.extend(from.deletions.settled(&named));
+        to.deletions.learn(&message, other, |handle| to.world.hsm.version(handle));
         let wanted = from.hsm().versions().filter(|(handle, version)| {
             to.hsm().order(*handle, *version, None) != Order::Known
                 && !to.deletions.is_forgotten(*handle, *version)
@@ -246,7 +254,8 @@ impl Cluster {
         to.world.apply(followed.events);
         let settled = to.deletions.to_forget();
         let handles: Vec<_> = settled.iter().map(|(handle, _)| *handle).collect();
-        let (known, forgotten) = (to.hsm().offer(&handles), to.hsm().forgotten(&settled));
+        let known = to.hsm().offer(&handles);
+        let forgotten = to.hsm().forgotten(&settled);
         to.world.apply(forgotten);
         to.deletions.forget(known);
         prop_assert_eq!(users, self.users(), "no user follows");
@@ -257,7 +266,7 @@ impl Cluster {
         self.members.iter().map(|member| member.world.users()).collect()
     }
 
-    /// Until nothing is new any more.
+    /// Replicates between all members until nothing changes.
     pub(crate) fn exchange_all(&mut self) -> Result<(), TestCaseError> {
         for _ in 0..8 {
             let mut taken = 0;

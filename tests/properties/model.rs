@@ -17,26 +17,26 @@ use protocol::{Reply, Request, Secret};
 use crate::{keys, symbolic_crypto};
 
 const ADMIN: &str = "admin";
-/// Where those are who ask.
+/// The address of all clients.
 pub(crate) const CLIENT: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 const RIGHT: &str = "password";
 
-/// One work for each decision: nothing else happens meanwhile.
+/// One round for the work and one for the decision, because nothing else happens in between.
 const MAX_WORK: usize = 2;
 
 /// Something that happens to an HSM.
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
-    Ask { request: Asked, session: SessionId },
+    Send { request: TestRequest, session: SessionId },
     Close(SessionId),
     Restart,
 }
 
-/// A request as proptest may show it: without its password.
+/// A request whose `Debug` output, which proptest prints, has no password.
 #[derive(Clone)]
-pub(crate) struct Asked(pub(crate) Request);
+pub(crate) struct TestRequest(pub(crate) Request);
 
-impl fmt::Debug for Asked {
+impl fmt::Debug for TestRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match keys::shown(&self.0) {
             Some(text) => f.write_str(&text),
@@ -45,25 +45,26 @@ impl fmt::Debug for Asked {
     }
 }
 
-/// Few names, passwords and sessions, so that they meet.
+/// Generates steps from few names, passwords and sessions, so that they collide.
 pub(crate) fn step() -> impl Strategy<Value = Step> {
     let session = || (1..4u32).prop_map(SessionId);
     prop_oneof![
-        20 => (request(), session()).prop_map(|(request, session)| Step::Ask { request, session }),
+        20 => (request(), session()).prop_map(|(request, session)| Step::Send { request, session }),
         1 => session().prop_map(Step::Close),
         1 => Just(Step::Restart),
     ]
 }
 
-pub(crate) fn request() -> impl Strategy<Value = Asked> {
+pub(crate) fn request() -> impl Strategy<Value = TestRequest> {
     let user_type =
         prop::sample::select(vec![UserType::Co, UserType::Cu, UserType::PreCo, UserType::Unknown]);
     let name = prop::sample::select(vec![ADMIN, "alice", "Alice", "bob", "a-b"]);
     let password = prop::sample::select(vec![RIGHT, "Password", "short"]);
     let kind = prop::sample::select(vec![0, 1, 1, 1, 2, 3, 3, 4, 5, 5, 6]);
     (kind, user_type, name, password).prop_map(|(kind, user_type, name, password)| {
-        let (name, password) = (name.to_owned(), Secret::new(password.to_owned()));
-        Asked(match kind {
+        let name = name.to_owned();
+        let password = Secret::new(password.to_owned());
+        TestRequest(match kind {
             0 => Request::ListUsers(ListUsers),
             1 => Request::Login(Login { user_type, name, password, second_factor: None }),
             2 => Request::Logout(Logout),
@@ -86,11 +87,12 @@ pub(crate) fn resume(user_type: UserType, name: &str, age_ms: u64) -> Request {
 }
 
 pub(crate) fn create_user(name: &str) -> Request {
-    let (name, password) = (name.to_owned(), Secret::new(RIGHT.to_owned()));
+    let name = name.to_owned();
+    let password = Secret::new(RIGHT.to_owned());
     Request::CreateUser(CreateUser { user_type: UserType::Cu, name, password, second_factor: None })
 }
 
-/// What hashing or comparing a right password would bring.
+/// Returns the result of hashing or verifying a correct password.
 pub(crate) fn right_password(request: &Request) -> Worked {
     let hash = PasswordHash(request.password().map_or(RIGHT, Secret::expose).to_owned());
     match request {
@@ -99,7 +101,7 @@ pub(crate) fn right_password(request: &Request) -> Worked {
     }
 }
 
-/// The history of an HSM that was just made.
+/// Returns the history of a new HSM.
 pub(crate) fn new_hsm() -> Vec<Event> {
     let identity =
         Identity { hsm_id: "hsm-aaaaaaaaaaa".to_owned(), serial_number: "1".to_owned(), node_id: 0 };
@@ -116,7 +118,7 @@ pub(crate) fn user(id: u32, user_type: UserType, name: &str) -> Event {
     Event::UserCreated { id: UserId(id), user: User::new(user_type, name, PasswordHash(RIGHT.to_owned())) }
 }
 
-/// Those of an HSM that has an owner; nothing reads them.
+/// Returns placeholder certificates of an HSM that has an owner. They are never parsed.
 pub(crate) fn certificates() -> Certificates {
     let certificate = || Certificate(vec![0]);
     Certificates {
@@ -127,7 +129,7 @@ pub(crate) fn certificates() -> Certificates {
     }
 }
 
-/// An HSM and how it came to be.
+/// An HSM with its event history and clock.
 pub(crate) struct World {
     pub(crate) hsm: Hsm,
     /// The events of each decision.
@@ -142,7 +144,7 @@ impl World {
         world
     }
 
-    /// With three CUs, 3 to 5, and a CO.
+    /// Creates an HSM with the CUs 3 to 5 and a CO.
     pub(crate) fn with_users() -> Self {
         let mut world = Self::new();
         let owners = (3..).zip(["alice", "bob", "carl"]).map(|(id, name)| user(id, UserType::Cu, name));
@@ -161,36 +163,41 @@ impl World {
         users
     }
 
-    pub(crate) fn happen(&mut self, step: &Step) {
+    pub(crate) fn run_step(&mut self, step: &Step) {
         match step {
-            Step::Ask { request, session } => drop(self.perform(&request.0, *session)),
+            Step::Send { request, session } => drop(self.execute(&request.0, *session)),
             Step::Close(session) => self.hsm.close(*session),
             Step::Restart => self.apply(vec![Event::Started]),
         }
     }
 
-    pub(crate) fn rehearse(&self, request: &Request, session: SessionId) -> Decision {
+    pub(crate) fn dry_run(&self, request: &Request, session: SessionId) -> Decision {
         self.decide(request, session, Round::Rehearse)
     }
 
-    /// Under an id of its own.
-    pub(crate) fn perform(&mut self, request: &Request, session: SessionId) -> Decision {
+    /// Executes a request with a new operation ID.
+    pub(crate) fn execute(&mut self, request: &Request, session: SessionId) -> Decision {
         let id = OperationId(self.history.len() as u128);
-        self.perform_as(request, session, id)
+        self.execute_with_id(request, session, id)
     }
 
-    pub(crate) fn perform_as(&mut self, request: &Request, session: SessionId, id: OperationId) -> Decision {
+    pub(crate) fn execute_with_id(
+        &mut self,
+        request: &Request,
+        session: SessionId,
+        id: OperationId,
+    ) -> Decision {
         let decision = self.decide(request, session, Round::Perform(id));
         self.apply(decision.events.clone());
         decision
     }
 
-    /// An officer creates users: a history of two decisions each, all of them successes.
+    /// Has an officer create users. Each adds two successful decisions to the history.
     pub(crate) fn create_users(&mut self, count: usize) {
         self.apply(vec![user(3, UserType::Co, "officer")]);
         for number in 0..count {
-            let login = self.perform(&login(UserType::Co, "officer", true), SessionId(1));
-            let create = self.perform(&create_user(&format!("user_{number}")), SessionId(1));
+            let login = self.execute(&login(UserType::Co, "officer", true), SessionId(1));
+            let create = self.execute(&create_user(&format!("user_{number}")), SessionId(1));
             assert!(matches!((login.verdict, create.verdict), (Verdict::Reply(_), Verdict::Reply(_))));
         }
     }
@@ -208,7 +215,7 @@ impl World {
         panic!("the result of the work is not used");
     }
 
-    /// With the result of some work, whoever needed it.
+    /// Decides with the given result of some work, which may be stale.
     pub(crate) fn decide_with(
         &self,
         request: &Request,
@@ -216,12 +223,13 @@ impl World {
         round: Round,
         worked: Option<&Worked>,
     ) -> Decision {
-        let (now, certificates) = (self.now, &certificates());
+        let now = self.now;
+        let certificates = &certificates();
         let env = Env { now, members: &[], max_connections: 900, certificates, worked, keys: &[] };
         self.hsm.decide(request, round, session, &env)
     }
 
-    /// So many minutes pass.
+    /// Advances the clock.
     pub(crate) fn wait(&mut self, minutes: u64) {
         self.now += minutes * 60 * 1_000_000;
     }
@@ -241,7 +249,7 @@ fn done(work: &Work, request: &Request, number: usize) -> Worked {
         Work::Generate(spec) => {
             Worked::Generated(symbolic_crypto::generated(*spec, u32::try_from(number).unwrap()))
         }
-        // Not random, but never the same.
+        // The bytes are predictable, but never repeat.
         Work::Random => {
             let mut bytes = [0; 32];
             bytes[..8].copy_from_slice(&number.to_be_bytes());
@@ -257,8 +265,8 @@ fn done(work: &Work, request: &Request, number: usize) -> Worked {
     }
 }
 
-/// The same operation on another user.
-pub(crate) fn about_another(request: &Request) -> Request {
+/// Returns the same request for another user.
+pub(crate) fn with_another_subject(request: &Request) -> Request {
     let mut request = request.clone();
     if let Request::CreateUser(CreateUser { name, .. })
     | Request::DeleteUser(DeleteUser { name, .. })
@@ -269,7 +277,7 @@ pub(crate) fn about_another(request: &Request) -> Request {
     request
 }
 
-/// The same with another password; `None` if it has none.
+/// Returns the same request with another password, or `None` if it has none.
 pub(crate) fn with_another_password(request: &Request) -> Option<Request> {
     let mut request = request.clone();
     let (Request::CreateUser(CreateUser { password, .. })

@@ -14,13 +14,13 @@ use crate::model::{self, World};
 /// The COs of the tests. The last one has a key that it has not registered.
 pub(crate) const NAMES: [&str; 4] = ["ann", "ben", "cleo", "dan"];
 
-/// Which of them are registered.
+/// The number of officers who have registered their keys.
 pub(crate) const REGISTERED: usize = 3;
 
-/// One for each of them, and one more.
+/// One key for each officer, and a spare one.
 pub(crate) const KEYS_IN_ALL: usize = NAMES.len() + 1;
 
-/// An HSM with them; the first has the id 3.
+/// Returns an HSM with these officers. The first has the ID 3.
 pub(crate) fn world() -> World {
     let mut world = World::new();
     let officers = (3..).zip(NAMES).map(|(id, name)| model::user(id, UserType::Co, name));
@@ -29,7 +29,7 @@ pub(crate) fn world() -> World {
     world
 }
 
-/// The key becomes the officer's.
+/// Returns the event that registers an officer's key.
 pub(crate) fn registered(officer: usize, is_second_factor: bool) -> Event {
     let public_key = PublicKey::parse(&public_key(officer)).unwrap();
     let id = UserId(u32::try_from(officer).unwrap() + 3);
@@ -46,7 +46,7 @@ pub(crate) fn sign(officer: usize, message: &[u8]) -> Vec<u8> {
     signature
 }
 
-/// Signs what is hashed already.
+/// Signs a digest without hashing it again.
 pub(crate) fn sign_digest(officer: usize, digest: &[u8]) -> Vec<u8> {
     let mut signature = vec![0; 256];
     let digest = aws_lc_rs::digest::Digest::import_less_safe(digest, &aws_lc_rs::digest::SHA256).unwrap();

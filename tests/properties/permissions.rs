@@ -1,4 +1,4 @@
-//! Who may ask for what, written down again and apart from the operations' own table.
+//! The permissions of every operation, stated independently of the operations' own table.
 
 use std::collections::BTreeSet;
 
@@ -44,9 +44,9 @@ use protocol::{Refusal, Request, Secret, SecretBytes};
 
 use crate::derivation;
 use crate::keys;
-use crate::model::{self, Asked, World, user};
+use crate::model::{self, TestRequest, World, user};
 
-/// Who is logged in, if anybody is.
+/// The type of the logged-in user, if any.
 type Caller = Option<UserType>;
 
 const NOBODY: Caller = None;
@@ -64,13 +64,13 @@ type Row = (Request, &'static [Caller]);
 fn permissions_are_those_of_the_guide() {
     for caller in ANYBODY {
         let rows = [
-            of_users(*caller),
-            of_keys(),
-            of_keys_in_and_out(),
-            of_data(),
-            of_programs(),
-            of_quorums(*caller),
-            of_mutual_tls(),
+            user_rows(*caller),
+            key_rows(),
+            wrapping_rows(),
+            cipher_rows(),
+            application_rows(),
+            quorum_rows(*caller),
+            mutual_tls_rows(),
         ]
         .concat();
         let named: BTreeSet<_> = rows.iter().map(|(request, _)| request.name()).collect();
@@ -81,12 +81,12 @@ fn permissions_are_those_of_the_guide() {
                 None => Some(Refusal::NotLoggedIn),
                 Some(_) => Some(Refusal::NotAuthorized),
             };
-            assert_eq!(refusal(&request, *caller), expected, "{:?} by {caller:?}", Asked(request));
+            assert_eq!(refusal(&request, *caller), expected, "{:?} by {caller:?}", TestRequest(request));
         }
     }
 }
 
-/// Why this caller may not ask for this, on an HSM where everything else is in order.
+/// Returns the permission error for this caller and request, if there is one.
 fn refusal(request: &Request, caller: Caller) -> Option<Refusal> {
     let mut world = World::new();
     world.apply(vec![
@@ -98,27 +98,31 @@ fn refusal(request: &Request, caller: Caller) -> Option<Refusal> {
     ]);
     let session = SessionId(1);
     if let Some(user_type) = caller {
-        world.perform(&model::login(user_type, "caller", true), session);
+        world.execute(&model::login(user_type, "caller", true), session);
     }
-    match world.perform(request, session).verdict {
+    match world.execute(request, session).verdict {
         Verdict::Refused(refusal @ (Refusal::NotLoggedIn | Refusal::NotAuthorized)) => Some(refusal),
         Verdict::Refused(_) | Verdict::Reply(_) | Verdict::Needs(_) => None,
     }
 }
 
-fn of_users(caller: Caller) -> Vec<Row> {
+fn user_rows(caller: Caller) -> Vec<Row> {
     let own_type = caller.unwrap_or(UserType::Cu);
-    let (user_type, second_factor) = (UserType::Cu, None);
+    let user_type = UserType::Cu;
+    let second_factor = None;
     let password = || Secret::new("password".to_owned());
     let change_password = |user_type, name: &str| {
-        let (name, password, second_factor) = (name.to_owned(), password(), None);
+        let name = name.to_owned();
+        let password = password();
+        let second_factor = None;
         Request::ChangePassword(ChangePassword { user_type, name, password, second_factor })
     };
-    let (name, new_name) = ("victim".to_owned(), "new".to_owned());
+    let name = "victim".to_owned();
+    let new_name = "new".to_owned();
     let ticket = Ticket { session: 1, proof: SecretBytes::new(vec![1].into()) };
     let create = CreateUser { user_type, name: new_name, password: password(), second_factor };
     let digest = GetDigest { purpose: Purpose::Login, user_type: own_type, name: "caller".to_owned() };
-    // An id that nobody has.
+    // No user has this ID.
     let extract = ExtractUser { id: UserId(99) };
     let insert = InsertUser { object: MaskedObject(vec![1]), existing: Existing::Compare };
     vec![
@@ -143,13 +147,16 @@ fn of_users(caller: Caller) -> Vec<Row> {
     ]
 }
 
-/// There is no such key; who may not ask does not learn that.
-fn of_keys() -> Vec<Row> {
+/// The key does not exist, but an unauthorized caller must not learn that.
+fn key_rows() -> Vec<Row> {
     let handle = KeyHandle(6);
     let set = |attribute| Request::SetAttribute(SetAttribute { handle, attribute, value: Value::Byte(1) });
-    let (users, sharing) = (vec![UserId(7)], Sharing::Share);
+    let users = vec![UserId(7)];
+    let sharing = Sharing::Share;
     let mechanism = SignMechanism { scheme: SignScheme::RsaPkcs, hash: Hash::Sha256 };
-    let (object, place, existing) = (MaskedObject(vec![1]), Place::SameHandle, Existing::Compare);
+    let object = MaskedObject(vec![1]);
+    let place = Place::SameHandle;
+    let existing = Existing::Compare;
     let templates = vec![keys::own_template("", "")];
     vec![
         (Request::GenerateKey(keys::template(KeySpec::Aes { bytes: 16 }, Lifetime::Token)), &[CU]),
@@ -182,10 +189,14 @@ fn of_keys() -> Vec<Row> {
     ]
 }
 
-fn of_keys_in_and_out() -> Vec<Row> {
-    let (handle, wrapping, mechanism) = (KeyHandle(6), KeyHandle(7), WrapMechanism::AesWrap);
+fn wrapping_rows() -> Vec<Row> {
+    let handle = KeyHandle(6);
+    let wrapping = KeyHandle(7);
+    let mechanism = WrapMechanism::AesWrap;
     let wrapped = WrappedBytes { bytes: vec![1], iv: Vec::new() };
-    let (class, key_type, template) = (KeyClass::Secret, KeyType::Aes, Template::default());
+    let class = KeyClass::Secret;
+    let key_type = KeyType::Aes;
+    let template = Template::default();
     let unwrap = UnwrapKey {
         wrapping,
         mechanism: mechanism.clone(),
@@ -205,9 +216,12 @@ fn of_keys_in_and_out() -> Vec<Row> {
     };
     let data = SecretBytes::new(vec![1].into());
     let decrypt = UnwrapHost { wrapping, mechanism: mechanism.clone(), wrapped, recipient: vec![4] };
-    let (label, id, lifetime) = (String::new(), String::new(), Lifetime::Token);
+    let label = String::new();
+    let id = String::new();
+    let lifetime = Lifetime::Token;
     let public = CreatePublicKey { key: PublicKeyInfo(vec![1]), label, id, lifetime };
-    let (key, template) = (PublicKeyInfo(vec![1]), keys::own_template("", ""));
+    let key = PublicKeyInfo(vec![1]);
+    let template = keys::own_template("", "");
     let public_by_template = CreatePublicByTemplate { key, template };
     let signed = SignMechanism { scheme: SignScheme::RsaPkcs, hash: Hash::Sha256 };
     let verify = Verify { handle, mechanism: signed, hash: vec![0; 32], signature: vec![1] };
@@ -231,10 +245,12 @@ fn of_keys_in_and_out() -> Vec<Row> {
     ]
 }
 
-fn of_data() -> Vec<Row> {
-    let (key, mechanism) = (KeyHandle(6), CipherMechanism::AesEcb);
+fn cipher_rows() -> Vec<Row> {
+    let key = KeyHandle(6);
+    let mechanism = CipherMechanism::AesEcb;
     let data = || SecretBytes::new(vec![1].into());
-    let (encrypted, recipient) = (WrappedBytes { bytes: vec![1], iv: Vec::new() }, vec![4]);
+    let encrypted = WrappedBytes { bytes: vec![1], iv: Vec::new() };
+    let recipient = vec![4];
     let code = MacMechanism::AesCmac;
     vec![
         (Request::Encrypt(Encrypt { key, mechanism: mechanism.clone(), data: data() }), &[CU]),
@@ -244,7 +260,7 @@ fn of_data() -> Vec<Row> {
     ]
 }
 
-fn of_programs() -> Vec<Row> {
+fn application_rows() -> Vec<Row> {
     let id = CertificateId([7; 16]);
     let certificate = StoredCertificate { value: vec![1], ..StoredCertificate::default() };
     let certificate = Box::new(certificate);
@@ -257,11 +273,16 @@ fn of_programs() -> Vec<Row> {
     ]
 }
 
-fn of_quorums(caller: Caller) -> Vec<Row> {
-    let (name, user_type) = ("caller".to_owned(), caller.unwrap_or(UserType::Co));
-    let (service, key) = (Service::UserManagement, KeyHandle(0));
+fn quorum_rows(caller: Caller) -> Vec<Row> {
+    let name = "caller".to_owned();
+    let user_type = caller.unwrap_or(UserType::Co);
+    let service = Service::UserManagement;
+    let key = KeyHandle(0);
     let register = |user_type, name: &str| {
-        let (name, token, signature, public_key) = (name.to_owned(), vec![1], vec![1], vec![1]);
+        let name = name.to_owned();
+        let token = vec![1];
+        let signature = vec![1];
+        let public_key = vec![1];
         Request::RegisterQuorumKey(RegisterQuorumKey { user_type, name, token, signature, public_key })
     };
     let get_token = GetToken { service, name: name.clone(), key };
@@ -278,7 +299,7 @@ fn of_quorums(caller: Caller) -> Vec<Row> {
     ]
 }
 
-fn of_mutual_tls() -> Vec<Row> {
+fn mutual_tls_rows() -> Vec<Row> {
     vec![
         (Request::DescribeMutualTls(DescribeMutualTls), ANYBODY),
         (
@@ -288,7 +309,7 @@ fn of_mutual_tls() -> Vec<Row> {
             &[CO],
         ),
         (Request::DeregisterTrustAnchor(DeregisterTrustAnchor { reference: 1 }), &[CO]),
-        // Of the COs only the one called admin.
+        // Only the CO named admin may do this.
         (Request::SetMutualTls(SetMutualTls { is_enforced: true }), &[]),
     ]
 }

@@ -1,5 +1,5 @@
-//! Nothing that needs approvals is done with fewer, and a token is used once: checked against a ledger that counts
-//! approvals by itself, through logins, expiry, restarts and retries.
+//! No operation runs with too few approvals, and no token is used twice. An independent model counts the approvals
+//! through logins, expiry, restarts and retries.
 
 use hsm::{MAX_TOKENS, SessionId, Verdict};
 use proptest::prelude::*;
@@ -15,44 +15,45 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
 
     #[test]
-    fn nothing_is_done_with_fewer_approvals_and_no_token_is_used_twice(acts in prop::collection::vec(act(), 1..80)) {
-        let mut ledger = ExpectedApprovals::new();
-        for act in opening().into_iter().chain(acts) {
-            ledger.happen(&act)?;
+    fn nothing_is_done_with_fewer_approvals_and_no_token_is_used_twice(actions in prop::collection::vec(action(), 1..80)) {
+        let mut expected = ExpectedApprovals::new();
+        for action in initial_actions().into_iter().chain(actions) {
+            expected.run_step(&action)?;
         }
     }
 }
 
-/// Two officers, one after the other, have the same key: its signature is one approval.
+/// Two officers register the same key one after the other, and its signature counts once.
 #[test]
 fn a_key_approves_once_whoever_has_it() {
-    let mut ledger = ExpectedApprovals::new();
-    let (asks, registers) = (SessionId(1), SessionId(2));
-    let approve = |approver| Act::Approve { session: asks, token: 0, approver, signer: 1, over: 0 };
-    for act in [
-        Act::LogIn { session: asks, officer: 0 },
-        Act::Get { session: asks, service: Service::UserManagement },
+    let mut expected = ExpectedApprovals::new();
+    let requester = SessionId(1);
+    let registrar = SessionId(2);
+    let approve = |approver| Action::Approve { session: requester, token: 0, approver, signer: 1, over: 0 };
+    for action in [
+        Action::LogIn { session: requester, officer: 0 },
+        Action::Get { session: requester, service: Service::UserManagement },
         approve(1),
-        Act::LogIn { session: registers, officer: 1 },
-        Act::Register { session: registers, key: 4 },
-        Act::LogIn { session: registers, officer: 2 },
-        Act::Register { session: registers, key: 1 },
+        Action::LogIn { session: registrar, officer: 1 },
+        Action::Register { session: registrar, key: 4 },
+        Action::LogIn { session: registrar, officer: 2 },
+        Action::Register { session: registrar, key: 1 },
         approve(2),
-        Act::Do { session: asks, what: What::Create("eve") },
+        Action::Do { session: requester, what: Change::Create("eve") },
     ] {
-        ledger.happen(&act).unwrap();
+        expected.run_step(&action).unwrap();
     }
-    assert_eq!(ledger.tokens[0].approvals.len(), 1);
+    assert_eq!(expected.tokens[0].approvals.len(), 1);
 }
 
-/// Else one signature would be an approval and prove that one has the key.
+/// Otherwise one signature would serve both as an approval and as a proof of possession.
 #[test]
 fn a_token_is_no_registration_token() {
-    let mut ledger = ExpectedApprovals::new();
+    let mut expected = ExpectedApprovals::new();
     let session = SessionId(1);
-    ledger.happen(&Act::LogIn { session, officer: 0 }).unwrap();
-    ledger.happen(&Act::Get { session, service: Service::UserManagement }).unwrap();
-    let token = ledger.tokens[0].bytes.clone();
+    expected.run_step(&Action::LogIn { session, officer: 0 }).unwrap();
+    expected.run_step(&Action::Get { session, service: Service::UserManagement }).unwrap();
+    let token = expected.tokens[0].bytes.clone();
     let register = RegisterQuorumKey {
         user_type: UserType::Co,
         name: NAMES[0].to_owned(),
@@ -60,29 +61,29 @@ fn a_token_is_no_registration_token() {
         token,
         public_key: officers::public_key(4),
     };
-    let refused = ledger.world.perform(&Request::RegisterQuorumKey(register), session).verdict;
+    let refused = expected.world.execute(&Request::RegisterQuorumKey(register), session).verdict;
     assert!(matches!(refused, Verdict::Refused(Refusal::InvalidInput)));
 }
 
-/// The limit is of all sessions together; what has expired makes room.
+/// The limit covers all sessions, and expired tokens are evicted first.
 #[test]
 fn an_hsm_holds_1024_tokens_and_forgets_expired_ones_first() {
-    let mut ledger = ExpectedApprovals::new();
+    let mut expected = ExpectedApprovals::new();
     let session = SessionId(1);
-    ledger.happen(&Act::LogIn { session, officer: 0 }).unwrap();
+    expected.run_step(&Action::LogIn { session, officer: 0 }).unwrap();
     let get = get_token(Service::UserManagement, 0);
     for _ in 0..MAX_TOKENS {
-        assert!(matches!(ledger.world.perform(&get, session).verdict, Verdict::Reply(_)));
+        assert!(matches!(expected.world.execute(&get, session).verdict, Verdict::Reply(_)));
     }
-    let one_more = ledger.world.perform(&get, session).verdict;
+    let one_more = expected.world.execute(&get, session).verdict;
     assert!(matches!(one_more, Verdict::Refused(Refusal::TooManyTokens)));
-    ledger.world.wait(11);
-    assert!(matches!(ledger.world.perform(&get, session).verdict, Verdict::Reply(_)));
+    expected.world.wait(11);
+    assert!(matches!(expected.world.execute(&get, session).verdict, Verdict::Reply(_)));
 }
 
-/// Something that officers do, on few sessions, so that they meet.
+/// An officer's action. There are few sessions, so that actions interact.
 #[derive(Clone, Debug)]
-pub(crate) enum Act {
+pub(crate) enum Action {
     LogIn {
         session: SessionId,
         officer: usize,
@@ -93,7 +94,7 @@ pub(crate) enum Act {
     Wait {
         minutes: u64,
     },
-    /// Whoever is logged in registers one of the keys.
+    /// The logged-in officer registers one of the keys.
     Register {
         session: SessionId,
         key: usize,
@@ -102,7 +103,8 @@ pub(crate) enum Act {
         session: SessionId,
         service: Service,
     },
-    /// Of the token that was got so many before the last; signed by somebody, over this token or another.
+    /// Approves the token `token` places before the last, with `signer`'s signature over the token `over` places before
+    /// it.
     Approve {
         session: SessionId,
         token: usize,
@@ -112,24 +114,24 @@ pub(crate) enum Act {
     },
     Do {
         session: SessionId,
-        what: What,
+        what: Change,
     },
 }
 
-/// What needs approvals, or not.
+/// A change that may need approvals.
 #[derive(Clone, Debug)]
-pub(crate) enum What {
+pub(crate) enum Change {
     Create(&'static str),
     Delete(&'static str),
-    /// Of an officer, perhaps the own one.
+    /// Changes an officer's password, possibly the caller's own.
     ChangePassword(usize),
     SetM(Service, u8),
 }
 
-fn act() -> impl Strategy<Value = Act> {
+fn action() -> impl Strategy<Value = Action> {
     let session = || prop_oneof![4 => Just(SessionId(1)), 1 => Just(SessionId(2))];
     let officer = || 0..NAMES.len();
-    // Mostly what is right, or nothing would ever be done.
+    // Prefer valid choices, or no operation would ever succeed.
     let token = || prop_oneof![5 => Just(0_usize), 1 => 1..4_usize];
     let service = || prop_oneof![4 => Just(Service::UserManagement), 1 => Just(Service::MiscCo)];
     let approve = (
@@ -140,38 +142,39 @@ fn act() -> impl Strategy<Value = Act> {
         token(),
     );
     prop_oneof![
-        1 => (session(), officer()).prop_map(|(session, officer)| Act::LogIn { session, officer }),
-        1 => session().prop_map(Act::LogOut),
-        1 => session().prop_map(Act::Close),
-        1 => Just(Act::Restart),
-        3 => (session(), 0..KEYS_IN_ALL).prop_map(|(session, key)| Act::Register { session, key }),
-        2 => (1..7_u64).prop_map(|minutes| Act::Wait { minutes }),
-        8 => (session(), service()).prop_map(|(session, service)| Act::Get { session, service }),
+        1 => (session(), officer()).prop_map(|(session, officer)| Action::LogIn { session, officer }),
+        1 => session().prop_map(Action::LogOut),
+        1 => session().prop_map(Action::Close),
+        1 => Just(Action::Restart),
+        3 => (session(), 0..KEYS_IN_ALL).prop_map(|(session, key)| Action::Register { session, key }),
+        2 => (1..7_u64).prop_map(|minutes| Action::Wait { minutes }),
+        8 => (session(), service()).prop_map(|(session, service)| Action::Get { session, service }),
         20 => approve.prop_map(|(session, token, approver, other, over)| {
-            Act::Approve { session, token, approver, signer: other.unwrap_or(approver), over: token.max(over) }
+            Action::Approve { session, token, approver, signer: other.unwrap_or(approver), over: token.max(over) }
         }),
-        12 => (session(), what()).prop_map(|(session, what)| Act::Do { session, what }),
+        12 => (session(), what()).prop_map(|(session, what)| Action::Do { session, what }),
     ]
 }
 
-fn what() -> impl Strategy<Value = What> {
+fn what() -> impl Strategy<Value = Change> {
     let name = || prop::sample::select(vec!["eve", "fay", "cleo", "dan"]);
     let service = prop::sample::select(vec![Service::UserManagement, Service::MiscCo]);
     prop_oneof![
-        4 => name().prop_map(What::Create),
-        2 => name().prop_map(What::Delete),
-        2 => (0..NAMES.len()).prop_map(What::ChangePassword),
-        2 => (service, 1..5_u8).prop_map(|(service, m)| What::SetM(service, m)),
+        4 => name().prop_map(Change::Create),
+        2 => name().prop_map(Change::Delete),
+        2 => (0..NAMES.len()).prop_map(Change::ChangePassword),
+        2 => (service, 1..5_u8).prop_map(|(service, m)| Change::SetM(service, m)),
     ]
 }
 
-fn opening() -> [Act; 2] {
-    [Act::LogIn { session: SessionId(1), officer: 0 }, Act::LogIn { session: SessionId(2), officer: 1 }]
+fn initial_actions() -> [Action; 2] {
+    [Action::LogIn { session: SessionId(1), officer: 0 }, Action::LogIn { session: SessionId(2), officer: 1 }]
 }
 
-impl What {
+impl Change {
     pub(crate) fn request(&self) -> Request {
-        let (user_type, password) = (UserType::Co, Secret::new("password".to_owned()));
+        let user_type = UserType::Co;
+        let password = Secret::new("password".to_owned());
         let second_factor = None;
         match self {
             Self::Create(name) => {

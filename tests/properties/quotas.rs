@@ -6,7 +6,7 @@ use protocol::restriction::Rule;
 use protocol::user::{UserId, UserType};
 use protocol::{ClusterType, Refusal, Request};
 
-use crate::key_users::{AES, ALICE, KeyUsers, OFFICER, RSA};
+use crate::key_users::{AES, ALICE, OFFICER, RSA, Simulation};
 use crate::keys::template;
 use crate::model::{World, create_user, user};
 
@@ -16,8 +16,8 @@ fn the_last_key_of_a_quota_is_created_and_the_next_is_not() {
         (ClusterType::Hsm1, AES, 3_300, Rule::Hsm1KeyQuota),
         (ClusterType::Hsm2mNonFips, RSA, 3_333, Rule::AsymmetricKeyQuota),
     ] {
-        let mut lab = KeyUsers::new();
-        let events = lab.world.perform(&Request::GenerateKey(template(spec, Lifetime::Token)), ALICE).events;
+        let mut sim = Simulation::new();
+        let events = sim.world.execute(&Request::GenerateKey(template(spec, Lifetime::Token)), ALICE).events;
         let key = events
             .iter()
             .rev()
@@ -28,13 +28,13 @@ fn the_last_key_of_a_quota_is_created_and_the_next_is_not() {
             key: key.clone(),
             session: None,
         };
-        lab.world.apply((2..quota).map(copy).chain([Event::TypeSet(cluster_type)]).collect());
-        lab.ask(ALICE, template(spec, Lifetime::Token)).unwrap();
-        assert_eq!(lab.ask(ALICE, template(spec, Lifetime::Session)), Err(Refusal::TooManyKeys));
-        assert_eq!(lab.ask(ALICE, template(AES, Lifetime::Token)).is_ok(), spec == RSA);
-        lab.world.apply(vec![Event::TypeSet(ClusterType::Unrestricted)]);
+        sim.world.apply((2..quota).map(copy).chain([Event::TypeSet(cluster_type)]).collect());
+        sim.send(ALICE, template(spec, Lifetime::Token)).unwrap();
+        assert_eq!(sim.send(ALICE, template(spec, Lifetime::Session)), Err(Refusal::TooManyKeys));
+        assert_eq!(sim.send(ALICE, template(AES, Lifetime::Token)).is_ok(), spec == RSA);
+        sim.world.apply(vec![Event::TypeSet(ClusterType::Unrestricted)]);
         assert!(
-            reported(&mut lab.world, &Request::GenerateKey(template(spec, Lifetime::Token)), ALICE)
+            reported(&mut sim.world, &Request::GenerateKey(template(spec, Lifetime::Token)), ALICE)
                 .contains(&rule)
         );
     }
@@ -42,12 +42,12 @@ fn the_last_key_of_a_quota_is_created_and_the_next_is_not() {
 
 #[test]
 fn hsm1_rejects_user_251_in_the_dry_run_and_keeps_its_type() {
-    let mut world = KeyUsers::new().world;
+    let mut world = Simulation::new().world;
     let more = (100..).map(|id| user(id, UserType::Cu, &format!("user{id}"))).take(249 - world.users().len());
     world.apply(more.chain([Event::TypeSet(ClusterType::Hsm1)]).collect());
-    assert!(matches!(world.perform(&create_user("last"), OFFICER).verdict, Verdict::Reply(_)));
+    assert!(matches!(world.execute(&create_user("last"), OFFICER).verdict, Verdict::Reply(_)));
     assert!(matches!(
-        world.rehearse(&create_user("more"), OFFICER).verdict,
+        world.dry_run(&create_user("more"), OFFICER).verdict,
         Verdict::Refused(Refusal::TooManyUsers)
     ));
     assert_eq!(world.hsm.zeroized(&[], 0).0.cluster_type(), ClusterType::Hsm1);
@@ -68,30 +68,30 @@ fn hsm1_rejects_user_251_in_the_dry_run_and_keeps_its_type() {
 
 #[test]
 fn hsm2m_shares_a_key_with_seven_users_and_not_with_eight() {
-    let mut lab = KeyUsers::new();
+    let mut sim = Simulation::new();
     let users = (100..108).map(|id| user(id, UserType::Cu, &format!("user{id}")));
-    lab.world.apply(users.chain([Event::TypeSet(ClusterType::Hsm2mFips)]).collect());
-    let handle = lab.make_aes(ALICE);
+    sim.world.apply(users.chain([Event::TypeSet(ClusterType::Hsm2mFips)]).collect());
+    let handle = sim.generate_aes(ALICE);
     let share = |ids: std::ops::Range<u32>| ShareKey {
         handle,
         users: ids.map(UserId).collect(),
         sharing: Sharing::Share,
     };
-    lab.ask(ALICE, share(100..107)).unwrap();
+    sim.send(ALICE, share(100..107)).unwrap();
     let mut generate = template(AES, Lifetime::Token);
     generate.template.shared_with = share(100..108).users;
-    assert_eq!(lab.ask(ALICE, generate.clone()), Err(Refusal::InvalidInput));
-    assert_eq!(lab.ask(ALICE, share(107..108)), Err(Refusal::InvalidInput));
-    lab.world.apply(vec![Event::TypeSet(ClusterType::Unrestricted)]);
+    assert_eq!(sim.send(ALICE, generate.clone()), Err(Refusal::InvalidInput));
+    assert_eq!(sim.send(ALICE, share(107..108)), Err(Refusal::InvalidInput));
+    sim.world.apply(vec![Event::TypeSet(ClusterType::Unrestricted)]);
     for request in [Request::GenerateKey(generate), Request::ShareKey(share(107..108))] {
-        assert_eq!(reported(&mut lab.world, &request, ALICE), [Rule::SharingQuota]);
+        assert_eq!(reported(&mut sim.world, &request, ALICE), [Rule::SharingQuota]);
     }
 }
 
-/// Performs a request, and returns the rules that a report names for it.
+/// Executes a request, and returns the rules that a report would list for it.
 fn reported(world: &mut World, request: &Request, caller: SessionId) -> Vec<Rule> {
     let before = world.hsm.clone();
-    let decision = world.perform(request, caller);
+    let decision = world.execute(request, caller);
     assert!(matches!(decision.verdict, Verdict::Reply(_)));
     before.violations(request, &decision.events).iter().map(|row| row.rule).collect()
 }

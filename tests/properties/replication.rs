@@ -1,4 +1,4 @@
-//! HSMs of one cluster that follow each other's keys: random histories, cuts and kills.
+//! Key replication between the HSMs of a cluster, under random histories, partitions and crashes.
 
 use hsm::{Event, State, Verdict};
 use proptest::prelude::*;
@@ -9,22 +9,22 @@ use protocol::{Refusal, Reply, Request};
 use crate::key_users::OFFICER;
 use crate::model::{self};
 
-use crate::members::{Cluster, Member, What, step};
+use crate::members::{Cluster, KeyChange, Member, step};
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
 
-    /// No two of the changes are made on two sides of a cut: then the last one holds everywhere.
+    /// No two changes are made on different sides of a partition, so the last one must win everywhere.
     #[test]
     fn the_newest_version_wins_and_no_deleted_key_comes_back(steps in prop::collection::vec(step(), 1..60)) {
         let mut cluster = Cluster::new();
         for step in &steps {
-            cluster.happen(step, true)?;
+            cluster.run_step(step, true)?;
         }
         cluster.exchange_all()?;
         for (handle, newest) in cluster.keys.iter().zip(&cluster.newest) {
             for version in cluster.versions(*handle) {
-                // A deletion may be forgotten by now.
+                // The deletion's version may have been dropped by now.
                 let is_gone = newest.state == State::DELETED && version.is_none();
                 prop_assert!(is_gone || version == Some(*newest), "{version:?}, not {newest:?}");
             }
@@ -32,10 +32,10 @@ proptest! {
     }
 
     #[test]
-    fn all_become_equal_also_after_changes_on_both_sides_of_a_cut(steps in prop::collection::vec(step(), 1..60)) {
+    fn all_members_converge_even_after_changes_on_both_sides_of_a_partition(steps in prop::collection::vec(step(), 1..60)) {
         let mut cluster = Cluster::new();
         for step in &steps {
-            cluster.happen(step, false)?;
+            cluster.run_step(step, false)?;
         }
         for _ in 0..4 {
             cluster.exchange_all()?;
@@ -50,7 +50,7 @@ proptest! {
     fn every_deletion_is_forgotten_once_all_have_seen_it(steps in prop::collection::vec(step(), 1..40)) {
         let mut cluster = Cluster::new();
         for step in &steps {
-            cluster.happen(step, true)?;
+            cluster.run_step(step, true)?;
         }
         for _ in 0..4 {
             cluster.exchange_all()?;
@@ -63,29 +63,29 @@ proptest! {
     }
 }
 
-/// A client that lost its connection asks again, and the HSM has the change from another one by now.
+/// A client retries after losing its connection, and the HSM has meanwhile replicated the change.
 #[test]
-fn an_operation_that_is_asked_again_after_the_key_has_followed_is_done_already() {
+fn a_retry_after_replication_is_recognized_as_done() {
     let mut cluster = Cluster::new();
-    cluster.make(0, &[false, true, true]);
+    cluster.generate(0, &[false, true, true]);
     let handle = cluster.keys[0];
-    cluster.members[0].change(7, handle, What::Share).unwrap();
-    cluster.members[0].change(8, handle, What::Unshare).unwrap();
+    cluster.members[0].change(7, handle, KeyChange::Share).unwrap();
+    cluster.members[0].change(8, handle, KeyChange::Unshare).unwrap();
     cluster.exchange(1, 0).unwrap();
     assert_eq!(
-        cluster.members[1].change(9, handle, What::Unshare),
+        cluster.members[1].change(9, handle, KeyChange::Unshare),
         Err(Refusal::InvalidInput),
         "another one"
     );
-    cluster.members[0].change(10, handle, What::Delete).unwrap();
+    cluster.members[0].change(10, handle, KeyChange::Delete).unwrap();
     cluster.exchange(1, 0).unwrap();
     assert_eq!(
-        cluster.members[1].change(11, handle, What::Delete),
+        cluster.members[1].change(11, handle, KeyChange::Delete),
         Err(Refusal::InvalidHandle),
         "another one"
     );
-    assert_eq!(cluster.members[1].change(10, handle, What::Delete), Ok(()));
-    assert_eq!(cluster.members[2].change(10, handle, What::Delete), Ok(()), "it deletes");
+    assert_eq!(cluster.members[1].change(10, handle, KeyChange::Delete), Ok(()));
+    assert_eq!(cluster.members[2].change(10, handle, KeyChange::Delete), Ok(()), "it deletes");
     assert_eq!(cluster.exchange(2, 0).unwrap(), 1, "the longer past");
     let versions = cluster.versions(handle);
     assert!(versions.iter().all(|version| *version == versions[0]));
@@ -94,12 +94,12 @@ fn an_operation_that_is_asked_again_after_the_key_has_followed_is_done_already()
 #[test]
 fn diverged_versions_merge_to_what_both_allow_with_the_label_of_the_longer_history() {
     let mut cluster = Cluster::new();
-    cluster.make(0, &[false, true, true]);
+    cluster.generate(0, &[false, true, true]);
     let handle = cluster.keys[0];
-    for (id, what) in (1..).zip([What::Label(1), What::Share, What::Trust(1)]) {
+    for (id, what) in (1..).zip([KeyChange::Label(1), KeyChange::Share, KeyChange::Trust(1)]) {
         cluster.members[0].change(id, handle, what).unwrap();
     }
-    cluster.members[1].change(4, handle, What::Label(2)).unwrap();
+    cluster.members[1].change(4, handle, KeyChange::Label(2)).unwrap();
     cluster.exchange_all().unwrap();
     for member in &cluster.members {
         let key = member.hsm().offer(&[handle]).remove(0).key.unwrap();
@@ -113,9 +113,9 @@ fn diverged_versions_merge_to_what_both_allow_with_the_label_of_the_longer_histo
 #[test]
 fn a_key_waits_for_its_owner_and_for_those_who_share_it() {
     let mut cluster = Cluster::new();
-    cluster.make(0, &[false; 3]);
+    cluster.generate(0, &[false; 3]);
     let handle = cluster.keys[0];
-    cluster.members[0].change(1, handle, What::Share).unwrap();
+    cluster.members[0].change(1, handle, KeyChange::Share).unwrap();
     for gone in ["alice", "bob"] {
         let mut other = Member::new(1);
         let gone_id = other.user(gone);
@@ -132,31 +132,31 @@ fn a_key_waits_for_its_owner_and_for_those_who_share_it() {
     }
 }
 
-/// Who deletes a user on one HSM has deleted nobody on another, whatever follows.
+/// Deleting a user on one HSM must not delete the user on another.
 #[test]
-fn the_end_of_a_users_share_follows_and_the_users_deletion_does_not() {
+fn an_ended_share_replicates_but_a_users_deletion_does_not() {
     let mut cluster = Cluster::new();
-    cluster.make(0, &[false, true, true]);
+    cluster.generate(0, &[false, true, true]);
     let handle = cluster.keys[0];
     for member in &mut cluster.members {
-        member.change(1, handle, What::Share).unwrap();
+        member.change(1, handle, KeyChange::Share).unwrap();
     }
     let delete = || {
         Request::DeleteUser(protocol::user::DeleteUser { user_type: UserType::Cu, name: "bob".to_owned() })
     };
-    let ask = |member: &mut Member| member.world.perform_as(&delete(), OFFICER, OperationId(2)).verdict;
-    assert!(matches!(ask(&mut cluster.members[0]), Verdict::Reply(Reply::DeleteUser(()))));
+    let send = |member: &mut Member| member.world.execute_with_id(&delete(), OFFICER, OperationId(2)).verdict;
+    assert!(matches!(send(&mut cluster.members[0]), Verdict::Reply(Reply::DeleteUser(()))));
     assert_eq!(cluster.exchange(1, 0).unwrap(), 1);
     assert!(cluster.members[1].world.has_user((UserType::Cu, "bob")));
-    assert!(matches!(ask(&mut cluster.members[1]), Verdict::Reply(Reply::DeleteUser(()))));
+    assert!(matches!(send(&mut cluster.members[1]), Verdict::Reply(Reply::DeleteUser(()))));
     assert!(!cluster.members[1].world.has_user((UserType::Cu, "bob")));
     assert_eq!(cluster.versions(handle)[0], cluster.versions(handle)[1]);
 }
 
 #[test]
-fn what_follows_is_recorded_as_the_aus() {
+fn replication_is_audited_as_the_au() {
     let mut cluster = Cluster::new();
-    cluster.make(0, &[false; 3]);
+    cluster.generate(0, &[false; 3]);
     cluster.exchange(1, 0).unwrap();
     let events = cluster.members[1].world.history.iter().flatten();
     let records: Vec<_> = events.filter_map(Event::record).collect();

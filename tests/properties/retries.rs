@@ -1,4 +1,4 @@
-//! Whoever repeats a command whose answer was lost learns that it was done, and learns no password by it.
+//! A client that retries after a lost response learns that the change was made, but cannot test passwords that way.
 
 use hsm::{Event, PasswordHash, SessionId, Verdict};
 use proptest::prelude::*;
@@ -17,43 +17,45 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_command_was_done_if_it_was_the_last_one_about_the_user(acts in prop::collection::vec(act(), 1..30)) {
+    fn a_command_was_done_if_it_was_the_last_one_about_the_user(actions in prop::collection::vec(action(), 1..30)) {
         let mut world = world();
         let mut people = [Person::default(), Person::default()];
-        for act in acts {
-            let (name, expected) = (NAMES[act.person], people[act.person].expects(&act));
-            let refusal = match act.what.request(name) {
-                Some(request) => refusal(&world.perform(&request, OFFICERS[act.officer].1).verdict),
-                None => happens_elsewhere(&mut world, &act),
+        for action in actions {
+            let name = NAMES[action.person];
+            let expected = people[action.person].expects(&action);
+            let refusal = match action.what.request(name) {
+                Some(request) => refusal(&world.execute(&request, OFFICERS[action.officer].1).verdict),
+                None => happens_elsewhere(&mut world, &action),
             };
-            prop_assert_eq!(refusal, expected, "{:?}", act);
+            prop_assert_eq!(refusal, expected, "{:?}", action);
             if refusal.is_none() {
-                people[act.person].happens(&act);
+                people[action.person].happens(&action);
             }
         }
     }
 }
 
-/// Whoever made a change cannot try passwords with its id, either.
+/// Nor can the author of a change test passwords with its ID.
 #[test]
 fn an_id_is_good_for_the_password_that_was_given_and_not_for_the_users_own() {
     let mut world = world();
-    let (officer, id) = (OFFICERS[0].1, OperationId(1000));
-    let create = |place| What::Create(place).request(NAMES[0]).unwrap();
-    assert_eq!(refusal(&world.perform_as(&create(0), officer, id).verdict), None);
+    let officer = OFFICERS[0].1;
+    let id = OperationId(1000);
+    let create = |index| UserChange::Create(index).request(NAMES[0]).unwrap();
+    assert_eq!(refusal(&world.execute_with_id(&create(0), officer, id).verdict), None);
     let changed = PasswordHash(PASSWORDS[1].to_owned());
     world.apply(vec![Event::PasswordChanged { id: UserId(8), user_type: UserType::Cu, password: changed }]);
-    let guessed = world.perform_as(&create(1), officer, id).verdict;
+    let guessed = world.execute_with_id(&create(1), officer, id).verdict;
     assert_eq!(refusal(&guessed), Some(Refusal::OperationIdReused));
-    assert_eq!(refusal(&world.perform_as(&create(0), officer, id).verdict), None);
+    assert_eq!(refusal(&world.execute_with_id(&create(0), officer, id).verdict), None);
 }
 
-/// With both COs logged in.
+/// Returns an HSM with both COs logged in.
 fn world() -> World {
     let mut world = World::with_users();
     world.apply(vec![model::user(7, UserType::Co, OFFICERS[1].0)]);
     for (name, session) in OFFICERS {
-        let login = world.perform(&model::login(UserType::Co, name, true), session);
+        let login = world.execute(&model::login(UserType::Co, name, true), session);
         assert_eq!(refusal(&login.verdict), None);
     }
     world
@@ -66,60 +68,62 @@ fn refusal(verdict: &Verdict) -> Option<Refusal> {
     }
 }
 
-/// A copy of the user, with another password, takes the user's place.
-fn happens_elsewhere(world: &mut World, act: &Act) -> Option<Refusal> {
+/// Simulates a copy of the user, with another password, replacing the user.
+fn happens_elsewhere(world: &mut World, action: &Action) -> Option<Refusal> {
     let users = world.users();
-    let user = users.iter().find(|row| row.name == NAMES[act.person]);
-    let What::Copy(place) = act.what else { return None };
+    let user = users.iter().find(|row| row.name == NAMES[action.person]);
+    let UserChange::Copy(index) = action.what else { return None };
     let Some(user) = user else { return Some(Refusal::NoSuchUser) };
-    let password = PasswordHash(PASSWORDS[place].to_owned());
+    let password = PasswordHash(PASSWORDS[index].to_owned());
     world.apply(vec![Event::PasswordChanged { id: user.id, user_type: UserType::Cu, password }]);
     None
 }
 
 #[derive(Clone, Debug)]
-struct Act {
+struct Action {
     officer: usize,
     person: usize,
-    what: What,
+    what: UserChange,
 }
 
-/// With the place of a password.
+/// A change, with the index of a password where it needs one.
 #[derive(Clone, Debug)]
-enum What {
+enum UserChange {
     Create(usize),
     Change(usize),
     Copy(usize),
     Delete,
 }
 
-fn act() -> impl Strategy<Value = Act> {
+fn action() -> impl Strategy<Value = Action> {
     let what = prop_oneof![
-        4 => (0..PASSWORDS.len()).prop_map(What::Create),
-        1 => (0..PASSWORDS.len()).prop_map(What::Change),
-        1 => (0..PASSWORDS.len()).prop_map(What::Copy),
-        2 => Just(What::Delete),
+        4 => (0..PASSWORDS.len()).prop_map(UserChange::Create),
+        1 => (0..PASSWORDS.len()).prop_map(UserChange::Change),
+        1 => (0..PASSWORDS.len()).prop_map(UserChange::Copy),
+        2 => Just(UserChange::Delete),
     ];
-    (0..OFFICERS.len(), 0..NAMES.len(), what).prop_map(|(officer, person, what)| Act {
+    (0..OFFICERS.len(), 0..NAMES.len(), what).prop_map(|(officer, person, what)| Action {
         officer,
         person,
         what,
     })
 }
 
-impl What {
-    /// `None` if no request of an officer does it.
+impl UserChange {
+    /// Returns the officer's request, or `None` if the change is not one.
     fn request(&self, name: &str) -> Option<Request> {
-        let (user_type, name, second_factor) = (UserType::Cu, name.to_owned(), None);
-        let password = |place: &usize| Secret::new(PASSWORDS[*place].to_owned());
+        let user_type = UserType::Cu;
+        let name = name.to_owned();
+        let second_factor = None;
+        let password = |index: &usize| Secret::new(PASSWORDS[*index].to_owned());
         Some(match self {
-            Self::Create(place) => {
-                Request::CreateUser(CreateUser { user_type, name, password: password(place), second_factor })
+            Self::Create(index) => {
+                Request::CreateUser(CreateUser { user_type, name, password: password(index), second_factor })
             }
-            Self::Change(place) => Request::ChangePassword(ChangePassword {
+            Self::Change(index) => Request::ChangePassword(ChangePassword {
                 user_type,
                 name,
-                password: password(place),
+                password: password(index),
                 second_factor,
             }),
             Self::Copy(_) => return None,
@@ -132,32 +136,37 @@ impl What {
 struct Person {
     /// The officer who created the user, and the password that the user was given.
     created: Option<(usize, usize)>,
-    /// The password, while the user is there.
+    /// The current password, or `None` if the user does not exist.
     password: Option<usize>,
     was_deleted: bool,
 }
 
 impl Person {
-    fn expects(&self, act: &Act) -> Option<Refusal> {
-        match (&act.what, self.password) {
-            (What::Create(_), None) | (What::Change(_) | What::Copy(_) | What::Delete, Some(_)) => None,
-            // An officer tries no password but the one that this officer gave.
-            (What::Create(place), Some(password))
-                if (password, self.created) == (*place, Some((act.officer, *place))) =>
+    fn expects(&self, action: &Action) -> Option<Refusal> {
+        match (&action.what, self.password) {
+            (UserChange::Create(_), None)
+            | (UserChange::Change(_) | UserChange::Copy(_) | UserChange::Delete, Some(_)) => None,
+            // An officer can confirm only the password that the same officer set.
+            (UserChange::Create(index), Some(password))
+                if (password, self.created) == (*index, Some((action.officer, *index))) =>
             {
                 Some(Refusal::CreatedAlready)
             }
-            (What::Create(_), Some(_)) => Some(Refusal::UserExists),
-            (What::Delete, None) if self.was_deleted => Some(Refusal::DeletedAlready),
-            (What::Change(_) | What::Copy(_) | What::Delete, None) => Some(Refusal::NoSuchUser),
+            (UserChange::Create(_), Some(_)) => Some(Refusal::UserExists),
+            (UserChange::Delete, None) if self.was_deleted => Some(Refusal::DeletedAlready),
+            (UserChange::Change(_) | UserChange::Copy(_) | UserChange::Delete, None) => {
+                Some(Refusal::NoSuchUser)
+            }
         }
     }
 
-    fn happens(&mut self, act: &Act) {
-        match act.what {
-            What::Create(place) => (self.created, self.password) = (Some((act.officer, place)), Some(place)),
-            What::Change(place) | What::Copy(place) => self.password = Some(place),
-            What::Delete => (self.password, self.was_deleted) = (None, true),
+    fn happens(&mut self, action: &Action) {
+        match action.what {
+            UserChange::Create(index) => {
+                (self.created, self.password) = (Some((action.officer, index)), Some(index))
+            }
+            UserChange::Change(index) | UserChange::Copy(index) => self.password = Some(index),
+            UserChange::Delete => (self.password, self.was_deleted) = (None, true),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A user with a second factor logs in with both, and with a signature of the digest that was given for just that.
+//! A user with a second factor needs both the password and a signature of the digest that was issued for that login.
 
 use hsm::{Event, SessionId, Verdict};
 use proptest::prelude::*;
@@ -10,7 +10,7 @@ use protocol::{Refusal, Reply, Request, Secret};
 use crate::model::World;
 use crate::officers::{self, NAMES};
 
-/// Who has a second factor, and whose digests are asked for.
+/// The officer who has a second factor.
 const USER: usize = 0;
 
 proptest! {
@@ -18,27 +18,27 @@ proptest! {
 
     #[test]
     fn a_login_takes_the_last_digest_of_its_session_its_user_and_its_purpose_once(
-        acts in prop::collection::vec(act(), 1..40),
+        actions in prop::collection::vec(action(), 1..40),
     ) {
         let mut world = officers::world();
         world.apply(vec![officers::registered(USER, true)]);
-        let mut given: Vec<Given> = Vec::new();
-        for act in acts {
-            match act {
-                Act::Get { session, purpose, user } => {
+        let mut issued: Vec<IssuedDigest> = Vec::new();
+        for action in actions {
+            match action {
+                Action::Get { session, purpose, user } => {
                     let digest = digest(&mut world, session, purpose, user);
-                    // A session has one.
-                    given.iter_mut().filter(|given| given.session == session).for_each(|given| given.is_good = false);
-                    let is_good = purpose == Purpose::Login && user == USER;
-                    given.push(Given { digest, session, is_good });
+                    // A new digest replaces the session's earlier one.
+                    issued.iter_mut().filter(|issued| issued.session == session).for_each(|issued| issued.is_good = false);
+                    let is_valid = purpose == Purpose::Login && user == USER;
+                    issued.push(IssuedDigest { digest, session, is_valid });
                 }
-                Act::LogIn { session, back, signer, password } => {
-                    let Some(at) = given.len().checked_sub(back + 1) else { continue };
-                    let signed = (given[at].digest, officers::sign_digest(signer, &given[at].digest.0));
+                Action::LogIn { session, back, signer, password } => {
+                    let Some(at) = issued.len().checked_sub(back + 1) else { continue };
+                    let signed = (issued[at].digest, officers::sign_digest(signer, &issued[at].digest.0));
                     let verdict = log_in(&mut world, session, password, Some(vec![signed]));
-                    let is_right = given[at].is_good && given[at].session == session && signer == USER;
+                    let is_right = issued[at].is_good && issued[at].session == session && signer == USER;
                     prop_assert_eq!(matches!(verdict, Verdict::Reply(_)), is_right && password == "password");
-                    given.iter_mut().filter(|given| given.session == session).for_each(|given| given.is_good = false);
+                    issued.iter_mut().filter(|issued| issued.session == session).for_each(|issued| issued.is_good = false);
                     unlock(&mut world);
                 }
             }
@@ -46,7 +46,7 @@ proptest! {
     }
 }
 
-/// The password alone is not even looked at.
+/// Without the second factor, the password is not even checked.
 #[test]
 fn without_a_second_factor_a_password_is_neither_right_nor_wrong() {
     let mut world = officers::world();
@@ -58,7 +58,7 @@ fn without_a_second_factor_a_password_is_neither_right_nor_wrong() {
     assert_eq!(world.users()[2].login_failures, 0);
 }
 
-/// Whoever sets a second factor has the key; and one key is one user's.
+/// Setting a second factor requires possession of the key, and a key belongs to only one user.
 #[test]
 fn a_new_second_factor_is_signed_for_its_purpose_and_nobody_elses() {
     let session = SessionId(1);
@@ -80,7 +80,7 @@ fn a_new_second_factor_is_signed_for_its_purpose_and_nobody_elses() {
             password: Secret::new("password".to_owned()),
             second_factor: Some(new),
         });
-        let verdict = match world.perform(&change, session).verdict {
+        let verdict = match world.execute(&change, session).verdict {
             Verdict::Reply(_) => Ok(()),
             Verdict::Refused(refusal) => Err(refusal),
             Verdict::Needs(_) => panic!("the model does all work"),
@@ -90,26 +90,27 @@ fn a_new_second_factor_is_signed_for_its_purpose_and_nobody_elses() {
     }
 }
 
-/// The repetition has no signatures yet.
+/// The repeated command has no signatures yet.
 #[test]
 fn a_repeated_command_gave_the_password_and_the_second_factor_that_the_user_still_has() {
     let mut world = officers::world();
     let session = SessionId(1);
     log_in(&mut world, session, "password", None);
     let get = GetDigest { purpose: Purpose::CreateUser, user_type: UserType::Co, name: "eve".to_owned() };
-    let Verdict::Reply(Reply::GetDigest(digest)) = world.perform(&Request::GetDigest(get), session).verdict
+    let Verdict::Reply(Reply::GetDigest(digest)) = world.execute(&Request::GetDigest(get), session).verdict
     else {
         panic!("everybody may ask")
     };
     let signed = SignedDigests(vec![(digest, officers::sign_digest(3, &digest.0))]);
     let new = NewSecondFactor { public_key: officers::public_key(3), signed };
     let create = |second_factor| {
-        let (name, password) = ("eve".to_owned(), Secret::new("password".to_owned()));
+        let name = "eve".to_owned();
+        let password = Secret::new("password".to_owned());
         Request::CreateUser(CreateUser { user_type: UserType::Co, name, password, second_factor })
     };
-    let created = world.perform(&create(Some(new.clone())), session).verdict;
+    let created = world.execute(&create(Some(new.clone())), session).verdict;
     assert!(matches!(created, Verdict::Reply(_)));
-    let refused = |world: &mut World, request| match world.perform(&request, session).verdict {
+    let refused = |world: &mut World, request| match world.execute(&request, session).verdict {
         Verdict::Refused(refusal) => refusal,
         Verdict::Reply(_) | Verdict::Needs(_) => panic!("the user is there"),
     };
@@ -119,21 +120,21 @@ fn a_repeated_command_gave_the_password_and_the_second_factor_that_the_user_stil
     assert_eq!(refused(&mut world, create(None)), Refusal::UserExists);
 }
 
-struct Given {
+struct IssuedDigest {
     digest: Digest,
     session: SessionId,
-    /// Whether a signature of it is good for a login.
-    is_good: bool,
+    /// Whether a signature of this digest is valid for a login.
+    is_valid: bool,
 }
 
 #[derive(Clone, Debug)]
-enum Act {
+enum Action {
     Get {
         session: SessionId,
         purpose: Purpose,
         user: usize,
     },
-    /// With a signature of the digest that was given so many before the last.
+    /// Logs in with a signature of the digest that was issued `back` places before the last.
     LogIn {
         session: SessionId,
         back: usize,
@@ -142,7 +143,7 @@ enum Act {
     },
 }
 
-fn act() -> impl Strategy<Value = Act> {
+fn action() -> impl Strategy<Value = Action> {
     let session = || prop_oneof![3 => Just(SessionId(1)), 1 => Just(SessionId(2))];
     let purpose = prop::sample::select(vec![
         Purpose::Login,
@@ -155,19 +156,19 @@ fn act() -> impl Strategy<Value = Act> {
     let password = prop::sample::select(vec!["password", "password", "another1"]);
     let back = prop_oneof![4 => Just(0_usize), 1 => 1..3_usize];
     prop_oneof![
-        (session(), purpose, mostly_the_user()).prop_map(|(session, purpose, user)| Act::Get {
+        (session(), purpose, mostly_the_user()).prop_map(|(session, purpose, user)| Action::Get {
             session,
             purpose,
             user
         }),
         (session(), back, mostly_the_user(), password)
-            .prop_map(|(session, back, signer, password)| Act::LogIn { session, back, signer, password }),
+            .prop_map(|(session, back, signer, password)| Action::LogIn { session, back, signer, password }),
     ]
 }
 
 fn digest(world: &mut World, session: SessionId, purpose: Purpose, user: usize) -> Digest {
     let get = GetDigest { purpose, user_type: UserType::Co, name: NAMES[user].to_owned() };
-    match world.perform(&Request::GetDigest(get), session).verdict {
+    match world.execute(&Request::GetDigest(get), session).verdict {
         Verdict::Reply(Reply::GetDigest(digest)) => digest,
         _ => panic!("everybody may ask"),
     }
@@ -185,11 +186,12 @@ fn log_in(
         password: Secret::new(password.to_owned()),
         second_factor: signed.map(SignedDigests),
     };
-    world.perform(&Request::Login(login), session).verdict
+    world.execute(&Request::Login(login), session).verdict
 }
 
-/// As a CO's changePswd does, so that the story goes on.
+/// Resets the failure count, as a CO's changePswd would, so that the sequence can continue.
 fn unlock(world: &mut World) {
-    let (session, user) = (SessionId(99), UserId(3));
+    let session = SessionId(99);
+    let user = UserId(3);
     world.apply(vec![Event::LoggedIn { session, user }, Event::LoggedOut(session)]);
 }

@@ -1,4 +1,4 @@
-//! Cryptography in symbols: the value of a key is a name, and what is wrapped says in clear under which name.
+//! Symbolic cryptography: a key's value is a name, and wrapped bytes state in the clear which key wrapped them.
 
 use hsm::{Computation, Computed, Copied, CopiedKey, Material, NewKey, Work, Worked, Wrapped};
 use protocol::Refusal;
@@ -12,7 +12,7 @@ use wire::frame::{decode, encode};
 
 use crate::keys::attributes;
 
-/// A key's value. The halves of a pair have one name: whoever knows the private half knows what the other encrypts.
+/// A key's value. The halves of a pair share a name, because the private half decrypts what the public half encrypts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Value {
     pub(crate) class: KeyClass,
@@ -99,7 +99,7 @@ impl Blob {
     }
 }
 
-/// What making a key would bring: a new name, if no other number is the same.
+/// Generates a key whose name is `number`, which must be unique.
 pub(crate) fn generated(spec: KeySpec, number: u32) -> Vec<NewKey> {
     match spec {
         KeySpec::Rsa { .. }
@@ -115,11 +115,11 @@ pub(crate) fn generated(spec: KeySpec, number: u32) -> Vec<NewKey> {
     }
 }
 
-/// Work with the values of keys.
+/// Does the work that involves key values, or returns `None` for other work.
 pub(crate) fn done(work: &Work) -> Option<Worked> {
     match work {
         Work::Compute(of) => Some(Worked::Computed { of: of.clone(), result: computed(of) }),
-        // The signer is no part of the HSM as a value.
+        // The attestation key is not part of the HSM's state.
         Work::Attest(statement) => {
             Some(Worked::Attested { statement: statement.clone(), signature: vec![1] })
         }
@@ -146,7 +146,8 @@ pub(crate) fn done(work: &Work) -> Option<Worked> {
 
 fn computed(what: &Computation) -> Result<Computed, Refusal> {
     let wrap = |by: &Material, mechanism: &WrapMechanism, value| {
-        let (under, mechanism) = (Value::of(by).name, mechanism.clone());
+        let under = Value::of(by).name;
+        let mechanism = mechanism.clone();
         Ok(Computed::Wrapped(Blob { under, mechanism, value }.wrapped()))
     };
     match what {
@@ -183,9 +184,9 @@ fn computed(what: &Computation) -> Result<Computed, Refusal> {
         }
         Computation::Authenticate { key, data, .. } => Ok(Computed::Bytes(signature(key, data.expose()))),
         Computation::Derive { base, derivation, key_type, .. } => {
-            // Another value for each way, and the same for the same.
-            let way = u32::try_from(encode(derivation).unwrap().len()).unwrap();
-            let name = DERIVED | Value::of(base).name.wrapping_mul(31).wrapping_add(way);
+            // Equal derivations give equal values, and different ones usually differ.
+            let variant = u32::try_from(encode(derivation).unwrap().len()).unwrap();
+            let name = DERIVED | Value::of(base).name.wrapping_mul(31).wrapping_add(variant);
             Ok(Computed::Key(Value { class: KeyClass::Secret, key_type: *key_type, name }.key().into()))
         }
         Computation::Random(bytes) => Ok(Computed::Bytes(vec![4; *bytes as usize])),
@@ -196,7 +197,7 @@ fn computed(what: &Computation) -> Result<Computed, Refusal> {
     }
 }
 
-/// What data and keys are encrypted by alike; nothing here stands for a block of its own.
+/// Maps a cipher to the equivalent wrapping mechanism. The block modes have none.
 fn as_wrapping(mechanism: &CipherMechanism) -> Result<WrapMechanism, Refusal> {
     match mechanism {
         CipherMechanism::AesGcm(gcm) => Ok(WrapMechanism::AesGcm(gcm.clone())),

@@ -1,4 +1,4 @@
-//! Deleted keys and closed sessions stay so, whatever comes late or from an old copy.
+//! Deleted keys stay deleted, despite late requests and restored copies.
 
 use hsm::{Hsm, SessionId, State};
 use proptest::prelude::*;
@@ -12,7 +12,7 @@ use protocol::user::UserType;
 
 use crate::key_users::{AES, ALICE};
 use crate::keys::own_template;
-use crate::members::{Cluster, Member, What, step};
+use crate::members::{Cluster, KeyChange, Member, step};
 use crate::model;
 
 const OTHER: SessionId = SessionId(9);
@@ -27,10 +27,10 @@ proptest! {
         restored in 0..3_usize,
     ) {
         let mut cluster = Cluster::new();
-        cluster.make(0, &[false, true, true]);
-        before.iter().try_for_each(|step| cluster.happen(step, false))?;
+        cluster.generate(0, &[false, true, true]);
+        before.iter().try_for_each(|step| cluster.run_step(step, false))?;
         let copy = (cluster.members[restored].hsm().clone(), cluster.members[restored].world.history.clone());
-        after.iter().try_for_each(|step| cluster.happen(step, false))?;
+        after.iter().try_for_each(|step| cluster.run_step(step, false))?;
         let handle = delete_and_forget(&mut cluster)?;
         let world = &mut cluster.members[restored].world;
         (world.hsm, world.history) = copy;
@@ -45,9 +45,9 @@ proptest! {
         target in 0..3_usize,
     ) {
         let mut cluster = Cluster::new();
-        cluster.make(0, &[false, true, true]);
-        let object = cluster.members[0].ask(ALICE, 1, ExtractKey { handle: cluster.keys[0] }).unwrap();
-        steps.iter().try_for_each(|step| cluster.happen(step, false))?;
+        cluster.generate(0, &[false, true, true]);
+        let object = cluster.members[0].send(ALICE, 1, ExtractKey { handle: cluster.keys[0] }).unwrap();
+        steps.iter().try_for_each(|step| cluster.run_step(step, false))?;
         let handle = delete_and_forget(&mut cluster)?;
         prop_assert_eq!(insert(&mut cluster.members[target], 2, &object, Existing::Commit), Err(Refusal::KeySuperseded));
         insert(&mut cluster.members[target], 3, &object, Existing::Compare).unwrap();
@@ -59,22 +59,22 @@ proptest! {
 #[test]
 fn a_fence_stops_the_creation_of_a_key_but_not_its_replication() {
     let mut cluster = Cluster::new();
-    let source = KeySource::Generate(GenerateByTemplate { spec: AES, templates: vec![own_template("", "")] });
+    let source = KeySource::Generate(GenerateByTemplate { spec: AES, templates: vec![key_template("", "")] });
     let [maker, holder, lacking] = &mut cluster.members[..] else { panic!("there are three") };
-    let key = maker.ask(ALICE, 1, CreateKeys { source, properties: Vec::new() }).unwrap()[0];
-    let object = maker.ask(ALICE, 2, ExtractKey { handle: key.handle }).unwrap();
-    maker.world.perform(&model::login(UserType::Cu, "alice", true), OTHER);
-    assert_eq!(maker.ask(OTHER, 3, DescribeKey { handle: key.handle }), Err(Refusal::InvalidHandle));
+    let key = maker.send(ALICE, 1, CreateKeys { source, properties: Vec::new() }).unwrap()[0];
+    let object = maker.send(ALICE, 2, ExtractKey { handle: key.handle }).unwrap();
+    maker.world.execute(&model::login(UserType::Cu, "alice", true), OTHER);
+    assert_eq!(maker.send(OTHER, 3, DescribeKey { handle: key.handle }), Err(Refusal::InvalidHandle));
     insert(holder, 4, &object, Existing::Commit).unwrap();
-    assert!(holder.ask(ALICE, 5, FenceKey { key }).unwrap().has_key);
+    assert!(holder.send(ALICE, 5, FenceKey { key }).unwrap().has_key);
     for member in [maker, lacking] {
-        assert!(!member.ask(ALICE, 5, FenceKey { key }).unwrap().has_key);
+        assert!(!member.send(ALICE, 5, FenceKey { key }).unwrap().has_key);
         assert_eq!(insert(member, 4, &object, Existing::Commit), Err(Refusal::KeySuperseded));
-        assert_eq!(member.ask(ALICE, 6, DescribeKey { handle: key.handle }), Err(Refusal::InvalidHandle));
+        assert_eq!(member.send(ALICE, 6, DescribeKey { handle: key.handle }), Err(Refusal::InvalidHandle));
     }
     cluster.exchange_all().unwrap();
     for member in &mut cluster.members {
-        assert_eq!(member.ask(ALICE, 7, SearchKeys::Usable(FindKeys::default())), Ok(vec![key]));
+        assert_eq!(member.send(ALICE, 7, SearchKeys::Usable(FindKeys::default())), Ok(vec![key]));
     }
 }
 
@@ -82,8 +82,8 @@ fn a_fence_stops_the_creation_of_a_key_but_not_its_replication() {
 fn delete_and_forget(cluster: &mut Cluster) -> Result<KeyHandle, TestCaseError> {
     let handle = cluster.keys[0];
     for member in &mut cluster.members {
-        // It may be gone already.
-        let _ = member.change(u128::MAX, handle, What::Delete);
+        // The key may have been deleted already.
+        let _ = member.change(u128::MAX, handle, KeyChange::Delete);
     }
     (0..4).try_for_each(|_| cluster.exchange_all())?;
     prop_assert_eq!(cluster.versions(handle), [None; 3]);
@@ -91,7 +91,7 @@ fn delete_and_forget(cluster: &mut Cluster) -> Result<KeyHandle, TestCaseError> 
 }
 
 fn insert(member: &mut Member, id: u128, object: &MaskedObject, existing: Existing) -> Result<(), Refusal> {
-    member.ask(ALICE, id, InsertKey { object: object.clone(), place: Place::SameHandle, existing }).map(drop)
+    member.send(ALICE, id, InsertKey { object: object.clone(), place: Place::SameHandle, existing }).map(drop)
 }
 
 fn has(hsm: &Hsm, handle: KeyHandle) -> bool {

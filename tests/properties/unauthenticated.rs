@@ -1,4 +1,4 @@
-//! Those who are connected and not logged in: however much they ask for, the store does not grow with it.
+//! Requests from unauthenticated clients do not make the store grow in proportion to their number.
 
 use std::time::{Duration, Instant};
 
@@ -14,7 +14,7 @@ use protocol::{Refusal, Request};
 use crate::crash_disk::Disk;
 use crate::model::{self, CLIENT};
 
-/// Of each kind in a minute: more than a stranger of the old days needed to write a megabyte.
+/// Requests of each kind per minute. With one record each, they would fill more than a megabyte.
 const COMMANDS: u64 = 2000;
 const MINUTES: u64 = 10;
 
@@ -24,7 +24,7 @@ struct Flood {
 }
 
 impl Flood {
-    async fn refused(&self, request: &Request, round: Round) -> Refusal {
+    async fn expect_refusal(&self, request: &Request, round: Round) -> Refusal {
         let attempt = Attempt {
             request: request.clone().into(),
             round,
@@ -34,7 +34,7 @@ impl Flood {
         };
         match self.engine.decide(attempt).await {
             Verdict::Refused(refusal) => refusal,
-            Verdict::Reply(_) | Verdict::Needs(_) => panic!("a stranger may not"),
+            Verdict::Reply(_) | Verdict::Needs(_) => panic!("the request needs a login"),
         }
     }
 }
@@ -45,19 +45,21 @@ fn log_of(disk: &Disk) -> (Vec<AuditRecord>, Hsm) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_strangers_do_for_ten_minutes_is_counted_in_less_than_a_megabyte() {
-    let (disk, clock) = (Disk::new(), Clock::default());
+async fn ten_minutes_of_unauthenticated_requests_take_less_than_a_megabyte() {
+    let disk = Disk::new();
+    let clock = Clock::default();
     let (store, hsm) = Store::on(disk.backend(None), &model::new_hsm()).unwrap();
     let certificates = model::certificates();
     let (engine, owner) = Engine::start(store, hsm, Vec::new(), 900, certificates, clock.clone()).unwrap();
     let session = engine.open(CLIENT).await.unwrap();
     let flood = Flood { engine, session };
     let before = disk.length();
-    let (login, create) = (model::login(UserType::Cu, "nobody", false), model::create_user("eve"));
+    let login = model::login(UserType::Cu, "nobody", false);
+    let create = model::create_user("eve");
     for number in 0..COMMANDS * MINUTES {
-        assert_eq!(flood.refused(&login, Round::Rehearse).await, Refusal::NoSuchUser);
+        assert_eq!(flood.expect_refusal(&login, Round::Rehearse).await, Refusal::NoSuchUser);
         let round = Round::Perform(OperationId(number.into()));
-        assert_eq!(flood.refused(&create, round).await, Refusal::NotLoggedIn);
+        assert_eq!(flood.expect_refusal(&create, round).await, Refusal::NotLoggedIn);
         if number % COMMANDS == 0 {
             clock.advance(Duration::from_secs(60));
         }
@@ -81,8 +83,9 @@ async fn what_strangers_do_for_ten_minutes_is_counted_in_less_than_a_megabyte() 
             .sum();
         assert_eq!(counted, COMMANDS * MINUTES, "{refusal:?}");
     }
-    // The first login is a record by itself, as in the original, and the next one, as a minute has passed. Those of the
-    // following minute share one. The first after that minute is among them if it comes before the HSM looks at the clock.
+    // The first login gets its own record, as at AWS, and so does the next, because a minute has passed. Those of the
+    // following minute share one record, which also covers the first login after that minute if it arrives before the
+    // HSM checks the clock.
     let logins: Vec<_> = log.iter().filter(|record| record.refusal == Some(Refusal::NoSuchUser)).collect();
     assert!(logins[0].to_string().ends_with("User Type : CN_CRYPTO_USER (1)\n"), "{}", logins[0]);
     let count = logins[2].tally.as_ref().unwrap().count;
@@ -91,22 +94,23 @@ async fn what_strangers_do_for_ten_minutes_is_counted_in_less_than_a_megabyte() 
     assert!(logins[2].to_string().ends_with(&end), "{}", logins[2]);
 }
 
-/// What waits for its minute is recorded then, even if nobody asks the HSM for anything any more.
+/// A pending tally is recorded when its minute ends, even if no further request arrives.
 #[tokio::test(flavor = "multi_thread")]
-async fn the_last_command_of_a_stranger_is_recorded_in_time() {
-    let (disk, clock) = (Disk::new(), Clock::default());
+async fn the_last_unauthenticated_request_is_recorded_in_time() {
+    let disk = Disk::new();
+    let clock = Clock::default();
     let (store, hsm) = Store::on(disk.backend(None), &model::new_hsm()).unwrap();
     let certificates = model::certificates();
     let (engine, _owner) = Engine::start(store, hsm, Vec::new(), 900, certificates, clock.clone()).unwrap();
     let session = engine.open(CLIENT).await.unwrap();
     let flood = Flood { engine, session };
     let login = model::login(UserType::Cu, "nobody", false);
-    // Read as after a power cut: a question to the HSM would wake it.
+    // Read the disk as after a power failure, because a request would wake the HSM.
     let recorded = || log_of(&disk.left()[1]).0.len();
-    assert_eq!(flood.refused(&login, Round::Rehearse).await, Refusal::NoSuchUser);
+    assert_eq!(flood.expect_refusal(&login, Round::Rehearse).await, Refusal::NoSuchUser);
     let first = recorded();
     clock.advance(Duration::from_millis(59_900));
-    assert_eq!(flood.refused(&login, Round::Rehearse).await, Refusal::NoSuchUser);
+    assert_eq!(flood.expect_refusal(&login, Round::Rehearse).await, Refusal::NoSuchUser);
     let deadline = Instant::now() + Duration::from_secs(30);
     while recorded() == first {
         assert!(Instant::now() < deadline, "it was never recorded");
@@ -114,20 +118,21 @@ async fn the_last_command_of_a_stranger_is_recorded_in_time() {
     }
 }
 
-/// Nor does a flood hide what counts: a wrong password of a user who exists, and what those do who are logged in.
+/// A flood must not hide wrong passwords for existing users, or the actions of logged-in users.
 #[test]
-fn guesses_and_what_users_do_are_recorded_one_by_one() {
+fn password_guesses_and_users_actions_are_recorded_individually() {
     let mut world = model::World::with_users();
-    let (stranger, alice) = (SessionId(1), SessionId(2));
+    let anonymous = SessionId(1);
+    let alice = SessionId(2);
     for _ in 0..3 {
-        let guess = world.perform(&model::login(UserType::Cu, "bob", false), stranger);
+        let guess = world.execute(&model::login(UserType::Cu, "bob", false), anonymous);
         assert_eq!((guess.events.len(), guess.by_stranger), (2, None));
-        let unknown = world.perform(&model::login(UserType::Cu, "nobody", false), stranger);
+        let unknown = world.execute(&model::login(UserType::Cu, "nobody", false), anonymous);
         assert!(unknown.events.is_empty() && unknown.by_stranger.is_some());
     }
-    assert!(world.perform(&model::login(UserType::Cu, "alice", true), alice).by_stranger.is_none());
+    assert!(world.execute(&model::login(UserType::Cu, "alice", true), alice).by_stranger.is_none());
     for _ in 0..3 {
-        let refused = world.rehearse(&model::create_user("eve"), alice);
-        assert_eq!((refused.events.len(), refused.by_stranger), (1, None));
+        let expect_refusal = world.dry_run(&model::create_user("eve"), alice);
+        assert_eq!((expect_refusal.events.len(), expect_refusal.by_stranger), (1, None));
     }
 }

@@ -60,7 +60,8 @@ fn ctrl_c_stops_a_copy_after_the_current_batch_and_a_second_run_copies_the_rest(
         let (before, _) = rest.split_once(what).expect(&message);
         before.rsplit(' ').next().unwrap().parse().unwrap()
     };
-    let (copied, open) = (counted(" keys copied"), counted(" not copied or in doubt"));
+    let copied = counted(" keys copied");
+    let open = counted(" not copied or in doubt");
     assert!(0 < copied && copied < KEYS && copied + open == KEYS, "{message}");
     session.wait_for(&format!("Not compared afterwards: server 1({name})\r\n"));
     session.send("syncHSM 1\r");
