@@ -213,7 +213,8 @@ fn ecdh_key_agreement() {
             other => panic!("{other:?}"),
         }
     };
-    let ((own_point, own), (other_point, other)) = (pair(), pair());
+    let (own_point, own) = pair();
+    let (other_point, other) = pair();
     let template = [
         Attribute::Class(ObjectClass::SECRET_KEY),
         Attribute::KeyType(KeyType::AES),

@@ -26,7 +26,8 @@ fn back_up(cluster: &Cluster, file: &Path) {
 
 /// Creates a cloned cluster and starts it.
 fn run_clone(cluster: &Cluster, file: &Path, nodes: &str) -> (PathBuf, Process) {
-    let (dir, (net, port)) = (sibling_path(cluster, "clone"), unused_net());
+    let dir = sibling_path(cluster, "clone");
+    let (net, port) = unused_net();
     let net = format!("{net}.0");
     let port = port.to_string();
     let mut init = hsmd(&["cluster", "init", "--from-backup", utf8(file), "--nodes", nodes]);

@@ -131,7 +131,8 @@ fn a_config_that_jq_rewrote_still_works() {
 
 #[test]
 fn init_creates_one_hsm_with_its_own_config() {
-    let (home, (net, port)) = (tempfile::tempdir().unwrap(), unused_net());
+    let home = tempfile::tempdir().unwrap();
+    let (net, port) = unused_net();
     let dir = home.path().join("hsm");
     let listen = format!("{net}.1:{port}");
     run(&mut hsmd(&["init", utf8(&dir), "--listen", &listen, "--node-id", "7"]), "").with_code(0);

@@ -44,8 +44,8 @@ fn a_commands_error_is_a_json_object() {
     ] {
         let failed = run(&mut hsmd(&[arguments, &["--log-format", "json"]].concat()), "").with_code(1);
         let [line] = objects(&failed.stderr).try_into().expect(&failed.stderr);
-        let (level, message): (Value, _) = (line["level"].clone(), line["message"].as_str().unwrap());
-        assert!(level == "ERROR" && message.contains(utf8(home.path())), "{line}");
+        let message = line["message"].as_str().unwrap();
+        assert!(line["level"] == "ERROR" && message.contains(utf8(home.path())), "{line}");
     }
 }
 

@@ -237,8 +237,8 @@ fn an_unauthenticated_peer_is_refused() {
     let (link, output) = send_frame(open(), proof.clone()).unwrap();
     assert_eq!(output, Err(0));
     // Request all buckets, and then a key.
-    for question in [encode(&0_u32).unwrap(), encode(&(2_u32, vec![6_u32])).unwrap()] {
-        assert!(send_frame(open(), question).is_err());
+    for request in [encode(&0_u32).unwrap(), encode(&(2_u32, vec![6_u32])).unwrap()] {
+        assert!(send_frame(open(), request).is_err());
     }
     assert!(send_frame(link, encode(&0_u32).unwrap()).is_err(), "it hangs up");
     assert!(send_frame(open(), vec![7; 2000].into()).is_err(), "more than a proof");

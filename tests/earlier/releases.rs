@@ -58,19 +58,21 @@ async fn an_older_client_gets_refusals_that_it_knows() {
         let tls = Arc::new(client_config(Trust::Owner(anchor.clone()), None).unwrap());
         let address = Address::Socket(fixture.address());
         let mut link = Link::open_as(version, &address, tls, &Limits::default()).await.unwrap();
-        let (user_type, name) = (UserType::Cu, format!("eve{version}"));
+        let user_type = UserType::Cu;
+        let name = format!("eve{version}");
         let password = Secret::new("crypto999".to_owned());
         let create = CreateUser { user_type, name: name.clone(), password, second_factor: None };
         let delete = DeleteUser { user_type, name };
-        let (create, delete) = (create.into_request(), delete.into_request());
+        let create = create.into_request();
+        let delete = delete.into_request();
         let requests = [login().into_request(), create.clone(), create, delete.clone(), delete];
         let mut refusals = Vec::new();
         for (id, request) in requests.into_iter().enumerate() {
             let round = Round::Perform(OperationId(id as u128 + 100 * u128::from(version)));
-            let answer;
-            (link, answer) =
+            let response;
+            (link, response) =
                 link.call(encode(&Call { round, request }).unwrap(), &Limits::default()).await.unwrap();
-            refusals.push(answer.err());
+            refusals.push(response.err());
         }
         assert_eq!(refusals, [None, None, Some(created), None, Some(deleted)], "version {version}");
     }
@@ -85,7 +87,8 @@ async fn a_client_creates_finds_and_deletes_keys_on_an_hsm_without_identities() 
     let older = older_hsm(7, &fixture.path("cluster/hsm0"), fixture.address()).await;
     let dial = Dial { address: Address::Socket(older), ..Dial::new(&config.entries()[0]).unwrap() };
     let mut cluster = Client::new(Settings::of_all(vec![dial])).connection(Interrupt::default());
-    let (name, password) = ("alice".to_owned(), Secret::new("crypto123".to_owned()));
+    let name = "alice".to_owned();
+    let password = Secret::new("crypto123".to_owned());
     cluster.log_in(Login { user_type: UserType::Cu, name, password, second_factor: None }).await.unwrap();
     let quorum = |m| vec![Property::SharedWith(vec!["bob".to_owned()]), Property::Quorum(m)];
     create(&mut cluster, "new", quorum(3)).await.unwrap_err();
@@ -128,7 +131,8 @@ async fn a_member_of_an_older_release_is_offered_only_keys_that_it_can_hold() {
             serde_json::json!({ "node_id": 1, "hostname": "127.0.0.1", "port": older.port() });
     });
     cluster.set_replication_interval(Some(1));
-    let (_first, second) = (cluster.run_hsm(0), cluster.run_hsm(1));
+    let _first = cluster.run_hsm(0);
+    let second = cluster.run_hsm(1);
     second.wait_for_log("keys brought up to date");
     for (handle, code) in [(7, 1), (8, 0)] {
         cluster.play(&format!("loginHSM CU alice crypto12\nserver 1\ngetKeyInfo {handle}\n")).with_code(code);
@@ -136,6 +140,7 @@ async fn a_member_of_an_older_release_is_offered_only_keys_that_it_can_hold() {
 }
 
 fn login() -> Login {
-    let (name, password) = ("admin".to_owned(), Secret::new("officer123".to_owned()));
+    let name = "admin".to_owned();
+    let password = Secret::new("officer123".to_owned());
     Login { user_type: UserType::Co, name, password, second_factor: None }
 }

@@ -27,8 +27,8 @@ const PASSWORD: &str = "newpassword1";
 /// The round of a change in which a fault occurs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Round {
-    Rehearse,
-    Perform,
+    DryRun,
+    Commit,
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -38,7 +38,7 @@ async fn a_fault_in_either_round_affects_only_the_faulty_server() {
     let mut users = 3;
     for fault in Fault::ANY_CALL.into_iter().filter(|fault| *fault != Fault::Dies) {
         for faulty in ALL_SERVERS {
-            for round in [Round::Rehearse, Round::Perform] {
+            for round in [Round::DryRun, Round::Commit] {
                 users += 1;
                 create_user_with_fault(&cluster, &mut console, fault, faulty, round, users).await;
             }
@@ -57,20 +57,20 @@ async fn create_user_with_fault(
 ) {
     let context = format!("{fault:?} on server {faulty} in {round:?}");
     let request = create_user(user);
-    cluster.relays[faulty].fail_after(usize::from(round == Round::Perform), fault);
+    cluster.relays[faulty].fail_after(usize::from(round == Round::Commit), fault);
     let start = Instant::now();
-    let rehearsed = console.rehearse(&ALL_SERVERS, &request).await;
+    let dry_run = console.rehearse(&ALL_SERVERS, &request).await;
     match round {
-        Round::Rehearse => {
-            assert_only_faulty_failed(&rehearsed, &[(); 3], faulty, fault, round, &context);
+        Round::DryRun => {
+            assert_only_faulty_failed(&dry_run, &[(); 3], faulty, fault, round, &context);
             log_in(console).await;
         }
-        Round::Perform => assert_eq!(rehearsed, [Ok(()), Ok(()), Ok(())], "{context}"),
+        Round::Commit => assert_eq!(dry_run, [Ok(()), Ok(()), Ok(())], "{context}"),
     }
-    let performed = console.perform(&ALL_SERVERS, &request).await;
+    let committed = console.perform(&ALL_SERVERS, &request).await;
     assert!(start.elapsed() < limit(), "{context}: {:?}", start.elapsed());
-    if round == Round::Perform {
-        assert_only_faulty_failed(&performed, &[UserId(user - 1); 3], faulty, fault, round, &context);
+    if round == Round::Commit {
+        assert_only_faulty_failed(&committed, &[UserId(user - 1); 3], faulty, fault, round, &context);
     }
     log_in(console).await;
     let again = console.perform(&ALL_SERVERS, &request).await;
@@ -94,9 +94,9 @@ fn assert_only_faulty_failed<R: PartialEq + Debug>(
             continue;
         }
         match (response, round) {
-            (Err(Failure::NoAnswer(_)), Round::Perform) => {}
-            (Err(Failure::NotReached(_)), Round::Rehearse) => {}
-            (Err(Failure::NotReached(_)), Round::Perform) if fault == Fault::ClosesBefore => {}
+            (Err(Failure::NoAnswer(_)), Round::Commit) => {}
+            (Err(Failure::NotReached(_)), Round::DryRun) => {}
+            (Err(Failure::NotReached(_)), Round::Commit) if fault == Fault::ClosesBefore => {}
             other => panic!("{context}: {other:?}"),
         }
     }
@@ -111,16 +111,16 @@ async fn the_supervisor_decides_which_servers_get_a_change() {
     let faults = [Fault::Stalls, Fault::ClosesWithin, Fault::Garbage, Fault::WrongReply];
     for (user, (fault, faulty)) in faults.into_iter().zip(ALL_SERVERS.into_iter().cycle()).enumerate() {
         for (round, choice) in [
-            (Round::Rehearse, Choice::Stop),
-            (Round::Rehearse, Choice::Veto),
-            (Round::Rehearse, Choice::Retry),
-            (Round::Rehearse, Choice::LeaveOut),
-            (Round::Perform, Choice::Stop),
-            (Round::Perform, Choice::Retry),
+            (Round::DryRun, Choice::Stop),
+            (Round::DryRun, Choice::Veto),
+            (Round::DryRun, Choice::Retry),
+            (Round::DryRun, Choice::LeaveOut),
+            (Round::Commit, Choice::Stop),
+            (Round::Commit, Choice::Retry),
         ] {
             let context = format!("{fault:?} on server {faulty} in {round:?}, {choice:?}");
             let request = create_user_named(&format!("{choice:?}_{round:?}_{user}"));
-            cluster.relays[faulty].fail_after(usize::from(round == Round::Perform), fault);
+            cluster.relays[faulty].fail_after(usize::from(round == Round::Commit), fault);
             let mut failures = Vec::new();
             let mut supervisor = |server: &Server, failure: &Failure| {
                 failures.push((server.number(), failure.clone()));
@@ -133,22 +133,22 @@ async fn the_supervisor_decides_which_servers_get_a_change() {
             let others: Vec<usize> = ALL_SERVERS.into_iter().filter(|number| *number != faulty).collect();
             let missing: Vec<usize> = changed.missing.iter().map(|(number, _)| *number).collect();
             match (round, choice) {
-                (Round::Rehearse, Choice::Stop | Choice::Veto) => {
+                (Round::DryRun, Choice::Stop | Choice::Veto) => {
                     assert_eq!(
                         (changed.done.as_slice(), missing.as_slice()),
                         (&[][..], &[][..]),
                         "{context}"
                     );
                 }
-                (Round::Rehearse, Choice::LeaveOut | Choice::Retry) => {
+                (Round::DryRun, Choice::LeaveOut | Choice::Retry) => {
                     assert_eq!((changed.done.as_slice(), missing), (&others[..], vec![faulty]), "{context}");
                 }
                 // An HSM that has committed the change repeats its response for that ID, even without a login.
-                (Round::Perform, Choice::Retry) if changed.unknown.is_empty() => {
+                (Round::Commit, Choice::Retry) if changed.unknown.is_empty() => {
                     assert_eq!(changed.done, ALL_SERVERS, "{context}");
                 }
                 // The commit was sent, so it may still be in flight whatever the server responds later.
-                (Round::Perform, _) => {
+                (Round::Commit, _) => {
                     assert_eq!(
                         (changed.done.as_slice(), changed.unknown),
                         (&others[..], vec![faulty]),
@@ -158,7 +158,7 @@ async fn the_supervisor_decides_which_servers_get_a_change() {
             }
             changed.done.iter().for_each(|number| users[*number] += 1);
             let counts = count_users(&mut console).await;
-            if round == Round::Perform && !changed.done.contains(&faulty) {
+            if round == Round::Commit && !changed.done.contains(&faulty) {
                 // Listing the users resolves the unknown outcome.
                 assert!(
                     (users[faulty]..=users[faulty] + 1).contains(&counts[faulty]),

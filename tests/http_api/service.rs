@@ -24,7 +24,7 @@ pub(crate) struct Service {
     serving: Option<JoinHandle<()>>,
     account: Option<Account>,
     runtime: Runtime,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 /// The default region.
@@ -56,7 +56,7 @@ impl Service {
         let front = Front::new(account.clone(), gate, limits);
         let serving = Some(runtime.spawn(listening.serve(front, stop.clone())));
         drop(_context);
-        Self { address, stop, serving, account: Some(account), runtime, _folder: dir }
+        Self { address, stop, serving, account: Some(account), runtime, _dir: dir }
     }
 
     /// Stops the service, and waits for the requests in flight.

@@ -81,7 +81,7 @@ fn with_credentials_file() -> (TempDir, Service) {
 
 #[test]
 fn requests_with_known_credentials_are_served() {
-    let (_folder, service) = with_credentials_file();
+    let (_dir, service) = with_credentials_file();
     let temporary =
         Signer { access_key: "ASIAEXAMPLE", secret: "secret-two", token: Some("token"), ..owner() };
     for signer in [owner(), temporary] {
@@ -93,7 +93,7 @@ fn requests_with_known_credentials_are_served() {
 
 #[test]
 fn other_requests_are_refused() {
-    let (_folder, service) = with_credentials_file();
+    let (_dir, service) = with_credentials_file();
     let skew = Duration::from_secs(16 * 60);
     let refused = |response: Response| {
         let (status, name) = response.exception();

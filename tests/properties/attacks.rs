@@ -259,7 +259,8 @@ fn using_a_key_as_another_kind() {
             sim.set(ALICE, handle, attribute, 1).unwrap();
         }
     }
-    let (hash, mechanism) = (vec![1; 32], SignMechanism { scheme: SignScheme::RsaPkcs, hash: Hash::Sha256 });
+    let hash = vec![1; 32];
+    let mechanism = SignMechanism { scheme: SignScheme::RsaPkcs, hash: Hash::Sha256 };
     let sign = |handle| Sign { handle, mechanism, hash: hash.clone() };
     let Signature(signature) = sim.send(ALICE, sign(private)).unwrap();
     let verify = |handle| Verify { handle, mechanism, hash: hash.clone(), signature: signature.clone() };

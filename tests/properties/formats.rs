@@ -93,7 +93,7 @@ fn operations_keep_their_order() {
     assert!(Request::NAMES.join(" ").starts_with(expected));
 }
 
-/// The same holds for events.
+/// An event's number in the store is its position among the variants.
 #[test]
 fn changes_keep_their_order() {
     for (change, bytes) in [

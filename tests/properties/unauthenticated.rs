@@ -132,7 +132,7 @@ fn password_guesses_and_users_actions_are_recorded_individually() {
     }
     assert!(world.execute(&model::login(UserType::Cu, "alice", true), alice).by_stranger.is_none());
     for _ in 0..3 {
-        let expect_refusal = world.dry_run(&model::create_user("eve"), alice);
-        assert_eq!((expect_refusal.events.len(), expect_refusal.by_stranger), (1, None));
+        let decision = world.dry_run(&model::create_user("eve"), alice);
+        assert_eq!((decision.events.len(), decision.by_stranger), (1, None));
     }
 }

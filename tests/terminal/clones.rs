@@ -7,7 +7,8 @@ use crate::operator::{Operator, PASSWORD};
 fn the_members_that_the_procedure_misses_are_named_and_can_be_reached() {
     let east = Cluster::populated(2);
     let west = east.cloned(2);
-    let ([_, east_1], [west_0, west_1]) = (east.names(), west.names());
+    let [_, east_1] = east.names();
+    let [west_0, west_1] = west.names();
     east.play(&[format!("loginHSM CO admin {PASSWORD}"), format!("createUser CU dave {PASSWORD}")]);
     east.generate_key("dave", "later");
     let console = east.console_with(&[&east.servers()[0], &west.servers()[0]]);

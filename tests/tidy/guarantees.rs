@@ -8,7 +8,7 @@ use crate::{sources, transcripts};
 #[test]
 fn every_guarantee_names_its_tests() {
     let page = fs::read_to_string("docs/guarantees.md").unwrap();
-    let code = |folder| sources(folder).into_iter().map(|(_, text)| text).collect::<String>();
+    let code = |dir| sources(dir).into_iter().map(|(_, text)| text).collect::<String>();
     let tests = ["tests", "crates", "src"].map(code).concat();
     let history = code("tests/soak/history");
     let transcripts = transcripts();

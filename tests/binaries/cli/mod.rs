@@ -202,8 +202,8 @@ fn usage_errors_are_distinguished_from_failed_commands() {
     let missing = run(cli(&["user", "list"]).env("CLOUDHSM_CONFIG_FILENAME", utf8(fixture.home.path())), "");
     assert_eq!((missing.code, missing.stdout.as_str()), (Some(2), ""));
     assert!(missing.stderr.starts_with("cloudhsm-cli: "), "{}", missing.stderr);
-    let mut nobody = fixture.program(&["key", "list"]);
-    let nobody = run(nobody.env_remove("CLOUDHSM_ROLE").env_remove("CLOUDHSM_PIN"), "");
-    assert!(nobody.stdout.contains("set CLOUDHSM_ROLE and CLOUDHSM_PIN"), "{}", nobody.stdout);
+    let mut anonymous = fixture.program(&["key", "list"]);
+    let anonymous = run(anonymous.env_remove("CLOUDHSM_ROLE").env_remove("CLOUDHSM_PIN"), "");
+    assert!(anonymous.stdout.contains("set CLOUDHSM_ROLE and CLOUDHSM_PIN"), "{}", anonymous.stdout);
     assert_eq!(fixture.expect_error(("admin", "admin", "wrong1234"), &["logout"]), "Wrong password");
 }

@@ -119,7 +119,8 @@ fn the_documentation_names_every_metric() {
 
 #[test]
 fn a_cluster_without_an_owner_is_not_healthy() {
-    let (home, (net, port)) = (tempfile::tempdir().unwrap(), unused_net());
+    let home = tempfile::tempdir().unwrap();
+    let (net, port) = unused_net();
     let dir = home.path().join("cluster");
     let init = ["cluster", "init", "--csr", "--nodes", "2", "--dir", utf8(&dir), "--net"];
     run(&mut hsmd(&[&init[..], &[&format!("{net}.0"), "--port", &port.to_string()]].concat()), "")

@@ -16,10 +16,10 @@ use wire::link::{Address, Link};
 use wire::pem_file::{load_chain, load_key};
 use wire::verifier::{Trust, client_config};
 
-/// Returns an address that hangs up on every request that is new to this version. The HSM answers the others.
-pub async fn older_hsm(version: u16, folder: &Path, hsm: SocketAddr) -> SocketAddr {
-    let (chain, key) =
-        (load_chain(&folder.join("cluster.crt")).unwrap(), load_key(&folder.join("cluster.key")).unwrap());
+/// Returns an address that disconnects on every request that this version lacks, and forwards the others.
+pub async fn older_hsm(version: u16, dir: &Path, hsm: SocketAddr) -> SocketAddr {
+    let chain = load_chain(&dir.join("cluster.crt")).unwrap();
+    let key = load_key(&dir.join("cluster.key")).unwrap();
     let provider = Arc::new(default_provider());
     let certified = CertifiedKey::new(chain, provider.key_provider.load_private_key(key).unwrap());
     let config =
@@ -51,8 +51,8 @@ async fn serve(version: u16, tcp: TcpStream, tls: TlsAcceptor, hsm: SocketAddr) 
     loop {
         let frame = client.next().await?.ok()?;
         decode_call(&frame).ok().filter(|(call, _)| call.request.since() <= version)?;
-        let answer;
-        (link, answer) = link.call(frame, &Limits::default()).await.ok()?;
-        client.send(encode(&answer).unwrap()).await.ok()?;
+        let response;
+        (link, response) = link.call(frame, &Limits::default()).await.ok()?;
+        client.send(encode(&response).unwrap()).await.ok()?;
     }
 }
