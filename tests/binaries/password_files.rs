@@ -5,7 +5,7 @@ use std::fs;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{console, run, utf8};
 
-use crate::text_encodings::saved;
+use crate::text_encodings::encodings;
 
 #[test]
 fn every_form_of_a_password_file_is_the_same_password() {

@@ -14,7 +14,7 @@ use protocol::wrapping::WrapMechanism;
 use protocol::{Refusal, SecretBytes};
 
 use crate::key_users::{AES, ALICE, BOB, OFFICER, RSA, Simulation};
-use crate::keys::own_template;
+use crate::keys::key_template;
 
 /// A connection on which nobody is logged in.
 const NEW: SessionId = SessionId(9);

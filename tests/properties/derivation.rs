@@ -9,7 +9,7 @@ use protocol::quorum::Service;
 use protocol::{Operation, Refusal};
 
 use crate::key_users::{AES, ALICE, BOB, OFFICER, Simulation};
-use crate::keys::own_template;
+use crate::keys::key_template;
 
 /// Generates an AES key with or without the derive flag.
 fn generate_base(sim: &mut Simulation, derive: bool) -> KeyHandle {

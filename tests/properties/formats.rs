@@ -23,7 +23,7 @@ use serde::Serialize;
 use wire::frame::{decode, encode};
 
 use crate::key_users::{ALICE, Simulation};
-use crate::keys::own_template;
+use crate::keys::key_template;
 use crate::model::World;
 use protocol::search::KeyRef;
 

@@ -10,7 +10,7 @@ use protocol::masked::Place;
 use wire::frame::{decode, encode};
 
 use crate::key_users::{AES, ALICE, OFFICER, Simulation};
-use crate::keys::own_template;
+use crate::keys::key_template;
 
 fn templates() -> KeyTemplates {
     KeyTemplates { wrap: vec![(Attribute::Encrypt, Value::Byte(1))], unwrap: Vec::new() }

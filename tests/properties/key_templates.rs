@@ -13,7 +13,7 @@ use protocol::wrapping::WrapMechanism;
 use wire::frame::{decode, encode};
 
 use crate::key_users::{AES, ALICE, BOB, OFFICER, RSA, Simulation};
-use crate::keys::own_template;
+use crate::keys::key_template;
 
 fn encrypts(flag: u8) -> Values {
     vec![(Attribute::Encrypt, Value::Byte(flag))]

@@ -60,8 +60,8 @@ enum MoveKind {
 }
 
 fn any_move() -> impl Strategy<Value = Move> {
-    use What::{
-        Decrypt, Delete, Encrypt, Generate, Insert, Mask, Restart, Set, Share, TakeInPublic, Unwrap, Wrap,
+    use MoveKind::{
+        Decrypt, Delete, Encrypt, Generate, ImportPublic, Insert, Mask, Restart, Set, Share, Unwrap, Wrap,
     };
     let caller = prop::sample::select(vec![ALICE, BOB, BOB, CARL, OFFICER]);
     let often = prop::sample::select(vec![Wrap, Unwrap, Decrypt]);
@@ -146,27 +146,27 @@ impl Scenario {
                 let (handle, _) = handle?;
                 let users = vec![id([ALICE, BOB, CARL][second % 3])];
                 let sharing = if flag { Sharing::Share } else { Sharing::Unshare };
-                let _ = self.lab.send(caller, ShareKey { handle, users, sharing });
+                let _ = self.sim.send(caller, ShareKey { handle, users, sharing });
             }
             MoveKind::Wrap => self.wrap(caller, handle?, second)?,
             MoveKind::Unwrap => {
                 let wrapped = self.wrapped.get(second % self.wrapped.len().max(1))?.clone();
                 let template = Template { extractable: flag, ..Template::default() };
-                let _ = self.lab.unwrap_as(caller, handle?.0, &wrapped, template);
+                let _ = self.sim.unwrap_as(caller, handle?.0, &wrapped, template);
             }
             MoveKind::Encrypt => {
                 let value = Value::secret(self.some_known(second));
                 let mechanism = mechanism(first);
-                self.wrapped.extend(self.lab.wrap_data(caller, handle?.0, mechanism, value));
+                self.wrapped.extend(self.sim.wrap_data(caller, handle?.0, mechanism, value));
             }
             MoveKind::Decrypt => {
                 let wrapped = self.wrapped.get(second % self.wrapped.len().max(1))?.clone();
-                let leaked = self.lab.decrypt(caller, handle?.0, &wrapped);
+                let leaked = self.sim.decrypt(caller, handle?.0, &wrapped);
                 self.known.extend(leaked.into_iter().filter(|_| caller != ALICE).map(|value| value.name));
             }
             MoveKind::Mask => {
                 let (handle, name) = handle?;
-                self.objects.push(self.lab.mask(caller, handle).ok()?);
+                self.objects.push(self.sim.mask(caller, handle).ok()?);
                 self.masked.insert(name);
             }
             MoveKind::Insert => {
@@ -174,9 +174,9 @@ impl Scenario {
                 let place = if flag { Place::NewHandle } else { Place::SameHandle };
                 // An officer's copy may restore an earlier state, which is an officer's right.
                 let caller = if caller == OFFICER { BOB } else { caller };
-                let _ = self.lab.insert(caller, &object, place);
+                let _ = self.sim.insert(caller, &object, place);
             }
-            MoveKind::Delete => drop(self.lab.send(caller, DeleteKey { handle: handle?.0 })),
+            MoveKind::Delete => drop(self.sim.send(caller, DeleteKey { handle: handle?.0 })),
             MoveKind::ImportPublic => {
                 let pair = self.pairs.iter().nth(first).copied().filter(|_| flag);
                 let name = pair.unwrap_or_else(|| self.some_known(second));
@@ -184,11 +184,11 @@ impl Scenario {
                 let lifetime = Lifetime::Token;
                 let label = String::new();
                 let id = String::new();
-                let _ = self.lab.send(caller, CreatePublicKey { key, label, id, lifetime });
+                let _ = self.sim.send(caller, CreatePublicKey { key, label, id, lifetime });
             }
             MoveKind::Restart => {
-                self.lab.world.apply(vec![Event::Started]);
-                self.lab.log_in();
+                self.sim.world.apply(vec![Event::Started]);
+                self.sim.log_in();
             }
         }
         Some(())
@@ -205,10 +205,10 @@ impl Scenario {
         let m_value = if needs_approval { 2 } else { 0 };
         let template = Template { extractable: flag, lifetime, shared_with, m_value, ..Template::default() };
         let spec = if first % 3 == 1 { RSA } else { AES };
-        if self.lab.send(caller, GenerateKey { spec, template }).is_err() {
+        if self.sim.send(caller, GenerateKey { spec, template }).is_err() {
             return;
         }
-        let last = self.lab.world.history.last().unwrap();
+        let last = self.sim.world.history.last().unwrap();
         let names: BTreeSet<_> = last.iter().filter_map(created).map(|(_, key)| name(key)).collect();
         self.inside.extend(&names);
         self.pairs.extend(names.iter().filter(|_| spec == RSA));
@@ -224,12 +224,12 @@ impl Scenario {
         };
         let is_inside = self.inside.contains(&name);
         let is_careless = attribute == Trusted && flag && !is_inside;
-        if is_careless || self.lab.set(caller, handle, attribute, u8::from(flag)).is_err() || !flag {
+        if is_careless || self.sim.set(caller, handle, attribute, u8::from(flag)).is_err() || !flag {
             return;
         }
         // The flag on a public half says nothing about the private half.
         let is_kept =
-            attribute == WrapWithTrusted && self.lab.attributes(caller, handle).class != KeyClass::Public;
+            attribute == WrapWithTrusted && self.sim.attributes(caller, handle).class != KeyClass::Public;
         let has_no_older_copy = is_inside && !self.masked.contains(&name);
         if attribute == Trusted || (is_kept && has_no_older_copy && !self.has_unguarded_twin(handle, name)) {
             self.secret.insert(name);
@@ -239,7 +239,7 @@ impl Scenario {
     fn wrap(&mut self, caller: SessionId, (handle, name): (KeyHandle, u32), second: usize) -> Option<()> {
         let (wrapping, under) = *self.handles.get(second % self.handles.len())?;
         let mechanism = mechanism(second);
-        let wrapped = self.lab.send(caller, WrapKey { handle, wrapping, mechanism }).ok()?;
+        let wrapped = self.sim.send(caller, WrapKey { handle, wrapping, mechanism }).ok()?;
         self.wrapped.push(wrapped);
         // Wrapped under a guarded, secret key, the value is as safe as before.
         if !self.is_guarded(wrapping) || !self.secret.contains(&under) {
@@ -267,7 +267,7 @@ impl Scenario {
     }
 
     fn attributes(&mut self, handle: KeyHandle) -> Option<Attributes> {
-        let read = |caller| self.lab.send(caller, ReadAttributes { handle }).ok();
+        let read = |caller| self.sim.send(caller, ReadAttributes { handle }).ok();
         [ALICE, BOB, CARL].into_iter().find_map(read)
     }
 
@@ -280,7 +280,7 @@ impl Scenario {
 
     /// Records the newly created keys, and checks that none is weaker than allowed.
     fn record_new_keys(&mut self) {
-        for event in self.lab.world.history.iter().skip(self.seen).flatten() {
+        for event in self.sim.world.history.iter().skip(self.seen).flatten() {
             if let Event::AttributeSet { attribute, .. } = event {
                 assert_ne!(*attribute, Attribute::Extractable);
             }
@@ -292,7 +292,7 @@ impl Scenario {
                 self.handles.push(step);
             }
         }
-        self.seen = self.lab.world.history.len();
+        self.seen = self.sim.world.history.len();
     }
 
     /// Adds every value that is wrapped under a known key to the known values.

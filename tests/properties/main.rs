@@ -121,7 +121,7 @@ proptest! {
                 let misused = world.execute_with_id(&another, *session, id);
                 prop_assert!(matches!(misused.verdict, Verdict::Refused(Refusal::OperationIdReused)));
             }
-            let another = model::about_another(request);
+            let another = model::with_another_subject(request);
             if another.subject() != request.subject() {
                 let misused = world.execute_with_id(&another, *session, id);
                 prop_assert!(matches!(misused.verdict, Verdict::Refused(Refusal::OperationIdReused)));

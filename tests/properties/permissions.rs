@@ -157,7 +157,7 @@ fn key_rows() -> Vec<Row> {
     let object = MaskedObject(vec![1]);
     let place = Place::SameHandle;
     let existing = Existing::Compare;
-    let templates = vec![keys::own_template("", "")];
+    let templates = vec![keys::key_template("", "")];
     vec![
         (Request::GenerateKey(keys::template(KeySpec::Aes { bytes: 16 }, Lifetime::Token)), &[CU]),
         (Request::DeleteKey(DeleteKey { handle }), &[CU]),
@@ -212,7 +212,7 @@ fn wrapping_rows() -> Vec<Row> {
         wrapped: wrapped.clone(),
         class,
         key_type,
-        template: keys::own_template("", ""),
+        template: keys::key_template("", ""),
     };
     let data = SecretBytes::new(vec![1].into());
     let decrypt = UnwrapHost { wrapping, mechanism: mechanism.clone(), wrapped, recipient: vec![4] };
@@ -221,7 +221,7 @@ fn wrapping_rows() -> Vec<Row> {
     let lifetime = Lifetime::Token;
     let public = CreatePublicKey { key: PublicKeyInfo(vec![1]), label, id, lifetime };
     let key = PublicKeyInfo(vec![1]);
-    let template = keys::own_template("", "");
+    let template = keys::key_template("", "");
     let public_by_template = CreatePublicByTemplate { key, template };
     let signed = SignMechanism { scheme: SignScheme::RsaPkcs, hash: Hash::Sha256 };
     let verify = Verify { handle, mechanism: signed, hash: vec![0; 32], signature: vec![1] };

@@ -28,7 +28,7 @@ proptest! {
                 Action::Get { session, purpose, user } => {
                     let digest = digest(&mut world, session, purpose, user);
                     // A new digest replaces the session's earlier one.
-                    issued.iter_mut().filter(|issued| issued.session == session).for_each(|issued| issued.is_good = false);
+                    issued.iter_mut().filter(|issued| issued.session == session).for_each(|issued| issued.is_valid = false);
                     let is_valid = purpose == Purpose::Login && user == USER;
                     issued.push(IssuedDigest { digest, session, is_valid });
                 }
@@ -36,9 +36,9 @@ proptest! {
                     let Some(at) = issued.len().checked_sub(back + 1) else { continue };
                     let signed = (issued[at].digest, officers::sign_digest(signer, &issued[at].digest.0));
                     let verdict = log_in(&mut world, session, password, Some(vec![signed]));
-                    let is_right = issued[at].is_good && issued[at].session == session && signer == USER;
+                    let is_right = issued[at].is_valid && issued[at].session == session && signer == USER;
                     prop_assert_eq!(matches!(verdict, Verdict::Reply(_)), is_right && password == "password");
-                    issued.iter_mut().filter(|issued| issued.session == session).for_each(|issued| issued.is_good = false);
+                    issued.iter_mut().filter(|issued| issued.session == session).for_each(|issued| issued.is_valid = false);
                     unlock(&mut world);
                 }
             }

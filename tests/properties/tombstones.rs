@@ -11,7 +11,7 @@ use protocol::search::SearchKeys;
 use protocol::user::UserType;
 
 use crate::key_users::{AES, ALICE};
-use crate::keys::own_template;
+use crate::keys::key_template;
 use crate::members::{Cluster, KeyChange, Member, step};
 use crate::model;
 

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 use testutils::process::{console as program, run, utf8, wait_until};
 
-use super::mtls::make_ca;
+use super::mtls::create_ca;
 use super::{ADMIN, ALICE, BOB, Fixture, Session};
 
 /// Registers a user's key for quorum approvals.
