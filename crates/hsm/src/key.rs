@@ -152,6 +152,10 @@ impl Decide for CreatePublicKey {
         let template = Template { label, id, lifetime: self.lifetime, ..Template::default() };
         context.check_template(&template, &[KeyClass::Public])?;
         let key = context.computed(Computation::TakeInPublic(self.key.clone()), ComputationOutput::key)?;
+        // This is the request of Client SDK 3, which has no Ed25519.
+        if key.attributes.is_ed25519() {
+            return Err(Refusal::InvalidInput.into());
+        }
         context.import_key(&template, key.clone())
     }
 }

@@ -31,6 +31,11 @@ pub(super) fn private(pkcs8: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     private_key_of(&signing_key(pkcs8)?)
 }
 
+/// Imports a public key from a SubjectPublicKeyInfo.
+pub(super) fn public(spki: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
+    public_key_of(&verifying_key(spki)?)
+}
+
 /// Parses a private key in PKCS #8.
 pub(in crate::cryptography) fn signing_key(pkcs8: &[u8]) -> Result<SigningKey, InvalidKeyError> {
     let info = PrivateKeyInfoRef::from_der(pkcs8)?;

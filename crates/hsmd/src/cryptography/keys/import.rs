@@ -64,8 +64,8 @@ pub fn private(key_type: KeyType, pkcs8: &[u8]) -> Result<PlaintextKey, InvalidK
 
 /// Imports a public key in SubjectPublicKeyInfo form.
 ///
-/// Supports the same keys as [`private`] except Ed25519, which AWS does not import. An EC point must be
-/// uncompressed, because none of the libraries decompresses points on all curves.
+/// Supports the same keys as [`private`]. An EC point must be uncompressed, because none of the libraries decompresses
+/// points on all curves.
 ///
 /// # Errors
 ///
@@ -74,7 +74,7 @@ pub fn public(spki: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     let key = encoding::public_key(spki)?;
     match encoding::kind(key.algorithm.oid)? {
         KeyType::Rsa => rsa::public(spki),
-        KeyType::Ec => ec::public(spki, &key),
+        KeyType::Ec => ed25519::public(spki).or_else(|_| ec::public(spki, &key)),
         KeyType::Dsa => dsa::public(&key),
         KeyType::GenericSecret | KeyType::TripleDes | KeyType::Aes | KeyType::MlDsa => Err(InvalidKeyError),
     }
