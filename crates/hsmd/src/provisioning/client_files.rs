@@ -42,7 +42,14 @@ pub enum OtherBundle {
     Replace,
 }
 
-const CLI_CONFIG: &str = "cloudhsm-cli.cfg";
+/// The configurations of the components of Client SDK 5, which all have one format.
+const SDK5_CONFIGS: [&str; 5] = [
+    PKCS11_CONFIG,
+    "cloudhsm-cli.cfg",
+    "cloudhsm-jce.cfg",
+    "cloudhsm-dyn.cfg",
+    "cloudhsm-openssl-provider.cfg",
+];
 const CLIENT_CONFIG: &str = "cloudhsm_client.cfg";
 
 /// Writes the CA certificate and the configurations of all clients, readable by everyone and valid at any
@@ -80,9 +87,9 @@ pub fn write_bundle_over(cluster: &Path, out: &Path, other: OtherBundle) -> Resu
     replace(&out.join(CA), &ca)?;
     // `key_mgmt_util` accepts the console's format under the name that it reads by default.
     [CONFIG, CLIENT_CONFIG].iter().try_for_each(|name| replace_json(&out.join(name), &console))?;
-    [PKCS11_CONFIG, CLI_CONFIG].iter().try_for_each(|name| replace_json(&out.join(name), &applications))?;
+    SDK5_CONFIGS.iter().try_for_each(|name| replace_json(&out.join(name), &applications))?;
     let publish = |name| fs::set_permissions(out.join(name), Permissions::from_mode(0o644));
-    [CA, CONFIG, CLIENT_CONFIG, PKCS11_CONFIG, CLI_CONFIG].into_iter().try_for_each(publish).map_err(failed)
+    [CA, CONFIG, CLIENT_CONFIG].into_iter().chain(SDK5_CONFIGS).try_for_each(publish).map_err(failed)
 }
 
 /// Returns the configurations of the console and of the PKCS #11 library, for a directory that also holds the
