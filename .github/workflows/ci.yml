@@ -12,6 +12,7 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest,cargo-deny@0.20.2
+      - uses: mamba-org/setup-micromamba@v2
       - name: Allow the user namespaces that some tests need
         run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run

@@ -19,6 +19,7 @@ mod echo;
 mod fan_out;
 mod full;
 mod hsms;
+mod jce;
 mod listing;
 mod memory;
 mod objects;
@@ -48,6 +49,7 @@ const COMPARISONS: &[Named] = &[
     ("drift", drift::compare),
     ("memory", memory::compare),
     ("signing", signing::compare),
+    ("jce", jce::compare),
     ("openssl", openssl::compare),
     ("objects", objects::compare),
     ("test_suite", test_suite::compare),

@@ -7,6 +7,7 @@ mod conformance;
 mod error_messages;
 mod failover_timeout;
 mod failures;
+mod jce;
 mod long_running;
 mod openssl;
 mod programs;

@@ -30,6 +30,7 @@ The program's environment:
   CLOUDHSM_CONFIG_FILENAME  its configuration
   CLOUDHSM_PIN              user:password of the first crypto user of the set-up
   CLOUDHSM_ROLE             crypto-user, for cloudhsm-cli
+  CLOUDHSM_JCE_JAR          the JCE provider's jar, if it is installed or built
   CLOUDHSM_OPENSSL_DIR      a value for OPENSSL_ENGINES and OPENSSL_MODULES
   CLOUDHSM_CONSOLE_CONFIG   for cloudhsm_mgmt_util, with the CO admin, password1 by default
   CLOUDHSM_CLUSTER_DIR      the cluster's directory, for `hsmd fault`";
@@ -73,6 +74,7 @@ pub(crate) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Ex
         Ok(library) => drop(child.env("PKCS11_MODULE_PATH", library)),
         Err(warning) => report(&warning),
     }
+    child.envs(jce_jar().map(|jar| ("CLOUDHSM_JCE_JAR", jar)));
     match openssl_directory(directory).map_err(text)? {
         Some(modules) => child.env("CLOUDHSM_OPENSSL_DIR", modules),
         None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
@@ -87,6 +89,12 @@ pub(crate) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Ex
         0 => Ok(()),
         code => process::exit(code),
     }
+}
+
+/// Returns the path of the JCE provider's jar, where `java/build-jar` or the packages put it.
+fn jce_jar() -> Option<PathBuf> {
+    let name = concat!("cloudhsm-jce-", env!("CARGO_PKG_VERSION"), ".jar");
+    candidates(name, ["", "../java"]).into_iter().find(|path| path.exists())
 }
 
 /// Creates a directory in which OpenSSL finds the engine and the provider. Returns `None` if they are not installed.

@@ -1,0 +1,173 @@
+//! The operations on one cluster, each of which translates to a key operation of the client.
+
+use crate::error::JceError;
+use crate::key_table::KeyTable;
+use crate::request::{ClusterOperation, Creation, KeyOperation};
+use crate::response::{JceResponse, KeyInfo};
+use client::ops::{EcdsaFormat, KeyValue, LoadedKey, NewKey, WrappedKey};
+use client::{Client, Key};
+use files::config::Pkcs11Cluster;
+use protocol::Refusal;
+use protocol::key::{KeyClass, KeySpec, Lifetime};
+use protocol::search::KeyRef;
+
+/// The native half of one `CloudHsmProvider`.
+pub(crate) struct JceCluster {
+    client: Client,
+    keys: KeyTable,
+}
+
+impl JceCluster {
+    pub(crate) fn connect(config: &Pkcs11Cluster) -> Result<Self, JceError> {
+        let client = Client::new(embedding::config::settings(config)?);
+        client.connect()?;
+        Ok(Self { client, keys: KeyTable::default() })
+    }
+
+    pub(crate) fn execute(&self, operation: ClusterOperation) -> Result<JceResponse, JceError> {
+        match operation {
+            ClusterOperation::LogIn { user, password } => {
+                // An HSM may have ended the previous login, and with it the session keys.
+                self.log_out();
+                self.client.log_in(&user, &String::from_utf8_lossy(password.expose()))?;
+                Ok(JceResponse::None)
+            }
+            ClusterOperation::LogOut => {
+                self.log_out();
+                Ok(JceResponse::None)
+            }
+            ClusterOperation::IsLoggedIn => Ok(JceResponse::Bool(self.client.is_logged_in())),
+            _ if !self.client.is_logged_in() => Err(JceError::NotLoggedIn),
+            ClusterOperation::Random { length } => {
+                let mut random = vec![0; length as usize];
+                self.client.random(&mut random)?;
+                Ok(JceResponse::bytes(random))
+            }
+            ClusterOperation::Find(criteria) => self.describe(&self.keys.find(&self.client, &criteria)?),
+            ClusterOperation::Create(creation) => self.describe(&self.create(creation)?),
+            ClusterOperation::Use(key, operation) => self.use_key(key, operation),
+        }
+    }
+
+    pub(crate) fn log_out(&self) {
+        self.client.close();
+        self.keys.remove_session_keys();
+    }
+
+    fn create(&self, creation: Creation) -> Result<Vec<LoadedKey>, JceError> {
+        let key = match creation {
+            Creation::GenerateKeyPair { spec, public, private } => {
+                return self.generate_key_pair(spec, [public.to_new_key()?, private.to_new_key()?]);
+            }
+            Creation::GenerateKey { spec, template } => {
+                self.client.generate_key(spec, template.to_new_key()?)
+            }
+            Creation::Import { value, template } => {
+                let value = match template.class {
+                    KeyClass::Secret => KeyValue::Secret(template.key_type, value.expose()),
+                    KeyClass::Private => KeyValue::Private(template.key_type, value.expose()),
+                    KeyClass::Public => KeyValue::Public(value.expose()),
+                };
+                self.client.import_key(value, template.to_new_key()?)
+            }
+            Creation::Unwrap { key, mechanism, wrapped, template } => {
+                let wrapped =
+                    WrappedKey { mechanism, wrapped, class: template.class, key_type: template.key_type };
+                self.client.unwrap_key(&self.usable(key)?.key, wrapped, template.to_new_key()?)
+            }
+            Creation::Derive { key, derivation, length, template } => {
+                let new = template.to_new_key()?;
+                self.client.derive_key(&self.usable(key)?, derivation, template.key_type, length, new)
+            }
+        };
+        Ok(vec![self.load(key?)?])
+    }
+
+    /// HSMs give both halves one lifetime. If the application wants two, the pair starts as session keys.
+    fn generate_key_pair(&self, spec: KeySpec, mut halves: [NewKey; 2]) -> Result<Vec<LoadedKey>, JceError> {
+        let lifetimes = halves.each_ref().map(|half| half.template.lifetime);
+        if lifetimes.contains(&Lifetime::Session) {
+            halves.iter_mut().for_each(|half| half.template.lifetime = Lifetime::Session);
+        }
+        let [public, private] = halves;
+        let pair = self.client.generate_key_pair(spec, public, private)?;
+        let complete = |(key, lifetime)| match lifetime {
+            Lifetime::Session => self.load(key),
+            Lifetime::Token => self.keys.persist(&self.client, self.load(key)?),
+        };
+        pair.into_iter().zip(lifetimes).map(complete).collect()
+    }
+
+    fn use_key(&self, key: KeyRef, operation: KeyOperation) -> Result<JceResponse, JceError> {
+        match operation {
+            KeyOperation::Describe => self.describe(&[self.load(self.keys.get(key)?.key)?]),
+            KeyOperation::Persist => {
+                self.describe(&[self.keys.persist(&self.client, self.keys.get(key)?)?])
+            }
+            KeyOperation::Delete => {
+                self.client.delete_key(&self.keys.get(key)?.key)?;
+                self.keys.remove(key);
+                Ok(JceResponse::None)
+            }
+            KeyOperation::Export => self.export(key),
+            KeyOperation::Wrap { mechanism, target } => {
+                let wrapped =
+                    self.client.wrap_key(&self.usable(key)?.key, mechanism, &self.usable(target)?.key)?;
+                Ok(JceResponse::Ciphertext { bytes: wrapped.bytes.into(), iv: wrapped.iv.into() })
+            }
+            KeyOperation::Sign { algorithm, data } => {
+                let signer = self.usable(key)?.signer(algorithm)?.with_ecdsa_format(EcdsaFormat::Der);
+                Ok(JceResponse::bytes(self.client.sign(signer, data.expose())?))
+            }
+            KeyOperation::Verify { algorithm, data, signature } => {
+                let verifier = self.usable(key)?.verifier(algorithm)?.with_ecdsa_format(EcdsaFormat::Der);
+                match self.client.verify(verifier, data.expose(), &signature) {
+                    Ok(()) => Ok(JceResponse::Bool(true)),
+                    Err(client::Error::Refused(Refusal::BadSignature)) => Ok(JceResponse::Bool(false)),
+                    Err(error) => Err(error.into()),
+                }
+            }
+            KeyOperation::Encrypt { algorithm, data } => {
+                let output = self.client.encrypt(&self.usable(key)?, algorithm, data.expose())?;
+                let iv = output.iv.map(Vec::from).unwrap_or_default();
+                Ok(JceResponse::Ciphertext { bytes: output.bytes.into(), iv: iv.into() })
+            }
+            KeyOperation::Decrypt { algorithm, data } => {
+                Ok(JceResponse::bytes(self.client.decrypt(&self.usable(key)?, algorithm, data.expose())?))
+            }
+        }
+    }
+
+    /// Returns nothing if the key's current attributes or its owner forbid the export, as `getEncoded` does.
+    fn export(&self, key: KeyRef) -> Result<JceResponse, JceError> {
+        use Refusal::{KeyAccessDenied, KeyNotExtractable, TrustedKeyNeeded};
+        match self.client.export_key(&self.usable(key)?.key) {
+            Err(client::Error::Refused(KeyAccessDenied | KeyNotExtractable | TrustedKeyNeeded)) => {
+                Ok(JceResponse::None)
+            }
+            value => Ok(JceResponse::bytes(value?)),
+        }
+    }
+
+    fn describe(&self, keys: &[LoadedKey]) -> Result<JceResponse, JceError> {
+        let info = |loaded: &LoadedKey| {
+            let public_key = match key_file::encoding::public_key_of(&loaded.attributes) {
+                // The attributes of an ML-DSA key do not contain it.
+                None if loaded.attributes.class == KeyClass::Public => {
+                    Some(self.client.public_key(&loaded.key)?)
+                }
+                known => known,
+            };
+            Ok(KeyInfo::new(self.keys.reference(&loaded.key), &loaded.attributes, public_key))
+        };
+        keys.iter().map(info).collect::<Result<_, _>>().map(JceResponse::Keys)
+    }
+
+    fn load(&self, key: Key) -> Result<LoadedKey, JceError> {
+        Ok(self.keys.load(&self.client, key)?)
+    }
+
+    fn usable(&self, key: KeyRef) -> Result<LoadedKey, JceError> {
+        self.keys.usable(&self.client, key)
+    }
+}

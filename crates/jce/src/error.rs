@@ -1,0 +1,121 @@
+//! Errors, and the kinds by which Java chooses an exception.
+
+use std::io;
+
+use serde::Serialize;
+
+use client::cluster::PrepareError;
+use client::ops::{InputError, Usage};
+use embedding::config::SetupError;
+use protocol::Refusal;
+
+/// The reason why a request has failed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum JceError {
+    #[error(transparent)]
+    Client(client::Error),
+    #[error(transparent)]
+    Setup(#[from] SetupError),
+    #[error("the configuration has no cluster")]
+    NoCluster,
+    #[error("no user is logged in")]
+    NotLoggedIn,
+    #[error("the key no longer exists")]
+    NoSuchKey,
+    #[error("a key of this class and type cannot have the usage {0:?}")]
+    Usage(Usage),
+    /// The wording is that of AWS's provider.
+    #[error("The HSM could not queue the request for processing.")]
+    Throttled,
+    #[error(
+        "the key does not meet the availability requirements: it must be on at least 2 HSMs; add an HSM, or run \
+         `configure-jce --disable-key-availability-check`"
+    )]
+    Unavailable,
+    /// An application's number is out of range, such as a port or a salt length.
+    #[error("invalid argument: {0}")]
+    Request(#[from] ciborium::de::Error<io::Error>),
+    #[error("the provider is closed")]
+    Closed,
+    #[error("the native library has panicked")]
+    Panic,
+}
+
+/// The class of an error. `NativeLibrary` and `RejectedException` have these names.
+#[derive(Clone, Copy, Serialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub(crate) enum JceErrorKind {
+    Unauthenticated,
+    ConnectionLost,
+    WrongCredentials,
+    LockedOut,
+    DataLength,
+    BadCiphertext,
+    /// The caller's key, parameters or data are at fault.
+    InvalidRequest,
+    /// The caller is not at fault.
+    Internal,
+}
+
+impl From<client::Error> for JceError {
+    fn from(error: client::Error) -> Self {
+        match error {
+            client::Error::Refused(Refusal::Busy) => Self::Throttled,
+            client::Error::Refused(Refusal::InvalidHandle) => Self::NoSuchKey,
+            client::Error::Unavailable => Self::Unavailable,
+            other => Self::Client(other),
+        }
+    }
+}
+
+impl From<InputError> for JceError {
+    fn from(error: InputError) -> Self {
+        Self::Client(error.into())
+    }
+}
+
+impl JceError {
+    pub(crate) fn kind(&self) -> JceErrorKind {
+        match self {
+            Self::Client(error) => client_kind(error),
+            Self::NotLoggedIn => JceErrorKind::Unauthenticated,
+            Self::Setup(_) | Self::NoCluster | Self::NoSuchKey | Self::Usage(_) | Self::Request(_) => {
+                JceErrorKind::InvalidRequest
+            }
+            Self::Throttled | Self::Unavailable | Self::Closed | Self::Panic => JceErrorKind::Internal,
+        }
+    }
+}
+
+fn client_kind(error: &client::Error) -> JceErrorKind {
+    use client::Error::{Input, NotStarted, Partial, Refused, TooFewCopies, Unreachable};
+    match error {
+        Refused(refusal) => refusal_kind(*refusal),
+        Unreachable(_) | NotStarted(_) | Partial { .. } | TooFewCopies(_) => JceErrorKind::ConnectionLost,
+        Input(InputError::DataLength | InputError::CiphertextLength | InputError::CounterOverflow(_))
+        | client::Error::Unaskable(PrepareError::TooLong) => JceErrorKind::DataLength,
+        Input(InputError::Padding) => JceErrorKind::BadCiphertext,
+        Input(_) => JceErrorKind::InvalidRequest,
+        _ => JceErrorKind::Internal,
+    }
+}
+
+fn refusal_kind(refusal: Refusal) -> JceErrorKind {
+    match refusal {
+        Refusal::NotLoggedIn | Refusal::LoginEnded | Refusal::PasswordChanged => {
+            JceErrorKind::Unauthenticated
+        }
+        Refusal::LoginFailure | Refusal::NoSuchUser | Refusal::PasswordLength => {
+            JceErrorKind::WrongCredentials
+        }
+        Refusal::UserLockedOut => JceErrorKind::LockedOut,
+        Refusal::DataTooLong => JceErrorKind::DataLength,
+        Refusal::WrappedKeyInvalid => JceErrorKind::BadCiphertext,
+        Refusal::OutOfResources
+        | Refusal::Reserved
+        | Refusal::ShuttingDown
+        | Refusal::StoreFailure
+        | Refusal::TooManyKeys => JceErrorKind::Internal,
+        _ => JceErrorKind::InvalidRequest,
+    }
+}

@@ -1,0 +1,160 @@
+//! The keys that Java refers to.
+//!
+//! The table has one entry for each key, however many Java objects name it, so those need no cleanup. It is also the only
+//! record of the session keys, because an HSM lists them only to the connection that created them.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use serde::Deserialize;
+
+use crate::error::JceError;
+use client::ops::LoadedKey;
+use client::{Client, Key};
+use protocol::attribute::{Attribute, Value};
+use protocol::key::{FindKeys, KeyClass, KeyType, Lifetime};
+use protocol::key_id;
+use protocol::search::{KeyRef, SearchKeys};
+
+#[derive(Default)]
+pub(crate) struct KeyTable {
+    entries: Mutex<BTreeMap<KeyRef, LoadedKey>>,
+    /// A session key gets a new identity when it becomes a token key. This maps that to the one that Java knows.
+    original_references: Mutex<BTreeMap<KeyRef, KeyRef>>,
+}
+
+/// The criteria of a search, all of which must match.
+#[derive(Deserialize)]
+pub(crate) struct SearchCriteria {
+    label: Option<String>,
+    id: Option<Vec<u8>>,
+    class: Option<KeyClass>,
+    handle: Option<i64>,
+}
+
+impl KeyTable {
+    /// Reads a key's attributes, and records the key.
+    pub(crate) fn load(&self, client: &Client, key: Key) -> Result<LoadedKey, client::Error> {
+        let attributes = Arc::new(client.attributes(&key)?);
+        let loaded = LoadedKey { key, attributes };
+        let reference = self.reference(&loaded.key);
+        self.entries().insert(reference, loaded.clone());
+        Ok(loaded)
+    }
+
+    /// Returns the name by which Java knows a key.
+    pub(crate) fn reference(&self, key: &Key) -> KeyRef {
+        lock(&self.original_references).get(&key.id()).copied().unwrap_or(key.id())
+    }
+
+    pub(crate) fn get(&self, reference: KeyRef) -> Result<LoadedKey, JceError> {
+        self.entries().get(&reference).cloned().ok_or(JceError::NoSuchKey)
+    }
+
+    /// Returns a key that has passed the availability check.
+    pub(crate) fn usable(&self, client: &Client, reference: KeyRef) -> Result<LoadedKey, JceError> {
+        let mut loaded = self.get(reference)?;
+        if !loaded.key.is_available(client.settings()) {
+            client.check_availability(&mut loaded.key)?;
+            self.entries().entry(reference).and_modify(|entry| entry.key = loaded.key.clone());
+        }
+        Ok(loaded)
+    }
+
+    pub(crate) fn remove(&self, reference: KeyRef) {
+        let removed = self.entries().remove(&reference);
+        if let Some(entry) = removed {
+            lock(&self.original_references).remove(&entry.key.id());
+        }
+    }
+
+    /// Forgets the keys that end with a login.
+    pub(crate) fn remove_session_keys(&self) {
+        self.entries().retain(|_, entry| entry.attributes.token);
+    }
+
+    /// Makes a session key a token key.
+    pub(crate) fn persist(&self, client: &Client, loaded: LoadedKey) -> Result<LoadedKey, JceError> {
+        if loaded.attributes.token {
+            return Ok(loaded);
+        }
+        client.set_attribute(&loaded.key, Attribute::Token, Value::Byte(1))?;
+        let search = FindKeys { label: Some(loaded.attributes.label.clone()), ..FindKeys::default() };
+        let found = client.find_keys(&SearchKeys::Held(search))?;
+        let key = found.into_iter().find(|key| key.handle == loaded.key.handle).ok_or(JceError::NoSuchKey)?;
+        lock(&self.original_references).insert(key.id(), loaded.key.id());
+        Ok(self.load(client, key)?)
+    }
+
+    /// Returns the user's token keys and this login's session keys that match.
+    ///
+    /// An empty result is reliable: if a matching key could be on an HSM that does not respond, the search fails.
+    pub(crate) fn find(
+        &self,
+        client: &Client,
+        criteria: &SearchCriteria,
+    ) -> Result<Vec<LoadedKey>, JceError> {
+        let search = SearchKeys::Held(criteria.for_token_keys());
+        let (token_keys, missed) = client.run(async |connection| connection.search(&search).await)?;
+        // A usable token key is on `copies` HSMs, so fewer than that cannot hide one.
+        let mut outage =
+            (missed.0.len() >= client.settings().copies).then_some(client::Error::Unreachable(missed));
+        let session_keys = self.session_keys(criteria).into_iter().map(|key| (key, Lifetime::Session));
+        let token_keys = token_keys.into_iter().map(|key| (key, Lifetime::Token));
+        let mut found = BTreeMap::new();
+        for (key, lifetime) in session_keys.chain(token_keys).filter(|(key, _)| criteria.allows_handle(key)) {
+            let reference = self.reference(&key);
+            match self.load(client, key) {
+                // The JCE has no DSA keys.
+                Ok(loaded) if loaded.attributes.key_type == KeyType::Dsa || !criteria.matches(&loaded) => {}
+                Ok(loaded) => drop(found.insert(reference, loaded)),
+                Err(error) if error.is_gone() => self.remove(reference),
+                // A session key ends with its connection, and must not fail every later listing.
+                Err(error @ client::Error::Unreachable(_)) if lifetime == Lifetime::Session => {
+                    outage = Some(error)
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        match outage {
+            Some(error) if found.is_empty() => Err(error.into()),
+            _ => Ok(found.into_values().collect()),
+        }
+    }
+
+    fn session_keys(&self, criteria: &SearchCriteria) -> Vec<Key> {
+        let entries = self.entries();
+        let matching = entries.values().filter(|entry| !entry.attributes.token && criteria.matches(entry));
+        matching.map(|entry| entry.key.clone()).collect()
+    }
+
+    fn entries(&self) -> MutexGuard<'_, BTreeMap<KeyRef, LoadedKey>> {
+        lock(&self.entries)
+    }
+}
+
+impl SearchCriteria {
+    fn for_token_keys(&self) -> FindKeys {
+        FindKeys {
+            label: self.label.clone(),
+            id: self.id.as_deref().map(key_id::text),
+            class: self.class,
+            lifetime: Some(Lifetime::Token),
+            ..FindKeys::default()
+        }
+    }
+
+    fn allows_handle(&self, key: &Key) -> bool {
+        self.handle.is_none_or(|handle| handle == i64::from(key.handle.0))
+    }
+
+    fn matches(&self, LoadedKey { attributes, .. }: &LoadedKey) -> bool {
+        self.label.as_ref().is_none_or(|label| *label == attributes.label)
+            && self.id.as_ref().is_none_or(|id| *id == key_id::bytes(&attributes.id))
+            && self.class.is_none_or(|class| class == attributes.class)
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

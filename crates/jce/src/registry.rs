@@ -1,0 +1,52 @@
+//! The open clusters, by the numbers that Java holds.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crate::cluster::JceCluster;
+use crate::error::JceError;
+use crate::request::{ConfigSource, JceRequest};
+use crate::response::JceResponse;
+
+static CLUSTERS: Mutex<BTreeMap<u64, Arc<JceCluster>>> = Mutex::new(BTreeMap::new());
+
+static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
+
+/// Decodes a request, and executes it.
+pub(crate) fn handle(request: &[u8]) -> Result<JceResponse, JceError> {
+    match ciborium::from_reader(request)? {
+        JceRequest::Open(source) => open(source),
+        JceRequest::Call(number, operation) => {
+            let cluster = clusters().get(&number).cloned().ok_or(JceError::Closed)?;
+            cluster.execute(*operation)
+        }
+        JceRequest::Close(number) => {
+            let cluster = clusters().remove(&number).ok_or(JceError::Closed)?;
+            cluster.log_out();
+            Ok(JceResponse::None)
+        }
+    }
+}
+
+fn open(source: ConfigSource) -> Result<JceResponse, JceError> {
+    let config = match source {
+        ConfigSource::File(path) => embedding::config::load(&path)?,
+        ConfigSource::Inline(config) => {
+            embedding::log::start(&config.logging);
+            config
+        }
+    };
+    let settings = config.clusters().next().ok_or(JceError::NoCluster)?;
+    let cluster = JceCluster::connect(settings)?;
+    let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
+    clusters().insert(number, Arc::new(cluster));
+    Ok(JceResponse::Opened {
+        cluster: number,
+        allows_clear_extraction: settings.allows_clear_key_extraction(),
+    })
+}
+
+fn clusters() -> MutexGuard<'static, BTreeMap<u64, Arc<JceCluster>>> {
+    CLUSTERS.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,117 @@
+package com.amazonaws.cloudhsm.jce.provider;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.math.BigInteger;
+import java.security.KeyStore;
+import java.security.KeyStoreException;
+import java.security.NoSuchAlgorithmException;
+import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateException;
+import java.security.interfaces.ECKey;
+import java.security.interfaces.RSAKey;
+import java.security.spec.ECPrivateKeySpec;
+import java.security.spec.EdECPrivateKeySpec;
+import java.security.spec.NamedParameterSpec;
+import java.security.spec.RSAPrivateKeySpec;
+import java.util.Collections;
+import java.util.Date;
+import java.util.HexFormat;
+import java.util.List;
+
+/**
+ * The local half of the key store: certificates by label, in an ordinary PKCS #12 file.
+ *
+ * <p>PKCS #12 aliases ignore case and labels do not, so an alias is the label's UTF-8 bytes in
+ * hexadecimal. Entries with other aliases are kept, but not shown.
+ */
+final class CertificateFile {
+  private final KeyStore file = Jdk.get(() -> KeyStore.getInstance("PKCS12", "SUN"));
+  private final char[] password;
+
+  /** Reads a file, or starts an empty one if the stream is null. */
+  CertificateFile(InputStream stream, char[] password)
+      throws IOException, NoSuchAlgorithmException, CertificateException {
+    this.password = password == null ? new char[0] : password.clone();
+    file.load(stream, password);
+  }
+
+  void store(OutputStream stream, char[] password)
+      throws IOException, NoSuchAlgorithmException, CertificateException {
+    try {
+      file.store(stream, password == null ? this.password : password);
+    } catch (KeyStoreException e) {
+      throw new IOException(e);
+    }
+  }
+
+  List<String> labels() {
+    return Collections.list(Jdk.get(file::aliases)).stream()
+        .filter(alias -> alias.matches("(?:[0-9a-f]{2})++"))
+        .map(alias -> new String(HexFormat.of().parseHex(alias), UTF_8))
+        .toList();
+  }
+
+  boolean contains(String label) {
+    return Jdk.get(() -> file.containsAlias(alias(label)));
+  }
+
+  boolean isTrustedCertificate(String label) {
+    return Jdk.get(() -> file.isCertificateEntry(alias(label)));
+  }
+
+  Certificate certificate(String label) {
+    return Jdk.get(() -> file.getCertificate(alias(label)));
+  }
+
+  Certificate[] chain(String label) {
+    return Jdk.get(() -> file.getCertificateChain(alias(label)));
+  }
+
+  Date creationDate(String label) {
+    return Jdk.get(() -> file.getCreationDate(alias(label)));
+  }
+
+  void setTrustedCertificate(String label, Certificate certificate) throws KeyStoreException {
+    file.setCertificateEntry(alias(label), certificate);
+  }
+
+  /** Stores a chain. PKCS #12 needs a private key for that, so it gets a worthless placeholder. */
+  void setChain(String label, Certificate[] chain, char[] password) throws KeyStoreException {
+    file.setKeyEntry(
+        alias(label),
+        placeholder(chain[0].getPublicKey()),
+        password == null ? this.password : password,
+        chain);
+  }
+
+  void delete(String label) throws KeyStoreException {
+    file.deleteEntry(alias(label));
+  }
+
+  private static String alias(String label) {
+    return HexFormat.of().formatHex(label.getBytes(UTF_8));
+  }
+
+  /** Returns a key of the same algorithm, without which the JDK refuses to copy the entry. */
+  private static PrivateKey placeholder(PublicKey key) {
+    return Jdk.get(
+        () -> {
+          if (key instanceof RSAKey rsa) {
+            return Jdk.keyFactory(KeyAlgorithm.RSA)
+                .generatePrivate(new RSAPrivateKeySpec(rsa.getModulus(), BigInteger.ONE));
+          }
+          if (key instanceof ECKey ec) {
+            return Jdk.keyFactory(KeyAlgorithm.EC)
+                .generatePrivate(new ECPrivateKeySpec(BigInteger.ONE, ec.getParams()));
+          }
+          return Jdk.keyFactory(KeyAlgorithm.ED25519)
+              .generatePrivate(new EdECPrivateKeySpec(NamedParameterSpec.ED25519, new byte[32]));
+        });
+  }
+}

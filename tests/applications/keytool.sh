@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# Issues a certificate and signs a jar with keys in the HSMs. Run it under `hsmd exec`, in an empty directory.
+set -euxo pipefail
+[ -z "${HSM_USER:-}" ]
+export HSM_USER=app HSM_PASSWORD=password1
+
+# An application's own jar, with the provider merged into it.
+mkdir merged
+(cd merged && jar --extract --file "$CLOUDHSM_JCE_JAR" && rm -r META-INF)
+jar --create --no-compress --file merged.jar -C merged .
+
+# As in AWS's guide, the provider is the last one in java.security.
+security=$(dirname "$(readlink -f "$(command -v keytool)")")/../conf/security/java.security
+last=$(grep --count '^security\.provider\.' "$security")
+echo "security.provider.$((last + 1))=com.amazonaws.cloudhsm.jce.provider.CloudHsmProvider" >java.security
+hsms=(-J-XX:TieredStopAtLevel=1 -J-Djava.security.properties=java.security -J-classpath -Jmerged.jar
+    -storetype CLOUDHSM -keystore store.p12 -storepass changeit)
+
+keytool "${hsms[@]}" -genkeypair -alias CA -keyalg EC -dname CN=ca -ext bc:c
+keytool "${hsms[@]}" -genkeypair -alias Release -keyalg RSA -keysize 2048 -dname CN=release
+keytool "${hsms[@]}" -genseckey -alias Data -keyalg AES -keysize 256
+keytool "${hsms[@]}" -certreq -alias Release -file release.csr
+keytool "${hsms[@]}" -gencert -alias CA -infile release.csr -outfile release.crt -rfc
+keytool "${hsms[@]}" -importcert -alias Release -file release.crt
+[ "$(cloudhsm-cli key list | jq -r '[.data.matched_keys[].attributes.label] | sort | join(" ")')" = "CA Data Release" ]
+
+# The file is an ordinary PKCS #12 store, and 4341 is CA in hexadecimal.
+keytool -keystore store.p12 -storepass changeit -exportcert -alias 4341 -rfc -file ca.crt
+openssl req -in release.csr -verify -noout 2>&1 | grep 'verify OK'
+openssl verify -CAfile ca.crt release.crt
+
+jar --create --file app.jar ca.crt
+jarsigner "${hsms[@]}" app.jar Release
+jarsigner -verify -verbose -certs app.jar >verified
+grep 'jar verified' verified
+grep 'CN=ca' verified
