@@ -1,4 +1,4 @@
-//! The attributes of keys as PKCS #11 has them: bytes in the machine's order.
+//! The attributes of keys in PKCS #11's encoding: bytes in native order.
 
 use cryptoki_sys::{
     CK_ATTRIBUTE_TYPE, CK_UNAVAILABLE_INFORMATION, CKA_ALWAYS_SENSITIVE, CKA_CHECK_VALUE, CKA_CLASS,
@@ -22,7 +22,7 @@ use crate::error::Error;
 use crate::names;
 use crate::vendor::CKA_CLOUDHSM_PARAMETER_SET;
 
-/// The value of an attribute.
+/// Returns the value of an attribute.
 pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
     let flag = |is_set: bool| Ok(vec![u8::from(is_set)]);
     let number = |number: u32| Ok(u64::from(number).to_ne_bytes().to_vec());
@@ -77,7 +77,7 @@ pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>
     }
 }
 
-/// Whether only keys of other classes have this flag.
+/// Returns whether only keys of other classes have this flag.
 pub(crate) fn is_of_other_class(kind: CK_ATTRIBUTE_TYPE, class: KeyClass) -> bool {
     match kind {
         CKA_SIGN_RECOVER => class != KeyClass::Private,
@@ -87,7 +87,7 @@ pub(crate) fn is_of_other_class(kind: CK_ATTRIBUTE_TYPE, class: KeyClass) -> boo
     }
 }
 
-/// Whether AWS's tables deny a key an attribute that can be read from an unrestricted cluster.
+/// Returns whether AWS's tables deny a key an attribute that can be read from an unrestricted cluster.
 pub(crate) fn is_unreadable_at_aws(kind: CK_ATTRIBUTE_TYPE, key: &Attributes) -> bool {
     match kind {
         CKA_CHECK_VALUE => key.key_type == KeyType::MlDsa,
@@ -109,9 +109,9 @@ fn public(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
             key.modulus_bits.map(|bits| u64::from(bits).to_ne_bytes().to_vec())
         }
         (KeyType::Ec, CKA_EC_PARAMS) => key.curve().and_then(|curve| crypto::curve::oid(curve).to_der().ok()),
-        // As the original has it.
+        // AWS's library returns a SubjectPublicKeyInfo for this curve.
         (KeyType::Ec, CKA_EC_POINT) if key.is_ed25519() => key_file::encoding::public_key_of(key),
-        // Of a private key, too: without it, libp11 takes any public key with the same id for the other half.
+        // A private key has the point too. Without it, libp11 pairs the key with any public key that has the same ID.
         (KeyType::Ec, CKA_EC_POINT) => {
             key.modulus.as_deref().and_then(|point| OctetStringRef::new(point).ok()?.to_der().ok())
         }
@@ -122,44 +122,44 @@ fn public(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
 
 /// The value of an attribute for `C_GetAttributeValue`.
 pub(crate) enum Content {
-    /// As it stands in memory.
+    /// The bytes of a plain attribute.
     Bytes(Vec<u8>),
     /// A template: attributes and their values.
     Template(Vec<(CK_ATTRIBUTE_TYPE, Vec<u8>)>),
 }
 
-/// Answers `C_GetAttributeValue`: one attribute that fails leaves the others whole.
-pub(crate) fn answer(
+/// Fills the template of `C_GetAttributeValue`. An attribute that fails does not affect the others.
+pub(crate) fn fill_template(
     value: impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Content, Error>,
-    asked: Vec<AttributeOut<'_>>,
+    requested: Vec<AttributeOut<'_>>,
 ) -> Result<(), Error> {
     let mut result = Ok(());
-    for attribute in asked {
+    for attribute in requested {
         let kind = attribute.kind();
-        let answered = value(kind).and_then(|content| match content {
+        let written = value(kind).and_then(|content| match content {
             Content::Bytes(value) => attribute.put(&value),
             Content::Template(values) => put_template(values, &attribute),
         });
         attribute
-            .report(kind, answered.as_ref().map_or(CK_UNAVAILABLE_INFORMATION, |length| count(*length)))?;
-        result = result.and(answered.map(drop).map_err(|error| error.at(kind)));
+            .report(kind, written.as_ref().map_or(CK_UNAVAILABLE_INFORMATION, |length| count(*length)))?;
+        result = result.and(written.map(drop).map_err(|error| error.at(kind)));
     }
     result
 }
 
-/// The caller asks for a template's length first, then for the lengths of the values, then for the values.
+/// Writes a nested template. The caller requests its length first, then the lengths of the values, then the values.
 fn put_template(
     values: Vec<(CK_ATTRIBUTE_TYPE, Vec<u8>)>,
     attribute: &AttributeOut<'_>,
 ) -> Result<usize, Error> {
     let needed = values.len().saturating_mul(size_of::<Attribute>());
-    let Some(places) = attribute.nested()? else { return Ok(needed) };
-    if places.len() < values.len() {
+    let Some(targets) = attribute.nested()? else { return Ok(needed) };
+    if targets.len() < values.len() {
         return Err(Error::TooShort(needed));
     }
-    for (place, (kind, value)) in places.into_iter().zip(values) {
-        let length = count(place.put(&value)?);
-        place.report(kind, length)?;
+    for (target, (kind, value)) in targets.into_iter().zip(values) {
+        let length = count(target.put(&value)?);
+        target.report(kind, length)?;
     }
     Ok(needed)
 }

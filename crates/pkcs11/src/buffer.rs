@@ -1,34 +1,34 @@
-//! Buffers of the caller. PKCS #11 has one rule for all: a null pointer asks for the length, and a buffer that is too short
-//! changes nothing, so that the caller can come again with a longer one.
+//! The caller's output buffers. PKCS #11 has one rule for all of them: a null pointer requests the length, and a buffer
+//! that is too short changes nothing, so that the caller can retry with a longer one.
 
 use cryptoki_sys::CK_ULONG;
 
 use crate::error::Error;
 
-/// How much the caller has room for.
+/// The capacity of the caller's buffer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Room {
-    /// The caller only asks how long the answer is.
+pub(crate) enum Capacity {
+    /// The caller only requests the length of the output.
     None,
-    /// So many bytes.
+    /// The buffer has this many bytes.
     Bytes(usize),
 }
 
-impl Room {
-    /// Whether an answer of this length can be made now.
+impl Capacity {
+    /// Checks that output of this length fits.
     ///
     /// # Errors
     ///
-    /// If there is no room for it, so that nothing should be done yet.
-    pub(crate) fn must_fit(self, length: usize) -> Result<(), Error> {
+    /// Fails if it does not. The operation must then not run yet.
+    pub(crate) fn check_fits(self, length: usize) -> Result<(), Error> {
         match self {
-            Self::Bytes(room) if room >= length => Ok(()),
+            Self::Bytes(capacity) if capacity >= length => Ok(()),
             Self::Bytes(_) | Self::None => Err(Error::TooShort(length)),
         }
     }
 }
 
-/// A length as C has it.
+/// Converts a length to `CK_ULONG`.
 pub(crate) fn count(length: usize) -> CK_ULONG {
     CK_ULONG::try_from(length).unwrap_or(CK_ULONG::MAX)
 }

@@ -1,4 +1,4 @@
-//! Certificates as objects. They are public, and the HSMs keep them as they are: whatever they say, programs have to check.
+//! Certificate objects. They are public, and the HSMs store them unchecked, so applications must validate them.
 
 use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use cryptoki_sys::{
@@ -14,12 +14,12 @@ use crate::error::Error;
 use crate::slot::Slot;
 use crate::template::Template;
 
-/// Whether the template is for certificates: for one to be made, or to be found.
+/// Returns whether a template describes a certificate.
 pub(crate) fn is_for_certificate(template: &Template<'_>) -> bool {
     template.bytes(CKA_CLASS) == Some(number(CKO_CERTIFICATE).as_slice())
 }
 
-/// Stores a new one.
+/// Stores a new certificate.
 pub(crate) fn create(slot: &Slot, template: &Template<'_>) -> Result<CK_OBJECT_HANDLE, Error> {
     if !slot.stores_certificates {
         return Err(Error::NoCertificates);
@@ -33,24 +33,24 @@ pub(crate) fn create(slot: &Slot, template: &Template<'_>) -> Result<CK_OBJECT_H
     Ok(slot.objects().add_certificate(id))
 }
 
-/// Changes what the template names.
+/// Changes the attributes that the template names.
 pub(crate) fn set(slot: &Slot, id: CertificateId, template: &Template<'_>) -> Result<(), Error> {
     let mut certificate = read(slot, id)?;
     change(&mut certificate, template)?;
     slot.client
         .run(async |cluster| cluster.replace_certificate(id, certificate).await)
-        .map_err(Error::of_object)
+        .map_err(Error::from_object_error)
 }
 
-/// The certificate as it is now.
+/// Reads the current state of a certificate.
 pub(crate) fn read(slot: &Slot, id: CertificateId) -> Result<StoredCertificate, Error> {
     Ok(*slot
         .client
         .run(async |cluster| cluster.send(&[], ReadCertificate { id }).await)
-        .map_err(Error::of_object)?)
+        .map_err(Error::from_object_error)?)
 }
 
-/// Those that have all values of a template.
+/// Returns the certificates that match a template.
 pub(crate) fn find(slot: &Slot, template: &Template<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
     // Most searches are for keys.
     let may_match = template.kinds().all(|kind| value(&StoredCertificate::default(), kind).is_ok())
@@ -63,11 +63,11 @@ pub(crate) fn find(slot: &Slot, template: &Template<'_>) -> Result<Vec<CK_OBJECT
     Ok(all.into_iter().map(|(id, _)| slot.objects().add_certificate(id)).collect())
 }
 
-/// Sets what a template names. Much can have one value only.
+/// Sets the attributes that a template names. Many attributes can have only one value.
 fn change(certificate: &mut StoredCertificate, template: &Template<'_>) -> Result<(), Error> {
     for kind in template.kinds() {
         let given = template.bytes(kind).unwrap_or_default();
-        let place = match kind {
+        let target = match kind {
             CKA_LABEL => {
                 let label = std::str::from_utf8(given).map_err(|_| Error::AttributeValueInvalid.at(kind))?;
                 label.clone_into(&mut certificate.label);
@@ -87,12 +87,12 @@ fn change(certificate: &mut StoredCertificate, template: &Template<'_>) -> Resul
             }
             _ => return Err(Error::AttributeValueInvalid.at(kind)),
         };
-        given.clone_into(place);
+        given.clone_into(target);
     }
     Ok(())
 }
 
-/// The value of an attribute.
+/// Returns the value of an attribute.
 pub(crate) fn value(certificate: &StoredCertificate, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
     Ok(match kind {
         CKA_CLASS => number(CKO_CERTIFICATE),

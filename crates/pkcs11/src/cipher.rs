@@ -39,7 +39,7 @@ impl CipherMode {
 impl ActiveCipher {
     pub(crate) fn begin(mode: CipherMode, key: &LoadedKey, direction: Direction) -> Result<Self, Error> {
         if let (CipherMode::Gcm(parameters), Direction::Encrypt) = (&mode, direction) {
-            parameters.must_suit_encryption()?;
+            parameters.check_for_encryption()?;
         }
         let (algorithm, iv_buffer) = match mode {
             CipherMode::Other(algorithm) => (algorithm, None),

@@ -49,7 +49,7 @@ impl CounterKdf {
             let field = match part.map(|part| (part.kind(), part)) {
                 None => Field::Bytes(vec![0]),
                 Some((ITERATION_VARIABLE | COUNTER_FORMAT, part)) if counter.is_none() => {
-                    counter = Some(whole_bytes(part.value()?, 4)?);
+                    counter = Some(width_in_bytes(part.value()?, 4)?);
                     continue;
                 }
                 Some((KEY_LENGTH | KEY_LENGTH_FORMAT, part)) => Field::key_length(part.value()?, prf)?,
@@ -62,9 +62,9 @@ impl CounterKdf {
             if counter.is_none() { &mut before } else { &mut after }.push(field);
         }
         let counter_bytes = counter.ok_or_else(|| Error::parameter("pDataParams lacks a counter format"))?;
-        let is_odd =
+        let has_unusual_width =
             |field: &Field| matches!(field, Field::KeyLength { width, .. } if !width.is_power_of_two());
-        if !matches!(counter_bytes, 2 | 4) || before.iter().chain(&after).any(is_odd) {
+        if !matches!(counter_bytes, 2 | 4) || before.iter().chain(&after).any(has_unusual_width) {
             let rule = "ulWidthInBits must be 16 or 32 for the counter, and 8, 16, 32 or 64 for the length";
             slot.enforce(Rule::KdfFieldWidth, Error::parameter(rule))?;
         }
@@ -94,7 +94,7 @@ impl Field {
             2 => prf.bytes() as u64,
             _ => return Err(Error::parameter("dkmLengthMethod must be 1 or 2")),
         };
-        Ok(Self::KeyLength { unit, width: whole_bytes(bits, 8)? })
+        Ok(Self::KeyLength { unit, width: width_in_bytes(bits, 8)? })
     }
 
     fn bytes(&self, key_bytes: u32) -> Result<Vec<u8>, Error> {
@@ -112,8 +112,8 @@ impl Field {
     }
 }
 
-/// The parts as they are concatenated; `None` is a zero byte. With a label or context and no byte arrays, that is counter,
-/// label, zero, context and length, whatever the caller's order.
+/// Returns the parts in the order of concatenation, with `None` for a zero byte. With a label or context and no byte
+/// arrays, the order is counter, label, zero, context and length, whatever the caller's order.
 fn in_order<'a, 'call>(parts: &'a [KdfPart<'call>]) -> Vec<Option<&'a KdfPart<'call>>> {
     let has = |kinds: [CK_ULONG; 2]| parts.iter().any(|part| kinds.contains(&part.kind()));
     let mut ordered: Vec<_> = parts.iter().map(Some).collect();
@@ -130,9 +130,9 @@ fn in_order<'a, 'call>(parts: &'a [KdfPart<'call>]) -> Vec<Option<&'a KdfPart<'c
     ordered
 }
 
-/// The bytes that so many bits are, up to a limit.
-fn whole_bytes(bits: CK_ULONG, most: u8) -> Result<u8, Error> {
+/// Converts a width in bits to 1 to `max` whole bytes.
+fn width_in_bytes(bits: CK_ULONG, max: u8) -> Result<u8, Error> {
     let bytes =
-        u8::try_from(bits / 8).ok().filter(|bytes| bits.is_multiple_of(8) && (1..=most).contains(bytes));
-    bytes.ok_or_else(|| Error::parameter(format_args!("ulWidthInBits must be 1 to {most} whole bytes")))
+        u8::try_from(bits / 8).ok().filter(|bytes| bits.is_multiple_of(8) && (1..=max).contains(bytes));
+    bytes.ok_or_else(|| Error::parameter(format_args!("ulWidthInBits must be 1 to {max} whole bytes")))
 }

@@ -1,4 +1,4 @@
-//! Why a call fails: a return value for the program, and the cause and remedy for the log.
+//! The errors of calls: a return value for the application, and the cause and remedy for the log.
 
 use std::fmt::Display;
 
@@ -16,24 +16,24 @@ macro_rules! code {
     };
 }
 
-/// A line of the table gives an error its return value and its words.
+/// Each line of the table gives an error its return value and its message.
 macro_rules! errors {
     ($($name:ident = $code:ident, $text:literal;)*) => {
-        /// Why a call fails.
+        /// The error of a call.
         #[derive(Debug, thiserror::Error)]
         pub enum Error {
             $(#[doc = $text] #[error($text)] $name,)*
-            /// No configuration, or one that cannot be used.
+            /// The configuration is missing or unusable.
             #[error("{0}")]
             NotConfigured(String),
-            /// An HSM says no.
+            /// An HSM has refused the request.
             #[error("{}; {}", .0.text().trim_end_matches('.'), explain(*.0).1)]
             Refused(Refusal),
-            /// An HSM that is needed does not answer.
+            /// An HSM that is needed does not respond.
             #[error("{0}; check that the HSMs are running and reachable, then repeat the call")]
             NoHsm(String),
-            /// The caller has room for fewer bytes than this.
-            #[error("the buffer is too short; repeat the call with room for {0} elements")]
+            /// The caller's buffer has fewer elements than this.
+            #[error("the buffer is too short; repeat the call with space for {0} elements")]
             TooShort(usize),
             /// This key fails the availability check.
             #[error(
@@ -47,7 +47,7 @@ macro_rules! errors {
         }
 
         impl Error {
-            /// The value that the function returns, and its name.
+            /// Returns the `CK_RV` of the error, and its name.
             pub(crate) fn named_code(&self) -> (CK_RV, &'static str) {
                 match self {
                     $(Self::$name => code!($code),)*
@@ -137,28 +137,28 @@ errors! {
 }
 
 impl Error {
-    /// The value that the function returns.
+    /// Returns the `CK_RV` of the error.
     #[must_use]
     pub fn code(&self) -> CK_RV {
         self.named_code().0
     }
 
-    /// Whether the library or an HSM knows no key by a handle.
+    /// Returns whether the library or an HSM has no key with a handle.
     pub(crate) fn is_missing_key(&self) -> bool {
         matches!(self, Self::KeyHandle | Self::Refused(Refusal::InvalidHandle | Refusal::KeyAccessDenied))
     }
 
-    /// For functions that take any object, and not only keys.
-    pub(crate) fn of_object(error: client::Error) -> Self {
+    /// Converts the error of a function that takes any object, and not only keys.
+    pub(crate) fn from_object_error(error: client::Error) -> Self {
         if error.is_gone() { Self::ObjectHandle } else { error.into() }
     }
 
-    /// For an attribute that has no place in a template.
+    /// Returns the error for an attribute that does not belong in a template.
     pub(crate) fn misplaced(kind: CK_ATTRIBUTE_TYPE) -> Self {
         names::attribute(kind).map_or(Self::AttributeTypeInvalid, |_| Self::TemplateInconsistent)
     }
 
-    /// For a mechanism's parameter that breaks this rule.
+    /// Returns the error for a mechanism's parameter that violates this rule.
     pub(crate) fn parameter(rule: impl Display) -> Self {
         Self::MechanismParameter.about(rule)
     }
@@ -168,7 +168,7 @@ impl Error {
         self.about(names::attribute(kind).map_or_else(|| format!("attribute {kind:#x}"), str::to_owned))
     }
 
-    /// Names anything else. A short buffer stays as it is, because its length goes to the caller.
+    /// Adds context to the error. A short buffer stays unwrapped, because its length goes to the caller.
     pub(crate) fn about(self, subject: impl Display) -> Self {
         if matches!(self, Self::TooShort(_)) {
             self
@@ -178,7 +178,7 @@ impl Error {
     }
 }
 
-/// The return value for an HSM's refusal, and the remedy.
+/// Returns the `CK_RV` for an HSM's refusal, and the remedy.
 fn explain(refusal: Refusal) -> ((CK_RV, &'static str), &'static str) {
     use Refusal::*;
     const SIZES: &str = "check CKA_VALUE_LEN, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT or the key's value against \
@@ -203,7 +203,7 @@ fn explain(refusal: Refusal) -> ((CK_RV, &'static str), &'static str) {
             (code!(CKR_ACTION_PROHIBITED), "set CKA_DESTROYABLE with cloudhsm-cli key set-attribute")
         }
         KeyUnfit => (code!(CKR_KEY_FUNCTION_NOT_PERMITTED), USAGE),
-        // The standard has it so.
+        // The standard prescribes this value.
         TemplateExcludesKey => (code!(CKR_KEY_HANDLE_INVALID), "check the wrapping key's CKA_WRAP_TEMPLATE"),
         TrustedKeyDecrypts => (code!(CKR_KEY_FUNCTION_NOT_PERMITTED), "use a separate key for data"),
         KeyNotExtractable => (code!(CKR_KEY_UNEXTRACTABLE), "create the key with CKA_EXTRACTABLE"),

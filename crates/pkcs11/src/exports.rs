@@ -14,7 +14,7 @@ use crate::functions::{FUNCTIONS, Functions, guarded};
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct Interface {
-    /// It ends with a zero, as C has it.
+    /// The name, with its terminating NUL.
     name: &'static [u8; 8],
     functions: &'static Functions,
     flags: CK_FLAGS,
@@ -24,7 +24,8 @@ const NAME: &[u8; 8] = b"PKCS 11\0";
 
 static INTERFACE: Interface = Interface { name: NAME, functions: &FUNCTIONS, flags: 0 };
 
-/// As [`C_GetFunctionList`], for programs that know PKCS #11 3.0: they would find another library's without it.
+/// Works like [`C_GetFunctionList`], for applications that use PKCS #11 3.0. Without it, they would find another
+/// library's.
 #[unsafe(no_mangle)]
 pub extern "C" fn C_GetInterface(
     name: InText,
@@ -36,11 +37,11 @@ pub extern "C" fn C_GetInterface(
         let own = FUNCTIONS.version;
         (version.major, version.minor) == (own.major, own.minor)
     };
-    let is_ours = name.text().is_none_or(|name| name.to_bytes_with_nul() == NAME)
+    let is_supported = name.text().is_none_or(|name| name.to_bytes_with_nul() == NAME)
         && version.read().ok().is_none_or(has_version)
         && flags == 0;
-    // Not logged: programs ask for each version in turn.
-    if is_ours { guarded("C_GetInterface", || interface.write(&INTERFACE)) } else { CKR_ARGUMENTS_BAD }
+    // A mismatch is not logged, because applications try each version in turn.
+    if is_supported { guarded("C_GetInterface", || interface.write(&INTERFACE)) } else { CKR_ARGUMENTS_BAD }
 }
 
 /// Lists the one interface.
@@ -50,6 +51,6 @@ pub extern "C" fn C_GetInterface(
 /// `count` is null, or points to the length of `list`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn C_GetInterfaceList(list: OutList<Interface>, count: *mut CK_ULONG) -> CK_RV {
-    // SAFETY: the caller's promise.
+    // SAFETY: the caller guarantees this.
     guarded("C_GetInterfaceList", || unsafe { list.join(count) }?.put(Ok(vec![INTERFACE])))
 }

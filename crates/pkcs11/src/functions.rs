@@ -26,8 +26,8 @@ use crate::error::Error;
 use crate::library::{self, library, session};
 use crate::mechanism::{self, with};
 use crate::session::{Operation, Step};
-use crate::template::{Criteria, Template};
-use crate::{attributes, certificates, creating, deriving, info, key_templates, log, making, wrapping};
+use crate::template::{SearchCriteria, Template};
+use crate::{attributes, certificates, derive, generate, import, info, key_templates, log, wrap};
 
 type Session = CK_SESSION_HANDLE;
 type Object = CK_OBJECT_HANDLE;
@@ -38,7 +38,7 @@ type Length<'call> = Out<'call, CK_ULONG>;
 type Mechanism<'call> = In<'call, RawMechanism<'call>>;
 type Opaque<'call> = In<'call, u8>;
 
-/// Ends a function: no panic may cross into C, and an operator may have to know why it failed.
+/// Runs the body of a function and logs its error. A panic must not unwind into C.
 pub(crate) fn guarded(name: &str, function: impl FnOnce() -> Result<(), Error>) -> CK_RV {
     let code = on_capable_thread(|| {
         let result = catch_unwind(AssertUnwindSafe(function)).unwrap_or(Err(Error::Panic));
@@ -52,46 +52,46 @@ pub(crate) fn guarded(name: &str, function: impl FnOnce() -> Result<(), Error>) 
 functions! {
     C_Initialize(arguments: In<CK_C_INITIALIZE_ARGS>) library::initialize(arguments.read().ok());
     C_Finalize(reserved: Opaque) if reserved.is_null() { library::finalize() } else { Err(Error::ArgumentsBad) };
-    C_GetInfo(place: Out<CK_INFO>) library().and_then(|_| place.write(info::library()));
+    C_GetInfo(out: Out<CK_INFO>) library().and_then(|_| out.write(info::library()));
     C_GetFunctionList(list: Out<&'static Functions>) list.write(&FUNCTIONS);
     C_GetSlotList(_: CK_BBOOL, list[length]: OutList<CK_SLOT_ID>) {
         let ids = library()?.slot_ids();
         list?.put(Ok(ids))
     };
-    C_GetSlotInfo(id: CK_SLOT_ID, place: Out<CK_SLOT_INFO>) {
+    C_GetSlotInfo(id: CK_SLOT_ID, out: Out<CK_SLOT_INFO>) {
         library()?.slot(id)?;
-        place.write(info::slot())
+        out.write(info::slot())
     };
-    C_GetTokenInfo(id: CK_SLOT_ID, place: Out<CK_TOKEN_INFO>) {
+    C_GetTokenInfo(id: CK_SLOT_ID, out: Out<CK_TOKEN_INFO>) {
         let library = library()?;
         let (number, slot) = library.slot(id)?;
-        place.write(info::token(slot, library.count_sessions(number)))
+        out.write(info::token(slot, library.count_sessions(number)))
     };
     C_GetMechanismList(id: CK_SLOT_ID, list[length]: OutList<CK_MECHANISM_TYPE>) {
         let kinds = mechanism::list(library()?.slot(id)?.1);
         list?.put(Ok(kinds))
     };
-    C_GetMechanismInfo(id: CK_SLOT_ID, kind: CK_MECHANISM_TYPE, place: Out<CK_MECHANISM_INFO>) {
-        place.write(mechanism::info(library()?.slot(id)?.1, kind)?)
+    C_GetMechanismInfo(id: CK_SLOT_ID, kind: CK_MECHANISM_TYPE, out: Out<CK_MECHANISM_INFO>) {
+        out.write(mechanism::info(library()?.slot(id)?.1, kind)?)
     };
     C_InitToken(_: CK_SLOT_ID, _: Bytes, _: CK_ULONG, _: Bytes) unsupported();
     C_InitPIN(_: Session, _: Bytes, _: CK_ULONG) unsupported();
     C_SetPIN(_: Session, _: Bytes, _: CK_ULONG, _: Bytes, _: CK_ULONG) unsupported();
-    C_OpenSession(id: CK_SLOT_ID, flags: CK_FLAGS, application: Opaque, notify: Opaque, place: Out<Session>) {
+    C_OpenSession(id: CK_SLOT_ID, flags: CK_FLAGS, application: Opaque, notify: Opaque, out: Out<Session>) {
         if flags & CKF_SERIAL_SESSION == 0 {
             return Err(Error::SessionNotSerial);
         }
-        // As the original: it calls nobody back.
+        // AWS's library does not support callbacks either.
         if !application.is_null() || !notify.is_null() {
             return Err(Error::Callback);
         }
-        place.required()?.write(library()?.open_session(id, flags & CKF_RW_SESSION != 0)?)
+        out.required()?.write(library()?.open_session(id, flags & CKF_RW_SESSION != 0)?)
     };
     C_CloseSession(handle: Session) library()?.close_session(handle);
     C_CloseAllSessions(id: CK_SLOT_ID) library()?.close_all_sessions(id);
-    C_GetSessionInfo(handle: Session, place: Out<CK_SESSION_INFO>) {
+    C_GetSessionInfo(handle: Session, out: Out<CK_SESSION_INFO>) {
         let session = session(handle)?;
-        place.write(info::session(session.slot.id(session.place), session.is_writable, session.slot.is_logged_in()))
+        out.write(info::session(session.slot.id(session.index), session.is_writable, session.slot.is_logged_in()))
     };
     C_GetOperationState(_: Session, _: Buffer, _: Length) unsupported();
     C_SetOperationState(_: Session, _: Bytes, _: CK_ULONG, _: Object, _: Object) unsupported();
@@ -103,51 +103,53 @@ functions! {
         session.slot.log_in(pin?)
     };
     C_Logout(handle: Session) session(handle)?.slot.log_out();
-    C_CreateObject(handle: Session, template[length]: Attributes, place: Out<Object>) {
+    C_CreateObject(handle: Session, template[length]: Attributes, out: Out<Object>) {
         let session = session(handle)?;
-        session.must_write()?;
-        let place = place.required()?;
+        session.check_writable()?;
+        let out = out.required()?;
         let template = Template::consistent(template?)?;
         if is_for_certificate(&template) {
-            return place.write(certificates::create(&session.slot, &template)?);
+            return out.write(certificates::create(&session.slot, &template)?);
         }
-        place.write(creating::import(&session.slot, handle, &template)?)
+        out.write(import::import_key(&session.slot, handle, &template)?)
     };
     C_CopyObject(_: Session, _: Object, _: Attributes, _: CK_ULONG, _: Out<Object>) unsupported();
     C_DestroyObject(handle: Session, key: Object) {
         let session = session(handle)?;
-        session.must_write()?;
+        session.check_writable()?;
         session.slot.destroy(key)
     };
     C_GetObjectSize(_: Session, _: Object, _: Length) unsupported();
-    C_GetAttributeValue(handle: Session, key: Object, asked[length]: OutArray<Attribute>) {
-        let (slot, asked) = (&session(handle)?.slot, asked?.attributes()?);
+    C_GetAttributeValue(handle: Session, key: Object, requested[length]: OutArray<Attribute>) {
+        let slot = &session(handle)?.slot;
+        let requested = requested?.attributes()?;
         if let Some(id) = slot.certificate(key) {
             let certificate = certificates::read(slot, id)?;
             let value = |kind| certificates::value(&certificate, kind).map(Content::Bytes);
-            return attributes::answer(value, asked);
+            return attributes::fill_template(value, requested);
         }
-        let kinds: Vec<_> = asked.iter().map(AttributeOut::kind).collect();
+        let kinds: Vec<_> = requested.iter().map(AttributeOut::kind).collect();
         let reader = key_templates::reader(slot, key, &kinds)?;
-        attributes::answer(reader, asked)
+        attributes::fill_template(reader, requested)
     };
     C_SetAttributeValue(handle: Session, object: Object, template[length]: Attributes) {
         let session = session(handle)?;
-        session.must_write()?;
-        // As the original, whose keys are changed by its consoles.
+        session.check_writable()?;
+        // As with AWS's library, only the tools change the attributes of keys.
         let id = session.slot.certificate(object).ok_or(Error::NotSupported)?;
         certificates::set(&session.slot, id, &Template::consistent(template?)?)
     };
     C_FindObjectsInit(handle: Session, template[length]: Attributes) {
-        session(handle)?.find(&Criteria::new(Template::read(template?)?))
+        session(handle)?.find(&SearchCriteria::new(Template::read(template?)?))
     };
     C_FindObjects(handle: Session, list[capacity]: OutArray<Object>, length: Length) {
-        let (session, mut list) = (session(handle)?, list?);
-        // As the original: without a place for them, they are counted, and stay.
+        let session = session(handle)?;
+        let mut list = list?;
+        // As with AWS's library, a null buffer counts the remaining objects without consuming them.
         if list.is_null() {
-            return length.write(count(session.left()?));
+            return length.write(count(session.remaining()?));
         }
-        let found = session.found(list.capacity()?)?;
+        let found = session.next_found(list.capacity()?)?;
         length.write(count(found.len()))?;
         list.append(&found)
     };
@@ -159,21 +161,21 @@ functions! {
     C_Encrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Single, |session| {
             let out = out?;
-            let result = session.cipher(Direction::Encrypt, data?, out.room());
+            let result = session.cipher(Direction::Encrypt, data?, out.capacity());
             out.put(result)
         })
     };
     C_EncryptUpdate(handle: Session, part[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Update, |session| {
             let out = out?;
-            let result = session.update_cipher(Direction::Encrypt, part?, out.room());
+            let result = session.update_cipher(Direction::Encrypt, part?, out.capacity());
             out.put(result)
         })
     };
     C_EncryptFinal(handle: Session, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Final, |session| {
             let out = out?;
-            let result = session.finish_cipher(Direction::Encrypt, out.room());
+            let result = session.finish_cipher(Direction::Encrypt, out.capacity());
             out.put(result)
         })
     };
@@ -184,21 +186,21 @@ functions! {
     C_Decrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Single, |session| {
             let out = out?;
-            let result = session.cipher(Direction::Decrypt, data?, out.room());
+            let result = session.cipher(Direction::Decrypt, data?, out.capacity());
             out.put(result)
         })
     };
     C_DecryptUpdate(handle: Session, part[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Update, |session| {
             let out = out?;
-            let result = session.update_cipher(Direction::Decrypt, part?, out.room());
+            let result = session.update_cipher(Direction::Decrypt, part?, out.capacity());
             out.put(result)
         })
     };
     C_DecryptFinal(handle: Session, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Final, |session| {
             let out = out?;
-            let result = session.finish_cipher(Direction::Decrypt, out.room());
+            let result = session.finish_cipher(Direction::Decrypt, out.capacity());
             out.put(result)
         })
     };
@@ -209,7 +211,7 @@ functions! {
     C_Digest(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Digest, Step::Single, |session| {
             let out = out?;
-            let result = session.digest(data?, out.room());
+            let result = session.digest(data?, out.capacity());
             out.put(result)
         })
     };
@@ -220,7 +222,7 @@ functions! {
     C_DigestFinal(handle: Session, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Digest, Step::Final, |session| {
             let out = out?;
-            let result = session.digest(&[], out.room());
+            let result = session.digest(&[], out.capacity());
             out.put(result)
         })
     };
@@ -231,7 +233,7 @@ functions! {
     C_Sign(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Sign, Step::Single, |session| {
             let out = out?;
-            let result = session.sign(data?, out.room());
+            let result = session.sign(data?, out.capacity());
             out.put(result)
         })
     };
@@ -241,7 +243,7 @@ functions! {
     C_SignFinal(handle: Session, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Sign, Step::Final, |session| {
             let out = out?;
-            let result = session.sign(&[], out.room());
+            let result = session.sign(&[], out.capacity());
             out.put(result)
         })
     };
@@ -267,72 +269,77 @@ functions! {
     C_SignEncryptUpdate(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
     C_DecryptVerifyUpdate(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
     C_GenerateKey(
-        handle: Session, mechanism: Mechanism, template[length]: Attributes, place: Out<Object>
+        handle: Session, mechanism: Mechanism, template[length]: Attributes, out: Out<Object>
     ) {
         let session = session(handle)?;
-        session.must_write()?;
-        let place = place.required()?;
+        session.check_writable()?;
+        let out = out.required()?;
         let mechanism = mechanism.read()?;
         let template = Template::consistent(template?)?;
-        place.write(with(&session.slot, &mechanism, |by| {
-            making::key(&session.slot, handle, by.secret_generator()?, &template)
+        out.write(with(&session.slot, &mechanism, |mechanism| {
+            generate::secret_key(&session.slot, handle, mechanism.secret_generator()?, &template)
         })?)
     };
     C_GenerateKeyPair(
         handle: Session, mechanism: Mechanism,
         public[public_length]: Attributes,
         private[private_length]: Attributes,
-        public_place: Out<Object>, private_place: Out<Object>
+        public_out: Out<Object>, private_out: Out<Object>
     ) {
         let session = session(handle)?;
-        session.must_write()?;
-        let (public_place, private_place) = (public_place.required()?, private_place.required()?);
+        session.check_writable()?;
+        let public_out = public_out.required()?;
+        let private_out = private_out.required()?;
         let mechanism = mechanism.read()?;
         let public = Template::consistent(public?)?;
         let private = Template::consistent(private?)?;
-        let [public, private] = with(&session.slot, &mechanism, |by| {
-            making::pair(&session.slot, handle, by.pair_generator()?, &public, &private)
+        let [public, private] = with(&session.slot, &mechanism, |mechanism| {
+            generate::key_pair(&session.slot, handle, mechanism.pair_generator()?, &public, &private)
         })?;
-        public_place.write(public).and(private_place.write(private))
+        public_out.write(public).and(private_out.write(private))
     };
     C_WrapKey(
         handle: Session, mechanism: Mechanism, wrapping: Object, key: Object, out[out_length]: Buffer
     ) {
-        let (session, mechanism, out) = (session(handle)?, mechanism.read()?, out?);
-        let result = with(&session.slot, &mechanism, |by| {
-            wrapping::wrap(&session.slot, (by.key_wrap()?, wrapping), key, out.room())
+        let session = session(handle)?;
+        let mechanism = mechanism.read()?;
+        let out = out?;
+        let result = with(&session.slot, &mechanism, |mechanism| {
+            wrap::wrap_key(&session.slot, (mechanism.key_wrap()?, wrapping), key, out.capacity())
         });
         out.put(result)
     };
     C_UnwrapKey(
         handle: Session, mechanism: Mechanism, unwrapping: Object, wrapped[wrapped_length]: Bytes,
-        template[length]: Attributes, place: Out<Object>
+        template[length]: Attributes, out: Out<Object>
     ) {
         let session = session(handle)?;
-        session.must_write()?;
-        let place = place.required()?;
+        session.check_writable()?;
+        let out = out.required()?;
         let mechanism = mechanism.read()?;
-        let (wrapped, template) = (wrapped?, Template::consistent(template?)?);
-        place.write(with(&session.slot, &mechanism, |by| {
-            wrapping::unwrap(&session.slot, handle, (by.key_wrap()?, unwrapping), wrapped, &template)
+        let wrapped = wrapped?;
+        let template = Template::consistent(template?)?;
+        out.write(with(&session.slot, &mechanism, |mechanism| {
+            wrap::unwrap_key(&session.slot, handle, (mechanism.key_wrap()?, unwrapping), wrapped, &template)
         })?)
     };
     C_DeriveKey(
         handle: Session, mechanism: Mechanism, base: Object, template[length]: Attributes,
-        place: Out<Object>
+        out: Out<Object>
     ) {
         let session = session(handle)?;
-        session.must_write()?;
-        let place = place.required()?;
+        session.check_writable()?;
+        let out = out.required()?;
         let mechanism = mechanism.read()?;
         let template = Template::consistent(template?)?;
-        place.write(with(&session.slot, &mechanism, |by| {
-            deriving::derive(&session.slot, handle, (by.kdf()?, base), &template)
+        out.write(with(&session.slot, &mechanism, |mechanism| {
+            derive::derive_key(&session.slot, handle, (mechanism.kdf()?, base), &template)
         })?)
     };
     C_SeedRandom(_: Session, _: Bytes, _: CK_ULONG) unsupported();
     C_GenerateRandom(handle: Session, out[length]: OutArray<CK_BYTE>) {
-        let (session, mut out) = (session(handle)?, out?);
+        let session = session(handle)?;
+        let mut out = out?;
         while let left @ 1.. = out.capacity()? {
             let mut random = Zeroizing::new(vec![0; left.min(MAX_RANDOM as usize)]);
             session.slot.client.random(&mut random)?;

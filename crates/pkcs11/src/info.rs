@@ -1,4 +1,4 @@
-//! The library's answers about itself, its slots and its sessions, in the original's words.
+//! The information about the library, its slots and its sessions, with the values of AWS's library.
 
 use cryptoki_sys::{
     CK_FLAGS, CK_INFO, CK_SESSION_INFO, CK_SLOT_ID, CK_SLOT_INFO, CK_TOKEN_INFO, CK_UNAVAILABLE_INFORMATION,
@@ -10,15 +10,15 @@ use cryptoki_sys::{
 use crate::buffer::count;
 use crate::slot::Slot;
 
-const MAKER: &str = "CloudHSM";
+const MANUFACTURER: &str = "CloudHSM";
 
-/// The release of the original whose answers these are.
+/// The release of AWS's library that these values come from.
 const RELEASE: CK_VERSION = CK_VERSION { major: 5, minor: 18 };
 
 pub(crate) fn library() -> CK_INFO {
     CK_INFO {
         cryptokiVersion: CK_VERSION { major: 2, minor: 40 },
-        manufacturerID: padded(MAKER),
+        manufacturerID: padded(MANUFACTURER),
         flags: 0,
         libraryDescription: padded("CloudHSM PKCS#11"),
         libraryVersion: RELEASE,
@@ -28,7 +28,7 @@ pub(crate) fn library() -> CK_INFO {
 pub(crate) fn slot() -> CK_SLOT_INFO {
     CK_SLOT_INFO {
         slotDescription: padded("CloudHSM cluster"),
-        manufacturerID: padded(MAKER),
+        manufacturerID: padded(MANUFACTURER),
         flags: CKF_TOKEN_PRESENT | CKF_HW_SLOT,
         hardwareVersion: CK_VERSION { major: 0, minor: 0 },
         firmwareVersion: FIRMWARE,
@@ -39,18 +39,18 @@ const FIRMWARE: CK_VERSION = CK_VERSION { major: 10, minor: 23 };
 
 const FLAGS: CK_FLAGS = CKF_RNG | CKF_LOGIN_REQUIRED | CKF_USER_PIN_INITIALIZED | CKF_TOKEN_INITIALIZED;
 
-/// `sessions` are all, and those that can write.
-pub(crate) fn token(slot: &Slot, (sessions, writing): (usize, usize)) -> CK_TOKEN_INFO {
+/// Returns the token's information. The counts are of all sessions and of the read/write ones.
+pub(crate) fn token(slot: &Slot, (sessions, writable_sessions): (usize, usize)) -> CK_TOKEN_INFO {
     CK_TOKEN_INFO {
         label: padded(if slot.has_sdk3_token { "cavium" } else { "hsm1" }),
-        manufacturerID: padded(MAKER),
+        manufacturerID: padded(MANUFACTURER),
         model: padded(slot.client.cluster_type().token_model()),
         serialNumber: padded(&slot.serial),
         flags: FLAGS,
         ulMaxSessionCount: 1024,
         ulSessionCount: count(sessions),
         ulMaxRwSessionCount: 1024,
-        ulRwSessionCount: count(writing),
+        ulRwSessionCount: count(writable_sessions),
         // `user:password`
         ulMaxPinLen: 31 + 1 + 32,
         ulMinPinLen: 1 + 1 + 7,
@@ -75,9 +75,9 @@ pub(crate) fn session(slot: CK_SLOT_ID, is_writable: bool, is_logged_in: bool) -
     CK_SESSION_INFO { slotID: slot, state, flags: CKF_SERIAL_SESSION | writable, ulDeviceError: 0 }
 }
 
-/// A text as PKCS #11 has it: followed by blanks, and without a zero at its end.
+/// Pads a text with blanks, without a terminating NUL, as PKCS #11 requires.
 fn padded<const N: usize>(text: &str) -> [u8; N] {
     let mut padded = [b' '; N];
-    padded.iter_mut().zip(text.bytes()).for_each(|(place, byte)| *place = byte);
+    padded.iter_mut().zip(text.bytes()).for_each(|(target, byte)| *target = byte);
     padded
 }

@@ -1,4 +1,4 @@
-//! Templates that a key has for others: `CKA_WRAP_TEMPLATE` and `CKA_UNWRAP_TEMPLATE`.
+//! The templates that a key has for other keys: `CKA_WRAP_TEMPLATE` and `CKA_UNWRAP_TEMPLATE`.
 
 use cryptoki_sys::{
     CK_ATTRIBUTE_TYPE, CK_OBJECT_HANDLE, CK_ULONG, CKA_CLASS, CKA_MODIFIABLE, CKA_UNWRAP_TEMPLATE, CKA_VALUE,
@@ -20,34 +20,36 @@ use crate::slot::Slot;
 use crate::template::{self, Template};
 
 impl Template<'_> {
-    /// The restrictions of a new key of this class and type that a [`protocol::key::KeyTemplate`] cannot express.
+    /// Returns the restrictions of a new key of this class and type that a [`protocol::key::KeyTemplate`] cannot
+    /// express.
     pub(crate) fn properties(&self, key: (KeyClass, KeyType)) -> Result<Vec<Property>, Error> {
-        let templates = Some(self.for_others(key)?).filter(|templates| !templates.is_empty());
+        let templates = Some(self.key_templates(key)?).filter(|templates| !templates.is_empty());
         let unmodifiable = (self.bytes(CKA_MODIFIABLE) == Some(&[0])).then_some(Property::Unmodifiable);
         Ok(templates.map(Property::Templates).into_iter().chain(unmodifiable).collect())
     }
 
-    /// The templates that it gets for others.
-    fn for_others(&self, (class, key_type): (KeyClass, KeyType)) -> Result<KeyTemplates, Error> {
+    /// Returns the wrap and unwrap templates of a new key.
+    fn key_templates(&self, (class, key_type): (KeyClass, KeyType)) -> Result<KeyTemplates, Error> {
         let mut templates = KeyTemplates::default();
         for (kind, values) in self.nested() {
-            let place = match (*kind, class) {
+            let target = match (*kind, class) {
                 _ if key_type == KeyType::GenericSecret => return Err(Error::TemplateInconsistent.at(*kind)),
                 (CKA_WRAP_TEMPLATE, KeyClass::Public | KeyClass::Secret) => &mut templates.wrap,
                 (CKA_UNWRAP_TEMPLATE, KeyClass::Private | KeyClass::Secret) => &mut templates.unwrap,
                 _ => return Err(Error::TemplateInconsistent.at(*kind)),
             };
-            // HSMs do not compare it.
+            // HSMs do not compare `CKA_MODIFIABLE`.
             let values = values.iter().filter(|(kind, value)| (*kind, *value) != (CKA_MODIFIABLE, &[1]));
-            *place = values
-                .map(|(kind, value)| read(*kind, value).map_err(|error| error.at(*kind)))
+            *target = values
+                .map(|(kind, value)| from_pkcs11(*kind, value).map_err(|error| error.at(*kind)))
                 .collect::<Result<_, _>>()?;
         }
         Ok(templates)
     }
 }
 
-/// Reads these attributes of a key as it is now. An HSM is asked for the templates only if one of them is wanted.
+/// Returns a function that reads a key's current attributes. It requests the templates from an HSM only if they are
+/// read.
 pub(crate) fn reader(
     slot: &Slot,
     handle: CK_OBJECT_HANDLE,
@@ -68,22 +70,23 @@ pub(crate) fn reader(
         (CKA_WRAP_TEMPLATE, KeyClass::Private) | (CKA_UNWRAP_TEMPLATE, KeyClass::Public) => {
             Err(Error::AttributeTypeInvalid)
         }
-        (CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE, _) => Ok(Content::Template(written(&values(kind)?))),
+        (CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE, _) => Ok(Content::Template(to_pkcs11(&values(kind)?))),
         _ => attributes::value(key, kind).map(Content::Bytes),
     };
-    // A caller who also asks for the class is probing, as bindings do for every key, and expects some attributes to fail.
+    // A caller who also requests the class is probing, as bindings do for every key, and expects some attributes to
+    // fail.
     let is_probe = kinds.contains(&CKA_CLASS);
     Ok(move |kind| match read(kind, &key) {
         content if !attributes::is_unreadable_at_aws(kind, &key) => content,
-        Ok(content) if is_probe && !slot.has_type() => Ok(content),
+        Ok(content) if is_probe && !slot.has_aws_type() => Ok(content),
         Ok(content) => slot.enforce(Rule::UnlistedAttribute, Error::AttributeTypeInvalid).map(|()| content),
-        Err(_) if slot.has_type() => Err(Error::AttributeTypeInvalid),
+        Err(_) if slot.has_aws_type() => Err(Error::AttributeTypeInvalid),
         Err(error) => Err(error),
     })
 }
 
-/// A value as HSMs have it.
-fn read(kind: CK_ATTRIBUTE_TYPE, value: &[u8]) -> Result<(Attribute, Value), Error> {
+/// Converts an attribute from PKCS #11's encoding to the HSMs'.
+fn from_pkcs11(kind: CK_ATTRIBUTE_TYPE, value: &[u8]) -> Result<(Attribute, Value), Error> {
     let attribute =
         u32::try_from(kind).ok().and_then(Attribute::numbered).ok_or_else(|| Error::misplaced(kind))?;
     let value = match attribute {
@@ -120,8 +123,8 @@ fn read(kind: CK_ATTRIBUTE_TYPE, value: &[u8]) -> Result<(Attribute, Value), Err
     Ok((attribute, value))
 }
 
-/// Values as programs have them.
-pub(crate) fn written(values: &Values) -> Vec<(CK_ATTRIBUTE_TYPE, Vec<u8>)> {
+/// Converts attributes from the HSMs' encoding to PKCS #11's.
+pub(crate) fn to_pkcs11(values: &Values) -> Vec<(CK_ATTRIBUTE_TYPE, Vec<u8>)> {
     let number = |number: u32| CK_ULONG::from(number).to_ne_bytes().to_vec();
     let bytes = |attribute: &Attribute, value: &Value| match (attribute, value) {
         (Attribute::Class | Attribute::KeyType, Value::Byte(value)) => number((*value).into()),

@@ -1,7 +1,7 @@
-//! `libcloudhsm_pkcs11.so`: programs that know PKCS #11 use the HSMs of a cluster.
+//! `libcloudhsm_pkcs11.so`, the PKCS #11 library for the HSMs of a cluster.
 //!
-//! A program loads the library and finds the [`functions`] by name or by its [`exports`]. What it hands over by pointers becomes slices
-//! in [`abi`], and nothing below that is `unsafe`. From there on a call goes down:
+//! An application loads the library and finds the [`functions`] by name or through its [`exports`]. [`abi`] converts
+//! the application's pointers to slices, and no code below it is `unsafe`. From there a call passes through:
 //!
 //! | | |
 //! | --- | --- |
@@ -11,8 +11,8 @@
 //! | `slot` | one cluster, and the login to it |
 //! | `objects` | the keys and certificates that the program knows by handles |
 //!
-//! Members, connections, failover and all else about a cluster are [`client::Client`]'s. No thread outlives a call, except
-//! a resolver's if the configuration has host names. So a program may fork or exit at any time.
+//! Membership, connections, failover and the key operations belong to [`client::Client`]. No thread outlives a call,
+//! except a resolver's if the configuration has host names. So an application may fork or exit at any time.
 
 pub mod abi;
 mod attributes;
@@ -20,24 +20,24 @@ mod buffer;
 mod certificates;
 mod cipher;
 mod counter_kdf;
-mod creating;
-mod deriving;
+mod derive;
 mod error;
 pub mod exports;
 pub mod functions;
+mod generate;
+mod import;
 mod info;
 mod key_templates;
 mod library;
 mod log;
-mod making;
 mod mechanism;
 mod names;
 mod objects;
 mod parameters;
 mod session;
 mod setup;
-mod signing;
+mod sign;
 mod slot;
 mod template;
 mod vendor;
-mod wrapping;
+mod wrap;

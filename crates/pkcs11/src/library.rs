@@ -24,10 +24,10 @@ pub(crate) struct Library {
 
 type Sessions = BTreeMap<CK_SESSION_HANDLE, Arc<Session>>;
 
-/// It outlasts `C_Finalize`, so that an old handle names no new session.
+/// The counter outlasts `C_Finalize`, so that an old handle never names a new session.
 static NEXT_SESSION: AtomicU64 = AtomicU64::new(1);
 
-/// The original's limit for a program.
+/// The limit of AWS's library for one process.
 const MAX_SESSIONS: usize = 1024;
 
 /// Reads the configuration, and connects to every cluster in it.
@@ -59,17 +59,17 @@ pub(crate) fn initialize(arguments: Option<CK_C_INITIALIZE_ARGS>) -> Result<(), 
 pub(crate) fn finalize() -> Result<(), Error> {
     let library = library()?;
     LIBRARY.clear();
-    // A user who is not logged in cannot be logged out.
+    // The logout fails only if no user is logged in.
     library.slots.iter().for_each(|slot| drop(slot.log_out()));
     Ok(())
 }
 
-/// The state, if this process has initialized it.
+/// Returns the state, if this process has initialized it.
 pub(crate) fn library() -> Result<Arc<Library>, Error> {
     LIBRARY.get().ok_or(Error::NotInitialized)
 }
 
-/// An open session.
+/// Returns an open session.
 pub(crate) fn session(handle: CK_SESSION_HANDLE) -> Result<Arc<Session>, Error> {
     library()?.sessions().get(&handle).cloned().ok_or(Error::SessionHandle)
 }
@@ -78,38 +78,38 @@ impl Library {
     fn start() -> Result<Self, Error> {
         let setup = Setup::read()?;
         let slots = setup.clusters.iter().map(|cluster| Slot::connect(cluster.clone()).map(Arc::new));
-        // The original's answer if no HSM is there.
+        // AWS's library returns the same value if no HSM is reachable.
         let slots =
             slots.collect::<Result<_, _>>().map_err(|error| Error::NotConfigured(error.to_string()))?;
         Ok(Self { slots, sessions: Mutex::default() })
     }
 
-    /// The ids of the slots, in order.
+    /// Returns the ids of the slots, in order.
     pub(crate) fn slot_ids(&self) -> Vec<CK_SLOT_ID> {
-        self.slots.iter().enumerate().map(|(place, slot)| slot.id(place)).collect()
+        self.slots.iter().enumerate().map(|(index, slot)| slot.id(index)).collect()
     }
 
-    /// The number of a slot, and the slot.
+    /// Returns the slot with this ID, and its index.
     pub(crate) fn slot(&self, id: CK_SLOT_ID) -> Result<(usize, &Arc<Slot>), Error> {
-        self.slots.iter().enumerate().find(|(place, slot)| slot.id(*place) == id).ok_or(Error::SlotId)
+        self.slots.iter().enumerate().find(|(index, slot)| slot.id(*index) == id).ok_or(Error::SlotId)
     }
 
     pub(crate) fn open_session(&self, id: CK_SLOT_ID, is_writable: bool) -> Result<CK_SESSION_HANDLE, Error> {
-        let (place, slot) = self.slot(id)?;
+        let (index, slot) = self.slot(id)?;
         let mut sessions = self.sessions();
         if sessions.len() >= MAX_SESSIONS {
             return Err(Error::SessionCount);
         }
         let handle = NEXT_SESSION.fetch_add(1, Ordering::Relaxed);
-        sessions.insert(handle, Arc::new(Session::new(place, Arc::clone(slot), is_writable)));
+        sessions.insert(handle, Arc::new(Session::new(index, Arc::clone(slot), is_writable)));
         Ok(handle)
     }
 
-    /// Ends a session and its keys. The last one of a slot takes the login with it.
+    /// Ends a session and deletes its keys. Closing the last session of a slot also logs out.
     pub(crate) fn close_session(&self, handle: CK_SESSION_HANDLE) -> Result<(), Error> {
         let mut sessions = self.sessions();
         let closed = sessions.remove(&handle).ok_or(Error::SessionHandle)?;
-        let is_last = !sessions.values().any(|other| other.place == closed.place);
+        let is_last = !sessions.values().any(|other| other.index == closed.index);
         drop(sessions);
         if is_last && closed.slot.is_logged_in() {
             return closed.slot.log_out();
@@ -120,15 +120,15 @@ impl Library {
 
     /// Ends the sessions with a slot.
     pub(crate) fn close_all_sessions(&self, id: CK_SLOT_ID) -> Result<(), Error> {
-        let (place, slot) = self.slot(id)?;
-        self.sessions().retain(|_, session| session.place != place);
+        let (index, slot) = self.slot(id)?;
+        self.sessions().retain(|_, session| session.index != index);
         if slot.is_logged_in() { slot.log_out() } else { Ok(()) }
     }
 
-    /// How many sessions a slot has, and how many of them can write.
-    pub(crate) fn count_sessions(&self, place: usize) -> (usize, usize) {
+    /// Returns how many sessions a slot has, and how many of them are read/write.
+    pub(crate) fn count_sessions(&self, index: usize) -> (usize, usize) {
         let sessions = self.sessions();
-        let of_slot = || sessions.values().filter(|session| session.place == place);
+        let of_slot = || sessions.values().filter(|session| session.index == index);
         (of_slot().count(), of_slot().filter(|session| session.is_writable).count())
     }
 

@@ -26,7 +26,7 @@ const ATTRIBUTES: &[(CK_ATTRIBUTE_TYPE, &str)] = named! {
     CKA_CLOUDHSM_PARAMETER_SET
 };
 
-/// `None` for an unknown attribute.
+/// Returns the name of an attribute, or `None` if it is unknown.
 pub(crate) fn attribute(kind: CK_ATTRIBUTE_TYPE) -> Option<&'static str> {
     ATTRIBUTES.iter().find(|(known, _)| *known == kind).map(|(_, name)| *name)
 }

@@ -1,5 +1,5 @@
-//! The objects that the program knows. Their handles are its own, and none is given twice in the life of a process: not
-//! after a logout, not after `C_Finalize`, and not in another slot.
+//! The objects that the application has found or created. The library assigns their handles, and never reuses one in
+//! the life of a process: not after a logout, not after `C_Finalize`, and not in another slot.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,17 +14,17 @@ use protocol::stored_certificate::CertificateId;
 
 static NEXT: AtomicU64 = AtomicU64::new(1);
 
-/// A key.
+/// A key that has a handle.
 #[derive(Clone, Debug)]
 pub(crate) struct Object {
     pub(crate) key: Key,
-    /// As they were last read. The HSM knows the present ones, and refuses by them.
+    /// The attributes as they were last read. The HSM checks the current ones.
     pub(crate) attributes: Option<Arc<Attributes>>,
-    /// The session with which it ends.
+    /// The session that a session key ends with.
     pub(crate) session: Option<CK_SESSION_HANDLE>,
 }
 
-/// All that was found or created in a slot.
+/// The objects that were found or created in a slot.
 #[derive(Default)]
 pub(crate) struct Objects {
     pub(crate) keys: BTreeMap<CK_OBJECT_HANDLE, Object>,
@@ -33,14 +33,14 @@ pub(crate) struct Objects {
 }
 
 impl Objects {
-    /// The handle of a key: the one that it has, or a new one.
+    /// Returns the existing handle of a key, or assigns a new one.
     pub(crate) fn add(&mut self, key: Key, session: Option<CK_SESSION_HANDLE>) -> CK_OBJECT_HANDLE {
         let handle = *self.by_id.entry(key.id()).or_insert_with(next);
         self.keys.entry(handle).or_insert(Object { key, attributes: None, session });
         handle
     }
 
-    /// The handle of a certificate: the one that it has, or a new one.
+    /// Returns the existing handle of a certificate, or assigns a new one.
     pub(crate) fn add_certificate(&mut self, id: CertificateId) -> CK_OBJECT_HANDLE {
         let known = self.certificates.iter().find(|(_, known)| **known == id);
         let handle = known.map_or_else(next, |(handle, _)| *handle);
@@ -55,15 +55,18 @@ impl Objects {
         }
     }
 
-    /// Certificates are public, and outlast a login.
+    /// Forgets all keys. Certificates are public, and outlast a login.
     pub(crate) fn forget_keys(&mut self) {
         self.keys.clear();
         self.by_id.clear();
     }
 
-    /// The keys that end with one of these sessions. Those of other programs are not here.
-    pub(crate) fn of_sessions(&self, is_meant: impl Fn(CK_SESSION_HANDLE) -> bool) -> Vec<CK_OBJECT_HANDLE> {
-        let ends = self.keys.iter().filter(|(_, object)| object.session.is_some_and(&is_meant));
+    /// Returns the session keys of the selected sessions.
+    pub(crate) fn session_keys(
+        &self,
+        is_selected: impl Fn(CK_SESSION_HANDLE) -> bool,
+    ) -> Vec<CK_OBJECT_HANDLE> {
+        let ends = self.keys.iter().filter(|(_, object)| object.session.is_some_and(&is_selected));
         ends.map(|(handle, _)| *handle).collect()
     }
 }

@@ -19,7 +19,7 @@ use crate::slot::Slot;
 #[derive(Clone)]
 pub(crate) struct GcmParameters {
     pub(crate) gcm: Gcm,
-    /// `None` if the IV precedes the ciphertext.
+    /// The caller's IV buffer, or `None` if the IV precedes the ciphertext.
     pub(crate) iv: Option<IvBuffer>,
 }
 
@@ -42,7 +42,7 @@ impl GcmParameters {
     }
 
     /// Refuses what only decryption accepts. The HSM generates the IV, and a caller who passes one expects it to be used.
-    pub(crate) fn must_suit_encryption(&self) -> Result<(), Error> {
+    pub(crate) fn check_for_encryption(&self) -> Result<(), Error> {
         if self.gcm.aad.len() > MAX_AAD {
             return Err(Error::parameter("ulAADLen must be at most 47 KiB"));
         }
@@ -50,7 +50,7 @@ impl GcmParameters {
     }
 }
 
-/// Returns the hash function of RSA-OAEP. HSMs know no label.
+/// Returns the hash function of RSA-OAEP. HSMs do not support a label.
 pub(crate) fn oaep(parameters: CK_RSA_PKCS_OAEP_PARAMS) -> Result<Hash, Error> {
     if parameters.ulSourceDataLen != 0 || !matches!(parameters.source, 0 | CKZ_DATA_SPECIFIED) {
         return Err(Error::parameter("the label must be empty, and source 0 or CKZ_DATA_SPECIFIED"));

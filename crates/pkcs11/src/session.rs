@@ -1,4 +1,4 @@
-//! A session: the operations that a program makes in several calls.
+//! Sessions, and the operations that an application runs in several calls.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,18 +10,18 @@ use cryptoki_sys::CK_OBJECT_HANDLE;
 use client::ops::{Cipher, Direction, InputError, Signer, Verifier};
 use protocol::restriction::Rule;
 
-use crate::buffer::Room;
+use crate::buffer::Capacity;
 use crate::certificates;
 use crate::cipher::ActiveCipher;
 use crate::error::Error;
 use crate::mechanism::Mechanism;
 use crate::slot::Slot;
-use crate::template::Criteria;
+use crate::template::SearchCriteria;
 
 /// A session. Its lock is held for a whole call, as PKCS #11 gives each thread a session of its own.
 pub(crate) struct Session {
-    /// The number of its slot.
-    pub(crate) place: usize,
+    /// The index of the session's slot.
+    pub(crate) index: usize,
     pub(crate) slot: Arc<Slot>,
     pub(crate) is_writable: bool,
     active: Mutex<Active>,
@@ -36,7 +36,7 @@ struct Active {
     verifying: Option<Verifier>,
     encrypting: Option<ActiveCipher>,
     decrypting: Option<ActiveCipher>,
-    /// Those that have had a part of their data.
+    /// The operations that have received a part of their data.
     updated: BTreeSet<Operation>,
 }
 
@@ -59,12 +59,12 @@ pub(crate) enum Step {
 }
 
 impl Session {
-    pub(crate) fn new(place: usize, slot: Arc<Slot>, is_writable: bool) -> Self {
-        Self { place, slot, is_writable, active: Mutex::default() }
+    pub(crate) fn new(index: usize, slot: Arc<Slot>, is_writable: bool) -> Self {
+        Self { index, slot, is_writable, active: Mutex::default() }
     }
 
-    /// Refuses to make or delete keys in a read-only session.
-    pub(crate) fn must_write(&self) -> Result<(), Error> {
+    /// Fails in a read-only session, which may not create or delete objects.
+    pub(crate) fn check_writable(&self) -> Result<(), Error> {
         if self.is_writable { Ok(()) } else { Err(Error::SessionReadOnly) }
     }
 
@@ -91,24 +91,24 @@ impl Session {
         result
     }
 
-    pub(crate) fn find(&self, criteria: &Criteria<'_>) -> Result<(), Error> {
+    pub(crate) fn find(&self, criteria: &SearchCriteria<'_>) -> Result<(), Error> {
         let mut active = self.active();
-        must_be_free(active.found.as_ref())?;
+        check_inactive(active.found.as_ref())?;
         let keys = if self.slot.is_logged_in() { self.slot.find_keys(criteria)? } else { Vec::new() };
         active.found =
             Some([keys, certificates::find(&self.slot, criteria.template())?].concat().into_iter());
         Ok(())
     }
 
-    /// The next keys that were found, as many as there is room for.
-    pub(crate) fn found(&self, room: usize) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
+    /// Returns up to `capacity` further objects of the search.
+    pub(crate) fn next_found(&self, capacity: usize) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
         let mut active = self.active();
         let found = active.found.as_mut().ok_or(Error::OperationNotInitialized)?;
-        Ok(found.by_ref().take(room).collect())
+        Ok(found.by_ref().take(capacity).collect())
     }
 
-    /// How many keys are still to come.
-    pub(crate) fn left(&self) -> Result<usize, Error> {
+    /// Returns how many objects of the search remain.
+    pub(crate) fn remaining(&self) -> Result<usize, Error> {
         self.active().found.as_ref().map(IntoIter::len).ok_or(Error::OperationNotInitialized)
     }
 
@@ -118,7 +118,7 @@ impl Session {
 
     pub(crate) fn begin_digest(&self, mechanism: &Mechanism) -> Result<(), Error> {
         let mut active = self.active();
-        must_be_free(active.hashing.as_ref())?;
+        check_inactive(active.hashing.as_ref())?;
         let hash = mechanism.digest()?;
         active.hashing = Some((hash.bytes(), Context::new(crypto::digest::algorithm(hash))));
         Ok(())
@@ -130,16 +130,16 @@ impl Session {
         Ok(())
     }
 
-    pub(crate) fn digest(&self, last: &[u8], room: Room) -> Result<Vec<u8>, Error> {
+    pub(crate) fn digest(&self, last: &[u8], capacity: Capacity) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
-        let (_, mut hashing) = take(&mut active.hashing, |(length, _)| room.must_fit(*length))?;
+        let (_, mut hashing) = take(&mut active.hashing, |(length, _)| capacity.check_fits(*length))?;
         hashing.update(last);
         Ok(hashing.finish().as_ref().to_vec())
     }
 
     pub(crate) fn begin_sign(&self, mechanism: &Mechanism, key: CK_OBJECT_HANDLE) -> Result<(), Error> {
         let mut active = self.active();
-        must_be_free(active.signing.as_ref())?;
+        check_inactive(active.signing.as_ref())?;
         let algorithm = mechanism.signature()?;
         active.signing = Some(self.slot.begin(key, |key| Ok(key.signer(algorithm)?))?);
         Ok(())
@@ -149,15 +149,15 @@ impl Session {
         Ok(self.active().signing.as_mut().ok_or(Error::OperationNotInitialized)?.update(part)?)
     }
 
-    pub(crate) fn sign(&self, last: &[u8], room: Room) -> Result<Vec<u8>, Error> {
+    pub(crate) fn sign(&self, last: &[u8], capacity: Capacity) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
-        let signer = take(&mut active.signing, |signer| room.must_fit(signer.signature_len()))?;
+        let signer = take(&mut active.signing, |signer| capacity.check_fits(signer.signature_len()))?;
         Ok(self.slot.client.sign(signer, last)?)
     }
 
     pub(crate) fn begin_verify(&self, mechanism: &Mechanism, key: CK_OBJECT_HANDLE) -> Result<(), Error> {
         let mut active = self.active();
-        must_be_free(active.verifying.as_ref())?;
+        check_inactive(active.verifying.as_ref())?;
         let algorithm = mechanism.signature()?;
         active.verifying = Some(self.slot.begin(key, |key| Ok(key.verifier(algorithm)?))?);
         Ok(())
@@ -183,7 +183,7 @@ impl Session {
         direction: Direction,
     ) -> Result<(), Error> {
         let mut active = self.active();
-        must_be_free(active.cipher(direction).as_ref())?;
+        check_inactive(active.cipher(direction).as_ref())?;
         let mode = mechanism.cipher()?;
         *active.cipher(direction) =
             Some(self.slot.begin(key, |key| ActiveCipher::begin(mode.clone(), key, direction))?);
@@ -194,45 +194,50 @@ impl Session {
         &self,
         direction: Direction,
         part: &[u8],
-        room: Room,
+        capacity: Capacity,
     ) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
-        let place = active.cipher(direction);
-        let fits = |active: &ActiveCipher| room.must_fit(active.cipher.update_len(part.len())?);
-        let mut cipher = take(place, fits)?;
+        let entry = active.cipher(direction);
+        let fits = |active: &ActiveCipher| capacity.check_fits(active.cipher.update_len(part.len())?);
+        let mut cipher = take(entry, fits)?;
         let updated = cipher.update(&self.slot, part)?;
-        *place = Some(cipher);
+        *entry = Some(cipher);
         Ok(updated)
     }
 
-    /// Ends with all of the data.
-    pub(crate) fn cipher(&self, direction: Direction, data: &[u8], room: Room) -> Result<Vec<u8>, Error> {
-        self.end_cipher(direction, data, room, |cipher| cipher.output_len(data.len()))
+    /// Runs a single-part encryption or decryption.
+    pub(crate) fn cipher(
+        &self,
+        direction: Direction,
+        data: &[u8],
+        capacity: Capacity,
+    ) -> Result<Vec<u8>, Error> {
+        self.end_cipher(direction, data, capacity, |cipher| cipher.output_len(data.len()))
     }
 
-    /// Ends after some parts.
-    pub(crate) fn finish_cipher(&self, direction: Direction, room: Room) -> Result<Vec<u8>, Error> {
-        self.end_cipher(direction, &[], room, Cipher::finish_len)
+    /// Ends a multi-part encryption or decryption.
+    pub(crate) fn finish_cipher(&self, direction: Direction, capacity: Capacity) -> Result<Vec<u8>, Error> {
+        self.end_cipher(direction, &[], capacity, Cipher::finish_len)
     }
 
     fn end_cipher(
         &self,
         direction: Direction,
         last: &[u8],
-        room: Room,
-        most: impl FnOnce(&Cipher) -> Result<usize, InputError>,
+        capacity: Capacity,
+        max: impl FnOnce(&Cipher) -> Result<usize, InputError>,
     ) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
-        let place = active.cipher(direction);
-        // Padding may make decrypted data shorter: only the result says whether there is room.
-        let fits = |active: &ActiveCipher| match (most(&active.cipher)?, direction, room) {
-            (_, Direction::Decrypt, Room::Bytes(_)) => Ok(()),
-            (most, ..) => room.must_fit(most),
+        let entry = active.cipher(direction);
+        // Removing the padding shortens the plaintext, so only the result shows whether it fits.
+        let fits = |active: &ActiveCipher| match (max(&active.cipher)?, direction, capacity) {
+            (_, Direction::Decrypt, Capacity::Bytes(_)) => Ok(()),
+            (max, ..) => capacity.check_fits(max),
         };
-        let cipher = take(place, fits)?;
+        let cipher = take(entry, fits)?;
         let done = cipher.clone().finish(&self.slot, last)?;
-        if room.must_fit(done.len()).is_err() {
-            *place = Some(cipher);
+        if capacity.check_fits(done.len()).is_err() {
+            *entry = Some(cipher);
             return Err(Error::TooShort(done.len()));
         }
         Ok(done)
@@ -273,7 +278,7 @@ impl Active {
     }
 }
 
-fn must_be_free<T>(operation: Option<&T>) -> Result<(), Error> {
+fn check_inactive<T>(operation: Option<&T>) -> Result<(), Error> {
     if operation.is_none() { Ok(()) } else { Err(Error::OperationActive) }
 }
 

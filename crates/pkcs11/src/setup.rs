@@ -1,7 +1,7 @@
 //! The configuration, and the certificates that it names.
 //!
-//! A server reads it as root, and begins anew in workers that may not read it, without an environment. So the library
-//! keeps what it has read.
+//! A server reads the configuration as root, and initializes the library again in workers that have no environment and
+//! may not read the file. So the library keeps what it has read.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -23,18 +23,18 @@ const DEFAULT: &str = "/opt/cloudhsm/etc/cloudhsm-pkcs11.cfg";
 /// A configuration, ready to connect.
 pub(crate) struct Setup {
     path: PathBuf,
-    /// In the order of their slots.
+    /// The clusters, in the order of their slots.
     pub(crate) clusters: Vec<ClusterSetup>,
 }
 
-/// How to reach a cluster.
+/// The configuration of one cluster.
 #[derive(Clone)]
 pub(crate) struct ClusterSetup {
     pub(crate) id: String,
     pub(crate) settings: Settings,
     pub(crate) stores_certificates: bool,
-    /// Whether a common secret may become a key without a key derivation function.
-    pub(crate) derives_bare: bool,
+    /// Whether an ECDH shared secret may become a key without a key derivation function.
+    pub(crate) allows_null_kdf: bool,
     pub(crate) has_sdk3_token: bool,
     pub(crate) key_wrap_mapping: KeyWrapMapping,
 }
@@ -71,7 +71,7 @@ impl ClusterSetup {
             id: cluster.id().unwrap_or_default().to_owned(),
             settings: config::settings(cluster)?,
             stores_certificates: cluster.stores_certificates(),
-            derives_bare: cluster.derives_bare(),
+            allows_null_kdf: cluster.derives_bare(),
             has_sdk3_token: cluster.has_sdk3_token(),
             key_wrap_mapping: cluster.key_wrap_mapping(),
         })

@@ -1,4 +1,4 @@
-//! A slot: one cluster, and the program's handles for what is in it.
+//! A slot: one cluster, and the application's handles for its objects.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -19,21 +19,21 @@ use crate::buffer::count;
 use crate::error::Error;
 use crate::objects::{Object, Objects};
 use crate::setup::ClusterSetup;
-use crate::template::Criteria;
+use crate::template::SearchCriteria;
 
-/// One cluster.
+/// The slot of one cluster.
 pub(crate) struct Slot {
     pub(crate) client: Client,
-    /// A hash of the cluster's key and id, so the same whichever HSMs it has.
+    /// A hash of the cluster's key and ID, which does not depend on its current HSMs.
     pub(crate) serial: String,
     /// Whether `CKD_NULL` is allowed.
-    pub(crate) derives_bare: bool,
+    pub(crate) allows_null_kdf: bool,
     pub(crate) stores_certificates: bool,
     pub(crate) has_sdk3_token: bool,
     pub(crate) key_wrap_mapping: KeyWrapMapping,
     objects: Mutex<Objects>,
-    /// Held by the one thread that logs in or out.
-    logging: Mutex<()>,
+    /// A lock that serializes logins and logouts.
+    login_lock: Mutex<()>,
 }
 
 impl Slot {
@@ -43,7 +43,7 @@ impl Slot {
             id,
             settings,
             stores_certificates,
-            derives_bare,
+            allows_null_kdf,
             has_sdk3_token,
             key_wrap_mapping,
         } = setup;
@@ -54,23 +54,23 @@ impl Slot {
         Ok(Self {
             client,
             serial,
-            derives_bare,
+            allows_null_kdf,
             stores_certificates,
             has_sdk3_token,
             key_wrap_mapping,
             objects: Mutex::default(),
-            logging: Mutex::default(),
+            login_lock: Mutex::default(),
         })
     }
 
-    /// Its id, if it has this place in the configuration.
-    pub(crate) fn id(&self, place: usize) -> CK_SLOT_ID {
+    /// Returns the ID of the slot at this index of the configuration.
+    pub(crate) fn id(&self, index: usize) -> CK_SLOT_ID {
         let first: CK_SLOT_ID = if self.has_sdk3_token { 1 } else { 0x2000_0000_0000_0001 };
-        first.saturating_add(count(place))
+        first.saturating_add(count(index))
     }
 
-    /// Whether the cluster has one of AWS's types.
-    pub(crate) fn has_type(&self) -> bool {
+    /// Returns whether the cluster has one of AWS's types.
+    pub(crate) fn has_aws_type(&self) -> bool {
         self.client.cluster_type() != ClusterType::Unrestricted
     }
 
@@ -89,7 +89,7 @@ impl Slot {
 
     /// Logs a crypto user in, for all sessions.
     pub(crate) fn log_in(&self, pin: &[u8]) -> Result<(), Error> {
-        let _logging = lock(&self.logging);
+        let _logging = lock(&self.login_lock);
         if self.is_logged_in() {
             return Err(Error::AlreadyLoggedIn);
         }
@@ -101,7 +101,7 @@ impl Slot {
     }
 
     pub(crate) fn log_out(&self) -> Result<(), Error> {
-        let _logging = lock(&self.logging);
+        let _logging = lock(&self.login_lock);
         if !self.is_logged_in() {
             return Err(Error::NotLoggedIn);
         }
@@ -110,33 +110,33 @@ impl Slot {
         Ok(())
     }
 
-    /// Token keys without the public ones of strangers, and the session keys of this program.
-    pub(crate) fn find_keys(&self, criteria: &Criteria<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
+    /// Returns the matching token keys, except other users' public keys, and the matching session keys of this process.
+    pub(crate) fn find_keys(&self, criteria: &SearchCriteria<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
         let mut found = Vec::new();
         let search = criteria.find().cloned().map(SearchKeys::Held);
         let tokens = search.map(|search| self.client.find_keys(&search)).transpose()?;
         for key in tokens.unwrap_or_default() {
             let handle = self.objects().add(key, None);
-            match (!criteria.are_found()).then(|| self.attributes(handle)).transpose() {
-                Ok(key) => found.extend(key.is_none_or(|key| criteria.match_all(&key)).then_some(handle)),
-                // Deleted since.
+            match (!criteria.is_compared_by_hsms()).then(|| self.attributes(handle)).transpose() {
+                Ok(key) => found.extend(key.is_none_or(|key| criteria.matches(&key)).then_some(handle)),
+                // The key was deleted after the search.
                 Err(Error::ObjectHandle) => {}
                 Err(error) => return Err(error),
             }
         }
-        // A session key whose HSM does not answer is lost with its connection.
-        let of_sessions = self.objects().of_sessions(|_| true);
+        // A session key whose HSM does not respond is lost with its connection.
+        let session_keys = self.objects().session_keys(|_| true);
         found.extend(
-            of_sessions
+            session_keys
                 .into_iter()
-                .filter(|handle| self.object(*handle).is_ok_and(|key| criteria.match_all(&key.attributes))),
+                .filter(|handle| self.object(*handle).is_ok_and(|key| criteria.matches(&key.attributes))),
         );
         Ok(found)
     }
 
     /// Returns a key with its cached attributes.
     pub(crate) fn object(&self, handle: CK_OBJECT_HANDLE) -> Result<LoadedKey, Error> {
-        let Object { key, attributes, .. } = self.known(handle)?;
+        let Object { key, attributes, .. } = self.lookup(handle)?;
         Ok(LoadedKey { key, attributes: attributes.map_or_else(|| self.attributes(handle), Ok)? })
     }
 
@@ -172,11 +172,11 @@ impl Slot {
         }
     }
 
-    /// The attributes of a key as they are now.
+    /// Reads the current attributes of a key, and caches them.
     pub(crate) fn attributes(&self, handle: CK_OBJECT_HANDLE) -> Result<Arc<Attributes>, Error> {
-        let key = self.known(handle)?.key;
+        let key = self.lookup(handle)?.key;
         let read = self.client.attributes(&key);
-        let attributes = Arc::new(read.map_err(Error::of_object)?);
+        let attributes = Arc::new(read.map_err(Error::from_object_error)?);
         self.objects()
             .keys
             .entry(handle)
@@ -200,12 +200,12 @@ impl Slot {
         handle
     }
 
-    /// Deletes an object from every HSM. After a failure its handle stays, for another try.
+    /// Deletes an object from every HSM. After a failure its handle stays valid for a retry.
     pub(crate) fn destroy(&self, handle: CK_OBJECT_HANDLE) -> Result<(), Error> {
         let destroyed = if let Some(id) = self.certificate(handle) {
             self.client.run(async |cluster| cluster.remove_certificate(id).await)
         } else {
-            let key = self.known(handle)?.key;
+            let key = self.lookup(handle)?.key;
             self.client.delete_key(&key)
         };
         match destroyed {
@@ -216,11 +216,11 @@ impl Slot {
 
     /// Deletes the keys that end with a session.
     pub(crate) fn end_session(&self, session: CK_SESSION_HANDLE) {
-        let ended = self.objects().of_sessions(|of| of == session);
+        let ended = self.objects().session_keys(|of| of == session);
         for handle in ended {
             let discard = || {
-                let key = self.known(handle)?.key;
-                self.client.run(async |cluster| cluster.discard(&key).await).map_err(Error::of_object)
+                let key = self.lookup(handle)?.key;
+                self.client.run(async |cluster| cluster.discard(&key).await).map_err(Error::from_object_error)
             };
             let destroyed = match discard() {
                 Err(Error::Refused(Refusal::KeyNotDestroyable)) => {
@@ -236,7 +236,7 @@ impl Slot {
         }
     }
 
-    /// `None` if the handle is not one of a certificate.
+    /// Returns the ID of a certificate, or `None` if the handle is not a certificate's.
     pub(crate) fn certificate(&self, handle: CK_OBJECT_HANDLE) -> Option<CertificateId> {
         self.objects().certificates.get(&handle).copied()
     }
@@ -245,16 +245,16 @@ impl Slot {
         lock(&self.objects)
     }
 
-    /// Not for a key that has become a token key: that one outlives its session.
+    /// Makes a session key destroyable. Fails if it has become a token key, which outlives its session.
     fn make_destroyable(&self, handle: CK_OBJECT_HANDLE) -> Result<(), Error> {
         if self.attributes(handle)?.token {
             return Err(Error::ObjectHandle);
         }
-        let key = self.known(handle)?.key;
+        let key = self.lookup(handle)?.key;
         Ok(self.client.set_attribute(&key, Attribute::Destroyable, Value::Byte(1))?)
     }
 
-    fn known(&self, handle: CK_OBJECT_HANDLE) -> Result<Object, Error> {
+    fn lookup(&self, handle: CK_OBJECT_HANDLE) -> Result<Object, Error> {
         self.objects().keys.get(&handle).cloned().ok_or(Error::ObjectHandle)
     }
 }

@@ -1,4 +1,4 @@
-//! Templates that a program hands over: what it looks for, or what a new key shall be.
+//! The templates that an application passes, to search for objects or to describe a new key.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ use crate::{attributes, names};
 /// A template: attributes and their values.
 pub(crate) struct Template<'a> {
     values: Values<'a>,
-    /// Those whose value is a template.
+    /// The attributes whose value is a template.
     nested: Vec<(CK_ATTRIBUTE_TYPE, Values<'a>)>,
 }
 
@@ -44,7 +44,7 @@ impl<'a> Template<'a> {
         })
     }
 
-    /// As [`read`](Self::read), for an object that is made or changed: it cannot get two values for one attribute.
+    /// Reads the template of an object that is created or changed, and refuses two different values for one attribute.
     pub(crate) fn consistent(attributes: &'a [Attribute]) -> Result<Self, Error> {
         let template = Self::read(attributes)?;
         let conflict = conflict(&template.values)
@@ -53,17 +53,17 @@ impl<'a> Template<'a> {
         conflict.map_or(Ok(template), |kind| Err(Error::TemplateInconsistent.at(kind)))
     }
 
-    /// The attributes that it names.
+    /// Iterates over the types of the attributes.
     pub(crate) fn kinds(&self) -> impl Iterator<Item = CK_ATTRIBUTE_TYPE> {
         self.values.iter().map(|(kind, _)| *kind).chain(self.nested.iter().map(|(kind, _)| *kind))
     }
 
-    /// The attributes whose value is a template, with what is in that.
+    /// Returns the attributes whose value is a template, with their content.
     pub(crate) fn nested(&self) -> &[(CK_ATTRIBUTE_TYPE, Values<'a>)] {
         &self.nested
     }
 
-    /// The same with more values. It must not have others for them.
+    /// Returns a copy with more attributes. Fails if the template has other values for them.
     pub(crate) fn with<'b>(
         &'b self,
         more: &'b [(CK_ATTRIBUTE_TYPE, Vec<u8>)],
@@ -73,14 +73,14 @@ impl<'a> Template<'a> {
             match self.bytes(*kind) {
                 None => values.push((*kind, value)),
                 Some(given) => {
-                    must_be(given == value, Error::TemplateInconsistent).map_err(|error| error.at(*kind))?;
+                    ensure(given == value, Error::TemplateInconsistent).map_err(|error| error.at(*kind))?;
                 }
             }
         }
         Ok(Template { values, nested: self.nested.clone() })
     }
 
-    /// Whether an object has all values. Keys are not found by their templates.
+    /// Returns whether an object has all values of the template. A nested template matches no object.
     pub(crate) fn all(&self, own: impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error>) -> bool {
         let has = |(kind, value): &(_, &[u8])| own(*kind).is_ok_and(|own| own == *value);
         self.nested.is_empty() && self.values.iter().all(has)
@@ -90,12 +90,12 @@ impl<'a> Template<'a> {
         self.values.iter().find(|(given, _)| *given == kind).map(|(_, value)| *value)
     }
 
-    /// The value of an attribute that such an object needs.
+    /// Returns the value of a required attribute.
     pub(crate) fn required(&self, kind: CK_ATTRIBUTE_TYPE) -> Result<&'a [u8], Error> {
         self.bytes(kind).ok_or_else(|| Error::TemplateIncomplete.at(kind))
     }
 
-    /// The same, parsed.
+    /// Parses the value of a required attribute.
     pub(crate) fn parsed<T>(
         &self,
         kind: CK_ATTRIBUTE_TYPE,
@@ -116,19 +116,21 @@ impl<'a> Template<'a> {
         self.parsed(CKA_KEY_TYPE, key_type)
     }
 
-    /// The choices for a new key of this class and type. `flags` are its uses by default; `shape` are the attributes that
-    /// the caller has read.
+    /// Returns the attributes of a new key of this class and type. `flags` are its default uses, and `consumed` are the
+    /// attributes that the caller has read already.
     pub(crate) fn for_new(
         &self,
         restrictions: &Restrictions<'_>,
         key: (KeyClass, KeyType),
         flags: Flags,
-        shape: &[CK_ATTRIBUTE_TYPE],
+        consumed: &[CK_ATTRIBUTE_TYPE],
     ) -> Result<KeyTemplate, Error> {
-        let (label, id, lifetime) = (String::new(), String::new(), Lifetime::Session);
+        let label = String::new();
+        let id = String::new();
+        let lifetime = Lifetime::Session;
         let flags = Flags { destroyable: true, ..flags };
         let mut new = KeyTemplate { label, id, flags, extractable: true, lifetime };
-        for (kind, value) in self.values.iter().filter(|(kind, _)| !shape.contains(kind)) {
+        for (kind, value) in self.values.iter().filter(|(kind, _)| !consumed.contains(kind)) {
             apply(&mut new, key, *kind, value).map_err(|error| error.at(*kind))?;
         }
         if let Some(kind) = self.kinds().find(|kind| attributes::is_of_other_class(*kind, key.0)) {
@@ -137,23 +139,23 @@ impl<'a> Template<'a> {
         Ok(new)
     }
 
-    /// The same for a key that is imported or unwrapped.
+    /// Works like [`for_new`](Self::for_new), for a key that is imported or unwrapped.
     pub(crate) fn for_import(
         &self,
         restrictions: &Restrictions<'_>,
         key: (KeyClass, KeyType),
-        shape: &[CK_ATTRIBUTE_TYPE],
+        consumed: &[CK_ATTRIBUTE_TYPE],
     ) -> Result<KeyTemplate, Error> {
         if key.1 == KeyType::Ec
-            && let Err(error) = self.must_not_permit(Usage::needs_cipher)
+            && let Err(error) = self.forbid_usage(Usage::needs_cipher)
         {
             restrictions.enforce(Rule::CipherUsageOfImportedEcKey).map_err(|_| error)?;
         }
-        self.for_new(restrictions, key, Flags::default(), shape)
+        self.for_new(restrictions, key, Flags::default(), consumed)
     }
 
     /// Refuses a template that permits one of the forbidden uses.
-    pub(crate) fn must_not_permit(&self, is_forbidden: impl Fn(Usage) -> bool) -> Result<(), Error> {
+    pub(crate) fn forbid_usage(&self, is_forbidden: impl Fn(Usage) -> bool) -> Result<(), Error> {
         let mut forbidden =
             Usage::ALL.into_iter().filter(|usage| is_forbidden(*usage)).map(names::usage_attribute);
         let permitted = forbidden.find(|kind| self.bytes(*kind) == Some(&[1]));
@@ -161,7 +163,7 @@ impl<'a> Template<'a> {
     }
 }
 
-/// Applies one attribute to the choices for a new key.
+/// Applies one attribute to a new key.
 fn apply(
     new: &mut KeyTemplate,
     key: (KeyClass, KeyType),
@@ -170,16 +172,16 @@ fn apply(
 ) -> Result<(), Error> {
     let invalid = Error::AttributeValueInvalid;
     match kind {
-        CKA_CLASS => must_be(class(value).ok_or(invalid)? == key.0, Error::TemplateInconsistent)?,
-        CKA_KEY_TYPE => must_be(key_type(value).ok_or(invalid)? == key.1, Error::TemplateInconsistent)?,
+        CKA_CLASS => ensure(class(value).ok_or(invalid)? == key.0, Error::TemplateInconsistent)?,
+        CKA_KEY_TYPE => ensure(key_type(value).ok_or(invalid)? == key.1, Error::TemplateInconsistent)?,
         CKA_LABEL => new.label = text(value)?.to_owned(),
         CKA_ID => new.id = key_id::text(value),
         CKA_TOKEN => new.lifetime = if flag(value)? { Lifetime::Token } else { Lifetime::Session },
-        CKA_PRIVATE => must_be(flag(value)?, Error::NotPrivate)?,
-        // It becomes one of the key's properties.
+        CKA_PRIVATE => ensure(flag(value)?, Error::NotPrivate)?,
+        // `Template::properties` turns it into a property of the key.
         CKA_MODIFIABLE => _ = flag(value)?,
-        CKA_TRUSTED => must_be(!flag(value)?, Error::Trusted)?,
-        CKA_SENSITIVE if key.0 != KeyClass::Public => must_be(flag(value)?, Error::NotSensitive)?,
+        CKA_TRUSTED => ensure(!flag(value)?, Error::Trusted)?,
+        CKA_SENSITIVE if key.0 != KeyClass::Public => ensure(flag(value)?, Error::NotSensitive)?,
         CKA_EXTRACTABLE if key.0 != KeyClass::Public => new.extractable = flag(value)?,
         CKA_LOCAL
         | CKA_ALWAYS_SENSITIVE
@@ -188,8 +190,8 @@ fn apply(
         | CKA_KEY_GEN_MECHANISM => {
             return Err(Error::AttributeReadOnly);
         }
-        _ => match (a_use(&mut new.flags, kind, key), kind) {
-            (Some(place), _) => *place = flag(value)?,
+        _ => match (settable_flag(&mut new.flags, kind, key), kind) {
+            (Some(target), _) => *target = flag(value)?,
             // Bindings send every usage flag, whatever the key.
             (None, CKA_SIGN_RECOVER | CKA_VERIFY_RECOVER) if value == [0] => {}
             (None, _) if value == [0] && names::usage(kind).is_some() => {}
@@ -199,7 +201,7 @@ fn apply(
     Ok(())
 }
 
-/// An attribute that is repeated with a different value.
+/// Returns an attribute that is repeated with a different value.
 fn conflict<T: PartialEq>(values: &[(CK_ATTRIBUTE_TYPE, T)]) -> Option<CK_ATTRIBUTE_TYPE> {
     let mut seen = BTreeMap::new();
     values
@@ -208,14 +210,14 @@ fn conflict<T: PartialEq>(values: &[(CK_ATTRIBUTE_TYPE, T)]) -> Option<CK_ATTRIB
         .map(|(kind, _)| *kind)
 }
 
-/// An attribute whose value is no template.
+/// Returns the type and value of an attribute, which must not be a nested template.
 fn plain_value(attribute: &Attribute) -> Result<(CK_ATTRIBUTE_TYPE, &[u8]), Error> {
-    must_be(!is_template(attribute.kind()), Error::TemplateInconsistent)?;
+    ensure(!is_template(attribute.kind()), Error::TemplateInconsistent)?;
     Ok((attribute.kind(), attribute.bytes()?))
 }
 
-/// A use that keys of this class and type can have.
-fn a_use(
+/// Returns the flag for an attribute, if keys of this class and type may have it.
+fn settable_flag(
     flags: &mut Flags,
     kind: CK_ATTRIBUTE_TYPE,
     (class, key_type): (KeyClass, KeyType),
@@ -230,19 +232,19 @@ fn a_use(
 }
 
 /// The search of `C_FindObjects`.
-pub(crate) struct Criteria<'a> {
-    /// The part that HSMs compare; `None` if no token key can match, as by a template for certificates.
+pub(crate) struct SearchCriteria<'a> {
+    /// The part that HSMs compare. It is `None` if no token key can match, as in a search for certificates.
     find: Option<FindKeys>,
-    /// Whether they compare all of it.
-    is_whole: bool,
+    /// Whether HSMs compare the whole template.
+    is_compared_by_hsms: bool,
     template: Template<'a>,
 }
 
-impl<'a> Criteria<'a> {
+impl<'a> SearchCriteria<'a> {
     pub(crate) fn new(template: Template<'a>) -> Self {
         let mut find = FindKeys { lifetime: Some(Lifetime::Token), ..FindKeys::default() };
-        let (mut is_possible, mut is_whole) =
-            (template.nested.is_empty() && conflict(&template.values).is_none(), true);
+        let mut is_possible = template.nested.is_empty() && conflict(&template.values).is_none();
+        let mut is_compared_by_hsms = true;
         for (kind, value) in &template.values {
             is_possible &= match *kind {
                 CKA_CLASS => put(&mut find.class, class(value)),
@@ -252,41 +254,41 @@ impl<'a> Criteria<'a> {
                 CKA_MODULUS => put(&mut find.modulus, Some(value.to_vec())),
                 CKA_TOKEN => *value == [1],
                 _ => {
-                    is_whole = false;
+                    is_compared_by_hsms = false;
                     true
                 }
             };
         }
-        Self { find: is_possible.then_some(find), is_whole, template }
+        Self { find: is_possible.then_some(find), is_compared_by_hsms, template }
     }
 
-    /// The program's template.
+    /// Returns the application's template.
     pub(crate) fn template(&self) -> &Template<'a> {
         &self.template
     }
 
-    /// The part that HSMs compare, for token keys.
+    /// Returns the part that HSMs compare, for token keys.
     pub(crate) fn find(&self) -> Option<&FindKeys> {
         self.find.as_ref()
     }
 
-    /// Whether HSMs compare all of it.
-    pub(crate) fn are_found(&self) -> bool {
-        self.is_whole
+    /// Returns whether HSMs compare the whole template.
+    pub(crate) fn is_compared_by_hsms(&self) -> bool {
+        self.is_compared_by_hsms
     }
 
-    /// Whether a key has all values.
-    pub(crate) fn match_all(&self, key: &Attributes) -> bool {
+    /// Returns whether a key has all values.
+    pub(crate) fn matches(&self, key: &Attributes) -> bool {
         self.template.all(|kind| attributes::value(key, kind))
     }
 }
 
-fn put<T>(place: &mut Option<T>, value: Option<T>) -> bool {
-    *place = value;
-    place.is_some()
+fn put<T>(target: &mut Option<T>, value: Option<T>) -> bool {
+    *target = value;
+    target.is_some()
 }
 
-fn must_be(holds: bool, error: Error) -> Result<(), Error> {
+fn ensure(holds: bool, error: Error) -> Result<(), Error> {
     if holds { Ok(()) } else { Err(error) }
 }
 

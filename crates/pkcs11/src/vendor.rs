@@ -2,7 +2,7 @@
 
 use cryptoki_sys::{CK_ATTRIBUTE_TYPE, CK_MECHANISM_TYPE};
 
-/// AES-GCM with the IV in front of the encrypted bytes. The numbers from 0x80000000 are the original's own.
+/// AES-GCM with the IV in front of the ciphertext. The numbers from 0x80000000 are vendor-defined.
 pub(crate) const CKM_CLOUDHSM_AES_GCM: CK_MECHANISM_TYPE = 0x8000_1087;
 /// NIST SP 800-108 in counter mode.
 pub(crate) const CKM_CLOUDHSM_SP800_108_COUNTER_KDF: CK_MECHANISM_TYPE = 0x8000_0001;

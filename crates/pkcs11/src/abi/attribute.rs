@@ -1,23 +1,23 @@
-//! `CK_ATTRIBUTE`, as a part of a template and as a place for a value.
+//! `CK_ATTRIBUTE`, as an input in a template and as an output buffer for a value.
 
 use std::marker::PhantomData;
 
 use cryptoki_sys::{CK_ATTRIBUTE, CK_ATTRIBUTE_TYPE, CK_ULONG, CKA_UNWRAP_TEMPLATE, CKA_WRAP_TEMPLATE};
 
-use super::{Out, OutBuffer, plausible, slice_at};
+use super::{Out, OutBuffer, checked_len, slice_at};
 use crate::error::Error;
 
-/// An attribute of the caller's. It cannot be copied, so it stays behind a reference that ends with the call.
+/// An attribute in the caller's memory. It cannot be copied, so it stays behind a reference that ends with the call.
 #[repr(transparent)]
 pub struct Attribute(CK_ATTRIBUTE);
 
-/// An attribute whose value the caller asks for.
+/// An attribute whose value the caller requests.
 pub(crate) struct AttributeOut<'call> {
-    place: Out<'call, CK_ATTRIBUTE>,
+    target: Out<'call, CK_ATTRIBUTE>,
     given: CK_ATTRIBUTE,
 }
 
-/// Whether the value of an attribute is an array of attributes.
+/// Returns whether the value of an attribute is an array of attributes.
 pub(crate) fn is_template(kind: CK_ATTRIBUTE_TYPE) -> bool {
     matches!(kind, CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE)
 }
@@ -28,13 +28,13 @@ impl Attribute {
     }
 
     pub(crate) fn bytes(&self) -> Result<&[u8], Error> {
-        // SAFETY: this is the length of this value.
+        // SAFETY: `ulValueLen` is the length of `pValue`.
         unsafe { slice_at(self.0.pValue.cast(), self.0.ulValueLen) }
     }
 
-    /// The value of a template within a template.
+    /// Returns the attributes of a nested template.
     pub(crate) fn nested(&self) -> Result<&[Self], Error> {
-        // SAFETY: by its type, the value is so many attributes.
+        // SAFETY: for this attribute type, the value is an array of that many attributes.
         unsafe { slice_at(self.0.pValue.cast(), nested_count(&self.0)?) }
     }
 }
@@ -42,10 +42,10 @@ impl Attribute {
 impl<'call> OutBuffer<'call, Attribute> {
     pub(crate) fn attributes(self) -> Result<Vec<AttributeOut<'call>>, Error> {
         let at = |number| {
-            let place =
+            let target =
                 Out(self.start.0.cast::<CK_ATTRIBUTE>().wrapping_add(number), PhantomData).required()?;
-            // SAFETY: it is within the array, which is not null.
-            Ok(AttributeOut { given: unsafe { place.0.read_unaligned() }, place })
+            // SAFETY: the element is within the array, which is not null.
+            Ok(AttributeOut { given: unsafe { target.0.read_unaligned() }, target })
         };
         (0..self.capacity).map(at).collect()
     }
@@ -56,27 +56,27 @@ impl AttributeOut<'_> {
         self.given.type_
     }
 
-    /// Writes a value, if the caller has a place for it, and returns its length.
+    /// Writes a value if the caller has passed a buffer, and returns its length.
     pub(crate) fn put(&self, value: &[u8]) -> Result<usize, Error> {
         if !self.given.pValue.is_null() {
             let start = Out(self.given.pValue.cast(), PhantomData);
-            OutBuffer { start, capacity: plausible::<u8>(self.given.ulValueLen)? }.append(value)?;
+            OutBuffer { start, capacity: checked_len::<u8>(self.given.ulValueLen)? }.append(value)?;
         }
         Ok(value.len())
     }
 
-    /// The places in a template; `None` if the caller asks for its length.
+    /// Returns the output attributes of a nested template, or `None` if the caller requests its length.
     pub(crate) fn nested(&self) -> Result<Option<Vec<Self>>, Error> {
         if self.given.pValue.is_null() {
             return Ok(None);
         }
-        let capacity = plausible::<Attribute>(nested_count(&self.given)?)?;
+        let capacity = checked_len::<Attribute>(nested_count(&self.given)?)?;
         OutBuffer { start: Out(self.given.pValue.cast(), PhantomData), capacity }.attributes().map(Some)
     }
 
-    /// Tells the caller what was written.
+    /// Writes the attribute's type and length back to the caller.
     pub(crate) fn report(self, kind: CK_ATTRIBUTE_TYPE, length: CK_ULONG) -> Result<(), Error> {
-        self.place.write(CK_ATTRIBUTE { type_: kind, ulValueLen: length, ..self.given })
+        self.target.write(CK_ATTRIBUTE { type_: kind, ulValueLen: length, ..self.given })
     }
 }
 

@@ -16,7 +16,7 @@ use crate::buffer::count;
 use crate::error::Error;
 use crate::vendor::{CKM_CLOUDHSM_AES_GCM, CKM_CLOUDHSM_SP800_108_COUNTER_KDF};
 
-/// A mechanism of the caller's.
+/// A mechanism in the caller's memory.
 #[repr(transparent)]
 #[derive(Clone, Copy)]
 pub struct RawMechanism<'call>(CK_MECHANISM, PhantomData<&'call [u8]>);
@@ -31,18 +31,18 @@ pub(crate) struct EcdhParameters<'call> {
     pub(crate) public: &'call [u8],
 }
 
-/// The caller's IV, and the place for the one that an HSM generates. This is the one pointer that outlives its call: as at AWS,
-/// `C_Encrypt` writes to what `C_EncryptInit` was given.
+/// The caller's IV, and the buffer for the IV that an HSM generates. This is the only pointer that outlives its call:
+/// as with AWS's library, `C_Encrypt` writes to the buffer that `C_EncryptInit` was given.
 #[derive(Clone, Copy)]
 pub(crate) struct IvBuffer {
-    place: NonNull<[u8; GCM_IV_LEN]>,
+    target: NonNull<[u8; GCM_IV_LEN]>,
     given: [u8; GCM_IV_LEN],
 }
 
-// SAFETY: the caller keeps it until the operation ends, whichever of its threads goes on with that.
+// SAFETY: the caller keeps the buffer until the operation ends, whichever of its threads continues the operation.
 unsafe impl Send for IvBuffer {}
 
-/// `CK_SP800_108_KDF_PARAMS`, as in the header of the original's package.
+/// `CK_SP800_108_KDF_PARAMS`, as in the header of AWS's package.
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct CounterKdfParameters {
@@ -51,11 +51,11 @@ struct CounterKdfParameters {
     parts: *const CK_MECHANISM,
 }
 
-/// A type of which every pattern of bits is a value.
+/// A type for which every bit pattern is a valid value.
 ///
 /// # Safety
 ///
-/// It must be made of numbers and raw pointers only.
+/// The type must consist of numbers and raw pointers only.
 pub(crate) unsafe trait Plain: Copy {}
 
 // SAFETY: all of these are numbers and raw pointers.
@@ -76,7 +76,7 @@ impl<'call> RawMechanism<'call> {
         self.0.mechanism
     }
 
-    /// A copy of the parameter, if it has this size.
+    /// Returns a copy of the parameter, if it has the size of `P`.
     pub(crate) fn parameter<P: Plain>(&self) -> Result<P, Error> {
         if self.0.ulParameterLen != count(size_of::<P>()) {
             return Err(Error::parameter(format_args!("ulParameterLen must be {}", size_of::<P>())));
@@ -90,10 +90,10 @@ impl<'call> RawMechanism<'call> {
         !self.0.pParameter.is_null() && self.0.ulParameterLen > 0
     }
 
-    /// The additional data of AES-GCM, and the bits of its tag.
+    /// Returns the additional data of AES-GCM, and the bits of its tag.
     pub(crate) fn gcm(&self) -> Result<(&'call [u8], CK_ULONG), Error> {
         let gcm: CK_GCM_PARAMS = self.parameter_of(&[CKM_AES_GCM, CKM_CLOUDHSM_AES_GCM])?;
-        // SAFETY: this is the length of this array.
+        // SAFETY: `ulAADLen` is the length of `pAAD`.
         Ok((unsafe { slice_at(gcm.pAAD, gcm.ulAADLen) }?, gcm.ulTagBits))
     }
 
@@ -102,17 +102,17 @@ impl<'call> RawMechanism<'call> {
         let gcm: CK_GCM_PARAMS = self.parameter_of(&[CKM_AES_GCM, CKM_CLOUDHSM_AES_GCM])?;
         match (NonNull::<[u8; GCM_IV_LEN]>::new(gcm.pIv.cast()), gcm.ulIvLen, gcm.ulIvBits) {
             (None, 0 | 12, 0 | 96) => Ok(None),
-            // SAFETY: it has this length.
-            (Some(place), 12, 0 | 96) | (Some(place), 0, 96) => {
-                Ok(Some(IvBuffer { place, given: unsafe { place.read() } }))
+            // SAFETY: the caller has declared a buffer of 12 bytes.
+            (Some(target), 12, 0 | 96) | (Some(target), 0, 96) => {
+                Ok(Some(IvBuffer { target, given: unsafe { target.read() } }))
             }
-            // An empty array, as bindings pass it.
+            // Bindings pass an empty array this way.
             (Some(_), 0, 0) => Ok(None),
             _ => Err(Error::IvLength),
         }
     }
 
-    /// The bits of the AES key, and how RSA encrypts it.
+    /// Returns the size of the AES key in bits, and the parameters with which RSA encrypts it.
     pub(crate) fn rsa_aes(&self) -> Result<(CK_ULONG, CK_RSA_PKCS_OAEP_PARAMS), Error> {
         let both: CK_RSA_AES_KEY_WRAP_PARAMS = self.parameter_of(&[CKM_RSA_AES_KEY_WRAP])?;
         Ok((
@@ -123,7 +123,7 @@ impl<'call> RawMechanism<'call> {
 
     pub(crate) fn ecdh(&self) -> Result<EcdhParameters<'call>, Error> {
         let ecdh: CK_ECDH1_DERIVE_PARAMS = self.parameter_of(&[CKM_ECDH1_DERIVE])?;
-        // SAFETY: these are the lengths of these arrays.
+        // SAFETY: each pointer is paired with its own length.
         let (shared_info, public) = unsafe {
             (
                 slice_at(ecdh.pSharedData, ecdh.ulSharedDataLen)?,
@@ -133,10 +133,10 @@ impl<'call> RawMechanism<'call> {
         Ok(EcdhParameters { kdf: ecdh.kdf, shared_info, public })
     }
 
-    /// The pseudorandom function of the counter-mode KDF, and the parts of its input.
+    /// Returns the pseudorandom function of the counter-mode KDF, and the parts of its input.
     pub(crate) fn counter_kdf(&self) -> Result<(CK_MECHANISM_TYPE, Vec<KdfPart<'call>>), Error> {
         let kdf: CounterKdfParameters = self.parameter_of(&[CKM_CLOUDHSM_SP800_108_COUNTER_KDF])?;
-        // SAFETY: this is the length of this array.
+        // SAFETY: `count` is the length of `parts`.
         let parts = unsafe { slice_at(kdf.parts, kdf.count) }?;
         Ok((kdf.prf, parts.iter().map(|part| KdfPart(Self(*part, PhantomData))).collect()))
     }
@@ -156,7 +156,7 @@ impl KdfPart<'_> {
     }
 
     pub(crate) fn bytes(&self) -> Result<&[u8], Error> {
-        // SAFETY: this is the length of this value.
+        // SAFETY: `ulParameterLen` is the length of `pParameter`.
         unsafe { slice_at(self.0.0.pParameter.cast(), self.0.0.ulParameterLen) }
     }
 }
@@ -169,8 +169,8 @@ impl IvBuffer {
 
     pub(crate) fn write(self, iv: &[u8]) -> Result<(), Error> {
         let iv = iv.try_into().map_err(|_| Error::BadReply)?;
-        // SAFETY: the caller keeps these bytes until the operation ends, which this does.
-        unsafe { self.place.write(iv) };
+        // SAFETY: the caller keeps the buffer until the operation ends, and this call ends it.
+        unsafe { self.target.write(iv) };
         Ok(())
     }
 }

@@ -1,11 +1,12 @@
-//! The border to C: here its pointers become safe types.
+//! The boundary to C, where its pointers become safe types.
 //!
-//! Only C can make the pointers here. It promises what PKCS #11 demands: each is null, or points to as much as the
-//! arguments say, until the call returns. `functions!` joins each array with its length once. What comes out has the
-//! lifetime `'call`, so no session can keep it, and checks every write against the caller's length.
+//! Only C can create the pointer types of this module. It guarantees what PKCS #11 demands: until the call returns,
+//! each pointer is null or points to as much memory as the arguments say. `functions!` joins each array with its length
+//! once. The results have the lifetime `'call`, so no session can keep them, and they check every write against the
+//! caller's length.
 //!
 //! Input and output may be the same memory. So output is never a reference, and a function writes it last.
-#![expect(unsafe_code, reason = "a program in C hands over pointers")]
+#![expect(unsafe_code, reason = "C applications pass pointers")]
 
 mod attribute;
 mod mechanism;
@@ -16,7 +17,7 @@ use std::slice;
 
 use cryptoki_sys::CK_ULONG;
 
-use crate::buffer::{Room, count};
+use crate::buffer::{Capacity, count};
 use crate::error::Error;
 
 pub use attribute::Attribute;
@@ -52,7 +53,8 @@ macro_rules! functions {
             }
         )*
 
-        /// All functions. They are not the exported ones, whose names the loader may bind to another PKCS #11 library.
+        /// The function list. Its entries are not the exported functions, because the loader may bind those names to
+        /// another PKCS #11 library.
         #[expect(unsafe_code, reason = "arrays are joined with their lengths")]
         pub static FUNCTIONS: Functions = Functions {
             version: CK_VERSION { major: 2, minor: 40 },
@@ -97,16 +99,16 @@ pub struct OutList<'call, T>(Out<'call, T>);
 
 /// A pointer that is of no use without its length.
 pub trait Array {
-    /// As C passes it.
+    /// The type of the length, as C passes it.
     type Length;
-    /// Pointer and length in one.
+    /// The type that combines pointer and length.
     type Joined;
 
-    /// Joins them.
+    /// Combines the pointer with its length.
     ///
     /// # Errors
     ///
-    /// If no array can be there, or be so long.
+    /// Fails if the pointer or the length is impossible for an array.
     ///
     /// # Safety
     ///
@@ -117,13 +119,13 @@ pub trait Array {
 /// The type of the argument after an array.
 pub type LengthOf<A> = <A as Array>::Length;
 
-/// Memory of the caller, and how much of it is left to write.
+/// A buffer of the caller, with its remaining capacity.
 pub struct OutBuffer<'call, T> {
     start: Out<'call, T>,
     capacity: usize,
 }
 
-/// The place of a result. A null pointer asks for its length, and a buffer that is too short gets only the length.
+/// The output of a function. A null pointer requests its length, and a buffer that is too short gets only the length.
 pub struct Output<'call, T> {
     buffer: OutBuffer<'call, T>,
     length: Out<'call, CK_ULONG>,
@@ -134,7 +136,7 @@ impl<'call, T> Array for InArray<'call, T> {
     type Joined = &'call [T];
 
     unsafe fn join(self, length: CK_ULONG) -> Result<&'call [T], Error> {
-        // SAFETY: the caller's promise.
+        // SAFETY: the caller guarantees that this is the array's length.
         unsafe { slice_at(self.0.0, length) }
     }
 }
@@ -145,7 +147,7 @@ impl<'call, T> Array for OutArray<'call, T> {
 
     unsafe fn join(self, length: CK_ULONG) -> Result<Self::Joined, Error> {
         // With a null pointer, the length may be anything.
-        let capacity = if self.0.is_null() { usize::from(length > 0) } else { plausible::<T>(length)? };
+        let capacity = if self.0.is_null() { usize::from(length > 0) } else { checked_len::<T>(length)? };
         Ok(OutBuffer { start: self.0, capacity })
     }
 }
@@ -156,9 +158,9 @@ impl<'call, T> Array for OutList<'call, T> {
 
     unsafe fn join(self, length: *mut CK_ULONG) -> Result<Self::Joined, Error> {
         let length = Out(length, PhantomData).required()?;
-        // SAFETY: the caller's promise. Whoever asks for the length need not have initialized it.
+        // SAFETY: the caller guarantees a valid pointer. The value may be uninitialized in a request for the length.
         let given = if self.0.is_null() { 0 } else { unsafe { length.0.read_unaligned() } };
-        Ok(Output { buffer: OutBuffer { start: self.0, capacity: plausible::<T>(given)? }, length })
+        Ok(Output { buffer: OutBuffer { start: self.0, capacity: checked_len::<T>(given)? }, length })
     }
 }
 
@@ -168,18 +170,18 @@ impl<T: Copy> In<'_, T> {
     }
 
     pub(crate) fn read(&self) -> Result<T, Error> {
-        // SAFETY: it is not null, so C vouches for it.
+        // SAFETY: the pointer is not null, so the caller guarantees that it is valid.
         if self.is_null() { Err(Error::ArgumentsBad) } else { Ok(unsafe { self.0.read_unaligned() }) }
     }
 }
 
-/// A string that ends with a zero.
+/// A NUL-terminated string.
 #[repr(transparent)]
 pub struct InText<'call>(In<'call, c_char>);
 
 impl InText<'_> {
     pub(crate) fn text(&self) -> Option<&CStr> {
-        // SAFETY: it is not null, so C vouches for it.
+        // SAFETY: the pointer is not null, so the caller guarantees that it is valid.
         (!self.0.is_null()).then(|| unsafe { CStr::from_ptr(self.0.0) })
     }
 }
@@ -189,14 +191,14 @@ impl<T> Out<'_, T> {
         self.0.is_null()
     }
 
-    /// Refuses a null pointer early: before a key is made whose handle nobody would know.
+    /// Refuses a null pointer early, before a key is created whose handle could not be returned.
     pub(crate) fn required(self) -> Result<Self, Error> {
         if self.is_null() { Err(Error::ArgumentsBad) } else { Ok(self) }
     }
 
     pub(crate) fn write(self, value: T) -> Result<(), Error> {
-        // SAFETY: it is not null, so C vouches for it.
-        self.required().map(|place| unsafe { place.0.write_unaligned(value) })
+        // SAFETY: the pointer is not null, so the caller guarantees that it is valid.
+        self.required().map(|target| unsafe { target.0.write_unaligned(value) })
     }
 }
 
@@ -205,7 +207,7 @@ impl<T: Copy> OutBuffer<'_, T> {
         self.start.is_null()
     }
 
-    /// How many more values it takes. It fails for a null pointer with a length.
+    /// Returns the remaining capacity. Fails for a null pointer with a length.
     pub(crate) fn capacity(&self) -> Result<usize, Error> {
         if self.is_null() && self.capacity > 0 { Err(Error::ArgumentsBad) } else { Ok(self.capacity) }
     }
@@ -213,7 +215,7 @@ impl<T: Copy> OutBuffer<'_, T> {
     /// Writes values after those written before, or nothing if they do not fit.
     pub(crate) fn append(&mut self, values: &[T]) -> Result<(), Error> {
         self.capacity = self.capacity()?.checked_sub(values.len()).ok_or(Error::TooShort(values.len()))?;
-        // SAFETY: they fit. As bytes, they need no alignment.
+        // SAFETY: the values fit, and are copied as bytes, which need no alignment.
         unsafe { self.start.0.cast::<u8>().copy_from(values.as_ptr().cast(), size_of_val(values)) };
         self.start.0 = self.start.0.wrapping_add(values.len());
         Ok(())
@@ -221,40 +223,42 @@ impl<T: Copy> OutBuffer<'_, T> {
 }
 
 impl<T: Copy> Output<'_, T> {
-    pub(crate) fn room(&self) -> Room {
-        if self.buffer.is_null() { Room::None } else { Room::Bytes(self.buffer.capacity) }
+    pub(crate) fn capacity(&self) -> Capacity {
+        if self.buffer.is_null() { Capacity::None } else { Capacity::Bytes(self.buffer.capacity) }
     }
 
     /// Writes a result, or the length that it needs.
     pub(crate) fn put(mut self, result: Result<Vec<T>, Error>) -> Result<(), Error> {
-        let room = self.room();
+        let capacity = self.capacity();
         match result.and_then(|values| self.buffer.append(&values).map(|()| values.len())) {
             Ok(written) => self.length.write(count(written)),
             Err(Error::TooShort(needed)) => {
                 self.length.write(count(needed))?;
-                if room == Room::None { Ok(()) } else { Err(Error::TooShort(needed)) }
+                if capacity == Capacity::None { Ok(()) } else { Err(Error::TooShort(needed)) }
             }
             Err(error) => Err(error),
         }
     }
 }
 
-/// No program hands over more bytes than this at once; a length of more is a fault, such as a negative number.
-const MOST: usize = 1 << 40;
+/// The size limit of an array, in bytes. A greater length is a bug in the caller, such as a negative number.
+const MAX_ARRAY_BYTES: usize = 1 << 40;
 
-fn plausible<T>(length: CK_ULONG) -> Result<usize, Error> {
+fn checked_len<T>(length: CK_ULONG) -> Result<usize, Error> {
     let length = usize::try_from(length).ok();
-    length.filter(|length| length.saturating_mul(size_of::<T>()) <= MOST).ok_or(Error::ArgumentsBad)
+    length
+        .filter(|length| length.saturating_mul(size_of::<T>()) <= MAX_ARRAY_BYTES)
+        .ok_or(Error::ArgumentsBad)
 }
 
 /// # Safety
 ///
-/// `start` is null, or so many values are there and stay for `'call`.
+/// `start` is null, or points to `length` values that stay valid for `'call`.
 unsafe fn slice_at<'call, T>(start: *const T, length: CK_ULONG) -> Result<&'call [T], Error> {
-    match plausible::<T>(length)? {
+    match checked_len::<T>(length)? {
         0 => Ok(&[]),
         _ if start.is_null() || !start.is_aligned() => Err(Error::ArgumentsBad),
-        // SAFETY: the caller's promise.
+        // SAFETY: the caller guarantees this.
         length => Ok(unsafe { slice::from_raw_parts(start, length) }),
     }
 }
@@ -264,7 +268,7 @@ mod tests {
     use super::{Error, Out, OutBuffer, PhantomData};
 
     #[test]
-    fn a_reply_longer_than_the_callers_buffer_is_not_written() {
+    fn a_result_longer_than_the_callers_buffer_is_not_written() {
         let mut memory = [0_u8; 6];
         let mut buffer = OutBuffer { start: Out(memory.as_mut_ptr(), PhantomData), capacity: 4 };
         buffer.append(&[1, 2, 3]).unwrap();

@@ -10,11 +10,11 @@ use protocol::key::Hash;
 
 use crate::abi::RawMechanism;
 use crate::cipher::CipherMode;
-use crate::deriving::Kdf;
+use crate::derive::Kdf;
 use crate::error::Error;
-use crate::making::{PairGenerator, SecretGenerator};
+use crate::generate::{PairGenerator, SecretGenerator};
 use crate::slot::Slot;
-use crate::wrapping::KeyWrap;
+use crate::wrap::KeyWrap;
 use table::{MECHANISMS, Operation, Parser, Row, SECRET};
 
 /// A caller's mechanism that has a row in the table. Each method fails unless the row has that operation.
@@ -48,19 +48,19 @@ operations! {
     kdf: Derive -> Kdf;
 }
 
-/// Returns the answer of `C_GetMechanismList`.
+/// Returns the result of `C_GetMechanismList`.
 pub(crate) fn list(slot: &Slot) -> Vec<CK_MECHANISM_TYPE> {
     listed(slot).map(|row| row.kind).collect()
 }
 
-/// Returns the answer of `C_GetMechanismInfo`.
+/// Returns the result of `C_GetMechanismInfo`.
 pub(crate) fn info(slot: &Slot, kind: CK_MECHANISM_TYPE) -> Result<CK_MECHANISM_INFO, Error> {
     let row = listed(slot).find(|row| row.kind == kind).ok_or_else(|| unknown(kind))?;
-    let (min, max) = if row.sizes == SECRET && slot.has_type() { (1, 800) } else { row.sizes };
+    let (min, max) = if row.sizes == SECRET && slot.has_aws_type() { (1, 800) } else { row.sizes };
     Ok(CK_MECHANISM_INFO { ulMinKeySize: min, ulMaxKeySize: max, flags: row.flags() | CKF_HW })
 }
 
-/// Uses a mechanism, and names it in an error.
+/// Runs `work` with a mechanism, and adds the mechanism's name to an error.
 pub(crate) fn with<T>(
     slot: &Slot,
     raw: &RawMechanism,
@@ -85,7 +85,7 @@ impl Mechanism<'_> {
 
 /// AWS's library lists the standard's key wraps even while it rejects them.
 fn listed(slot: &Slot) -> impl Iterator<Item = &'static Row> + use<> {
-    let has_all = slot.has_type() || slot.key_wrap_mapping != KeyWrapMapping::None;
+    let has_all = slot.has_aws_type() || slot.key_wrap_mapping != KeyWrapMapping::None;
     MECHANISMS
         .iter()
         .filter(move |row| has_all || !matches!(row.kind, CKM_AES_KEY_WRAP | CKM_AES_KEY_WRAP_PAD))

@@ -12,14 +12,14 @@ use protocol::wrapping::WrapMechanism;
 
 use crate::abi::RawMechanism;
 use crate::cipher::CipherMode::{self, Other};
-use crate::deriving::Kdf;
+use crate::derive::Kdf;
 use crate::error::Error;
-use crate::making::{PairGenerator, SecretGenerator};
+use crate::generate::{PairGenerator, SecretGenerator};
 use crate::parameters::{self, GcmParameters};
-use crate::signing::{eddsa, pss};
+use crate::sign::{eddsa, pss};
 use crate::slot::Slot;
 use crate::vendor::*;
-use crate::wrapping::KeyWrap;
+use crate::wrap::KeyWrap;
 use Operation::{Derive, Digest, Encrypt, Generate, GeneratePair, Sign, Wrap};
 use Parser::{Fixed, Reads};
 
@@ -32,7 +32,7 @@ pub(super) struct Row {
     pub(super) operations: &'static [Operation],
 }
 
-/// Something that a mechanism does. `Sign`, `Encrypt` and `Wrap` include their reverse.
+/// An operation of a mechanism. `Sign`, `Encrypt` and `Wrap` include their inverse.
 pub(super) enum Operation {
     Generate(Parser<SecretGenerator>),
     GeneratePair(Parser<PairGenerator>),
@@ -43,7 +43,7 @@ pub(super) enum Operation {
     Derive(Parser<Kdf>),
 }
 
-/// How a mechanism's parameter becomes the algorithm of an operation.
+/// The conversion from a mechanism's parameter to the algorithm of an operation.
 pub(super) enum Parser<T> {
     /// The mechanism has no parameter, and refuses one.
     Fixed(T),

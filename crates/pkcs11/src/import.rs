@@ -18,7 +18,7 @@ use crate::slot::Slot;
 use crate::template::Template;
 
 /// Imports the key in a template. The key has only the uses that the template permits.
-pub(crate) fn import(
+pub(crate) fn import_key(
     slot: &Slot,
     session: CK_SESSION_HANDLE,
     template: &Template<'_>,

@@ -1,4 +1,4 @@
-//! New keys: `C_GenerateKey` and `C_GenerateKeyPair`.
+//! Key generation: `C_GenerateKey` and `C_GenerateKeyPair`.
 
 use cryptoki_sys::{
     CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_EC_PARAMS, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT, CKA_VALUE_LEN,
@@ -32,8 +32,8 @@ pub(crate) enum PairGenerator {
     MlDsa,
 }
 
-/// Makes a secret key. It may sign and verify unless its template says otherwise, and nothing else unless it says so.
-pub(crate) fn key(
+/// Generates a secret key. It may sign and verify by default, and has other uses only if its template permits them.
+pub(crate) fn secret_key(
     slot: &Slot,
     session: CK_SESSION_HANDLE,
     generator: SecretGenerator,
@@ -47,37 +47,38 @@ pub(crate) fn key(
         SecretGenerator::TripleDes => (KeyType::TripleDes, KeySpec::TripleDes),
     };
     let uses = Flags { sign: true, verify: true, ..Flags::default() };
-    let shape: &[_] = if key_type == KeyType::TripleDes { &[] } else { &[CKA_VALUE_LEN] };
+    let consumed: &[_] = if key_type == KeyType::TripleDes { &[] } else { &[CKA_VALUE_LEN] };
     let kind = (KeyClass::Secret, key_type);
     let properties = template.properties(kind)?;
-    let template = template.for_new(&slot.restrictions(), kind, uses, shape)?;
+    let template = template.for_new(&slot.restrictions(), kind, uses, consumed)?;
     let lifetime = template.lifetime;
     let key = slot.client.generate_key(spec, NewKey { template, properties })?;
     Ok(slot.register(key, lifetime, session))
 }
 
-/// Makes a pair, the public half first. Each half may do only what its template says.
-pub(crate) fn pair(
+/// Generates a key pair, and returns the public key first. Each key has only the uses that its template permits.
+pub(crate) fn key_pair(
     slot: &Slot,
     session: CK_SESSION_HANDLE,
     generator: PairGenerator,
     public: &Template<'_>,
     private: &Template<'_>,
 ) -> Result<[CK_OBJECT_HANDLE; 2], Error> {
-    let (key_type, spec, shape): (_, _, &[_]) = match generator {
+    let (key_type, spec, consumed): (_, _, &[_]) = match generator {
         PairGenerator::Rsa => (KeyType::Rsa, rsa(public)?, &[CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT]),
         PairGenerator::Ec => {
             (KeyType::Ec, KeySpec::Ec(public.parsed(CKA_EC_PARAMS, curve)?), &[CKA_EC_PARAMS])
         }
         PairGenerator::MlDsa => (KeyType::MlDsa, ml_dsa(public, private)?, &[CKA_CLOUDHSM_PARAMETER_SET]),
     };
-    let private_shape = if key_type == KeyType::MlDsa { shape } else { &[] };
-    let (of_public, of_private) = ((KeyClass::Public, key_type), (KeyClass::Private, key_type));
+    let private_shape = if key_type == KeyType::MlDsa { consumed } else { &[] };
+    let of_public = (KeyClass::Public, key_type);
+    let of_private = (KeyClass::Private, key_type);
     let public_properties = public.properties(of_public)?;
     let private_properties = private.properties(of_private)?;
-    let public = public.for_new(&slot.restrictions(), of_public, Flags::default(), shape)?;
+    let public = public.for_new(&slot.restrictions(), of_public, Flags::default(), consumed)?;
     let private = private.for_new(&slot.restrictions(), of_private, Flags::default(), private_shape)?;
-    // They go to other HSMs together, or stay together on one.
+    // The two keys are copied to the other HSMs together, or stay together on one.
     if public.lifetime != private.lifetime {
         return Err(Error::TemplateInconsistent.about("CKA_TOKEN differs between the two keys"));
     }
@@ -104,7 +105,7 @@ fn rsa(template: &Template<'_>) -> Result<KeySpec, Error> {
 
 fn ml_dsa(public: &Template<'_>, private: &Template<'_>) -> Result<KeySpec, Error> {
     for template in [public, private] {
-        template.must_not_permit(|usage| !matches!(usage, Usage::Sign | Usage::Verify))?;
+        template.forbid_usage(|usage| !matches!(usage, Usage::Sign | Usage::Verify))?;
     }
     let kind = CKA_CLOUDHSM_PARAMETER_SET;
     if public.bytes(kind).zip(private.bytes(kind)).is_some_and(|(one, other)| one != other) {

@@ -1,4 +1,4 @@
-//! Keys in and out, encrypted by another key: `C_WrapKey` and `C_UnwrapKey`.
+//! Key wrapping: `C_WrapKey` and `C_UnwrapKey`.
 
 use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_VALUE_LEN};
 
@@ -10,18 +10,18 @@ use protocol::wrap::WrappedBytes;
 use protocol::wrapping::WrapMechanism;
 
 use crate::abi::{IvBuffer, RawMechanism};
-use crate::buffer::Room;
+use crate::buffer::Capacity;
 use crate::error::Error;
-use crate::key_templates::written;
+use crate::key_templates::to_pkcs11;
 use crate::parameters::{GcmParameters, oaep};
 use crate::slot::Slot;
 use crate::template::Template;
 
-/// How a key is wrapped.
+/// A wrapping mechanism with its parsed parameter.
 #[derive(Clone)]
 pub(crate) enum KeyWrap {
     Gcm(GcmParameters),
-    /// Without an IV of the caller's.
+    /// A mechanism that takes no IV from the caller.
     Plain(WrapMechanism),
 }
 
@@ -83,14 +83,14 @@ impl KeyWrap {
 }
 
 /// Encrypts a key's value inside an HSM that has both keys.
-pub(crate) fn wrap(
+pub(crate) fn wrap_key(
     slot: &Slot,
     (algorithm, wrapping): (KeyWrap, CK_OBJECT_HANDLE),
     key: CK_OBJECT_HANDLE,
-    room: Room,
+    capacity: Capacity,
 ) -> Result<Vec<u8>, Error> {
     if let KeyWrap::Gcm(parameters) = &algorithm {
-        parameters.must_suit_encryption()?;
+        parameters.check_for_encryption()?;
     }
     let (mechanism, iv) = algorithm.into_parts();
     let request = || -> Result<_, Error> {
@@ -103,16 +103,16 @@ pub(crate) fn wrap(
         let is_gone = error.is_missing_key() && matches!(slot.attributes(wrapping), Err(Error::ObjectHandle));
         if is_gone { Error::WrappingKeyHandle } else { error }
     })?;
-    // A caller who only learns the length comes again, and needs an IV of zeros for that.
-    room.must_fit(wrapped.bytes.len())?;
-    if let Some(place) = iv {
-        place.write(&wrapped.iv)?;
+    // A caller who only gets the length calls again, and its IV buffer must then still hold zeros.
+    capacity.check_fits(wrapped.bytes.len())?;
+    if let Some(target) = iv {
+        target.write(&wrapped.iv)?;
     }
     Ok(wrapped.bytes)
 }
 
-/// Makes a key of an encrypted value. It may do only what its template says, and what the template of the unwrapping key adds.
-pub(crate) fn unwrap(
+/// Unwraps a key. Its attributes come from its template and from the unwrap template of the unwrapping key.
+pub(crate) fn unwrap_key(
     slot: &Slot,
     session: CK_SESSION_HANDLE,
     (algorithm, unwrapping): (KeyWrap, CK_OBJECT_HANDLE),
@@ -125,22 +125,22 @@ pub(crate) fn unwrap(
     if template.bytes(CKA_VALUE_LEN).is_some() {
         return Err(Error::AttributeTypeInvalid.at(CKA_VALUE_LEN));
     }
-    let unwrapping = slot.usable(unwrapping).map_err(of_unwrapping)?.key;
+    let unwrapping = slot.usable(unwrapping).map_err(unwrap_error)?.key;
     let wrapped =
         WrappedKey { mechanism, wrapped: WrappedBytes { bytes: bytes.to_vec(), iv }, class, key_type };
-    let make = |template: &Template<'_>| -> Result<_, Error> {
+    let unwrap = |template: &Template<'_>| -> Result<_, Error> {
         let properties = template.properties(kind)?;
         let template = template.for_import(&slot.restrictions(), kind, &[])?;
         let lifetime = template.lifetime;
         let key = slot.client.unwrap_key(&unwrapping, wrapped.clone(), NewKey { template, properties });
-        Ok(slot.register(key.map_err(|error| of_unwrapping(error.into()))?, lifetime, session))
+        Ok(slot.register(key.map_err(|error| unwrap_error(error.into()))?, lifetime, session))
     };
-    match make(template) {
+    match unwrap(template) {
         Err(Error::Refused(Refusal::TemplateExcludesKey)) => {
-            let mut wanted = written(&slot.client.key_templates(&unwrapping)?.unwrap);
-            // The value has it, and no caller can give it.
+            let mut wanted = to_pkcs11(&slot.client.key_templates(&unwrapping)?.unwrap);
+            // The length follows from the value, and no caller may specify it.
             wanted.retain(|(kind, _)| *kind != CKA_VALUE_LEN);
-            make(&template.with(&wanted)?).map_err(|error| match error {
+            unwrap(&template.with(&wanted)?).map_err(|error| match error {
                 Error::Refused(Refusal::TemplateExcludesKey) => {
                     Error::TemplateInconsistent.about("CKA_UNWRAP_TEMPLATE of the unwrapping key")
                 }
@@ -152,7 +152,7 @@ pub(crate) fn unwrap(
 }
 
 /// Returns the error that PKCS #11 defines for `C_UnwrapKey`.
-fn of_unwrapping(error: Error) -> Error {
+fn unwrap_error(error: Error) -> Error {
     match error {
         Error::Refused(Refusal::WrappedKeyInvalid) => Error::WrappedKey,
         error if error.is_missing_key() => Error::UnwrappingKeyHandle,

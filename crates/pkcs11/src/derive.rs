@@ -1,4 +1,4 @@
-//! Keys that an HSM computes from others: `C_DeriveKey`.
+//! Key derivation: `C_DeriveKey`.
 
 use cryptoki_sys::{
     CK_MECHANISM_TYPE, CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CKA_CLASS, CKA_EXTRACTABLE, CKA_VALUE_LEN,
@@ -19,10 +19,10 @@ use crate::error::Error;
 use crate::slot::Slot;
 use crate::template::Template;
 
-/// How a key is derived.
+/// A derivation mechanism with its parsed parameter.
 #[derive(Clone)]
 pub(crate) enum Kdf {
-    /// ECDH with the other side's point, bare or as `CKA_EC_POINT` has it.
+    /// ECDH with the peer's point, either raw or encoded like `CKA_EC_POINT`.
     Ecdh {
         public: Vec<u8>,
         kdf: Option<X963>,
@@ -63,18 +63,19 @@ impl Kdf {
     }
 }
 
-/// Makes a key of another key. It may do only what its template says.
-pub(crate) fn derive(
+/// Derives a key, which has only the uses that its template permits.
+pub(crate) fn derive_key(
     slot: &Slot,
     session: CK_SESSION_HANDLE,
     (kdf, base): (Kdf, CK_OBJECT_HANDLE),
     template: &Template<'_>,
 ) -> Result<CK_OBJECT_HANDLE, Error> {
-    let (class, key_type) = (template.class()?, template.key_type()?);
+    let class = template.class()?;
+    let key_type = template.key_type()?;
     if class != KeyClass::Secret {
         return Err(Error::TemplateInconsistent.at(CKA_CLASS));
     }
-    let (bytes, shape): (_, &[_]) = match key_type {
+    let (bytes, consumed): (_, &[_]) = match key_type {
         KeyType::TripleDes => (24, &[]),
         _ => (template.number(CKA_VALUE_LEN)?, &[CKA_VALUE_LEN]),
     };
@@ -84,19 +85,19 @@ pub(crate) fn derive(
         Kdf::Counter(kdf) => kdf.derivation(bytes)?,
     };
     if matches!(derivation, Derivation::Agreement { kdf: None, .. }) {
-        allow_bare(slot, template)?;
+        check_null_kdf(slot, template)?;
     }
     let properties = template.properties((class, key_type))?;
-    let template = template.for_new(&slot.restrictions(), (class, key_type), Flags::default(), shape)?;
+    let template = template.for_new(&slot.restrictions(), (class, key_type), Flags::default(), consumed)?;
     let lifetime = template.lifetime;
     let key = slot.client.derive_key(&base, derivation, key_type, bytes, NewKey { template, properties })?;
     Ok(slot.register(key, lifetime, session))
 }
 
-/// Whether what both sides have in common may become a key as it is: as the original, if the configuration says so, and
-/// only an extractable one.
-fn allow_bare(slot: &Slot, template: &Template<'_>) -> Result<(), Error> {
-    if !slot.derives_bare {
+/// Checks that an ECDH shared secret may become a key without a KDF. As with AWS's library, the configuration must
+/// allow it, and the key must be extractable.
+fn check_null_kdf(slot: &Slot, template: &Template<'_>) -> Result<(), Error> {
+    if !slot.allows_null_kdf {
         return Err(Error::KdfNeeded);
     }
     if template.bytes(CKA_EXTRACTABLE) == Some(&[0]) {
@@ -106,7 +107,7 @@ fn allow_bare(slot: &Slot, template: &Template<'_>) -> Result<(), Error> {
     }
 }
 
-/// Returns the other side's bare point, for an agreement with this key.
+/// Returns the peer's raw point, for an agreement with this key.
 fn point(public: &[u8], base: &LoadedKey) -> Result<Vec<u8>, Error> {
     if !base.supports_ecdh() {
         return Err(Error::KeyType);
