@@ -1,4 +1,4 @@
-//! Asking the HSMs of a cluster where one answer counts for all of them.
+//! Sends requests to several HSMs of a cluster, or to the first one that can serve them.
 
 use std::collections::BTreeMap;
 
@@ -10,25 +10,25 @@ use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{DeleteTokens, ListTokens, Token};
 use protocol::{Operation, Refusal};
 
-/// The answer of each HSM of a scope, with its number.
+/// The result of each addressed HSM, with its server number.
 pub type Answers<R> = Vec<(usize, ServerResult<R>)>;
 
-/// Why no HSM did what one of them was asked to do.
+/// No HSM has executed a request that one of them had to execute.
 #[derive(Debug, thiserror::Error)]
 pub enum NotDone {
-    /// No HSM was asked.
+    /// The request could not be prepared, so it was not sent.
     #[error(transparent)]
     Unaskable(#[from] PrepareError),
-    /// The HSMs that were asked, with their failures.
+    /// The HSMs that were tried, with their errors.
     #[error("{}", .0.iter().map(|(number, failure)| format!("server {number}: {failure}")).collect::<Vec<_>>().join("; "))]
     Failed(Vec<(usize, ServerError)>),
 }
 
-/// Makes each of these HSMs do this.
+/// Sends a request to each of these HSMs.
 ///
 /// # Errors
 ///
-/// If the operation cannot be sent to any HSM.
+/// Fails if the operation cannot be sent to any HSM.
 pub async fn ask<O: Operation>(
     cluster: &mut Cluster,
     scope: &[usize],
@@ -38,7 +38,7 @@ pub async fn ask<O: Operation>(
     Ok(scope.iter().copied().zip(answers).collect())
 }
 
-/// As [`ask`], of one HSM.
+/// Sends a request to one HSM.
 pub(crate) async fn ask_single<O: Operation>(
     cluster: &mut Cluster,
     number: usize,
@@ -49,14 +49,14 @@ pub(crate) async fn ask_single<O: Operation>(
     answers.pop().unwrap_or_else(|| Err(not_asked()))
 }
 
-/// Makes one of these HSMs do this: the first that can be reached. Returns its number, too.
+/// Sends a request to the first of these HSMs that can be reached, and returns its server number and its response.
 ///
-/// A refusal ends the search, because the other HSMs would refuse, too. So does a lost answer, because a second HSM might
-/// make a second key.
+/// A refusal ends the attempts, because the other HSMs would refuse too. So does a lost response, because a second HSM
+/// might create a second key.
 ///
 /// # Errors
 ///
-/// If none has done it.
+/// Fails if no HSM has executed the request.
 pub async fn ask_one<O: Operation>(
     cluster: &mut Cluster,
     candidates: &[usize],
@@ -65,12 +65,12 @@ pub async fn ask_one<O: Operation>(
     ask_one_this(cluster, candidates, &PreparedRequest::new(operation)?).await
 }
 
-/// As [`ask_one`], with a question that can be repeated: an HSM that has done it, and whose answer was lost, answers again
-/// and does nothing.
+/// Works like [`ask_one`], with a request that can be resent. An HSM that has executed it already only repeats its
+/// response.
 ///
 /// # Errors
 ///
-/// If none has done it.
+/// Fails if no HSM has executed the request.
 pub async fn ask_one_this<O: Operation>(
     cluster: &mut Cluster,
     candidates: &[usize],
@@ -97,7 +97,7 @@ pub async fn ask_one_this<O: Operation>(
     Err(NotDone::Failed(failed))
 }
 
-/// All HSMs, those with a login first: a reconnected HSM has none, and its refusal would end the search of [`ask_one`].
+/// Returns all HSMs, those with a login first. A reconnected HSM has no login, and its refusal would end [`ask_one`].
 #[must_use]
 pub fn by_login(cluster: &Cluster) -> Vec<usize> {
     let is_logged_in =
@@ -107,13 +107,14 @@ pub fn by_login(cluster: &Cluster) -> Vec<usize> {
     first
 }
 
-/// The HSMs that have a key which the user may use. A session key is on one HSM only.
+/// Returns the HSMs that have a key which the user may use. A session key is on one HSM only.
 pub async fn holders(cluster: &mut Cluster, handle: KeyHandle) -> Vec<usize> {
     let answers = ask(cluster, &cluster.server_numbers(), DescribeKey { handle }).await.unwrap_or_default();
     answers.into_iter().filter(|(_, answer)| answer.is_ok()).map(|(number, _)| number).collect()
 }
 
-/// The HSMs that have all of these keys; if there is none, all HSMs, so that they refuse. Those with a login come first.
+/// Returns the HSMs that have all of these keys, those with a login first. If there is none, returns all HSMs, so that
+/// the caller gets their refusal.
 pub async fn holders_of_all(cluster: &mut Cluster, handles: &[KeyHandle]) -> Vec<usize> {
     let mut candidates = by_login(cluster);
     for handle in handles {
@@ -125,12 +126,13 @@ pub async fn holders_of_all(cluster: &mut Cluster, handles: &[KeyHandle]) -> Vec
     candidates
 }
 
-/// Why a change was made nowhere.
+/// A change was made on no HSM.
 #[derive(Debug)]
 pub enum Unchanged<R> {
-    /// No HSM was asked.
+    /// The request could not be prepared, so it was not sent.
     Unaskable(PrepareError),
-    /// An HSM refused, or the change was interrupted. HSMs that agreed count as not reached: nothing happened there.
+    /// An HSM refused, or the change was interrupted. HSMs that passed the dry run count as not reached, because
+    /// nothing happened there.
     Refused(Answers<R>),
 }
 
@@ -138,7 +140,7 @@ pub enum Unchanged<R> {
 ///
 /// # Errors
 ///
-/// If the change was made nowhere.
+/// Fails if the change was made on no HSM.
 pub async fn change<O: Operation>(
     cluster: &mut Cluster,
     scope: &[usize],
@@ -152,7 +154,7 @@ pub async fn change<O: Operation>(
     })
 }
 
-/// As [`change`], with a choice about the HSMs that are unavailable. The error has only the answers of those that failed.
+/// Works like [`change`], with a choice about unavailable HSMs. The error lists only the HSMs that failed.
 pub(crate) async fn change_this<O: Operation>(
     cluster: &mut Cluster,
     scope: &[usize],
@@ -165,7 +167,7 @@ pub(crate) async fn change_this<O: Operation>(
     if is_unchanged { Err(collector.answers()) } else { Ok(collector.answers()) }
 }
 
-/// The answer of an HSM that agreed to a change which another one stopped.
+/// Returns the result of an HSM that passed the dry run of a change which another HSM refused.
 fn not_asked() -> ServerError {
     ServerError::NotReached("not asked".to_owned())
 }
@@ -180,7 +182,7 @@ pub(crate) fn is_unavailable(failure: &ServerError) -> bool {
     }
 }
 
-/// Collects the answers while a change is made.
+/// Collects the results of a change.
 struct Collector<R> {
     answers: BTreeMap<usize, ServerResult<R>>,
     is_vetoed: bool,
@@ -196,7 +198,7 @@ impl<R> Collector<R> {
 impl<O: Operation> Supervisor<O> for Collector<O::Reply> {
     fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self.answers.insert(server.number(), Err(failure.clone()));
-        // `Veto`, not `Stop`: the caller learns of all HSMs that refuse.
+        // With `Veto` instead of `Stop`, the caller learns of all HSMs that refuse.
         let choice = if is_unavailable(failure) { self.silent } else { Choice::Veto };
         self.is_vetoed |= choice == Choice::Veto;
         choice
@@ -207,14 +209,14 @@ impl<O: Operation> Supervisor<O> for Collector<O::Reply> {
     }
 }
 
-/// Connects again to the HSMs that lost their connection. Nobody is logged in on a new connection.
+/// Reconnects to the HSMs that have lost their connection. A new connection has no login.
 pub async fn reconnect(cluster: &mut Cluster) -> Vec<(usize, ReconnectOutcome)> {
     let everywhere = cluster.server_numbers();
     cluster.reconnect(&everywhere).await
 }
 
-/// A file has a token of each HSM, and is good for one operation. After one HSM has used its token, or may have, this
-/// deletes those of the others.
+/// Deletes the other HSMs' tokens after one HSM has used its token, or may have. A token file has a token of each HSM,
+/// but approves only one operation.
 async fn spend(cluster: &mut Cluster, used: usize) {
     if cluster.approved.is_empty() {
         return;
@@ -229,7 +231,7 @@ async fn spend(cluster: &mut Cluster, used: usize) {
     };
     let others: Vec<_> = cluster.server_numbers().into_iter().filter(|number| *number != used).collect();
     for file in cluster.approved.extract_if(.., is_spent).collect::<Vec<_>>() {
-        // Where there is no connection, there is no token.
+        // An unreachable HSM has dropped its tokens with the connection.
         let _ = ask(cluster, &others, DeleteTokens::OfFile(file)).await;
     }
 }

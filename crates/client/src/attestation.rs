@@ -1,8 +1,8 @@
-//! Whether HSMs prove what they say about a key.
+//! Verifies the HSMs' signed statements about a key.
 //!
-//! A proof is good if the cluster's key signed it, the owner's CA vouches for that key, and the statement has the nonce of
-//! this question, names the HSM that was asked and describes the keys as expected. So nobody between the client and the
-//! HSM, and no earlier answer, can make a key look as it should.
+//! An attestation is valid if the cluster's key signed it, the owner's CA certifies that key, and the statement has the
+//! request's nonce, names the addressed HSM and describes the keys as expected. So neither a man in the middle nor a
+//! replayed response can misrepresent a key.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -18,16 +18,16 @@ use protocol::key::KeyHandle;
 use wire::Limits;
 use wire::certificate::{check_message, parse};
 
-/// Whether a key is as it should be.
+/// A predicate that the attested attributes of each key must satisfy.
 pub type AsExpected<'a> = &'a dyn Fn(&Attributes) -> bool;
 
-/// Why a key is not proved to be as it should be.
+/// A key's attributes could not be attested.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unproved {
     /// No HSM has the key.
     #[error("no HSM has the key")]
     NoHolder,
-    /// An HSM with this number made no statement.
+    /// The HSM with this server number made no statement.
     #[error("server {0}: {1}")]
     Silent(usize, ServerError),
     /// The statement of the HSM with this number is not signed by the cluster, or describes something else.
@@ -35,11 +35,11 @@ pub enum Unproved {
     Wrong(usize),
 }
 
-/// Checks the statements of all these HSMs.
+/// Verifies the attestations of all these HSMs.
 ///
 /// # Errors
 ///
-/// The first HSM whose statement is no proof.
+/// Returns the first HSM whose attestation is missing or invalid.
 pub async fn attest(
     cluster: &mut Cluster,
     holders: &[usize],
@@ -58,7 +58,7 @@ pub async fn attest(
     Ok(())
 }
 
-/// `None` if the statement cannot be read, or is not signed by the cluster.
+/// Returns `None` if the statement cannot be read, or is not signed by the cluster.
 async fn is_proved(
     cluster: &mut Cluster,
     number: usize,
@@ -95,7 +95,7 @@ async fn asked<O: Operation>(
     }
 }
 
-/// The statement, if the cluster's key signed it.
+/// Returns the statement, if the cluster's key signed it.
 async fn signed(server: &Server, certificate: &Certificate, attestation: &Attestation) -> Option<Statement> {
     let Attestation { statement, signature } = attestation;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?;

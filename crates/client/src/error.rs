@@ -1,4 +1,4 @@
-//! Why a cluster, as a whole, did not do something.
+//! The errors of the cluster as a whole.
 
 use std::fmt;
 
@@ -6,25 +6,25 @@ use crate::cluster::{MixedClustersError, PrepareError, ServerError};
 use crate::input_error::InputError;
 use protocol::Refusal;
 
-/// Why a call of a [`Connection`](crate::Connection) failed.
+/// The error of a call to a [`Client`](crate::Client) or a [`Connection`](crate::Connection).
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// An HSM said no, and nothing was changed.
+    /// An HSM refused the request, and nothing was changed.
     #[error("{}", .0.text())]
     Refused(Refusal),
-    /// No HSM that could do it has answered. That says nothing about whether a key exists.
+    /// No HSM that could serve the request has responded. This says nothing about whether a key exists.
     #[error("{0}")]
     Unreachable(Missed),
     /// The change needs every member, and was made on none.
     #[error("nothing was changed, as not every HSM answers: {0}")]
     NotStarted(Missed),
-    /// The change was made on some members, and not or only perhaps on these.
+    /// The change was made on some members only.
     #[error("done on {done} of {} HSMs only: {missed}", done + missed.0.len())]
     Partial {
-        /// How many have made it.
+        /// The number of members that have made the change.
         done: usize,
-        /// The others.
+        /// The members that have not made it, or may not have.
         missed: Missed,
     },
     /// Too few HSMs have a token key for it to be used.
@@ -33,7 +33,7 @@ pub enum Error {
     /// Too few HSMs could get a new token key, so there is none.
     #[error("only {0} HSMs had the key, so it was deleted again")]
     TooFewCopies(usize),
-    /// No HSM was asked.
+    /// The request could not be prepared, so it was not sent.
     #[error(transparent)]
     Unaskable(#[from] PrepareError),
     /// The configuration lists several clusters as one, so the client serves none of them.
@@ -50,12 +50,12 @@ pub enum Error {
     Random,
 }
 
-/// HSMs by name, each with its failure.
+/// The HSMs that a call has missed, each with its name and its error.
 #[derive(Debug, Default)]
 pub struct Missed(pub Vec<(String, ServerError)>);
 
 impl Error {
-    /// Whether it says that a key or certificate does not exist, or no longer does for this user.
+    /// Returns whether the error says that a key or certificate does not exist, or is no longer visible to this user.
     #[must_use]
     pub fn is_gone(&self) -> bool {
         matches!(self, Self::Refused(Refusal::InvalidHandle | Refusal::KeyAccessDenied))
@@ -63,7 +63,8 @@ impl Error {
 }
 
 impl Missed {
-    /// A refusal decides: the other HSMs would refuse, too.
+    /// Returns the first refusal, because the other HSMs would refuse too. Without a refusal, returns
+    /// `otherwise(self)`.
     pub(crate) fn refusal_or(self, silence: fn(Self) -> Error) -> Error {
         let refusal = |(_, failure): &(_, ServerError)| {
             if let ServerError::Refused(refusal) = failure { Some(*refusal) } else { None }

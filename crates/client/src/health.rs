@@ -12,7 +12,7 @@
 
 use std::time::{Duration, Instant};
 
-/// What a client knows about a member's responsiveness.
+/// The responsiveness of a member, as a client knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Health {
     Untried,
@@ -33,7 +33,7 @@ pub(crate) enum Health {
     },
 }
 
-/// Something that a caller has learned about a member.
+/// An event that changes a member's health.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Observation {
     /// A probe was due, and has started.
@@ -72,7 +72,7 @@ impl Health {
         matches!(self, Self::Silent { .. })
     }
 
-    /// Returns why the member cannot be used, if it is known to be in trouble.
+    /// Returns why the member cannot be used, if it is silent or down.
     pub(crate) fn reason(&self) -> Option<&str> {
         match self {
             Self::Silent { reason, .. } | Self::Down { reason, .. } => Some(reason),

@@ -1,11 +1,11 @@
-//! Connections that no thread uses now, and the threads that wait for one.
+//! The idle connections of a pool, and the threads that wait for one.
 //!
-//! To make a connection takes as long as some ten calls. So a thread that finds none first waits for one to come back. It makes
-//! another one
+//! Opening a connection takes as long as about ten calls, so a thread that finds none idle first waits for one to be
+//! returned. It opens a new connection
 //!
 //! * if none is in use;
-//! * if none comes back for a while, as then the calls under way are long ones;
-//! * if threads have waited so long altogether that one more connection is worth its handshake.
+//! * if none is returned for a while, because then the running calls are long ones;
+//! * if the threads' total waiting time justifies another handshake.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -13,44 +13,48 @@ use std::sync::mpsc::{SendError, SyncSender, sync_channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// The idle ones.
+/// The idle connections of a pool.
 pub(crate) struct Idle<T> {
     state: Mutex<State<T>>,
-    /// How long a thread waits while none comes back.
+    /// How long a thread waits while no connection is returned.
     patience: Duration,
-    /// How long threads wait altogether for each new connection.
+    /// The total waiting time that justifies a new connection.
     worth: Duration,
 }
 
-/// One that a thread uses.
+/// A connection that a thread is using.
 pub(crate) struct Lent<T> {
     pub(crate) connection: T,
-    /// How often all were taken away before it was made.
+    /// The pool's generation when the connection was opened. Clearing the pool starts a new generation.
     clearings: u64,
 }
 
 struct State<T> {
     idle: Vec<Lent<T>>,
-    /// How many are in use.
+    /// The number of connections in use.
     lent: usize,
-    /// How often one has come back.
+    /// The number of times that a connection has been returned.
     returns: u64,
-    /// In the order in which they came.
+    /// The waiting threads, in the order of their arrival.
     waiting: VecDeque<SyncSender<Lent<T>>>,
-    /// How long all threads have waited since a connection was made.
+    /// How long all threads have waited since the last connection was opened.
     waited: Duration,
     clearings: u64,
 }
 
 impl<T> Idle<T> {
     pub(crate) fn new() -> Self {
-        let (idle, waiting, waited) = (Vec::new(), VecDeque::new(), Duration::ZERO);
+        let idle = Vec::new();
+        let waiting = VecDeque::new();
+        let waited = Duration::ZERO;
         let state = State { idle, lent: 0, returns: 0, waiting, waited, clearings: 0 };
-        let (patience, worth) = (Duration::from_millis(2), Duration::from_millis(20));
+        let patience = Duration::from_millis(2);
+        let worth = Duration::from_millis(20);
         Self { state: Mutex::new(state), patience, worth }
     }
 
-    /// Takes one, if need be after a wait. If there is none, the caller makes it, and [lends](Self::lend) it to itself.
+    /// Takes a connection, waiting briefly if necessary. On `None`, the caller opens one and registers it with
+    /// [`lend`](Self::lend).
     pub(crate) fn take(&self) -> Option<Lent<T>> {
         let mut state = self.state();
         if let Some(idle) = state.idle.pop() {
@@ -60,12 +64,14 @@ impl<T> Idle<T> {
         while state.lent > 0 && state.waited < self.worth {
             let (waiting, given) = sync_channel(1);
             state.waiting.push_back(waiting);
-            let (returns, start) = (state.returns, Instant::now());
+            let returns = state.returns;
+            let start = Instant::now();
             drop(state);
             let in_time = given.recv_timeout(self.patience);
             state = self.state();
             state.waited = state.waited.saturating_add(start.elapsed());
-            // Nothing is given while the state is locked: what came too late is here now.
+            // No connection is sent while the state is locked, so one that arrived after the timeout is in the channel
+            // now.
             if let Ok(taken) = in_time.or_else(|_| given.try_recv()) {
                 return Some(taken);
             }
@@ -77,14 +83,14 @@ impl<T> Idle<T> {
         None
     }
 
-    /// Counts a new one as in use.
+    /// Registers a new connection as in use.
     pub(crate) fn lend(&self, connection: T) -> Lent<T> {
         let mut state = self.state();
         state.lent = state.lent.saturating_add(1);
         Lent { connection, clearings: state.clearings }
     }
 
-    /// Gives it to the thread that has waited longest.
+    /// Returns a connection to the pool, or passes it to the thread that has waited longest.
     pub(crate) fn put_back(&self, mut lent: Lent<T>) {
         let mut state = self.state();
         state.returns = state.returns.wrapping_add(1);
@@ -101,14 +107,14 @@ impl<T> Idle<T> {
         }
     }
 
-    /// Takes all away. Those in use are dropped when they come back.
+    /// Removes all idle connections. Connections in use are dropped when they are returned.
     pub(crate) fn clear(&self) -> Vec<T> {
         let mut state = self.state();
         state.clearings = state.clearings.saturating_add(1);
         mem::take(&mut state.idle).into_iter().map(|lent| lent.connection).collect()
     }
 
-    /// A thread that panics leaves it whole: nothing here panics between two changes.
+    /// Poisoning is ignored, because no code panics between two related updates.
     fn state(&self) -> MutexGuard<'_, State<T>> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -152,7 +158,7 @@ mod tests {
         let first = idle.take().unwrap();
         assert!(idle.take().is_none());
         let second = idle.lend(2);
-        // Nobody waits any more: it is not given to the thread that went away.
+        // The thread that has stopped waiting must not get a connection.
         idle.put_back(first);
         idle.put_back(second);
         assert_eq!(idle.clear(), [1, 2]);

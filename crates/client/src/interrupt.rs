@@ -3,7 +3,7 @@
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-/// A flag that the console raises and a waiting [`Cluster`](crate::cluster::Cluster) call obeys.
+/// A flag that the console raises to end a waiting [`Cluster`](crate::cluster::Cluster) call.
 ///
 /// Clones share the flag. It stays raised until the next command clears it, so that the rest of the interrupted command
 /// ends at once, too.
@@ -19,11 +19,11 @@ impl Interrupt {
 
     /// Lets the next command wait again.
     pub fn clear(&self) {
-        // Waking those who wait takes longer than looking, and every command clears the flag first.
+        // Every command clears the flag first, and waking the waiters costs more than checking it.
         self.0.send_if_modified(std::mem::take);
     }
 
-    /// Whether the flag was raised since the last [`clear`](Self::clear).
+    /// Returns whether the flag was raised since the last [`clear`](Self::clear).
     #[must_use]
     pub fn is_raised(&self) -> bool {
         *self.0.borrow()
@@ -31,7 +31,7 @@ impl Interrupt {
 
     /// Returns as soon as the flag is raised.
     pub async fn raised(&self) {
-        // It fails only when the last sender is gone, and `self` is one.
+        // Waiting fails only when the last sender is gone, and `self` is a sender.
         let _ = self.0.subscribe().wait_for(|raised| *raised).await;
     }
 

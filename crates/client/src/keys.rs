@@ -1,12 +1,12 @@
-//! Keys that every HSM of a cluster has: making, finding and deleting them.
+//! Creates, finds and deletes keys, with a result for each HSM.
 //!
-//! One HSM makes a key and assigns a handle, which no other HSM can assign because it contains the node id. Then the key
-//! leaves that HSM as a masked object, encrypted for the clone family, and all other HSMs insert it at once, under the same
-//! handle. Copies go only this way, so what the other HSMs hold cannot change the key on the HSM that made it.
+//! One HSM creates a key and assigns a handle, which is unique because it contains the node ID. The key then leaves
+//! that HSM as a masked object, encrypted for the clone family, and all other HSMs insert it concurrently under the
+//! same handle. Copies go only in this direction, so the other HSMs cannot change the key on its creator.
 //!
-//! An HSM that is not reached, or that does not have the key's owner, does not get the key. The key is kept if at least the
-//! [`Minimum`] of HSMs holds it; [`Copies`] says which do not. Otherwise it is deleted from all HSMs that inserted it. Only
-//! what was made here is deleted: an HSM where another key has the handle keeps that key.
+//! An HSM that is unreachable or lacks the key's owner does not get the key. The key is kept if at least the
+//! [`Minimum`] of HSMs holds it, and [`Copies`] says which do not. Otherwise it is deleted from all HSMs that inserted
+//! it. The rollback deletes only its own copies: an HSM that has another key under the handle keeps that key.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -22,28 +22,28 @@ use protocol::masked::OnConflict;
 use protocol::search::{KeyRef, SearchKeys};
 use protocol::{Operation, Refusal};
 
-/// How far a new key goes.
+/// The HSMs that get a new key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reach {
-    /// It stays on the HSM that makes it: a session key.
+    /// A session key stays on the HSM that creates it.
     OneHsm,
-    /// To every HSM, and to at least some of them.
+    /// A token key is copied to every HSM, and must reach a minimum of them.
     AllHsms(Minimum),
 }
 
-/// How many HSMs have to have a new key.
+/// The number of HSMs that must have a new key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Minimum {
-    /// If fewer have it, it is deleted again.
+    /// With fewer copies, the key is deleted again.
     pub hsms: usize,
-    /// For how long copying is tried again until then; without it, once.
+    /// How long copying is retried to reach that number. `None` means one attempt.
     pub timeout: Option<Duration>,
 }
 
-/// A key on an HSM, by the HSM's number.
+/// A server number and the handle of a key on that HSM.
 pub type OnHsm = (usize, KeyHandle);
 
-/// Where keys are after they were copied.
+/// The result of copying keys, for each HSM.
 #[derive(Debug)]
 pub struct Copies {
     by_hsm: BTreeMap<usize, Result<(), NotCopied>>,
@@ -51,45 +51,45 @@ pub struct Copies {
     made: Vec<OnHsm>,
 }
 
-/// New keys that are kept: one, or the halves of a pair.
+/// A new key or key pair that was kept.
 #[derive(Debug)]
 pub struct Created {
-    /// In the order of the reply.
+    /// The handles, in the order of the HSM's response.
     pub handles: Vec<KeyHandle>,
     /// The HSMs that have them.
     pub copies: Copies,
 }
 
-/// Why there is no new key.
+/// No key was created.
 #[derive(Debug, thiserror::Error)]
 pub enum NotCreated {
-    /// No HSM made one.
+    /// No HSM executed the request.
     #[error(transparent)]
     NotMade(NotDone),
-    /// Too few HSMs got it, so it was deleted again.
+    /// Too few HSMs got the key, so it was deleted again.
     #[error("only {} HSMs had the key, so it was deleted again", .copies.holders().len())]
     TooFew {
         /// The HSMs that had it.
         copies: Copies,
-        /// How deleting it went on each of them.
+        /// The result of the deletion on each of them.
         deleted: Answers<()>,
         /// Copies that may be left.
         left: Vec<OnHsm>,
     },
 }
 
-/// A report while keys are made.
+/// A progress report during key creation.
 pub enum Progress<'a> {
-    /// Too few HSMs have the keys; copying is tried again.
+    /// Too few HSMs have the keys, so copying is retried.
     Retrying {
-        /// Since the first attempt.
+        /// The time since the first attempt.
         elapsed: Duration,
         /// The new keys.
         handles: &'a [KeyHandle],
         /// The HSMs that have them.
         copies: &'a Copies,
     },
-    /// Too few HSMs have the keys; they are deleted now.
+    /// Too few HSMs have the keys, so they are rolled back now.
     TakingBack(&'a Copies),
 }
 
@@ -99,12 +99,12 @@ impl Copies {
         Self { by_hsm: BTreeMap::from([(maker, Ok(()))]), made }
     }
 
-    /// For each HSM whether it has the keys, in the order of their numbers.
+    /// Iterates over the result of each HSM, in the order of the server numbers.
     pub fn iter(&self) -> impl Iterator<Item = (usize, &Result<(), NotCopied>)> {
         self.by_hsm.iter().map(|(number, copied)| (*number, copied))
     }
 
-    /// The HSMs that have the keys.
+    /// Returns the HSMs that have the keys.
     #[must_use]
     pub fn holders(&self) -> Vec<usize> {
         self.iter().filter(|(_, copied)| copied.is_ok()).map(|(number, _)| number).collect()
@@ -119,12 +119,12 @@ impl Copies {
     }
 }
 
-/// Makes a key or a pair with this operation, on the first of these HSMs that can be reached, and copies it to the others.
-/// `handles` reads the new handles in the reply.
+/// Creates a key or a pair on the first of these HSMs that can be reached, and copies it to the others. `handles`
+/// extracts the new handles from the response.
 ///
 /// # Errors
 ///
-/// If there is no new key in the end.
+/// Fails if no new key remains.
 pub async fn create<O: Operation>(
     cluster: &mut Cluster,
     makers: &[usize],
@@ -137,11 +137,11 @@ pub async fn create<O: Operation>(
     spread(cluster, maker, handles(&reply), reach, progress).await
 }
 
-/// The second half of [`create`]: copies new keys from the HSM that has made them to the others.
+/// Copies new keys from their creator to the other HSMs. This is the second step of [`create`].
 ///
 /// # Errors
 ///
-/// If too few HSMs get them; then they are deleted again.
+/// Fails if too few HSMs get the keys. They are then deleted again.
 pub async fn spread(
     cluster: &mut Cluster,
     maker: usize,
@@ -170,7 +170,7 @@ pub async fn copy_to_others(cluster: &mut Cluster, from: usize, handles: &[KeyHa
     copies
 }
 
-/// As [`copy_to_others`], and with a timeout again and again until enough HSMs have the keys or the time is over.
+/// Repeats [`copy_to_others`] until enough HSMs have the keys, or the minimum's timeout expires.
 async fn copy_until(
     cluster: &mut Cluster,
     from: usize,
@@ -179,9 +179,10 @@ async fn copy_until(
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Copies {
     let Some(limit) = minimum.timeout else { return copy_to_others(cluster, from, handles).await };
-    let (start, interrupt) = (Instant::now(), cluster.interrupt().clone());
+    let start = Instant::now();
+    let interrupt = cluster.interrupt().clone();
     let left = || limit.checked_sub(start.elapsed()).filter(|left| !left.is_zero());
-    // An HSM that does not answer must not hold the caller up for longer than it wants to wait.
+    // A silent HSM must not delay the caller beyond its timeout.
     let usual = cluster.set_call_timeout(limit);
     let mut copies = copy_to_others(cluster, from, handles).await;
     while !copies.reach(minimum)
@@ -189,10 +190,10 @@ async fn copy_until(
         && let Some(left) = left()
     {
         progress(Progress::Retrying { elapsed: start.elapsed(), handles, copies: &copies });
-        // Over when the time is over or when the interrupt comes: either way there is nothing more to wait for.
+        // The timeout and the interrupt both just end the pause.
         let _ = timeout(left.min(PAUSE), interrupt.raised()).await;
         if interrupt.is_raised() {
-            // Whatever is asked now ends at once, with its connection, and that is still needed to delete the key.
+            // A request would be cancelled at once and close its connection, which the rollback still needs.
             break;
         }
         cluster.set_call_timeout(left);
@@ -202,10 +203,10 @@ async fn copy_until(
     copies
 }
 
-/// Between two attempts.
+/// The pause between two attempts.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Copies the keys to the HSMs that lack them. Both halves of a pair have to arrive.
+/// Copies the keys to the HSMs that lack them. Both keys of a pair must arrive.
 async fn fill(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: &[KeyHandle]) {
     let holders = copies.holders();
     let others: Vec<_> =
@@ -239,14 +240,14 @@ async fn fill_as(
         Err(error) => Some(ServerError::Refused(error.refusal())),
     };
     for other in others {
-        // An equal key was there before, and is not ours to delete.
+        // An equal key was there before, so a rollback must not delete it.
         copies.made.extend(other.copied.iter().chain(&other.in_doubt).map(|handle| (other.number, *handle)));
         let is_whole = other.copied.len().saturating_add(other.equal.len()) == handles.len();
         let copied = match (other.failed.into_iter().next(), other.lost) {
             (Some((_, reason)), _) => Err(reason),
             (None, Some(failure)) => Err(NotCopied::Failed(failure)),
             (None, None) if is_whole => Ok(()),
-            // The source did not hand out all keys.
+            // The source did not return all keys.
             (None, None) => Err(NotCopied::Failed(lost.clone().unwrap_or(ServerError::Interrupted))),
         };
         copies.by_hsm.insert(other.number, copied);
@@ -255,14 +256,15 @@ async fn fill_as(
 
 /// Deletes the copies that were made.
 async fn take_back(cluster: &mut Cluster, copies: Copies) -> NotCreated {
-    // An interrupt may have ended the copying. It must not end the deleting, too: copies would stay behind on some HSMs.
+    // An interrupt may have ended the copying. It must not end the rollback too, or copies would stay on some HSMs.
     cluster.interrupt().clear();
-    let (mut deleted, mut left) = (BTreeMap::new(), Vec::new());
+    let mut deleted = BTreeMap::new();
+    let mut left = Vec::new();
     for (number, handle) in &copies.made {
         let answers = ask(cluster, &[*number], DeleteKey { handle: *handle }).await.unwrap_or_default();
         for (number, answer) in answers {
             let worst = deleted.entry(number).or_insert(Ok(()));
-            // The handle is invalid where a copy was only feared to have been made.
+            // The handle is invalid where a copy was in doubt and was not made.
             if answer.is_err() && answer != Err(ServerError::Refused(Refusal::InvalidHandle)) {
                 *worst = answer;
                 left.push((number, *handle));
@@ -272,7 +274,8 @@ async fn take_back(cluster: &mut Cluster, copies: Copies) -> NotCreated {
     NotCreated::TooFew { copies, deleted: deleted.into_iter().collect(), left }
 }
 
-/// The keys that any HSM has found, in order: a session key is on one HSM only, and so is a key that could not be copied.
+/// Returns the sorted handles that any HSM has found. A session key is on one HSM only, and so is a key that could not
+/// be copied.
 #[must_use]
 pub fn found_anywhere(answers: &Answers<Vec<KeyHandle>>) -> Vec<KeyHandle> {
     let found = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
@@ -282,14 +285,14 @@ pub fn found_anywhere(answers: &Answers<Vec<KeyHandle>>) -> Vec<KeyHandle> {
     all
 }
 
-/// Why a key was deleted nowhere.
+/// A key was deleted on no HSM.
 #[derive(Debug)]
 pub enum NotDeleted {
-    /// No HSM was asked.
+    /// The request could not be prepared, so it was not sent.
     Unaskable(PrepareError),
-    /// No HSM has it.
+    /// No HSM has the key.
     NotFound(Answers<()>),
-    /// An HSM that has it refused.
+    /// An HSM that has the key refused.
     Refused(Answers<()>),
 }
 
@@ -297,9 +300,9 @@ pub enum NotDeleted {
 ///
 /// # Errors
 ///
-/// If nothing was deleted.
+/// Fails if nothing was deleted.
 pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<Answers<()>, NotDeleted> {
-    // First find out where the key is: an HSM without it would refuse, and a refusal stops the deletion everywhere.
+    // The key is located first, because an HSM without it would refuse, and a refusal stops the deletion everywhere.
     let found = ask(cluster, &cluster.server_numbers(), DescribeKey { handle }).await;
     let found = found.map_err(NotDeleted::Unaskable)?;
     if !found.iter().any(|(_, answer)| is_of_holder(answer)) {
@@ -344,13 +347,13 @@ async fn identify_token_key(
     None
 }
 
-/// Whether this is the answer of an HSM that has the key.
+/// Returns whether the result comes from an HSM that has the key.
 fn is_of_holder<R>(answer: &ServerResult<R>) -> bool {
     matches!(answer, Ok(_) | Err(ServerError::Refused(Refusal::KeyAccessDenied)))
 }
 
-/// A token key may be on every HSM that does not deny having it, even if it did not answer. A session key is only where it
-/// was found.
+/// Returns the HSMs that may have the key. A token key may be on every HSM that does not deny it, even on one that did
+/// not respond. A session key is only where it was found.
 fn scope_of_deletion(found: &Answers<KeyDescription>) -> Vec<usize> {
     let has_session_key = |answer: &ServerResult<KeyDescription>| {
         answer.as_ref().is_ok_and(|key| key.lifetime == Lifetime::Session)

@@ -1,25 +1,26 @@
-//! The client's side of a cluster: its HSMs, and all of them as one HSM.
+//! The client of a cluster of HSMs.
 //!
-//! The HSMs of a cluster do not coordinate what they are asked to do; their client does. [`cluster`] connects to them,
-//! asks all at once, and returns one answer for each. The other modules know what belongs together: one HSM makes a key and
-//! the others get a copy, a login counts only if no HSM refuses it, a token is checked before anybody signs it.
+//! The HSMs of a cluster do not coordinate requests; their client does. [`cluster`] connects to them, sends a request
+//! to all concurrently, and returns a result for each. The other modules combine such requests: one HSM creates a key
+//! and the others get a copy, a login counts only if no HSM refuses it, and a token is checked before anyone signs it.
 //!
-//! Every front end stands on this crate. It returns values; what a person reads or types, and which files are written, is
-//! the front end's. Long work reports its progress to a callback and ends on an [`interrupt`].
+//! Every front end builds on this crate. It returns values, and leaves input, output and files to the front end. Long
+//! operations report their progress to a callback and end on an [`interrupt`].
 //!
-//! A [`Client`] is the cluster as one HSM: it discovers the members, keeps a login and a pool of [`Connection`]s, fails over,
-//! and never reports a change that missed a member as a success. `cloudhsm-cli` and the PKCS #11 library only translate to
-//! it. The old consoles report on each configured server, and use the layer below:
+//! A [`Client`] treats the cluster as one HSM: it discovers the members, keeps a login and a pool of [`Connection`]s,
+//! fails over, and never reports a change that missed a member as a success. [`ops`] describes its key operations, with
+//! examples. `cloudhsm-cli` and the libraries for applications only translate to it. The two older tools report on each
+//! configured server, and use the layer below:
 //!
 //! | to | call |
 //! | --- | --- |
-//! | log in and out everywhere | [`login`] |
-//! | make, find and delete keys | [`keys`] |
-//! | use a key, on one HSM that has it | [`ask::holders`], then [`ask::ask_one`] |
-//! | bring keys in and out | [`transport`] |
+//! | log in and out on every HSM | [`login`] |
+//! | create, find and delete keys | [`keys`] |
+//! | use a key on one HSM that has it | [`dispatch::holders`], then [`dispatch::send_to_first`] |
+//! | import and export keys | [`transport`] |
 //! | copy users and keys from one HSM to others | [`copying`] |
-//! | get tokens for a quorum | [`tokens`] |
-//! | check what the HSMs state about a key | [`attestation`] |
+//! | get quorum tokens | [`tokens`] |
+//! | verify a key's attestation | [`attestation`] |
 
 pub mod ask;
 pub mod attestation;

@@ -1,4 +1,4 @@
-//! Logging in to every HSM of a cluster, and out.
+//! Logs in to and out of every HSM of a cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -13,7 +13,7 @@ use protocol::{Refusal, Secret};
 ///
 /// # Errors
 ///
-/// If the login cannot be sent to any HSM.
+/// Fails if the login cannot be sent to any HSM.
 pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<Answers<()>, PrepareError> {
     ask(cluster, &cluster.server_numbers(), login).await
 }
@@ -22,17 +22,17 @@ pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<Answers<()>, 
 ///
 /// # Errors
 ///
-/// If the request cannot be sent to any HSM.
+/// Fails if the request cannot be sent to any HSM.
 pub async fn log_out(cluster: &mut Cluster) -> Result<Answers<()>, PrepareError> {
     ask(cluster, &cluster.server_numbers(), Logout).await
 }
 
-/// Whether a login holds for the cluster. One HSM that accepts it is enough where the others are not reached. An HSM that
-/// refuses is a failure: the user may be locked out there, or have another password.
+/// Decides whether a login holds for the cluster. One accepting HSM is enough if the others are unreachable. Any
+/// refusal fails the login, because the user may be locked out on that HSM, or have another password there.
 ///
 /// # Errors
 ///
-/// The failure that decides; `None` if there is no HSM.
+/// Returns the decisive error, or `None` if there is no HSM.
 pub fn outcome(answers: &Answers<()>) -> Result<(), Option<&ServerError>> {
     let is_absence =
         |failure: &&ServerError| matches!(failure, ServerError::NotReached(_) | ServerError::Interrupted);
@@ -44,29 +44,30 @@ pub fn outcome(answers: &Answers<()>) -> Result<(), Option<&ServerError>> {
     }
 }
 
-/// A login that other connections of the same program join. They need no password, which an HSM takes a tenth of a second
-/// to compare.
+/// A login that other connections of the same program join with a ticket. That spares them the password check, which
+/// takes an HSM a tenth of a second.
 pub struct Joinable {
     login: Login,
     began: Instant,
     known: Mutex<Known>,
 }
 
-/// The HSMs' answers to the login, by their ids.
+/// The HSMs' responses to the login, by HSM ID.
 #[derive(Default)]
 struct Known {
     tickets: BTreeMap<String, Ticket>,
-    /// They are not asked again: they would count wrong passwords, and lock the user out.
+    /// The HSMs that refused the password. Sending it again would count as further failed logins, and lock the user
+    /// out.
     refused: BTreeSet<String>,
 }
 
-/// Why nobody is logged in.
+/// A login has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum NotLoggedIn {
-    /// The failure that decides.
+    /// The decisive error.
     #[error(transparent)]
     Failed(ServerError),
-    /// No HSM was asked.
+    /// The request could not be prepared, so it was not sent.
     #[error(transparent)]
     Unaskable(#[from] PrepareError),
     /// There is no HSM.
@@ -79,7 +80,7 @@ impl Joinable {
     ///
     /// # Errors
     ///
-    /// If the login does not hold for the cluster.
+    /// Fails if the login does not hold for the cluster.
     pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<Self, NotLoggedIn> {
         let answers = log_in(cluster, login.clone()).await?;
         if let Err(failure) = outcome(&answers) {
@@ -102,13 +103,13 @@ impl Joinable {
         &self.login
     }
 
-    /// From now on the user has this password.
+    /// Sets the password for connections that join from now on.
     pub fn set_password(&mut self, password: Secret) {
         self.login.password = password;
         self.known = Mutex::default();
     }
 
-    /// Logs these connections in wherever nobody is logged in.
+    /// Logs in on each of the cluster's connections that has no login.
     pub async fn join(&self, cluster: &mut Cluster) {
         let without = cluster.servers().iter().filter(|server| server.login().is_none());
         for number in without.map(Server::number).collect::<Vec<_>>() {
@@ -176,8 +177,8 @@ mod tests {
 
     #[test]
     fn a_login_needs_one_hsm_that_accepts_it_and_none_that_refuses() {
-        let (refused, absent) =
-            (ServerError::Refused(Refusal::LoginFailure), ServerError::NotReached("no route".to_owned()));
+        let refused = ServerError::Refused(Refusal::LoginFailure);
+        let absent = ServerError::NotReached("no route".to_owned());
         let ok = || Ok(());
         assert_eq!(outcome(&vec![(0, ok()), (1, Err(absent.clone()))]), Ok(()));
         let other = outcome(&vec![(0, ok()), (1, Err(refused.clone()))]) == Err(Some(&refused));

@@ -1,10 +1,11 @@
-//! Discovery: which addresses lead to the members of a cluster, and how each is doing.
+//! Discovery: which addresses lead to the members of a cluster, and the health of each.
 //!
-//! The members are the HSMs that answer, and those that these list. A configured address may be a mapped port, a second
-//! name or out of date, so it counts only once it has shown which HSM is behind it. An address keeps its number for good.
+//! The members are the HSMs that respond, and the HSMs that they list. A configured address may be a mapped port, an
+//! alias or out of date, so it counts only once the HSM behind it has identified itself. An address never changes its
+//! number.
 //!
-//! The first HSM that answers decides which cluster the client serves. If another configured address contradicts it in the
-//! first discovery, nobody can tell which cluster was meant, and the client serves neither.
+//! The first HSM that responds decides which cluster the client serves. If another configured address contradicts it
+//! during the first discovery, the configuration is ambiguous, and the client serves neither cluster.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,41 +18,42 @@ use protocol::device::Member;
 use protocol::search::KeyRef;
 use wire::link::Address;
 
-/// The knowledge that all connections of a client share.
+/// The members of a cluster, as all connections of a client know them.
 pub(crate) struct Membership {
     pub(crate) endpoints: Vec<Endpoint>,
-    /// One number for each member, in order. Until an HSM has answered, those of the configuration.
+    /// The endpoint number of each member, in order. Until an HSM has responded, the configured endpoints count as
+    /// members.
     pub(crate) members: Vec<usize>,
     choice: Choice,
 }
 
-/// Which cluster the client serves.
+/// The cluster that the client serves.
 enum Choice {
-    /// No HSM has answered.
+    /// No HSM has responded.
     Open,
-    /// This address has answered first. The other configured ones may still contradict it.
+    /// This address has responded first. The other configured addresses may still contradict it.
     Proposed(usize, ClusterIdentity),
     Settled(ClusterIdentity),
     Refused(MixedClustersError),
 }
 
-/// An address.
+/// An address at which an HSM may be.
 pub(crate) struct Endpoint {
     pub(crate) dial: Arc<Dial>,
-    /// The member that should be there; `None` for a configured address.
+    /// The member that is expected there, or `None` for a configured address.
     listed: Option<Member>,
-    /// The last HSM of this cluster that was there.
+    /// The HSM of this cluster that last responded there.
     pub(crate) seen: Option<Seen>,
     health: Health,
     /// Session keys to delete when the HSM responds again.
     pub(crate) discarded: Vec<KeyRef>,
 }
 
-/// An HSM's account of itself.
+/// An HSM's description of itself.
 #[derive(Clone)]
 pub(crate) struct Seen {
     pub(crate) hsm_id: String,
-    /// The first release does not tell it.
+    /// HSMs of the first release do not report their node ID.
     pub(crate) node_id: Option<u32>,
     pub(crate) cluster: ClusterIdentity,
     pub(crate) cluster_type: ClusterType,
@@ -64,7 +66,8 @@ impl Membership {
         Self { endpoints, members: (0..seeds.len()).collect(), choice: Choice::Open }
     }
 
-    /// The members; and while one is missing, the configured addresses, as it may be behind one.
+    /// Returns the endpoints to probe: the members, and while one is missing also the configured addresses, because it
+    /// may be behind one of them.
     pub(crate) fn worth_trying(&self) -> Vec<usize> {
         let is_whole = self.is_settled() && self.members.iter().all(|number| self.is_up(*number));
         let is_worth = |(number, endpoint): &(usize, &Endpoint)| {
@@ -84,7 +87,7 @@ impl Membership {
         seen.map(|seen| seen.cluster_type).unwrap_or_default()
     }
 
-    /// Returns the public key in the cluster's certificate, once an HSM has answered.
+    /// Returns the public key in the cluster's certificate, once an HSM has responded.
     pub(crate) fn cluster_key(&self) -> Option<Vec<u8>> {
         match &self.choice {
             Choice::Proposed(_, cluster) | Choice::Settled(cluster) => Some(cluster.key.clone()),
@@ -135,7 +138,7 @@ impl Membership {
     ///
     /// # Errors
     ///
-    /// The reason, if it belongs to another cluster, or is not the member that is listed there.
+    /// Returns the reason if the HSM belongs to another cluster, or is not the member that is listed at the address.
     pub(crate) fn admit(&mut self, number: usize, seen: Seen) -> Result<(), String> {
         if !self.is_own(number, &seen) {
             let is_configured = self.endpoints.get(number).is_some_and(|endpoint| endpoint.listed.is_none());
@@ -174,7 +177,8 @@ impl Membership {
         self.endpoints.get(number).map(|endpoint| &endpoint.health)
     }
 
-    /// Returns whether an HSM belongs to the client's cluster, and learns that cluster's identity from the first that tells it.
+    /// Returns whether an HSM belongs to the client's cluster. The first HSM that reports the cluster's identity
+    /// defines it.
     fn is_own(&mut self, number: usize, seen: &Seen) -> bool {
         let cluster = match &mut self.choice {
             Choice::Open => {
@@ -218,9 +222,9 @@ impl Membership {
         }
     }
 
-    /// Returns the HSMs that are up, each once. A second address of one is marked as down.
+    /// Returns each HSM that is up once. A second address of the same HSM is marked as down.
     fn responding(&mut self) -> Vec<Responding> {
-        // Members first: an HSM with two names keeps the connections that it has.
+        // Members come first, so that an HSM with two names keeps its connections.
         let others = (0..self.endpoints.len()).filter(|number| !self.members.contains(number));
         let mut up: Vec<Responding> = Vec::new();
         for number in self.members.iter().copied().chain(others) {
@@ -236,7 +240,7 @@ impl Membership {
         up
     }
 
-    /// Where a member that has not answered was last seen, or else where it is listed.
+    /// Returns the endpoint at which a member that has not responded was last seen, or else adds its listed address.
     fn endpoint_of(&mut self, member: &Member, like: &Dial, taken: &[usize]) -> usize {
         let is_its = |Endpoint { dial, listed, seen, .. }: &Endpoint| match (listed, seen) {
             (Some(listed), _) => listed == member,
@@ -259,7 +263,7 @@ impl Membership {
     }
 }
 
-/// An HSM that is up, at the address of this number.
+/// An HSM that is up, with the number of its endpoint.
 struct Responding {
     number: usize,
     seen: Seen,
@@ -276,8 +280,8 @@ impl Responding {
             && self.seen.members.iter().any(|member| Some(member.node_id) == other.node_id())
     }
 
-    /// Returns whether it counts others as its cluster, none of which counts it. It was removed while it was away, and may
-    /// have users and keys that were deleted since.
+    /// Returns whether this HSM lists others, none of which lists it. Such an HSM was removed while it was unreachable,
+    /// and may have users and keys that were deleted since.
     fn is_removed(&self, up: &[Self]) -> bool {
         self.node_id().is_some()
             && up.iter().any(|other| self.lists(other))
@@ -296,7 +300,7 @@ impl Endpoint {
 }
 
 impl Seen {
-    /// Its own line in its list.
+    /// Returns the HSM's own entry in its list of members.
     fn own(&self, dial: &Dial) -> Option<&Member> {
         self.members
             .iter()

@@ -23,17 +23,17 @@ pub struct Client {
 }
 
 impl Client {
-    /// It connects when it is first used.
+    /// Returns a client, which connects when it is first used.
     #[must_use]
     pub fn new(settings: Settings) -> Self {
         Self { shared: Arc::new(Shared::new(settings)), idle: Idle::new(), transport_key: Mutex::default() }
     }
 
-    /// Lends a connection of the pool, and blocks until the work is done.
+    /// Runs `work` with a connection from the pool, and blocks until it is done.
     ///
     /// # Errors
     ///
-    /// Those of the work.
+    /// Returns the error of `work`, or [`Error::Unreachable`] if no runtime can be created for a new connection.
     pub fn run<T>(&self, work: impl AsyncFnOnce(&mut Connection) -> Result<T, Error>) -> Result<T, Error> {
         let mut lent = self.idle.take().map_or_else(|| self.grow(), Ok)?;
         let (connection, runtime) = &mut lent.connection;
@@ -42,7 +42,7 @@ impl Client {
         result
     }
 
-    /// A connection outside the pool, for a caller with a runtime of its own.
+    /// Returns a connection outside the pool, for a caller with a runtime of its own.
     #[must_use]
     pub fn connection(&self, interrupt: Interrupt) -> Connection {
         let mut state = self.shared.state();
@@ -51,25 +51,26 @@ impl Client {
         Connection::new(Arc::clone(&self.shared), number, interrupt)
     }
 
-    /// Those that it was made with.
+    /// Returns the client's settings.
     #[must_use]
     pub fn settings(&self) -> &Settings {
         &self.shared.settings
     }
 
-    /// Whether a login holds. It ends when an HSM says that it was ended, or that the password has changed.
+    /// Returns whether a user is logged in. A login ends when an HSM reports that it was closed, or that the password
+    /// has changed.
     #[must_use]
     pub fn is_logged_in(&self) -> bool {
         self.shared.state().login.is_some()
     }
 
-    /// The public key in the cluster's certificate, once an HSM has answered.
+    /// Returns the public key in the cluster's certificate, once an HSM has responded.
     #[must_use]
     pub fn cluster_key(&self) -> Option<Vec<u8>> {
         self.shared.state().membership.cluster_key()
     }
 
-    /// The cluster's type, once an HSM has answered.
+    /// Returns the cluster's type, which is known once an HSM has responded.
     #[must_use]
     pub fn cluster_type(&self) -> protocol::ClusterType {
         self.shared.state().membership.cluster_type()
@@ -81,7 +82,7 @@ impl Client {
         Restrictions::new(self.settings(), self.cluster_type())
     }
 
-    /// Ends the login, and closes the pool's connections. Those in use are closed after their call.
+    /// Ends the login, and closes the pool's connections. A connection in use is closed after its call.
     pub fn close(&self) {
         self.shared.state().end_login();
         for (mut connection, runtime) in self.idle.clear() {

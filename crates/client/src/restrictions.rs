@@ -36,7 +36,7 @@ impl<'a> Restrictions<'a> {
     ///
     /// # Errors
     ///
-    /// If the cluster's type has the rule.
+    /// Fails if the cluster's type has the rule.
     pub fn enforce(&self, rule: Rule) -> Result<(), RestrictionError> {
         let cluster_type = self.cluster_type;
         if rule.restriction().types.contains(&cluster_type) {
@@ -44,7 +44,7 @@ impl<'a> Restrictions<'a> {
         }
         if cluster_type == ClusterType::Unrestricted
             && let Some(path) = &self.settings.report_file
-            // The file exists only if somebody reads it.
+            // The file exists only if a report was requested.
             && let Ok(mut file) = OpenOptions::new().append(true).open(path)
             && let Err(error) = file.write_all(format!("{}\n", rule.name()).as_bytes())
         {
@@ -57,7 +57,7 @@ impl<'a> Restrictions<'a> {
     ///
     /// # Errors
     ///
-    /// If the hash is weaker than the curve in FIPS mode, unless the settings allow that.
+    /// Fails if the hash is weaker than the curve in FIPS mode, unless the settings allow that.
     pub fn check_hash(&self, sign: Sign, order: usize) -> Result<Sign, Error> {
         // By NIST SP 800-57, a hash and a curve both have half their length as security strength, 256 bits at most.
         if sign.mechanism.scheme != SignScheme::Ecdsa || sign.mechanism.hash.bytes() >= order.min(64) {

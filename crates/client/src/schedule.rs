@@ -1,4 +1,5 @@
-//! Whom a call tries next, and for how long. These are pure functions of the members' [`Health`] and the time.
+//! Decides which member a call tries next, and for how long. These are pure functions of the members' [`Health`] and
+//! the time.
 //!
 //! A member that falls silent costs one failover timeout. A call that cannot do without it waits [`GRACE`] longer, but that
 //! is a budget for the whole silence, and not for each call.
@@ -7,38 +8,38 @@ use std::time::{Duration, Instant};
 
 use crate::health::Health;
 
-/// How much a call needs the members that are in trouble.
+/// How hard a call tries to reach members that are silent or down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Effort {
-    /// Those that failed a moment ago are left alone.
+    /// Members that failed a moment ago are skipped.
     Routine,
-    /// All are probed, but silent ones are not waited for.
+    /// All members are probed, but silent ones are not waited for.
     Fresh,
-    /// Silent ones are waited for, too: the call would fail without them.
+    /// Silent members are waited for too, because the call would fail without them.
     Thorough,
 }
 
-/// What happens when a member does not respond to a request.
+/// The reaction to a member that does not respond to a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RetryPolicy {
     /// The next member gets the request after the failover timeout.
     Failover,
-    /// The request takes seconds, so silence is no sign of trouble. The next member gets it only after a failure.
+    /// The request takes seconds, so silence does not indicate a fault. The next member gets it only after a failure.
     AfterFailure,
     /// The request must not be done twice: after a lost response, only the same member gets it again.
     SameMember,
-    /// The caller has another way, so the call fails after the failover timeout.
+    /// The caller has a fallback, so the call fails after the failover timeout.
     GiveUp,
-    /// The configuration forbids retries, so the member that gets the request has all the time.
+    /// The configuration forbids retries, so the first member gets the full request timeout.
     Off,
 }
 
 /// How long a call waits for a probe, from the moment that some member is ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Wait {
-    /// The probe's result is taken if it is there.
+    /// The probe's result is used only if it is ready.
     No,
-    /// Long enough for a member that has recovered to say so. No response is no news.
+    /// The call waits long enough for a recovered member to respond. Silence does not count as a timeout.
     Brief(Duration),
     /// No response in this time is a timeout.
     Timeout(Duration),
@@ -50,11 +51,11 @@ pub(crate) struct Candidate {
     pub(crate) member: usize,
     /// Whether the request's keys were last seen there.
     pub(crate) has_keys: bool,
-    /// Whether it is connected, logged in and not silent.
+    /// Whether the member is connected, logged in and not silent.
     pub(crate) is_ready: bool,
 }
 
-/// One member's turn at a request.
+/// An attempt to have one member serve a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Attempt {
     pub(crate) member: usize,
@@ -62,7 +63,7 @@ pub(crate) struct Attempt {
     pub(crate) timeout: Option<Duration>,
 }
 
-/// The pause between two probes of a member that is in trouble.
+/// The pause between two probes of a member that is silent or down.
 const BACKOFF: Duration = Duration::from_secs(1);
 
 /// How much longer than the failover timeout a member may stay silent before calls that need it fail.
@@ -71,7 +72,7 @@ const GRACE: Duration = Duration::from_secs(5);
 /// The time in which a member that has recovered connects and logs in.
 const RECOVERY: Duration = Duration::from_secs(2);
 
-/// The brief waits of a routine call, and of any other.
+/// The brief waits of a routine call and of any other call.
 const GLANCE: Duration = Duration::from_millis(20);
 const LOOK: Duration = Duration::from_millis(200);
 
@@ -113,8 +114,8 @@ pub(crate) fn passes(policy: RetryPolicy) -> &'static [Effort] {
     }
 }
 
-/// Returns the attempts of one pass: first the members that had the keys, and of these first those that are ready. Among
-/// equals, the order of the candidates holds.
+/// Returns the attempts of one pass. Members that had the keys come first, and within each group those that are ready.
+/// Otherwise the candidates keep their order.
 pub(crate) fn attempts(
     mut candidates: Vec<Candidate>,
     policy: RetryPolicy,
@@ -170,12 +171,12 @@ mod tests {
             (Health::Up, [timeout(3000), timeout(3000), timeout(8000)]),
             (down(999), [None, timeout(3000), timeout(8000)]),
             (down(1000), [timeout(3000), timeout(3000), timeout(8000)]),
-            // It has just timed out, and the grace is left.
+            // The member has just timed out, and the grace period remains.
             (silent(3000, 0, 0), [None, Some(Wait::No), timeout(5000)]),
             (silent(4000, 1000, 1000), [brief(20), brief(200), timeout(4000)]),
             // The grace has just been used up.
             (silent(8000, 0, 0), [None, Some(Wait::No), brief(200)]),
-            // It may have recovered long ago. A brief probe does not take that chance away.
+            // The member may have recovered long ago. A brief probe does not use up its chance.
             (silent(60_000, 50_000, 50_000), [brief(20), brief(200), timeout(2000)]),
             (silent(60_000, 50_000, 0), [None, Some(Wait::No), timeout(2000)]),
         ] {

@@ -11,17 +11,17 @@ use wire::pem_file::PemError;
 /// The name of the report file in the directory of `hsmd exec`'s cluster.
 pub const REPORT_FILE: &str = "violations";
 
-/// How to reach a cluster, and what to demand of it.
+/// The addresses of a cluster, and a client's policies.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Settings {
-    /// Addresses of any of its HSMs. The others are discovered.
+    /// The addresses of any of its HSMs. The others are discovered.
     pub seeds: Vec<Dial>,
     /// How many HSMs must have a token key for it to be created or used.
     pub copies: usize,
-    /// Whether a request that got no answer, or was throttled, is sent again.
+    /// Whether a request that got no response, or was throttled, is sent again.
     pub retries: bool,
-    /// How long an HSM is waited for while another could answer.
+    /// How long the client waits for an HSM while another could respond.
     pub failover_timeout: Duration,
     /// Whether ECDSA may sign a hash that is weaker than the curve in FIPS mode.
     pub allows_weak_ecdsa: bool,
@@ -30,7 +30,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// With the defaults of a configuration.
+    /// Returns the settings of a default configuration.
     #[must_use]
     pub fn new(seeds: Vec<Dial>) -> Self {
         Self {
@@ -43,11 +43,11 @@ impl Settings {
         }
     }
 
-    /// Reads those of a cluster in `cloudhsm-pkcs11.cfg` or `cloudhsm-cli.cfg`.
+    /// Reads the settings of a cluster in `cloudhsm-pkcs11.cfg` or `cloudhsm-cli.cfg`.
     ///
     /// # Errors
     ///
-    /// If its client certificate cannot be used.
+    /// Fails if the cluster's client certificate cannot be used.
     pub fn of(cluster: &Pkcs11Cluster) -> Result<Self, PemError> {
         let usual = Self::new(cluster.servers().iter().map(Dial::new).collect::<Result<_, _>>()?);
         Ok(Self {
@@ -61,7 +61,8 @@ impl Settings {
         })
     }
 
-    /// For a development cluster, of which these are all HSMs: a single one is enough for a key.
+    /// Returns the settings for a development cluster that consists of these HSMs. If there is only one, one copy of a
+    /// key is enough.
     #[must_use]
     pub fn of_all(members: Vec<Dial>) -> Self {
         Self { copies: members.len().min(2), ..Self::new(members) }

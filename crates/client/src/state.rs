@@ -15,12 +15,12 @@ pub(crate) struct Shared {
 
 pub(crate) struct State {
     pub(crate) membership: Membership,
-    /// When the members were last asked for their lists.
+    /// When the members' lists were last requested.
     pub(crate) refreshed: Option<Instant>,
     pub(crate) login: Option<Arc<Joinable>>,
-    /// Counts the logins that have ended. A connection of an earlier one starts anew.
+    /// The number of logins that have ended. A connection from an earlier epoch reconnects.
     pub(crate) epoch: u64,
-    /// How many were made.
+    /// The number of connections that were created.
     pub(crate) connections: usize,
     /// The member that gets new session keys, once one has been created.
     pub(crate) session_home: Option<usize>,
@@ -40,7 +40,7 @@ impl Shared {
         Self { settings, state }
     }
 
-    /// A thread that panics leaves it whole: nothing here panics between two changes.
+    /// Poisoning is ignored, because no code panics between two related updates.
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -1,16 +1,16 @@
-//! Tokens, which others sign to approve an operation.
+//! Quorum tokens, which other users sign to approve an operation.
 
 use crate::ask::{Answers, ask};
 use crate::cluster::{Cluster, PrepareError, PreparedRequest, Server, ServerError};
 use protocol::quorum::{ApproveToken, GetToken, Token};
 
-/// Why there is no token of an HSM.
+/// An HSM has provided no usable token.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoToken {
-    /// The HSM did not issue one.
+    /// The HSM did not issue a token.
     #[error(transparent)]
     Failed(ServerError),
-    /// The HSM issued a token that nobody asked for. Whoever signs it approves something else.
+    /// The HSM issued a token that does not match the request. Signing it would approve something else.
     #[error("the server issued a token for something else; it is not written")]
     Foreign,
 }
@@ -19,7 +19,7 @@ pub enum NoToken {
 ///
 /// # Errors
 ///
-/// If the request cannot be sent to any HSM.
+/// Fails if the request cannot be sent to any HSM.
 pub async fn get_tokens(
     cluster: &mut Cluster,
     scope: &[usize],
@@ -39,12 +39,12 @@ pub async fn get_tokens(
     Ok(checked.collect())
 }
 
-/// The answers to approvals, in their order. An HSM that failed is not asked about the later ones.
+/// The results of submitting approvals, in their order. An HSM that fails on one does not get the later ones.
 #[derive(Default)]
 pub struct Submission {
-    /// Whether the HSMs would accept each.
+    /// The results of the dry runs.
     pub rehearsed: Vec<Answers<()>>,
-    /// Empty if one was refused.
+    /// The results of the commits. They are empty if a dry run was refused.
     pub performed: Vec<Answers<()>>,
 }
 
@@ -52,7 +52,7 @@ pub struct Submission {
 ///
 /// # Errors
 ///
-/// If one cannot be sent to any HSM.
+/// Fails if an approval cannot be sent to any HSM.
 pub async fn approve(
     cluster: &mut Cluster,
     scope: &[usize],
@@ -60,7 +60,8 @@ pub async fn approve(
 ) -> Result<Submission, PrepareError> {
     let files: Vec<_> = approvals.iter().map(|approval| approval.tokens.clone()).collect();
     let questions: Vec<_> = approvals.into_iter().map(PreparedRequest::new).collect::<Result<_, _>>()?;
-    let (mut willing, mut submission) = (scope.to_vec(), Submission::default());
+    let mut willing = scope.to_vec();
+    let mut submission = Submission::default();
     let narrow = |answers: Vec<_>, willing: &mut Vec<usize>| {
         let answers: Answers<()> = willing.iter().copied().zip(answers).collect();
         willing.retain(|number| answers.contains(&(*number, Ok(()))));

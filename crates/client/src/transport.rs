@@ -1,8 +1,9 @@
-//! Keys in and out.
+//! Imports and exports keys in plaintext, with a wrapping key that the caller names.
 //!
-//! In both directions a value crosses the network encrypted under a key of the HSM. On import, the HSM encrypts what the
-//! caller has, and [`keys::create`](crate::keys::create) unwraps it as a key; on export, the HSM wraps the key and decrypts
-//! it for the caller alone. A caller who has the wrapping key, too, can do that half without the HSM.
+//! In both directions a value crosses the network encrypted under a key of the HSM. On import, the HSM encrypts the
+//! caller's value, and [`keys::create`](crate::keys::create) unwraps it as a key. On export, the HSM wraps the key and
+//! then decrypts it for the caller alone. A caller who knows the wrapping key's value can do the plaintext step without
+//! the HSM.
 
 use crate::ask::{NotDone, ask_one, holders_of_all};
 use crate::cluster::Cluster;
@@ -13,10 +14,10 @@ use protocol::key::KeyHandle;
 use protocol::wrap::{UnwrapHost, WrapHost, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 
-/// How values are wrapped on their way.
+/// The mechanism that wraps values in transit.
 pub const MECHANISM: WrapMechanism = WrapMechanism::AesWrapPkcs5;
 
-/// The side that computes with the value in plaintext.
+/// The side that handles the value in plaintext.
 #[derive(Clone, Copy)]
 pub enum PlainHalf<'a> {
     /// The HSM, for this caller alone.
@@ -25,10 +26,10 @@ pub enum PlainHalf<'a> {
     Caller(&'a [u8]),
 }
 
-/// Why a key was not exported.
+/// A key was not exported.
 #[derive(Debug, thiserror::Error)]
 pub enum NotExported {
-    /// No HSM wrapped it.
+    /// No HSM wrapped the key.
     #[error(transparent)]
     Wrap(NotDone),
     /// The HSM did not decrypt what it had wrapped.
@@ -39,22 +40,22 @@ pub enum NotExported {
     OtherKey,
 }
 
-/// Why the caller did not get a value.
+/// A wrapped value was not decrypted.
 #[derive(Debug, thiserror::Error)]
 pub enum NotUnwrapped {
-    /// No HSM decrypted it.
+    /// No HSM decrypted the value.
     #[error(transparent)]
     NotDone(#[from] NotDone),
-    /// It was not sealed for this caller.
+    /// The response was not sealed for this caller.
     #[error("the HSM's answer cannot be decrypted")]
     Unreadable,
 }
 
-/// Exports the value of a key that is extractable. `wrapped` is called between the two halves.
+/// Exports the value of an extractable key. `wrapped` is called between wrapping and decrypting.
 ///
 /// # Errors
 ///
-/// Which half failed.
+/// Returns the step that failed.
 pub async fn export_key(
     cluster: &mut Cluster,
     handle: KeyHandle,
@@ -74,11 +75,11 @@ pub async fn export_key(
     }
 }
 
-/// Makes an HSM decrypt bytes for this caller alone.
+/// Has an HSM decrypt a wrapped value for this caller alone.
 ///
 /// # Errors
 ///
-/// If none of these HSMs does, or the answer is for somebody else.
+/// Fails if none of these HSMs decrypts it, or if the response is sealed for someone else.
 pub async fn unwrap_value(
     cluster: &mut Cluster,
     holders: &[usize],
@@ -96,14 +97,14 @@ pub async fn unwrap_value(
 pub struct Wrapped {
     /// The HSMs that have the wrapping key; the one that wrapped the value is first.
     pub holders: Vec<usize>,
-    /// The value, encrypted.
+    /// The encrypted value.
     pub bytes: WrappedBytes,
 }
 
-/// Why a value was not wrapped.
+/// A value was not wrapped.
 #[derive(Debug, thiserror::Error)]
 pub enum NotWrapped {
-    /// No HSM wrapped it.
+    /// No HSM wrapped the value.
     #[error(transparent)]
     NotDone(#[from] NotDone),
     /// The caller's key is not an AES key.
@@ -115,7 +116,7 @@ pub enum NotWrapped {
 ///
 /// # Errors
 ///
-/// If nobody wrapped it.
+/// Fails if no HSM wraps the value, or if the caller's key cannot.
 pub async fn wrap_value(
     cluster: &mut Cluster,
     value: SecretBytes,

@@ -1,10 +1,10 @@
-//! The functions of AWS-LC for the hashes that HSMs know.
+//! The AWS-LC implementations of the hash functions that HSMs support.
 
 use aws_lc_rs::digest::{Algorithm, SHA1_FOR_LEGACY_USE_ONLY, SHA224, SHA256, SHA384, SHA512};
 
 use protocol::key::Hash;
 
-/// The function that makes a hash.
+/// Returns the implementation of a hash function.
 #[must_use]
 pub fn algorithm(hash: Hash) -> &'static Algorithm {
     match hash {

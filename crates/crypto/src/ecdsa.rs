@@ -1,9 +1,10 @@
-//! Signatures of elliptic curves. HSMs have them in DER; PKCS #11 and others have the two numbers one after the other.
+//! Converts ECDSA signatures between DER, which HSMs use, and the concatenation of r and s, which PKCS #11 uses.
 
 use der::asn1::UintRef;
 use der::{Decode, Encode};
 
-/// Both numbers with equal lengths, out of DER; `None` if they do not make up `length` bytes.
+/// Converts a DER signature to r and s, padded to `length` bytes together. Returns `None` if it is malformed or does
+/// not fit.
 #[must_use]
 pub fn numbers(signature: &[u8], length: usize) -> Option<Vec<u8>> {
     let numbers = Vec::<UintRef<'_>>::from_der(signature).ok()?;
@@ -17,7 +18,7 @@ pub fn numbers(signature: &[u8], length: usize) -> Option<Vec<u8>> {
     (all.len() == length).then_some(all)
 }
 
-/// The reverse of [`numbers`].
+/// Converts the concatenation of r and s to DER.
 #[must_use]
 pub fn sequence(signature: &[u8]) -> Option<Vec<u8>> {
     let (r, s) = signature.split_at_checked(signature.len() / 2)?;

@@ -7,27 +7,27 @@ use zeroize::Zeroizing;
 /// RFC 3394 works on blocks of 8 bytes, and adds one.
 const BLOCK: usize = 8;
 
-/// Why a value is not wrapped.
+/// A value cannot be wrapped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotWrapped {
-    /// Another kind of key is needed.
+    /// The mechanism needs another type of key.
     #[error("the wrapping key does not fit the mechanism")]
     KeyUnfit,
-    /// Too long for an RSA key, or of a length that the mechanism does not take.
+    /// The value is too long for an RSA key, or has a length that the mechanism does not accept.
     #[error("the mechanism does not wrap a value of this length")]
     LengthUnfit,
-    /// There is no other reason.
+    /// The cryptographic library failed.
     #[error("the cryptographic library failed")]
     LibraryFailed,
 }
 
-/// Why a value is not unwrapped: it was altered, or wrapped by another key or mechanism, or it is not a value of what
-/// was asked for. Which of these it is would help an attacker.
+/// A value cannot be unwrapped: it was altered, was wrapped by another key or mechanism, or is not a key of the
+/// requested type. The error does not say which, because that would help an attacker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the key could not be unwrapped")]
 pub struct NotUnwrapped;
 
-/// Another kind of key is needed, or its value is not one.
+/// The mechanism needs another type of key, or the key's value is invalid.
 pub struct KeyUnfit;
 
 impl From<KeyUnfit> for NotWrapped {
@@ -54,14 +54,14 @@ impl From<Unspecified> for NotUnwrapped {
     }
 }
 
-/// Pads as PKCS #5 does, by 1 to 8 bytes, and wraps by RFC 3394.
+/// Adds 1 to 8 bytes of PKCS #5 padding, and wraps the result as in RFC 3394.
 pub fn wrap_pkcs5(key: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
     let padding = BLOCK - value.len() % BLOCK;
     let length = value.len().saturating_add(padding);
     let mut padded = Zeroizing::new(Vec::with_capacity(length));
     padded.extend_from_slice(value);
     padded.resize(length, u8::try_from(padding).map_err(|_| NotWrapped::LengthUnfit)?);
-    // RFC 3394 begins with two blocks, but its steps do for one, too, and short secrets have to go in and out.
+    // RFC 3394 requires two blocks, but its algorithm also works for one, and short secrets must be exportable.
     wrap_as(Mode::Kw, key, &padded, BLOCK)
 }
 
@@ -75,7 +75,7 @@ pub fn unwrap_pkcs5(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, No
     if is_padding && (1..=BLOCK).contains(&padding) { Ok(value) } else { Err(NotUnwrapped) }
 }
 
-/// RFC 3394: whole blocks, two or more.
+/// Wraps two or more whole blocks as in RFC 3394.
 pub fn wrap(key: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
     wrap_as(Mode::Kw, key, value, 2 * BLOCK)
 }
@@ -85,7 +85,7 @@ pub fn unwrap(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotUnwra
     unwrap_as(Mode::Kw, key, wrapped, 3 * BLOCK)
 }
 
-/// RFC 5649: any length but 0.
+/// Wraps a value of any length except 0 as in RFC 5649.
 pub fn wrap_with_padding(key: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
     wrap_as(Mode::Kwp, key, value, 1)
 }
@@ -176,7 +176,8 @@ mod tests {
     #[test]
     fn rfc_3394_and_rfc_5649_wrap_so() {
         for (key, value, expected) in RFC_3394 {
-            let (key, value) = (&bytes(KEK)[..key], &bytes(VALUE)[..value]);
+            let key = &bytes(KEK)[..key];
+            let value = &bytes(VALUE)[..value];
             assert_eq!(wrap(key, value).unwrap(), bytes(expected));
             assert_eq!(*unwrap(key, &bytes(expected)).unwrap(), value);
         }
@@ -191,7 +192,8 @@ mod tests {
     fn padding_is_pkcs5s_and_nothing_else() {
         for key in [16, 24, 32].map(|length| bytes(KEK)[..length].to_vec()) {
             for length in 1..=32 {
-                let (value, padding) = (&bytes(VALUE)[..length], 8 - length % 8);
+                let value = &bytes(VALUE)[..length];
+                let padding = 8 - length % 8;
                 let padded = [value, &vec![u8::try_from(padding).unwrap(); padding]].concat();
                 let wrapped = wrap_pkcs5(&key, value).unwrap();
                 match padded.len() {

@@ -1,7 +1,7 @@
 //! Cryptography that HSMs and tools have in common.
 //!
-//! [`digest`] has the hash functions, [`curve`] and [`ecdsa`] know elliptic curves; [`key_wrap`] encrypts keys under AES keys; [`sealing`] keeps what an HSM decrypts for
-//! one client from everybody else.
+//! [`digest`] has the hash functions, and [`curve`] and [`ecdsa`] have the encodings for elliptic curves. [`key_wrap`]
+//! wraps keys with AES. [`sealing`] encrypts what an HSM decrypts so that only one client can read it.
 
 pub mod curve;
 pub mod digest;

@@ -1,12 +1,12 @@
-//! Bytes that go from inside an HSM to one client, which nobody else can read: not even whoever sees all that goes
-//! over the connection in plaintext, such as a log of replies.
+//! Encrypts bytes from inside an HSM for one client. No one else can read them, not even someone who sees the
+//! connection's plaintext, for example in a log of responses.
 //!
-//! Both sides make a key pair for the one answer (ECDH on P-256), derive a key from what they agree on (HKDF-SHA256),
-//! and use it once (AES-256-GCM).
+//! Both sides generate a key pair for the one response (ECDH on P-256), derive a key from the shared secret
+//! (HKDF-SHA256), and use it once (AES-256-GCM).
 //!
-//! That is for exported keys. Decrypted application data is sealed with a [`OneTimeKey`] that the request carries, which
-//! saves four curve operations for each call. It stays out of a log of replies, and is otherwise as well protected as the
-//! plaintext of an encryption request: by TLS.
+//! That scheme is for exported keys. Decrypted application data is sealed with a [`OneTimeKey`] that the request
+//! carries, which saves four curve operations for each call. Such data stays out of a log of responses, and is
+//! otherwise protected by TLS, like the plaintext of an encryption request.
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::agreement::{self, ECDH_P256, PrivateKey, UnparsedPublicKey};
@@ -18,7 +18,7 @@ use protocol::SecretBytes;
 use protocol::cipher::ONE_TIME_KEY;
 use protocol::wrap::SealedBytes;
 
-/// One who waits for an answer.
+/// The ephemeral key pair of a client that expects a sealed response.
 pub struct Recipient {
     private: PrivateKey,
     public: Vec<u8>,
@@ -37,28 +37,28 @@ impl From<Unspecified> for SealFailed {
 }
 
 impl Recipient {
-    /// With a new key.
+    /// Generates a key pair.
     ///
     /// # Errors
     ///
-    /// If the library fails.
+    /// Fails if the library fails.
     pub fn new() -> Result<Self, SealFailed> {
         let private = PrivateKey::generate(&ECDH_P256)?;
         let public = private.compute_public_key()?.as_ref().to_vec();
         Ok(Self { private, public })
     }
 
-    /// For the question: an uncompressed point.
+    /// Returns the public key for the request, as an uncompressed point.
     #[must_use]
     pub fn public_key(&self) -> &[u8] {
         &self.public
     }
 
-    /// The bytes of the answer.
+    /// Decrypts a sealed response.
     ///
     /// # Errors
     ///
-    /// If they were altered, or are for somebody else.
+    /// Fails if the response was altered, or is for another recipient.
     pub fn open(&self, sealed: &SealedBytes) -> Result<SecretBytes, SealFailed> {
         open(&agree(&self.private, &sealed.sender, [&sealed.sender, &self.public])?, sealed.sealed.clone())
             .map(|bytes| SecretBytes::new(bytes.into()))
@@ -69,28 +69,28 @@ impl Recipient {
 pub struct OneTimeKey(Zeroizing<[u8; ONE_TIME_KEY]>);
 
 impl OneTimeKey {
-    /// Generates one.
+    /// Generates a key.
     ///
     /// # Errors
     ///
-    /// If there are no random numbers.
+    /// Fails if there are no random numbers.
     pub fn new() -> Result<Self, SealFailed> {
         let mut key = Zeroizing::new([0; ONE_TIME_KEY]);
         aws_lc_rs::rand::fill(key.as_mut_slice())?;
         Ok(Self(key))
     }
 
-    /// For the request.
+    /// Returns the key's value, for the request.
     #[must_use]
     pub fn expose(&self) -> &[u8] {
         self.0.as_slice()
     }
 
-    /// The plaintext of the reply.
+    /// Decrypts a sealed response.
     ///
     /// # Errors
     ///
-    /// If it was altered, or sealed with a different key.
+    /// Fails if the response was altered, or was sealed with a different key.
     pub fn open(self, sealed: SealedBytes) -> Result<Vec<u8>, SealFailed> {
         open(&aes(self.expose())?, sealed.sealed)
     }
@@ -100,7 +100,7 @@ impl OneTimeKey {
 ///
 /// # Errors
 ///
-/// If the recipient is neither.
+/// Fails if `recipient` is neither such a key nor a public key.
 pub fn seal_data(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealFailed> {
     if recipient.len() == ONE_TIME_KEY {
         seal_with(&aes(recipient)?, Vec::new(), bytes)
@@ -113,7 +113,7 @@ pub fn seal_data(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealFail
 ///
 /// # Errors
 ///
-/// If it is not a point on P-256, or the library fails.
+/// Fails if the key is not a point on P-256, or the library fails.
 pub fn seal(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealFailed> {
     let Recipient { private, public } = Recipient::new()?;
     seal_with(&agree(&private, recipient, [&public, recipient])?, public, bytes)
@@ -130,14 +130,14 @@ fn open(key: &LessSafeKey, mut bytes: Vec<u8>) -> Result<Vec<u8>, SealFailed> {
 }
 
 fn seal_with(key: &LessSafeKey, sender: Vec<u8>, bytes: &[u8]) -> Result<SealedBytes, SealFailed> {
-    // With room for the tag, the vector never grows: growing would leave a copy of the plaintext in freed memory.
+    // With capacity for the tag, the vector never grows. Growing would leave a copy of the plaintext in freed memory.
     let mut sealed = Vec::with_capacity(bytes.len().saturating_add(AES_256_GCM.tag_len()));
     sealed.extend_from_slice(bytes);
     key.seal_in_place_append_tag(nonce(), Aad::empty(), &mut sealed)?;
     Ok(SealedBytes { sender, sealed })
 }
 
-/// Both public keys go into the derived key: an answer opens only as what it was sealed as.
+/// Derives the AES key. Both public keys go into it, which binds a response to its sender and its recipient.
 fn agree(own: &PrivateKey, other: &[u8], both: [&[u8]; 2]) -> Result<LessSafeKey, SealFailed> {
     agreement::agree(own, UnparsedPublicKey::new(&ECDH_P256, other), SealFailed, |secret| {
         let secret = Salt::new(HKDF_SHA256, b"hsmd sealed answer").extract(secret);
@@ -145,7 +145,7 @@ fn agree(own: &PrivateKey, other: &[u8], both: [&[u8]; 2]) -> Result<LessSafeKey
     })
 }
 
-/// The key serves once.
+/// A constant nonce is safe, because each key is used once.
 fn nonce() -> Nonce {
     Nonce::assume_unique_for_key([0; NONCE_LEN])
 }
@@ -156,7 +156,8 @@ mod tests {
 
     #[test]
     fn the_recipient_alone_can_open_an_answer_and_only_as_it_was_sealed() {
-        let (recipient, other) = (Recipient::new().unwrap(), Recipient::new().unwrap());
+        let recipient = Recipient::new().unwrap();
+        let other = Recipient::new().unwrap();
         let sealed = seal(recipient.public_key(), b"a key's value").unwrap();
         assert_eq!(recipient.open(&sealed).unwrap().expose(), b"a key's value");
         assert!(!sealed.sealed.windows(5).any(|part| part == b"value"));

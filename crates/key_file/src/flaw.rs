@@ -1,4 +1,4 @@
-//! Flaws that keep an HSM from taking a key of a file. It would only say that something is wrong with it.
+//! Detects keys that HSMs do not support. An HSM would refuse them without naming the reason.
 
 use crypto::oid::{DSA, EC, RSA};
 use der::asn1::UintRef;
@@ -7,7 +7,7 @@ use pkcs1::{RsaPrivateKeyRef, RsaPublicKeyRef};
 use pkcs8::PrivateKeyInfoRef;
 use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 
-/// Why a key cannot go into an HSM, and where openssl can change that, how.
+/// HSMs do not support a key. If `openssl` can convert it, the message says how.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum Flaw {
@@ -33,7 +33,7 @@ pub enum Flaw {
 }
 
 impl Flaw {
-    /// The flaw of a private key in PKCS #8, if it has one of these.
+    /// Returns why HSMs do not support a private key in PKCS #8, if that is known.
     #[must_use]
     pub fn of_private_key(pkcs8: &[u8]) -> Option<Self> {
         let key = PrivateKeyInfoRef::from_der(pkcs8).ok()?;
@@ -42,14 +42,14 @@ impl Flaw {
                 let numbers = RsaPrivateKeyRef::from_der(key.private_key.as_bytes()).ok()?;
                 Self::of_rsa(numbers.modulus, numbers.public_exponent)
             }
-            // Whether its point is compressed does not matter: the HSM computes it.
+            // A compressed point does not matter, because the HSM recomputes it.
             EC => Self::of_curve(&key.algorithm),
             DSA => Self::of_dsa(&key.algorithm),
             _ => Some(Self::OtherKind),
         }
     }
 
-    /// The flaw of a SubjectPublicKeyInfo, if it has one of these.
+    /// Returns why HSMs do not support a SubjectPublicKeyInfo, if that is known.
     #[must_use]
     pub fn of_public_key(spki: &[u8]) -> Option<Self> {
         let key = SubjectPublicKeyInfoRef::from_der(spki).ok()?;

@@ -1,7 +1,7 @@
-//! Keys in PEM, as openssl and others write them.
+//! Reads and writes keys in PEM, in the formats of OpenSSL and other tools.
 //!
-//! A private key goes to an HSM in PKCS #8 and a public key as SubjectPublicKeyInfo, so older encodings become these.
-//! Whether the numbers in them are a key is for the HSM to say.
+//! An HSM imports a private key in PKCS #8 and a public key as a SubjectPublicKeyInfo, so older formats are converted
+//! to these. The HSM checks whether the numbers form a valid key.
 
 pub mod encoding;
 pub mod fake_pem;
@@ -29,7 +29,7 @@ pub use pem_text::encode;
 
 /// The content of a private key's file.
 pub enum PrivateKeyFile {
-    /// A key.
+    /// A key in plaintext.
     Real(PrivateKey),
     /// The handle of a key that is in an HSM.
     Handle(KeyHandle),
@@ -43,7 +43,7 @@ pub struct PrivateKey {
     pub pkcs8: Zeroizing<Vec<u8>>,
 }
 
-/// Why there is no key.
+/// A file does not contain a usable key.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum NoKey {
@@ -69,7 +69,7 @@ impl From<der::Error> for NoKey {
     }
 }
 
-/// Larger than any key's file, in bytes.
+/// The size limit for a key file, in bytes.
 const MAX_FILE: u64 = 64 * 1024;
 
 /// Reads a file with a private key or a key handle.
@@ -99,11 +99,11 @@ pub fn public_key(path: &str) -> Result<Vec<u8>, NoKey> {
     parse_public_key(&read(path, MAX_FILE)?)
 }
 
-/// Reads a private key, or a handle, from a file's content.
+/// Parses a private key or a key handle from a file's content.
 ///
 /// # Errors
 ///
-/// If there is none, or it is encrypted.
+/// Fails if the text has no private key, or if the key is encrypted.
 pub fn parse_private_key(text: &[u8]) -> Result<PrivateKeyFile, NoKey> {
     Ok(match parse_pkcs8(text)? {
         (_, Some(reference)) => PrivateKeyFile::Handle(reference.handle),
@@ -144,11 +144,11 @@ fn key_type(key: &PrivateKeyInfoRef<'_>) -> Result<KeyType, NoKey> {
     }
 }
 
-/// Reads a public key from a file's content: a SubjectPublicKeyInfo.
+/// Parses a public key from a file's content, and returns its SubjectPublicKeyInfo.
 ///
 /// # Errors
 ///
-/// If there is none.
+/// Fails if the text has no public key.
 pub fn parse_public_key(text: &[u8]) -> Result<Vec<u8>, NoKey> {
     let block = block(text, "PUBLIC KEY")?.ok_or(NoKey::NotPublic)?;
     let der = block.contents();
@@ -173,13 +173,13 @@ pub fn type_of_public(spki: &[u8]) -> Option<KeyType> {
     }
 }
 
-/// The first block of this kind: parameters, or certificates, may stand before it.
+/// Returns the first PEM block of this kind. Parameters or certificates may precede it.
 fn block(text: &[u8], kind: &str) -> Result<Option<Pem>, NoKey> {
     let blocks = pem::parse_many(pem_lines(text).as_bytes()).map_err(|_| NoKey::BadPem)?;
     Ok(blocks.into_iter().find(|block| block.tag().ends_with(kind)))
 }
 
-/// In SEC 1 the curve is a part of the key, in PKCS #8 it stands beside it.
+/// Converts SEC 1, where the curve is part of the key, to PKCS #8, where it is an algorithm parameter.
 fn from_sec1(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, NoKey> {
     if has_explicit_curve(der) {
         return Err(Flaw::NamelessCurve.into());
@@ -190,7 +190,7 @@ fn from_sec1(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, NoKey> {
     Ok(pkcs8(EC, Some(AnyRef::from(&curve)), &bare)?)
 }
 
-/// Whether the curve is given by its numbers. The crate `sec1` takes such a key for a damaged one.
+/// Returns whether the curve has explicit parameters. The crate `sec1` reports such a key as malformed.
 fn has_explicit_curve(der: &[u8]) -> bool {
     let parameters = AnyRef::from_der(der).and_then(|key| {
         key.sequence(|reader| -> der::Result<bool> {
@@ -204,7 +204,7 @@ fn has_explicit_curve(der: &[u8]) -> bool {
     parameters.unwrap_or(false)
 }
 
-/// The traditional encoding is the numbers 0, p, q, g, y and x; in PKCS #8, p, q and g are parameters.
+/// Converts the traditional encoding, the numbers 0, p, q, g, y and x, to PKCS #8, where p, q and g are parameters.
 fn from_dsa(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, NoKey> {
     let numbers = SliceReader::new(der)?.sequence(|reader| -> der::Result<Vec<UintRef<'_>>> {
         (0..6).map(|_| UintRef::decode(reader)).collect()

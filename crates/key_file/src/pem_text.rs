@@ -3,7 +3,7 @@
 use pem::{EncodeConfig, LineEnding, Pem};
 use zeroize::Zeroizing;
 
-/// A key as text.
+/// Encodes DER as a PEM block with this tag.
 #[must_use]
 pub fn encode(tag: &str, der: &[u8]) -> Zeroizing<String> {
     let lines = EncodeConfig::new().set_line_ending(LineEnding::LF);

@@ -1,5 +1,5 @@
-//! The kinds of objects that can be copied. Users go one at a time, as each copy may need approvals of its own. Keys go
-//! one at a time or in batches, which HSMs of the first releases do not know.
+//! The kinds of objects that can be copied. Users are copied one at a time, because each copy may need its own
+//! approvals. Keys are copied one at a time or in batches, which HSMs of the first releases do not support.
 
 use crate::cluster::{ServerError, ServerResult};
 use protocol::Operation;
@@ -12,34 +12,34 @@ use protocol::user::UserId;
 
 /// A kind of object that one HSM masks and others of its clone family insert.
 pub trait Copyable {
-    /// Names an object on the source.
+    /// The ID of an object on the source.
     type Id: Copy + Ord;
-    /// Masks objects.
+    /// The operation that masks objects.
     type Extract: Operation;
-    /// Inserts masked objects.
+    /// The operation that inserts masked objects.
     type Insert: Operation;
 
-    /// The question that masks these objects.
+    /// Returns the request that masks these objects.
     fn extract(ids: &[Self::Id]) -> Self::Extract;
 
-    /// The masked objects, in the order of the question. Fails if the source is lost.
+    /// Returns the masked objects, in the order of the request.
     ///
     /// # Errors
     ///
-    /// A failure that is not a refusal.
+    /// Returns any error of the source other than a refusal.
     fn extracted(
         answer: ServerResult<<Self::Extract as Operation>::Reply>,
         count: usize,
     ) -> ServerResult<Rows<MaskedObject>>;
 
-    /// The question that inserts these copies; `None` if there are none.
+    /// Returns the request that inserts these copies, or `None` if there are none.
     fn insert(copies: Vec<KeyCopy>) -> Option<Self::Insert>;
 
-    /// Reads the result for each copy. Fails if the destination is lost.
+    /// Returns the result for each copy.
     ///
     /// # Errors
     ///
-    /// A failure that is not a refusal.
+    /// Returns any error of the destination other than a refusal.
     fn inserted(
         answer: ServerResult<<Self::Insert as Operation>::Reply>,
         count: usize,
@@ -132,7 +132,7 @@ impl Copyable for Keys {
     }
 }
 
-/// An HSM that refuses a question refuses each object of it.
+/// Turns the refusal of a whole request into a refusal of each of its objects.
 fn rows<R: Clone>(answer: ServerResult<Rows<R>>, count: usize) -> ServerResult<Rows<R>> {
     match answer {
         Err(ServerError::Refused(refusal)) => Ok(vec![Err(refusal); count]),

@@ -22,26 +22,26 @@ pub use kinds::{Copyable, Key, Keys, User};
 pub struct Destination<Id> {
     /// The HSM's number.
     pub number: usize,
-    /// The objects to copy. Each says whether it may replace another that is there.
+    /// The objects to copy, each with the rule for an object that exists there already.
     pub wanted: BTreeMap<Id, OnConflict>,
-    /// New there, or made like the copy.
+    /// The objects that were created or replaced.
     pub copied: Vec<Id>,
-    /// There already, the same in everything.
+    /// The objects that were already there and identical.
     pub equal: Vec<Id>,
-    /// Not copied, and why.
+    /// The objects that were not copied, with the reasons.
     pub failed: Vec<(Id, NotCopied)>,
-    /// Sent, and perhaps copied: the answer was lost.
+    /// The objects that were sent and may have been copied, because the response was lost.
     pub in_doubt: Vec<Id>,
-    /// Why it gets no more.
+    /// The error that ended the copying to this HSM.
     pub lost: Option<ServerError>,
-    /// The size of what was sent.
+    /// The number of bytes that were sent.
     pub bytes: u64,
 }
 
-/// Why an HSM has no copy of an object.
+/// An object was not copied to an HSM.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotCopied {
-    /// It holds something else under this name, which was left as it is.
+    /// The HSM holds a different object under this name, and has kept it.
     #[error("something else is there under this name")]
     Differs,
     /// The source or the destination refused it, or was not reached.
@@ -49,30 +49,33 @@ pub enum NotCopied {
     Failed(ServerError),
 }
 
-/// The choice for an HSM that did not take an object.
+/// The policy for an HSM that did not accept an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AfterFailure {
-    /// Copy the others.
+    /// Copy the remaining objects.
     GoOn,
-    /// Copy nothing more there: the objects are of use only together, as the halves of a pair.
+    /// Copy nothing more to that HSM, because the objects are useful only together, like the keys of a pair.
     GiveUp,
 }
 
-/// How copying goes on, and how it ends early.
+/// The failure policy, the interrupt and the progress callback of a copy.
 pub struct Control<'a> {
-    /// The choice for an HSM that did not take an object.
+    /// The policy for an HSM that did not accept an object.
     pub after_failure: AfterFailure,
-    /// Ends the copying after the batches that are under way.
+    /// The interrupt ends the copying after the batches in progress.
     pub interrupt: &'a Interrupt,
-    /// Called with the number of copies that were settled.
+    /// The callback gets the number of copies whose outcome has become known.
     pub progress: &'a dyn Fn(usize),
 }
 
 impl<Id: Copy + Ord> Destination<Id> {
-    /// An HSM that has got nothing yet.
+    /// Returns a destination that has received nothing yet.
     #[must_use]
     pub fn new(number: usize, wanted: BTreeMap<Id, OnConflict>) -> Self {
-        let (copied, equal, failed, in_doubt) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let copied = Vec::new();
+        let equal = Vec::new();
+        let failed = Vec::new();
+        let in_doubt = Vec::new();
         Self { number, wanted, copied, equal, failed, in_doubt, lost: None, bytes: 0 }
     }
 
@@ -102,11 +105,11 @@ impl<Id: Copy + Ord> Destination<Id> {
     }
 }
 
-/// Copies objects from one HSM to others, batch by batch. Returns why the source gave no more, if it was lost.
+/// Copies objects from one HSM to others, batch by batch. Returns the source's error if it stopped responding.
 ///
 /// # Errors
 ///
-/// If a question cannot be sent to any HSM.
+/// Fails if a request cannot be sent to any HSM.
 pub async fn copy<K: Copyable>(
     cluster: &mut Cluster,
     source: usize,
@@ -114,7 +117,7 @@ pub async fn copy<K: Copyable>(
     batches: Vec<Vec<K::Id>>,
     control: &Control<'_>,
 ) -> Result<Option<ServerError>, PrepareError> {
-    // Borrowed only where a call begins or ends: both ends work at the same time.
+    // Extraction and insertion run concurrently, so each borrows the cluster only to start or finish a call.
     let cluster = RefCell::new(cluster);
     let (extracted, ready) = mpsc::channel(AHEAD);
     let extracting = extract::<K>(&cluster, source, control.interrupt, batches, extracted);
@@ -124,10 +127,10 @@ pub async fn copy<K: Copyable>(
     lost
 }
 
-/// How many batches wait, extracted, for the destinations.
+/// The number of extracted batches that may wait for the destinations.
 const AHEAD: usize = 1;
 
-/// A batch, and what the source gave of it.
+/// The IDs of a batch, and the source's result for each.
 type Extracted<K> = (Vec<<K as Copyable>::Id>, Rows<MaskedObject>);
 
 /// Extracts batch after batch, until the copying is interrupted.
@@ -147,7 +150,7 @@ async fn extract<K: Copyable>(
         let called = call.await;
         let Some(answer) = cluster.borrow_mut().finish(called).pop() else { break };
         match K::extracted(answer, ids.len()) {
-            // Nobody takes it if all destinations are lost.
+            // The receiver is gone if all destinations have failed.
             Ok(rows) => match extracted.send((ids, rows)).await {
                 Ok(()) => {}
                 Err(_) => break,
@@ -158,8 +161,8 @@ async fn extract<K: Copyable>(
     Ok(None)
 }
 
-/// Inserts what is extracted, to the end. An interrupt ends it earlier, and so does the loss of all destinations; then
-/// the extracting ends, too, as nobody takes more.
+/// Inserts the extracted batches. An interrupt or the failure of all destinations ends it early, which closes the
+/// channel and so ends the extraction too.
 async fn insert<K: Copyable>(
     cluster: &RefCell<&mut Cluster>,
     destinations: &mut [Destination<K::Id>],
@@ -191,8 +194,7 @@ async fn insert<K: Copyable>(
     Ok(())
 }
 
-/// The places of the destinations that take any objects of a batch, each with the objects, and the questions that insert
-/// them there.
+/// The index of each destination that gets objects of a batch, with those objects, and the requests that insert them.
 type Inserts<K> =
     (Vec<(usize, Vec<<K as Copyable>::Id>)>, Vec<(usize, PreparedRequest<<K as Copyable>::Insert>)>);
 
@@ -201,12 +203,14 @@ fn questions<K: Copyable>(
     after_failure: AfterFailure,
     (ids, rows): &Extracted<K>,
 ) -> Result<Inserts<K>, PrepareError> {
-    let (mut taken, mut questions) = (Vec::new(), Vec::new());
+    let mut taken = Vec::new();
+    let mut questions = Vec::new();
     for (at, destination) in destinations.iter_mut().enumerate() {
         if !destination.takes_more(after_failure) {
             continue;
         }
-        let (mut sent, mut copies) = (Vec::new(), Vec::new());
+        let mut sent = Vec::new();
+        let mut copies = Vec::new();
         for (id, row) in ids.iter().zip(rows) {
             let Some(existing) = destination.wanted.get(id).copied() else { continue };
             match row {
@@ -229,10 +233,12 @@ fn questions<K: Copyable>(
     Ok((taken, questions))
 }
 
-/// As many keys at a time as a call holds, by their sizes.
+/// Groups keys of these sizes into the largest batches that fit in a request.
 #[must_use]
 pub fn batches(sizes: BTreeMap<KeyHandle, u32>) -> Vec<Vec<KeyHandle>> {
-    let (mut batches, mut batch, mut bytes) = (Vec::new(), Vec::new(), 0_usize);
+    let mut batches = Vec::new();
+    let mut batch = Vec::new();
+    let mut bytes = 0_usize;
     for (handle, size) in sizes {
         let size = usize::try_from(size).unwrap_or(usize::MAX);
         let is_full = bytes.saturating_add(size) > MAX_BATCH_BYTES || batch.len() >= MAX_BATCH;
