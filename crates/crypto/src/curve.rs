@@ -2,8 +2,9 @@
 
 use der::asn1::ObjectIdentifier;
 
-use protocol::attribute::Attributes;
 use protocol::key::Curve;
+
+pub use crate::deprecated::curve::*;
 
 /// Returns the identifier of a curve (RFC 5480, SEC 2, RFC 8410).
 #[must_use]
@@ -22,11 +23,4 @@ pub fn oid(curve: Curve) -> ObjectIdentifier {
 #[must_use]
 pub fn named(identifier: ObjectIdentifier) -> Option<Curve> {
     Curve::ALL.into_iter().find(|curve| oid(*curve) == identifier)
-}
-
-/// Returns the curve of an EC key.
-#[must_use]
-#[deprecated = "use `Attributes::curve`"]
-pub fn of(key: &Attributes) -> Option<Curve> {
-    key.curve()
 }

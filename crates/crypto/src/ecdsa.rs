@@ -3,10 +3,12 @@
 use der::asn1::UintRef;
 use der::{Decode, Encode};
 
+pub use crate::deprecated::ecdsa::*;
+
 /// Converts a DER signature to r and s, padded to `length` bytes together. Returns `None` if it is malformed or does
 /// not fit.
 #[must_use]
-pub fn numbers(signature: &[u8], length: usize) -> Option<Vec<u8>> {
+pub fn der_to_fixed(signature: &[u8], length: usize) -> Option<Vec<u8>> {
     let numbers = Vec::<UintRef<'_>>::from_der(signature).ok()?;
     let half = length / 2;
     let mut all = Vec::with_capacity(length);
@@ -20,7 +22,7 @@ pub fn numbers(signature: &[u8], length: usize) -> Option<Vec<u8>> {
 
 /// Converts the concatenation of r and s to DER.
 #[must_use]
-pub fn sequence(signature: &[u8]) -> Option<Vec<u8>> {
+pub fn fixed_to_der(signature: &[u8]) -> Option<Vec<u8>> {
     let (r, s) = signature.split_at_checked(signature.len() / 2)?;
     let numbers = [r, s].map(UintRef::new).into_iter().collect::<Result<Vec<_>, _>>().ok()?;
     numbers.to_der().ok()
@@ -28,15 +30,15 @@ pub fn sequence(signature: &[u8]) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use super::{numbers, sequence};
+    use super::{der_to_fixed, fixed_to_der};
 
     #[test]
-    fn short_and_high_numbers_come_back() {
+    fn short_numbers_and_numbers_with_a_high_bit_round_trip() {
         for signature in [[1_u8, 2, 0, 3], [0x80, 0, 0xff, 0xff], [0, 1, 0x7f, 0]] {
-            let der = sequence(&signature).unwrap();
-            assert_eq!(numbers(&der, 4).as_deref(), Some(signature.as_slice()));
-            assert_eq!(numbers(&der, 2), None);
+            let der = fixed_to_der(&signature).unwrap();
+            assert_eq!(der_to_fixed(&der, 4).as_deref(), Some(signature.as_slice()));
+            assert_eq!(der_to_fixed(&der, 2), None);
         }
-        assert_eq!(numbers(b"0", 4), None);
+        assert_eq!(der_to_fixed(b"0", 4), None);
     }
 }

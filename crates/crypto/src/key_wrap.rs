@@ -4,12 +4,14 @@ use aes_kw::{KeyInit, KwAes128, KwAes192, KwAes256, KwpAes128, KwpAes192, KwpAes
 use aws_lc_rs::error::Unspecified;
 use zeroize::Zeroizing;
 
+pub use crate::deprecated::key_wrap::*;
+
 /// RFC 3394 works on blocks of 8 bytes, and adds one.
 const BLOCK: usize = 8;
 
 /// A value cannot be wrapped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotWrapped {
+pub enum KeyWrapError {
     /// The mechanism needs another type of key.
     #[error("the wrapping key does not fit the mechanism")]
     KeyUnfit,
@@ -25,73 +27,73 @@ pub enum NotWrapped {
 /// requested type. The error does not say which, because that would help an attacker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the key could not be unwrapped")]
-pub struct NotUnwrapped;
+pub struct KeyUnwrapError;
 
 /// The mechanism needs another type of key, or the key's value is invalid.
-pub struct KeyUnfit;
+pub struct UnsuitableKeyError;
 
-impl From<KeyUnfit> for NotWrapped {
-    fn from(_: KeyUnfit) -> Self {
+impl From<UnsuitableKeyError> for KeyWrapError {
+    fn from(_: UnsuitableKeyError) -> Self {
         Self::KeyUnfit
     }
 }
 
-impl From<Unspecified> for NotWrapped {
+impl From<Unspecified> for KeyWrapError {
     fn from(_: Unspecified) -> Self {
         Self::LibraryFailed
     }
 }
 
-impl From<KeyUnfit> for NotUnwrapped {
-    fn from(_: KeyUnfit) -> Self {
+impl From<UnsuitableKeyError> for KeyUnwrapError {
+    fn from(_: UnsuitableKeyError) -> Self {
         Self
     }
 }
 
-impl From<Unspecified> for NotUnwrapped {
+impl From<Unspecified> for KeyUnwrapError {
     fn from(_: Unspecified) -> Self {
         Self
     }
 }
 
 /// Adds 1 to 8 bytes of PKCS #5 padding, and wraps the result as in RFC 3394.
-pub fn wrap_pkcs5(key: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
+pub fn wrap_pkcs5(key: &[u8], value: &[u8]) -> Result<Vec<u8>, KeyWrapError> {
     let padding = BLOCK - value.len() % BLOCK;
     let length = value.len().saturating_add(padding);
     let mut padded = Zeroizing::new(Vec::with_capacity(length));
     padded.extend_from_slice(value);
-    padded.resize(length, u8::try_from(padding).map_err(|_| NotWrapped::LengthUnfit)?);
+    padded.resize(length, u8::try_from(padding).map_err(|_| KeyWrapError::LengthUnfit)?);
     // RFC 3394 requires two blocks, but its algorithm also works for one, and short secrets must be exportable.
     wrap_as(Mode::Kw, key, &padded, BLOCK)
 }
 
 /// Reverses [`wrap_pkcs5`].
-pub fn unwrap_pkcs5(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
+pub fn unwrap_pkcs5(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
     let mut value = unwrap_as(Mode::Kw, key, wrapped, 2 * BLOCK)?;
-    let padding = usize::from(*value.last().ok_or(NotUnwrapped)?);
-    let length = value.len().checked_sub(padding).ok_or(NotUnwrapped)?;
+    let padding = usize::from(*value.last().ok_or(KeyUnwrapError)?);
+    let length = value.len().checked_sub(padding).ok_or(KeyUnwrapError)?;
     let is_padding = value.iter().skip(length).all(|byte| usize::from(*byte) == padding);
     value.truncate(length);
-    if is_padding && (1..=BLOCK).contains(&padding) { Ok(value) } else { Err(NotUnwrapped) }
+    if is_padding && (1..=BLOCK).contains(&padding) { Ok(value) } else { Err(KeyUnwrapError) }
 }
 
 /// Wraps two or more whole blocks as in RFC 3394.
-pub fn wrap(key: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
+pub fn wrap(key: &[u8], value: &[u8]) -> Result<Vec<u8>, KeyWrapError> {
     wrap_as(Mode::Kw, key, value, 2 * BLOCK)
 }
 
 /// Reverses [`wrap`].
-pub fn unwrap(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
+pub fn unwrap(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
     unwrap_as(Mode::Kw, key, wrapped, 3 * BLOCK)
 }
 
 /// Wraps a value of any length except 0 as in RFC 5649.
-pub fn wrap_with_padding(key: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
+pub fn wrap_with_padding(key: &[u8], value: &[u8]) -> Result<Vec<u8>, KeyWrapError> {
     wrap_as(Mode::Kwp, key, value, 1)
 }
 
 /// Reverses [`wrap_with_padding`].
-pub fn unwrap_with_padding(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
+pub fn unwrap_with_padding(key: &[u8], wrapped: &[u8]) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
     unwrap_as(Mode::Kwp, key, wrapped, 2 * BLOCK)
 }
 
@@ -102,9 +104,9 @@ enum Mode {
     Kwp,
 }
 
-fn wrap_as(mode: Mode, key: &[u8], value: &[u8], shortest: usize) -> Result<Vec<u8>, NotWrapped> {
+fn wrap_as(mode: Mode, key: &[u8], value: &[u8], min_len: usize) -> Result<Vec<u8>, KeyWrapError> {
     let mut wrapped = vec![0; value.len().next_multiple_of(BLOCK).saturating_add(BLOCK)];
-    let done = match (mode, key.len()) {
+    let result = match (mode, key.len()) {
         (Mode::Kw, 16) => cipher::<KwAes128>(key)?.wrap_key(value, &mut wrapped),
         (Mode::Kw, 24) => cipher::<KwAes192>(key)?.wrap_key(value, &mut wrapped),
         (Mode::Kw, _) => cipher::<KwAes256>(key)?.wrap_key(value, &mut wrapped),
@@ -112,20 +114,20 @@ fn wrap_as(mode: Mode, key: &[u8], value: &[u8], shortest: usize) -> Result<Vec<
         (Mode::Kwp, 24) => cipher::<KwpAes192>(key)?.wrap_key(value, &mut wrapped),
         (Mode::Kwp, _) => cipher::<KwpAes256>(key)?.wrap_key(value, &mut wrapped),
     };
-    if done.is_ok() && value.len() >= shortest { Ok(wrapped) } else { Err(NotWrapped::LengthUnfit) }
+    if result.is_ok() && value.len() >= min_len { Ok(wrapped) } else { Err(KeyWrapError::LengthUnfit) }
 }
 
 fn unwrap_as(
     mode: Mode,
     key: &[u8],
     wrapped: &[u8],
-    shortest: usize,
-) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
-    if wrapped.len() < shortest {
-        return Err(NotUnwrapped);
+    min_len: usize,
+) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
+    if wrapped.len() < min_len {
+        return Err(KeyUnwrapError);
     }
     let mut value = Zeroizing::new(vec![0; wrapped.len().saturating_sub(BLOCK)]);
-    let done = match (mode, key.len()) {
+    let result = match (mode, key.len()) {
         (Mode::Kw, 16) => cipher::<KwAes128>(key)?.unwrap_key(wrapped, &mut value),
         (Mode::Kw, 24) => cipher::<KwAes192>(key)?.unwrap_key(wrapped, &mut value),
         (Mode::Kw, _) => cipher::<KwAes256>(key)?.unwrap_key(wrapped, &mut value),
@@ -133,13 +135,13 @@ fn unwrap_as(
         (Mode::Kwp, 24) => cipher::<KwpAes192>(key)?.unwrap_key(wrapped, &mut value),
         (Mode::Kwp, _) => cipher::<KwpAes256>(key)?.unwrap_key(wrapped, &mut value),
     };
-    let length = done.map_err(|_| NotUnwrapped)?.len();
+    let length = result.map_err(|_| KeyUnwrapError)?.len();
     value.truncate(length);
     Ok(value)
 }
 
-fn cipher<C: KeyInit>(key: &[u8]) -> Result<C, KeyUnfit> {
-    C::new_from_slice(key).map_err(|_| KeyUnfit)
+fn cipher<C: KeyInit>(key: &[u8]) -> Result<C, UnsuitableKeyError> {
+    C::new_from_slice(key).map_err(|_| UnsuitableKeyError)
 }
 
 #[cfg(test)]
@@ -147,7 +149,7 @@ mod tests {
     use data_encoding::HEXUPPER;
 
     use super::{
-        NotUnwrapped, NotWrapped, unwrap, unwrap_pkcs5, unwrap_with_padding, wrap, wrap_pkcs5,
+        KeyUnwrapError, KeyWrapError, unwrap, unwrap_pkcs5, unwrap_with_padding, wrap, wrap_pkcs5,
         wrap_with_padding,
     };
 
@@ -174,7 +176,7 @@ mod tests {
     ];
 
     #[test]
-    fn rfc_3394_and_rfc_5649_wrap_so() {
+    fn the_test_vectors_of_rfc_3394_and_rfc_5649_pass() {
         for (key, value, expected) in RFC_3394 {
             let key = &bytes(KEK)[..key];
             let value = &bytes(VALUE)[..value];
@@ -189,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn padding_is_pkcs5s_and_nothing_else() {
+    fn only_pkcs5_padding_is_accepted() {
         for key in [16, 24, 32].map(|length| bytes(KEK)[..length].to_vec()) {
             for length in 1..=32 {
                 let value = &bytes(VALUE)[..length];
@@ -204,28 +206,28 @@ mod tests {
             }
             for end in [[8, 0], [8, 9], [8, 255], [1, 2], [3, 3]] {
                 let padded = [&bytes(VALUE)[..14], &end].concat();
-                assert_eq!(unwrap_pkcs5(&key, &wrap(&key, &padded).unwrap()), Err(NotUnwrapped), "{end:?}");
+                assert_eq!(unwrap_pkcs5(&key, &wrap(&key, &padded).unwrap()), Err(KeyUnwrapError), "{end:?}");
             }
         }
     }
 
     #[test]
-    fn lengths_that_the_rfcs_do_not_know_are_refused() {
+    fn lengths_outside_the_rfcs_are_refused() {
         let value = bytes(VALUE);
         for key in [16, 24, 32].map(|length| bytes(KEK)[..length].to_vec()) {
             for length in [0, 1, 8, 15, 17, 31] {
-                assert_eq!(wrap(&key, &value[..length]), Err(NotWrapped::LengthUnfit), "{length}");
+                assert_eq!(wrap(&key, &value[..length]), Err(KeyWrapError::LengthUnfit), "{length}");
             }
-            assert_eq!(wrap_with_padding(&key, &[]), Err(NotWrapped::LengthUnfit));
+            assert_eq!(wrap_with_padding(&key, &[]), Err(KeyWrapError::LengthUnfit));
             for length in [0, 7, 8, 15, 16, 23, 25, 32] {
-                assert_eq!(unwrap(&key, &value[..length]), Err(NotUnwrapped), "{length}");
-                assert_eq!(unwrap_pkcs5(&key, &value[..length]), Err(NotUnwrapped), "{length}");
-                assert_eq!(unwrap_with_padding(&key, &value[..length]), Err(NotUnwrapped), "{length}");
+                assert_eq!(unwrap(&key, &value[..length]), Err(KeyUnwrapError), "{length}");
+                assert_eq!(unwrap_pkcs5(&key, &value[..length]), Err(KeyUnwrapError), "{length}");
+                assert_eq!(unwrap_with_padding(&key, &value[..length]), Err(KeyUnwrapError), "{length}");
             }
         }
         for length in [0, 15, 17, 33] {
-            assert_eq!(wrap(&vec![1; length], &value), Err(NotWrapped::KeyUnfit));
-            assert_eq!(unwrap(&vec![1; length], &value), Err(NotUnwrapped));
+            assert_eq!(wrap(&vec![1; length], &value), Err(KeyWrapError::KeyUnfit));
+            assert_eq!(unwrap(&vec![1; length], &value), Err(KeyUnwrapError));
         }
     }
 

@@ -4,6 +4,7 @@
 //! wraps keys with AES. [`sealing`] encrypts what an HSM decrypts so that only one client can read it.
 
 pub mod curve;
+mod deprecated;
 pub mod digest;
 pub mod ecdsa;
 pub mod key_wrap;

@@ -18,6 +18,8 @@ use protocol::SecretBytes;
 use protocol::cipher::ONE_TIME_KEY;
 use protocol::wrap::SealedBytes;
 
+pub use crate::deprecated::sealing::*;
+
 /// The ephemeral key pair of a client that expects a sealed response.
 pub struct Recipient {
     private: PrivateKey,
@@ -28,9 +30,9 @@ pub struct Recipient {
 /// library failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the bytes cannot be sealed or opened")]
-pub struct SealFailed;
+pub struct SealError;
 
-impl From<Unspecified> for SealFailed {
+impl From<Unspecified> for SealError {
     fn from(_: Unspecified) -> Self {
         Self
     }
@@ -42,7 +44,7 @@ impl Recipient {
     /// # Errors
     ///
     /// Fails if the library fails.
-    pub fn new() -> Result<Self, SealFailed> {
+    pub fn new() -> Result<Self, SealError> {
         let private = PrivateKey::generate(&ECDH_P256)?;
         let public = private.compute_public_key()?.as_ref().to_vec();
         Ok(Self { private, public })
@@ -59,7 +61,7 @@ impl Recipient {
     /// # Errors
     ///
     /// Fails if the response was altered, or is for another recipient.
-    pub fn open(&self, sealed: &SealedBytes) -> Result<SecretBytes, SealFailed> {
+    pub fn open(&self, sealed: &SealedBytes) -> Result<SecretBytes, SealError> {
         open(&agree(&self.private, &sealed.sender, [&sealed.sender, &self.public])?, sealed.sealed.clone())
             .map(|bytes| SecretBytes::new(bytes.into()))
     }
@@ -74,7 +76,7 @@ impl OneTimeKey {
     /// # Errors
     ///
     /// Fails if there are no random numbers.
-    pub fn new() -> Result<Self, SealFailed> {
+    pub fn new() -> Result<Self, SealError> {
         let mut key = Zeroizing::new([0; ONE_TIME_KEY]);
         aws_lc_rs::rand::fill(key.as_mut_slice())?;
         Ok(Self(key))
@@ -91,7 +93,7 @@ impl OneTimeKey {
     /// # Errors
     ///
     /// Fails if the response was altered, or was sealed with a different key.
-    pub fn open(self, sealed: SealedBytes) -> Result<Vec<u8>, SealFailed> {
+    pub fn open(self, sealed: SealedBytes) -> Result<Vec<u8>, SealError> {
         open(&aes(self.expose())?, sealed.sealed)
     }
 }
@@ -101,7 +103,7 @@ impl OneTimeKey {
 /// # Errors
 ///
 /// Fails if `recipient` is neither such a key nor a public key.
-pub fn seal_data(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealFailed> {
+pub fn seal_data(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealError> {
     if recipient.len() == ONE_TIME_KEY {
         seal_with(&aes(recipient)?, Vec::new(), bytes)
     } else {
@@ -114,22 +116,22 @@ pub fn seal_data(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealFail
 /// # Errors
 ///
 /// Fails if the key is not a point on P-256, or the library fails.
-pub fn seal(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealFailed> {
+pub fn seal(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealError> {
     let Recipient { private, public } = Recipient::new()?;
     seal_with(&agree(&private, recipient, [&public, recipient])?, public, bytes)
 }
 
-fn aes(key: &[u8]) -> Result<LessSafeKey, SealFailed> {
+fn aes(key: &[u8]) -> Result<LessSafeKey, SealError> {
     Ok(LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key)?))
 }
 
-fn open(key: &LessSafeKey, mut bytes: Vec<u8>) -> Result<Vec<u8>, SealFailed> {
+fn open(key: &LessSafeKey, mut bytes: Vec<u8>) -> Result<Vec<u8>, SealError> {
     let length = key.open_in_place(nonce(), Aad::empty(), &mut bytes)?.len();
     bytes.truncate(length);
     Ok(bytes)
 }
 
-fn seal_with(key: &LessSafeKey, sender: Vec<u8>, bytes: &[u8]) -> Result<SealedBytes, SealFailed> {
+fn seal_with(key: &LessSafeKey, sender: Vec<u8>, bytes: &[u8]) -> Result<SealedBytes, SealError> {
     // With capacity for the tag, the vector never grows. Growing would leave a copy of the plaintext in freed memory.
     let mut sealed = Vec::with_capacity(bytes.len().saturating_add(AES_256_GCM.tag_len()));
     sealed.extend_from_slice(bytes);
@@ -138,8 +140,8 @@ fn seal_with(key: &LessSafeKey, sender: Vec<u8>, bytes: &[u8]) -> Result<SealedB
 }
 
 /// Derives the AES key. Both public keys go into it, which binds a response to its sender and its recipient.
-fn agree(own: &PrivateKey, other: &[u8], both: [&[u8]; 2]) -> Result<LessSafeKey, SealFailed> {
-    agreement::agree(own, UnparsedPublicKey::new(&ECDH_P256, other), SealFailed, |secret| {
+fn agree(own: &PrivateKey, other: &[u8], both: [&[u8]; 2]) -> Result<LessSafeKey, SealError> {
+    agreement::agree(own, UnparsedPublicKey::new(&ECDH_P256, other), SealError, |secret| {
         let secret = Salt::new(HKDF_SHA256, b"hsmd sealed answer").extract(secret);
         Ok(LessSafeKey::new(UnboundKey::from(secret.expand(&both, &AES_256_GCM)?)))
     })
@@ -155,7 +157,7 @@ mod tests {
     use super::{Recipient, seal};
 
     #[test]
-    fn the_recipient_alone_can_open_an_answer_and_only_as_it_was_sealed() {
+    fn only_the_recipient_can_open_an_unaltered_response() {
         let recipient = Recipient::new().unwrap();
         let other = Recipient::new().unwrap();
         let sealed = seal(recipient.public_key(), b"a key's value").unwrap();
@@ -178,9 +180,9 @@ mod tests {
     fn a_recipient_is_a_point_on_the_curve() {
         let public = Recipient::new().unwrap().public_key().to_vec();
         assert_eq!((public.len(), public[0]), (65, 4));
-        let mut beside = public.clone();
-        beside[64] ^= 1;
-        for bad in [&beside, &public[..64], &[], &[0; 65]] {
+        let mut off_curve = public.clone();
+        off_curve[64] ^= 1;
+        for bad in [&off_curve, &public[..64], &[], &[0; 65]] {
             assert!(seal(bad, b"value").is_err());
         }
     }

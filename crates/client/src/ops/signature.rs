@@ -155,7 +155,7 @@ impl Connection {
         let Signature(signature) = self.send(&[&key], request).await?;
         match (mechanism.scheme, ecdsa_format) {
             (SignScheme::Ecdsa, EcdsaFormat::Fixed) => {
-                ecdsa::numbers(&signature, signature_len).ok_or(Error::BadResponse)
+                ecdsa::der_to_fixed(&signature, signature_len).ok_or(Error::BadResponse)
             }
             _ => Ok(signature),
         }
@@ -187,7 +187,7 @@ impl Connection {
             Payload::Signature(mechanism, hash) => {
                 let signature = match (mechanism.scheme, ecdsa_format) {
                     (SignScheme::Ecdsa, EcdsaFormat::Fixed) => {
-                        ecdsa::sequence(signature).ok_or(Error::Refused(Refusal::BadSignature))?
+                        ecdsa::fixed_to_der(signature).ok_or(Error::Refused(Refusal::BadSignature))?
                     }
                     _ => signature.to_vec(),
                 };

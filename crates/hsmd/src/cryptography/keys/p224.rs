@@ -66,7 +66,7 @@ impl Private {
     /// Signs a hash of [`BYTES`] bytes, and returns the ECDSA signature in DER.
     pub(in crate::cryptography) fn sign(&self, hash: &[u8]) -> Option<Vec<u8>> {
         let signature: Signature = SigningKey::from(&self.0).sign_prehash(hash).ok()?;
-        ecdsa::sequence(&signature.to_bytes())
+        ecdsa::fixed_to_der(&signature.to_bytes())
     }
 
     /// Returns the ECDH shared secret.
@@ -101,7 +101,7 @@ impl Public {
 
     /// Returns whether `signature`, in DER, is valid for a hash of [`BYTES`] bytes.
     pub(in crate::cryptography) fn verifies(&self, hash: &[u8], signature: &[u8]) -> bool {
-        let numbers = ecdsa::numbers(signature, 2 * BYTES);
+        let numbers = ecdsa::der_to_fixed(signature, 2 * BYTES);
         let signature = numbers.and_then(|numbers| Signature::from_slice(&numbers).ok());
         signature
             .is_some_and(|signature| VerifyingKey::from(&self.0).verify_prehash(hash, &signature).is_ok())

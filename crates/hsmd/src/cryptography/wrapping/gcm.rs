@@ -6,14 +6,14 @@ use aws_lc_rs::error::Unspecified;
 use aws_lc_rs::rand;
 use zeroize::Zeroizing;
 
-use super::{KeyUnfit, NotUnwrapped, NotWrapped};
+use super::{KeyUnwrapError, KeyWrapError, UnsuitableKeyError};
 use protocol::wrapping::{Gcm, TagLength};
 
 /// The IV length in bytes. GCM allows other lengths, which are less safe.
 pub(super) const IV: usize = 12;
 
 /// Encrypts with a random IV. Returns the IV, and the ciphertext with its tag.
-pub(super) fn seal(key: &[u8], gcm: &Gcm, value: &[u8]) -> Result<([u8; IV], Vec<u8>), NotWrapped> {
+pub(super) fn seal(key: &[u8], gcm: &Gcm, value: &[u8]) -> Result<([u8; IV], Vec<u8>), KeyWrapError> {
     let key = aes(key)?;
     let mut iv = [0; IV];
     rand::fill(&mut iv)?;
@@ -29,11 +29,11 @@ pub(super) fn open(
     gcm: &Gcm,
     iv: &[u8],
     bytes: &[u8],
-) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
+) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
     let key = aes(key)?;
-    let iv = <[u8; IV]>::try_from(iv).map_err(|_| NotUnwrapped)?;
-    let length = bytes.len().checked_sub(gcm.tag.bytes()).ok_or(NotUnwrapped)?;
-    let (encrypted, tag) = bytes.split_at_checked(length).ok_or(NotUnwrapped)?;
+    let iv = <[u8; IV]>::try_from(iv).map_err(|_| KeyUnwrapError)?;
+    let length = bytes.len().checked_sub(gcm.tag.bytes()).ok_or(KeyUnwrapError)?;
+    let (encrypted, tag) = bytes.split_at_checked(length).ok_or(KeyUnwrapError)?;
     let mut value = Zeroizing::new(encrypted.to_vec());
     if gcm.tag == TagLength::default() {
         key.open_in_place_separate_tag(nonce(iv), Aad::from(&gcm.aad), tag, &mut value).map(|_| ())?;
@@ -44,19 +44,19 @@ pub(super) fn open(
     // must match.
     let _unused_tag = encrypt(&key, iv, &gcm.aad, &mut value)?;
     let full_tag = encrypt(&key, iv, &gcm.aad, &mut Zeroizing::new(value.to_vec()))?;
-    let expected = full_tag.as_ref().get(..tag.len()).ok_or(NotUnwrapped)?;
+    let expected = full_tag.as_ref().get(..tag.len()).ok_or(KeyUnwrapError)?;
     verify_slices_are_equal(expected, tag)?;
     Ok(value)
 }
 
-fn aes(key: &[u8]) -> Result<LessSafeKey, KeyUnfit> {
+fn aes(key: &[u8]) -> Result<LessSafeKey, UnsuitableKeyError> {
     let algorithm = match key.len() {
         16 => &AES_128_GCM,
         24 => &AES_192_GCM,
         32 => &AES_256_GCM,
-        _ => return Err(KeyUnfit),
+        _ => return Err(UnsuitableKeyError),
     };
-    UnboundKey::new(algorithm, key).map(LessSafeKey::new).map_err(|_| KeyUnfit)
+    UnboundKey::new(algorithm, key).map(LessSafeKey::new).map_err(|_| UnsuitableKeyError)
 }
 
 fn encrypt(key: &LessSafeKey, iv: [u8; IV], aad: &[u8], bytes: &mut [u8]) -> Result<Tag, Unspecified> {
@@ -72,7 +72,7 @@ mod tests {
     use data_encoding::HEXLOWER;
 
     use super::open;
-    use crate::cryptography::wrapping::NotUnwrapped;
+    use crate::cryptography::wrapping::KeyUnwrapError;
     use protocol::wrapping::{Gcm, TagLength};
 
     const KEY: &str = "feffe9928665731c6d6a8f9467308308feffe9928665731c6d6a8f9467308308";
@@ -119,9 +119,9 @@ mod tests {
                     "{length} {tag_length}"
                 );
                 let other = Gcm { aad: b"other".to_vec(), tag: gcm.tag };
-                assert_eq!(open(&key[..length], &other, &iv, &wrapped), Err(NotUnwrapped));
+                assert_eq!(open(&key[..length], &other, &iv, &wrapped), Err(KeyUnwrapError));
                 *wrapped.last_mut().unwrap() ^= 1;
-                assert_eq!(open(&key[..length], &gcm, &iv, &wrapped), Err(NotUnwrapped));
+                assert_eq!(open(&key[..length], &gcm, &iv, &wrapped), Err(KeyUnwrapError));
             }
         }
     }

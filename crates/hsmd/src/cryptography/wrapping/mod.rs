@@ -6,8 +6,8 @@ mod rsa;
 use zeroize::Zeroizing;
 
 use super::keys::{self, PlaintextKey};
-use crypto::key_wrap::{self, KeyUnfit};
-pub use crypto::key_wrap::{NotUnwrapped, NotWrapped};
+use crypto::key_wrap::{self, UnsuitableKeyError};
+pub use crypto::key_wrap::{KeyUnwrapError, KeyWrapError};
 use protocol::key::{KeyClass, KeyType};
 use protocol::wrap::WrappedBytes;
 use protocol::wrapping::WrapMechanism;
@@ -24,16 +24,16 @@ pub enum WrappingKey<'a> {
 }
 
 impl<'a> WrappingKey<'a> {
-    fn aes(self) -> Result<&'a [u8], KeyUnfit> {
-        if let Self::Aes(key) = self { Ok(key) } else { Err(KeyUnfit) }
+    fn aes(self) -> Result<&'a [u8], UnsuitableKeyError> {
+        if let Self::Aes(key) = self { Ok(key) } else { Err(UnsuitableKeyError) }
     }
 
-    fn rsa_public(self) -> Result<&'a [u8], KeyUnfit> {
-        if let Self::RsaPublic(key) = self { Ok(key) } else { Err(KeyUnfit) }
+    fn rsa_public(self) -> Result<&'a [u8], UnsuitableKeyError> {
+        if let Self::RsaPublic(key) = self { Ok(key) } else { Err(UnsuitableKeyError) }
     }
 
-    fn rsa_private(self) -> Result<&'a [u8], KeyUnfit> {
-        if let Self::RsaPrivate(key) = self { Ok(key) } else { Err(KeyUnfit) }
+    fn rsa_private(self) -> Result<&'a [u8], UnsuitableKeyError> {
+        if let Self::RsaPrivate(key) = self { Ok(key) } else { Err(UnsuitableKeyError) }
     }
 }
 
@@ -47,7 +47,7 @@ pub fn wrap(
     mechanism: &WrapMechanism,
     key: WrappingKey<'_>,
     value: &[u8],
-) -> Result<WrappedBytes, NotWrapped> {
+) -> Result<WrappedBytes, KeyWrapError> {
     let bytes = match mechanism {
         WrapMechanism::AesWrapPkcs5 => key_wrap::wrap_pkcs5(key.aes()?, value),
         WrapMechanism::AesWrap => key_wrap::wrap(key.aes()?, value),
@@ -84,11 +84,11 @@ pub fn unwrap(
     mechanism: &WrapMechanism,
     key: WrappingKey<'_>,
     wrapped: &WrappedBytes,
-) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
+) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
     let WrappedBytes { bytes, iv } = wrapped;
     let has_separate_iv = matches!(mechanism, WrapMechanism::AesGcm(_));
     if has_separate_iv == iv.is_empty() {
-        return Err(NotUnwrapped);
+        return Err(KeyUnwrapError);
     }
     match mechanism {
         WrapMechanism::AesWrapPkcs5 => key_wrap::unwrap_pkcs5(key.aes()?, bytes),
@@ -96,7 +96,7 @@ pub fn unwrap(
         WrapMechanism::AesWrapPad => key_wrap::unwrap_with_padding(key.aes()?, bytes),
         WrapMechanism::AesGcm(gcm) => gcm::open(key.aes()?, gcm, iv, bytes),
         WrapMechanism::CloudHsmAesGcm(gcm) => {
-            let (iv, bytes) = bytes.split_at_checked(gcm::IV).ok_or(NotUnwrapped)?;
+            let (iv, bytes) = bytes.split_at_checked(gcm::IV).ok_or(KeyUnwrapError)?;
             gcm::open(key.aes()?, gcm, iv, bytes)
         }
         WrapMechanism::RsaAes(hash) => rsa::unwrap_with_aes(key.rsa_private()?, *hash, bytes),
@@ -115,12 +115,12 @@ pub fn unwrap_key(
     key: WrappingKey<'_>,
     wrapped: &WrappedBytes,
     (class, key_type): (KeyClass, KeyType),
-) -> Result<PlaintextKey, NotUnwrapped> {
+) -> Result<PlaintextKey, KeyUnwrapError> {
     let value = unwrap(mechanism, key, wrapped)?;
     let key = match class {
         KeyClass::Secret => keys::secret(key_type, &value),
         KeyClass::Private => keys::private(key_type, &value),
         KeyClass::Public => Err(keys::InvalidKeyError),
     };
-    key.map_err(|_| NotUnwrapped)
+    key.map_err(|_| KeyUnwrapError)
 }

@@ -14,7 +14,7 @@ use aws_lc_rs::rsa::{
 };
 use zeroize::Zeroizing;
 
-use super::{KeyUnfit, NotUnwrapped, NotWrapped, key_wrap};
+use super::{KeyUnwrapError, KeyWrapError, UnsuitableKeyError, key_wrap};
 use crate::cryptography::random::Random;
 use protocol::key::Hash;
 
@@ -23,7 +23,7 @@ const AES_KEY_LEN: usize = 32;
 
 /// Wraps a value with a random AES-256 key. Returns that key encrypted with RSA-OAEP, followed by the wrapped
 /// value.
-pub(super) fn wrap_with_aes(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
+pub(super) fn wrap_with_aes(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec<u8>, KeyWrapError> {
     let mut key = Zeroizing::new([0; AES_KEY_LEN]);
     rand::fill(key.as_mut_slice())?;
     let encrypted = encrypt_oaep(spki, hash, key.as_slice())?;
@@ -36,9 +36,9 @@ pub(super) fn unwrap_with_aes(
     pkcs8: &[u8],
     hash: Hash,
     wrapped: &[u8],
-) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
+) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
     let length = private_key(pkcs8)?.key_size_bytes();
-    let (encrypted, wrapped) = wrapped.split_at_checked(length).ok_or(NotUnwrapped)?;
+    let (encrypted, wrapped) = wrapped.split_at_checked(length).ok_or(KeyUnwrapError)?;
     let mut key = Zeroizing::new([0; AES_KEY_LEN]);
     rand::fill(key.as_mut_slice())?;
     if let Ok(decrypted) = decrypt_oaep(pkcs8, hash, encrypted)
@@ -50,13 +50,13 @@ pub(super) fn unwrap_with_aes(
 }
 
 /// Encrypts with RSA-OAEP, using `hash` for MGF1 too, and an empty label.
-pub(super) fn encrypt_oaep(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
+pub(super) fn encrypt_oaep(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec<u8>, KeyWrapError> {
     let key = public_key(spki)?;
     check_length(&key, hash.bytes().saturating_mul(2).saturating_add(2), value)?;
     let Some(algorithm) = oaep(hash) else {
-        let key = PublicKey::from_public_key_der(spki).map_err(|_| KeyUnfit)?;
+        let key = PublicKey::from_public_key_der(spki).map_err(|_| UnsuitableKeyError)?;
         let encrypted = key.oaep_encrypt_with_rng::<Sha224, _>(&mut Random, value);
-        return encrypted.map_err(|_| NotWrapped::LibraryFailed);
+        return encrypted.map_err(|_| KeyWrapError::LibraryFailed);
     };
     let mut encrypted = vec![0; key.key_size_bytes()];
     OaepPublicEncryptingKey::new(key)?.encrypt(algorithm, value, &mut encrypted, None)?;
@@ -68,11 +68,11 @@ pub(super) fn decrypt_oaep(
     pkcs8: &[u8],
     hash: Hash,
     encrypted: &[u8],
-) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
+) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
     let Some(algorithm) = oaep(hash) else {
-        let key = PrivateKey::from_pkcs8_der(pkcs8).map_err(|_| KeyUnfit)?;
+        let key = PrivateKey::from_pkcs8_der(pkcs8).map_err(|_| UnsuitableKeyError)?;
         let value = key.oaep_decrypt_with_rng::<Sha224, _>(&mut Random, encrypted);
-        return value.map(Zeroizing::new).map_err(|_| NotUnwrapped);
+        return value.map(Zeroizing::new).map_err(|_| KeyUnwrapError);
     };
     let key = OaepPrivateDecryptingKey::new(private_key(pkcs8)?)?;
     let mut value = Zeroizing::new(vec![0; key.min_output_size()]);
@@ -93,7 +93,7 @@ fn oaep(hash: Hash) -> Option<&'static OaepAlgorithm> {
 }
 
 /// Encrypts with PKCS #1 v1.5 padding.
-pub(super) fn encrypt_pkcs1(spki: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWrapped> {
+pub(super) fn encrypt_pkcs1(spki: &[u8], value: &[u8]) -> Result<Vec<u8>, KeyWrapError> {
     let key = public_key(spki)?;
     check_length(&key, 11, value)?;
     let mut encrypted = vec![0; key.key_size_bytes()];
@@ -102,7 +102,7 @@ pub(super) fn encrypt_pkcs1(spki: &[u8], value: &[u8]) -> Result<Vec<u8>, NotWra
 }
 
 /// Reverses [`encrypt_pkcs1`].
-pub(super) fn decrypt_pkcs1(pkcs8: &[u8], encrypted: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotUnwrapped> {
+pub(super) fn decrypt_pkcs1(pkcs8: &[u8], encrypted: &[u8]) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
     let key = Pkcs1PrivateDecryptingKey::new(private_key(pkcs8)?)?;
     let mut value = Zeroizing::new(vec![0; key.min_output_size()]);
     let length = key.decrypt(encrypted, &mut value)?.len();
@@ -110,15 +110,15 @@ pub(super) fn decrypt_pkcs1(pkcs8: &[u8], encrypted: &[u8]) -> Result<Zeroizing<
     Ok(value)
 }
 
-fn public_key(spki: &[u8]) -> Result<PublicEncryptingKey, KeyUnfit> {
-    PublicEncryptingKey::from_der(spki).map_err(|_| KeyUnfit)
+fn public_key(spki: &[u8]) -> Result<PublicEncryptingKey, UnsuitableKeyError> {
+    PublicEncryptingKey::from_der(spki).map_err(|_| UnsuitableKeyError)
 }
 
-fn private_key(pkcs8: &[u8]) -> Result<PrivateDecryptingKey, KeyUnfit> {
-    PrivateDecryptingKey::from_pkcs8(pkcs8).map_err(|_| KeyUnfit)
+fn private_key(pkcs8: &[u8]) -> Result<PrivateDecryptingKey, UnsuitableKeyError> {
+    PrivateDecryptingKey::from_pkcs8(pkcs8).map_err(|_| UnsuitableKeyError)
 }
 
-fn check_length(key: &PublicEncryptingKey, padding: usize, value: &[u8]) -> Result<(), NotWrapped> {
+fn check_length(key: &PublicEncryptingKey, padding: usize, value: &[u8]) -> Result<(), KeyWrapError> {
     let fits = value.len().saturating_add(padding) <= key.key_size_bytes();
-    if fits && !value.is_empty() { Ok(()) } else { Err(NotWrapped::LengthUnfit) }
+    if fits && !value.is_empty() { Ok(()) } else { Err(KeyWrapError::LengthUnfit) }
 }
