@@ -8,6 +8,23 @@
 //!
 //! The other modules define the request and reply types by subject, such as [`user`], [`session`],
 //! [`quorum`], [`key`], [`cipher`] and [`wrap`].
+//!
+//! # Example
+//!
+//! Each request is a struct. Its [`Operation`] states the type of its reply, who may send it, and what it changes:
+//!
+//! ```
+//! # use cloudhsm_protocol as protocol;
+//! use protocol::user::{ListUsers, UserRow};
+//! use protocol::{Access, Operation};
+//!
+//! fn names(reply: <ListUsers as Operation>::Reply) -> Vec<String> {
+//!     reply.into_iter().map(|user: UserRow| user.name).collect()
+//! }
+//!
+//! assert_eq!(ListUsers::ACCESS, Access::Public);
+//! assert_eq!(ListUsers.into_request().name(), "ListUsers");
+//! ```
 
 pub mod amendment;
 pub mod attestation;

@@ -10,6 +10,36 @@
 //!
 //! A server that dies, stalls or answers garbage yields an answer, too: a [`ServerError`]. Its connection is dropped;
 //! [`Cluster::reconnect`] makes a new one, on which nobody is logged in.
+//!
+//! # Example
+//!
+//! Listing the users of each server:
+//!
+//! ```
+//! use cloudhsm::cluster::Cluster;
+//! use cloudhsm::interrupt::Interrupt;
+//! use cloudhsm::protocol::user::ListUsers;
+//! use cloudhsm::wire::Limits;
+//!
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! # let plan = cloudhsm::testbed::ClusterPlan { nodes: Some(2), ..Default::default() };
+//! # let testbed = cloudhsm::testbed::Testbed::start(plan, &Default::default())?;
+//! # let dials = testbed.dev().ok_or("no cluster")?.dials.clone();
+//! # tokio::runtime::Runtime::new()?.block_on(async {
+//! // `Dial::new` makes a dial from a server of the configuration.
+//! let mut cluster = Cluster::new(dials, Limits::default(), Interrupt::default());
+//! let servers = cluster.server_numbers();
+//! cluster.open(&servers, |_| (), |_, _| ()).await;
+//!
+//! let results = cluster.read(&servers, ListUsers).await?;
+//! assert_eq!(results.len(), 2);
+//! for users in results {
+//!     assert!(users?.iter().any(|user| user.name == "admin"));
+//! }
+//! # Ok(())
+//! # })
+//! # }
+//! ```
 
 mod call;
 mod change;

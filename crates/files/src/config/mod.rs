@@ -1,4 +1,25 @@
 //! The configuration files of AWS's tools, and a lenient reader for them.
+//!
+//! # Example
+//!
+//! Reading the servers from the configuration of a Client SDK 5 library or of `cloudhsm-cli`:
+//!
+//! ```
+//! use std::path::Path;
+//!
+//! # use cloudhsm_files::config;
+//! use config::Pkcs11Config;
+//!
+//! let text = r#"{"clusters": [{"type": "hsm1", "cluster": {
+//!     "hsm_ca_file": "customerCA.crt",
+//!     "servers": [{"hostname": "10.0.0.1", "port": 2225, "enable": true}]
+//! }}]}"#;
+//! // `Pkcs11Config::load` reads a file. Relative paths are resolved against the file's directory.
+//! let config = Pkcs11Config::from_text(Path::new("/etc/hsm/cloudhsm-pkcs11.cfg"), text)?;
+//! let servers: Vec<_> = config.clusters().flat_map(|cluster| cluster.servers()).collect();
+//! assert_eq!(servers[0].hostname, "10.0.0.1");
+//! # Ok::<(), config::ConfigError>(())
+//! ```
 
 mod client;
 mod console;
