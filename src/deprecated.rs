@@ -9,6 +9,21 @@ use crate::testbed::{ClusterPlan, Preparation, Testbed, TestbedError};
 use crate::transcript::{Player, Stage};
 use ::hsmd::faults::{DirectError, Direction};
 
+/// The names that [`crate::cli`] re-exports.
+pub(crate) mod cli {
+    // A type alias could not construct this tuple struct.
+    #[deprecated = "use `CliError`"]
+    pub use crate::cli::CliError as Failure;
+
+    /// The earlier name of [`CliResult`](crate::cli::CliResult).
+    #[deprecated = "use `CliResult`"]
+    pub type Answer = crate::cli::CliResult;
+
+    /// The earlier name of [`ClusterConfig`](crate::cli::ClusterConfig).
+    #[deprecated = "use `ClusterConfig`"]
+    pub type Member = crate::cli::ClusterConfig;
+}
+
 /// The HSM daemon: the crate `cloudhsm-hsmd`, and the earlier names of its modules.
 pub mod hsmd {
     pub use ::hsmd::*;

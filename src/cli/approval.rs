@@ -1,9 +1,9 @@
-//! `--approval`: the signatures of others, handed in before the operation that needs them.
+//! `--approval`: the approvers' signatures, which are submitted before the operation that needs them.
 
 use clap::Args;
 
-use super::answer::Failure;
 use super::login::{Role, role};
+use super::response::CliError;
 use super::session::Session;
 use super::token_file::ApprovalFile;
 use clap::ValueEnum;
@@ -13,58 +13,60 @@ use protocol::quorum::{ApproveToken, ListTokens, Token};
 
 /// The option that several commands share.
 #[derive(Args)]
-pub(super) struct Approved {
+pub(super) struct ApprovalOption {
     /// Quorum token file, signed by the approvers
     #[arg(long, value_hint = clap::ValueHint::FilePath)]
     approval: Option<String>,
 }
 
-impl Approved {
-    /// Hands in the signatures, if there are any.
-    pub(super) fn hand_in(&self, session: &mut Session<'_>) -> Result<(), Failure> {
-        self.approval.as_deref().map_or(Ok(()), |path| hand_in(session, path))
+impl ApprovalOption {
+    /// Submits the signatures, if the option is given.
+    pub(super) fn submit(&self, session: &mut Session<'_>) -> Result<(), CliError> {
+        self.approval.as_deref().map_or(Ok(()), |path| submit(session, path))
     }
 }
 
-/// Hands in the signatures of a file.
-pub(super) fn hand_in(session: &mut Session<'_>, path: &str) -> Result<(), Failure> {
+/// Submits the signatures in a token file.
+pub(super) fn submit(session: &mut Session<'_>, path: &str) -> Result<(), CliError> {
     let file = ApprovalFile::load(path)?;
     if file.signatures.is_empty() {
-        return Err(Failure::new("No token signatures provided"));
+        return Err(CliError::new("No token signatures provided"));
     }
     let tokens = file.tokens()?;
     for approval in &file.signatures {
         let by = Role::from_str(&approval.role, true).map_err(|_| {
-            Failure(format!("{path}: the role of {} must be admin or crypto-user", approval.username))
+            CliError(format!("{path}: the role of {} must be admin or crypto-user", approval.username))
         })?;
-        let (tokens, name, user_type) = (tokens.clone(), approval.username.clone(), by.user_type());
+        let tokens = tokens.clone();
+        let name = approval.username.clone();
+        let user_type = by.user_type();
         let approve = ApproveToken { tokens, user_type, name, signature: approval.signature()? };
         session.wait(async |cluster| cluster.approve(approve).await).map_err(|error| match error {
             Error::Refused(refusal) => invalid(refusal, &approval.username, role(user_type)),
             other => other.into(),
         })?;
     }
-    must_be_enough(session, &tokens)
+    check_approval_count(session, &tokens)
 }
 
-fn invalid(refusal: Refusal, name: &str, role: &str) -> Failure {
-    let Failure(why) = refusal.into();
+fn invalid(refusal: Refusal, name: &str, role: &str) -> CliError {
+    let CliError(reason) = refusal.into();
     match refusal {
         Refusal::SignatureInvalid => {
-            Failure(format!("InvalidQuorumSignature: the signature of {role} {name} does not verify"))
+            CliError(format!("InvalidQuorumSignature: the signature of {role} {name} does not verify"))
         }
-        _ => {
-            Failure(format!("Invalid username-signature pair for quorum authorization: {role} {name}: {why}"))
-        }
+        _ => CliError(format!(
+            "Invalid username-signature pair for quorum authorization: {role} {name}: {reason}"
+        )),
     }
 }
 
-fn must_be_enough(session: &mut Session<'_>, tokens: &[u8]) -> Result<(), Failure> {
+fn check_approval_count(session: &mut Session<'_>, tokens: &[u8]) -> Result<(), CliError> {
     let tokens = Token::parse_file(tokens).unwrap_or_default();
-    for (_, rows) in session.ask_all(ListTokens)? {
+    for (_, rows) in session.send_to_all(ListTokens)? {
         let own = rows.iter().find(|row| tokens.iter().any(|token| token.about == row.about));
         if let Some(row) = own.filter(|row| row.approvers.len() < usize::from(row.required)) {
-            return Err(Failure(format!(
+            return Err(CliError(format!(
                 "Too few quorum approvals: currently {} approvals, but {} approvals required",
                 row.approvers.len(),
                 row.required

@@ -1,13 +1,13 @@
-//! `cluster`: activating it, and its HSMs.
+//! `cluster`: activation, and information about the HSMs.
 
 use clap::Subcommand;
 use serde::Serialize;
 
-use super::answer::{Answer, Failure, done};
 use super::mtls::Mtls;
 use super::password;
+use super::response::{CliError, CliResult, success};
 use super::session::Session;
-use super::user::must_have_password;
+use super::user::check_password;
 use crate::outcome::Effect;
 use protocol::Secret;
 use protocol::device::{DescribeHsm, HsmDescription};
@@ -30,7 +30,7 @@ pub enum Command {
     Mtls(Mtls),
 }
 
-/// The password of a new HSM's first officer, which everybody knows.
+/// The well-known password of a new HSM's first admin.
 const FIRST_PASSWORD: &str = "password";
 
 impl Command {
@@ -38,7 +38,7 @@ impl Command {
         if let Self::Mtls(mtls) = self { mtls.is_public() } else { true }
     }
 
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         session.connect()?;
         match self {
             Self::Activate { password } => activate(session, password),
@@ -48,18 +48,18 @@ impl Command {
     }
 }
 
-fn activate(session: &mut Session<'_>, password: Option<Secret>) -> Answer {
-    let users = session.ask_all(ListUsers)?;
+fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
+    let users = session.send_to_all(ListUsers)?;
     let first = users.iter().flat_map(|(_, users)| users).find(|user| user.user_type == UserType::PreCo);
     let Some(name) = first.map(|user| user.name.clone()) else {
         let responded: Vec<_> = users.iter().map(|(number, _)| *number).collect();
         let missed = session.cluster().missed_besides(&responded);
         return Err(
-            Failure::new("Cluster has already been activated").unless_missed("an HSM to activate", &missed)
+            CliError::new("Cluster has already been activated").unless_missed("an HSM to activate", &missed)
         );
     };
     let password = password::new(session, password)?;
-    // A command that missed an HSM is repeated for that one: the others have no such user any more.
+    // A repeated command applies only to the HSMs that it missed, because the others no longer have this user.
     let is_done =
         |(_, users): &&(usize, Vec<UserRow>)| users.iter().all(|user| user.user_type != UserType::PreCo);
     let activated: Vec<_> = users.iter().filter(is_done).map(|(number, _)| *number).collect();
@@ -67,17 +67,18 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> Answer {
         let is_admin =
             |user: &&UserRow| user.user_type == UserType::Co && user.name.eq_ignore_ascii_case(&name);
         if let Some(admin) = users.iter().find(is_admin) {
-            must_have_password(session, *number, admin, &password)?;
+            check_password(session, *number, admin, &password)?;
         }
     }
     session.result.account(Effect::PasswordChanged, UserType::PreCo, &name, &password);
-    let (user_type, first) = (UserType::PreCo, Secret::new(FIRST_PASSWORD.to_owned()));
-    session.ask_all(Login { user_type, name: name.clone(), password: first, second_factor: None })?;
+    let user_type = UserType::PreCo;
+    let first = Secret::new(FIRST_PASSWORD.to_owned());
+    session.send_to_all(Login { user_type, name: name.clone(), password: first, second_factor: None })?;
     let changed =
         session.change(&activated, ChangePassword { user_type, name, password, second_factor: None });
     session.run(async |cluster| cluster.log_out().await)?;
     changed?;
-    done("Cluster activation successful")
+    success("Cluster activation successful")
 }
 
 #[derive(Serialize)]
@@ -100,10 +101,10 @@ struct Hsm {
     fips_state: String,
 }
 
-fn hsm_info(session: &mut Session<'_>) -> Answer {
-    let hsms = session.ask_all(DescribeHsm)?;
+fn hsm_info(session: &mut Session<'_>) -> CliResult {
+    let hsms = session.send_to_all(DescribeHsm)?;
     let cluster_type = session.run(async |cluster| Ok(cluster.cluster_type()))?;
-    done(Hsms { hsms: hsms.into_iter().map(|(_, hsm)| Hsm::new(hsm, cluster_type)).collect() })
+    success(Hsms { hsms: hsms.into_iter().map(|(_, hsm)| Hsm::new(hsm, cluster_type)).collect() })
 }
 
 impl Hsm {

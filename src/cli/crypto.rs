@@ -6,9 +6,9 @@ use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use data_encoding::BASE64;
 use serde::Serialize;
 
-use super::answer::{Answer, Failure, done};
-use super::approval::Approved;
-use super::key::{Condition, HashFunction, Mgf, given, reference};
+use super::approval::ApprovalOption;
+use super::key::{Condition, HashFunction, Mgf, read_bytes, reference};
+use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use client::ops::{LoadedKey, SignatureAlgorithm};
 use protocol::Refusal;
@@ -19,37 +19,37 @@ use protocol::key::{Hash, MAX_MESSAGE, SignScheme};
 pub enum Command {
     /// Sign with a private key
     #[command(subcommand)]
-    Sign(Mechanism<Signing>),
+    Sign(Mechanism<SignOptions>),
     /// Verify a signature with a public key
     #[command(subcommand)]
-    Verify(Mechanism<Verifying>),
+    Verify(Mechanism<VerifyOptions>),
 }
 
-/// How to sign.
+/// A signature mechanism with its options.
 #[derive(Subcommand)]
 pub enum Mechanism<T: Args> {
     /// ECDSA; the signature is r and s, concatenated
-    Ecdsa(Simple<T>),
+    Ecdsa(Hashed<T>),
     /// Ed25519 (PureEdDSA)
-    Ed25519(Whole<T>),
+    Ed25519(Pure<T>),
     /// Ed25519ph (HashEdDSA)
     Ed25519ph(Prehashed<T>),
     /// ML-DSA (FIPS 204)
     MlDsa(MlDsa<T>),
     /// RSA with PKCS #1 v1.5 padding
-    RsaPkcs(Simple<T>),
+    RsaPkcs(Hashed<T>),
     /// RSA with PSS padding
     RsaPkcsPss(Pss<T>),
 }
 
 #[derive(Args)]
-pub struct Simple<T: Args> {
+pub struct Hashed<T: Args> {
     #[command(flatten)]
     input: Input,
     #[command(flatten)]
     hashing: Hashing,
     #[command(flatten)]
-    other: T,
+    operation: T,
 }
 
 #[derive(Args)]
@@ -65,15 +65,15 @@ pub struct Pss<T: Args> {
     #[arg(long)]
     salt_length: u16,
     #[command(flatten)]
-    other: T,
+    operation: T,
 }
 
 #[derive(Args)]
-pub struct Whole<T: Args> {
+pub struct Pure<T: Args> {
     #[command(flatten)]
     input: Input,
     #[command(flatten)]
-    other: T,
+    operation: T,
 }
 
 #[derive(Args)]
@@ -87,7 +87,7 @@ pub struct Prehashed<T: Args> {
     #[arg(long)]
     data_type: DataType,
     #[command(flatten)]
-    other: T,
+    operation: T,
 }
 
 #[derive(Args)]
@@ -101,10 +101,10 @@ pub struct MlDsa<T: Args> {
     #[arg(long)]
     data_type: MlDsaData,
     #[command(flatten)]
-    other: T,
+    operation: T,
 }
 
-/// The key, and what it signs.
+/// The key and the data of a signature.
 #[derive(Args)]
 struct Input {
     /// Select the key by key-reference=0x… or attr.NAME=VALUE; all conditions must match
@@ -155,13 +155,13 @@ enum MlDsaData {
 }
 
 #[derive(Args)]
-pub struct Signing {
+pub struct SignOptions {
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 #[derive(Args)]
-pub struct Verifying {
+pub struct VerifyOptions {
     /// File to read the signature from
     #[arg(long, required_unless_present = "signature", conflicts_with = "signature", value_hint = ValueHint::FilePath)]
     signature_path: Option<String>,
@@ -170,10 +170,10 @@ pub struct Verifying {
     signature: Option<String>,
 }
 
-/// The most data that is read to be hashed, in bytes.
+/// The size limit for the data, in bytes.
 const MAX_DATA: u64 = 256 * 1024 * 1024;
 
-/// Longer than any signature, in bytes.
+/// The size limit for a signature, in bytes.
 const MAX_SIGNATURE: u64 = 8192;
 
 #[derive(Serialize)]
@@ -189,7 +189,7 @@ struct Verified {
 }
 
 impl Command {
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         session.connect()?;
         match self {
             Self::Sign(mechanism) => sign(session, mechanism),
@@ -199,84 +199,89 @@ impl Command {
 }
 
 /// The key, the algorithm and the data of a signature.
-struct Signable {
+struct SignatureInput {
     key_filter: Vec<Condition>,
     algorithm: SignatureAlgorithm,
     data: Vec<u8>,
 }
 
 impl<T: Args> Mechanism<T> {
-    fn signable(self) -> Result<(Signable, T), Failure> {
-        let (input, (algorithm, data), other) = match self {
-            Self::Ecdsa(Simple { input, hashing, other }) => {
+    fn parse(self) -> Result<(SignatureInput, T), CliError> {
+        let (input, (algorithm, data), operation) = match self {
+            Self::Ecdsa(Hashed { input, hashing, operation }) => {
                 let hashed = hashing.hashed(&input, SignScheme::Ecdsa)?;
-                (input, hashed, other)
+                (input, hashed, operation)
             }
-            Self::RsaPkcs(Simple { input, hashing, other }) => {
+            Self::RsaPkcs(Hashed { input, hashing, operation }) => {
                 let hashed = hashing.hashed(&input, SignScheme::RsaPkcs)?;
-                (input, hashed, other)
+                (input, hashed, operation)
             }
-            Self::RsaPkcsPss(Pss { input, hashing, mgf, salt_length, other }) => {
+            Self::RsaPkcsPss(Pss { input, hashing, mgf, salt_length, operation }) => {
                 mgf.with(hashing.hash_function)?;
                 let hashed = hashing.hashed(&input, SignScheme::RsaPssWithSalt(salt_length))?;
-                (input, hashed, other)
+                (input, hashed, operation)
             }
-            Self::Ed25519(Whole { input, other }) => {
-                let whole = input.whole(SignScheme::Ed25519, "ed25519ph signs")?;
-                (input, whole, other)
+            Self::Ed25519(Pure { input, operation }) => {
+                let message = input.message(SignScheme::Ed25519, "ed25519ph signs")?;
+                (input, message, operation)
             }
-            Self::Ed25519ph(Prehashed { input, hash_function: Sha512::Sha512, data_type, other }) => {
+            Self::Ed25519ph(Prehashed { input, hash_function: Sha512::Sha512, data_type, operation }) => {
                 let hashing = Hashing { hash_function: HashFunction::Sha512, data_type };
                 let hashed = hashing.hashed(&input, SignScheme::Ed25519ph)?;
-                (input, hashed, other)
+                (input, hashed, operation)
             }
-            Self::MlDsa(MlDsa { input, hash_function: Shake256::Shake256, data_type, other }) => {
-                let whole = match data_type {
-                    MlDsaData::Raw => input.whole(SignScheme::MlDsa, "--data-type external-mu is for")?,
+            Self::MlDsa(MlDsa { input, hash_function: Shake256::Shake256, data_type, operation }) => {
+                let message = match data_type {
+                    MlDsaData::Raw => input.message(SignScheme::MlDsa, "--data-type external-mu is for")?,
                     MlDsaData::ExternalMu => (SignatureAlgorithm::Raw(SignScheme::MlDsaMu), input.mu()?),
                 };
-                (input, whole, other)
+                (input, message, operation)
             }
         };
-        Ok((Signable { key_filter: input.key_filter, algorithm, data }, other))
+        Ok((SignatureInput { key_filter: input.key_filter, algorithm, data }, operation))
     }
 }
 
 impl Input {
-    fn read(&self) -> Result<Vec<u8>, Failure> {
-        given(self.data.as_deref(), self.data_path.as_deref(), MAX_DATA)
+    fn read(&self) -> Result<Vec<u8>, CliError> {
+        read_bytes(self.data.as_deref(), self.data_path.as_deref(), MAX_DATA)
     }
 
-    /// Data that an HSM gets as it is; for longer data there is another way.
-    fn whole(&self, scheme: SignScheme, other: &str) -> Result<(SignatureAlgorithm, Vec<u8>), Failure> {
+    /// Reads a message that an HSM gets unhashed. `alternative` names the alternative for longer data.
+    fn message(
+        &self,
+        scheme: SignScheme,
+        alternative: &str,
+    ) -> Result<(SignatureAlgorithm, Vec<u8>), CliError> {
         let data = self.read()?;
         if data.len() > MAX_MESSAGE {
             let length = data.len();
-            return Err(Failure(format!(
-                "The data has {length} bytes, and an HSM takes {MAX_MESSAGE}; {other} longer data"
+            return Err(CliError(format!(
+                "The data has {length} bytes, and an HSM takes {MAX_MESSAGE}; {alternative} longer data"
             )));
         }
         Ok((SignatureAlgorithm::Raw(scheme), data))
     }
 
-    fn mu(&self) -> Result<Vec<u8>, Failure> {
+    fn mu(&self) -> Result<Vec<u8>, CliError> {
         let mu = self.read()?;
-        if mu.len() == 64 { Ok(mu) } else { Err(Failure(format!("µ has 64 bytes, not {}", mu.len()))) }
+        if mu.len() == 64 { Ok(mu) } else { Err(CliError(format!("µ has 64 bytes, not {}", mu.len()))) }
     }
 }
 
 impl Hashing {
-    /// Hashes the input, and says how the HSM signs it.
-    fn hashed(&self, input: &Input, scheme: SignScheme) -> Result<(SignatureAlgorithm, Vec<u8>), Failure> {
-        let (data, hash) = (input.read()?, Hash::from(self.hash_function));
+    /// Reads a message or its digest, and returns it with the matching algorithm.
+    fn hashed(&self, input: &Input, scheme: SignScheme) -> Result<(SignatureAlgorithm, Vec<u8>), CliError> {
+        let data = input.read()?;
+        let hash = Hash::from(self.hash_function);
         match (self.data_type, scheme) {
             (DataType::Raw, _) => Ok((SignatureAlgorithm::Hashed(scheme, hash), data)),
-            // With the name of the hash in it.
+            // The DigestInfo names the hash function itself.
             (DataType::Digest, SignScheme::RsaPkcs) => Ok((SignatureAlgorithm::Raw(scheme), data)),
             (DataType::Digest, _) if data.len() == hash.bytes() => {
                 Ok((SignatureAlgorithm::Prehashed(scheme, hash), data))
             }
-            (DataType::Digest, _) => Err(Failure(format!(
+            (DataType::Digest, _) => Err(CliError(format!(
                 "A digest of this hash function has {} bytes, not {}",
                 hash.bytes(),
                 data.len()
@@ -285,28 +290,30 @@ impl Hashing {
     }
 }
 
-fn sign(session: &mut Session<'_>, mechanism: Mechanism<Signing>) -> Answer {
-    let (Signable { key_filter, algorithm, data }, Signing { approved }) = mechanism.signable()?;
+fn sign(session: &mut Session<'_>, mechanism: Mechanism<SignOptions>) -> CliResult {
+    let (SignatureInput { key_filter, algorithm, data }, SignOptions { approval_option }) =
+        mechanism.parse()?;
     let key = load_key(session, &key_filter)?;
-    approved.hand_in(session)?;
+    approval_option.submit(session)?;
     let signature = session.run(async |cluster| cluster.sign(key.signer(algorithm)?, &data).await)?;
     let signature = BASE64.encode(&signature);
     session.result.random("signature", &signature);
-    done(Signed { key_reference: reference(key.key.handle), signature })
+    success(Signed { key_reference: reference(key.key.handle), signature })
 }
 
-fn verify(session: &mut Session<'_>, mechanism: Mechanism<Verifying>) -> Answer {
-    let (Signable { key_filter, algorithm, data }, verifying) = mechanism.signable()?;
+fn verify(session: &mut Session<'_>, mechanism: Mechanism<VerifyOptions>) -> CliResult {
+    let (SignatureInput { key_filter, algorithm, data }, options) = mechanism.parse()?;
     let signature =
-        given(verifying.signature.as_deref(), verifying.signature_path.as_deref(), MAX_SIGNATURE)?;
+        read_bytes(options.signature.as_deref(), options.signature_path.as_deref(), MAX_SIGNATURE)?;
     let key = load_key(session, &key_filter)?;
-    session.run_wording(&[(Refusal::BadSignature, "Signature verification failed")], async |cluster| {
-        cluster.verify(key.verifier(algorithm)?, &data, &signature).await
-    })?;
-    done(Verified { message: "Signature verified successfully" })
+    session
+        .run_with_messages(&[(Refusal::BadSignature, "Signature verification failed")], async |cluster| {
+            cluster.verify(key.verifier(algorithm)?, &data, &signature).await
+        })?;
+    success(Verified { message: "Signature verified successfully" })
 }
 
-fn load_key(session: &mut Session<'_>, filter: &[Condition]) -> Result<LoadedKey, Failure> {
+fn load_key(session: &mut Session<'_>, filter: &[Condition]) -> Result<LoadedKey, CliError> {
     let key = Condition::available(session, filter)?;
     // An admin can read the attributes, but the error must name the role and not an attribute.
     if !session.is_crypto_user() {

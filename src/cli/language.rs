@@ -1,4 +1,4 @@
-//! A terminal's view of the lines of a session: what nobody may see, what comes back and what Tab offers.
+//! The terminal's support for this tool's lines: password redaction, history and completion.
 
 use std::rc::Rc;
 
@@ -7,10 +7,10 @@ use clap::{CommandFactory, ValueHint};
 use super::line::{Line, read};
 use crate::console::{Completion, Language};
 
-/// The options with a password behind them.
+/// The options whose value is a password.
 const SECRET: [&str; 2] = ["--password", "--change-password"];
 
-/// The terminal's knowledge.
+/// Returns the terminal's hooks for this tool.
 #[must_use]
 pub fn language() -> Language {
     Language {
@@ -30,23 +30,25 @@ struct Word<'a> {
 }
 
 fn words(line: &str) -> Vec<Word<'_>> {
-    let (mut words, mut rest) = (Vec::new(), line);
+    let mut words = Vec::new();
+    let mut rest = line;
     while !rest.is_empty() {
-        let (mut quote, mut is_escaped) = (None, false);
-        let is_end = |letter: char| {
+        let mut quote = None;
+        let mut is_escaped = false;
+        let is_end = |character: char| {
             if std::mem::take(&mut is_escaped) {
                 return false;
             }
-            match (quote, letter) {
-                (Some(open), _) if open == letter => quote = None,
-                (None, '"' | '\'') => quote = Some(letter),
+            match (quote, character) {
+                (Some(open), _) if open == character => quote = None,
+                (None, '"' | '\'') => quote = Some(character),
                 (None | Some('"'), '\\') => is_escaped = true,
                 _ => {}
             }
-            quote.is_none() && letter.is_ascii_whitespace()
+            quote.is_none() && character.is_ascii_whitespace()
         };
         let (text, after) = rest.split_at(rest.find(is_end).unwrap_or(rest.len()));
-        let next = after.find(|letter: char| !letter.is_ascii_whitespace()).unwrap_or(after.len());
+        let next = after.find(|character: char| !character.is_ascii_whitespace()).unwrap_or(after.len());
         let (blanks, next) = after.split_at(next);
         words.push(Word { text, blanks });
         rest = next;
@@ -54,7 +56,7 @@ fn words(line: &str) -> Vec<Word<'_>> {
     words
 }
 
-/// How many characters of a word are shown, by the word before it.
+/// Returns how many characters of a word are shown, which depends on the word before it.
 fn shown(word: &str, before: Option<&str>) -> usize {
     if before.is_some_and(|before| SECRET.contains(&before)) {
         return 0;
@@ -65,19 +67,21 @@ fn shown(word: &str, before: Option<&str>) -> usize {
     option.map_or(usize::MAX, |option| option.len().saturating_add(1))
 }
 
-/// Stars for passwords.
+/// Replaces passwords with asterisks.
 fn redact(line: &str) -> String {
-    let (mut redacted, mut before) = (String::with_capacity(line.len()), None);
+    let mut redacted = String::with_capacity(line.len());
+    let mut before = None;
     for Word { text, blanks } in words(line) {
         let shown = shown(text, before);
-        redacted.extend(text.chars().enumerate().map(|(at, letter)| if at < shown { letter } else { '*' }));
+        redacted
+            .extend(text.chars().enumerate().map(|(at, character)| if at < shown { character } else { '*' }));
         redacted.push_str(blanks);
         before = Some(text);
     }
     redacted
 }
 
-/// The same line without passwords, which are then asked for.
+/// Removes the passwords from a line for the history. A recalled command then prompts for them.
 fn without_secrets(line: &str) -> String {
     let (mut kept, mut before): (Vec<&str>, _) = (Vec::new(), None);
     for Word { text, .. } in words(line) {
@@ -90,11 +94,11 @@ fn without_secrets(line: &str) -> String {
     kept.join(" ")
 }
 
-/// The words that may follow, out of the commands themselves.
+/// Returns the words that may follow, from clap's definition of the commands.
 fn complete(line: &str) -> Completion {
     let typed = words(line);
-    let is_begun = typed.last().is_some_and(|word| word.blanks.is_empty());
-    let whole = typed.get(..typed.len().saturating_sub(usize::from(is_begun))).unwrap_or_default();
+    let is_partial_word = typed.last().is_some_and(|word| word.blanks.is_empty());
+    let whole = typed.get(..typed.len().saturating_sub(usize::from(is_partial_word))).unwrap_or_default();
     let mut command = Line::command();
     command.build();
     let mut before = None;
@@ -126,7 +130,7 @@ mod tests {
     use super::{complete, redact, without_secrets};
 
     #[test]
-    fn passwords_are_hidden_as_they_are_typed_and_do_not_come_back() {
+    fn passwords_are_redacted_while_typed_and_left_out_of_the_history() {
         for (line, hidden, back) in [
             (
                 "login --password secret --role admin",

@@ -25,7 +25,7 @@ pub struct Line {
 /// A command of a line.
 #[derive(Subcommand)]
 pub enum LineCommand {
-    /// One that the command line has, too.
+    /// A command that the command line also has.
     #[command(flatten)]
     Command(Box<Command>),
     /// End the session
@@ -33,11 +33,11 @@ pub enum LineCommand {
     Quit,
 }
 
-/// Reads a line. Help that was asked for is an error of another kind: `true`, and the text.
+/// Parses a line.
 ///
 /// # Errors
 ///
-/// If it is no command.
+/// Returns the text to print if the line is not a command. The flag is `true` if that text is requested help.
 pub fn read(line: &str) -> Result<Line, (bool, String)> {
     parse(line).map_err(|error| (error.is_help, error.text))
 }

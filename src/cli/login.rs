@@ -5,8 +5,8 @@ use std::env;
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
-use super::answer::{Answer, Failure, done};
 use super::password;
+use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use super::token_file::{self, DigestFile};
 use crate::common::{nearest_to_lockout, tries_left};
@@ -18,7 +18,7 @@ use protocol::session;
 use protocol::user::{ListUsers, UserType};
 use protocol::{Refusal, Secret};
 
-/// The role of a user who can be named.
+/// The role of a user on the command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum Role {
     /// Owns and uses keys
@@ -36,7 +36,7 @@ impl Role {
     }
 }
 
-/// The role as answers show it.
+/// Returns the name of a role in the output.
 pub(super) fn role(user_type: UserType) -> &'static str {
     match user_type {
         UserType::Co => "admin",
@@ -47,7 +47,7 @@ pub(super) fn role(user_type: UserType) -> &'static str {
     }
 }
 
-/// A user by name and role, as many answers have it.
+/// A user's name and role in the output.
 #[derive(Serialize)]
 pub(super) struct User {
     username: String,
@@ -95,21 +95,21 @@ impl Login {
             .then(|| Secret::new(password.to_owned()))
     }
 
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         session.connect()?;
         let pin = self.pin().filter(|_| session.takes_pin);
-        let password = password::known(session, self.password.or(pin))?;
+        let password = password::current(session, self.password.or(pin))?;
         let signed = match self.second_factor {
             None => None,
             Some(SecondFactor::MfaTokenSign { token }) => {
                 let about = (Purpose::Login, self.role.user_type(), self.username.as_str());
-                let file = token_file::ask_to_sign(session, &token, about)?;
+                let file = token_file::prompt_for_signatures(session, &token, about)?;
                 Some(DigestFile::load(&file)?.signed()?)
             }
         };
-        session.result.account(Effect::LoggedIn, self.role.user_type(), &self.username, &password);
+        session.result.account(Effect::LoggedInUser, self.role.user_type(), &self.username, &password);
         log_in(session, self.role.user_type(), &self.username, password, signed)?;
-        done(User::new(&self.username, self.role.user_type()))
+        success(User::new(&self.username, self.role.user_type()))
     }
 }
 
@@ -118,8 +118,8 @@ impl Session<'_> {
     ///
     /// # Errors
     ///
-    /// If they name no user who can log in.
-    pub fn log_in_by_environment(&mut self, prefix: &str, cluster: Option<&str>) -> Result<(), Failure> {
+    /// Fails if the values are malformed, or if the login fails.
+    pub fn log_in_by_environment(&mut self, prefix: &str, cluster: Option<&str>) -> Result<(), CliError> {
         let variable =
             |name: &str| env::var(format!("{prefix}{name}")).ok().filter(|value| !value.is_empty());
         let Some((role, pin)) = variable("CLOUDHSM_ROLE").zip(variable("CLOUDHSM_PIN")) else {
@@ -129,30 +129,30 @@ impl Session<'_> {
         self.log_in_by(&role, &Secret::new(pin))
     }
 
-    /// Logs in for a single command, by the values of `CLOUDHSM_ROLE` and `CLOUDHSM_PIN`.
+    /// Logs in for a single command, with the values of `CLOUDHSM_ROLE` and `CLOUDHSM_PIN`.
     ///
     /// # Errors
     ///
-    /// If they name no user who can log in.
-    pub fn log_in_by(&mut self, role: &str, pin: &Secret) -> Result<(), Failure> {
+    /// Fails if they name no user who can log in.
+    pub fn log_in_by(&mut self, role: &str, pin: &Secret) -> Result<(), CliError> {
         let role = Role::from_str(role, false)
-            .map_err(|_| Failure(format!("CLOUDHSM_ROLE is {role:?}, and must be admin or crypto-user")))?;
+            .map_err(|_| CliError(format!("CLOUDHSM_ROLE is {role:?}, and must be admin or crypto-user")))?;
         let Some((name, password)) = pin.expose().split_once(':') else {
-            return Err(Failure::new("CLOUDHSM_PIN must be <user>:<password>"));
+            return Err(CliError::new("CLOUDHSM_PIN must be <user>:<password>"));
         };
         self.connect()?;
         log_in(self, role.user_type(), name, Secret::new(password.to_owned()), None)
     }
 }
 
-/// Logs in on all HSMs of the chosen cluster, in place of whoever is logged in.
+/// Logs in on all HSMs of the selected cluster, replacing an earlier login.
 pub(super) fn log_in(
     session: &mut Session<'_>,
     user_type: UserType,
     name: &str,
     password: Secret,
     second_factor: Option<SignedDigests>,
-) -> Result<(), Failure> {
+) -> Result<(), CliError> {
     let login = session::Login { user_type, name: name.to_owned(), password, second_factor };
     let logged_in = session.wait(async |cluster| cluster.log_in(login).await);
     if let Err(Error::Refused(Refusal::LoginFailure)) = logged_in {
@@ -161,9 +161,9 @@ pub(super) fn log_in(
     Ok(logged_in?)
 }
 
-/// Says beside the answer how often the user may still be wrong.
+/// Shows a hint with the number of login attempts that the user has left.
 fn advise_of_lockout(session: &mut Session<'_>, user_type: UserType, name: &str) {
-    let hsms = session.ask_all(ListUsers).unwrap_or_default();
+    let hsms = session.send_to_all(ListUsers).unwrap_or_default();
     let hsms: Vec<_> = hsms.into_iter().map(|(_, users)| users).collect();
     let user = nearest_to_lockout(&hsms, user_type, name).map(|(_, user)| user);
     let who = format!("{} {}", role(user_type), shown(name));
@@ -172,10 +172,10 @@ fn advise_of_lockout(session: &mut Session<'_>, user_type: UserType, name: &str)
     }
 }
 
-pub(super) fn log_out(session: &mut Session<'_>) -> Answer {
+pub(super) fn log_out(session: &mut Session<'_>) -> CliResult {
     if session.account().is_none() {
-        return Err(Failure::new("Nobody is logged in"));
+        return Err(CliError::new("Nobody is logged in"));
     }
     session.run(Connection::log_out)?;
-    done("Logout successful")
+    success("Logout successful")
 }

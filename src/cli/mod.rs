@@ -1,15 +1,11 @@
-//! `cloudhsm-cli`, the command line of Client SDK 5: one command for each call, or a session at a prompt. Every answer is a
-//! JSON object, about the cluster as a whole.
+//! `cloudhsm-cli`, the command line of Client SDK 5. It runs one command, or a session at a prompt. Every response is a
+//! JSON object about the cluster as a whole.
 //!
-//! A command is a struct that `clap` reads and a `run` that does it; a folder or file has those of one word. `answer` is
-//! how they end, `session` what they work with, and `language` what a terminal knows of their lines.
+//! A command is a struct that `clap` parses, with a `run` method. Each top-level command has a file or directory.
+//! `response` formats the results, `session` holds the connections, and `language` supports the terminal.
 
-#![expect(
-    private_interfaces,
-    reason = "a program hands commands from clap to a session, and looks into none"
-)]
+#![expect(private_interfaces, reason = "a program only passes commands from clap to a session")]
 
-mod answer;
 mod approval;
 mod cluster;
 mod crypto;
@@ -20,19 +16,21 @@ mod login;
 mod mtls;
 mod password;
 mod quorum;
+mod response;
 mod session;
 mod token_file;
 mod user;
 
 use clap::Subcommand;
 
-pub use answer::{Answer, Failure, text};
+pub use crate::deprecated::cli::*;
 pub use language::language;
 pub use line::{Line, LineCommand, read, with_successor};
 pub(crate) use line::{is_command, is_login_by_pin, parse};
-pub use session::{Account, Member, Session};
+pub use response::{CliError, CliResult, text};
+pub use session::{Account, ClusterConfig, Session};
 
-/// A command, as it stands behind the program's name or on a line of a session.
+/// A command, from the command line or from a line of a session.
 #[derive(Subcommand)]
 pub enum Command {
     /// Activate, inspect and configure the cluster
@@ -57,7 +55,7 @@ pub enum Command {
 }
 
 impl Command {
-    /// Whether it works without a login.
+    /// Returns whether the command works without a login.
     #[must_use]
     pub fn is_public(&self) -> bool {
         match self {
@@ -69,7 +67,7 @@ impl Command {
         }
     }
 
-    /// The clusters that it needs a login on; `None` is the chosen one.
+    /// Returns the clusters on which the command needs a login. `None` stands for the selected one.
     #[must_use]
     pub fn clusters(&self) -> Vec<Option<String>> {
         match self {
@@ -79,12 +77,12 @@ impl Command {
         }
     }
 
-    /// Does it on the chosen cluster.
+    /// Runs the command on the selected cluster.
     ///
     /// # Errors
     ///
-    /// Why it was not done, or not everywhere.
-    pub fn run(self, session: &mut Session<'_>) -> Answer {
+    /// Fails if the command had no effect, or missed an HSM.
+    pub fn run(self, session: &mut Session<'_>) -> CliResult {
         match self {
             Self::Cluster(command) => command.run(session),
             Self::Login(login) => login.run(session),

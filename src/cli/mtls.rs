@@ -1,4 +1,4 @@
-//! `cluster mtls`: the CAs whose clients may connect, and whether others may.
+//! `cluster mtls`: the CAs whose clients may connect, and whether clients need a certificate.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -6,8 +6,8 @@ use std::path::Path;
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use serde::Serialize;
 
-use super::answer::{Answer, Failure, done};
-use super::approval::Approved;
+use super::approval::ApprovalOption;
+use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use protocol::Refusal;
 use protocol::certificate::Certificate;
@@ -39,7 +39,7 @@ pub(super) struct Register {
     #[arg(long, value_hint = ValueHint::FilePath)]
     path: String,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 #[derive(Args)]
@@ -48,7 +48,7 @@ pub(super) struct Deregister {
     #[arg(long, required = true, num_args = 1.., value_parser = number)]
     certificate_reference: Vec<u32>,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 #[derive(Args)]
@@ -57,7 +57,7 @@ pub(super) struct SetEnforcement {
     #[arg(long)]
     level: Level,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -69,18 +69,18 @@ enum Level {
 }
 
 #[derive(Serialize)]
-struct One {
-    trust_anchor: Shown,
+struct TrustAnchorResponse {
+    trust_anchor: TrustAnchorView,
 }
 
 #[derive(Serialize)]
-struct All {
-    trust_anchors: Vec<Shown>,
+struct TrustAnchorList {
+    trust_anchors: Vec<TrustAnchorView>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
-struct Shown {
+struct TrustAnchorView {
     certificate_reference: String,
     certificate: String,
     cluster_coverage: &'static str,
@@ -102,12 +102,12 @@ impl Mtls {
         matches!(self, Self::ListTrustAnchors)
     }
 
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         match self {
             Self::RegisterTrustAnchor(register) => register.run(session),
             Self::ListTrustAnchors => {
                 let trust_anchors = list(session)?.into_iter().map(|(_, shown)| shown).collect();
-                done(All { trust_anchors })
+                success(TrustAnchorList { trust_anchors })
             }
             Self::DeregisterTrustAnchor(deregister) => deregister.run(session),
             Self::GetEnforcement => get_enforcement(session),
@@ -116,7 +116,7 @@ impl Mtls {
     }
 }
 
-/// A reference in hexadecimal, with `0x` before it, or in decimal.
+/// Parses a certificate reference: hexadecimal with the prefix `0x`, or decimal.
 fn number(word: &str) -> Result<u32, String> {
     let number = match word.strip_prefix("0x") {
         Some(digits) => u32::from_str_radix(digits, 16),
@@ -125,12 +125,12 @@ fn number(word: &str) -> Result<u32, String> {
     number.map_err(|_| "not a number such as 0x01".to_owned())
 }
 
-fn describe(session: &mut Session<'_>) -> Result<Vec<(usize, MutualTls)>, Failure> {
-    session.ask_all(DescribeMutualTls)
+fn describe(session: &mut Session<'_>) -> Result<Vec<(usize, MutualTls)>, CliError> {
+    session.send_to_all(DescribeMutualTls)
 }
 
-/// Each trust anchor that an HSM has.
-fn list(session: &mut Session<'_>) -> Result<Vec<(Certificate, Shown)>, Failure> {
+/// Returns each trust anchor that any HSM has.
+fn list(session: &mut Session<'_>) -> Result<Vec<(Certificate, TrustAnchorView)>, CliError> {
     let mut counts = BTreeMap::<_, usize>::new();
     for anchor in describe(session)?.into_iter().flat_map(|(_, found)| found.trust_anchors) {
         if let Some(Certificate(ca)) = anchor.chain.into_iter().next() {
@@ -140,7 +140,7 @@ fn list(session: &mut Session<'_>) -> Result<Vec<(Certificate, Shown)>, Failure>
     let hsms = session.cluster().members().len();
     let shown = |((reference, ca), count): ((u32, Vec<u8>), usize)| {
         let certificate = Certificate(ca);
-        let shown = Shown {
+        let shown = TrustAnchorView {
             certificate_reference: format!("{reference:#04x}"),
             certificate: certificate.pem(),
             cluster_coverage: if count == hsms { "full" } else { "inconsistent" },
@@ -151,14 +151,14 @@ fn list(session: &mut Session<'_>) -> Result<Vec<(Certificate, Shown)>, Failure>
 }
 
 impl Register {
-    fn run(self, session: &mut Session<'_>) -> Answer {
-        let Self { path, approved } = self;
+    fn run(self, session: &mut Session<'_>) -> CliResult {
+        let Self { path, approval_option } = self;
         let file = Path::new(&path);
         let content = files::read(file, files::limit::CONFIG).map_err(files::unreadable(file));
-        let content = content.map_err(|error| Failure(error.to_string()))?;
-        let chain = pem_file::chain(file, &content).map_err(|error| Failure(error.to_string()))?;
+        let content = content.map_err(|error| CliError(error.to_string()))?;
+        let chain = pem_file::chain(file, &content).map_err(|error| CliError(error.to_string()))?;
         let chain: Vec<_> = chain.into_iter().map(|der| Certificate(der.to_vec())).collect();
-        approved.hand_in(session)?;
+        approval_option.submit(session)?;
         let found: Vec<_> =
             describe(session)?.into_iter().flat_map(|(_, found)| found.trust_anchors).collect();
         if content.len() > MAX_CHAIN {
@@ -166,7 +166,7 @@ impl Register {
         }
         // A command that missed an HSM is repeated for that one.
         if found.iter().filter(|anchor| anchor.chain == chain).count() >= session.cluster().members().len() {
-            return Err(Failure::new("Invalid Certificate: Trust anchor already exists."));
+            return Err(CliError::new("Invalid Certificate: Trust anchor already exists."));
         }
         let known = found.iter().find(|anchor| anchor.chain == chain).map(|anchor| anchor.reference);
         let is_free = |reference: &u32| found.iter().all(|anchor| anchor.reference != *reference);
@@ -179,18 +179,20 @@ impl Register {
             format!("A cluster has at most {MAX_TRUST_ANCHORS} trust anchors: deregister one first");
         let words =
             [(Refusal::TrustAnchorInvalid, invalid.as_str()), (Refusal::TooManyTrustAnchors, &too_many)];
-        let (register, coverage) = (RegisterTrustAnchor { anchor }, session.coverage);
-        session.run_wording(&words, async |cluster| cluster.change(&[], register, coverage).await)?;
+        let register = RegisterTrustAnchor { anchor };
+        let coverage = session.coverage;
+        session.run_with_messages(&words, async |cluster| cluster.change(&[], register, coverage).await)?;
         let trust_anchor = list(session)?.into_iter().find(|(ca, _)| Some(ca) == chain.first());
-        let (_, trust_anchor) = trust_anchor.ok_or_else(|| Failure::new("The trust anchor is gone again"))?;
-        done(One { trust_anchor })
+        let (_, trust_anchor) =
+            trust_anchor.ok_or_else(|| CliError::new("The trust anchor is gone again"))?;
+        success(TrustAnchorResponse { trust_anchor })
     }
 }
 
 impl Deregister {
-    fn run(self, session: &mut Session<'_>) -> Answer {
-        let Self { certificate_reference: references, approved } = self;
-        approved.hand_in(session)?;
+    fn run(self, session: &mut Session<'_>) -> CliResult {
+        let Self { certificate_reference: references, approval_option } = self;
+        approval_option.submit(session)?;
         let mut names = Vec::new();
         for reference in references {
             let name = format!("{reference:#04x}");
@@ -201,18 +203,18 @@ impl Deregister {
             // A command that missed an HSM is repeated for that one.
             let lacking: Vec<_> = found.iter().filter(lacks).map(|(number, _)| *number).collect();
             if lacking == session.cluster().members() {
-                return Err(Failure(format!("No trust anchor has the reference {name}")));
+                return Err(CliError(format!("No trust anchor has the reference {name}")));
             }
             session.change(&lacking, DeregisterTrustAnchor { reference })?;
             names.push(name);
         }
-        done(Message {
+        success(Message {
             message: format!("Trust anchor with reference {} deregistered successfully", names.join(", ")),
         })
     }
 }
 
-fn get_enforcement(session: &mut Session<'_>) -> Answer {
+fn get_enforcement(session: &mut Session<'_>) -> CliResult {
     if session.account().is_none() {
         return Err(Refusal::NotLoggedIn.into());
     }
@@ -222,12 +224,12 @@ fn get_enforcement(session: &mut Session<'_>) -> Answer {
         (true, false) => "cluster",
         (false, _) => "none",
     };
-    done(Enforcement { mtls_enforcement_level })
+    success(Enforcement { mtls_enforcement_level })
 }
 
 impl SetEnforcement {
-    fn run(self, session: &mut Session<'_>) -> Answer {
-        self.approved.hand_in(session)?;
+    fn run(self, session: &mut Session<'_>) -> CliResult {
+        self.approval_option.submit(session)?;
         let is_enforced = self.level == Level::Cluster;
         let no_certificate = "Only a client with a certificate can do this, so that you do not lock yourself out. \
             Give this program one: configure-cli --client-cert-hsm-tls-file FILE --client-key-hsm-tls-file FILE";
@@ -235,9 +237,10 @@ impl SetEnforcement {
             (Refusal::NotAuthorized, "Only the user admin can do this"),
             (Refusal::ClientCertificateNeeded, no_certificate),
         ];
-        let (set, coverage) = (SetMutualTls { is_enforced }, session.coverage);
-        session.run_wording(&words, async |cluster| cluster.change(&[], set, coverage).await)?;
+        let set = SetMutualTls { is_enforced };
+        let coverage = session.coverage;
+        session.run_with_messages(&words, async |cluster| cluster.change(&[], set, coverage).await)?;
         let level = if is_enforced { "Cluster" } else { "None" };
-        done(Message { message: format!("Mtls enforcement level set to {level} successfully") })
+        success(Message { message: format!("Mtls enforcement level set to {level} successfully") })
     }
 }

@@ -1,4 +1,4 @@
-//! `quorum token-sign`: tokens that others sign, and how many have to.
+//! `quorum token-sign`: quorum tokens and quorum values.
 
 use std::collections::BTreeMap;
 
@@ -6,9 +6,9 @@ use aws_lc_rs::rand;
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
-use super::answer::{Answer, Failure, done};
-use super::approval::Approved;
+use super::approval::ApprovalOption;
 use super::key::{Condition, reference};
+use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use super::token_file::{ApprovalFile, RegistrationFile};
 use client::Coverage;
@@ -74,7 +74,7 @@ enum TokenService {
     KeyManagement,
 }
 
-/// Whose tokens are deleted.
+/// The owners of the tokens to delete.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Scope {
     /// Your own tokens
@@ -92,7 +92,7 @@ pub(super) struct SetQuorumValue {
     #[arg(long)]
     value: u8,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -110,7 +110,7 @@ impl Command {
         matches!(self, Self::TokenSign(TokenSign::ListQuorumValues))
     }
 
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         let Self::TokenSign(command) = self;
         session.connect()?;
         match command {
@@ -129,7 +129,7 @@ struct Written {
 }
 
 impl Generate {
-    fn run(self, session: &mut Session<'_>) -> Answer {
+    fn run(self, session: &mut Session<'_>) -> CliResult {
         let (service, name) = match self.service {
             TokenService::Registration => return register(session, self.token),
             TokenService::Cluster => (Service::Cluster, "cluster-management"),
@@ -141,7 +141,7 @@ impl Generate {
         let user = session.account().map(|account| account.name).ok_or(Refusal::NotLoggedIn)?;
         let key = match (service.is_of_key(), self.filter.is_empty()) {
             (true, true) => {
-                return Err(Failure::new("A token for a key needs --filter, which chooses the key"));
+                return Err(CliError::new("A token for a key needs --filter, which chooses the key"));
             }
             (true, false) => Some(Condition::single(session, &self.filter)?),
             (false, _) => None,
@@ -151,18 +151,18 @@ impl Generate {
         let tokens = session.run(async |cluster| cluster.tokens(key.as_ref().as_slice(), &request).await)?;
         let key = key.map(|key| reference(key.handle));
         ApprovalFile::write(&self.token, name, key, &tokens)?;
-        done(Written { path: self.token })
+        success(Written { path: self.token })
     }
 }
 
-fn register(session: &Session<'_>, path: String) -> Answer {
+fn register(session: &Session<'_>, path: String) -> CliResult {
     if session.account().is_none() {
         return Err(Refusal::NotLoggedIn.into());
     }
     let mut data = [0; 32];
-    rand::fill(&mut data).map_err(|_| Failure::new("No random numbers are available"))?;
+    rand::fill(&mut data).map_err(|_| CliError::new("No random numbers are available"))?;
     RegistrationFile::write(&path, &data, session.cluster().members().len())?;
-    done(Written { path })
+    success(Written { path })
 }
 
 #[derive(Serialize)]
@@ -186,10 +186,10 @@ enum Row {
     Key { username: String, service: &'static str, key_reference: String, minimum_token_count: usize },
 }
 
-fn list(session: &mut Session<'_>) -> Answer {
+fn list(session: &mut Session<'_>) -> CliResult {
     session.result.measured("token-timeout-seconds");
     let mut found: BTreeMap<_, BTreeMap<usize, Vec<TokenRow>>> = BTreeMap::new();
-    for (number, rows) in session.ask_all(ListTokens)? {
+    for (number, rows) in session.send_to_all(ListTokens)? {
         for row in rows.into_iter().filter(|row| row.validity > 0) {
             let about = (row.about.user.to_lowercase(), row.about.service, row.about.key);
             found.entry(about).or_default().entry(number).or_default().push(row);
@@ -224,13 +224,13 @@ fn list(session: &mut Session<'_>) -> Answer {
             },
         }
     };
-    done(Tokens { tokens: found.into_iter().map(row).collect() })
+    success(Tokens { tokens: found.into_iter().map(row).collect() })
 }
 
-fn delete(session: &mut Session<'_>, scope: Scope) -> Answer {
+fn delete(session: &mut Session<'_>, scope: Scope) -> CliResult {
     let whose = if scope == Scope::All { DeleteTokens::OfEverybody } else { DeleteTokens::All };
     session.run(async |cluster| cluster.change(&[], whose, Coverage::Reachable).await)?;
-    done("Deletion of quorum token(s) successful")
+    success("Deletion of quorum token(s) successful")
 }
 
 #[derive(Serialize)]
@@ -242,27 +242,28 @@ struct Values {
     cluster: Option<u8>,
 }
 
-fn list_values(session: &mut Session<'_>) -> Answer {
-    let partitions = session.ask_all(DescribePartition)?;
+fn list_values(session: &mut Session<'_>) -> CliResult {
+    let partitions = session.send_to_all(DescribePartition)?;
     let value = |service| {
         let all = partitions.iter().flat_map(|(_, partition)| &partition.m_values);
         all.filter(|(of, _)| *of == service).map(|(_, m)| *m).max().unwrap_or(1)
     };
-    let (user, quorum) = (value(Service::UserManagement), value(Service::MiscCo));
-    let mutual_tls = session.ask_all(DescribeMutualTls).unwrap_or_default();
+    let user = value(Service::UserManagement);
+    let quorum = value(Service::MiscCo);
+    let mutual_tls = session.send_to_all(DescribeMutualTls).unwrap_or_default();
     let cluster = mutual_tls.iter().map(|(_, found)| found.m_value.max(1)).max();
-    done(Values { user, quorum, cluster })
+    success(Values { user, quorum, cluster })
 }
 
 impl SetQuorumValue {
-    fn run(self, session: &mut Session<'_>) -> Answer {
-        self.approved.hand_in(session)?;
+    fn run(self, session: &mut Session<'_>) -> CliResult {
+        self.approval_option.submit(session)?;
         let service = match self.service {
             AdminService::User => Service::UserManagement,
             AdminService::Quorum => Service::MiscCo,
             AdminService::Cluster => Service::Cluster,
         };
         session.change(&[], SetMValue { service, m: self.value })?;
-        done("Set quorum value successful")
+        success("Set quorum value successful")
     }
 }

@@ -1,163 +1,164 @@
-//! The session that commands work with: the configured clusters, one of them chosen, and a login on each.
+//! The session of the commands: the configured clusters, the selected one, and a login on each.
 
 use std::mem::swap;
 use std::rc::Rc;
 
 use tokio::runtime::Runtime;
 
-use super::answer::Failure;
+use super::response::CliError;
 use crate::console::Console;
 use crate::outcome::CommandResult;
 use crate::waiting::watched;
-use client::cluster::{Dial, LoggedIn};
+use client::cluster::{Dial, LoggedInUser};
 use client::interrupt::Interrupt;
 use client::{Client, Connection, Coverage, Error, Settings};
 use protocol::user::UserType;
 use protocol::{Operation, Refusal};
 
 /// A cluster of the configuration.
-pub struct Member {
-    /// By which `--cluster-id` chooses it.
+pub struct ClusterConfig {
+    /// The ID by which `--cluster-id` selects the cluster.
     pub id: Option<String>,
-    /// How to connect to its HSMs.
+    /// The addresses of its HSMs.
     pub dials: Vec<Dial>,
     /// Whether a token key must be on two HSMs before it is used.
     pub needs_two_copies: bool,
 }
 
-/// A session: its commands are for the chosen cluster.
+/// A session, whose commands apply to the selected cluster.
 pub struct Session<'a> {
     pub(crate) console: &'a mut dyn Console,
     pub(crate) interrupt: Interrupt,
-    /// The HSMs without which users, quorum values and mutual TLS are not changed.
+    /// The HSMs that must be reachable to change users, quorum values or mutual TLS.
     pub coverage: Coverage,
     /// Whether `CLOUDHSM_PIN` has the password for a `login` of its user.
     pub(crate) takes_pin: bool,
     /// What the current command has done so far.
     pub(crate) result: CommandResult,
-    place: Place,
-    others: Vec<Place>,
+    current: ClusterEntry,
+    others: Vec<ClusterEntry>,
     runtime: Rc<Runtime>,
     /// The cluster for commands that name none.
-    usual: Option<String>,
+    default_id: Option<String>,
 }
 
-/// A configured cluster.
-struct Place {
+/// The connection to a configured cluster.
+struct ClusterEntry {
     id: Option<String>,
     cluster: Connection,
 }
 
 /// The user who is logged in.
-pub type Account = LoggedIn;
+pub type Account = LoggedInUser;
 
 impl<'a> Session<'a> {
-    /// A session without connections. `usual` is the cluster of commands that name none.
+    /// Returns a session without connections. `default_id` is the cluster for commands that name none.
     ///
     /// # Errors
     ///
-    /// If there is no cluster, or not that one.
+    /// Fails if there is no cluster, or none with that ID.
     pub fn new(
         console: &'a mut dyn Console,
-        members: Vec<Member>,
-        usual: Option<String>,
+        members: Vec<ClusterConfig>,
+        default_id: Option<String>,
         interrupt: Interrupt,
         runtime: Rc<Runtime>,
-    ) -> Result<Self, Failure> {
-        let clusters = members.into_iter().map(|Member { id, dials, needs_two_copies }| {
+    ) -> Result<Self, CliError> {
+        let clusters = members.into_iter().map(|ClusterConfig { id, dials, needs_two_copies }| {
             let mut settings = Settings::new(dials);
             settings.copies = if needs_two_copies { 2 } else { 1 };
             (id, settings)
         });
-        Self::with_settings(console, clusters.collect(), usual, interrupt, runtime)
+        Self::with_settings(console, clusters.collect(), default_id, interrupt, runtime)
     }
 
-    /// As [`new`](Self::new), with the id and all settings of each cluster.
+    /// Works like [`new`](Self::new), with the ID and all settings of each cluster.
     ///
     /// # Errors
     ///
-    /// As there.
+    /// Fails if there is no cluster, or none with the ID `default_id`.
     pub fn with_settings(
         console: &'a mut dyn Console,
         clusters: Vec<(Option<String>, Settings)>,
-        usual: Option<String>,
+        default_id: Option<String>,
         interrupt: Interrupt,
         runtime: Rc<Runtime>,
-    ) -> Result<Self, Failure> {
-        let mut places = clusters
-            .into_iter()
-            .map(|(id, settings)| Place { id, cluster: Client::new(settings).connection(interrupt.clone()) });
-        let place = places.next().ok_or_else(|| Failure::new("No cluster is configured"))?;
-        let others = places.collect();
+    ) -> Result<Self, CliError> {
+        let mut entries = clusters.into_iter().map(|(id, settings)| ClusterEntry {
+            id,
+            cluster: Client::new(settings).connection(interrupt.clone()),
+        });
+        let current = entries.next().ok_or_else(|| CliError::new("No cluster is configured"))?;
+        let others = entries.collect();
         let mut session = Self {
             console,
             interrupt,
             coverage: Coverage::All,
             takes_pin: false,
             result: CommandResult::default(),
-            place,
+            current,
             others,
             runtime,
-            usual,
+            default_id,
         };
-        if session.usual.is_some() {
+        if session.default_id.is_some() {
             session.choose(None)?;
         }
         Ok(session)
     }
 
-    /// Chooses the cluster of the next command.
+    /// Selects the cluster of the next command.
     ///
     /// # Errors
     ///
-    /// If there is no such cluster, or several and none is named.
-    pub fn choose(&mut self, id: Option<&str>) -> Result<(), Failure> {
-        let Some(id) = id.map(str::to_owned).or_else(|| self.usual.clone()) else {
+    /// Fails if there is no such cluster, or several and none is named.
+    pub fn choose(&mut self, id: Option<&str>) -> Result<(), CliError> {
+        let Some(id) = id.map(str::to_owned).or_else(|| self.default_id.clone()) else {
             if self.others.is_empty() {
                 return Ok(());
             }
             let ids = self.ids().join(", ");
-            return Err(Failure(format!(
+            return Err(CliError(format!(
                 "Several clusters are configured: choose by --cluster-id one of {ids}"
             )));
         };
-        if self.place.id.as_ref() == Some(&id) {
+        if self.current.id.as_ref() == Some(&id) {
             return Ok(());
         }
-        let Some(place) = self.others.iter_mut().find(|place| place.id.as_ref() == Some(&id)) else {
-            return Err(Failure(format!("No cluster {id} is configured, only: {}", self.ids().join(", "))));
+        let Some(entry) = self.others.iter_mut().find(|entry| entry.id.as_ref() == Some(&id)) else {
+            return Err(CliError(format!("No cluster {id} is configured, only: {}", self.ids().join(", "))));
         };
-        swap(&mut self.place, place);
+        swap(&mut self.current, entry);
         Ok(())
     }
 
     fn ids(&self) -> Vec<&str> {
-        let places = [&self.place].into_iter().chain(&self.others);
+        let entries = [&self.current].into_iter().chain(&self.others);
         let mut ids: Vec<_> =
-            places.map(|place| place.id.as_deref().unwrap_or("one without an id")).collect();
+            entries.map(|entry| entry.id.as_deref().unwrap_or("one without an id")).collect();
         ids.sort_unstable();
         ids
     }
 
-    /// The prompt: with several clusters, it says who is logged in where.
+    /// Returns the prompt. With several clusters, it shows who is logged in to which.
     #[must_use]
     pub fn prompt(&self) -> String {
-        match (self.account(), &self.place.id) {
+        match (self.account(), &self.current.id) {
             (Some(account), Some(id)) if !self.others.is_empty() => format!("{}@{id} > ", account.name),
             _ => "aws-cloudhsm > ".to_owned(),
         }
     }
 
-    /// The chosen one.
+    /// Returns the connection to the selected cluster.
     pub(super) fn cluster(&self) -> &Connection {
-        &self.place.cluster
+        &self.current.cluster
     }
 
     /// Handles a command that violates a rule: it fails if the type of the connected cluster has the rule.
-    pub(super) fn enforce(&self, rule: protocol::restriction::Rule) -> Result<(), Failure> {
+    pub(super) fn enforce(&self, rule: protocol::restriction::Rule) -> Result<(), CliError> {
         let restrictions =
             client::Restrictions::new(self.cluster().settings(), self.cluster().cluster_type());
-        restrictions.enforce(rule).map_err(|error| Failure::new(error.to_string()))
+        restrictions.enforce(rule).map_err(|error| CliError::new(error.to_string()))
     }
 
     pub(super) fn account(&self) -> Option<Account> {
@@ -168,68 +169,71 @@ impl<'a> Session<'a> {
         self.account().is_some_and(|account| account.user_type == UserType::Cu)
     }
 
-    /// Waits for work on the chosen cluster, and shows a person which HSMs take long.
+    /// Runs `work` on the selected cluster, and tells an operator which HSMs are slow.
     pub(crate) fn wait<T>(&mut self, work: impl AsyncFnOnce(&mut Connection) -> T) -> T {
         let pending = self.cluster().pending();
         let mut names = || pending.names(|number, dial| format!("server {number}({})", dial.hostname));
-        watched(&self.runtime, work(&mut self.place.cluster), |waited| {
+        watched(&self.runtime, work(&mut self.current.cluster), |waited| {
             self.console.still_waiting(waited, &mut names);
         })
     }
 
-    /// As [`wait`](Self::wait), with a failure in this program's words.
+    /// Works like [`wait`](Self::wait), and converts the error to this program's message.
     pub(super) fn run<T>(
         &mut self,
         work: impl AsyncFnOnce(&mut Connection) -> Result<T, Error>,
-    ) -> Result<T, Failure> {
-        self.run_wording(&[], work)
+    ) -> Result<T, CliError> {
+        self.run_with_messages(&[], work)
     }
 
-    /// As [`run`](Self::run), with a command's own words for some refusals.
-    pub(super) fn run_wording<T>(
+    /// Works like [`run`](Self::run), with the command's own messages for some refusals.
+    pub(super) fn run_with_messages<T>(
         &mut self,
-        own: &[(Refusal, &str)],
+        messages: &[(Refusal, &str)],
         work: impl AsyncFnOnce(&mut Connection) -> Result<T, Error>,
-    ) -> Result<T, Failure> {
+    ) -> Result<T, CliError> {
         self.wait(work).map_err(|error| match error {
-            Error::Refused(Refusal::MxnAuthFailed) if self.is_crypto_user() => Failure::new("Quorum Failed"),
-            Error::Refused(refusal) => own
+            Error::Refused(Refusal::MxnAuthFailed) if self.is_crypto_user() => CliError::new("Quorum Failed"),
+            Error::Refused(refusal) => messages
                 .iter()
-                .find(|(worded, _)| *worded == refusal)
-                .map_or_else(|| refusal.into(), |(_, words)| Failure::new(*words)),
+                .find(|(known, _)| *known == refusal)
+                .map_or_else(|| refusal.into(), |(_, message)| CliError::new(*message)),
             other => other.into(),
         })
     }
 
-    pub(super) fn connect(&mut self) -> Result<(), Failure> {
+    pub(super) fn connect(&mut self) -> Result<(), CliError> {
         self.wait(Connection::connect)
-            .map_err(|error| Failure(format!("Failed to initialize hsm1 context: {error}")))
+            .map_err(|error| CliError(format!("Failed to initialize hsm1 context: {error}")))
     }
 
-    /// [`Connection::ask_all`]
-    pub(super) fn ask_all<O: Operation>(&mut self, operation: O) -> Result<Vec<(usize, O::Reply)>, Failure> {
-        self.run(async |cluster| cluster.ask_all(&[], operation).await)
+    /// Sends a request to all HSMs, and returns the responses.
+    pub(super) fn send_to_all<O: Operation>(
+        &mut self,
+        operation: O,
+    ) -> Result<Vec<(usize, O::Reply)>, CliError> {
+        self.run(async |cluster| cluster.send_to_all(&[], operation).await)
     }
 
-    /// [`Connection::change`]
-    pub(super) fn change<O: Operation>(&mut self, except: &[usize], operation: O) -> Result<(), Failure> {
+    /// Makes a change on all HSMs but those in `except`.
+    pub(super) fn change<O: Operation>(&mut self, except: &[usize], operation: O) -> Result<(), CliError> {
         let coverage = self.coverage;
         self.run(async |cluster| cluster.change(except, operation, coverage).await)
     }
 
-    /// Inserts a copy on all HSMs of the chosen cluster; `what` it is, the failure says.
+    /// Inserts a copy on all HSMs of the selected cluster. `what` names the object in an error.
     pub(super) fn insert<O: Operation>(
         &mut self,
         what: &str,
         operation: O,
         coverage: Coverage,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CliError> {
         self.wait(async |cluster| cluster.change(&[], operation, coverage).await).map_err(|error| {
             let all = self.cluster().members().len();
             let failed = if let Error::Partial { missed, .. } = &error { missed.0.len() } else { all };
-            Failure(format!(
+            CliError(format!(
                 "{what} replicate failed on {failed} of {all} connections: {}",
-                Failure::from(error)
+                CliError::from(error)
             ))
         })
     }

@@ -1,14 +1,14 @@
-//! The JSON files in which values are signed: for a second factor, to register a key, and to approve an operation.
+//! The JSON files with values to sign: for MFA, to register a public key, and to approve an operation.
 //!
-//! Each value is the SHA-256 of what an HSM checks the signature of, so that `openssl pkeyutl -sign -pkeyopt digest:sha256`
-//! signs it.
+//! Each value is the SHA-256 digest of the data whose signature an HSM checks, so that `openssl pkeyutl -sign -pkeyopt
+//! digest:sha256` can sign it.
 
 use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::BASE64;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::answer::Failure;
+use super::response::CliError;
 use super::session::Session;
 use crate::console::Input;
 use crate::signing;
@@ -17,14 +17,14 @@ use protocol::quorum::Token;
 use protocol::second_factor::{Digest, GetDigest, Purpose, SignedDigests};
 use protocol::user::UserType;
 
-/// Digests of a second factor, one for each HSM.
+/// The digests for MFA, one for each HSM.
 #[derive(Serialize, Deserialize)]
 pub(super) struct DigestFile {
     version: String,
     tokens: Vec<SignedValue>,
 }
 
-/// A value to register a key with, once for each HSM, though one signature is enough.
+/// The value to sign when registering a public key. It is repeated for each HSM, but one signature is enough.
 #[derive(Serialize, Deserialize)]
 pub(super) struct RegistrationFile {
     version: String,
@@ -44,7 +44,7 @@ struct SignedData {
     signed: String,
 }
 
-/// The tokens of all HSMs for one operation, and who approves it.
+/// The tokens of all HSMs for one operation, and the approvers' signatures.
 #[derive(Serialize, Deserialize)]
 pub(super) struct ApprovalFile {
     version: String,
@@ -67,19 +67,20 @@ pub(super) struct Approval {
 
 const VERSION: &str = "2.0";
 
-/// More than 32 HSMs and all approvers need, in bytes.
+/// The size limit for a token file, in bytes. It is enough for 32 HSMs and all approvers.
 const MAX_FILE: u64 = 256 * 1024;
 
 impl DigestFile {
-    pub(super) fn load(path: &str) -> Result<Self, Failure> {
+    pub(super) fn load(path: &str) -> Result<Self, CliError> {
         load(path)
     }
 
-    /// The signed digests.
-    pub(super) fn signed(&self) -> Result<SignedDigests, Failure> {
+    /// Returns the signed digests.
+    pub(super) fn signed(&self) -> Result<SignedDigests, CliError> {
         let digest = |value: &SignedValue| {
             let digest = <[u8; 32]>::try_from(decode("unsigned", &value.unsigned)?);
-            let digest = digest.map_err(|_| Failure::new("A digest of the token file has another length"))?;
+            let digest =
+                digest.map_err(|_| CliError::new("A digest of the token file has another length"))?;
             Ok((Digest(digest), decode("signed", &value.signed)?))
         };
         self.tokens.iter().map(digest).collect::<Result<_, _>>().map(SignedDigests)
@@ -87,7 +88,7 @@ impl DigestFile {
 }
 
 impl RegistrationFile {
-    pub(super) fn write(path: &str, data: &[u8], hsms: usize) -> Result<(), Failure> {
+    pub(super) fn write(path: &str, data: &[u8], hsms: usize) -> Result<(), CliError> {
         let value = SignedData {
             approval_data: BASE64.encode(data),
             unsigned: BASE64.encode(digest(&SHA256, data).as_ref()),
@@ -96,11 +97,11 @@ impl RegistrationFile {
         save(path, &Self { version: VERSION.to_owned(), tokens: vec![value; hsms] })
     }
 
-    /// The value, and its signature.
-    pub(super) fn signed(path: &str) -> Result<(Vec<u8>, Vec<u8>), Failure> {
+    /// Reads the value and its signature from a file.
+    pub(super) fn signed(path: &str) -> Result<(Vec<u8>, Vec<u8>), CliError> {
         let tokens = load::<Self>(path)?.tokens;
         let signed = tokens.iter().find(|value| !value.signed.trim().is_empty()).or(tokens.first());
-        let signed = signed.ok_or_else(|| Failure::new("No token signatures provided"))?;
+        let signed = signed.ok_or_else(|| CliError::new("No token signatures provided"))?;
         Ok((decode("approval_data", &signed.approval_data)?, decode("signed", &signed.signed)?))
     }
 }
@@ -111,7 +112,7 @@ impl ApprovalFile {
         service: &str,
         key_reference: Option<String>,
         tokens: &[Token],
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CliError> {
         let data: Vec<u8> = tokens.iter().flat_map(Token::to_bytes).collect();
         let file = Self {
             version: VERSION.to_owned(),
@@ -124,68 +125,68 @@ impl ApprovalFile {
         save(path, &file)
     }
 
-    pub(super) fn load(path: &str) -> Result<Self, Failure> {
+    pub(super) fn load(path: &str) -> Result<Self, CliError> {
         load(path)
     }
 
-    /// The bytes that were signed.
-    pub(super) fn tokens(&self) -> Result<Vec<u8>, Failure> {
+    /// Returns the bytes that were signed.
+    pub(super) fn tokens(&self) -> Result<Vec<u8>, CliError> {
         decode("approval_data", &self.approval_data)
     }
 }
 
 impl Approval {
-    pub(super) fn signature(&self) -> Result<Vec<u8>, Failure> {
+    pub(super) fn signature(&self) -> Result<Vec<u8>, CliError> {
         decode("signature", &self.signature)
     }
 }
 
 /// Writes the digests of all HSMs to a file, and waits until they are signed. Returns the path of the signed file.
-pub(super) fn ask_to_sign(
+pub(super) fn prompt_for_signatures(
     session: &mut Session<'_>,
     path: &str,
     (purpose, user_type, name): (Purpose, UserType, &str),
-) -> Result<String, Failure> {
-    let digests = session.ask_all(GetDigest { purpose, user_type, name: name.to_owned() })?;
+) -> Result<String, CliError> {
+    let digests = session.send_to_all(GetDigest { purpose, user_type, name: name.to_owned() })?;
     let value = |(_, Digest(digest)): (usize, Digest)| SignedValue {
         unsigned: BASE64.encode(&digest),
         signed: String::new(),
     };
     let tokens = digests.into_iter().map(value).collect();
     save(path, &DigestFile { version: VERSION.to_owned(), tokens })?;
-    let question = "Enter signed token file path (press enter if same as the unsigned token file):";
-    match answer(session, question)? {
+    let prompt = "Enter signed token file path (press enter if same as the unsigned token file):";
+    match prompt_for_path(session, prompt)? {
         signed if signed.is_empty() => Ok(path.to_owned()),
         signed => Ok(signed),
     }
 }
 
-/// Asks for a path.
-pub(super) fn answer(session: &mut Session<'_>, question: &str) -> Result<String, Failure> {
-    match session.console.answer(question) {
+/// Prompts for a path.
+pub(super) fn prompt_for_path(session: &mut Session<'_>, prompt: &str) -> Result<String, CliError> {
+    match session.console.answer(prompt) {
         Input::Given(path) => Ok(path.trim().to_owned()),
-        Input::Interrupted | Input::Ended => Err(Failure::new("No file was given")),
+        Input::Interrupted | Input::Ended => Err(CliError::new("No file was given")),
     }
 }
 
-fn decode(field: &str, text: &str) -> Result<Vec<u8>, Failure> {
-    let text: String = text.chars().filter(|letter| !letter.is_whitespace()).collect();
+fn decode(field: &str, text: &str) -> Result<Vec<u8>, CliError> {
+    let text: String = text.chars().filter(|character| !character.is_whitespace()).collect();
     if text.is_empty() {
-        return Err(Failure(format!("{field} is empty in the token file")));
+        return Err(CliError(format!("{field} is empty in the token file")));
     }
-    BASE64.decode(text.as_bytes()).map_err(|_| Failure(format!("{field} is not Base64 in the token file")))
+    BASE64.decode(text.as_bytes()).map_err(|_| CliError(format!("{field} is not Base64 in the token file")))
 }
 
-fn load<T: DeserializeOwned>(path: &str) -> Result<T, Failure> {
-    let text = read_text(path, MAX_FILE).map_err(|error| Failure(format!("{path}: {error}")))?;
+fn load<T: DeserializeOwned>(path: &str) -> Result<T, CliError> {
+    let text = read_text(path, MAX_FILE).map_err(|error| CliError(format!("{path}: {error}")))?;
     let read = &mut serde_json::Deserializer::from_str(&text);
     serde_path_to_error::deserialize(read)
-        .map_err(|error| Failure(format!("{path} is no token file: {error}")))
+        .map_err(|error| CliError(format!("{path} is no token file: {error}")))
 }
 
-/// Nothing but another token file is replaced, be it one of the console.
-fn save(path: &str, file: &impl Serialize) -> Result<(), Failure> {
-    let failed = |error: &dyn std::fmt::Display| Failure(format!("cannot write {path}: {error}"));
+/// Writes a token file. It replaces an existing file only if that is a token file of this tool or of the console.
+fn save(path: &str, file: &impl Serialize) -> Result<(), CliError> {
+    let failed = |error: &dyn std::fmt::Display| CliError(format!("cannot write {path}: {error}"));
     let is_own = || read_text(path, MAX_FILE).is_ok_and(|text| text.contains("\"version\""));
     let is_token = |_| is_own() || signing::token_file::load(path).is_ok();
     must_be_free(path, "a token file", is_token).map_err(|error| failed(&error))?;

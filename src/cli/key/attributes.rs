@@ -1,9 +1,9 @@
-//! Attributes on the command line: `NAME=VALUE` for a new key, and a name and a value for one that is there.
+//! Attributes on the command line: `NAME=VALUE` for a new key, and a name and a value for an existing key.
 
 use std::str::FromStr;
 
-use super::view::{NAMES, bytes};
-use crate::cli::answer::Failure;
+use super::view::{ATTRIBUTE_NAMES, bytes};
+use crate::cli::response::CliError;
 use crate::common::length_advice;
 use client::ops::{NewKey, Usage};
 use protocol::amendment::Amendment;
@@ -25,7 +25,7 @@ impl FromStr for Setting {
 
     fn from_str(word: &str) -> Result<Self, String> {
         let (name, value) = word.split_once('=').ok_or_else(|| format!("{word:?} is not NAME=VALUE"))?;
-        if !NAMES.contains(&name) {
+        if !ATTRIBUTE_NAMES.contains(&name) {
             return Err(format!("no key has an attribute {name:?}"));
         }
         Ok(Self { name: name.to_owned(), value: value.to_owned() })
@@ -38,13 +38,14 @@ pub(super) fn new_key(
     label: &str,
     lifetime: Lifetime,
     settings: &[Setting],
-) -> Result<NewKey, Failure> {
-    if let Some(why) = length_advice(label) {
-        return Err(Failure(why));
+) -> Result<NewKey, CliError> {
+    if let Some(reason) = length_advice(label) {
+        return Err(CliError(reason));
     }
     let is_secret = class == KeyClass::Secret;
     let flags = Flags { destroyable: true, sign: is_secret, verify: is_secret, ..Flags::default() };
-    let (label, id) = (label.to_owned(), String::new());
+    let label = label.to_owned();
+    let id = String::new();
     let mut new = KeyTemplate { label, id, flags, extractable: true, lifetime };
     for Setting { name, value } in settings {
         let fixed = || cannot_be_set(name, value);
@@ -57,9 +58,9 @@ pub(super) fn new_key(
             new.extractable = is_set;
         } else if name == "token" {
             new.lifetime = if is_set { Lifetime::Token } else { Lifetime::Session };
-        } else if let Some(place) = settable_flag(&mut new.flags, name, class) {
-            *place = is_set;
-        } else if name != "modifiable" && usual(name, class) != Some(is_set) {
+        } else if let Some(target) = settable_flag(&mut new.flags, name, class) {
+            *target = is_set;
+        } else if name != "modifiable" && fixed_value(name, class) != Some(is_set) {
             return Err(fixed());
         }
     }
@@ -71,13 +72,13 @@ pub(super) fn new_key(
     })
 }
 
-fn id(value: &str) -> Result<String, Failure> {
+fn id(value: &str) -> Result<String, CliError> {
     let id = bytes(value).map(|id| key_id::text(&id));
-    id.ok_or_else(|| Failure(format!("id is {value:?}, and must be 0x and hexadecimal digits")))
+    id.ok_or_else(|| CliError(format!("id is {value:?}, and must be 0x and hexadecimal digits")))
 }
 
-fn cannot_be_set(name: &str, value: &str) -> Failure {
-    Failure(format!("Attribute {name} cannot be set to the value {value} by the user for this operation"))
+fn cannot_be_set(name: &str, value: &str) -> CliError {
+    CliError(format!("Attribute {name} cannot be set to the value {value} by the user for this operation"))
 }
 
 fn flag(value: &str) -> Option<bool> {
@@ -99,8 +100,8 @@ fn settable_flag<'a>(flags: &'a mut Flags, name: &str, class: KeyClass) -> Optio
     }
 }
 
-/// The value that every new key has, for those who name it.
-fn usual(name: &str, class: KeyClass) -> Option<bool> {
+/// Returns the fixed value of an attribute of a new key. A setting may state that value.
+fn fixed_value(name: &str, class: KeyClass) -> Option<bool> {
     match name {
         "private" | "extractable" => Some(true),
         "sensitive" => Some(class != KeyClass::Public),
@@ -109,8 +110,8 @@ fn usual(name: &str, class: KeyClass) -> Option<bool> {
     }
 }
 
-/// The change of an existing key, if it is one that the old consoles cannot make.
-pub(super) fn amendment(name: &str, value: &str) -> Result<Option<Amendment>, Failure> {
+/// Parses a change of an existing key, if it is one that the older tools cannot make.
+pub(super) fn amendment(name: &str, value: &str) -> Result<Option<Amendment>, CliError> {
     Ok(match (name, flag(value)) {
         ("id", _) => Some(Amendment::Id(id(value)?)),
         ("extractable", Some(false)) => Some(Amendment::Unextractable),
@@ -119,8 +120,8 @@ pub(super) fn amendment(name: &str, value: &str) -> Result<Option<Amendment>, Fa
     })
 }
 
-/// The attribute of a key that is there, and its new value.
-pub(super) fn change(name: &str, value: &str) -> Result<(Attribute, Value), Failure> {
+/// Parses the attribute and the new value for an existing key.
+pub(super) fn change(name: &str, value: &str) -> Result<(Attribute, Value), CliError> {
     let number = format!("OBJ_ATTR_{}", name.to_uppercase().replace('-', "_"));
     let attribute = Attribute::named(&number).filter(|attribute| attribute.set_by() != SetBy::Nobody);
     let value_of = |attribute| match attribute {
@@ -133,8 +134,8 @@ pub(super) fn change(name: &str, value: &str) -> Result<(Attribute, Value), Fail
 
 #[cfg(test)]
 mod tests {
-    use super::{Attribute, KeyClass, Lifetime, NAMES, Setting, Value, change, new_key};
-    use crate::cli::key::view::Shown;
+    use super::{ATTRIBUTE_NAMES, Attribute, KeyClass, Lifetime, Setting, Value, change, new_key};
+    use crate::cli::key::view::AttributesView;
 
     fn new(class: KeyClass, words: &[&str]) -> Result<protocol::key::KeyTemplate, String> {
         let settings: Vec<Setting> = words.iter().map(|word| word.parse().unwrap()).collect();
@@ -144,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_key_may_do_what_its_settings_say() {
+    fn a_new_key_has_the_uses_of_its_settings() {
         let key =
             new(KeyClass::Secret, &["encrypt=true", "sign=false", "extractable=false", "id=0x01"]).unwrap();
         assert!(key.flags.encrypt && key.flags.verify && !key.flags.sign && !key.extractable);
@@ -172,9 +173,9 @@ mod tests {
     }
 
     #[test]
-    fn every_attribute_that_is_shown_can_be_looked_for() {
+    fn every_attribute_in_the_output_can_be_a_filter() {
         let attributes = postcard::from_bytes::<protocol::attribute::Attributes>(&[0; 64]).unwrap();
-        let shown = serde_json::to_value(Shown::from(&attributes)).unwrap();
-        assert!(shown.as_object().unwrap().keys().all(|name| NAMES.contains(&name.as_str())));
+        let shown = serde_json::to_value(AttributesView::from(&attributes)).unwrap();
+        assert!(shown.as_object().unwrap().keys().all(|name| ATTRIBUTE_NAMES.contains(&name.as_str())));
     }
 }

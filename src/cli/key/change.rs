@@ -3,11 +3,11 @@
 use clap::Args;
 use serde::Serialize;
 
-use super::make::check_label;
-use super::{Chosen, Condition, attributes};
-use crate::cli::answer::{Answer, Failure, done};
-use crate::cli::approval::Approved;
+use super::create::check_label;
+use super::{Condition, KeyFilter, attributes};
+use crate::cli::approval::ApprovalOption;
 use crate::cli::login::Role;
+use crate::cli::response::{CliError, CliResult, success};
 use crate::cli::session::Session;
 use protocol::Refusal;
 use protocol::attribute::Attribute;
@@ -16,13 +16,13 @@ use protocol::key::Sharing;
 #[derive(Args)]
 pub(super) struct Delete {
     #[command(flatten)]
-    chosen: Chosen,
+    key_filter: KeyFilter,
 }
 
 #[derive(Args)]
 pub(super) struct SetAttribute {
     #[command(flatten)]
-    chosen: Chosen,
+    key_filter: KeyFilter,
     /// Name of the attribute to set
     #[arg(long)]
     name: String,
@@ -30,13 +30,13 @@ pub(super) struct SetAttribute {
     #[arg(long)]
     value: String,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 #[derive(Args)]
 pub(super) struct Share {
     #[command(flatten)]
-    chosen: Chosen,
+    key_filter: KeyFilter,
     /// Name of the user
     #[arg(long)]
     username: String,
@@ -44,7 +44,7 @@ pub(super) struct Share {
     #[arg(long)]
     role: Role,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 #[derive(Serialize)]
@@ -53,15 +53,15 @@ pub(super) struct Message {
 }
 
 impl Delete {
-    pub(super) fn run(&self, session: &mut Session<'_>) -> Answer {
-        let key = Condition::single(session, &self.chosen.filter)?;
+    pub(super) fn run(&self, session: &mut Session<'_>) -> CliResult {
+        let key = Condition::single(session, &self.key_filter.filter)?;
         session.run(async |cluster| cluster.delete(&key).await)?;
-        done(Message { message: "Key deleted successfully" })
+        success(Message { message: "Key deleted successfully" })
     }
 }
 
 impl SetAttribute {
-    pub(super) fn run(&self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(&self, session: &mut Session<'_>) -> CliResult {
         if let Some(amendment) = attributes::amendment(&self.name, &self.value)? {
             let key = self.approved_key(session)?;
             session.run(async |cluster| cluster.amend(&key, amendment).await)?;
@@ -73,22 +73,22 @@ impl SetAttribute {
             }
             session.run(async |cluster| cluster.set_attribute(&key, attribute, value).await)?;
         }
-        done(Message { message: "Attribute set successfully" })
+        success(Message { message: "Attribute set successfully" })
     }
 
-    fn approved_key(&self, session: &mut Session<'_>) -> Result<client::Key, Failure> {
-        let key = self.chosen.find(session)?;
-        self.approved.hand_in(session).map(|_| key)
+    fn approved_key(&self, session: &mut Session<'_>) -> Result<client::Key, CliError> {
+        let key = self.key_filter.find(session)?;
+        self.approval_option.submit(session).map(|_| key)
     }
 }
 
 impl Share {
-    pub(super) fn run(&self, session: &mut Session<'_>, sharing: Sharing) -> Answer {
+    pub(super) fn run(&self, session: &mut Session<'_>, sharing: Sharing) -> CliResult {
         if self.role != Role::CryptoUser {
-            return Err(Failure::new("A key is shared with crypto-users only"));
+            return Err(CliError::new("A key is shared with crypto-users only"));
         }
-        let key = self.chosen.find(session)?;
-        self.approved.hand_in(session)?;
+        let key = self.key_filter.find(session)?;
+        self.approval_option.submit(session)?;
         let (message, invalid) = match sharing {
             Sharing::Share => (
                 "Key shared successfully",
@@ -98,7 +98,8 @@ impl Share {
         };
         let unknown = format!("User does not exist: crypto-user {}", self.username);
         let words = [(Refusal::InvalidInput, invalid), (Refusal::NoSuchUser, &unknown)];
-        session.run_wording(&words, async |cluster| cluster.share(&key, &self.username, sharing).await)?;
-        done(Message { message })
+        session
+            .run_with_messages(&words, async |cluster| cluster.share(&key, &self.username, sharing).await)?;
+        success(Message { message })
     }
 }

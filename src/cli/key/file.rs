@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use serde::Serialize;
 
-use super::Chosen;
+use super::KeyFilter;
 use super::attributes::{Setting, new_key};
 use super::change::Message;
-use super::make::{Users, make};
-use super::view::Key;
-use crate::cli::answer::{Answer, Failure, done};
+use super::create::{CreationOptions, create_keys};
+use super::view::KeyView;
+use crate::cli::response::{CliError, CliResult, success};
 use crate::cli::session::Session;
 use files::{Readers, write};
 use key_file::encoding::public_key_of;
@@ -22,7 +22,7 @@ use protocol::search::SearchKeys;
 #[derive(Args)]
 pub(super) struct GenerateFile {
     #[command(flatten)]
-    chosen: Chosen,
+    key_filter: KeyFilter,
     /// Output format
     #[arg(long)]
     encoding: Encoding,
@@ -42,8 +42,8 @@ enum Encoding {
 }
 
 impl GenerateFile {
-    pub(super) fn run(&self, session: &mut Session<'_>) -> Answer {
-        let key = self.chosen.find(session)?;
+    pub(super) fn run(&self, session: &mut Session<'_>) -> CliResult {
+        let key = self.key_filter.find(session)?;
         let handle = key.handle;
         let attributes = session.run(async |cluster| cluster.attributes(&key).await)?;
         let text = match self.encoding {
@@ -61,21 +61,21 @@ impl GenerateFile {
             Encoding::Pem | Encoding::ReferencePem | Encoding::CloudhsmReferencePem => None,
         };
         let text = text.ok_or_else(|| {
-            Failure::new(
+            CliError::new(
                 "pem is for public keys, reference-pem for private RSA and EC keys, cloudhsm-reference-pem for private \
                  Ed25519 and ML-DSA keys",
             )
         })?;
         let path = &self.path;
         write(path, text.as_bytes(), Readers::Everybody)
-            .map_err(|error| Failure(format!("cannot write {path}: {error}")))?;
-        done(Message { message: "Successfully generated key file" })
+            .map_err(|error| CliError(format!("cannot write {path}: {error}")))?;
+        success(Message { message: "Successfully generated key file" })
     }
 }
 
 /// Returns the SubjectPublicKeyInfo of a private key. The attributes of an ML-DSA key have only its check value, so the public
 /// key must be in the cluster too, and be the only one with that value.
-fn public_half(session: &mut Session<'_>, private: &Attributes) -> Result<Option<Vec<u8>>, Failure> {
+fn public_half(session: &mut Session<'_>, private: &Attributes) -> Result<Option<Vec<u8>>, CliError> {
     let (KeyType::MlDsa, Some(kcv)) = (private.key_type, private.kcv) else {
         return Ok(public_key_of(private));
     };
@@ -123,26 +123,29 @@ enum PublicKind {
 
 #[derive(Serialize)]
 pub(super) struct KeyAndMessage {
-    pub(super) key: Option<Key>,
+    pub(super) key: Option<KeyView>,
     pub(super) message: &'static str,
 }
 
 impl Import {
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         let Self::Pem(ImportPem { path, label, key_type_class, attributes }) = self;
-        let spki = public_key(&path).map_err(|error| Failure(format!("{path}: {error}")))?;
+        let spki = public_key(&path).map_err(|error| CliError(format!("{path}: {error}")))?;
         if let Some(flaw) = key_file::Flaw::of_public_key(&spki) {
-            return Err(Failure(format!("{path}: {flaw}")));
+            return Err(CliError(format!("{path}: {flaw}")));
         }
         let wanted = if key_type_class == PublicKind::RsaPublic { KeyType::Rsa } else { KeyType::Ec };
         if key_file::type_of_public(&spki) != Some(wanted) {
-            return Err(Failure(format!("{path} holds another type of key than --key-type-class says")));
+            return Err(CliError(format!("{path} holds another type of key than --key-type-class says")));
         }
         let key = new_key(KeyClass::Public, &label, Lifetime::Token, &attributes)?;
-        let made =
-            make(session, [(KeyClass::Public, key)], &Users::default(), None, async |cluster, [key]| {
-                Ok([cluster.import_public_key(&spki, key).await?])
-            })?;
-        done(KeyAndMessage { key: made.into_iter().next(), message: "Successfully imported key" })
+        let created = create_keys(
+            session,
+            [(KeyClass::Public, key)],
+            &CreationOptions::default(),
+            None,
+            async |cluster, [key]| Ok([cluster.import_public_key(&spki, key).await?]),
+        )?;
+        success(KeyAndMessage { key: created.into_iter().next(), message: "Successfully imported key" })
     }
 }

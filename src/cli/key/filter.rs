@@ -1,11 +1,11 @@
-//! Filters: which keys a command is for.
+//! Filters, which select the keys of a command.
 
 use std::str::FromStr;
 
 use serde_json::Value;
 
-use super::view::{NAMES, Shown, attributes, bytes, class_name, type_name};
-use crate::cli::answer::Failure;
+use super::view::{ATTRIBUTE_NAMES, AttributesView, attributes, bytes, class_name, type_name};
+use crate::cli::response::CliError;
 use crate::cli::session::Session;
 use client::{Key, Missed};
 use protocol::key::{FindKeys, KeyClass, KeyHandle, KeyType, Lifetime};
@@ -32,12 +32,12 @@ impl FromStr for Condition {
                 Some(digits) => u64::from_str_radix(digits, 16).ok(),
                 None => value.parse().ok(),
             };
-            // One that no key can have finds none.
+            // A number that is too large for a handle matches no key.
             let number = number.ok_or_else(|| format!("{value:?} is not a number"))?;
             return Ok(Self::Reference(KeyHandle(u32::try_from(number).unwrap_or(u32::MAX))));
         }
         let name = name.strip_prefix("attr.").ok_or_else(wrong)?;
-        if !NAMES.contains(&name) {
+        if !ATTRIBUTE_NAMES.contains(&name) {
             return Err(format!("no key has an attribute {name:?}"));
         }
         let is_known = match name {
@@ -54,21 +54,21 @@ impl FromStr for Condition {
 }
 
 impl Condition {
-    /// The only key that fulfils the conditions.
-    pub(in crate::cli) fn single(session: &mut Session<'_>, conditions: &[Self]) -> Result<Key, Failure> {
+    /// Returns the only key that matches the conditions.
+    pub(in crate::cli) fn single(session: &mut Session<'_>, conditions: &[Self]) -> Result<Key, CliError> {
         let (found, missed) = Self::find(session, conditions)?;
         match found.as_slice() {
-            [] => Err(Failure::new("No key matches the filter").unless_missed("such a key", &missed)),
+            [] => Err(CliError::new("No key matches the filter").unless_missed("such a key", &missed)),
             [key] => Ok(key.clone()),
-            several => Err(Failure(format!(
+            several => Err(CliError(format!(
                 "Key selection criteria matched {} keys. Refine selection criteria to select a single key.",
                 several.len()
             ))),
         }
     }
 
-    /// As [`single`](Self::single), if it passes the availability check. An admin cannot use a key, and needs none.
-    pub(in crate::cli) fn available(session: &mut Session<'_>, conditions: &[Self]) -> Result<Key, Failure> {
+    /// Returns the only matching key, after the availability check. An admin cannot use a key, and skips the check.
+    pub(in crate::cli) fn available(session: &mut Session<'_>, conditions: &[Self]) -> Result<Key, CliError> {
         let mut key = Self::single(session, conditions)?;
         if session.is_crypto_user() {
             session.run(async |cluster| cluster.check_availability(&mut key).await)?;
@@ -76,37 +76,37 @@ impl Condition {
         Ok(key)
     }
 
-    /// All keys that fulfil the conditions, in the order of their references; and the HSMs that have not searched.
+    /// Returns all matching keys in the order of their references, and the HSMs that have not searched.
     pub(super) fn find(
         session: &mut Session<'_>,
         conditions: &[Self],
-    ) -> Result<(Vec<Key>, Missed), Failure> {
+    ) -> Result<(Vec<Key>, Missed), CliError> {
         session.account().ok_or(Refusal::NotLoggedIn)?;
-        let search = match narrowed(conditions) {
+        let search = match hsm_search(conditions) {
             Some(find) if session.is_crypto_user() => SearchKeys::Usable(find),
             None if session.is_crypto_user() => return Ok((Vec::new(), Missed::default())),
             _ if conditions.iter().all(|condition| matches!(condition, Self::Reference(_))) => {
                 SearchKeys::All
             }
-            _ => return Err(Failure::new("An admin sees no attributes, and chooses keys by key-reference")),
+            _ => return Err(CliError::new("An admin sees no attributes, and chooses keys by key-reference")),
         };
         let (mut found, missed) = session.run(async |cluster| cluster.search(&search).await)?;
-        let mut open = Vec::new();
+        let mut remaining = Vec::new();
         for condition in conditions {
             match condition {
                 Self::Reference(handle) => found.retain(|key| key.handle == *handle),
                 Self::Attribute(name, _) if COMPARED.contains(&name.as_str()) => {}
-                Self::Attribute(name, value) => open.push((name, value)),
+                Self::Attribute(name, value) => remaining.push((name, value)),
             }
         }
-        if open.is_empty() {
+        if remaining.is_empty() {
             return Ok((found, missed));
         }
         let mut matching = Vec::new();
         for key in found {
-            let shown = serde_json::to_value(attributes(session, &key)?.as_ref().map(Shown::from))
+            let shown = serde_json::to_value(attributes(session, &key)?.as_ref().map(AttributesView::from))
                 .unwrap_or_default();
-            if open.iter().all(|(name, value)| has(&shown, name, value)) {
+            if remaining.iter().all(|(name, value)| has(&shown, name, value)) {
                 matching.push(key);
             }
         }
@@ -117,8 +117,8 @@ impl Condition {
 /// The attributes that HSMs compare.
 const COMPARED: [&str; 5] = ["label", "id", "class", "key-type", "token"];
 
-/// `None` if one attribute would need two values.
-fn narrowed(conditions: &[Condition]) -> Option<FindKeys> {
+/// Returns the search that HSMs can run, or `None` if one attribute would need two values.
+fn hsm_search(conditions: &[Condition]) -> Option<FindKeys> {
     let mut find = FindKeys::default();
     for condition in conditions {
         let Condition::Attribute(name, value) = condition else { continue };
@@ -138,8 +138,8 @@ fn narrowed(conditions: &[Condition]) -> Option<FindKeys> {
     Some(find)
 }
 
-fn require<T: PartialEq>(place: &mut Option<T>, value: T) -> Option<()> {
-    place.as_ref().is_none_or(|before| *before == value).then(|| *place = Some(value))
+fn require<T: PartialEq>(criterion: &mut Option<T>, value: T) -> Option<()> {
+    criterion.as_ref().is_none_or(|before| *before == value).then(|| *criterion = Some(value))
 }
 
 fn class(name: &str) -> Option<KeyClass> {
@@ -164,7 +164,7 @@ mod tests {
     use super::{Condition, KeyHandle};
 
     #[test]
-    fn conditions_are_read_as_people_write_them() {
+    fn conditions_are_parsed_in_every_notation() {
         let reference = |number| Ok(Condition::Reference(KeyHandle(number)));
         for word in ["key-reference=0x000000000000001f", "attr.key-reference=0x1f", "key-reference=31"] {
             assert_eq!(word.parse(), reference(31));

@@ -4,9 +4,9 @@ use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use super::attributes::{Setting, new_key};
-use super::make::{PrivateQuorum, Quorum, Users, make};
-use super::view::Key;
-use crate::cli::answer::{Answer, done};
+use super::create::{CreationOptions, PrivateQuorum, Quorum, create_keys};
+use super::view::KeyView;
+use crate::cli::response::{CliResult, success};
 use crate::cli::session::Session;
 use protocol::key::{Curve, KeyClass, KeySpec, ParameterSet};
 
@@ -31,29 +31,32 @@ pub(super) struct SecretKey {
     #[arg(long, num_args = 0.., value_name = "NAME=VALUE")]
     attributes: Vec<Setting>,
     #[command(flatten)]
-    users: Users,
+    creation: CreationOptions,
     #[command(flatten)]
     quorum: Quorum,
 }
 
 #[derive(Serialize)]
 pub(super) struct OneKey {
-    pub(super) key: Option<Key>,
+    pub(super) key: Option<KeyView>,
 }
 
 impl Symmetric {
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         let (new, spec): (_, fn(u32) -> KeySpec) = match self {
             Self::Aes(new) => (new, |bytes| KeySpec::Aes { bytes }),
             Self::GenericSecret(new) => (new, |bytes| KeySpec::GenericSecret { bytes }),
         };
         let spec = spec(new.key_length_bytes);
-        let key = new_key(KeyClass::Secret, &new.label, new.users.lifetime(), &new.attributes)?;
-        let made =
-            make(session, [(KeyClass::Secret, key)], &new.users, new.quorum.m()?, async |cluster, [key]| {
-                Ok([cluster.generate_key(spec, key).await?])
-            })?;
-        done(OneKey { key: made.into_iter().next() })
+        let key = new_key(KeyClass::Secret, &new.label, new.creation.lifetime(), &new.attributes)?;
+        let created = create_keys(
+            session,
+            [(KeyClass::Secret, key)],
+            &new.creation,
+            new.quorum.values()?,
+            async |cluster, [key]| Ok([cluster.generate_key(spec, key).await?]),
+        )?;
+        success(OneKey { key: created.into_iter().next() })
     }
 }
 
@@ -69,7 +72,7 @@ pub enum Pair {
 }
 
 #[derive(Args)]
-pub(super) struct Halves {
+pub(super) struct KeyPairOptions {
     /// Label of the public key
     #[arg(long)]
     public_label: String,
@@ -83,7 +86,7 @@ pub(super) struct Halves {
     #[arg(long, num_args = 0.., value_name = "NAME=VALUE")]
     private_attributes: Vec<Setting>,
     #[command(flatten)]
-    users: Users,
+    creation: CreationOptions,
     #[command(flatten)]
     quorum: PrivateQuorum,
 }
@@ -91,7 +94,7 @@ pub(super) struct Halves {
 #[derive(Args)]
 pub(super) struct Rsa {
     #[command(flatten)]
-    halves: Halves,
+    pair: KeyPairOptions,
     /// Modulus size: 2048 to 4096, in steps of 256
     #[arg(long)]
     modulus_size_bits: u32,
@@ -103,7 +106,7 @@ pub(super) struct Rsa {
 #[derive(Args)]
 pub(super) struct Ec {
     #[command(flatten)]
-    halves: Halves,
+    pair: KeyPairOptions,
     /// Elliptic curve
     #[arg(long)]
     curve: CurveName,
@@ -112,7 +115,7 @@ pub(super) struct Ec {
 #[derive(Args)]
 pub(super) struct MlDsa {
     #[command(flatten)]
-    halves: Halves,
+    pair: KeyPairOptions,
     /// ML-DSA parameter set
     #[arg(long)]
     mldsa_algorithm: Algorithm,
@@ -154,39 +157,43 @@ impl CurveName {
 
 #[derive(Serialize)]
 struct TwoKeys {
-    public_key: Option<Key>,
-    private_key: Option<Key>,
+    public_key: Option<KeyView>,
+    private_key: Option<KeyView>,
 }
 
 impl Pair {
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         match self {
-            Self::Rsa(Rsa { halves, modulus_size_bits: bits, public_exponent: exponent }) => {
-                halves.make(session, KeySpec::RsaWithExponent { bits, exponent })
+            Self::Rsa(Rsa { pair, modulus_size_bits: bits, public_exponent: exponent }) => {
+                pair.create_keys(session, KeySpec::RsaWithExponent { bits, exponent })
             }
-            Self::Ec(Ec { halves, curve }) => halves.make(session, KeySpec::Ec(curve.curve())),
-            Self::MlDsa(MlDsa { halves, mldsa_algorithm }) => {
+            Self::Ec(Ec { pair, curve }) => pair.create_keys(session, KeySpec::Ec(curve.curve())),
+            Self::MlDsa(MlDsa { pair, mldsa_algorithm }) => {
                 let set = match mldsa_algorithm {
                     Algorithm::MlDsa44 => ParameterSet::MlDsa44,
                     Algorithm::MlDsa65 => ParameterSet::MlDsa65,
                     Algorithm::MlDsa87 => ParameterSet::MlDsa87,
                 };
-                halves.make(session, KeySpec::MlDsa(set))
+                pair.create_keys(session, KeySpec::MlDsa(set))
             }
         }
     }
 }
 
-impl Halves {
-    fn make(self, session: &mut Session<'_>, spec: KeySpec) -> Answer {
-        let lifetime = self.users.lifetime();
+impl KeyPairOptions {
+    fn create_keys(self, session: &mut Session<'_>, spec: KeySpec) -> CliResult {
+        let lifetime = self.creation.lifetime();
         let public = new_key(KeyClass::Public, &self.public_label, lifetime, &self.public_attributes)?;
         let private = new_key(KeyClass::Private, &self.private_label, lifetime, &self.private_attributes)?;
         let keys = [(KeyClass::Public, public), (KeyClass::Private, private)];
-        let made = make(session, keys, &self.users, self.quorum.m()?, async |cluster, [public, private]| {
-            cluster.generate_key_pair(spec, public, private).await
-        })?;
-        let mut made = made.into_iter();
-        done(TwoKeys { public_key: made.next(), private_key: made.next() })
+        let created = create_keys(
+            session,
+            keys,
+            &self.creation,
+            self.quorum.values()?,
+            async |cluster, [public, private]| cluster.generate_key_pair(spec, public, private).await,
+        )?;
+        let mut created = created.into_iter();
+        success(TwoKeys { public_key: created.next(), private_key: created.next() })
     }
 }

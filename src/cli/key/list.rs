@@ -4,8 +4,8 @@ use clap::Args;
 use serde::Serialize;
 
 use super::Condition;
-use super::view::{Key, Names, attributes, reference, view};
-use crate::cli::answer::{Answer, done};
+use super::view::{KeyView, UserNames, attributes, reference, view};
+use crate::cli::response::{CliResult, success};
 use crate::cli::session::Session;
 
 #[derive(Args)]
@@ -36,7 +36,7 @@ struct Page {
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Row {
-    Whole(Box<Key>),
+    Whole(Box<KeyView>),
     #[serde(rename_all = "kebab-case")]
     Short {
         key_reference: String,
@@ -46,13 +46,13 @@ enum Row {
 
 #[derive(Serialize)]
 struct Label {
-    /// An admin does not see it.
+    /// An admin does not see the label.
     #[serde(skip_serializing_if = "Option::is_none")]
     label: Option<String>,
 }
 
 impl List {
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         if session.cluster().members().len() < session.cluster().settings().copies {
             return Err(client::Error::Unavailable.into());
         }
@@ -63,8 +63,9 @@ impl List {
                 .advise(&format!("{server} does not answer, and may have keys that are not listed"));
         }
         let start = self.starting_token.unwrap_or_default();
-        let names = if self.verbose { Some(Names::of(session)?) } else { None };
-        let (mut matched_keys, mut gone) = (Vec::new(), 0);
+        let names = if self.verbose { Some(UserNames::of(session)?) } else { None };
+        let mut matched_keys = Vec::new();
+        let mut gone = 0;
         for key in found.iter().skip(start) {
             if matched_keys.len() == self.max_items {
                 break;
@@ -79,9 +80,10 @@ impl List {
             gone += usize::from(row.is_none());
             matched_keys.extend(row);
         }
-        let (returned, end, total) =
-            (matched_keys.len(), start.saturating_add(matched_keys.len()), found.len() - gone);
-        done(Page {
+        let returned = matched_keys.len();
+        let end = start.saturating_add(matched_keys.len());
+        let total = found.len() - gone;
+        success(Page {
             matched_keys,
             total_key_count: total,
             returned_key_count: returned,

@@ -1,23 +1,23 @@
-//! The mechanisms by which keys are wrapped, with their options.
+//! The wrapping mechanisms, with their options.
 
 use clap::{Args, Subcommand, ValueEnum};
 
 use super::view::bytes;
-use crate::cli::answer::Failure;
+use crate::cli::response::CliError;
 use protocol::key::Hash;
 use protocol::wrapping::{Gcm, TagLength, WrapMechanism};
 
-/// A mechanism, with the options that all of a command's have.
+/// A wrapping mechanism. `T` holds the options that the command has for every mechanism.
 #[derive(Subcommand)]
 pub enum Mechanism<T: Args> {
     /// AES-GCM, with the IV separate from the wrapped key
     AesGcm(WithGcm<T>),
     /// AES key wrap (RFC 3394)
-    AesNoPad(Only<T>),
+    AesNoPad(WithoutParameters<T>),
     /// AES key wrap with PKCS #5 padding
-    AesPkcs5Pad(Only<T>),
+    AesPkcs5Pad(WithoutParameters<T>),
     /// AES key wrap with padding (RFC 5649)
-    AesZeroPad(Only<T>),
+    AesZeroPad(WithoutParameters<T>),
     /// AES-GCM, with the IV prepended to the wrapped key
     CloudhsmAesGcm(WithGcm<T>),
     /// AES key wrap under a temporary key, which is wrapped with RSA-OAEP
@@ -25,19 +25,19 @@ pub enum Mechanism<T: Args> {
     /// RSA-OAEP
     RsaOaep(WithHash<T>),
     /// RSA with PKCS #1 v1.5 padding
-    RsaPkcs(Only<T>),
+    RsaPkcs(WithoutParameters<T>),
 }
 
 #[derive(Args)]
-pub struct Only<T: Args> {
+pub struct WithoutParameters<T: Args> {
     #[command(flatten)]
-    all: T,
+    common: T,
 }
 
 #[derive(Args)]
 pub struct WithGcm<T: Args> {
     #[command(flatten)]
-    all: T,
+    common: T,
     /// Tag length: 64 to 128, in steps of 8
     #[arg(long)]
     tag_length_bits: u16,
@@ -49,7 +49,7 @@ pub struct WithGcm<T: Args> {
 #[derive(Args)]
 pub struct WithHash<T: Args> {
     #[command(flatten)]
-    all: T,
+    common: T,
     /// Hash function
     #[arg(long)]
     hash_function: HashFunction,
@@ -96,8 +96,8 @@ impl From<HashFunction> for Hash {
 }
 
 impl Mgf {
-    /// The hash of both.
-    pub(in crate::cli) fn with(self, function: HashFunction) -> Result<Hash, Failure> {
+    /// Returns the hash function, which must be the same for the mask.
+    pub(in crate::cli) fn with(self, function: HashFunction) -> Result<Hash, CliError> {
         let own = match self {
             Self::Sha1 => HashFunction::Sha1,
             Self::Sha224 => HashFunction::Sha224,
@@ -108,49 +108,49 @@ impl Mgf {
         if own == function {
             Ok(function.into())
         } else {
-            Err(Failure::new("--mgf and --hash-function must have the same hash"))
+            Err(CliError::new("--mgf and --hash-function must have the same hash"))
         }
     }
 }
 
 impl<T: Args> Mechanism<T> {
-    pub(super) fn parts(self) -> Result<(T, WrapMechanism), Failure> {
+    pub(super) fn parts(self) -> Result<(T, WrapMechanism), CliError> {
         Ok(match self {
             Self::AesGcm(with) => {
                 let gcm = with.gcm()?;
-                (with.all, WrapMechanism::AesGcm(gcm))
+                (with.common, WrapMechanism::AesGcm(gcm))
             }
             Self::CloudhsmAesGcm(with) => {
                 let gcm = with.gcm()?;
-                (with.all, WrapMechanism::CloudHsmAesGcm(gcm))
+                (with.common, WrapMechanism::CloudHsmAesGcm(gcm))
             }
-            Self::AesNoPad(Only { all }) => (all, WrapMechanism::AesWrap),
-            Self::AesPkcs5Pad(Only { all }) => (all, WrapMechanism::AesWrapPkcs5),
-            Self::AesZeroPad(Only { all }) => (all, WrapMechanism::AesWrapPad),
-            Self::RsaPkcs(Only { all }) => (all, WrapMechanism::RsaPkcs),
-            Self::RsaAes(WithHash { all, hash_function, mgf }) => {
-                (all, WrapMechanism::RsaAes(mgf.with(hash_function)?))
+            Self::AesNoPad(WithoutParameters { common }) => (common, WrapMechanism::AesWrap),
+            Self::AesPkcs5Pad(WithoutParameters { common }) => (common, WrapMechanism::AesWrapPkcs5),
+            Self::AesZeroPad(WithoutParameters { common }) => (common, WrapMechanism::AesWrapPad),
+            Self::RsaPkcs(WithoutParameters { common }) => (common, WrapMechanism::RsaPkcs),
+            Self::RsaAes(WithHash { common, hash_function, mgf }) => {
+                (common, WrapMechanism::RsaAes(mgf.with(hash_function)?))
             }
-            Self::RsaOaep(WithHash { all, hash_function, mgf }) => {
-                (all, WrapMechanism::RsaOaep(mgf.with(hash_function)?))
+            Self::RsaOaep(WithHash { common, hash_function, mgf }) => {
+                (common, WrapMechanism::RsaOaep(mgf.with(hash_function)?))
             }
         })
     }
 }
 
 impl<T: Args> WithGcm<T> {
-    fn gcm(&self) -> Result<Gcm, Failure> {
+    fn gcm(&self) -> Result<Gcm, CliError> {
         let bits = self.tag_length_bits;
         let tag = u8::try_from(bits / 8).ok().filter(|_| bits.is_multiple_of(8));
         let tag = tag.and_then(|bytes| TagLength::try_from(bytes).ok());
-        let tag = tag.ok_or_else(|| Failure::new("A tag has 64 to 128 bits, in steps of 8"))?;
+        let tag = tag.ok_or_else(|| CliError::new("A tag has 64 to 128 bits, in steps of 8"))?;
         let aad = self.aad.as_ref().map(|aad| hexadecimal("--aad", aad)).transpose()?.unwrap_or_default();
         Ok(Gcm { aad, tag })
     }
 }
 
-/// The bytes of an option.
-pub(super) fn hexadecimal(option: &str, value: &str) -> Result<Vec<u8>, Failure> {
+/// Parses the hexadecimal value of an option.
+pub(super) fn hexadecimal(option: &str, value: &str) -> Result<Vec<u8>, CliError> {
     let with_prefix = if value.starts_with("0x") { value.to_owned() } else { format!("0x{value}") };
-    bytes(&with_prefix).ok_or_else(|| Failure(format!("{option} must be 0x and hexadecimal digits")))
+    bytes(&with_prefix).ok_or_else(|| CliError(format!("{option} must be 0x and hexadecimal digits")))
 }

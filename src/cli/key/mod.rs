@@ -1,12 +1,12 @@
-//! `key`: making, finding, changing and moving keys.
+//! `key`: creating, finding, changing, importing and exporting keys.
 
 mod attributes;
 mod change;
+mod create;
 mod file;
 mod filter;
 mod generate;
 mod list;
-mod make;
 mod mechanism;
 mod replicate;
 mod view;
@@ -17,9 +17,9 @@ use clap::{Args, Subcommand};
 pub(super) use filter::Condition;
 pub(super) use mechanism::{HashFunction, Mgf};
 pub(super) use view::reference;
-pub(super) use wrap::given;
+pub(super) use wrap::read_bytes;
 
-use super::answer::{Answer, Failure};
+use super::response::{CliError, CliResult};
 use super::session::Session;
 use client::Key;
 
@@ -58,7 +58,7 @@ pub enum Command {
 }
 
 impl Command {
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         if let Self::Replicate(replicate) = self {
             return replicate.run(session);
         }
@@ -80,16 +80,16 @@ impl Command {
     }
 }
 
-/// One key, which the filter must choose.
+/// The filter that selects one key.
 #[derive(Args)]
-pub(super) struct Chosen {
+pub(super) struct KeyFilter {
     /// Select the key by key-reference=0x… or attr.NAME=VALUE; all conditions must match
     #[arg(long, required = true, num_args = 0..)]
     filter: Vec<Condition>,
 }
 
-impl Chosen {
-    fn find(&self, session: &mut Session<'_>) -> Result<Key, Failure> {
+impl KeyFilter {
+    fn find(&self, session: &mut Session<'_>) -> Result<Key, CliError> {
         Condition::available(session, &self.filter)
     }
 }

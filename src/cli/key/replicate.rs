@@ -4,8 +4,8 @@ use clap::Args;
 
 use super::Condition;
 use super::file::KeyAndMessage;
-use super::view::{Names, view};
-use crate::cli::answer::{Answer, Failure, done};
+use super::view::{UserNames, view};
+use crate::cli::response::{CliError, CliResult, success};
 use crate::cli::session::Session;
 use client::Coverage;
 use protocol::masked::{ExtractKey, HandleChoice, InsertKey, OnConflict};
@@ -28,17 +28,17 @@ impl Replicate {
         vec![Some(self.source_cluster_id.clone()), Some(self.destination_cluster_id.clone())]
     }
 
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         session.choose(Some(&self.source_cluster_id))?;
         session.connect()?;
         let key = Condition::single(session, &self.filter)?;
         let copies = session
             .run(async |cluster| cluster.send_to_all(&[&key], ExtractKey { handle: key.handle }).await)?;
         if copies.len() < session.cluster().members().len() {
-            return Err(Failure::new("The selected key is not synchronized throughout the cluster"));
+            return Err(CliError::new("The selected key is not synchronized throughout the cluster"));
         }
         let object = copies.into_iter().next().map(|(_, object)| object);
-        let object = object.ok_or_else(|| Failure::new("No HSM has the key"))?;
+        let object = object.ok_or_else(|| CliError::new("No HSM has the key"))?;
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
         session.insert(
@@ -46,12 +46,12 @@ impl Replicate {
             InsertKey { object, place: HandleChoice::SameHandle, existing: OnConflict::Replace },
             Coverage::Reachable,
         )?;
-        let names = Names::of(session)?;
+        let names = UserNames::of(session)?;
         let key = match view(session, &names, &key) {
             // HSMs of earlier releases show an admin no attributes.
             Err(_) if !session.is_crypto_user() => None,
             shown => shown?,
         };
-        done(KeyAndMessage { key, message: "Successfully replicated key" })
+        success(KeyAndMessage { key, message: "Successfully replicated key" })
     }
 }

@@ -1,4 +1,4 @@
-//! A key as answers show it.
+//! The JSON description of a key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use der::Encode;
 use der::asn1::OctetStringRef;
 use serde::Serialize;
 
-use crate::cli::answer::Failure;
+use crate::cli::response::CliError;
 use crate::cli::session::Session;
 use protocol::attribute::Attributes;
 use protocol::key::{Curve, KeyClass, KeyDescription, KeyHandle, KeyType, Lifetime, ParameterSet};
@@ -17,39 +17,39 @@ use protocol::user::{ListUsers, UserId};
 /// A key with its users and attributes.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) struct Key {
+pub(super) struct KeyView {
     key_reference: String,
-    key_info: Info,
-    attributes: Shown,
+    key_info: KeyInfo,
+    attributes: AttributesView,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
-struct Info {
-    key_owners: Vec<Holder>,
-    shared_users: Vec<Holder>,
-    key_quorum_values: Quorum,
+struct KeyInfo {
+    key_owners: Vec<KeyUser>,
+    shared_users: Vec<KeyUser>,
+    key_quorum_values: QuorumView,
     cluster_coverage: &'static str,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
-struct Holder {
+struct KeyUser {
     username: String,
     key_coverage: &'static str,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
-struct Quorum {
+struct QuorumView {
     manage_key_quorum_value: u8,
     use_key_quorum_value: u8,
 }
 
-/// The attributes in the order of the answers.
+/// The attributes of a key, in the order of AWS's output.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) struct Shown {
+pub(super) struct AttributesView {
     key_type: &'static str,
     pub(super) label: String,
     id: String,
@@ -89,7 +89,7 @@ pub(super) struct Shown {
     curve: Option<&'static str>,
 }
 
-/// The handle of a key as answers have it.
+/// Formats a key handle as a key reference.
 pub(in crate::cli) fn reference(handle: KeyHandle) -> String {
     format!("0x{:016x}", handle.0)
 }
@@ -114,18 +114,18 @@ pub(super) fn class_name(class: KeyClass) -> &'static str {
     }
 }
 
-/// `0x…`, as answers have bytes.
+/// Formats bytes as `0x…`.
 fn hexadecimal(bytes: &[u8]) -> String {
     format!("0x{}", HEXLOWER.encode(bytes))
 }
 
-/// The bytes of `0x…`.
+/// Parses `0x…` as bytes.
 pub(super) fn bytes(value: &str) -> Option<Vec<u8>> {
     HEXLOWER_PERMISSIVE.decode(value.strip_prefix("0x")?.as_bytes()).ok()
 }
 
-/// The attributes that answers show.
-pub(super) const NAMES: [&str; 30] = [
+/// The names of the attributes in the output.
+pub(super) const ATTRIBUTE_NAMES: [&str; 30] = [
     "key-type",
     "label",
     "id",
@@ -158,9 +158,10 @@ pub(super) const NAMES: [&str; 30] = [
     "curve",
 ];
 
-impl From<&Attributes> for Shown {
+impl From<&Attributes> for AttributesView {
     fn from(key: &Attributes) -> Self {
-        let (is_ec, is_rsa) = (key.key_type == KeyType::Ec, key.key_type == KeyType::Rsa);
+        let is_ec = key.key_type == KeyType::Ec;
+        let is_rsa = key.key_type == KeyType::Rsa;
         let point = key.modulus.as_deref().filter(|_| is_ec);
         Self {
             key_type: type_name(key.key_type),
@@ -189,7 +190,7 @@ impl From<&Attributes> for Shown {
             verify: key.verify,
             wrap: key.wrap,
             wrap_with_trusted: key.wrap_with_trusted,
-            // HSMs report the length of the private half for both.
+            // HSMs report the length of the private key for both keys of a pair.
             key_length_bytes: match point.filter(|_| key.class == KeyClass::Public) {
                 Some(point) => u32::try_from(point.len()).unwrap_or(u32::MAX),
                 None => key.value_len,
@@ -224,12 +225,12 @@ fn algorithm_name(set: ParameterSet) -> &'static str {
     }
 }
 
-/// The names of users by the numbers that they have on each HSM.
-pub(super) struct Names(BTreeMap<(usize, UserId), String>);
+/// The names of users, by HSM and user ID.
+pub(super) struct UserNames(BTreeMap<(usize, UserId), String>);
 
-impl Names {
-    pub(super) fn of(session: &mut Session<'_>) -> Result<Self, Failure> {
-        let users = session.ask_all(ListUsers)?.into_iter().flat_map(|(number, users)| {
+impl UserNames {
+    pub(super) fn of(session: &mut Session<'_>) -> Result<Self, CliError> {
+        let users = session.send_to_all(ListUsers)?.into_iter().flat_map(|(number, users)| {
             users.into_iter().map(move |user| ((number, user.id), user.name.to_lowercase()))
         });
         Ok(Self(users.collect()))
@@ -246,58 +247,58 @@ impl Names {
 
 /// One HSM's description of a key.
 #[derive(PartialEq, Eq)]
-struct Copy {
+struct Replica {
     owners: BTreeSet<String>,
     sharers: BTreeSet<String>,
     m_value: u8,
     attributes: Attributes,
 }
 
-/// Asks all HSMs about a key.
+/// Describes a key by comparing its copies on all HSMs.
 pub(super) fn view(
     session: &mut Session<'_>,
-    names: &Names,
+    names: &UserNames,
     key: &client::Key,
-) -> Result<Option<Key>, Failure> {
+) -> Result<Option<KeyView>, CliError> {
     let inspected = session.wait(async |cluster| cluster.inspect(key).await);
     let Some(described) = unless_gone(inspected)? else { return Ok(None) };
     let is_session_key = described.iter().any(|(_, (key, _))| key.lifetime == Lifetime::Session);
     let expected = if is_session_key { 1 } else { session.cluster().members().len() };
-    let copy = |(number, (key, attributes)): &(usize, (KeyDescription, Attributes))| Copy {
+    let copy = |(number, (key, attributes)): &(usize, (KeyDescription, Attributes))| Replica {
         owners: names.named(*number, [key.owner]),
         sharers: names.named(*number, key.shared_with.iter().copied()),
         m_value: key.m_value,
         attributes: attributes.clone(),
     };
-    let copies: Vec<Copy> = described.iter().map(copy).collect();
+    let copies: Vec<Replica> = described.iter().map(copy).collect();
     let coverage = |count: usize| if count >= expected { "full" } else { "inconsistent" };
-    let holders = |of: fn(&Copy) -> &BTreeSet<String>| -> Vec<Holder> {
+    let holders = |of: fn(&Replica) -> &BTreeSet<String>| -> Vec<KeyUser> {
         let all: BTreeSet<_> = copies.iter().flat_map(of).collect();
-        let holder = |name: &String| Holder {
+        let holder = |name: &String| KeyUser {
             username: name.clone(),
             key_coverage: coverage(copies.iter().filter(|copy| of(copy).contains(name)).count()),
         };
         all.into_iter().map(holder).collect()
     };
     let same = copies.iter().filter(|copy| Some(*copy) == copies.first()).count();
-    // 1 is no quorum, too.
+    // An M value of 1 also means no quorum.
     let m = copies.iter().map(|copy| copy.m_value).max().filter(|m| *m > 1).unwrap_or_default();
     let use_quorum =
         if m > 1 { session.wait(async |cluster| cluster.use_quorum(key).await) } else { Ok(None) };
     let Some(use_quorum) = unless_gone(use_quorum)? else { return Ok(None) };
-    if let Some(Shown { check_value, modulus, ec_point, .. }) =
-        copies.first().map(|copy| Shown::from(&copy.attributes))
+    if let Some(AttributesView { check_value, modulus, ec_point, .. }) =
+        copies.first().map(|copy| AttributesView::from(&copy.attributes))
     {
         for (name, value) in [("kcv", check_value), ("modulus", modulus), ("point", ec_point)] {
             session.result.random(name, &value.unwrap_or_default());
         }
     }
-    Ok(copies.first().map(|Copy { attributes, .. }| Key {
+    Ok(copies.first().map(|Replica { attributes, .. }| KeyView {
         key_reference: reference(key.handle),
-        key_info: Info {
+        key_info: KeyInfo {
             key_owners: holders(|copy| &copy.owners),
             shared_users: holders(|copy| &copy.sharers),
-            key_quorum_values: Quorum {
+            key_quorum_values: QuorumView {
                 manage_key_quorum_value: m,
                 use_key_quorum_value: use_quorum.unwrap_or(m),
             },
@@ -310,12 +311,12 @@ pub(super) fn view(
 pub(super) fn attributes(
     session: &mut Session<'_>,
     key: &client::Key,
-) -> Result<Option<Attributes>, Failure> {
+) -> Result<Option<Attributes>, CliError> {
     unless_gone(session.wait(async |cluster| cluster.attributes(key).await))
 }
 
-/// `None` for a key that another client has deleted or unshared since it was found.
-fn unless_gone<T>(read: Result<T, client::Error>) -> Result<Option<T>, Failure> {
+/// Returns `None` for a key that another client has deleted or unshared since it was found.
+fn unless_gone<T>(read: Result<T, client::Error>) -> Result<Option<T>, CliError> {
     match read {
         Err(error) if error.is_gone() => Ok(None),
         read => Ok(Some(read?)),

@@ -6,13 +6,13 @@ use files::{Readers, read, write};
 use serde::Serialize;
 
 use super::attributes::{Setting, new_key};
+use super::create::{CreationOptions, Quorum, create_keys};
 use super::generate::OneKey;
-use super::make::{Quorum, Users, make};
 use super::mechanism::{Mechanism, hexadecimal};
 use super::view::reference;
-use super::{Chosen, Condition};
-use crate::cli::answer::{Answer, Failure, done};
-use crate::cli::approval::{Approved, hand_in};
+use super::{Condition, KeyFilter};
+use crate::cli::approval::{ApprovalOption, submit};
+use crate::cli::response::{CliError, CliResult, success};
 use crate::cli::session::Session;
 use client::ops::WrappedKey;
 use protocol::key::{KeyClass, KeyType};
@@ -47,7 +47,7 @@ struct Wrapped {
     wrapped_key_data: String,
 }
 
-/// The names that two mechanisms have in the original.
+/// The response for two RSA mechanisms, whose field names differ in AWS's CLI.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct WrappedByRsa {
@@ -56,36 +56,38 @@ struct WrappedByRsa {
     wrapped_key_data: String,
 }
 
-pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Answer {
+pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> CliResult {
     let (options, mechanism) = mechanism.parts()?;
     let payload = Condition::available(session, &options.payload_filter)?;
     let wrapper = Condition::available(session, &options.wrapping_filter)?;
     for approval in [&options.wrapping_approval, &options.payload_approval].into_iter().flatten() {
-        hand_in(session, approval)?;
+        submit(session, approval)?;
     }
-    let (handle, wrapping) = (payload.handle, wrapper.handle);
+    let handle = payload.handle;
+    let wrapping = wrapper.handle;
     let is_by_rsa = matches!(mechanism, WrapMechanism::RsaAes(_) | WrapMechanism::RsaOaep(_));
     let WrappedBytes { bytes, iv } =
         session.run(async |cluster| cluster.wrap_key(&wrapper, mechanism, &payload).await)?;
     if let Some(path) = &options.path {
         write(path, &bytes, Readers::Everybody)
-            .map_err(|error| Failure(format!("cannot write {path}: {error}")))?;
+            .map_err(|error| CliError(format!("cannot write {path}: {error}")))?;
     }
-    let (payload_key_reference, wrapping_key_reference) = (reference(handle), reference(wrapping));
+    let payload_key_reference = reference(handle);
+    let wrapping_key_reference = reference(wrapping);
     let wrapped_key_data = BASE64.encode(&bytes);
     session.result.random("wrapped", &wrapped_key_data);
     session.result.random("iv", &HEXLOWER.encode(&iv));
     if is_by_rsa {
-        return done(WrappedByRsa { payload_key_reference, wrapping_key_reference, wrapped_key_data });
+        return success(WrappedByRsa { payload_key_reference, wrapping_key_reference, wrapped_key_data });
     }
     let iv = (!iv.is_empty()).then(|| format!("0x{}", HEXLOWER.encode(&iv)));
-    done(Wrapped { payload_key_reference, wrapping_key_reference, iv, wrapped_key_data })
+    success(Wrapped { payload_key_reference, wrapping_key_reference, iv, wrapped_key_data })
 }
 
 #[derive(Args)]
 pub struct Unwrap {
     #[command(flatten)]
-    chosen: Chosen,
+    key_filter: KeyFilter,
     /// Type and class of the wrapped key
     #[arg(long)]
     key_type_class: WrappedKind,
@@ -105,11 +107,11 @@ pub struct Unwrap {
     #[arg(long)]
     iv: Option<String>,
     #[command(flatten)]
-    users: Users,
+    creation: CreationOptions,
     #[command(flatten)]
     quorum: Quorum,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -133,38 +135,46 @@ impl WrappedKind {
     }
 }
 
-/// Longer than any encrypted key, in bytes.
+/// The size limit for a wrapped key, in bytes.
 const MAX_WRAPPED: u64 = 64 * 1024;
 
-pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) -> Answer {
+pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) -> CliResult {
     let (options, mechanism) = mechanism.parts()?;
     let iv = match (&mechanism, &options.iv) {
         (WrapMechanism::AesGcm(_), Some(iv)) => hexadecimal("--iv", iv)?,
         (WrapMechanism::AesGcm(_), None) => {
-            return Err(Failure::new("aes-gcm needs --iv, which the wrapping returned"));
+            return Err(CliError::new("aes-gcm needs --iv, which the wrapping returned"));
         }
         (_, None) => Vec::new(),
-        (_, Some(_)) => return Err(Failure::new("--iv is for aes-gcm only")),
+        (_, Some(_)) => return Err(CliError::new("--iv is for aes-gcm only")),
     };
-    let bytes = given(options.data.as_deref(), options.data_path.as_deref(), MAX_WRAPPED)?;
+    let bytes = read_bytes(options.data.as_deref(), options.data_path.as_deref(), MAX_WRAPPED)?;
     let (class, key_type) = options.key_type_class.kind();
-    let key = new_key(class, &options.label, options.users.lifetime(), &options.attributes)?;
-    let wrapping = options.chosen.find(session)?;
-    options.approved.hand_in(session)?;
+    let key = new_key(class, &options.label, options.creation.lifetime(), &options.attributes)?;
+    let wrapping = options.key_filter.find(session)?;
+    options.approval_option.submit(session)?;
     let wrapped = WrappedKey { mechanism, wrapped: WrappedBytes { bytes, iv }, class, key_type };
-    let made = make(session, [(class, key)], &options.users, options.quorum.m()?, async |cluster, [key]| {
-        Ok([cluster.unwrap_key(&wrapping, wrapped, key).await?])
-    })?;
-    done(OneKey { key: made.into_iter().next() })
+    let created = create_keys(
+        session,
+        [(class, key)],
+        &options.creation,
+        options.quorum.values()?,
+        async |cluster, [key]| Ok([cluster.unwrap_key(&wrapping, wrapped, key).await?]),
+    )?;
+    success(OneKey { key: created.into_iter().next() })
 }
 
-/// Bytes that an option gives in Base64, or another one by a file.
-pub(in crate::cli) fn given(data: Option<&str>, path: Option<&str>, limit: u64) -> Result<Vec<u8>, Failure> {
+/// Reads bytes from a Base64 option or from a file.
+pub(in crate::cli) fn read_bytes(
+    data: Option<&str>,
+    path: Option<&str>,
+    limit: u64,
+) -> Result<Vec<u8>, CliError> {
     match (data, path) {
         (Some(data), _) => {
-            BASE64.decode(data.trim().as_bytes()).map_err(|_| Failure::new("The data is not Base64"))
+            BASE64.decode(data.trim().as_bytes()).map_err(|_| CliError::new("The data is not Base64"))
         }
-        (None, Some(path)) => read(path, limit).map_err(|error| Failure(format!("{path}: {error}"))),
-        (None, None) => Err(Failure::new("No data was given")),
+        (None, Some(path)) => read(path, limit).map_err(|error| CliError(format!("{path}: {error}"))),
+        (None, None) => Err(CliError::new("No data was given")),
     }
 }

@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
-use super::Named;
-use crate::cli::answer::{Answer, Failure, done};
+use super::UserOptions;
 use crate::cli::login::role;
+use crate::cli::response::{CliError, CliResult, success};
 use crate::cli::session::Session;
 use protocol::user::{LOCKOUT, ListUsers, UserRow, UserType};
 
@@ -13,7 +13,7 @@ struct Users {
     users: Vec<Row>,
 }
 
-/// A user. Where HSMs differ, `inconsistent` stands for the value.
+/// A user in the output. A value on which the HSMs differ is shown as `inconsistent`.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) struct Row {
@@ -41,13 +41,13 @@ struct Strategy {
 
 const INCONSISTENT: &str = "inconsistent";
 
-pub(super) fn run(session: &mut Session<'_>) -> Answer {
-    done(Users { users: users(session)? })
+pub(super) fn run(session: &mut Session<'_>) -> CliResult {
+    success(Users { users: users(session)? })
 }
 
-/// All users in the order of their ids, the appliance user last.
-pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, Failure> {
-    let (numbers, hsms): (Vec<_>, Vec<_>) = session.ask_all(ListUsers)?.into_iter().unzip();
+/// Returns all users in the order of their IDs, with the appliance user last.
+pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
+    let (numbers, hsms): (Vec<_>, Vec<_>) = session.send_to_all(ListUsers)?.into_iter().unzip();
     let mut names: Vec<(UserType, String)> = Vec::new();
     for user in hsms.iter().flatten() {
         let name = (user.user_type, user.name.to_lowercase());
@@ -96,7 +96,7 @@ fn row((user_type, username): (UserType, String), hsms: &[Vec<UserRow>], count: 
 }
 
 impl Row {
-    pub(super) fn is(&self, user: &Named) -> bool {
+    pub(super) fn is(&self, user: &UserOptions) -> bool {
         self.username.eq_ignore_ascii_case(&user.username) && self.role == role(user.role.user_type())
     }
 }

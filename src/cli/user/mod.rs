@@ -1,24 +1,24 @@
 //! `user`: the accounts of a cluster.
 
 mod list;
+mod mfa;
 mod repeat;
-mod second_factor;
 
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
 
-use super::answer::{Answer, Failure, done};
-use super::approval::Approved;
+use super::approval::ApprovalOption;
 use super::login::{Role, User};
 use super::password;
+use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use crate::outcome::Effect;
 use protocol::masked::{Existing, ExtractUser, InsertUser};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserRow, is_name};
 use protocol::{Refusal, Secret};
 
-pub(super) use repeat::must_have_password;
+pub(super) use repeat::check_password;
 
 /// `user`
 #[derive(Subcommand)]
@@ -30,20 +30,20 @@ pub enum Command {
     /// List all users
     List,
     /// Change a user's password, which also unlocks the user
-    ChangePassword(ChangeOfPassword),
+    ChangePassword(ChangePasswordCommand),
     /// Set up or remove multi-factor authentication (MFA)
     #[command(subcommand)]
-    ChangeMfa(second_factor::Command),
+    ChangeMfa(mfa::Command),
     /// Register a public key for quorum authentication
     #[command(subcommand)]
-    ChangeQuorum(second_factor::Quorum),
+    ChangeQuorum(mfa::Quorum),
     /// Replicate a user to a cloned cluster
     Replicate(Replicate),
 }
 
-/// A user who is named by role, too.
+/// The options that name a user and the user's role.
 #[derive(Args)]
-pub(super) struct Named {
+pub(super) struct UserOptions {
     /// User name
     #[arg(long)]
     pub(super) username: String,
@@ -52,7 +52,7 @@ pub(super) struct Named {
     pub(super) role: Role,
 }
 
-impl Named {
+impl UserOptions {
     pub(super) fn shown(&self) -> User {
         User::new(&self.username, self.role.user_type())
     }
@@ -61,12 +61,12 @@ impl Named {
         user.user_type == self.role.user_type() && user.name.eq_ignore_ascii_case(&self.username)
     }
 
-    /// For each HSM that answers, the user as that has it.
+    /// Returns the user's entry on each HSM that responds.
     pub(super) fn found(
         &self,
         session: &mut Session<'_>,
-    ) -> Result<BTreeMap<usize, Option<UserRow>>, Failure> {
-        let users = session.ask_all(ListUsers)?;
+    ) -> Result<BTreeMap<usize, Option<UserRow>>, CliError> {
+        let users = session.send_to_all(ListUsers)?;
         let own = |users: Vec<UserRow>| users.into_iter().find(|user| self.is(user));
         Ok(users.into_iter().map(|(number, users)| (number, own(users))).collect())
     }
@@ -75,31 +75,31 @@ impl Named {
 #[derive(Args)]
 pub(super) struct Create {
     #[command(flatten)]
-    user: Named,
+    user: UserOptions,
     /// Password; prompted for if omitted
     #[arg(long, value_parser = password::parse)]
     password: Option<Secret>,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 #[derive(Args)]
 pub(super) struct Delete {
     #[command(flatten)]
-    user: Named,
+    user: UserOptions,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 #[derive(Args)]
-pub(super) struct ChangeOfPassword {
+pub(super) struct ChangePasswordCommand {
     #[command(flatten)]
-    user: Named,
+    user: UserOptions,
     /// New password; prompted for if omitted
     #[arg(long, value_parser = password::parse)]
     password: Option<Secret>,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
     /// Also remove MFA, and with it the quorum public key
     #[arg(long, value_name = "true", num_args = 0..=1, default_missing_value = "true")]
     deregister_mfa: Option<bool>,
@@ -111,7 +111,7 @@ pub(super) struct ChangeOfPassword {
 #[derive(Args)]
 pub(super) struct Replicate {
     #[command(flatten)]
-    user: Named,
+    user: UserOptions,
     /// Cluster to copy the user from
     #[arg(long)]
     source_cluster_id: String,
@@ -125,7 +125,7 @@ impl Command {
         matches!(self, Self::List)
     }
 
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         if let Self::Replicate(replicate) = self {
             return replicate.run(session);
         }
@@ -143,12 +143,12 @@ impl Command {
 }
 
 impl Create {
-    fn run(self, session: &mut Session<'_>) -> Answer {
+    fn run(self, session: &mut Session<'_>) -> CliResult {
         if !is_name(&self.user.username) {
-            return Err(Failure::new("A username has 1 to 31 letters, digits and _"));
+            return Err(CliError::new("A username has 1 to 31 letters, digits and _"));
         }
         let password = password::new(session, self.password)?;
-        self.approved.hand_in(session)?;
+        self.approval_option.submit(session)?;
         // A command that was done on some HSMs only is repeated for the others.
         let found = self.user.found(session)?;
         let holding = numbers(&found, Option::is_some);
@@ -156,49 +156,52 @@ impl Create {
             return Err(Refusal::UserExists.into());
         }
         for (number, user) in found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?))) {
-            must_have_password(session, number, user, &password)?;
+            check_password(session, number, user, &password)?;
         }
-        let (user_type, name) = (self.user.role.user_type(), self.user.username.to_lowercase());
+        let user_type = self.user.role.user_type();
+        let name = self.user.username.to_lowercase();
         session.result.account(Effect::UserCreated, user_type, &name, &password);
         session.change(&holding, CreateUser { user_type, name, password, second_factor: None })?;
-        done(self.user.shown())
+        success(self.user.shown())
     }
 }
 
 impl Delete {
-    fn run(self, session: &mut Session<'_>) -> Answer {
-        self.approved.hand_in(session)?;
+    fn run(self, session: &mut Session<'_>) -> CliResult {
+        self.approval_option.submit(session)?;
         let found = self.user.found(session)?;
         let lacking = numbers(&found, Option::is_none);
         if lacking == session.cluster().members() {
             return Err(Refusal::NoSuchUser.into());
         }
-        let (user_type, name) = (self.user.role.user_type(), self.user.username.clone());
+        let user_type = self.user.role.user_type();
+        let name = self.user.username.clone();
         session.change(&lacking, DeleteUser { user_type, name })?;
-        done(self.user.shown())
+        success(self.user.shown())
     }
 }
 
-impl ChangeOfPassword {
-    fn run(self, session: &mut Session<'_>) -> Answer {
+impl ChangePasswordCommand {
+    fn run(self, session: &mut Session<'_>) -> CliResult {
         let found = self.user.found(session)?;
         let has = |what: fn(&UserRow) -> bool| found.values().flatten().any(what);
         if has(|user| user.second_factor) && self.deregister_mfa != Some(true) {
-            return Err(Failure::new(
+            return Err(CliError::new(
                 "The user has a second factor: change both with user change-mfa token-sign, or remove it with --deregister-mfa",
             ));
         }
         if self.deregister_quorum == Some(true) && has(|user| user.quorum_key && !user.second_factor) {
-            return Err(Failure::new(
+            return Err(CliError::new(
                 "An HSM keeps a user's key for approvals until another is registered; leave out --deregister-quorum",
             ));
         }
         let password = password::new(session, self.password)?;
-        self.approved.hand_in(session)?;
-        let (user_type, name) = (self.user.role.user_type(), self.user.username.clone());
+        self.approval_option.submit(session)?;
+        let user_type = self.user.role.user_type();
+        let name = self.user.username.clone();
         session.result.account(Effect::PasswordChanged, user_type, &name, &password);
         change_password_of(session, ChangePassword { user_type, name, password, second_factor: None })?;
-        done(self.user.shown())
+        success(self.user.shown())
     }
 }
 
@@ -207,7 +210,7 @@ impl Replicate {
         vec![Some(self.source_cluster_id.clone()), Some(self.destination_cluster_id.clone())]
     }
 
-    fn run(self, session: &mut Session<'_>) -> Answer {
+    fn run(self, session: &mut Session<'_>) -> CliResult {
         session.choose(Some(&self.source_cluster_id))?;
         session.connect()?;
         let found = self.user.found(session)?;
@@ -215,16 +218,16 @@ impl Replicate {
         let (number, id) = found
             .iter()
             .find_map(|(number, user)| Some((*number, user.as_ref()?.id)))
-            .ok_or_else(|| Failure::from(Refusal::NoSuchUser).unless_missed("such a user", &missed))?;
+            .ok_or_else(|| CliError::from(Refusal::NoSuchUser).unless_missed("such a user", &missed))?;
         if found.values().any(Option::is_none) {
-            return Err(Failure::new("Specified user is inconsistent across the cluster"));
+            return Err(CliError::new("Specified user is inconsistent across the cluster"));
         }
-        let object = session.run(async |cluster| cluster.ask_member(number, ExtractUser { id }).await)?;
+        let object = session.run(async |cluster| cluster.send_to(number, ExtractUser { id }).await)?;
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
         session.insert("User", InsertUser { object, existing: Existing::Replace }, session.coverage)?;
         let user = list::users(session)?.into_iter().find(|user| user.is(&self.user));
-        done(Replicated { user, message: "Successfully replicated user" })
+        success(Replicated { user, message: "Successfully replicated user" })
     }
 }
 
@@ -234,12 +237,15 @@ struct Replicated {
     message: &'static str,
 }
 
-fn change_password_of(session: &mut Session<'_>, change: ChangePassword) -> Result<(), Failure> {
+fn change_password_of(session: &mut Session<'_>, change: ChangePassword) -> Result<(), CliError> {
     let coverage = session.coverage;
     session.run(async |cluster| cluster.change_password(change, coverage).await)
 }
 
-/// The HSMs that have the user, or those that do not.
-fn numbers(found: &BTreeMap<usize, Option<UserRow>>, is_meant: fn(&Option<UserRow>) -> bool) -> Vec<usize> {
-    found.iter().filter(|(_, user)| is_meant(user)).map(|(number, _)| *number).collect()
+/// Returns the HSMs whose entry for the user satisfies a predicate.
+fn numbers(
+    found: &BTreeMap<usize, Option<UserRow>>,
+    is_selected: fn(&Option<UserRow>) -> bool,
+) -> Vec<usize> {
+    found.iter().filter(|(_, user)| is_selected(user)).map(|(number, _)| *number).collect()
 }

@@ -1,7 +1,7 @@
 //! Repeating a command that set a password on some HSMs only. A login needs all HSMs to accept it, so a second password would
 //! lock the user out with both.
 
-use crate::cli::answer::Failure;
+use crate::cli::response::CliError;
 use crate::cli::session::Session;
 use client::Error;
 use protocol::session::Login;
@@ -10,20 +10,20 @@ use protocol::{Refusal, Secret};
 
 /// Checks that an HSM which already has a user has it with this password. The check is a login, so a wrong password counts
 /// there; it is not made if that could lock the user out.
-pub(in crate::cli) fn must_have_password(
+pub(in crate::cli) fn check_password(
     session: &mut Session<'_>,
     number: usize,
     user: &UserRow,
     password: &Secret,
-) -> Result<(), Failure> {
+) -> Result<(), CliError> {
     let exists =
         format!("Nothing was changed: {} already has the user {}", session.cluster().name(number), user.name);
     let copy = "copy the user to the other HSMs with syncUser in cloudhsm_mgmt_util";
     if user.second_factor {
-        return Err(Failure(format!("{exists}, with MFA. Delete the user, or {copy}")));
+        return Err(CliError(format!("{exists}, with MFA. Delete the user, or {copy}")));
     }
     if user.login_failures.saturating_add(1) >= LOCKOUT {
-        return Err(Failure(format!(
+        return Err(CliError(format!(
             "{exists}, with too many failed logins to compare the password. Delete the user, or {copy}"
         )));
     }
@@ -35,7 +35,7 @@ pub(in crate::cli) fn must_have_password(
     };
     match session.wait(async |cluster| cluster.try_login(number, login).await) {
         Err(Error::Refused(Refusal::LoginFailure)) => {
-            Err(Failure(format!("{exists}, with another password. Repeat the command with that password")))
+            Err(CliError(format!("{exists}, with another password. Repeat the command with that password")))
         }
         checked => Ok(checked?),
     }

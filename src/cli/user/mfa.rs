@@ -2,13 +2,13 @@
 
 use clap::{Args, Subcommand};
 
-use super::{Named, change_password_of};
-use crate::cli::answer::{Answer, Failure, done};
-use crate::cli::approval::Approved;
+use super::{UserOptions, change_password_of};
+use crate::cli::approval::ApprovalOption;
 use crate::cli::login::User;
 use crate::cli::password;
+use crate::cli::response::{CliError, CliResult, success};
 use crate::cli::session::Session;
-use crate::cli::token_file::{DigestFile, RegistrationFile, answer, ask_to_sign};
+use crate::cli::token_file::{DigestFile, RegistrationFile, prompt_for_path, prompt_for_signatures};
 use crate::signing::public_key;
 use protocol::Secret;
 use protocol::quorum::RegisterQuorumKey;
@@ -25,7 +25,7 @@ pub enum Command {
 #[derive(Args)]
 pub(super) struct TokenSign {
     #[command(flatten)]
-    user: Named,
+    user: UserOptions,
     /// New password; prompted for if omitted
     #[arg(long, value_parser = password::parse)]
     change_password: Option<Secret>,
@@ -39,7 +39,7 @@ pub(super) struct TokenSign {
     #[arg(long)]
     change_quorum: bool,
     #[command(flatten)]
-    approved: Approved,
+    approval_option: ApprovalOption,
 }
 
 /// `user change-quorum`
@@ -47,11 +47,11 @@ pub(super) struct TokenSign {
 pub enum Quorum {
     /// Approve operations by signing tokens
     #[command(subcommand)]
-    TokenSign(Registering),
+    TokenSign(RegisterCommand),
 }
 
 #[derive(Subcommand)]
-pub enum Registering {
+pub enum RegisterCommand {
     /// Register your public key for quorum authentication
     Register {
         /// Public key file (PEM)
@@ -64,27 +64,29 @@ pub enum Registering {
 }
 
 impl Command {
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
-        let Self::TokenSign(TokenSign { user, change_password, token, approved, .. }) = self;
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
+        let Self::TokenSign(TokenSign { user, change_password, token, approval_option, .. }) = self;
         let password = password::new(session, change_password)?;
-        let (user_type, name) = (user.role.user_type(), user.username.clone());
+        let user_type = user.role.user_type();
+        let name = user.username.clone();
         let second_factor = match token {
             None => None,
             Some(token) => {
-                let signed = ask_to_sign(session, &token, (Purpose::ChangePassword, user_type, &name))?;
-                let public_key = load(&answer(session, "Enter public key PEM file path:")?)?;
+                let signed =
+                    prompt_for_signatures(session, &token, (Purpose::ChangePassword, user_type, &name))?;
+                let public_key = load(&prompt_for_path(session, "Enter public key PEM file path:")?)?;
                 Some(NewSecondFactor { public_key, signed: DigestFile::load(&signed)?.signed()? })
             }
         };
-        approved.hand_in(session)?;
+        approval_option.submit(session)?;
         change_password_of(session, ChangePassword { user_type, name, password, second_factor })?;
-        done(user.shown())
+        success(user.shown())
     }
 }
 
 impl Quorum {
-    pub(super) fn run(self, session: &mut Session<'_>) -> Answer {
-        let Self::TokenSign(Registering::Register { public_key, signed_token }) = self;
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
+        let Self::TokenSign(RegisterCommand::Register { public_key, signed_token }) = self;
         let Some((user_type, name)) = session.account().map(|account| (account.user_type, account.name))
         else {
             return Err(protocol::Refusal::NotLoggedIn.into());
@@ -94,10 +96,10 @@ impl Quorum {
         let register =
             RegisterQuorumKey { user_type, name, token, signature, public_key: load(&public_key)? };
         session.change(&[], register)?;
-        done(shown)
+        success(shown)
     }
 }
 
-fn load(path: &str) -> Result<Vec<u8>, Failure> {
-    public_key::load(path).map_err(|error| Failure(format!("{path}: {error}")))
+fn load(path: &str) -> Result<Vec<u8>, CliError> {
+    public_key::load(path).map_err(|error| CliError(format!("{path}: {error}")))
 }

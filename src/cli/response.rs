@@ -1,29 +1,28 @@
-//! How a command ends: `{"error_code": 0, "data": …}`, or 1 and the reason.
+//! The JSON response of a command: `{"error_code": 0, "data": …}`, or the code 1 and the reason.
 
 use serde::Serialize;
 
 use crate::common::without_kind;
 use crate::foreign::escaped;
-use client::cluster::Unaskable;
+use client::cluster::PrepareError;
 use client::ops::InputError;
 use client::{Error, Missed};
 use protocol::Refusal;
 
-/// The text of an answer, or why there is none.
-pub type Answer = Result<String, Failure>;
+/// The JSON text of a successful command, or its error.
+pub type CliResult = Result<String, CliError>;
 
-/// Why a command failed, in one sentence.
+/// The reason why a command failed, in one sentence.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct Failure(pub String);
+pub struct CliError(pub String);
 
-impl Failure {
-    /// Says so.
-    pub(super) fn new(why: impl Into<String>) -> Self {
-        Self(why.into())
+impl CliError {
+    pub(super) fn new(reason: impl Into<String>) -> Self {
+        Self(reason.into())
     }
 
-    /// Returns this failure, which says that `what` is not there, only if no HSM has missed the search.
+    /// Returns this error, which says that `what` does not exist, unless an HSM has missed the search.
     pub(super) fn unless_missed(self, what: &str, missed: &Missed) -> Self {
         if missed.0.is_empty() {
             return self;
@@ -35,17 +34,17 @@ impl Failure {
     }
 }
 
-impl From<Unaskable> for Failure {
-    fn from(error: Unaskable) -> Self {
+impl From<PrepareError> for CliError {
+    fn from(error: PrepareError) -> Self {
         Self(error.to_string())
     }
 }
 
-/// The answer where too few HSMs have a key.
+/// AWS's message for a key that too few HSMs have.
 const TOO_FEW: &str = "Cannot perform the requested key operation as the key must be available on at least 2 HSMs. \
     Either increase the number of HSMs in the cluster, or disable the key availability check.";
 
-impl From<Error> for Failure {
+impl From<Error> for CliError {
     fn from(error: Error) -> Self {
         match error {
             Error::Refused(refusal) => refusal.into(),
@@ -66,10 +65,10 @@ impl From<Error> for Failure {
     }
 }
 
-impl From<Refusal> for Failure {
-    /// The words of programs that scripts know, or those of the consoles without what stands before them.
+impl From<Refusal> for CliError {
+    /// Uses AWS's wording where scripts depend on it, and otherwise the consoles' text without its prefix.
     fn from(refusal: Refusal) -> Self {
-        let why = match refusal {
+        let reason = match refusal {
             Refusal::Busy => "Received error response code from Server. Response Code: 187",
             Refusal::UserExists => "User already exists",
             Refusal::NoSuchUser => "User does not exist",
@@ -98,7 +97,7 @@ impl From<Refusal> for Failure {
             }
             other => without_kind(other.text()),
         };
-        Self::new(why)
+        Self::new(reason)
     }
 }
 
@@ -108,36 +107,36 @@ struct Envelope<T> {
     data: T,
 }
 
-/// The answer of a command that is done.
-pub(super) fn done(data: impl Serialize) -> Answer {
-    whole(&Envelope { error_code: 0, data })
+/// Returns the response of a successful command.
+pub(super) fn success(data: impl Serialize) -> CliResult {
+    to_json(&Envelope { error_code: 0, data })
 }
 
-/// The text of either kind of answer, with its line end.
+/// Returns the JSON text of a success or an error, with a final newline.
 #[must_use]
-pub fn text(answer: &Answer) -> String {
-    match answer {
+pub fn text(result: &CliResult) -> String {
+    match result {
         Ok(text) => text.clone(),
-        Err(Failure(why)) => whole(&Envelope { error_code: 1, data: why }).unwrap_or_default(),
+        Err(CliError(reason)) => to_json(&Envelope { error_code: 1, data: reason }).unwrap_or_default(),
     }
 }
 
-fn whole(envelope: &Envelope<impl Serialize>) -> Answer {
-    let json = serde_json::to_string_pretty(envelope).map_err(|error| Failure(error.to_string()))?;
+fn to_json(envelope: &Envelope<impl Serialize>) -> CliResult {
+    let json = serde_json::to_string_pretty(envelope).map_err(|error| CliError(error.to_string()))?;
     Ok(escaped(&json).into_owned() + "\n")
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Failure, done, text};
+    use super::{CliError, success, text};
 
     #[test]
-    fn an_answer_is_what_scripts_read() {
+    fn responses_have_the_format_that_scripts_read() {
         assert_eq!(
-            text(&done("Logout successful")),
+            text(&success("Logout successful")),
             "{\n  \"error_code\": 0,\n  \"data\": \"Logout successful\"\n}\n"
         );
-        let failed = text(&Err(Failure::new("a\u{202e}b")));
+        let failed = text(&Err(CliError::new("a\u{202e}b")));
         assert_eq!(failed, "{\n  \"error_code\": 1,\n  \"data\": \"a\\u202eb\"\n}\n");
     }
 }

@@ -1,9 +1,9 @@
-//! New keys: who may use them, and how many approve that.
+//! The options and steps that all commands share which create keys.
 
 use clap::Args;
 
-use super::view::{Key, Names, view};
-use crate::cli::answer::Failure;
+use super::view::{KeyView, UserNames, view};
+use crate::cli::response::CliError;
 use crate::cli::session::Session;
 use crate::outcome::Effect;
 use client::ops::{NewKey, Usage};
@@ -13,9 +13,9 @@ use protocol::creation::Property;
 use protocol::key::{KeyClass, Lifetime};
 use protocol::restriction::Rule;
 
-/// Who may use a new key, and for how long.
+/// The lifetime and the shared users of a new key.
 #[derive(Default, Args)]
-pub(super) struct Users {
+pub(super) struct CreationOptions {
     /// Create a session key, which is deleted when the session ends
     #[arg(long)]
     session: bool,
@@ -24,13 +24,13 @@ pub(super) struct Users {
     share_crypto_users: Vec<String>,
 }
 
-impl Users {
+impl CreationOptions {
     pub(super) fn lifetime(&self) -> Lifetime {
         if self.session { Lifetime::Session } else { Lifetime::Token }
     }
 }
 
-/// How many users have to approve what is done with a key.
+/// The quorum values of a new secret or unwrapped key.
 #[derive(Args)]
 pub(super) struct Quorum {
     /// Approvals required to manage the key, 2 to 8
@@ -41,7 +41,7 @@ pub(super) struct Quorum {
     use_key_quorum_value: Option<u8>,
 }
 
-/// The same for a pair.
+/// The quorum values of a new private key.
 #[derive(Args)]
 pub(super) struct PrivateQuorum {
     /// Approvals required to manage the private key, 2 to 8
@@ -52,7 +52,7 @@ pub(super) struct PrivateQuorum {
     use_private_key_quorum_value: Option<u8>,
 }
 
-/// How many users approve the management of a key, and how many its use.
+/// The numbers of users who must approve the management and the use of a key.
 #[derive(Clone, Copy)]
 pub(super) struct QuorumValues {
     manage: u8,
@@ -60,29 +60,29 @@ pub(super) struct QuorumValues {
 }
 
 impl Quorum {
-    pub(super) fn m(&self) -> Result<Option<QuorumValues>, Failure> {
+    pub(super) fn values(&self) -> Result<Option<QuorumValues>, CliError> {
         QuorumValues::parse(self.manage_key_quorum_value, self.use_key_quorum_value)
     }
 }
 
 impl PrivateQuorum {
-    pub(super) fn m(&self) -> Result<Option<QuorumValues>, Failure> {
+    pub(super) fn values(&self) -> Result<Option<QuorumValues>, CliError> {
         QuorumValues::parse(self.manage_private_key_quorum_value, self.use_private_key_quorum_value)
     }
 }
 
 impl QuorumValues {
-    fn parse(manage: Option<u8>, usage: Option<u8>) -> Result<Option<Self>, Failure> {
+    fn parse(manage: Option<u8>, usage: Option<u8>) -> Result<Option<Self>, CliError> {
         match (manage, usage) {
             (None, None) => Ok(None),
             (Some(manage @ 2..), Some(usage @ 2..)) => Ok(Some(Self { manage, usage })),
-            _ => Err(Failure::new(
+            _ => Err(CliError::new(
                 "The manage key and use key quorum values must be set to a value greater than 1",
             )),
         }
     }
 
-    /// Equal values are one property, which HSMs of earlier releases know.
+    /// Returns the key's properties. Equal values become one property, which HSMs of earlier releases support.
     fn properties(self) -> impl Iterator<Item = Property> {
         let usage = (self.usage != self.manage).then_some(Property::UseQuorum(self.usage));
         [Property::Quorum(self.manage)].into_iter().chain(usage)
@@ -90,21 +90,21 @@ impl QuorumValues {
 }
 
 /// Refuses a label that is too long for the cluster's type.
-pub(super) fn check_label(session: &Session<'_>, label: &str) -> Result<(), Failure> {
+pub(super) fn check_label(session: &Session<'_>, label: &str) -> Result<(), CliError> {
     if label.chars().count() > 127 { session.enforce(Rule::LabelLength) } else { Ok(()) }
 }
 
 /// Creates a key, or a pair with the public key first, and returns their descriptions. The last key gets the shared users
 /// and the quorum values.
-pub(super) fn make<const N: usize>(
+pub(super) fn create_keys<const N: usize>(
     session: &mut Session<'_>,
     mut new_keys: [(KeyClass, NewKey); N],
-    users: &Users,
+    creation: &CreationOptions,
     m: Option<QuorumValues>,
     create: impl AsyncFnOnce(&mut Connection, [NewKey; N]) -> Result<[client::Key; N], Error>,
-) -> Result<Vec<Key>, Failure> {
-    let names = Names::of(session)?;
-    let sharers = &users.share_crypto_users;
+) -> Result<Vec<KeyView>, CliError> {
+    let names = UserNames::of(session)?;
+    let sharers = &creation.share_crypto_users;
     for (class, NewKey { template, .. }) in &mut new_keys {
         check_label(session, &template.label)?;
         if Usage::ALL.into_iter().any(|usage| *usage.flag(&mut template.flags) && !usage.fits_class(*class)) {
@@ -124,13 +124,13 @@ pub(super) fn make<const N: usize>(
         m.map_or(0, |m| m.manage.max(m.usage))
     );
     let words = [(Refusal::NoSuchUser, unknown.as_str()), (Refusal::MValueInvalid, &too_high)];
-    let keys = session.run_wording(&words, async |cluster| create(cluster, new_keys).await)?;
+    let keys = session.run_with_messages(&words, async |cluster| create(cluster, new_keys).await)?;
     for number in keys.first().map(|key| session.cluster().lacking(key)).unwrap_or_default() {
         let server = session.cluster().name(number);
         session.console.advise(&format!("{server} lacks the new key until it replicates it"));
     }
     session.result.effects.extend(keys.iter().map(|key| Effect::KeyCreated(key.handle)));
     keys.iter()
-        .map(|key| view(session, &names, key)?.ok_or_else(|| Failure::new("No HSM has the key any more")))
+        .map(|key| view(session, &names, key)?.ok_or_else(|| CliError::new("No HSM has the key any more")))
         .collect()
 }
