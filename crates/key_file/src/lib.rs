@@ -3,11 +3,12 @@
 //! An HSM imports a private key in PKCS #8 and a public key as a SubjectPublicKeyInfo, so older formats are converted
 //! to these. The HSM checks whether the numbers form a valid key.
 
+mod deprecated;
 pub mod encoding;
 pub mod fake_pem;
-mod flaw;
 pub mod key_reference;
 mod pem_text;
+mod unsupported;
 
 use crypto::oid::{DSA, EC, RSA};
 use der::asn1::{ContextSpecific, Null, OctetStringRef, UintRef};
@@ -24,8 +25,9 @@ use fake_pem::Reference;
 use files::{Unreadable, pem_lines, read};
 use protocol::key::{KeyHandle, KeyType};
 
-pub use flaw::Flaw;
+pub use deprecated::*;
 pub use pem_text::encode;
+pub use unsupported::UnsupportedKeyError;
 
 /// The content of a private key's file.
 pub enum PrivateKeyFile {
@@ -46,7 +48,7 @@ pub struct PrivateKey {
 /// A file does not contain a usable key.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
-pub enum NoKey {
+pub enum KeyFileError {
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
     #[error("not a private key in PEM (PRIVATE KEY, RSA PRIVATE KEY, EC PRIVATE KEY or DSA PRIVATE KEY)")]
@@ -60,10 +62,10 @@ pub enum NoKey {
     #[error("the key is damaged")]
     Damaged,
     #[error(transparent)]
-    Flawed(#[from] Flaw),
+    Flawed(#[from] UnsupportedKeyError),
 }
 
-impl From<der::Error> for NoKey {
+impl From<der::Error> for KeyFileError {
     fn from(_: der::Error) -> Self {
         Self::Damaged
     }
@@ -77,7 +79,7 @@ const MAX_FILE: u64 = 64 * 1024;
 /// # Errors
 ///
 /// Fails if the file cannot be read, or as [`parse_private_key`] does.
-pub fn private_key(path: &str) -> Result<PrivateKeyFile, NoKey> {
+pub fn private_key(path: &str) -> Result<PrivateKeyFile, KeyFileError> {
     parse_private_key(&Zeroizing::new(read(path, MAX_FILE)?))
 }
 
@@ -86,7 +88,7 @@ pub fn private_key(path: &str) -> Result<PrivateKeyFile, NoKey> {
 /// # Errors
 ///
 /// Fails as [`private_key`] does.
-pub fn reference(path: &str) -> Result<Option<Reference>, NoKey> {
+pub fn reference(path: &str) -> Result<Option<Reference>, KeyFileError> {
     Ok(parse_pkcs8(&Zeroizing::new(read(path, MAX_FILE)?))?.1)
 }
 
@@ -95,7 +97,7 @@ pub fn reference(path: &str) -> Result<Option<Reference>, NoKey> {
 /// # Errors
 ///
 /// Fails if the file cannot be read, or as [`parse_public_key`] does.
-pub fn public_key(path: &str) -> Result<Vec<u8>, NoKey> {
+pub fn public_key(path: &str) -> Result<Vec<u8>, KeyFileError> {
     parse_public_key(&read(path, MAX_FILE)?)
 }
 
@@ -104,7 +106,7 @@ pub fn public_key(path: &str) -> Result<Vec<u8>, NoKey> {
 /// # Errors
 ///
 /// Fails if the text has no private key, or if the key is encrypted.
-pub fn parse_private_key(text: &[u8]) -> Result<PrivateKeyFile, NoKey> {
+pub fn parse_private_key(text: &[u8]) -> Result<PrivateKeyFile, KeyFileError> {
     Ok(match parse_pkcs8(text)? {
         (_, Some(reference)) => PrivateKeyFile::Handle(reference.handle),
         (key, None) => PrivateKeyFile::Real(key),
@@ -112,10 +114,10 @@ pub fn parse_private_key(text: &[u8]) -> Result<PrivateKeyFile, NoKey> {
 }
 
 /// Converts a file's key to PKCS #8, and also returns the reference if the key is one.
-fn parse_pkcs8(text: &[u8]) -> Result<(PrivateKey, Option<Reference>), NoKey> {
-    let block = block(text, "PRIVATE KEY")?.ok_or(NoKey::NotPrivate)?;
+fn parse_pkcs8(text: &[u8]) -> Result<(PrivateKey, Option<Reference>), KeyFileError> {
+    let block = block(text, "PRIVATE KEY")?.ok_or(KeyFileError::NotPrivate)?;
     if block.tag() == "ENCRYPTED PRIVATE KEY" || block.headers().get("Proc-Type").is_some() {
-        return Err(NoKey::Encrypted);
+        return Err(KeyFileError::Encrypted);
     }
     let tag = block.tag().to_owned();
     let der = Zeroizing::new(block.into_contents());
@@ -124,7 +126,7 @@ fn parse_pkcs8(text: &[u8]) -> Result<(PrivateKey, Option<Reference>), NoKey> {
         "RSA PRIVATE KEY" => pkcs8(RSA, Some(AnyRef::from(Null)), &der)?,
         "EC PRIVATE KEY" => from_sec1(&der)?,
         "DSA PRIVATE KEY" => from_dsa(&der)?,
-        _ => return Err(NoKey::NotPrivate),
+        _ => return Err(KeyFileError::NotPrivate),
     };
     let key = PrivateKeyInfoRef::from_der(&pkcs8)?;
     let key_type = key_type(&key)?;
@@ -132,7 +134,7 @@ fn parse_pkcs8(text: &[u8]) -> Result<(PrivateKey, Option<Reference>), NoKey> {
     Ok((PrivateKey { key_type, pkcs8 }, reference))
 }
 
-fn key_type(key: &PrivateKeyInfoRef<'_>) -> Result<KeyType, NoKey> {
+fn key_type(key: &PrivateKeyInfoRef<'_>) -> Result<KeyType, KeyFileError> {
     match key.algorithm.oid {
         RSA => {
             RsaPrivateKeyRef::from_der(key.private_key.as_bytes())?;
@@ -140,7 +142,7 @@ fn key_type(key: &PrivateKeyInfoRef<'_>) -> Result<KeyType, NoKey> {
         }
         EC => Ok(KeyType::Ec),
         DSA => Ok(KeyType::Dsa),
-        _ => Err(Flaw::OtherKind.into()),
+        _ => Err(UnsupportedKeyError::OtherKind.into()),
     }
 }
 
@@ -149,8 +151,8 @@ fn key_type(key: &PrivateKeyInfoRef<'_>) -> Result<KeyType, NoKey> {
 /// # Errors
 ///
 /// Fails if the text has no public key.
-pub fn parse_public_key(text: &[u8]) -> Result<Vec<u8>, NoKey> {
-    let block = block(text, "PUBLIC KEY")?.ok_or(NoKey::NotPublic)?;
+pub fn parse_public_key(text: &[u8]) -> Result<Vec<u8>, KeyFileError> {
+    let block = block(text, "PUBLIC KEY")?.ok_or(KeyFileError::NotPublic)?;
     let der = block.contents();
     match block.tag() {
         "PUBLIC KEY" => Ok(SubjectPublicKeyInfoRef::from_der(der)?.to_der()?),
@@ -158,7 +160,7 @@ pub fn parse_public_key(text: &[u8]) -> Result<Vec<u8>, NoKey> {
             RsaPublicKeyRef::from_der(der)?;
             Ok(spki(RSA, Some(Null.into()), der)?)
         }
-        _ => Err(NoKey::NotPublic),
+        _ => Err(KeyFileError::NotPublic),
     }
 }
 
@@ -174,18 +176,19 @@ pub fn type_of_public(spki: &[u8]) -> Option<KeyType> {
 }
 
 /// Returns the first PEM block of this kind. Parameters or certificates may precede it.
-fn block(text: &[u8], kind: &str) -> Result<Option<Pem>, NoKey> {
-    let blocks = pem::parse_many(pem_lines(text).as_bytes()).map_err(|_| NoKey::BadPem)?;
+fn block(text: &[u8], kind: &str) -> Result<Option<Pem>, KeyFileError> {
+    let blocks = pem::parse_many(pem_lines(text).as_bytes()).map_err(|_| KeyFileError::BadPem)?;
     Ok(blocks.into_iter().find(|block| block.tag().ends_with(kind)))
 }
 
 /// Converts SEC 1, where the curve is part of the key, to PKCS #8, where it is an algorithm parameter.
-fn from_sec1(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, NoKey> {
+fn from_sec1(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, KeyFileError> {
     if has_explicit_curve(der) {
-        return Err(Flaw::NamelessCurve.into());
+        return Err(UnsupportedKeyError::NamelessCurve.into());
     }
     let key = EcPrivateKey::from_der(der)?;
-    let curve = key.parameters.and_then(EcParameters::named_curve).ok_or(Flaw::NamelessCurve)?;
+    let curve =
+        key.parameters.and_then(EcParameters::named_curve).ok_or(UnsupportedKeyError::NamelessCurve)?;
     let bare = Zeroizing::new(EcPrivateKey { parameters: None, ..key }.to_der()?);
     Ok(pkcs8(EC, Some(AnyRef::from(&curve)), &bare)?)
 }
@@ -205,11 +208,11 @@ fn has_explicit_curve(der: &[u8]) -> bool {
 }
 
 /// Converts the traditional encoding, the numbers 0, p, q, g, y and x, to PKCS #8, where p, q and g are parameters.
-fn from_dsa(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, NoKey> {
+fn from_dsa(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, KeyFileError> {
     let numbers = SliceReader::new(der)?.sequence(|reader| -> der::Result<Vec<UintRef<'_>>> {
         (0..6).map(|_| UintRef::decode(reader)).collect()
     })?;
-    let [_, p, q, g, _, x] = numbers.as_slice() else { return Err(NoKey::Damaged) };
+    let [_, p, q, g, _, x] = numbers.as_slice() else { return Err(KeyFileError::Damaged) };
     let parameters = vec![*p, *q, *g].to_der()?;
     let x = Zeroizing::new(x.to_der()?);
     Ok(pkcs8(DSA, Some(AnyRef::from_der(&parameters)?), &x)?)
@@ -217,7 +220,7 @@ fn from_dsa(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, NoKey> {
 
 #[cfg(test)]
 mod tests {
-    use super::{NoKey, PrivateKeyFile, encode, parse_private_key};
+    use super::{KeyFileError, PrivateKeyFile, encode, parse_private_key};
 
     /// `openssl genpkey`, and the same key by `openssl pkey -traditional`.
     const DSA: &str = "\
@@ -248,7 +251,7 @@ jgIdAMwDysTme1q3ylgre4zlidIUMX0igUH9AVH9pz8=
 ";
 
     #[test]
-    fn a_traditional_dsa_key_is_the_one_that_openssl_makes_of_it() {
+    fn a_traditional_dsa_key_is_converted_as_openssl_does() {
         let parsed = |text: &str| match parse_private_key(text.as_bytes()) {
             Ok(PrivateKeyFile::Real(key)) => encode("PRIVATE KEY", &key.pkcs8).to_string(),
             Ok(PrivateKeyFile::Handle(_)) | Err(_) => panic!("not a key: {text}"),
@@ -258,11 +261,11 @@ jgIdAMwDysTme1q3ylgre4zlidIUMX0igUH9AVH9pz8=
     }
 
     #[test]
-    fn what_is_cut_is_damaged() {
+    fn a_truncated_key_is_reported_as_damaged() {
         let der = pem::parse(TRADITIONAL_DSA).unwrap().into_contents();
         for length in 0..der.len() {
             let text = encode("DSA PRIVATE KEY", &der[..length]);
-            assert!(matches!(parse_private_key(text.as_bytes()), Err(NoKey::Damaged)), "{length}");
+            assert!(matches!(parse_private_key(text.as_bytes()), Err(KeyFileError::Damaged)), "{length}");
         }
     }
 }

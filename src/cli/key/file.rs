@@ -131,8 +131,8 @@ impl Import {
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         let Self::Pem(ImportPem { path, label, key_type_class, attributes }) = self;
         let spki = public_key(&path).map_err(|error| CliError(format!("{path}: {error}")))?;
-        if let Some(flaw) = key_file::Flaw::of_public_key(&spki) {
-            return Err(CliError(format!("{path}: {flaw}")));
+        if let Some(unsupported) = key_file::UnsupportedKeyError::of_public_key(&spki) {
+            return Err(CliError(format!("{path}: {unsupported}")));
         }
         let wanted = if key_type_class == PublicKind::RsaPublic { KeyType::Rsa } else { KeyType::Ec };
         if key_file::type_of_public(&spki) != Some(wanted) {

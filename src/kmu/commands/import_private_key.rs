@@ -6,7 +6,7 @@ use crate::kmu::stop::CommandOutput;
 use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, SESSION, TIMEOUT, Template, USERS};
 use crate::kmu::transport::{Import, LOCAL, read_error};
 use crate::kmu::{Action, Command, Session};
-use key_file::{Flaw, PrivateKeyFile, private_key};
+use key_file::{PrivateKeyFile, UnsupportedKeyError, private_key};
 use protocol::key::{KeyClass, KeyHandle};
 use protocol::wrap::UnwrapKey;
 
@@ -47,9 +47,9 @@ impl Action for ImportPrivateKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self { file, wrapping, local, template } = *self;
         let (value, key_type) = match private_key(&file).map_err(|reason| read_error(&file, &reason))? {
-            PrivateKeyFile::Real(key) => match Flaw::of_private_key(&key.pkcs8) {
+            PrivateKeyFile::Real(key) => match UnsupportedKeyError::of_private_key(&key.pkcs8) {
                 // Check before any approvals are spent. An HSM would say only that it cannot unwrap the key.
-                Some(flaw) => return Err(read_error(&file, &flaw)),
+                Some(unsupported) => return Err(read_error(&file, &unsupported)),
                 None => (key.pkcs8, key.key_type),
             },
             PrivateKeyFile::Handle(handle) => {

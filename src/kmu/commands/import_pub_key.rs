@@ -7,7 +7,7 @@ use crate::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template};
 use crate::kmu::transport::read_error;
 use crate::kmu::{Action, Command, Session};
 use client::ask::by_login;
-use key_file::{Flaw, public_key};
+use key_file::{UnsupportedKeyError, public_key};
 use protocol::key::{self, CreatePublicKey, KeyHandle, PublicKeyInfo};
 
 pub(super) static COMMAND: Command = Command {
@@ -32,7 +32,7 @@ struct ImportPubKey {
 impl Action for ImportPubKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let key = public_key(&self.file).map_err(|reason| read_error(&self.file, &reason))?;
-        let flaw = Flaw::of_public_key(&key);
+        let unsupported = UnsupportedKeyError::of_public_key(&key);
         let operation = |template: key::Template| CreatePublicKey {
             key: PublicKeyInfo(key),
             label: template.label,
@@ -42,7 +42,9 @@ impl Action for ImportPubKey {
         let report = Report { call: "CreatePublicKey", details: details };
         let candidates = by_login(&session.cluster);
         let printed = self.template.run(session, &candidates, operation, |handle| vec![*handle], report);
-        printed.map_err(|stop| stop.with_cause(session, flaw.map(|flaw| format!("{}: {flaw}", self.file))))
+        printed.map_err(|stop| {
+            stop.with_cause(session, unsupported.map(|unsupported| format!("{}: {unsupported}", self.file)))
+        })
     }
 }
 

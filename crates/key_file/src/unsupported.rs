@@ -10,7 +10,7 @@ use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 /// HSMs do not support a key. If `openssl` can convert it, the message says how.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
-pub enum Flaw {
+pub enum UnsupportedKeyError {
     #[error("an RSA key of {0} bits; HSMs take 2048 to 4096")]
     RsaBits(usize),
     #[error("an RSA key whose public exponent HSMs do not take: they take odd ones from 65537 to 2147483647")]
@@ -32,7 +32,7 @@ pub enum Flaw {
     OtherKind,
 }
 
-impl Flaw {
+impl UnsupportedKeyError {
     /// Returns why HSMs do not support a private key in PKCS #8, if that is known.
     #[must_use]
     pub fn of_private_key(pkcs8: &[u8]) -> Option<Self> {
