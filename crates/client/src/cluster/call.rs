@@ -1,4 +1,4 @@
-//! Calls of servers. A call owns what it needs, so that the cluster can be used for other servers meanwhile.
+//! One request to one server. A call owns its link, so that the cluster can be used for other servers meanwhile.
 
 use std::fmt::Display;
 use std::future::Future;
@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::login::LoginEffect;
-use super::round::{Perform, RoundKind};
+use super::round::{Execute, RoundKind};
 use super::{Cluster, Dial, PreparedRequest, ServerError, ServerResult};
 use protocol::message::{Reservation, Response, Terms};
 use protocol::release::EIGHTH;
@@ -18,25 +18,25 @@ use protocol::{Access, Effect, Operation, Refusal};
 use wire::frame::with_terms;
 use wire::link::Link;
 
-/// The result of a call.
+/// A call that has ended, with the link that [`Cluster::finish`] returns to its server.
 pub struct CompletedCall<R> {
     number: usize,
-    /// `None` if there was no whole answer: the rest of it, or a late one, would be taken for the answer to the next
-    /// question.
+    /// `None` if no complete response arrived: the rest of it, or a late one, would be taken for the response to the
+    /// next request.
     link: Option<Link>,
     login: LoginEffect,
-    answer: ServerResult<R>,
+    result: ServerResult<R>,
 }
 
-/// A call before anybody looks whether it is the answer to this question. All operations share this type, so that the code
-/// that waits for servers is compiled once and not for each of them.
-pub(super) type Heard = CompletedCall<Response>;
+/// A call whose response is not yet checked against its request. All operations share this type, so that the code that
+/// waits for servers is compiled only once.
+pub(super) type RawCall = CompletedCall<Response>;
 
-/// A call under way.
-pub(super) type Calling = Pin<Box<dyn Future<Output = Heard> + Send>>;
+/// A call in progress.
+pub(super) type CallFuture = Pin<Box<dyn Future<Output = RawCall> + Send>>;
 
-/// A question, as far as a call has to know it.
-struct Asked {
+/// The parts of a request that do not depend on the operation's type.
+struct Outgoing {
     call: Bytes,
     terms: Terms,
     access: Access,
@@ -44,60 +44,64 @@ struct Asked {
     since: u16,
     /// Whether the server makes a lasting change.
     is_commit: bool,
-    silence: fn(&dyn Display) -> ServerError,
+    no_response: fn(&dyn Display) -> ServerError,
 }
 
 impl Cluster {
-    /// Begins to make each of these servers do something of its own, all at once. They count as not connected until
-    /// [`finish`](Self::finish) has what came of it.
+    /// Sends each of these servers its own request, concurrently. The servers count as not connected until the results
+    /// are passed to [`finish`](Self::finish).
     pub fn start<O: Operation>(
         &mut self,
-        asked: &[(usize, PreparedRequest<O>)],
+        requests: &[(usize, PreparedRequest<O>)],
     ) -> impl Future<Output = Vec<CompletedCall<O::Reply>>> + use<O> {
         let calls: Vec<_> =
-            asked.iter().map(|(number, question)| self.call::<O, Perform>(*number, question)).collect();
-        async move { join_all(calls).await.into_iter().map(Heard::understood::<O, Perform>).collect() }
+            requests.iter().map(|(number, request)| self.call::<O, Execute>(*number, request)).collect();
+        async move { join_all(calls).await.into_iter().map(RawCall::decode::<O, Execute>).collect() }
     }
 
-    /// The answers, in the order of what was asked.
-    pub fn finish<R>(&mut self, called: Vec<CompletedCall<R>>) -> Vec<ServerResult<R>> {
-        called.into_iter().map(|called| self.end(called)).collect()
+    /// Ends the calls of [`start`](Self::start), and returns their results in the order of the requests.
+    pub fn finish<R>(&mut self, completed: Vec<CompletedCall<R>>) -> Vec<ServerResult<R>> {
+        completed.into_iter().map(|completed| self.complete(completed)).collect()
     }
 
     pub(super) fn call<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
-        question: &PreparedRequest<O>,
-    ) -> Calling {
-        self.call_reserving::<O, K>(number, question, None)
+        request: &PreparedRequest<O>,
+    ) -> CallFuture {
+        self.call_reserving::<O, K>(number, request, None)
     }
 
     pub(super) fn call_reserving<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
         reservation: Option<Reservation>,
-    ) -> Calling {
-        let terms = Terms { keys: question.keys.clone(), reservation };
-        let (call, login, since) = (K::call(question, number), question.login.clone(), question.since);
+    ) -> CallFuture {
+        let terms = Terms { keys: request.keys.clone(), reservation };
+        let call = K::encoded(request, number);
+        let login = request.login.clone();
+        let since = request.since;
         let is_commit = K::IS_COMMIT && O::EFFECT == Effect::Change;
         self.send(
             number,
-            Asked { call, terms, access: O::ACCESS, login, since, is_commit, silence: K::silence },
+            Outgoing { call, terms, access: O::ACCESS, login, since, is_commit, no_response: K::no_response },
         )
     }
 
-    fn send(&mut self, number: usize, asked: Asked) -> Calling {
-        let Asked { call, terms, access, login, since, is_commit, silence } = asked;
+    fn send(&mut self, number: usize, outgoing: Outgoing) -> CallFuture {
+        let Outgoing { call, terms, access, login, since, is_commit, no_response } = outgoing;
         let grace = self.grace;
         let taken = self.take_link(number, access);
-        let (limits, interrupt, pending) = (self.limits, self.interrupt.clone(), self.pending());
-        let answered = async move {
+        let limits = self.limits;
+        let interrupt = self.interrupt.clone();
+        let pending = self.pending();
+        let exchange = async move {
             let (link, dial) = match taken {
                 Ok(taken) => taken,
-                Err(failure) => return (None, Err(failure)),
+                Err(error) => return (None, Err(error)),
             };
-            // It would hang up, and the login would be lost.
+            // An HSM closes the connection on a request that it cannot decode, and the login would be lost.
             if link.version() < since {
                 return (Some(link), Err(ServerError::Refused(Refusal::OlderRelease)));
             }
@@ -109,78 +113,79 @@ impl Cluster {
             }
             // On every failure below the link is dropped with its connection.
             let deadline = Instant::now() + grace;
-            let called = tokio::select! {
+            let completed = tokio::select! {
                 biased;
-                // An answer that is there counts.
-                called = pending.during(number, dial, link.call(call, &limits)) => called,
+                // A response that has arrived wins over an interrupt.
+                completed = pending.track(number, dial, link.call(call, &limits)) => completed,
                 () = interrupt.raised_after(deadline) => {
-                    return (None, Err(ServerError::interrupted(silence(&"interrupted"))));
+                    return (None, Err(ServerError::interrupted(no_response(&"interrupted"))));
                 }
             };
-            match called {
+            match completed {
                 Ok((link, response)) => (Some(link), Ok(response)),
-                Err(error) => (None, Err(silence(&error))),
+                Err(error) => (None, Err(no_response(&error))),
             }
         };
         Box::pin(async move {
-            let (link, answer) = answered.await;
-            CompletedCall { number, link, login, answer }
+            let (link, result) = exchange.await;
+            CompletedCall { number, link, login, result }
         })
     }
 
-    /// Returns the answer, gives the connection back to the server, and updates who is logged in.
-    pub(super) fn end<R>(&mut self, called: CompletedCall<R>) -> ServerResult<R> {
-        let CompletedCall { number, link, login, answer } = called;
+    /// Returns a call's result, gives the link back to the server, and updates the server's login.
+    pub(super) fn complete<R>(&mut self, completed: CompletedCall<R>) -> ServerResult<R> {
+        let CompletedCall { number, link, login, result } = completed;
         if let Some(server) = self.servers.get_mut(number) {
-            if server.login().is_some() && matches!(answer, Err(ServerError::Refused(Refusal::NotLoggedIn))) {
+            if server.login().is_some() && matches!(result, Err(ServerError::Refused(Refusal::NotLoggedIn))) {
                 self.was_logged_out = true;
                 // An officer has closed the user's sessions, perhaps while another server was down.
                 self.kept_logins.clear();
-                server.take_back(None, Some(&LoginEffect::Gone));
+                server.restore_link(None, Some(&LoginEffect::LoggedOut));
             }
-            server.take_back(link, answer.is_ok().then_some(&login));
+            server.restore_link(link, result.is_ok().then_some(&login));
         }
-        answer
+        result
     }
 
     fn take_link(&mut self, number: usize, access: Access) -> Result<(Link, Arc<Dial>), ServerError> {
         let Some(server) = self.servers.get_mut(number) else {
             return Err(ServerError::NotReached("no such server".to_owned()));
         };
-        // In limited commands mode the other end may be an impostor: it must not see a password, and its answers must
+        // In limited commands mode the other end may be an impostor: it must not see a password, and its responses must
         // not be taken for the cluster's.
         if !server.is_trusted() && access != Access::Public && server.is_connected() {
             return Err(ServerError::Limited);
         }
-        let why = server.down_reason().to_owned();
-        let link = server.take_link().ok_or(ServerError::NotReached(why))?;
+        let reason = server.down_reason().to_owned();
+        let link = server.take_link().ok_or(ServerError::NotReached(reason))?;
         Ok((link, server.dial()))
     }
 }
 
-impl Heard {
-    /// Stands in for a call that is still under way.
-    pub(super) fn overdue(number: usize, failure: ServerError) -> Self {
-        Self { number, link: None, login: LoginEffect::Unchanged, answer: Err(failure) }
+impl RawCall {
+    /// Returns a placeholder for a call that is still in progress.
+    pub(super) fn overdue(number: usize, error: ServerError) -> Self {
+        Self { number, link: None, login: LoginEffect::Unchanged, result: Err(error) }
     }
 
-    pub(super) fn is_answered(&self) -> bool {
-        self.answer.is_ok()
+    pub(super) fn has_response(&self) -> bool {
+        self.result.is_ok()
     }
 
-    /// The remains of an answer that nobody waits for any more.
+    /// Returns what still matters of a call whose caller has stopped waiting: the link, and the effect on the login.
     pub(super) fn late(self) -> (Option<Link>, LoginEffect) {
-        (self.link, if matches!(self.answer, Ok(Ok(_))) { self.login } else { LoginEffect::Unchanged })
+        (self.link, if matches!(self.result, Ok(Ok(_))) { self.login } else { LoginEffect::Unchanged })
     }
 
-    /// Reads the response as one to this question in this round.
-    pub(super) fn understood<O: Operation, K: RoundKind<O>>(self) -> CompletedCall<K::Reply> {
-        let Self { number, link, login, answer } = self;
-        let (link, answer) = match answer.map(K::understand) {
-            Ok(Some(answer)) => (link, answer),
-            Ok(None) => (None, Err(K::silence(&"the answer was to a different request"))),
-            Err(failure) => (link, Err(failure)),
+    /// Decodes the response for this operation and round. A response of another kind drops the link, which is out of
+    /// step.
+    pub(super) fn decode<O: Operation, K: RoundKind<O>>(self) -> CompletedCall<K::Reply> {
+        let Self { number, link, login, result } = self;
+        let (link, result) = match result.map(K::decode) {
+            Ok(Some(result)) => (link, result),
+            Ok(None) => (None, Err(K::no_response(&"the answer was to a different request"))),
+            Err(error) => (link, Err(error)),
         };
-        CompletedCall { number, link, login, answer }
+        CompletedCall { number, link, login, result }
     }
 }

@@ -1,24 +1,24 @@
-//! A change on every server of a scope or on none: all rehearse it before any performs it.
+//! A change on every server of a scope or on none: all pass the dry run before any commits.
 
 use std::mem::replace;
 use std::time::Instant;
 
-use super::round::{Perform, Rehearse, RoundKind};
+use super::round::{DryRun, Execute, RoundKind};
 use super::{
-    Cluster, LoggedInUser, Patience, PreparedRequest, ReconnectOutcome, Server, ServerError, ServerResult,
+    Cluster, LoggedInUser, PreparedRequest, ReconnectOutcome, Server, ServerError, ServerResult, WaitPolicy,
 };
 use protocol::message::{LEASE, Reservation};
 use protocol::{Operation, Refusal};
 
-/// Decides what to do about failures while a change is made, and receives reports on each server.
+/// Decides how to handle errors during a change, and receives progress reports for each server.
 ///
-/// A closure that decides is enough for a caller who needs only the result.
+/// A caller that needs only the outcome can pass a closure, which implements [`failed`](Self::failed).
 pub trait Supervisor<O: Operation> {
-    /// A server refused, in either round, or did not answer.
-    fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice;
+    /// Decides what to do about a server that refused or did not respond, in either round.
+    fn failed(&mut self, server: &Server, error: &ServerError) -> Choice;
 
-    /// A server has answered the rehearsal. All have been heard before the first failure is decided, as the decision
-    /// about one may end the change without a look at the others.
+    /// Reports a server's result of the dry run. All results are reported before the first error is decided, because
+    /// that decision may end the change.
     fn dry_run_completed(&mut self, server: &Server, result: Result<(), &ServerError>) {
         #[expect(deprecated, reason = "earlier programs implement this method")]
         self.rehearsed(server, result);
@@ -28,40 +28,40 @@ pub trait Supervisor<O: Operation> {
     #[deprecated = "implement `dry_run_completed`"]
     fn rehearsed(&mut self, _server: &Server, _result: Result<(), &ServerError>) {}
 
-    /// A server has made the change.
+    /// Reports that a server has committed the change.
     fn done(&mut self, _server: &Server, _reply: O::Reply) {}
 
-    /// A server that is asked again has been reconnected, or could not be.
-    fn reconnected(&mut self, _server: &Server, _how: ReconnectOutcome) {}
+    /// Reports the attempt to reconnect to a server before a retry.
+    fn reconnected(&mut self, _server: &Server, _outcome: ReconnectOutcome) {}
 
-    /// A retry has repeated a [kept login](Cluster::keep_login).
+    /// Reports that a retry has repeated a [kept login](Cluster::keep_login).
     fn logged_in_again(&mut self, _server: &Server, _user: &LoggedInUser) {}
 }
 
 impl<O: Operation, F: FnMut(&Server, &ServerError) -> Choice> Supervisor<O> for F {
-    fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
-        self(server, failure)
+    fn failed(&mut self, server: &Server, error: &ServerError) -> Choice {
+        self(server, error)
     }
 }
 
 /// The decision about a server that fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Choice {
-    /// Reconnect to the server and ask it again.
+    /// Reconnect to the server and send the request again.
     Retry,
     /// Make the change without this server.
     LeaveOut,
     /// Make the change on no server, if none has made it yet, and report nothing more.
     Stop,
-    /// As `Stop`, but first report the answers of the other servers.
+    /// As `Stop`, but first report the results of the other servers.
     Veto,
 }
 
-/// The servers that agreed to make a change; [`Cluster::commit`] makes it on them.
+/// A change that has passed its dry run, and is ready for [`Cluster::commit`].
 #[derive(Debug, Default)]
 pub struct PreparedChange {
-    willing: Vec<usize>,
-    /// Since when they have reserved the change, if they still do.
+    servers: Vec<usize>,
+    /// When the servers reserved the change, if they still hold the reservation.
     reserved: Option<Instant>,
     missing: Vec<(usize, ServerError)>,
 }
@@ -69,22 +69,22 @@ pub struct PreparedChange {
 /// The result of a change, server by server.
 #[derive(Debug, Default)]
 pub struct ChangeOutcome {
-    /// The servers that made it.
+    /// The servers that committed the change.
     pub done: Vec<usize>,
-    /// The servers that did not, with the reason.
+    /// The servers that did not commit it, each with the reason.
     pub missing: Vec<(usize, ServerError)>,
-    /// The servers that were asked to make it and did not answer.
+    /// The servers that were sent the commit and did not respond.
     pub unknown: Vec<usize>,
 }
 
 impl PreparedChange {
-    /// The servers that agreed; none if the supervisor stopped the change.
+    /// Returns the servers that passed the dry run; none if the supervisor stopped the change.
     #[must_use]
     pub fn servers(&self) -> &[usize] {
-        &self.willing
+        &self.servers
     }
 
-    /// Adds the servers that an earlier agreement on the same change left out.
+    /// Adds the servers that an earlier dry run of the same change left out.
     #[must_use]
     pub fn after(mut self, earlier: Self) -> Self {
         self.missing.extend(earlier.missing);
@@ -95,160 +95,163 @@ impl PreparedChange {
 impl Cluster {
     /// Makes a change on every server of a scope, except those that the supervisor leaves out.
     ///
-    /// No server makes it before all have agreed. After that only the network can fail.
+    /// No server commits before all have passed the dry run. After that, only the network or a disk can fail.
     pub async fn change<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> ChangeOutcome {
-        let agreement = self.prepare(scope, question, supervisor).await;
-        self.commit(agreement, question, supervisor).await
+        let prepared = self.prepare(scope, request, supervisor).await;
+        self.commit(prepared, request, supervisor).await
     }
 
-    /// The first half of [`change`](Self::change): asks every server whether it agrees, and changes nothing.
+    /// Runs the first phase of [`change`](Self::change): a dry run on every server, which reserves and changes nothing
+    /// else.
     pub async fn prepare<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> PreparedChange {
-        self.agree_reserving(scope, question, supervisor, Reservation::Take).await
+        self.prepare_reserving(scope, request, supervisor, Reservation::Take).await
     }
 
-    async fn agree_reserving<O: Operation>(
+    async fn prepare_reserving<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
-        how: Reservation,
+        reservation: Reservation,
     ) -> PreparedChange {
-        let (answers, reserved) = self.reserve(scope, question, how).await;
-        for (number, answer) in scope.iter().zip(&answers) {
+        let (results, reserved) = self.reserve(scope, request, reservation).await;
+        for (number, result) in scope.iter().zip(&results) {
             if let Some(server) = self.servers.get(*number) {
-                supervisor.dry_run_completed(server, answer.as_ref().copied());
+                supervisor.dry_run_completed(server, result.as_ref().copied());
             }
         }
-        let (mut agreement, mut is_vetoed) =
-            (PreparedChange { reserved, ..PreparedChange::default() }, false);
-        for (number, answer) in scope.iter().copied().zip(answers) {
-            match self.settle::<O, Rehearse>(number, answer, question, supervisor).await {
+        let mut prepared = PreparedChange { reserved, ..PreparedChange::default() };
+        let mut is_vetoed = false;
+        for (number, result) in scope.iter().copied().zip(results) {
+            match self.retry_while_chosen::<O, DryRun>(number, result, request, supervisor).await {
                 Ok(()) => {
-                    // Once more, as it may have agreed only when it was asked again.
+                    // Reported again, because the server may have passed only on a retry.
                     if let Some(server) = self.servers.get(number) {
                         supervisor.dry_run_completed(server, Ok(()));
                     }
-                    agreement.willing.push(number);
+                    prepared.servers.push(number);
                 }
-                // An empty agreement: no server will perform the change.
+                // Without servers, the commit does nothing.
                 Err((_, Choice::Stop)) => return PreparedChange::default(),
-                Err((failure, choice)) => {
+                Err((error, choice)) => {
                     is_vetoed |= choice == Choice::Veto;
-                    agreement.missing.push((number, failure));
+                    prepared.missing.push((number, error));
                 }
             }
         }
-        // After a veto nothing is performed, but by now the supervisor has received every server's answer.
-        if is_vetoed { PreparedChange::default() } else { agreement }
+        // After a veto nothing is committed, but by now the supervisor has received every server's result.
+        if is_vetoed { PreparedChange::default() } else { prepared }
     }
 
-    /// The second half of [`change`](Self::change): makes the change on the servers that agreed.
+    /// Runs the second phase of [`change`](Self::change): commits on the servers that passed the dry run.
     ///
-    /// Each of them is reported, whatever the supervisor chooses about another one.
+    /// Each server's result is reported, whatever the supervisor decides about another one.
     pub async fn commit<O: Operation>(
         &mut self,
-        mut agreement: PreparedChange,
-        question: &PreparedRequest<O>,
+        mut prepared: PreparedChange,
+        request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> ChangeOutcome {
-        // One server has no order to keep with others, unless it could give a reservation away.
-        let needs_order = question.is_ordered && (self.servers.len() > 1 || agreement.reserved.is_some());
-        agreement.reserved = agreement.reserved.filter(|since| since.elapsed() < LEASE / 2);
+        // An operator may have spent minutes at a prompt since the dry run. A reservation that is half expired is
+        // therefore taken again, so that the commit arrives in time. A single server that reserved nothing has no order
+        // to keep.
+        let needs_order = request.is_ordered && (self.servers.len() > 1 || prepared.reserved.is_some());
+        prepared.reserved = prepared.reserved.filter(|since| since.elapsed() < LEASE / 2);
         while needs_order
-            && agreement.reserved.is_none()
-            && !agreement.willing.is_empty()
+            && prepared.reserved.is_none()
+            && !prepared.servers.is_empty()
             && !self.interrupt.is_raised()
         {
-            let again =
-                self.agree_reserving(&agreement.willing, question, supervisor, Reservation::Retake).await;
-            agreement = again.after(agreement);
+            let renewed =
+                self.prepare_reserving(&prepared.servers, request, supervisor, Reservation::Retake).await;
+            prepared = renewed.after(prepared);
         }
-        let PreparedChange { willing, missing, .. } = agreement;
-        let mut changed = ChangeOutcome { missing, ..ChangeOutcome::default() };
+        let PreparedChange { servers, missing, .. } = prepared;
+        let mut outcome = ChangeOutcome { missing, ..ChangeOutcome::default() };
         // Giving up early would only leave the outcome in doubt.
-        let patience = replace(&mut self.patience, Patience::Full);
-        let answers = self.commit_reserved(&willing, question).await;
-        self.patience = patience;
-        // The servers were asked all at once, so `Stop` cannot keep the change from any of them. After an interrupt,
-        // too, the operator must learn which servers made it.
-        for (number, answer) in willing.into_iter().zip(answers) {
-            match self.settle::<O, Perform>(number, answer, question, supervisor).await {
+        let wait_policy = replace(&mut self.wait_policy, WaitPolicy::Full);
+        let results = self.commit_reserved(&servers, request).await;
+        self.wait_policy = wait_policy;
+        // The commits were sent concurrently, so `Stop` can no longer prevent any of them. Even after an interrupt, the
+        // operator must learn which servers have outcome.
+        for (number, result) in servers.into_iter().zip(results) {
+            match self.retry_while_chosen::<O, Execute>(number, result, request, supervisor).await {
                 Ok(reply) => {
-                    changed.done.push(number);
+                    outcome.done.push(number);
                     if let Some(server) = self.servers.get(number) {
                         supervisor.done(server, reply);
                     }
                 }
-                Err((ServerError::NoAnswer(_), _)) => changed.unknown.push(number),
-                Err((failure, _)) => changed.missing.push((number, failure)),
+                Err((ServerError::NoAnswer(_), _)) => outcome.unknown.push(number),
+                Err((error, _)) => outcome.missing.push((number, error)),
             }
         }
-        changed
+        outcome
     }
 
-    /// Asks a server again for as long as it fails and the supervisor wants to retry.
-    async fn settle<O: Operation, K: RoundKind<O>>(
+    /// Retries a request on one server for as long as it fails and the supervisor chooses to retry.
+    async fn retry_while_chosen<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
-        mut answer: ServerResult<K::Reply>,
-        question: &PreparedRequest<O>,
+        mut result: ServerResult<K::Reply>,
+        request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> Result<K::Reply, (ServerError, Choice)> {
         let mut in_doubt = None;
         loop {
-            let failure = match answer {
+            let error = match result {
                 Ok(reply) => return Ok(reply),
-                Err(failure) => failure,
+                Err(error) => error,
             };
             let choice = match self.servers.get(number) {
-                Some(server) => supervisor.failed(server, &failure),
+                Some(server) => supervisor.failed(server, &error),
                 None => Choice::Stop,
             };
-            if matches!(failure, ServerError::NoAnswer(_)) {
+            if matches!(error, ServerError::NoAnswer(_)) {
                 // Only a success ends the doubt. The lost call may still be under way and succeed after the server has
                 // refused a later one.
-                in_doubt = Some(failure.clone());
+                in_doubt = Some(error.clone());
             }
             if choice != Choice::Retry {
-                return Err((in_doubt.unwrap_or(failure), choice));
+                return Err((in_doubt.unwrap_or(error), choice));
             }
-            answer = self.retry::<O, K>(number, question, supervisor).await;
+            result = self.retry::<O, K>(number, request, supervisor).await;
         }
     }
 
-    /// Sends a request once more. It logs in again only if the server needs that: a change that it has made already is
-    /// confirmed without a login.
+    /// Sends a request again. It logs in again only if the server requires that: a change that the server has already
+    /// made is confirmed without a login.
     async fn retry<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> ServerResult<K::Reply> {
-        // A call without an answer has dropped its link.
-        let mut reconnected = self.reconnect(&[number]).await.pop().map(|(_, how)| how);
-        let answer = self.call_one::<O, K>(number, question).await;
-        let resumed = match answer {
+        // A call without a response has dropped its link.
+        let mut reconnected = self.reconnect(&[number]).await.pop().map(|(_, outcome)| outcome);
+        let result = self.call_one::<O, K>(number, request).await;
+        let resumed = match result {
             Err(ServerError::Refused(Refusal::NotLoggedIn)) => self.resume_login(number).await,
             _ => Ok(None),
         };
         if let (Ok(Some(_)), Some(ReconnectOutcome::Trusted { was })) = (&resumed, &mut reconnected) {
             *was = None;
         }
-        if let (Some(how), Some(server)) = (reconnected, self.servers.get(number)) {
-            supervisor.reconnected(server, how);
+        if let (Some(outcome), Some(server)) = (reconnected, self.servers.get(number)) {
+            supervisor.reconnected(server, outcome);
         }
-        let (Some(user), Some(server)) = (resumed?, self.servers.get(number)) else { return answer };
+        let (Some(user), Some(server)) = (resumed?, self.servers.get(number)) else { return result };
         supervisor.logged_in_again(server, &user);
-        self.call_one::<O, K>(number, question).await
+        self.call_one::<O, K>(number, request).await
     }
 }

@@ -10,7 +10,7 @@ use wire::link::Link;
 pub(crate) struct ClusterIdentity {
     /// The public key in the cluster's certificate.
     pub(crate) key: Vec<u8>,
-    /// HSMs of earlier releases do not send it.
+    /// `None` for HSMs of earlier releases, which do not send it.
     pub(crate) id: Option<ClusterId>,
 }
 

@@ -1,6 +1,6 @@
 //! The login of a connection, and how operations change it.
 //!
-//! The HSM does not say who is logged in; the console keeps track of it.
+//! An HSM does not report who is logged in, so the client tracks that itself.
 
 use std::fmt;
 
@@ -20,42 +20,42 @@ pub struct LoggedInUser {
 #[derive(Clone)]
 pub(super) enum LoginEffect {
     Unchanged,
-    Now(LoggedInUser),
+    LoggedIn(LoggedInUser),
     /// A PRECO that changes its password becomes a CO and stays logged in.
     Activated,
-    Gone,
+    LoggedOut,
 }
 
 impl LoginEffect {
     pub(super) fn of(request: &Request) -> Self {
         if let Request::Login(login) = request {
-            return Self::Now(LoggedInUser { user_type: login.user_type, name: login.name.clone() });
+            return Self::LoggedIn(LoggedInUser { user_type: login.user_type, name: login.name.clone() });
         }
         if let Request::ResumeLogin(ResumeLogin { login, .. }) = request {
-            return Self::Now(LoggedInUser { user_type: login.user_type, name: login.name.clone() });
+            return Self::LoggedIn(LoggedInUser { user_type: login.user_type, name: login.name.clone() });
         }
         if let Request::JoinLogin(join) = request {
-            return Self::Now(LoggedInUser { user_type: join.user_type, name: join.name.clone() });
+            return Self::LoggedIn(LoggedInUser { user_type: join.user_type, name: join.name.clone() });
         }
         if let Request::ChangePassword(op) = request
             && op.user_type == UserType::PreCo
         {
             return Self::Activated;
         }
-        if matches!(request, Request::Logout(_)) { Self::Gone } else { Self::Unchanged }
+        if matches!(request, Request::Logout(_)) { Self::LoggedOut } else { Self::Unchanged }
     }
 
     pub(super) fn apply(&self, login: &mut Option<LoggedInUser>) {
         match self {
             Self::Unchanged => {}
-            Self::Now(who) => *login = Some(who.clone()),
-            // Another user who changes that password stays who they are.
+            Self::LoggedIn(user) => *login = Some(user.clone()),
+            // Another user who changes that password keeps their own type.
             Self::Activated => {
-                if let Some(who) = login.as_mut().filter(|who| who.user_type == UserType::PreCo) {
-                    who.user_type = UserType::Co;
+                if let Some(user) = login.as_mut().filter(|user| user.user_type == UserType::PreCo) {
+                    user.user_type = UserType::Co;
                 }
             }
-            Self::Gone => *login = None,
+            Self::LoggedOut => *login = None,
         }
     }
 }
@@ -75,10 +75,12 @@ mod tests {
 
     #[test]
     fn a_preco_that_changes_its_password_and_nobody_else_becomes_a_co() {
-        for (who, whose, then) in [(PreCo, PreCo, Co), (Cu, PreCo, Cu), (PreCo, Cu, PreCo), (Cu, Cu, Cu)] {
-            let mut login = Some(logged_in(who));
-            LoginEffect::of(&change(whose)).apply(&mut login);
-            assert_eq!(login, Some(logged_in(then)), "{who} changes the password of a {whose}");
+        for (user, subject, expected) in
+            [(PreCo, PreCo, Co), (Cu, PreCo, Cu), (PreCo, Cu, PreCo), (Cu, Cu, Cu)]
+        {
+            let mut login = Some(logged_in(user));
+            LoginEffect::of(&change(subject)).apply(&mut login);
+            assert_eq!(login, Some(logged_in(expected)), "{user} changes the password of a {subject}");
         }
     }
 
@@ -87,7 +89,8 @@ mod tests {
     }
 
     fn change(user_type: UserType) -> Request {
-        let (name, password) = ("alice".to_owned(), Secret::new("password1".to_owned()));
+        let name = "alice".to_owned();
+        let password = Secret::new("password1".to_owned());
         Request::ChangePassword(ChangePassword { user_type, name, password, second_factor: None })
     }
 }

@@ -1,4 +1,4 @@
-//! Finding all HSMs of a cluster from one of them.
+//! Discovery of all HSMs of a cluster from one address.
 
 use std::time::Duration;
 
@@ -10,14 +10,14 @@ use wire::Limits;
 use wire::anchor::AnchorError;
 use wire::pem_file::PemError;
 
-/// Why the members are not known. `server` is a host name and port.
+/// An error in discovering the members. `server` is a host name and port.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the names of the fields say it all")]
 pub enum DiscoveryError {
-    /// The server did not answer.
+    /// The server did not respond.
     #[error("{server}: {reason}")]
     Silent { server: String, reason: String },
-    /// The server may be an impostor, so it was not asked.
+    /// The server did not authenticate, so its list was not requested.
     #[error("{server}: the server has not proved that it belongs to the cluster ({reason})")]
     NotProved { server: String, reason: String },
     /// The client certificate cannot be used.
@@ -25,57 +25,57 @@ pub enum DiscoveryError {
     Identity(#[from] PemError),
 }
 
-/// How to reach each HSM of the cluster, in the order of their node ids.
+/// Returns the address and credentials of each HSM of the cluster, in the order of their node ids.
 ///
 /// # Errors
 ///
-/// If the HSM that the file names does not answer, or the client certificate cannot be used.
+/// If the HSM that the file names does not respond, or the client certificate cannot be used.
 pub async fn members(config: &ClientConfig, limits: Limits) -> Result<Vec<Dial>, DiscoveryError> {
-    let members = first(&config.servers(), limits, listed_by).await?;
+    let members = first_response(&config.servers(), limits, connect_and_list).await?;
     let dial = |member: &Member| Ok(Dial::new(&config.member(&member.hostname, member.port))?);
     members.iter().map(dial).collect()
 }
 
-/// Returns the answer of the first of these servers that gives one. They are one HSM by several ports, so only the last
-/// is waited for as long as `limits` allow.
-async fn first<F: Future<Output = Result<Vec<Member>, DiscoveryError>>>(
+/// Returns the result of the first of these servers that responds. They are one HSM on several ports, so only the last
+/// gets the full connection timeout.
+async fn first_response<F: Future<Output = Result<Vec<Member>, DiscoveryError>>>(
     servers: &[ServerConfig],
     limits: Limits,
-    ask: impl Fn(ServerConfig, Limits) -> F,
+    list: impl Fn(ServerConfig, Limits) -> F,
 ) -> Result<Vec<Member>, DiscoveryError> {
     let Some((last, others)) = servers.split_last() else { return Ok(Vec::new()) };
     let quick = Limits { connect: limits.connect.min(Duration::from_secs(1)), ..limits };
     for server in others {
-        match ask(server.clone(), quick).await {
+        match list(server.clone(), quick).await {
             Err(DiscoveryError::Silent { .. }) => {}
-            said => return said,
+            result => return result,
         }
     }
-    ask(last.clone(), limits).await
+    list(last.clone(), limits).await
 }
 
-async fn listed_by(server: ServerConfig, limits: Limits) -> Result<Vec<Member>, DiscoveryError> {
+async fn connect_and_list(server: ServerConfig, limits: Limits) -> Result<Vec<Member>, DiscoveryError> {
     let mut seed = connect(&server, limits).await?;
-    listed(&mut seed, &server).await
+    list_and_close(&mut seed, &server).await
 }
 
-/// As [`authenticated_members`], of the first of these servers that answers: they are one HSM by several ports.
+/// Calls [`authenticated_members`] on the first of these servers that responds. They are one HSM on several ports.
 ///
 /// # Errors
 ///
-/// As there.
+/// If none responds, or the server does not authenticate.
 pub async fn authenticated_members_of(
     servers: &[ServerConfig],
     limits: Limits,
 ) -> Result<Vec<Member>, DiscoveryError> {
-    first(servers, limits, async |server, limits| authenticated_members(&server, limits).await).await
+    first_response(servers, limits, async |server, limits| authenticated_members(&server, limits).await).await
 }
 
-/// The HSMs of the cluster that this server belongs to, in the order of their node ids.
+/// Returns the HSMs of this server's cluster, in the order of their node ids.
 ///
 /// # Errors
 ///
-/// If it does not answer, or does not prove that it belongs to the owner's cluster.
+/// If the server does not respond, or does not prove that it belongs to the owner's cluster.
 pub async fn authenticated_members(
     server: &ServerConfig,
     limits: Limits,
@@ -87,17 +87,17 @@ pub async fn authenticated_members(
         seed.close().await;
         return Err(DiscoveryError::NotProved { server: address(server), reason });
     }
-    listed(&mut seed, server).await
+    list_and_close(&mut seed, server).await
 }
 
-/// Asks one server of a cluster. The error is the reason, in words.
-pub(super) async fn ask(cluster: &mut Cluster, number: usize) -> Result<Vec<Member>, String> {
-    let mut answers = cluster.read(&[number], ListMembers).await.map_err(|error| error.to_string())?;
-    let members = answers.pop().transpose().map_err(|failure| failure.to_string())?;
-    in_order(members.unwrap_or_default())
+/// Requests the list of members from one server. The error is a message for the user.
+pub(super) async fn request_members(cluster: &mut Cluster, number: usize) -> Result<Vec<Member>, String> {
+    let mut results = cluster.read(&[number], ListMembers).await.map_err(|error| error.to_string())?;
+    let members = results.pop().transpose().map_err(|error| error.to_string())?;
+    sorted(members.unwrap_or_default())
 }
 
-fn in_order(mut members: Vec<Member>) -> Result<Vec<Member>, String> {
+fn sorted(mut members: Vec<Member>) -> Result<Vec<Member>, String> {
     if members.is_empty() {
         return Err("it lists no HSMs".to_owned());
     }
@@ -111,8 +111,8 @@ async fn connect(server: &ServerConfig, limits: Limits) -> Result<Cluster, PemEr
     Ok(seed)
 }
 
-async fn listed(seed: &mut Cluster, server: &ServerConfig) -> Result<Vec<Member>, DiscoveryError> {
-    let members = ask(seed, 0).await;
+async fn list_and_close(seed: &mut Cluster, server: &ServerConfig) -> Result<Vec<Member>, DiscoveryError> {
+    let members = request_members(seed, 0).await;
     seed.close().await;
     members.map_err(|reason| DiscoveryError::Silent { server: address(server), reason })
 }
@@ -130,13 +130,13 @@ fn address(server: &ServerConfig) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::in_order;
+    use super::sorted;
     use protocol::device::Member;
 
     #[test]
     fn members_are_in_the_order_of_their_node_ids_and_a_list_without_any_is_refused() {
         let member = |node_id| Member { node_id, hostname: "10.0.0.1".to_owned(), port: 2225 };
-        assert_eq!(in_order([2, 0, 1].map(member).to_vec()), Ok([0, 1, 2].map(member).to_vec()));
-        assert!(in_order(Vec::new()).is_err());
+        assert_eq!(sorted([2, 0, 1].map(member).to_vec()), Ok([0, 1, 2].map(member).to_vec()));
+        assert!(sorted(Vec::new()).is_err());
     }
 }

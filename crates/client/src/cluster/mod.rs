@@ -1,15 +1,16 @@
-//! The configured servers, in order. A question goes to all servers of a scope at once and brings one answer for each.
+//! The configured servers, in order. A request goes to all servers of a scope concurrently, and yields one result for
+//! each.
 //!
 //! # How a change reaches every server or none
 //!
-//! [`Cluster::change`] asks in two rounds, similar to prepare and commit. First every server *rehearses*: it decides and changes nothing. The servers
-//! *perform* only when all have agreed, or the caller's [`Supervisor`] has left out those that have not. Only the
-//! network can fail between the two rounds. Each change has an id, and a server that has already made the change of an
-//! id repeats its answer, so asking again is safe. The first round also *reserves* what is changed, so that the changes of
-//! several clients have one order on all servers.
+//! [`Cluster::change`] has two phases. The first is a *dry run*: every server decides the request and changes nothing.
+//! The *commit* follows only when all have agreed, or the caller's [`Supervisor`] has left out those that have not.
+//! Each change has an id, and a server that has already made the change with that id repeats its response, so a retry
+//! is safe. The dry run also *reserves* the user, key or setting, so that the changes of several clients have one order
+//! on all servers.
 //!
-//! A server that dies, stalls or answers garbage yields an answer, too: a [`ServerError`]. Its connection is dropped;
-//! [`Cluster::reconnect`] makes a new one, on which nobody is logged in.
+//! A server that dies, stalls or sends garbage yields a result, too: a [`ServerError`]. Its connection is dropped;
+//! [`Cluster::reconnect`] opens a new one, on which nobody is logged in.
 //!
 //! # Example
 //!
@@ -87,13 +88,13 @@ pub use users::authenticated_users;
 pub use crate::deprecated::cluster::*;
 
 pub(crate) use identity::{ClusterIdentity, foreign};
-pub(crate) use wait_policy::Patience;
+pub(crate) use wait_policy::WaitPolicy;
 
-use call::{Calling, Heard};
+use call::{CallFuture, RawCall};
 use resume::KeptLogin;
-use round::{Perform, Rehearse, RoundKind};
+use round::{DryRun, Execute, RoundKind};
 
-/// All servers that the console manages, connected or not.
+/// All servers that a client manages, connected or not.
 pub struct Cluster {
     pub(crate) servers: Vec<Server>,
     limits: Limits,
@@ -103,10 +104,11 @@ pub struct Cluster {
     /// The logins that a retry may repeat, by server.
     kept_logins: BTreeMap<usize, KeptLogin>,
     pending: PendingServers,
-    pub(crate) patience: Patience,
-    /// Times the patience. It stays set between calls, as to put it off is quicker than to set one.
+    pub(crate) wait_policy: WaitPolicy,
+    /// The timer of the wait policy. It is reused between calls, because resetting a timer is cheaper than registering
+    /// one.
     timer: Option<Pin<Box<Sleep>>>,
-    /// An HSM has ended a login on a connection that is still open.
+    /// Whether an HSM has ended a login on a connection that is still open.
     pub(crate) was_logged_out: bool,
     /// The token files whose approvals were submitted, and may be unused.
     pub(crate) approved: Vec<Vec<u8>>,
@@ -114,7 +116,7 @@ pub struct Cluster {
     pub(crate) pinned: Option<ClusterIdentity>,
 }
 
-/// How reconnecting to a server went.
+/// The outcome of reconnecting to a server.
 pub enum ReconnectOutcome {
     /// There is a connection again.
     Trusted {
@@ -128,7 +130,7 @@ pub enum ReconnectOutcome {
 }
 
 impl Cluster {
-    /// The servers of a configuration, not connected yet.
+    /// Creates a cluster of these servers, which are not connected yet.
     #[must_use]
     pub fn new(dials: Vec<Dial>, limits: Limits, interrupt: Interrupt) -> Self {
         let servers =
@@ -140,7 +142,7 @@ impl Cluster {
             grace: Duration::ZERO,
             kept_logins: BTreeMap::new(),
             pending: PendingServers::default(),
-            patience: Patience::Full,
+            wait_policy: WaitPolicy::Full,
             timer: None,
             was_logged_out: false,
             approved: Vec::new(),
@@ -148,7 +150,7 @@ impl Cluster {
         }
     }
 
-    /// Limits how long a call may take from now on, and returns the limit until now.
+    /// Sets the timeout of all further calls, and returns the previous one.
     pub fn set_call_timeout(&mut self, limit: Duration) -> Duration {
         std::mem::replace(&mut self.limits.call, limit)
     }
@@ -159,19 +161,20 @@ impl Cluster {
         self.grace = grace;
     }
 
-    /// The servers that have not answered the current question, kept up to date while it is asked.
+    /// Returns a live view of the servers that have not responded to the current request.
     #[must_use]
     pub fn pending(&self) -> PendingServers {
         self.pending.clone()
     }
 
-    /// All servers, in the order of their numbers.
+    /// Returns all servers, in the order of their numbers.
     #[must_use]
     pub fn servers(&self) -> &[Server] {
         &self.servers
     }
 
-    /// Two servers of the configuration that are the same HSM: a change on it would be reported as a change on two.
+    /// Returns two configured servers that are the same HSM, if any. A change on that HSM would be reported as a change
+    /// on two.
     #[must_use]
     pub fn duplicate_servers(&self) -> Option<(&Server, &Server)> {
         self.servers.iter().enumerate().find_map(|(at, one)| {
@@ -181,14 +184,14 @@ impl Cluster {
         })
     }
 
-    /// The numbers of all servers.
+    /// Returns the numbers of all servers: the scope of the whole cluster.
     #[must_use]
     pub fn server_numbers(&self) -> Vec<usize> {
         (0..self.servers.len()).collect()
     }
 
-    /// Connects to these servers, all at once. In their order, calls `before` as it starts to wait for a server, and
-    /// `after` with the result.
+    /// Connects to these servers concurrently. For each server in order, calls `before` when the wait for it begins,
+    /// and `after` with the outcome.
     pub async fn open(
         &mut self,
         scope: &[usize],
@@ -200,9 +203,11 @@ impl Cluster {
         let chosen = scope.iter().filter_map(|number| self.servers.get(*number));
         let opening: Vec<_> = chosen
             .map(|server| {
-                let (number, dial, pending) = (server.number(), server.dial(), self.pending());
+                let number = server.number();
+                let dial = server.dial();
+                let pending = self.pending();
                 let opening = async move {
-                    pending.during(number, Arc::clone(&dial), async { dial.open(&limits).await }).await
+                    pending.track(number, Arc::clone(&dial), async { dial.open(&limits).await }).await
                 };
                 // Tasks, so that all connect while the loop below waits for the first.
                 (number, tokio::spawn(opening))
@@ -225,12 +230,11 @@ impl Cluster {
             };
             let opened = opened.within(self.pinned.as_ref());
             after(server, &opened);
-            server.connected(opened);
+            server.set_connection(opened);
         }
     }
 
-    /// The servers among these that have lost their connection, as far as this end knows: it sends nothing to find
-    /// out.
+    /// Returns the servers of a scope that are known to have lost their connection. Nothing is sent to find that out.
     pub async fn lost(&mut self, scope: &[usize]) -> Vec<usize> {
         // A runtime with one thread reads from its sockets only while tasks yield to it. Without this, connections
         // that the other end closed since the last command would look alive.
@@ -240,7 +244,7 @@ impl Cluster {
         scope.iter().copied().filter(|number| is_lost(*number)).collect()
     }
 
-    /// Makes new connections to the servers among these that have lost theirs, and returns those servers.
+    /// Reconnects to the servers of a scope that have lost their connection, and returns the outcome for each of them.
     pub async fn reconnect(&mut self, scope: &[usize]) -> Vec<(usize, ReconnectOutcome)> {
         let lost = self.lost(scope).await;
         let mut results = Vec::new();
@@ -248,39 +252,40 @@ impl Cluster {
             &lost,
             |_| (),
             |server, opened| {
-                let how = match opened {
+                let outcome = match opened {
                     OpenOutcome::Trusted(_) => ReconnectOutcome::Trusted { was: server.login().cloned() },
                     OpenOutcome::Limited(..) => ReconnectOutcome::Limited,
                     OpenOutcome::Failed(_) => ReconnectOutcome::No,
                 };
-                results.push((server.number(), how));
+                results.push((server.number(), outcome));
             },
         )
         .await;
         results
     }
 
-    /// Asks these servers, all at once, whether they would do this. Changes nothing. The answers are in the order of
+    /// Has these servers decide a request concurrently, without changing anything. The results are in the order of
     /// `scope`.
     pub async fn dry_run<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<()>> {
-        self.call_all::<O, Rehearse>(scope, question).await
+        self.call_all::<O, DryRun>(scope, request).await
     }
 
-    /// Makes these servers do this, all at once. The answers are in the order of `scope`. A server that gets the same
-    /// question twice does it once. The safe way to change something on several servers is [`change`](Self::change).
+    /// Executes a request on these servers concurrently, and returns the results in the order of `scope`. A server that
+    /// receives the same request twice executes it once. To change something on several servers safely, use
+    /// [`change`](Self::change).
     pub async fn execute<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<O::Reply>> {
-        self.call_all::<O, Perform>(scope, question).await
+        self.call_all::<O, Execute>(scope, request).await
     }
 
-    /// Asks these servers, all at once, for something that changes nothing, such as a list.
+    /// Executes an operation that changes nothing, such as a listing, on these servers concurrently.
     ///
     /// # Errors
     ///
@@ -294,12 +299,12 @@ impl Cluster {
         Ok(self.execute(scope, &PreparedRequest::new(operation)?).await)
     }
 
-    /// Reads page after page from each of these servers; none waits for another. `next` asks for what comes after a
-    /// page, if anything does. The answers are in the order of `scope`.
+    /// Reads page after page from each of these servers; none waits for another. `next` returns the request for the
+    /// following page, if there is one. The results are in the order of `scope`.
     ///
     /// # Errors
     ///
-    /// If a question cannot be sent to any server.
+    /// If a request cannot be encoded.
     pub async fn read_pages<O: Operation>(
         &mut self,
         scope: &[usize],
@@ -308,33 +313,38 @@ impl Cluster {
     ) -> Result<Vec<ServerResult<Vec<O::Reply>>>, PrepareError> {
         let first = PreparedRequest::new(first)?;
         let mut read: Vec<ServerResult<Vec<_>>> = scope.iter().map(|_| Ok(Vec::new())).collect();
-        let turns =
-            scope.iter().enumerate().map(|(at, number)| turn(at, self.call::<O, Perform>(*number, &first)));
-        let mut turns: FuturesUnordered<_> = turns.collect();
-        while let Some((at, called)) = turns.next().await {
-            let answer = self.end(called.understood::<O, Perform>());
+        let calls = scope
+            .iter()
+            .enumerate()
+            .map(|(at, number)| indexed(at, self.call::<O, Execute>(*number, &first)));
+        let mut calls: FuturesUnordered<_> = calls.collect();
+        while let Some((at, completed)) = calls.next().await {
+            let result = self.complete(completed.decode::<O, Execute>());
             let Some((number, pages)) = scope.get(at).zip(read.get_mut(at)) else { continue };
-            match answer {
+            match result {
                 Ok(page) => {
                     if let Some(more) = next(&page) {
-                        turns.push(turn(at, self.call::<O, Perform>(*number, &PreparedRequest::new(more)?)));
+                        calls.push(indexed(
+                            at,
+                            self.call::<O, Execute>(*number, &PreparedRequest::new(more)?),
+                        ));
                     }
                     if let Ok(pages) = pages {
                         pages.push(page);
                     }
                 }
-                Err(failure) => *pages = Err(failure),
+                Err(error) => *pages = Err(error),
             }
         }
         Ok(read)
     }
 
-    /// From now on obeys this interrupt; returns the one until now.
+    /// Replaces the interrupt that cancels calls, and returns the previous one.
     pub fn set_interrupt(&mut self, interrupt: Interrupt) -> Interrupt {
         std::mem::replace(&mut self.interrupt, interrupt)
     }
 
-    /// The interrupt that it obeys.
+    /// Returns the interrupt that cancels calls.
     #[must_use]
     pub fn interrupt(&self) -> &Interrupt {
         &self.interrupt
@@ -343,20 +353,20 @@ impl Cluster {
     async fn call_all<O: Operation, K: RoundKind<O>>(
         &mut self,
         scope: &[usize],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<K::Reply>> {
-        let calls: Vec<_> = scope.iter().map(|number| self.call::<O, K>(*number, question)).collect();
-        let called = self.gather(scope, calls, K::silence).await;
-        called.into_iter().map(|heard| self.end(heard.understood::<O, K>())).collect()
+        let calls: Vec<_> = scope.iter().map(|number| self.call::<O, K>(*number, request)).collect();
+        let completed = self.gather(scope, calls, K::no_response).await;
+        completed.into_iter().map(|raw| self.complete(raw.decode::<O, K>())).collect()
     }
 
     async fn call_one<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
     ) -> ServerResult<K::Reply> {
-        let answer = self.call_all::<O, K>(&[number], question).await.pop();
-        answer.unwrap_or_else(|| Err(ServerError::NotReached("no such server".to_owned())))
+        let result = self.call_all::<O, K>(&[number], request).await.pop();
+        result.unwrap_or_else(|| Err(ServerError::NotReached("no such server".to_owned())))
     }
 
     /// Closes all connections.
@@ -367,7 +377,7 @@ impl Cluster {
     }
 }
 
-/// A call of the server at this place in a scope.
-async fn turn(at: usize, calling: Calling) -> (usize, Heard) {
-    (at, calling.await)
+/// Tags a call with its server's position in a scope.
+async fn indexed(at: usize, future: CallFuture) -> (usize, RawCall) {
+    (at, future.await)
 }

@@ -1,4 +1,4 @@
-//! The servers that a command waits for, to show them to a person who wonders what takes so long.
+//! The servers that a command is waiting for, so that a progress indicator can name them.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -7,48 +7,48 @@ use std::time::{Duration, Instant};
 
 use super::Dial;
 
-/// The servers that have been asked and have not answered yet, by number. Clones share the list.
+/// The servers that have been sent a request and have not responded yet, by number. Clones share the list.
 #[derive(Clone, Default)]
-pub struct PendingServers(Arc<Mutex<BTreeMap<usize, Waiting>>>);
+pub struct PendingServers(Arc<Mutex<BTreeMap<usize, PendingCall>>>);
 
-struct Waiting {
+struct PendingCall {
     dial: Arc<Dial>,
     since: Instant,
 }
 
 impl PendingServers {
-    /// The names of the servers, made by `name`, in the order of their numbers.
+    /// Returns the servers as formatted by `name`, in the order of their numbers.
     pub fn names(&self, name: impl Fn(usize, &Dial) -> String) -> Vec<String> {
-        self.lock().iter().map(|(number, waiting)| name(*number, &waiting.dial)).collect()
+        self.lock().iter().map(|(number, call)| name(*number, &call.dial)).collect()
     }
 
-    /// The longest wait for any of them; zero if the list is empty.
+    /// Returns the longest wait for any of the servers; zero if there are none.
     #[must_use]
     pub fn waited(&self) -> Duration {
-        let waited = self.lock().values().map(|waiting| waiting.since.elapsed()).max();
+        let waited = self.lock().values().map(|call| call.since.elapsed()).max();
         waited.unwrap_or_default()
     }
 
     /// Lists this server until the work ends or is cancelled.
-    pub(super) async fn during<T>(self, number: usize, dial: Arc<Dial>, work: impl Future<Output = T>) -> T {
-        self.lock().insert(number, Waiting { dial, since: Instant::now() });
+    pub(super) async fn track<T>(self, number: usize, dial: Arc<Dial>, work: impl Future<Output = T>) -> T {
+        self.lock().insert(number, PendingCall { dial, since: Instant::now() });
         // A guard, because an interrupt drops this future in the middle of `work`.
-        let _asked = Asked { pending: &self, number };
+        let _guard = PendingGuard { pending: &self, number };
         work.await
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<usize, Waiting>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<usize, PendingCall>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Removes the server from the list when dropped.
-struct Asked<'a> {
+struct PendingGuard<'a> {
     pending: &'a PendingServers,
     number: usize,
 }
 
-impl Drop for Asked<'_> {
+impl Drop for PendingGuard<'_> {
     fn drop(&mut self) {
         self.pending.lock().remove(&self.number);
     }

@@ -13,44 +13,44 @@ use protocol::search::KeyRef;
 use protocol::{Operation, Refusal, Request};
 use wire::frame::{self, Garbage, MAX_BATCH_CALL, MAX_CALL};
 
-// A batch fits.
+// A full batch of masked objects must fit in one frame.
 const _: () = assert!(MAX_BATCH_BYTES + 8192 <= MAX_BATCH_CALL);
 
 /// An operation, encoded once for all servers and both rounds, under one id.
 ///
-/// An HSM that has made the change of an id repeats its answer, so performing the same question twice makes the change
-/// once.
+/// An HSM that has made the change with this id repeats its response, so executing the same request twice makes the
+/// change once.
 pub struct PreparedRequest<O> {
     pub(crate) id: OperationId,
     pub(super) dry_run: Bytes,
-    pub(super) execute: Bytes,
+    pub(super) commit: Bytes,
     pub(super) login: LoginEffect,
-    /// The first version of the protocol that has it.
+    /// The first protocol version that can decode the request.
     pub(super) since: u16,
     pub(super) keys: Vec<KeyRef>,
-    /// Whether it conflicts with other clients' changes of the same thing.
+    /// Whether the request conflicts with other clients' changes of the same resource, and so needs a reservation.
     pub(super) is_ordered: bool,
     /// The servers that get another form of the operation.
     variants: BTreeMap<usize, Self>,
     operation: PhantomData<O>,
 }
 
-/// Why an operation cannot be sent.
+/// An error that prevents an operation from being sent to any server.
 #[derive(Debug, thiserror::Error)]
 pub enum PrepareError {
-    /// Longer than the longest request that an HSM accepts; it would close the connection.
+    /// The request is longer than an HSM accepts; it would close the connection.
     #[error("the arguments are too long")]
     TooLong,
-    /// There is no id for the operation.
+    /// The operation id could not be generated.
     #[error("no random numbers are available")]
     NoRandom,
-    /// A fault of this program: every operation can be encoded.
+    /// Encoding failed, which is a bug: every operation can be encoded.
     #[error("the operation cannot be encoded")]
     Unencodable(#[from] Garbage),
 }
 
 impl PrepareError {
-    /// The refusal that is closest to it, for callers that report refusals only.
+    /// Returns the closest refusal, for callers that report refusals only.
     #[must_use]
     pub fn refusal(&self) -> Refusal {
         match self {
@@ -67,7 +67,7 @@ impl<O: Operation> PreparedRequest<O> {
     ///
     /// If the operation is longer than an HSM accepts, or no random numbers are available.
     pub fn new(operation: O) -> Result<Self, PrepareError> {
-        // Random, because no two consoles, which do not know each other, may ever use the same id.
+        // Clients do not know each other, and no two may ever use the same id.
         let mut id = [0; 16];
         rand::fill(&mut id).map_err(|_| PrepareError::NoRandom)?;
         Self::with_id(OperationId(u128::from_be_bytes(id)), operation)
@@ -90,19 +90,20 @@ impl<O: Operation> PreparedRequest<O> {
 
     fn with_id(id: OperationId, operation: O) -> Result<Self, PrepareError> {
         let request = operation.into_request();
-        let (login, since) = (LoginEffect::of(&request), request.since());
+        let login = LoginEffect::of(&request);
+        let since = request.since();
         let limit = if matches!(request, Request::InsertKeys(_)) { MAX_BATCH_CALL } else { MAX_CALL };
         let dry_run = frame::encode(&Call { round: Round::Rehearse, request: &request })?;
-        let execute = frame::encode(&Call { round: Round::Perform(id), request: &request })?;
-        // The rehearsal is shorter: it has no id.
-        if execute.len() > limit {
+        let commit = frame::encode(&Call { round: Round::Perform(id), request: &request })?;
+        // The dry run is shorter: it has no id.
+        if commit.len() > limit {
             return Err(PrepareError::TooLong);
         }
         let is_ordered = Resource::of(&request).is_some();
         Ok(Self {
             id,
             dry_run,
-            execute,
+            commit,
             login,
             since,
             keys: Vec::new(),
@@ -112,7 +113,8 @@ impl<O: Operation> PreparedRequest<O> {
         })
     }
 
-    /// Has HSMs refuse it unless these handles still name these keys. Those of earlier releases cannot check that.
+    /// Makes HSMs refuse the request unless these handles still refer to these keys. HSMs of earlier releases cannot
+    /// check that.
     #[must_use]
     pub fn with_keys(self, keys: impl IntoIterator<Item = KeyRef>) -> Self {
         Self { keys: keys.into_iter().collect(), ..self }

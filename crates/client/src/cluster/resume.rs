@@ -1,10 +1,10 @@
-//! Logging in again after a connection was lost, when the operator asks for a retry.
+//! Logging in again after a connection was lost, when the operator chooses to retry.
 //!
-//! A restarted HSM knows no ticket, so this needs the password. It is kept only for callers that ask for that.
+//! A restarted HSM knows no ticket, so this needs the password, which is kept only if the caller requests that.
 
 use std::time::Instant;
 
-use super::round::Perform;
+use super::round::Execute;
 use super::{Cluster, LoggedInUser, PreparedRequest, Server, ServerError, ServerResult};
 use protocol::quorum::ListTokens;
 use protocol::session::{Login, ResumeLogin};
@@ -63,7 +63,7 @@ impl Cluster {
             }
             // Only the login is in doubt, not the caller's change.
             Err(ServerError::NoAnswer(reason)) => Err(ServerError::NotReached(reason)),
-            Err(failure) => Err(failure),
+            Err(error) => Err(error),
         }
     }
 
@@ -75,16 +75,16 @@ impl Cluster {
         began: Instant,
     ) -> ServerResult<()> {
         let age_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
-        match self.perform_on(number, ResumeLogin { login: login.clone(), age_ms }).await {
-            Err(ServerError::Refused(Refusal::OlderRelease)) => self.perform_on(number, login).await,
-            answer => answer,
+        match self.execute_on(number, ResumeLogin { login: login.clone(), age_ms }).await {
+            Err(ServerError::Refused(Refusal::OlderRelease)) => self.execute_on(number, login).await,
+            result => result,
         }
     }
 
-    async fn perform_on<O: Operation>(&mut self, number: usize, operation: O) -> ServerResult<O::Reply> {
-        let question =
+    async fn execute_on<O: Operation>(&mut self, number: usize, operation: O) -> ServerResult<O::Reply> {
+        let request =
             PreparedRequest::new(operation).map_err(|error| ServerError::Refused(error.refusal()))?;
-        self.call_one::<_, Perform>(number, &question).await
+        self.call_one::<_, Execute>(number, &request).await
     }
 
     /// Finds out whether an officer has closed the user's sessions on the other servers while this one was down. A

@@ -1,4 +1,5 @@
-//! The two rounds of a change, and the answers that each can bring.
+//! The two rounds of a change, as types: they differ in their bytes, their replies, and in what a missing response
+//! means.
 
 use std::fmt::Display;
 
@@ -15,67 +16,67 @@ pub(super) trait RoundKind<O: Operation> {
     /// Whether this is the second round.
     const IS_COMMIT: bool;
 
-    /// The bytes to send to a server.
-    fn call(question: &PreparedRequest<O>, number: usize) -> Bytes;
+    /// Returns the bytes to send to a server.
+    fn encoded(request: &PreparedRequest<O>, number: usize) -> Bytes;
 
-    /// Reads the answer to this round; `None` if it is an answer to something else.
-    fn understand(answer: message::Response) -> Option<ServerResult<Self::Reply>>;
+    /// Decodes the response to this round; `None` if it belongs to another round or operation.
+    fn decode(response: message::Response) -> Option<ServerResult<Self::Reply>>;
 
-    /// The failure to report for a server that was asked and did not answer.
-    fn silence(reason: &dyn Display) -> ServerError;
+    /// Returns the error for a server that was sent the request and did not respond.
+    fn no_response(reason: &dyn Display) -> ServerError;
 }
 
 /// The servers decide and change nothing.
-pub(super) struct Rehearse;
+pub(super) struct DryRun;
 
 /// The servers make the change, or reply to a read.
-pub(super) struct Perform;
+pub(super) struct Execute;
 
-impl<O: Operation> RoundKind<O> for Rehearse {
+impl<O: Operation> RoundKind<O> for DryRun {
     type Reply = ();
 
     const IS_COMMIT: bool = false;
 
-    fn call(question: &PreparedRequest<O>, number: usize) -> Bytes {
-        question.for_server(number).dry_run.clone()
+    fn encoded(request: &PreparedRequest<O>, number: usize) -> Bytes {
+        request.for_server(number).dry_run.clone()
     }
 
-    fn understand(answer: message::Response) -> Option<ServerResult<()>> {
-        match answer {
+    fn decode(response: message::Response) -> Option<ServerResult<()>> {
+        match response {
             Err(refusal) => Some(Err(ServerError::Refused(refusal))),
             Ok(None) => Some(Ok(())),
             Ok(Some(_)) => None,
         }
     }
 
-    fn silence(reason: &dyn Display) -> ServerError {
-        // A rehearsal changes nothing, so it makes no difference whether it reached the server.
+    fn no_response(reason: &dyn Display) -> ServerError {
+        // A dry run changes nothing, so it makes no difference whether it reached the server.
         ServerError::NotReached(reason.to_string())
     }
 }
 
-impl<O: Operation> RoundKind<O> for Perform {
+impl<O: Operation> RoundKind<O> for Execute {
     type Reply = O::Reply;
 
     const IS_COMMIT: bool = true;
 
-    fn call(question: &PreparedRequest<O>, number: usize) -> Bytes {
-        question.for_server(number).execute.clone()
+    fn encoded(request: &PreparedRequest<O>, number: usize) -> Bytes {
+        request.for_server(number).commit.clone()
     }
 
-    fn understand(answer: message::Response) -> Option<ServerResult<O::Reply>> {
-        match answer {
+    fn decode(response: message::Response) -> Option<ServerResult<O::Reply>> {
+        match response {
             Err(refusal) => Some(Err(ServerError::Refused(refusal))),
             Ok(Some(reply)) => Some(Ok(O::reply(reply)?)),
             Ok(None) => None,
         }
     }
 
-    fn silence(reason: &dyn Display) -> ServerError {
+    fn no_response(reason: &dyn Display) -> ServerError {
         match O::EFFECT {
-            // A read without an answer leaves no doubt: nothing can have changed.
+            // A read without a response leaves no doubt: nothing can have changed.
             Effect::None => ServerError::NotReached(reason.to_string()),
-            // Perhaps only the answer was lost, and the login is in effect or the change is made.
+            // Perhaps only the response was lost, and the login is in effect or the change is made.
             Effect::Session | Effect::Change => ServerError::NoAnswer(reason.to_string()),
         }
     }

@@ -38,13 +38,13 @@ pub struct Dial {
 /// Where the cluster's CA certificate comes from.
 #[derive(Clone, Debug)]
 pub enum Owner {
-    /// Read at each connection: the operator may copy the file there while the console runs.
+    /// A file that is read at each connection, because the operator may copy it there while the console runs.
     File(PathBuf),
-    /// Known from the start.
+    /// A certificate that is already loaded.
     Known(Anchor),
 }
 
-/// How connecting went.
+/// The outcome of connecting to a server.
 pub enum OpenOutcome {
     /// The server proved that it belongs to the cluster: "E2E".
     Trusted(Link),
@@ -70,23 +70,23 @@ pub struct Server {
     number: usize,
     dial: Arc<Dial>,
     link: Option<Link>,
-    standing: Standing,
+    state: ConnectionState,
     hsm_id: Option<String>,
     cluster_type: ClusterType,
     login: Option<LoggedInUser>,
-    /// A call that has the link, and that nobody waits for.
+    /// A call that still holds the link, although its caller has stopped waiting.
     pub(super) overdue: Option<JoinHandle<(Option<Link>, LoginEffect)>>,
 }
 
 /// The result of the last attempt to connect.
-enum Standing {
+enum ConnectionState {
     Trusted(ClusterIdentity),
     Limited(Limitation),
     Down(String),
 }
 
 impl Limitation {
-    /// The next step, if the CA certificate is missing. The original's message does not name the path.
+    /// Returns advice if the CA certificate is missing, because AWS's message does not name the path.
     #[must_use]
     pub fn remedy(&self) -> Option<String> {
         let Self::NoAnchor(AnchorError::Missing(path)) = self else { return None };
@@ -95,7 +95,7 @@ impl Limitation {
 }
 
 impl Dial {
-    /// How to reach a server of a configuration.
+    /// Returns the address and credentials of a configured server.
     ///
     /// # Errors
     ///
@@ -114,7 +114,7 @@ impl Dial {
         })
     }
 
-    /// Connects and asks for proof; without proof, connects in limited commands mode.
+    /// Connects and authenticates the server. If that fails, connects in limited commands mode.
     pub async fn open(&self, limits: &Limits) -> OpenOutcome {
         let limitation = match self.anchor() {
             Err(error) => Limitation::NoAnchor(error),
@@ -124,7 +124,8 @@ impl Dial {
                 Err(error) => return OpenOutcome::Failed(error.to_string()),
             },
         };
-        // A handshake that failed on distrust cannot go on, so limited commands mode needs a second connection.
+        // A handshake that failed on the certificate cannot continue, so limited commands mode needs a second
+        // connection.
         match self.open_link(Trust::Nobody, limits).await {
             Ok(link) => OpenOutcome::Limited(link, limitation),
             Err(error) => match limitation {
@@ -136,7 +137,7 @@ impl Dial {
         }
     }
 
-    /// The CA certificate by which this server is trusted.
+    /// Returns the CA certificate by which this server is trusted.
     ///
     /// # Errors
     ///
@@ -156,104 +157,104 @@ impl Dial {
 
 impl Server {
     pub(crate) fn new(number: usize, dial: Arc<Dial>) -> Self {
-        let standing = Standing::Down("not connected yet".to_owned());
+        let state = ConnectionState::Down("not connected yet".to_owned());
         Self {
             number,
             dial,
             overdue: None,
             link: None,
-            standing,
+            state,
             hsm_id: None,
             cluster_type: ClusterType::default(),
             login: None,
         }
     }
 
-    /// The server's place in the configuration, counted from 0.
+    /// Returns the server's position in the configuration, counted from 0.
     #[must_use]
     pub fn number(&self) -> usize {
         self.number
     }
 
-    /// How to reach the server.
+    /// Returns the server's address and credentials.
     #[must_use]
     pub fn dial(&self) -> Arc<Dial> {
         Arc::clone(&self.dial)
     }
 
-    /// The name that the console shows.
+    /// Returns the name that the console shows.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.dial.name
     }
 
-    /// The HSM's id, such as `hsm-udw0tkfg1ab`, once it has been connected.
+    /// Returns the HSM's id, such as `hsm-udw0tkfg1ab`, once it has been connected.
     #[must_use]
     pub fn hsm_id(&self) -> Option<&str> {
         self.hsm_id.as_deref()
     }
 
-    /// The type that the HSM announced when it was last connected.
+    /// Returns the type that the HSM announced when it was last connected.
     #[must_use]
     pub fn cluster_type(&self) -> ClusterType {
         self.cluster_type
     }
 
-    /// The user who is logged in there, or was when the connection was lost.
+    /// Returns the user who is logged in there, or was when the connection was lost.
     #[must_use]
     pub fn login(&self) -> Option<&LoggedInUser> {
         self.login.as_ref()
     }
 
-    /// Whether there is a connection, which the other end may have closed meanwhile.
+    /// Returns whether there is a connection, which the other end may have closed meanwhile.
     #[must_use]
     pub fn is_connected(&self) -> bool {
         self.link.is_some()
     }
 
-    /// Whether it proved that it belongs to the cluster when it was last connected.
+    /// Returns whether the server proved that it belongs to the cluster when it was last connected.
     #[must_use]
     pub fn is_trusted(&self) -> bool {
-        matches!(self.standing, Standing::Trusted(_))
+        matches!(self.state, ConnectionState::Trusted(_))
     }
 
-    /// Why it is in limited commands mode, if it is.
+    /// Returns why the server is in limited commands mode, if it is.
     #[must_use]
     pub fn limitation(&self) -> Option<&Limitation> {
-        match &self.standing {
-            Standing::Limited(limitation) => Some(limitation),
-            Standing::Trusted(_) | Standing::Down(_) => None,
+        match &self.state {
+            ConnectionState::Limited(limitation) => Some(limitation),
+            ConnectionState::Trusted(_) | ConnectionState::Down(_) => None,
         }
     }
 
-    /// Whether the connection is still open, as far as this end knows without sending anything.
+    /// Returns whether the connection is still open, as far as this end knows without sending anything.
     pub(super) fn is_alive(&mut self) -> bool {
         let alive = self.link.as_mut().is_some_and(Link::is_idle);
         if !alive {
-            // An HSM never speaks first: whatever came in must not be taken for the next answer.
+            // An HSM never sends first, so whatever has arrived must not be taken for the next response.
             self.link = None;
         }
         alive
     }
 
-    /// The reason why there is no connection.
+    /// Returns the reason why there is no connection.
     #[must_use]
     pub fn down_reason(&self) -> &str {
-        match &self.standing {
-            Standing::Down(reason) => reason,
-            Standing::Trusted(_) | Standing::Limited(_) => "the connection was lost",
+        match &self.state {
+            ConnectionState::Down(reason) => reason,
+            ConnectionState::Trusted(_) | ConnectionState::Limited(_) => "the connection was lost",
         }
     }
 
     /// Records the result of connecting.
-    pub(super) fn connected(&mut self, opened: OpenOutcome) {
-        (self.link, self.standing) = match opened {
+    pub(super) fn set_connection(&mut self, opened: OpenOutcome) {
+        (self.link, self.state) = match opened {
             OpenOutcome::Trusted(mut link) => {
                 let identity = ClusterIdentity::of(&mut link);
-                (Some(link), Standing::Trusted(identity))
+                (Some(link), ConnectionState::Trusted(identity))
             }
-            OpenOutcome::Limited(link, limitation) => (Some(link), Standing::Limited(limitation)),
-            OpenOutcome::Failed(reason) => (None, Standing::Down(reason)),
+            OpenOutcome::Limited(link, limitation) => (Some(link), ConnectionState::Limited(limitation)),
+            OpenOutcome::Failed(reason) => (None, ConnectionState::Down(reason)),
         };
         // The login of a lost connection is kept until there is a new one, so that the operator can be told who has
         // to log in again.
@@ -270,7 +271,7 @@ impl Server {
 
     /// Returns the cluster that it proved to belong to when it was last connected.
     pub(crate) fn identity(&self) -> Option<&ClusterIdentity> {
-        if let Standing::Trusted(identity) = &self.standing { Some(identity) } else { None }
+        if let ConnectionState::Trusted(identity) = &self.state { Some(identity) } else { None }
     }
 
     pub(super) fn take_link(&mut self) -> Option<Link> {
@@ -278,7 +279,7 @@ impl Server {
     }
 
     /// Takes the link back after a call, if the call left one, and applies the effect of a success on the login.
-    pub(super) fn take_back(&mut self, link: Option<Link>, login: Option<&LoginEffect>) {
+    pub(super) fn restore_link(&mut self, link: Option<Link>, login: Option<&LoginEffect>) {
         // A call that was not allowed on this connection has not taken the link.
         self.link = link.or(self.link.take());
         if let Some(effect) = login {
@@ -287,7 +288,7 @@ impl Server {
     }
 }
 
-/// As success and failure lines name it: `server 0(10.0.0.1)`.
+/// Formats the server as success and failure lines name it: `server 0(10.0.0.1)`.
 impl fmt::Display for Server {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "server {}({})", self.number, self.dial.name)

@@ -15,8 +15,9 @@ use wire::link::Address;
 /// The HSMs that a server knows and the configuration does not.
 pub struct UnlistedMembers {
     /// The server that named them.
+    #[doc(alias = "source")]
     pub asked: Arc<Dial>,
-    /// In the order of their node ids; never empty.
+    /// The missing members, in the order of their node ids; never empty.
     pub members: Vec<Member>,
     /// Whether the configuration has HSMs of one cluster only.
     pub clusters: Clusters,
@@ -25,9 +26,9 @@ pub struct UnlistedMembers {
 /// Whether the HSMs of a configuration are one cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Clusters {
-    /// All to the cluster of the server that was asked.
+    /// All belong to the cluster of the server that listed the members.
     One,
-    /// Some to others, or nobody knows: people list an HSM of each clone to copy between them.
+    /// Some belong to other clusters, or that is unknown. Operators list an HSM of each clone to copy between them.
     Several,
 }
 
@@ -36,8 +37,8 @@ pub async fn unlisted(cluster: &mut Cluster, config: &Config) -> Option<Unlisted
     all_unlisted(cluster, config).await.into_iter().next()
 }
 
-/// Asks one trusted server of each cluster for its members, and returns the clusters of which the configuration lacks
-/// some. A cluster whose servers do not answer is left out.
+/// Requests the members from one trusted server of each cluster, and returns the clusters of which the configuration
+/// lacks some. A cluster whose servers do not respond is left out.
 pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<UnlistedMembers> {
     let mut lists: Vec<(Arc<Dial>, Vec<Member>)> = Vec::new();
     for number in cluster.server_numbers() {
@@ -47,7 +48,7 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
         if lists.iter().flat_map(|(_, members)| members).any(|member| dial.is_at(member)) {
             continue;
         }
-        match members::ask(cluster, number).await {
+        match members::request_members(cluster, number).await {
             // A server that is configured by its host name is recognised only by its response.
             Ok(members) if lists.iter().any(|(_, known)| *known == members) => {}
             Ok(members) => lists.push((dial, members)),
@@ -56,10 +57,14 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
     }
     let is_single = lists.len() == 1;
     let mut unlisted = Vec::new();
-    for (asked, members) in lists {
-        let (members, clusters) = not_in(config, members).await;
+    for (source, members) in lists {
+        let (members, clusters) = missing_from(config, members).await;
         let clusters = if is_single { clusters } else { Clusters::Several };
-        unlisted.extend((!members.is_empty()).then_some(UnlistedMembers { asked, members, clusters }));
+        unlisted.extend((!members.is_empty()).then_some(UnlistedMembers {
+            asked: source,
+            members,
+            clusters,
+        }));
     }
     unlisted
 }
@@ -67,30 +72,30 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
 /// The other members of a server's cluster.
 #[derive(Default)]
 pub struct Peers {
-    /// The numbers of those that are configured by their addresses.
+    /// The numbers of the members that are configured by their addresses.
     pub listed: Vec<usize>,
-    /// How to reach those that are not configured.
+    /// The addresses of the members that are not configured.
     pub unlisted: Vec<Dial>,
 }
 
-/// Asks a server for the other members of its cluster. There are none if it does not answer.
+/// Requests the other members of a server's cluster. There are none if it does not respond.
 pub async fn peers(cluster: &mut Cluster, config: &Config, number: usize) -> Peers {
-    let members = members::ask(cluster, number).await.unwrap_or_default();
+    let members = members::request_members(cluster, number).await.unwrap_or_default();
     let Some(dial) = cluster.servers().get(number).map(Server::dial) else { return Peers::default() };
     let others = cluster.servers().iter().filter(|server| server.number() != number);
     let listed = others.filter(|server| members.iter().any(|member| server.dial().is_at(member)));
     let listed = listed.map(Server::number).collect();
-    let (unlisted, _) = not_in(config, members).await;
-    Peers { listed, unlisted: unlisted.iter().map(|member| dial.moved_to(member)).collect() }
+    let (unlisted, _) = missing_from(config, members).await;
+    Peers { listed, unlisted: unlisted.iter().map(|member| dial.with_address_of(member)).collect() }
 }
 
 /// Returns the enabled servers of a configuration, followed by all other members of their clusters. A server that does
-/// not answer, or does not authenticate, adds none.
+/// not respond, or does not authenticate, adds none.
 pub async fn with_all_members(config: &Config, limits: Limits) -> Config {
     let mut servers: Vec<ServerConfig> = config.servers().cloned().collect();
     let lists = join_all(config.servers().map(|server| authenticated_members(server, limits))).await;
     for (seed, members) in config.servers().zip(lists) {
-        let (missing, _) = not_in(&Config::of(servers.clone()), members.unwrap_or_default()).await;
+        let (missing, _) = missing_from(&Config::of(servers.clone()), members.unwrap_or_default()).await;
         for member in missing {
             let mut server = ServerConfig::new(&member.hostname, member.port, seed.owner_cert_path());
             server.certificate.clone_from(&seed.certificate);
@@ -106,17 +111,18 @@ impl Dial {
         self.hostname == member.hostname && self.port == member.port
     }
 
-    /// Returns the way to another member of the same cluster.
-    fn moved_to(&self, Member { hostname, port, .. }: &Member) -> Self {
+    /// Returns the same credentials with the address of another member.
+    fn with_address_of(&self, Member { hostname, port, .. }: &Member) -> Self {
         let address = Address::Named(hostname.clone(), *port);
         Self { name: hostname.clone(), hostname: hostname.clone(), port: *port, address, ..self.clone() }
     }
 }
 
-/// The members that the configuration lacks, and whether all that it has are members.
-async fn not_in(config: &Config, all: Vec<Member>) -> (Vec<Member>, Clusters) {
+/// Returns the members that the configuration lacks, and whether all of its entries are members.
+async fn missing_from(config: &Config, all: Vec<Member>) -> (Vec<Member>, Clusters) {
     let is_at = |entry: &ServerConfig, member: &Member| entry.is_at(&member.hostname, member.port);
-    let (mut missing, mut clusters) = (all.clone(), Clusters::One);
+    let mut missing = all.clone();
+    let mut clusters = Clusters::One;
     missing.retain(|member| !config.entries().iter().any(|entry| is_at(entry, member)));
     // Members are listed by address. Host names are looked up last, and only while members remain: a slow name server
     // must not delay the start of a console whose configuration lists addresses.
@@ -148,7 +154,7 @@ async fn addresses(entry: &ServerConfig) -> Vec<String> {
 mod tests {
     use std::path::Path;
 
-    use super::{Clusters, not_in};
+    use super::{Clusters, missing_from};
     use files::config::{Config, ServerConfig};
     use protocol::device::Member;
 
@@ -167,10 +173,10 @@ mod tests {
             (&[("10.0.0.1", 2226), ("127.0.0.1", 2225), ("127.0.0.2", 2225)], &members[..1]),
             (&[("127.0.0.2", 2225), ("127.0.0.1", 2225), ("10.0.0.1", 2225)], &[]),
         ] {
-            let (found, clusters) = not_in(&config(entries), members.to_vec()).await;
+            let (found, clusters) = missing_from(&config(entries), members.to_vec()).await;
             assert_eq!(found, missing, "{entries:?}");
-            let is_stranger = |(_, port): &(&str, u16)| *port != 2225;
-            let is_known = missing.is_empty() || !entries.iter().any(is_stranger);
+            let is_foreign = |(_, port): &(&str, u16)| *port != 2225;
+            let is_known = missing.is_empty() || !entries.iter().any(is_foreign);
             assert_eq!(clusters == Clusters::One, is_known, "{entries:?}");
         }
     }
@@ -183,7 +189,7 @@ mod tests {
             [("10.0.0.1", Clusters::One), ("10.9.0.1", Clusters::Several), ("no.invalid", Clusters::Several)]
         {
             let entries = ["10.0.0.1", other].map(|name| ServerConfig::new(name, 2225, Path::new("")));
-            let (missing, clusters) = not_in(&Config::of(entries.into_iter()), members()).await;
+            let (missing, clusters) = missing_from(&Config::of(entries.into_iter()), members()).await;
             assert_eq!((missing, clusters), (vec![member("10.0.0.2")], expected), "{other}");
         }
     }

@@ -6,24 +6,28 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
-use super::round::{Perform, RoundKind};
+use super::round::{Execute, RoundKind};
 use super::{Dial, OpenOutcome, PreparedRequest};
 use protocol::user::{ListUsers, UserRow};
 use wire::Limits;
 
-/// The users of each server that proves that it belongs to the cluster and answers within `limit`; `None` for all
-/// others. The servers are asked all at once.
+/// Returns the users of each server that authenticates and responds within `limit`, and `None` for the others. The
+/// servers are contacted concurrently.
 pub async fn authenticated_users(dials: &[Dial], limit: Duration) -> Vec<Option<Vec<UserRow>>> {
-    let Ok(question) = PreparedRequest::new(ListUsers) else { return Vec::new() };
-    let asking = dials.iter().map(|dial| timeout(limit, ask(dial, &question, limit)));
-    join_all(asking).await.into_iter().map(|answer| answer.ok().flatten()).collect()
+    let Ok(request) = PreparedRequest::new(ListUsers) else { return Vec::new() };
+    let calls = dials.iter().map(|dial| timeout(limit, list_users(dial, &request, limit)));
+    join_all(calls).await.into_iter().map(|result| result.ok().flatten()).collect()
 }
 
-async fn ask(dial: &Dial, question: &PreparedRequest<ListUsers>, limit: Duration) -> Option<Vec<UserRow>> {
+async fn list_users(
+    dial: &Dial,
+    request: &PreparedRequest<ListUsers>,
+    limit: Duration,
+) -> Option<Vec<UserRow>> {
     let limits = Limits { connect: limit, handshake: limit, hello: limit, call: limit };
-    // Without proof the list could be an impostor's, and what Tab completes ends up in commands.
+    // The list of an unauthenticated server could be an impostor's, and what Tab completes ends up in commands.
     let OpenOutcome::Trusted(link) = dial.open(&limits).await else { return None };
-    let (link, answer) = link.call(question.execute.clone(), &limits).await.ok()?;
+    let (link, result) = link.call(request.commit.clone(), &limits).await.ok()?;
     link.close(&limits).await;
-    <Perform as RoundKind<ListUsers>>::understand(answer)?.ok()
+    <Execute as RoundKind<ListUsers>>::decode(result)?.ok()
 }

@@ -1,4 +1,4 @@
-//! The certificates that programs store. Members that miss a change learn it from the others.
+//! The certificates that programs store. Members that miss a change replicate it later.
 
 use std::collections::BTreeMap;
 
@@ -14,11 +14,11 @@ use protocol::stored_certificate::{
 };
 
 impl Connection {
-    /// The certificates of all members. One that is removed meanwhile is left out.
+    /// Returns the certificates of all members. One that is removed meanwhile is left out.
     ///
     /// # Errors
     ///
-    /// If no member answers.
+    /// If no member responds.
     pub async fn certificates(&mut self) -> Result<Vec<(CertificateId, StoredCertificate)>, Error> {
         let lists = match self.send_to_all(&[], ListCertificates).await {
             Err(Error::Refused(Refusal::OlderRelease)) => Vec::new(),
@@ -28,7 +28,7 @@ impl Connection {
         let mut found = Vec::new();
         for (id, holder) in holders.collect::<BTreeMap<_, _>>() {
             let timeout = self.can_fail_over().then_some(self.settings().failover_timeout);
-            match self.ask_once(Attempt { member: holder, timeout }, ReadCertificate { id }).await {
+            match self.send_once(Attempt { member: holder, timeout }, ReadCertificate { id }).await {
                 Ok(certificate) => found.push((id, *certificate)),
                 Err(error) if error.is_gone() => {}
                 Err(_) => found.push((id, *self.send(&[], ReadCertificate { id }).await?)),
@@ -37,11 +37,11 @@ impl Connection {
         Ok(found)
     }
 
-    /// Stores a new certificate on all members that answer.
+    /// Stores a new certificate on all members that respond.
     ///
     /// # Errors
     ///
-    /// If one refuses, or none answers.
+    /// If a member refuses, or none responds.
     pub async fn add_certificate(&mut self, certificate: StoredCertificate) -> Result<CertificateId, Error> {
         let mut id = CertificateId([0; 16]);
         rand::fill(&mut id.0).map_err(|_| PrepareError::NoRandom)?;

@@ -1,4 +1,4 @@
-//! Changes of all members. One that missed a member is never a success.
+//! Changes on all members. A change that missed a member is never reported as a success.
 
 use std::time::Instant;
 
@@ -9,23 +9,23 @@ use crate::ask::{Answers, change_this, is_unavailable};
 use crate::cluster::{Choice, PreparedRequest, ServerError};
 use protocol::Operation;
 
-/// The members without which a change does not start.
+/// The members that must be reachable for a change to start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Coverage {
-    /// All: HSMs do not replicate users, M values or trust anchors.
+    /// All members, because HSMs do not replicate users, M values or trust anchors.
     All,
-    /// None. The change is made wherever it can be, and reported as [partial](Error::Partial).
+    /// No particular member. The change is made wherever it can be, and reported as [partial](Error::Partial).
     Reachable,
 }
 
 impl Connection {
-    /// Makes a change on all members but these, which have it already; or on none if one refuses. The excepted ones get
-    /// it, too, if a late message has undone it there.
+    /// Makes a change on all members, or on none if one refuses. The members in `except` are known to have the change
+    /// already: they are only fenced, and get the change if a late message has undone it there.
     ///
     /// # Errors
     ///
-    /// Unless all have made it.
+    /// Unless all members have the change.
     pub async fn change<O: Operation>(
         &mut self,
         except: &[usize],
@@ -34,17 +34,17 @@ impl Connection {
     ) -> Result<(), Error> {
         self.prepare(if coverage == Coverage::All { Effort::Thorough } else { Effort::Fresh }).await;
         let scope: Vec<_> = self.members().into_iter().filter(|number| !except.contains(number)).collect();
-        let question = PreparedRequest::new(operation)?;
-        let mut answers = without_replies(self.change_on(&scope, &question, coverage).await?);
-        answers.extend(self.fence_change(except, &question).await);
-        self.outcome(&answers)
+        let request = PreparedRequest::new(operation)?;
+        let mut results = without_replies(self.change_on(&scope, &request, coverage).await?);
+        results.extend(self.fence_change(except, &request).await);
+        self.outcome(&results)
     }
 
-    /// It fails only if nothing was changed.
+    /// Makes a change on these members. An error means that none of them has changed.
     pub(super) async fn change_on<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
         coverage: Coverage,
     ) -> Result<Answers<O::Reply>, Error> {
         let (ready, absent) = self.split(scope);
@@ -54,23 +54,23 @@ impl Connection {
             Coverage::Reachable => Choice::LeaveOut,
         };
         let sent = Instant::now();
-        let changed = change_this(self.fan(), &ready, question, silent).await;
-        self.take_stock();
+        let changed = change_this(self.for_fan_out(), &ready, request, silent).await;
+        self.update_health();
         self.record_timeouts(&ready, sent);
-        let answers = changed.map_err(|answers| {
-            let missed = self.missed(&answers);
-            match missed.0.iter().find(|(_, failure)| !is_unavailable(failure)) {
+        let results = changed.map_err(|results| {
+            let missed = self.missed(&results);
+            match missed.0.iter().find(|(_, error)| !is_unavailable(error)) {
                 Some((_, ServerError::Refused(refusal))) => Error::Refused(*refusal),
                 _ => Error::NotStarted(missed),
             }
         })?;
-        Ok(answers.into_iter().chain(absent).collect())
+        Ok(results.into_iter().chain(absent).collect())
     }
 
-    pub(super) fn outcome<R>(&self, answers: &Answers<R>) -> Result<(), Error> {
-        match answers.iter().filter(|(_, answer)| answer.is_ok()).count() {
-            0 => Err(Error::Unreachable(self.missed(answers))),
-            done if done < answers.len() => Err(Error::Partial { done, missed: self.missed(answers) }),
+    pub(super) fn outcome<R>(&self, results: &Answers<R>) -> Result<(), Error> {
+        match results.iter().filter(|(_, result)| result.is_ok()).count() {
+            0 => Err(Error::Unreachable(self.missed(results))),
+            done if done < results.len() => Err(Error::Partial { done, missed: self.missed(results) }),
             _ => Ok(()),
         }
     }

@@ -1,8 +1,9 @@
-//! Creating keys. One HSM creates them whole but provisional; inserting them on all members commits them. Until then a
-//! failure or an interrupt leaves nothing behind, and another HSM may be asked.
+//! Key creation. One HSM creates a complete but provisional key, which ends with the connection. Inserting it on all
+//! members commits it. Until then, a failure or an interrupt leaves nothing behind, so creation can fail over to
+//! another HSM.
 
 use super::keys::user_id;
-use super::{Connection, Effort, Key, RetryPolicy, question};
+use super::{Connection, Effort, Key, RetryPolicy, request_for};
 use crate::Error;
 use crate::ask::Answers;
 use crate::cluster::{PreparedRequest, ServerError};
@@ -17,16 +18,16 @@ use protocol::user::ListUsers;
 use protocol::{Operation, Refusal, Since};
 
 impl Connection {
-    /// Creates a key or a pair: a session key on one member, a token key on all that answer. The others get it by
-    /// replication. `from` is the key that unwraps it, or from which it is derived.
+    /// Creates a key or a pair: a session key on one member, a token key on all that respond. The other members
+    /// replicate it later. `from` holds the unwrapping key or the base key of a derivation.
     ///
     /// # Errors
     ///
-    /// If there is no new key.
+    /// If no key was created.
     pub async fn create(&mut self, from: &[&Key], create: &CreateKeys) -> Result<Vec<Key>, Error> {
         let mut has_retry = self.settings().retries;
-        let (mut keys, insert) = loop {
-            let (maker, keys) = self.create_on_one(from, create).await?;
+        let (mut keys, objects) = loop {
+            let (creator, keys) = self.create_on_one(from, create).await?;
             if keys.iter().all(|key| key.is_pinned) {
                 return Ok(keys);
             }
@@ -34,12 +35,13 @@ impl Connection {
             let has_fallback = is_provisional && has_retry && self.can_fail_over();
             let timeout = has_fallback.then_some(self.settings().failover_timeout);
             let handles = keys.iter().map(|key| key.handle).collect();
-            match self.extract(Attempt { member: maker, timeout }, handles).await {
+            match self.extract(Attempt { member: creator, timeout }, handles).await {
                 Err(Error::Unreachable(_)) if is_provisional && std::mem::take(&mut has_retry) => {}
-                insert => break (keys, insert?),
+                objects => break (keys, objects?),
             }
         };
-        let (mut holders, mut reached) = (Vec::new(), 0);
+        let mut holders = Vec::new();
+        let mut reached = 0;
         for effort in [Effort::Fresh, Effort::Thorough] {
             self.prepare(effort).await;
             let others: Vec<_> =
@@ -48,16 +50,17 @@ impl Connection {
             if reached < self.settings().copies {
                 continue;
             }
-            let answers = self.insert(&others, &insert).await?;
-            // Replication would delete the other copies, too.
-            if answers.iter().any(|(_, answer)| *answer == Err(ServerError::Refused(Refusal::KeySuperseded)))
+            let results = self.insert(&others, &objects).await?;
+            // Another client has deleted or changed the key already. Reporting success would be wrong, because
+            // replication would delete the other copies, too.
+            if results.iter().any(|(_, result)| *result == Err(ServerError::Refused(Refusal::KeySuperseded)))
             {
                 return self.roll_back(&keys).await.and(Err(Error::Refused(Refusal::KeySuperseded)));
             }
-            holders.extend(answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(number, _)| *number));
+            holders.extend(results.iter().filter(|(_, result)| result.is_ok()).map(|(number, _)| *number));
             reached = holders.len();
             if reached >= self.settings().copies {
-                if let Err(partial) = self.outcome(&answers) {
+                if let Err(partial) = self.outcome(&results) {
                     tracing::warn!("a new key waits for replication: {partial}");
                 }
                 keys.iter_mut().for_each(|key| key.holders.clone_from(&holders));
@@ -73,24 +76,25 @@ impl Connection {
         holder: Attempt,
         handles: Vec<KeyHandle>,
     ) -> Result<Vec<MaskedObject>, Error> {
-        let objects = self.ask_once(holder, ExtractKeys { handles }).await?;
+        let objects = self.send_once(holder, ExtractKeys { handles }).await?;
         objects.into_iter().collect::<Result<_, _>>().map_err(Error::Refused)
     }
 
-    /// Commits new keys under the handles that they have.
+    /// Commits new keys under their existing handles. HSMs of earlier releases get a plain copy, which cannot be
+    /// fenced.
     pub(super) async fn insert(
         &mut self,
         scope: &[usize],
         objects: &[MaskedObject],
     ) -> Result<Answers<()>, Error> {
-        let mut answers = self.insert_as(scope, objects, Existing::Commit).await?;
+        let mut results = self.insert_as(scope, objects, Existing::Commit).await?;
         let older =
-            answers.extract_if(.., |(_, answer)| *answer == Err(ServerError::Refused(Refusal::OlderRelease)));
+            results.extract_if(.., |(_, result)| *result == Err(ServerError::Refused(Refusal::OlderRelease)));
         let older: Vec<_> = older.map(|(number, _)| number).collect();
         if !older.is_empty() {
-            answers.extend(self.insert_as(&older, objects, Existing::Compare).await?);
+            results.extend(self.insert_as(&older, objects, Existing::Compare).await?);
         }
-        Ok(answers)
+        Ok(results)
     }
 
     async fn insert_as(
@@ -100,11 +104,11 @@ impl Connection {
         existing: Existing,
     ) -> Result<Answers<()>, Error> {
         let copies = objects.iter().map(|object| KeyCopy { object: object.clone(), existing }).collect();
-        let whole = |rows: Vec<Result<_, _>>| {
+        let all_rows = |rows: Vec<Result<_, _>>| {
             rows.into_iter().try_for_each(|row| row.map(drop).map_err(ServerError::Refused))
         };
-        let answers = self.round(scope, &PreparedRequest::new(InsertKeys { copies })?).await;
-        Ok(answers.into_iter().map(|(number, answer)| (number, answer.and_then(whole))).collect())
+        let results = self.send_round(scope, &PreparedRequest::new(InsertKeys { copies })?).await;
+        Ok(results.into_iter().map(|(number, result)| (number, result.and_then(all_rows))).collect())
     }
 
     async fn create_on_one(
@@ -114,72 +118,77 @@ impl Connection {
     ) -> Result<(usize, Vec<Key>), Error> {
         let is_pinned =
             create.source.templates().iter().all(|template| template.lifetime == Lifetime::Session);
-        let key = |maker, handle, identity| Key { is_pinned, ..Key::new(handle, identity, maker) };
+        let key = |creator, handle, identity| Key { is_pinned, ..Key::new(handle, identity, creator) };
         let needs_primes = |spec| {
             matches!(spec, KeySpec::Rsa { .. } | KeySpec::RsaWithExponent { .. } | KeySpec::Dsa { .. })
         };
         let is_slow = matches!(&create.source, KeySource::Generate(generate) if needs_primes(generate.spec));
         let policy = if is_slow { RetryPolicy::AfterFailure } else { RetryPolicy::Failover };
-        match self.fail_over(from, &question(from, create.clone())?, policy).await {
+        match self.fail_over(from, &request_for(from, create.clone())?, policy).await {
             // No separate request sets a property of a later version.
             Err(Error::Refused(Refusal::OlderRelease)) if create.properties.since() < TENTH => {}
             created => {
-                let (maker, keys) = created?;
+                let (creator, keys) = created?;
                 return Ok((
-                    maker,
-                    keys.into_iter().map(|new| key(maker, new.handle, Some(new.identity))).collect(),
+                    creator,
+                    keys.into_iter().map(|new| key(creator, new.handle, Some(new.identity))).collect(),
                 ));
             }
         }
-        // HSMs of earlier releases create a lasting key first, and restrict it afterwards.
-        let one = |(maker, handle)| (maker, vec![handle]);
-        let (maker, handles) = match create.source.clone() {
-            KeySource::Generate(generate) => self.once(from, generate).await?,
-            KeySource::Unwrap(unwrap) => one(self.once(from, unwrap).await?),
-            KeySource::Public(public) => one(self.once(from, public).await?),
-            KeySource::Derive(derive) => one(self.once(from, derive).await?),
+        // HSMs of earlier releases create a token key first, and restrict it afterwards.
+        let one = |(creator, handle)| (creator, vec![handle]);
+        let (creator, handles) = match create.source.clone() {
+            KeySource::Generate(generate) => self.create_once(from, generate).await?,
+            KeySource::Unwrap(unwrap) => one(self.create_once(from, unwrap).await?),
+            KeySource::Public(public) => one(self.create_once(from, public).await?),
+            KeySource::Derive(derive) => one(self.create_once(from, derive).await?),
         };
-        let keys: Vec<_> = handles.into_iter().map(|handle| key(maker, handle, None)).collect();
+        let keys: Vec<_> = handles.into_iter().map(|handle| key(creator, handle, None)).collect();
         for (key, properties) in keys.iter().zip(&create.properties) {
             for property in properties {
-                if let Err(error) = self.restrict(maker, key.handle, property.clone()).await {
+                if let Err(error) = self.restrict(creator, key.handle, property.clone()).await {
                     return self.roll_back(&keys).await.and(Err(error));
                 }
             }
         }
-        Ok((maker, keys))
+        Ok((creator, keys))
     }
 
-    async fn once<O: Operation>(&mut self, from: &[&Key], operation: O) -> Result<(usize, O::Reply), Error> {
-        self.fail_over(from, &question(from, operation)?, RetryPolicy::SameMember).await
+    async fn create_once<O: Operation>(
+        &mut self,
+        from: &[&Key],
+        operation: O,
+    ) -> Result<(usize, O::Reply), Error> {
+        self.fail_over(from, &request_for(from, operation)?, RetryPolicy::SameMember).await
     }
 
-    async fn restrict(&mut self, maker: usize, handle: KeyHandle, property: Property) -> Result<(), Error> {
+    async fn restrict(&mut self, creator: usize, handle: KeyHandle, property: Property) -> Result<(), Error> {
         match property {
             Property::SharedWith(names) => {
-                let all = self.send_to(maker, ListUsers).await?;
+                let all = self.send_to(creator, ListUsers).await?;
                 let users = names.iter().map(|name| user_id(&all, name)).collect::<Result<_, _>>()?;
-                self.send_to(maker, ShareKey { handle, users, sharing: Sharing::Share }).await
+                self.send_to(creator, ShareKey { handle, users, sharing: Sharing::Share }).await
             }
             Property::Unmodifiable => {
-                self.send_to(maker, AmendKey { handle, amendment: Amendment::Unmodifiable }).await
+                self.send_to(creator, AmendKey { handle, amendment: Amendment::Unmodifiable }).await
             }
             Property::UseQuorum(_) => Err(Error::Refused(Refusal::OlderRelease)),
-            Property::Quorum(m) => self.send_to(maker, SetKeyQuorum { handle, m }).await,
+            Property::Quorum(m) => self.send_to(creator, SetKeyQuorum { handle, m }).await,
             Property::Templates(templates) => {
-                self.send_to(maker, SetKeyTemplates { handle, templates }).await
+                self.send_to(creator, SetKeyTemplates { handle, templates }).await
             }
         }
     }
 
-    /// Deletes new keys again. Without an identity only from their maker: another HSM may have another key by that handle.
+    /// Deletes the keys of a failed creation. A key without an identity is deleted only from its creator, because
+    /// another HSM may have a different key under that handle.
     async fn roll_back(&mut self, keys: &[Key]) -> Result<(), Error> {
-        // An interrupt must not end this, too.
+        // The interrupt that ended the creation must not end the rollback, too.
         self.cluster.interrupt().clear();
         self.prepare(Effort::Fresh).await;
         for key in keys {
             let scope = if key.identity.is_some() { self.members() } else { key.holders.clone() };
-            self.round(&scope, &question(&[key], DeleteKey { handle: key.handle })?).await;
+            self.send_round(&scope, &request_for(&[key], DeleteKey { handle: key.handle })?).await;
         }
         Ok(())
     }

@@ -1,21 +1,25 @@
-//! Sending a request to one member after another until one has done it. [`schedule`] decides the order and the timeouts.
+//! Failover: sending a request to one member after another until one has executed it.
+//!
+//! [`schedule`] decides the order and the timeouts. A request that must not run twice ([`RetryPolicy::SameMember`])
+//! stops failing over once a response is lost: only the member that may have executed it recognizes the operation id.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::{Connection, Key, is_holder, is_local};
 use crate::ask::{NotDone, ask_one_this};
-use crate::cluster::{Patience, PreparedRequest, ServerError, ServerResult};
+use crate::cluster::{PreparedRequest, ServerError, ServerResult, WaitPolicy};
 use crate::schedule::{self, Attempt, Candidate, Effort, RetryPolicy};
 use crate::{Error, Missed};
 use protocol::{Operation, Refusal};
 
 impl Connection {
-    /// Retries a throttled request three times, with exponential backoff, as AWS's retry mode `standard` does.
+    /// Executes a request on one member, and returns that member with its reply. A throttled request is retried three
+    /// times with exponential backoff, as in AWS's retry mode `standard`.
     pub(super) async fn fail_over<O: Operation>(
         &mut self,
         keys: &[&Key],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
         policy: RetryPolicy,
     ) -> Result<(usize, O::Reply), Error> {
         let is_replaceable = keys.iter().any(|key| key.is_replaceable) && self.can_fail_over();
@@ -26,7 +30,7 @@ impl Connection {
         };
         let mut pauses = [50, 100, 200].map(Duration::from_millis).into_iter();
         loop {
-            match (self.try_members(keys, question, policy).await, pauses.next()) {
+            match (self.try_members(keys, request, policy).await, pauses.next()) {
                 (Err(Error::Refused(Refusal::Busy)), Some(pause)) if self.settings().retries => {
                     tokio::time::sleep(pause).await;
                 }
@@ -40,14 +44,15 @@ impl Connection {
         self.settings().retries && self.members().len() > 1
     }
 
-    /// The one failover loop. Where keys were last seen is only a hint: every member is asked before a call fails.
+    /// Tries the members in passes of increasing effort. Where keys were last seen is only a hint, because they
+    /// replicate: every member is tried before a call fails.
     async fn try_members<O: Operation>(
         &mut self,
         keys: &[&Key],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
         policy: RetryPolicy,
     ) -> Result<(usize, O::Reply), Error> {
-        let mut failures = BTreeMap::<usize, ServerError>::new();
+        let mut errors = BTreeMap::<usize, ServerError>::new();
         let mut in_doubt = None;
         for effort in schedule::passes(policy).iter().copied() {
             match effort {
@@ -56,74 +61,74 @@ impl Connection {
             }
             let members = in_doubt.map_or_else(|| self.rotated_members(), |member| vec![member]);
             let candidates = self.candidates(keys, members);
-            failures.retain(|member, _| candidates.iter().any(|candidate| candidate.member == *member));
+            errors.retain(|member, _| candidates.iter().any(|candidate| candidate.member == *member));
             for attempt in schedule::attempts(candidates, policy, effort, self.settings().failover_timeout) {
-                let failure = match self.attempt(attempt, question).await {
+                let error = match self.attempt(attempt, request).await {
                     Some(Ok(reply)) => return Ok((attempt.member, reply)),
-                    Some(Err(failure)) => self.must_allow_failover(attempt.member, failure)?,
-                    None => self.absence(attempt.member),
+                    Some(Err(error)) => self.check_failover(attempt.member, error)?,
+                    None => self.absence_error(attempt.member),
                 };
                 let is_in_doubt =
-                    policy == RetryPolicy::SameMember && matches!(failure, ServerError::NoAnswer(_));
+                    policy == RetryPolicy::SameMember && matches!(error, ServerError::NoAnswer(_));
                 in_doubt = is_in_doubt.then_some(attempt.member);
-                failures.insert(attempt.member, failure);
+                errors.insert(attempt.member, error);
                 if is_in_doubt {
                     break;
                 }
             }
-            if let refused @ Error::Refused(_) = self.why(keys, &failures) {
+            if let refused @ Error::Refused(_) = self.call_error(keys, &errors) {
                 return Err(refused);
             }
         }
-        Err(self.why(keys, &failures))
+        Err(self.call_error(keys, &errors))
     }
 
-    /// Has one particular member do something, without failover.
-    pub(super) async fn ask_once<O: Operation>(
+    /// Executes an operation on one particular member, without failover.
+    pub(super) async fn send_once<O: Operation>(
         &mut self,
         attempt: Attempt,
         operation: O,
     ) -> Result<O::Reply, Error> {
-        let answer = self.attempt(attempt, &PreparedRequest::new(operation)?).await;
-        let answer = answer.unwrap_or_else(|| Err(self.absence(attempt.member)));
-        answer.map_err(|failure| self.why(&[], &BTreeMap::from([(attempt.member, failure)])))
+        let result = self.attempt(attempt, &PreparedRequest::new(operation)?).await;
+        let result = result.unwrap_or_else(|| Err(self.absence_error(attempt.member)));
+        result.map_err(|error| self.call_error(&[], &BTreeMap::from([(attempt.member, error)])))
     }
 
     /// Sends a request to one member. Returns `None` if nothing was sent.
     async fn attempt<O: Operation>(
         &mut self,
         Attempt { member, timeout }: Attempt,
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
     ) -> Option<ServerResult<O::Reply>> {
         if !self.is_ready(member) && !self.prepare_one(member).await {
             return None;
         }
-        self.cluster.patience = timeout.map_or(Patience::Full, Patience::AtMost);
+        self.cluster.wait_policy = timeout.map_or(WaitPolicy::Full, WaitPolicy::AtMost);
         let approvals = self.cluster.approved.len();
         let sent = Instant::now();
-        let done = ask_one_this(&mut self.cluster, &[member], question).await;
-        self.take_stock();
+        let done = ask_one_this(&mut self.cluster, &[member], request).await;
+        self.update_health();
         self.record_timeouts(&[member], sent);
         if self.cluster.approved.len() < approvals {
             // A slow HSM must not come back with its token of a spent approval.
-            self.hang_up_on_absent();
+            self.disconnect_absent();
         }
         match done {
             Ok((_, reply)) => Some(Ok(reply)),
-            Err(NotDone::Failed(mut failures)) => failures.pop().map(|(_, failure)| Err(failure)),
+            Err(NotDone::Failed(mut errors)) => errors.pop().map(|(_, error)| Err(error)),
             Err(NotDone::Unaskable(error)) => Some(Err(ServerError::Refused(error.refusal()))),
         }
     }
 
     /// Returns the failure if another member may be tried after it, and otherwise the error of the whole call.
-    fn must_allow_failover(&self, member: usize, failure: ServerError) -> Result<ServerError, Error> {
+    fn check_failover(&self, member: usize, error: ServerError) -> Result<ServerError, Error> {
         let retries = self.settings().retries;
-        match failure {
-            ServerError::Refused(Refusal::Busy) if retries => Ok(failure),
-            ServerError::Refused(refusal) if is_local(refusal) => Ok(failure),
+        match error {
+            ServerError::Refused(Refusal::Busy) if retries => Ok(error),
+            ServerError::Refused(refusal) if is_local(refusal) => Ok(error),
             ServerError::Refused(refusal) => Err(Error::Refused(refusal)),
-            _ if retries && !self.cluster.interrupt().is_raised() => Ok(failure),
-            _ => Err(Error::Unreachable(Missed(vec![(self.name(member), failure)]))),
+            _ if retries && !self.cluster.interrupt().is_raised() => Ok(error),
+            _ => Err(Error::Unreachable(Missed(vec![(self.name(member), error)]))),
         }
     }
 

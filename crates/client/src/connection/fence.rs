@@ -1,7 +1,8 @@
 //! Fences the members that a change leaves out, because they lack the item or have the change already. A message that is
 //! still on its way to one of them would otherwise undo the change there.
 //!
-//! The fence comes after the change: from then on, no member can replicate the earlier state.
+//! The fence comes after the change. Before it, a fenced member could still replicate the earlier state from the
+//! others.
 
 use super::{Connection, Coverage, Key, is_local};
 use crate::Error;
@@ -12,43 +13,43 @@ use protocol::{Operation, Refusal};
 
 impl Connection {
     /// Waits until no earlier change is reserved on these members, and makes the change on those where it then applies.
-    /// Returns the results of these, and the failures of the members that are not fenced.
+    /// Returns the results of those members, and the errors of the members that could not be fenced.
     pub(super) async fn fence_change<O: Operation>(
         &mut self,
         members: &[usize],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
     ) -> Answers<()> {
-        let (ready, mut answers) = self.split(members);
+        let (ready, mut results) = self.split(members);
         if ready.is_empty() {
-            return answers;
+            return results;
         }
         let mut behind = Vec::new();
-        for (number, answer) in ready.iter().copied().zip(self.fan().fence(&ready, question).await) {
-            match answer {
+        for (number, result) in ready.iter().copied().zip(self.for_fan_out().fence(&ready, request).await) {
+            match result {
                 Ok(()) => behind.push(number),
                 Err(ServerError::Refused(refusal)) if is_decided(refusal) => {}
-                Err(failure) => answers.push((number, Err(failure))),
+                Err(error) => results.push((number, Err(error))),
             }
         }
-        self.take_stock();
-        answers.extend(self.change_remaining(&behind, question).await);
-        answers
+        self.update_health();
+        results.extend(self.change_remaining(&behind, request).await);
+        results
     }
 
-    /// Fences members that lacked a key, and removes from them those that fail or have the key now. Returns the latter, and
-    /// adds the failures to `answers`.
+    /// Fences the members in `lacking`, and returns those that have received the key meanwhile and need the change.
+    /// Only the members that still lack the key stay in `lacking`; errors are added to `results`.
     pub(super) async fn fence_key(
         &mut self,
         key: &Key,
         lacking: &mut Vec<usize>,
-        answers: &mut Answers<()>,
+        results: &mut Answers<()>,
     ) -> Result<Vec<usize>, Error> {
         let Some(key) = key.reference().filter(|_| !lacking.is_empty()) else { return Ok(Vec::new()) };
         let mut arrived = Vec::new();
-        for (number, answer) in
-            self.round(&std::mem::take(lacking), &PreparedRequest::new(FenceKey { key })?).await
+        for (number, result) in
+            self.send_round(&std::mem::take(lacking), &PreparedRequest::new(FenceKey { key })?).await
         {
-            match answer {
+            match result {
                 Ok(fenced) if fenced.has_key => arrived.push(number),
                 Ok(_) => lacking.push(number),
                 Err(ServerError::Refused(Refusal::OlderRelease)) => {
@@ -57,7 +58,7 @@ impl Connection {
                         "{name} is of an older release: a late message can undo this change there"
                     );
                 }
-                Err(failure) => answers.push((number, Err(failure))),
+                Err(error) => results.push((number, Err(error))),
             }
         }
         Ok(arrived)
@@ -67,25 +68,25 @@ impl Connection {
     pub(super) async fn change_remaining<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
     ) -> Answers<()> {
         if scope.is_empty() {
             return Vec::new();
         }
-        let failure = match self.change_on(scope, question, Coverage::Reachable).await {
-            Ok(answers) => return without_replies(answers),
+        let error = match self.change_on(scope, request, Coverage::Reachable).await {
+            Ok(results) => return without_replies(results),
             Err(Error::Refused(refusal)) => ServerError::Refused(refusal),
             Err(error) => ServerError::NotReached(error.to_string()),
         };
-        scope.iter().map(|number| (*number, Err(failure.clone()))).collect()
+        scope.iter().map(|number| (*number, Err(error.clone()))).collect()
     }
 }
 
-pub(super) fn without_replies<R>(answers: Answers<R>) -> Answers<()> {
-    answers.into_iter().map(|(number, answer)| (number, answer.map(drop))).collect()
+pub(super) fn without_replies<R>(results: Answers<R>) -> Answers<()> {
+    results.into_iter().map(|(number, result)| (number, result.map(drop))).collect()
 }
 
-/// Returns whether the HSM has taken the reservation before it refused a dry run.
+/// Returns whether a refusal shows that the HSM granted the reservation first, so that the fence is in place.
 fn is_decided(refusal: Refusal) -> bool {
     refusal == Refusal::InvalidHandle
         || !(is_local(refusal) || matches!(refusal, Refusal::Reserved | Refusal::Busy))

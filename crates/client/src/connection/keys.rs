@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Connection, Effort, RetryPolicy, question};
+use super::{Connection, Effort, RetryPolicy, request_for};
 use crate::ask::Answers;
 use crate::cluster::{PreparedRequest, ServerError};
 use crate::schedule::Attempt;
@@ -18,13 +18,13 @@ use protocol::user::{UserId, UserRow, UserType};
 /// A key that was found or created. A request with it never reaches another key that has the same handle.
 #[derive(Clone, Debug)]
 pub struct Key {
-    /// The HSMs' handle.
+    /// The key's handle, which is the same on all HSMs.
     pub handle: KeyHandle,
     /// `None` if only HSMs of earlier releases have it.
     pub(super) identity: Option<[u8; 16]>,
-    /// Where it was last seen.
+    /// The members on which the key was last seen.
     pub(super) holders: Vec<usize>,
-    /// Whether it is known to be a session key, which never moves.
+    /// Whether the key is known to be a session key, which exists on one member only.
     pub(super) is_pinned: bool,
     pub(super) is_replaceable: bool,
 }
@@ -41,13 +41,13 @@ impl Key {
         Self { is_replaceable: true, ..self }
     }
 
-    /// Equal for two finds of the same key.
+    /// Returns an id that is equal for any two results that refer to the same key.
     #[must_use]
     pub fn id(&self) -> KeyRef {
         KeyRef { handle: self.handle, identity: self.identity.unwrap_or_default() }
     }
 
-    /// Whether it has passed [the availability check](Connection::check_availability).
+    /// Returns whether the key has passed [the availability check](Connection::check_availability).
     #[must_use]
     pub fn is_available(&self, settings: &Settings) -> bool {
         self.is_pinned || self.holders.len() >= settings.copies
@@ -63,7 +63,7 @@ impl Key {
 }
 
 impl Connection {
-    /// The keys that any member finds, in the order of their handles.
+    /// Returns the keys that any member finds, in the order of their handles.
     ///
     /// # Errors
     ///
@@ -76,60 +76,39 @@ impl Connection {
         Ok(keys)
     }
 
-    /// As [`find`](Self::find), but also returns the members that have not searched, and may have other keys.
+    /// Searches as [`find`](Self::find) does, and also returns the members that did not take part and may have other
+    /// keys.
     ///
     /// # Errors
     ///
     /// If no member has searched.
     pub async fn search(&mut self, search: &SearchKeys) -> Result<(Vec<Key>, Missed), Error> {
-        let mut answers = Answers::<Vec<_>>::new();
-        for (number, answer) in self.fan_out(&PreparedRequest::new(search.clone())?, Effort::Routine).await {
-            answers.push((
-                number,
-                match answer {
-                    Err(ServerError::Refused(Refusal::OlderRelease)) => Ok(self
-                        .find_handles(number, search)
-                        .await?
-                        .into_iter()
-                        .map(|handle| (handle, None))
-                        .collect()),
-                    answer => answer
-                        .map(|keys| keys.into_iter().map(|key| (key.handle, Some(key.identity))).collect()),
-                },
-            ));
-        }
-        let missed = self.missed(&answers);
-        let mut found = BTreeMap::<_, Vec<Key>>::new();
-        for (number, (handle, identity)) in self
-            .replies(&[], answers)?
-            .into_iter()
-            .flat_map(|(number, keys)| keys.into_iter().map(move |key| (number, key)))
-        {
-            let with_handle = found.entry(handle).or_default();
-            match with_handle
-                .iter_mut()
-                .find(|key| key.identity.zip(identity).is_none_or(|(one, other)| one == other))
-            {
-                Some(key) => {
-                    key.identity = key.identity.or(identity);
-                    key.holders.push(number);
+        let mut results = Answers::<Vec<_>>::new();
+        for (number, result) in self.fan_out(&PreparedRequest::new(search.clone())?, Effort::Routine).await {
+            let keys = match result {
+                Ok(keys) => Ok(keys.into_iter().map(|key| (key.handle, Some(key.identity))).collect()),
+                Err(ServerError::Refused(Refusal::OlderRelease)) => {
+                    let handles = self.find_handles(number, search).await?;
+                    Ok(handles.into_iter().map(|handle| (handle, None)).collect())
                 }
-                None => with_handle.push(Key::new(handle, identity, number)),
-            }
+                Err(error) => Err(error),
+            };
+            results.push((number, keys));
         }
-        Ok((found.into_values().flatten().collect(), missed))
+        let missed = self.missed(&results);
+        Ok((merge_found(self.replies(&[], results)?), missed))
     }
 
-    /// The availability check: a token key is used only once enough HSMs have had it, so that the loss of one loses no data.
+    /// Checks that enough HSMs have a token key, so that the loss of one HSM loses no data that was encrypted with it.
     ///
     /// # Errors
     ///
-    /// If too few have it, also at a second look.
+    /// If too few have the key, even after reconnecting to all members.
     pub async fn check_availability(&mut self, key: &mut Key) -> Result<(), Error> {
         for effort in [Effort::Fresh, Effort::Thorough] {
             if !key.is_available(self.settings()) {
-                let answers = self.locate(key, effort).await?;
-                let found = self.replies(&[key], answers)?;
+                let results = self.locate(key, effort).await?;
+                let found = self.replies(&[key], results)?;
                 key.is_pinned = found.iter().any(|(_, found)| found.lifetime == Lifetime::Session);
                 key.holders = found.into_iter().map(|(number, _)| number).collect();
             }
@@ -137,23 +116,23 @@ impl Connection {
         if key.is_available(self.settings()) { Ok(()) } else { Err(Error::Unavailable) }
     }
 
-    /// The members on which a token key was not last seen.
+    /// Returns the members on which a token key was not last seen.
     #[must_use]
     pub fn lacking(&self, key: &Key) -> Vec<usize> {
         self.members().into_iter().filter(|number| !key.is_pinned && !key.holders.contains(number)).collect()
     }
 
-    /// Whether an HSM that has the key answers promptly now.
+    /// Returns whether an HSM that has the key currently responds in time.
     pub async fn reaches(&mut self, key: &Key) -> bool {
         self.prepare(Effort::Routine).await;
         key.holders.iter().any(|number| self.is_ready(*number))
     }
 
-    /// Deletes a key. Members that miss this learn it from the others.
+    /// Deletes a key. Members that miss the deletion replicate it later.
     ///
     /// # Errors
     ///
-    /// Unless it is known to be gone from every member.
+    /// Unless the key is known to be gone from every member.
     pub async fn delete(&mut self, key: &Key) -> Result<(), Error> {
         let delete = DeleteKey { handle: key.handle };
         if key.is_pinned {
@@ -173,9 +152,9 @@ impl Connection {
         let (true, Some(holder)) = (key.is_pinned, key.holders.first()) else {
             return self.delete(key).await;
         };
-        let delete = question(&[key], DeleteKey { handle: key.handle })?;
+        let delete = request_for(&[key], DeleteKey { handle: key.handle })?;
         match self.fail_over(&[key], &delete, RetryPolicy::GiveUp).await {
-            // Without an identity, the handle may name another key by then.
+            // Without an identity, the handle may refer to another key by then.
             Err(Error::Unreachable(_)) if key.identity.is_some() => {
                 if let Some(endpoint) = self.shared.state().membership.endpoints.get_mut(*holder) {
                     endpoint.discarded.push(key.id());
@@ -199,9 +178,9 @@ impl Connection {
     ) -> Result<(), Error> {
         let holders = self.change_key(key, SetAttribute { handle: key.handle, attribute, value }).await?;
         let (Attribute::Token, Some(holder)) = (attribute, holders.first()) else { return Ok(()) };
-        let insert = self.extract(Attempt { member: *holder, timeout: None }, vec![key.handle]).await?;
-        let answers = self.insert(&self.members(), &insert).await?;
-        self.outcome(&answers)
+        let objects = self.extract(Attempt { member: *holder, timeout: None }, vec![key.handle]).await?;
+        let results = self.insert(&self.members(), &objects).await?;
+        self.outcome(&results)
     }
 
     /// Changes the id, or makes the key unextractable or unmodifiable.
@@ -217,7 +196,7 @@ impl Connection {
     ///
     /// # Errors
     ///
-    /// If none has the key.
+    /// If no member has the key.
     pub async fn attributes(&mut self, key: &Key) -> Result<Attributes, Error> {
         let handle = key.handle;
         match self.send(&[key], InspectKey { handle }).await {
@@ -226,26 +205,28 @@ impl Connection {
         }
     }
 
-    /// The users and attributes of a key on each member that has it.
+    /// Returns the users and attributes of a key on each member that has it.
     ///
     /// # Errors
     ///
-    /// If none has it.
+    /// If no member has the key.
     pub async fn inspect(&mut self, key: &Key) -> Result<Vec<(usize, (KeyDescription, Attributes))>, Error> {
-        let (handle, mut answers) = (key.handle, Answers::new());
-        for (number, answer) in self.fan_out(&question(&[key], InspectKey { handle })?, Effort::Routine).await
+        let handle = key.handle;
+        let mut results = Answers::new();
+        for (number, result) in
+            self.fan_out(&request_for(&[key], InspectKey { handle })?, Effort::Routine).await
         {
-            if answer != Err(ServerError::Refused(Refusal::OlderRelease)) {
-                answers.push((number, answer.map(KeyDetails::into_parts)));
+            if result != Err(ServerError::Refused(Refusal::OlderRelease)) {
+                results.push((number, result.map(KeyDetails::into_parts)));
                 continue;
             }
-            let described = self.round(&[number], &question(&[key], DescribeKey { handle })?).await;
-            let read = self.round(&[number], &question(&[key], ReadAttributes { handle })?).await;
+            let described = self.send_round(&[number], &request_for(&[key], DescribeKey { handle })?).await;
+            let read = self.send_round(&[number], &request_for(&[key], ReadAttributes { handle })?).await;
             for ((_, description), (_, attributes)) in described.into_iter().zip(read) {
-                answers.push((number, description.and_then(|description| Ok((description, attributes?)))));
+                results.push((number, description.and_then(|description| Ok((description, attributes?)))));
             }
         }
-        self.replies(&[key], answers)
+        self.replies(&[key], results)
     }
 
     /// Returns how many users approve the use of a key, if that differs from its M value.
@@ -255,7 +236,7 @@ impl Connection {
     /// If no member has the key.
     pub async fn use_quorum(&mut self, key: &Key) -> Result<Option<u8>, Error> {
         match self.send(&[key], ReadKeyProperties { handle: key.handle }).await {
-            // It holds no such key.
+            // An HSM of an earlier release cannot hold a key with a separate quorum.
             Err(Error::Refused(Refusal::OlderRelease)) => Ok(None),
             properties => Ok(properties?.use_quorum),
         }
@@ -266,10 +247,10 @@ impl Connection {
         key: &Key,
         effort: Effort,
     ) -> Result<Answers<KeyDescription>, Error> {
-        Ok(self.fan_out(&question(&[key], DescribeKey { handle: key.handle })?, effort).await)
+        Ok(self.fan_out(&request_for(&[key], DescribeKey { handle: key.handle })?, effort).await)
     }
 
-    /// The search of an HSM that knows no identities.
+    /// Searches an HSM of an earlier release, which knows no identities.
     async fn find_handles(&mut self, number: usize, search: &SearchKeys) -> Result<Vec<KeyHandle>, Error> {
         let found = match search.clone() {
             SearchKeys::Usable(find) => self.send_to(number, find).await,
@@ -279,9 +260,31 @@ impl Connection {
                 list.map(|list| list.keys.into_iter().map(|(handle, _)| handle).collect())
             }
         };
-        // It has no keys of a type that it does not know.
+        // The HSM has no keys of a type that it does not know.
         if matches!(found, Err(Error::Refused(Refusal::OlderRelease))) { Ok(Vec::new()) } else { found }
     }
+}
+
+/// A key as one member reports it. HSMs of earlier releases report no identity.
+type FoundKey = (KeyHandle, Option<[u8; 16]>);
+
+/// Merges the members' search results. Keys with one handle are the same key unless their identities differ.
+fn merge_found(by_member: Vec<(usize, Vec<FoundKey>)>) -> Vec<Key> {
+    let mut by_handle = BTreeMap::<_, Vec<Key>>::new();
+    for (number, found) in by_member {
+        for (handle, identity) in found {
+            let keys = by_handle.entry(handle).or_default();
+            let is_same = |key: &&mut Key| key.identity.zip(identity).is_none_or(|(one, other)| one == other);
+            match keys.iter_mut().find(is_same) {
+                Some(key) => {
+                    key.identity = key.identity.or(identity);
+                    key.holders.push(number);
+                }
+                None => keys.push(Key::new(handle, identity, number)),
+            }
+        }
+    }
+    by_handle.into_values().flatten().collect()
 }
 
 pub(super) fn user_id(users: &[UserRow], name: &str) -> Result<UserId, Error> {

@@ -15,31 +15,31 @@ use protocol::user::ChangePassword;
 use wire::Limits;
 
 impl Connection {
-    /// Logs all connections of the client in, in the place of an earlier login.
+    /// Logs all connections of the client in, replacing any earlier login.
     ///
     /// # Errors
     ///
-    /// If a member refuses, or none answers. Then nobody is logged in.
+    /// If a member refuses, or none responds. Then nobody is logged in.
     pub async fn log_in(&mut self, login: Login) -> Result<(), Error> {
-        // The links stay: a second factor is good only on those that got its digests.
+        // The links stay open: a second factor is valid only on the links that received its challenges.
         self.forget_login();
-        let answers = self.fan_out(&PreparedRequest::new(login.clone())?, Effort::Fresh).await;
+        let results = self.fan_out(&PreparedRequest::new(login.clone())?, Effort::Fresh).await;
         let accepted: Vec<_> =
-            answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(number, _)| *number).collect();
-        let decides = |refusal: &Refusal| !super::is_local(*refusal);
+            results.iter().filter(|(_, result)| result.is_ok()).map(|(number, _)| *number).collect();
+        let is_final = |refusal: &Refusal| !super::is_local(*refusal);
         if accepted.is_empty()
-            || answers
+            || results
                 .iter()
-                .any(|(_, answer)| matches!(answer, Err(ServerError::Refused(refusal)) if decides(refusal)))
+                .any(|(_, result)| matches!(result, Err(ServerError::Refused(refusal)) if is_final(refusal)))
         {
             self.log_out().await?;
-            return Err(self.missed(&answers).refusal_or(Error::Unreachable));
+            return Err(self.missed(&results).refusal_or(Error::Unreachable));
         }
         for number in self.cluster.server_numbers().into_iter().filter(|number| !accepted.contains(number)) {
-            // It may still have the earlier login.
+            // The member may still have the earlier login.
             self.cluster.detach(number);
         }
-        self.remember(login, &accepted).await;
+        self.share_login(login, &accepted).await;
         Ok(())
     }
 
@@ -50,12 +50,12 @@ impl Connection {
     /// If the request cannot be sent to any HSM.
     pub async fn log_out(&mut self) -> Result<(), Error> {
         self.forget_login();
-        self.round(&self.members(), &PreparedRequest::new(Logout)?).await;
-        self.hang_up_on_absent();
+        self.send_round(&self.members(), &PreparedRequest::new(Logout)?).await;
+        self.disconnect_absent();
         Ok(())
     }
 
-    /// The user who is logged in.
+    /// Returns the user who is logged in.
     #[must_use]
     pub fn user(&self) -> Option<LoggedInUser> {
         let joinable = self.shared.state().login.clone()?;
@@ -69,14 +69,14 @@ impl Connection {
     ///
     /// # Errors
     ///
-    /// As [`change`](Self::change).
+    /// Unless all members have the new password.
     pub async fn change_password(&mut self, change: ChangePassword, coverage: Coverage) -> Result<(), Error> {
         let ChangePassword { user_type, name, password, .. } = change.clone();
         let changed = self.change(&[], change, coverage).await;
         let is_own = self.user() == Some(LoggedInUser { user_type, name: name.to_lowercase() });
         if is_own && matches!(changed, Ok(()) | Err(Error::Partial { .. })) {
             let (ready, _) = self.split::<()>(&self.members());
-            self.remember(Login { user_type, name, password, second_factor: None }, &ready).await;
+            self.share_login(Login { user_type, name, password, second_factor: None }, &ready).await;
         }
         changed
     }
@@ -93,53 +93,53 @@ impl Connection {
             Cluster::new(vec![(*own.dial()).clone()], Limits::default(), self.cluster.interrupt().clone());
         other.pinned = own.identity().cloned();
         other.open(&[0], |_| (), |_, _| ()).await;
-        let answer = ask_single(&mut other, 0, login).await;
-        if answer.is_ok() {
+        let result = ask_single(&mut other, 0, login).await;
+        if result.is_ok() {
             // Closing would end the login, too, but the HSM may notice that only after the caller's next change.
             let _ = ask_single(&mut other, 0, Logout).await;
         }
         other.close().await;
-        answer.map_err(|failure| Missed(vec![(self.name(number), failure)]).refusal_or(Error::Unreachable))
+        result.map_err(|error| Missed(vec![(self.name(number), error)]).refusal_or(Error::Unreachable))
     }
 
-    /// Gets a token from each member that answers; for a key, from those that have it.
+    /// Gets a token from each member that responds; for a key, from those that have it.
     ///
     /// # Errors
     ///
-    /// If there is none.
-    pub async fn tokens(&mut self, keys: &[&super::Key], request: &GetToken) -> Result<Vec<Token>, Error> {
-        let (mut ready, mut answers) = self.split(&self.members());
+    /// If no member issues a token.
+    pub async fn tokens(&mut self, keys: &[&super::Key], get: &GetToken) -> Result<Vec<Token>, Error> {
+        let (mut ready, mut results) = self.split(&self.members());
         ready.retain(|number| super::is_holder(keys, *number));
-        let got = tokens::get_tokens(self.fan(), &ready, request).await?;
-        self.take_stock();
-        let failure = |why| match why {
-            NoToken::Failed(failure) => failure,
-            NoToken::Foreign => ServerError::NotReached(why.to_string()),
+        let issued = tokens::get_tokens(self.for_fan_out(), &ready, get).await?;
+        self.update_health();
+        let to_server_error = |error| match error {
+            NoToken::Failed(error) => error,
+            NoToken::Foreign => ServerError::NotReached(error.to_string()),
         };
-        answers.extend(got.into_iter().map(|(number, token)| (number, token.map_err(failure))));
-        Ok(self.replies(keys, answers)?.into_iter().map(|(_, token)| token).collect())
+        results.extend(issued.into_iter().map(|(number, token)| (number, token.map_err(to_server_error))));
+        Ok(self.replies(keys, results)?.into_iter().map(|(_, token)| token).collect())
     }
 
-    /// Submits a signature of this connection's tokens. One that is there already counts once.
+    /// Submits an approval of this connection's tokens. A repeated approval counts once.
     ///
     /// # Errors
     ///
     /// If a member refuses it.
     pub async fn approve(&mut self, approval: ApproveToken) -> Result<(), Error> {
         let (ready, _) = self.split::<()>(&self.members());
-        let submission = tokens::approve(self.fan(), &ready, vec![approval]).await?;
-        self.take_stock();
+        let submission = tokens::approve(self.for_fan_out(), &ready, vec![approval]).await?;
+        self.update_health();
         match self
             .missed(&[submission.rehearsed, submission.performed].concat().concat())
             .refusal_or(Error::Unreachable)
         {
             Error::Refused(refusal) if refusal != Refusal::AlreadyApproved => Err(Error::Refused(refusal)),
-            // The operation itself reports the HSMs that do not answer.
+            // The approved operation itself reports the HSMs that do not respond.
             _ => Ok(()),
         }
     }
 
-    /// An HSM has ended the login that this connection has.
+    /// Logs the client out, because an HSM has ended this connection's login.
     pub(super) fn end_login(&mut self) {
         let mut state = self.shared.state();
         if state.epoch == self.epoch && state.login.is_some() {
@@ -160,9 +160,9 @@ impl Connection {
         state.end_login();
     }
 
-    async fn remember(&mut self, login: Login, accepted: &[usize]) {
-        let joinable = Joinable::of(self.fan(), accepted, login).await;
+    async fn share_login(&mut self, login: Login, accepted: &[usize]) {
+        let joinable = Joinable::of(self.for_fan_out(), accepted, login).await;
         self.shared.state().login = Some(Arc::new(joinable));
-        self.take_stock();
+        self.update_health();
     }
 }

@@ -1,5 +1,8 @@
-//! One caller's connections to the members of a cluster, and the three ways to use them: ask all, ask one with `failover`,
-//! and `change` all. `probe` keeps them connected and logged in; the other files build keys, certificates and logins on that.
+//! One caller's connections to the members of a cluster.
+//!
+//! There are three ways to use them: send a request to all members, send it to one with `failover`, and make a `change`
+//! on all, followed by a `fence` against late messages. `probe` keeps the links connected and logged in. The other
+//! modules build keys, certificates and logins on these.
 
 mod certificates;
 mod change;
@@ -18,7 +21,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::ask::Answers;
-use crate::cluster::{Cluster, Patience, PendingServers, PreparedRequest, Server, ServerError};
+use crate::cluster::{Cluster, PendingServers, PreparedRequest, Server, ServerError, WaitPolicy};
 use crate::health::Observation;
 use crate::interrupt::Interrupt;
 use crate::schedule::{Effort, RetryPolicy};
@@ -33,14 +36,14 @@ pub use keys::Key;
 
 /// The cluster as one HSM, for one caller at a time. A [`Client`](crate::Client) has any number of them.
 ///
-/// HSMs have numbers: first those of the configuration, then those that were discovered.
+/// HSMs are numbered: first those of the configuration, then those that were discovered.
 pub struct Connection {
     shared: Arc<Shared>,
-    /// Each connection asks another member first, so that they share the work.
+    /// The connection's position in the pool. It selects the member to try first, which spreads the load.
     number: usize,
     cluster: Cluster,
     probes: BTreeMap<usize, Probe>,
-    /// Names the login that its links have.
+    /// Identifies the login that the links have. If the client's epoch differs, the links are outdated.
     epoch: u64,
 }
 
@@ -50,25 +53,25 @@ impl Connection {
         Self { shared, number, cluster, probes: BTreeMap::new(), epoch: 0 }
     }
 
-    /// Connects to the members as they are now. Other calls do that when they need it.
+    /// Connects to the current members. Other calls do that when they need it.
     ///
     /// # Errors
     ///
-    /// If none answers, or the configured addresses lead to different clusters.
+    /// If no member responds, or the configured addresses lead to different clusters.
     pub async fn connect(&mut self) -> Result<(), Error> {
         self.prepare(Effort::Fresh).await;
-        self.must_be_one_cluster()?;
+        self.check_single_cluster()?;
         let (ready, absent) = self.split::<()>(&self.members());
         if ready.is_empty() { Err(Error::Unreachable(self.missed(&absent))) } else { Ok(()) }
     }
 
-    /// The numbers of all members, reachable or not.
+    /// Returns the numbers of all members, reachable or not.
     #[must_use]
     pub fn members(&self) -> Vec<usize> {
         self.shared.state().membership.members.clone()
     }
 
-    /// Such as `server 0(10.0.0.1)`.
+    /// Returns a member's name, such as `server 0(10.0.0.1)`.
     #[must_use]
     pub fn name(&self, number: usize) -> String {
         self.shared.state().membership.name(number)
@@ -79,118 +82,112 @@ impl Connection {
     #[must_use]
     pub fn missed_besides(&self, responded: &[usize]) -> Missed {
         let others = self.members().into_iter().filter(|number| !responded.contains(number));
-        Missed(others.map(|number| (self.name(number), self.absence(number))).collect())
+        Missed(others.map(|number| (self.name(number), self.absence_error(number))).collect())
     }
 
-    /// The cluster's type, once an HSM has answered.
+    /// Returns the cluster's type, which is known once an HSM has responded.
     #[must_use]
     pub fn cluster_type(&self) -> protocol::ClusterType {
         self.shared.state().membership.cluster_type()
     }
 
-    /// Those of its client.
+    /// Returns the client's settings.
     #[must_use]
     pub fn settings(&self) -> &Settings {
         &self.shared.settings
     }
 
-    /// The HSMs that are being waited for.
+    /// Returns a live view of the HSMs that are being waited for.
     #[must_use]
     pub fn pending(&self) -> PendingServers {
         self.cluster.pending()
     }
 
-    /// Asks every member something that may be repeated, and returns the replies. `keys` are those that it names.
+    /// Sends an idempotent operation to every member, and returns the replies. `keys` are the keys that it refers to.
     ///
     /// # Errors
     ///
-    /// If there is no reply.
+    /// If no member replies.
     pub async fn send_to_all<O: Operation>(
         &mut self,
         keys: &[&Key],
         operation: O,
     ) -> Result<Vec<(usize, O::Reply)>, Error> {
-        let answers = self.fan_out(&question(keys, operation)?, Effort::Routine).await;
-        self.replies(keys, answers)
+        let results = self.fan_out(&request_for(keys, operation)?, Effort::Routine).await;
+        self.replies(keys, results)
     }
 
-    /// Has one member do something that may be repeated, with failover. `keys` are those that it names.
+    /// Sends an idempotent operation to one member, with failover. `keys` are the keys that it refers to.
     ///
     /// # Errors
     ///
-    /// If none has done it.
+    /// If no member has executed it.
     pub async fn send<O: Operation>(&mut self, keys: &[&Key], operation: O) -> Result<O::Reply, Error> {
-        Ok(self.fail_over(keys, &question(keys, operation)?, RetryPolicy::Failover).await?.1)
+        Ok(self.fail_over(keys, &request_for(keys, operation)?, RetryPolicy::Failover).await?.1)
     }
 
-    /// Asks one particular member, as for a user whose id is valid only there.
+    /// Sends an operation to one particular member, for example because it has a user id that is valid only there.
     ///
     /// # Errors
     ///
-    /// If it has not done it.
+    /// If the member has not executed it.
     pub async fn send_to<O: Operation>(&mut self, number: usize, operation: O) -> Result<O::Reply, Error> {
-        let answers = self.round(&[number], &PreparedRequest::new(operation)?).await;
-        self.replies(&[], answers)?.pop().map(|(_, reply)| reply).ok_or(Error::Unreachable(Missed::default()))
+        let results = self.send_round(&[number], &PreparedRequest::new(operation)?).await;
+        self.replies(&[], results)?.pop().map(|(_, reply)| reply).ok_or(Error::Unreachable(Missed::default()))
     }
 
-    /// Closes its links, which ends their session keys and tokens.
+    /// Closes all links, which ends their session keys and tokens.
     pub async fn close(&mut self) {
         self.probes.clear();
         self.cluster.close().await;
     }
 
-    fn must_be_one_cluster(&self) -> Result<(), Error> {
+    fn check_single_cluster(&self) -> Result<(), Error> {
         self.shared.state().membership.conflict().map_or(Ok(()), |conflict| Err(conflict.clone().into()))
     }
 
-    /// One answer for each member.
+    /// Returns one result for each member. If none responds, all are reconnected and tried once more.
     async fn fan_out<O: Operation>(
         &mut self,
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
         effort: Effort,
     ) -> Answers<O::Reply> {
         self.prepare(effort).await;
-        let answers = self.round(&self.members(), question).await;
-        let is_heard =
-            answers.iter().any(|(_, answer)| matches!(answer, Ok(_) | Err(ServerError::Refused(_))));
-        if is_heard || !self.settings().retries || self.cluster.interrupt().is_raised() {
-            return answers;
+        let results = self.send_round(&self.members(), request).await;
+        let has_response =
+            results.iter().any(|(_, result)| matches!(result, Ok(_) | Err(ServerError::Refused(_))));
+        if has_response || !self.settings().retries || self.cluster.interrupt().is_raised() {
+            return results;
         }
         self.prepare(Effort::Thorough).await;
-        self.round(&self.members(), question).await
+        self.send_round(&self.members(), request).await
     }
 
-    async fn round<O: Operation>(
+    async fn send_round<O: Operation>(
         &mut self,
         scope: &[usize],
-        question: &PreparedRequest<O>,
+        request: &PreparedRequest<O>,
     ) -> Answers<O::Reply> {
-        let (ready, mut answers) = self.split(scope);
+        let (ready, mut results) = self.split(scope);
         let sent = Instant::now();
-        let heard = self.fan().execute(&ready, question).await;
-        self.take_stock();
+        let received = self.for_fan_out().execute(&ready, request).await;
+        self.update_health();
         self.record_timeouts(&ready, sent);
-        answers.extend(ready.into_iter().zip(heard));
-        answers.sort_by_key(|(number, _)| *number);
-        answers
+        results.extend(ready.into_iter().zip(received));
+        results.sort_by_key(|(number, _)| *number);
+        results
     }
 
-    /// The links, to ask several HSMs at once.
-    fn fan(&mut self) -> &mut Cluster {
-        self.cluster.patience = Patience::AfterFirst(self.settings().failover_timeout);
+    /// Returns the cluster, set up for a request to several members: one that lags behind the others is left behind.
+    fn for_fan_out(&mut self) -> &mut Cluster {
+        self.cluster.wait_policy = WaitPolicy::AfterFirst(self.settings().failover_timeout);
         &mut self.cluster
     }
 
-    /// Tells the other connections what a call has shown.
-    fn take_stock(&mut self) {
-        for server in self
-            .cluster
-            .servers()
-            .iter()
-            .filter(|server| server.is_overdue())
-            .map(Server::number)
-            .collect::<Vec<_>>()
-        {
+    /// Tells the other connections what a call has shown: which members are slow, and whether the login has ended.
+    fn update_health(&mut self) {
+        let overdue = self.cluster.servers().iter().filter(|server| server.is_overdue());
+        for server in overdue.map(Server::number).collect::<Vec<_>>() {
             let timed_out = Observation::gave_up_after(self.settings().failover_timeout);
             self.shared.state().membership.record(server, timed_out);
             self.start_probe(server);
@@ -200,7 +197,8 @@ impl Connection {
         }
     }
 
-    /// Marks the members as silent that have lost their links to the request timeout: they have had their delay.
+    /// Marks the members as silent that have lost their links to the request timeout, so that no later call waits for
+    /// them again.
     fn record_timeouts(&mut self, scope: &[usize], sent: Instant) {
         let waited = sent.elapsed();
         if waited >= Limits::default().call {
@@ -210,41 +208,45 @@ impl Connection {
         }
     }
 
-    /// Those that can be asked, and the failures of the others.
+    /// Splits a scope into the members that are ready, and the errors of the others.
     fn split<R>(&self, scope: &[usize]) -> (Vec<usize>, Answers<R>) {
         let (ready, absent): (Vec<_>, Vec<_>) = scope.iter().partition(|number| self.is_ready(**number));
-        (ready, absent.into_iter().map(|number| (number, Err(self.absence(number)))).collect())
+        (ready, absent.into_iter().map(|number| (number, Err(self.absence_error(number)))).collect())
     }
 
-    fn absence(&self, number: usize) -> ServerError {
+    fn absence_error(&self, number: usize) -> ServerError {
         ServerError::NotReached(self.shared.state().membership.why_missing(number))
     }
 
-    fn replies<R>(&self, keys: &[&Key], answers: Answers<R>) -> Result<Vec<(usize, R)>, Error> {
-        let (mut replies, mut failures) = (Vec::new(), BTreeMap::new());
-        for (number, answer) in answers {
-            match answer {
+    fn replies<R>(&self, keys: &[&Key], results: Answers<R>) -> Result<Vec<(usize, R)>, Error> {
+        let mut replies = Vec::new();
+        let mut errors = BTreeMap::new();
+        for (number, result) in results {
+            match result {
                 Ok(reply) => replies.push((number, reply)),
-                Err(failure) => drop(failures.insert(number, failure)),
+                Err(error) => drop(errors.insert(number, error)),
             }
         }
-        if replies.is_empty() { Err(self.why(keys, &failures)) } else { Ok(replies) }
+        if replies.is_empty() { Err(self.call_error(keys, &errors)) } else { Ok(replies) }
     }
 
-    /// Why nobody has replied. A key is missing only if every member that had it says so.
-    fn why(&self, keys: &[&Key], failures: &BTreeMap<usize, ServerError>) -> Error {
-        if let Err(conflict) = self.must_be_one_cluster() {
+    /// Returns the error of a call to which no member replied.
+    ///
+    /// A key counts as missing only if every member that had it says so. Members that never had it are ignored: their
+    /// silence does not matter, and their denial proves nothing.
+    fn call_error(&self, keys: &[&Key], errors: &BTreeMap<usize, ServerError>) -> Error {
+        if let Err(conflict) = self.check_single_cluster() {
             return conflict;
         }
-        let has_holder = failures.keys().any(|number| is_holder(keys, *number));
-        let counts = |(number, failure): &(&usize, &ServerError)| match failure {
+        let has_holder = errors.keys().any(|number| is_holder(keys, *number));
+        let is_relevant = |(number, error): &(&usize, &ServerError)| match error {
             ServerError::Refused(refusal) => *refusal != Refusal::InvalidHandle,
             _ => !has_holder || is_holder(keys, **number),
         };
-        let missed: Vec<_> = failures
+        let missed: Vec<_> = errors
             .iter()
-            .filter(counts)
-            .map(|(number, failure)| (self.name(*number), failure.clone()))
+            .filter(is_relevant)
+            .map(|(number, error)| (self.name(*number), error.clone()))
             .collect();
         if missed.is_empty() {
             Error::Refused(Refusal::InvalidHandle)
@@ -253,15 +255,15 @@ impl Connection {
         }
     }
 
-    fn missed<R>(&self, answers: &Answers<R>) -> Missed {
-        let failures = answers
+    fn missed<R>(&self, results: &Answers<R>) -> Missed {
+        let errors = results
             .iter()
-            .filter_map(|(number, answer)| Some((self.name(*number), answer.as_ref().err()?.clone())));
-        Missed(failures.collect())
+            .filter_map(|(number, result)| Some((self.name(*number), result.as_ref().err()?.clone())));
+        Missed(errors.collect())
     }
 }
 
-fn question<O: Operation>(keys: &[&Key], operation: O) -> Result<PreparedRequest<O>, Error> {
+fn request_for<O: Operation>(keys: &[&Key], operation: O) -> Result<PreparedRequest<O>, Error> {
     Ok(PreparedRequest::new(operation)?.with_keys(keys.iter().filter_map(|key| key.reference())))
 }
 
@@ -269,7 +271,7 @@ fn is_holder(keys: &[&Key], number: usize) -> bool {
     keys.iter().all(|key| key.holders.contains(&number))
 }
 
-/// Whether a refusal is about one HSM, so that another may do better.
+/// Returns whether a refusal depends on the HSM, so that another member may succeed.
 fn is_local(refusal: Refusal) -> bool {
     use Refusal::{InvalidHandle, OlderRelease, OutOfResources, ShuttingDown, StoreFailure};
     matches!(refusal, InvalidHandle | OlderRelease | OutOfResources | ShuttingDown | StoreFailure)

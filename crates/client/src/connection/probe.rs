@@ -1,7 +1,8 @@
 //! Keeping a connection's links open and logged in, and the list of members current.
 //!
-//! A *probe* takes one link away, connects it if need be, asks the HSM for its members, and joins the login. No thread runs
-//! in the background: a probe of a slow HSM goes on a little whenever the connection is used.
+//! A *probe* borrows one link, reconnects it if necessary, requests the HSM's members, and joins the login. No thread
+//! runs in the background: the probe of a slow HSM makes progress whenever the
+//! connection is used.
 
 use std::future::poll_fn;
 use std::mem::take;
@@ -24,16 +25,16 @@ use protocol::Refusal;
 use protocol::device::{DescribePartition, ListMembers};
 use protocol::key::DeleteKey;
 
-pub(super) type Probe = BoxFuture<'static, Probed>;
+pub(super) type Probe = BoxFuture<'static, ProbeOutcome>;
 
-pub(super) struct Probed {
-    /// It has the link; `None` unless the HSM has proved to be this member.
-    alone: Option<Cluster>,
+pub(super) struct ProbeOutcome {
+    /// The cluster that holds the link; `None` unless the HSM has proved to be this member.
+    detached: Option<Cluster>,
     outcome: ServerResult<()>,
-    took: Duration,
+    elapsed: Duration,
 }
 
-/// How old the list of members may be.
+/// The maximum age of the list of members.
 const REFRESH: Duration = Duration::from_millis(250);
 
 impl Connection {
@@ -48,29 +49,30 @@ impl Connection {
 
     /// Probes the members if that is due. Most of the time it costs nothing.
     pub(super) async fn refresh(&mut self) {
-        self.follow_client();
+        self.sync_with_client();
         if self.is_stale() {
             self.prepare(Effort::Routine).await;
         }
     }
 
-    /// Gets all members ready that can be.
+    /// Connects and logs in to as many members as `effort` allows.
     pub(super) async fn prepare(&mut self, effort: Effort) {
-        self.follow_client();
-        let asks_all = effort != Effort::Routine || self.is_stale();
-        if asks_all {
+        self.sync_with_client();
+        let probes_all = effort != Effort::Routine || self.is_stale();
+        if probes_all {
             self.shared.state().refreshed = Some(Instant::now());
         }
         self.cluster.lost(&self.cluster.server_numbers()).await;
-        let (mut tried, mut epoch) = (Vec::new(), self.epoch);
-        // An answer may name more members.
-        while !self.cluster.interrupt().is_raised() && self.must_be_one_cluster().is_ok() {
+        let mut tried = Vec::new();
+        let mut epoch = self.epoch;
+        // Members are outcome in waves, because a response may name more of them.
+        while !self.cluster.interrupt().is_raised() && self.check_single_cluster().is_ok() {
             let mut wave = self.shared.state().membership.worth_trying();
-            self.follow_client();
+            self.sync_with_client();
             if std::mem::replace(&mut epoch, self.epoch) != self.epoch {
                 tried.clear();
             }
-            wave.retain(|number| !tried.contains(number) && (asks_all || !self.is_ready(*number)));
+            wave.retain(|number| !tried.contains(number) && (probes_all || !self.is_ready(*number)));
             if wave.is_empty() {
                 self.shared.state().membership.settle();
                 break;
@@ -82,7 +84,7 @@ impl Connection {
 
     /// Connects to one member, so that a new thread waits for one handshake only.
     pub(super) async fn prepare_one(&mut self, number: usize) -> bool {
-        self.follow_client();
+        self.sync_with_client();
         if self.shared.state().membership.is_up(number) {
             let mut started = Vec::from_iter(self.start_probe(number).then_some(number));
             let timeout = self.settings().failover_timeout;
@@ -103,13 +105,14 @@ impl Connection {
         let mut started: Vec<_> = waits.iter().map(|(number, _)| *number).collect();
         started.retain(|number| self.start_probe(*number));
         let mut first_ready = None;
-        while !self.probes.is_empty() && self.must_be_one_cluster().is_ok() {
+        while !self.probes.is_empty() && self.check_single_cluster().is_ok() {
             waits.retain(|(number, _)| self.probes.contains_key(number));
             let (ready, absent) = self.split::<()>(&self.members());
             if absent.is_empty() && !waits.iter().any(|(_, wait)| matches!(wait, Wait::Timeout(_))) {
                 return;
             }
-            // Without any member the call would fail, and a busy cluster is not a hung one.
+            // The timeout starts with the first member that is ready. Before that the call could only fail, and if all
+            // members are slow, the cluster is busy and not hung.
             let longest = waits.iter().map(|(_, wait)| wait.duration()).max().unwrap_or_default();
             let until = (!ready.is_empty()).then(|| *first_ready.get_or_insert_with(Instant::now) + longest);
             if !self.finish_probe(until, &mut started).await {
@@ -118,7 +121,7 @@ impl Connection {
         }
     }
 
-    /// Whether it is a new one.
+    /// Starts a probe unless one is in progress, and returns whether it did.
     pub(super) fn start_probe(&mut self, number: usize) -> bool {
         let is_new = !self.probes.contains_key(&number);
         if is_new {
@@ -128,14 +131,14 @@ impl Connection {
         is_new
     }
 
-    /// Waits for any probe, and records its result; `false` if none ends in time. One that was not `started` in this call
-    /// may have failed only because nobody ran it, and begins again.
+    /// Waits for any probe and records its result; returns `false` if none ends in time. A probe that was not `started`
+    /// in this call may have timed out only because nobody polled it, so it is restarted.
     async fn finish_probe(&mut self, until: Option<Instant>, started: &mut Vec<usize>) -> bool {
         let mut next = poll_fn(|context| {
             let mut polled = self
                 .probes
                 .iter_mut()
-                .map(|(number, probe)| probe.poll_unpin(context).map(|probed| (*number, probed)));
+                .map(|(number, probe)| probe.poll_unpin(context).map(|outcome| (*number, outcome)));
             polled.find(Poll::is_ready).unwrap_or(Poll::Pending)
         });
         let finished = match until {
@@ -143,10 +146,10 @@ impl Connection {
             Some(until) => timeout_at(until.into(), next).await.ok(),
             None => Some(next.await),
         };
-        let Some((number, Probed { alone, outcome, took })) = finished else { return false };
+        let Some((number, ProbeOutcome { detached, outcome, elapsed })) = finished else { return false };
         self.probes.remove(&number);
-        if let Some(mut alone) = alone {
-            self.cluster.exchange(number, &mut alone);
+        if let Some(mut detached) = detached {
+            self.cluster.swap_connection(number, &mut detached);
         }
         let observation = match outcome {
             Ok(()) => Observation::Responded,
@@ -160,10 +163,10 @@ impl Connection {
                 return self.start_probe(number);
             }
             Err(ServerError::NotReached(reason) | ServerError::NoAnswer(reason)) => {
-                if took < self.settings().failover_timeout {
+                if elapsed < self.settings().failover_timeout {
                     Observation::Failed(reason)
                 } else {
-                    Observation::TimedOut { reason, waited: took }
+                    Observation::TimedOut { reason, waited: elapsed }
                 }
             }
             Err(other @ (ServerError::Interrupted | ServerError::Limited)) => {
@@ -182,8 +185,8 @@ impl Connection {
         }
     }
 
-    /// Ends the links that cannot be told of a logout or a spent approval.
-    pub(super) fn hang_up_on_absent(&mut self) {
+    /// Closes the links that cannot be told of a logout or a spent approval.
+    pub(super) fn disconnect_absent(&mut self) {
         self.probes.clear();
         let (ready, _) = self.split::<()>(&self.members());
         for number in self.cluster.server_numbers().into_iter().filter(|number| !ready.contains(number)) {
@@ -191,8 +194,8 @@ impl Connection {
         }
     }
 
-    /// Takes over what other connections have learnt: new addresses, and the end of a login.
-    fn follow_client(&mut self) {
+    /// Adopts what other connections have learned: new addresses, and the end of a login.
+    fn sync_with_client(&mut self) {
         let state = self.shared.state();
         if self.epoch != state.epoch {
             self.epoch = state.epoch;
@@ -211,28 +214,28 @@ impl Connection {
     }
 }
 
-async fn probe(mut alone: Cluster, number: usize, shared: Arc<Shared>) -> Probed {
+async fn probe(mut detached: Cluster, number: usize, shared: Arc<Shared>) -> ProbeOutcome {
     let start = Instant::now();
-    alone.catch_up(number).await;
-    alone.reconnect(&[number]).await;
-    if let Err(failure) = identify(&mut alone, number, &shared).await {
-        return Probed { alone: None, outcome: Err(failure), took: start.elapsed() };
+    detached.finish_overdue(number).await;
+    detached.reconnect(&[number]).await;
+    if let Err(error) = identify(&mut detached, number, &shared).await {
+        return ProbeOutcome { detached: None, outcome: Err(error), elapsed: start.elapsed() };
     }
-    let has_login = alone.servers().get(number).and_then(Server::login).is_some();
+    let has_login = detached.servers().get(number).and_then(Server::login).is_some();
     let login = shared.state().login.clone().filter(|_| !has_login);
     let outcome = match login {
-        Some(login) => login.join_one(&mut alone, number).await,
+        Some(login) => login.join_one(&mut detached, number).await,
         None => Ok(()),
     };
     if outcome.is_ok() {
-        delete_discarded(&mut alone, number, &shared).await;
+        delete_discarded(&mut detached, number, &shared).await;
     }
-    Probed { alone: Some(alone), outcome, took: start.elapsed() }
+    ProbeOutcome { detached: Some(detached), outcome, elapsed: start.elapsed() }
 }
 
 /// Checks which HSM is at an address, before it sees a password. Another cluster, even a clone, may be there.
-async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> ServerResult<()> {
-    let server = alone.servers.get(number).ok_or(ServerError::Interrupted)?;
+async fn identify(detached: &mut Cluster, number: usize, shared: &Shared) -> ServerResult<()> {
+    let server = detached.servers.get(number).ok_or(ServerError::Interrupted)?;
     if let Some(limitation) = server.limitation() {
         let remedy = limitation.remedy().map(|remedy| format!("; {remedy}")).unwrap_or_default();
         return Err(ServerError::NotReached(format!("{limitation}{remedy}")));
@@ -241,11 +244,11 @@ async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> Server
         server.identity().cloned().ok_or_else(|| ServerError::NotReached(server.down_reason().to_owned()))?;
     let hsm_id = server.hsm_id().unwrap_or_default().to_owned();
     let cluster_type = server.cluster_type();
-    let members = ask_single(alone, number, ListMembers).await?;
+    let members = ask_single(detached, number, ListMembers).await?;
     let before = shared.state().membership.endpoints.get(number).and_then(|endpoint| endpoint.seen.clone());
     let node_id = match before.filter(|before| before.hsm_id == hsm_id) {
         Some(before) => before.node_id,
-        None => match ask_single(alone, number, DescribePartition).await {
+        None => match ask_single(detached, number, DescribePartition).await {
             Err(ServerError::Refused(Refusal::OlderRelease)) => None,
             described => Some(described?.node_id),
         },
@@ -255,13 +258,13 @@ async fn identify(alone: &mut Cluster, number: usize, shared: &Shared) -> Server
 }
 
 /// Deletes the session keys that were [discarded](Connection::discard) while the member was silent.
-async fn delete_discarded(alone: &mut Cluster, number: usize, shared: &Shared) {
+async fn delete_discarded(detached: &mut Cluster, number: usize, shared: &Shared) {
     let discarded =
         shared.state().membership.endpoints.get_mut(number).map(|endpoint| take(&mut endpoint.discarded));
     for key in discarded.unwrap_or_default() {
-        // A key that stays ends with its connection.
+        // If this fails, the key still ends with its connection.
         if let Ok(delete) = PreparedRequest::new(DeleteKey { handle: key.handle }) {
-            alone.execute(&[number], &delete.with_keys([key])).await;
+            detached.execute(&[number], &delete.with_keys([key])).await;
         }
     }
 }
