@@ -91,7 +91,7 @@ fn a_zeroized_member_empties_no_other_and_rejoins_with_the_users_and_keys_of_the
     // An uninitialized HSM does not take part in replication.
     let second = cluster.run_hsm(1);
     second.wait_for_log("not initialized");
-    first.wait_for_log("keys do not follow from this member");
+    first.wait_for_log("replication from this member has failed");
     let both = cluster.servers();
     cluster.write_servers(&both[..1]);
     assert_eq!(key_listings(&cluster), held_before[..1]);

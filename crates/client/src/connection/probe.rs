@@ -1,8 +1,7 @@
 //! Keeping a connection's links open and logged in, and the list of members current.
 //!
 //! A *probe* borrows one link, reconnects it if necessary, requests the HSM's members, and joins the login. No thread
-//! runs in the background: the probe of a slow HSM makes progress whenever the
-//! connection is used.
+//! runs in the background: the probe of a slow HSM makes progress whenever the connection is used.
 
 use std::future::poll_fn;
 use std::mem::take;

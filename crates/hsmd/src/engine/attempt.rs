@@ -7,7 +7,7 @@ use protocol::Request;
 use protocol::message::Round;
 use protocol::search::KeyRef;
 
-/// A request, and all that its decision depends on, except for the time.
+/// A request with everything that its decision depends on, except for the time.
 #[expect(missing_docs, reason = "the types say it")]
 pub struct Attempt {
     pub request: Arc<Request>,

@@ -1,4 +1,4 @@
-//! Signs what the HSM says of its keys.
+//! Signatures for key attestations and for the authentication of members.
 
 use std::sync::Arc;
 
@@ -7,11 +7,11 @@ use rustls::pki_types::PrivateKeyDer;
 use rustls::sign::SigningKey;
 use rustls::{Error, SignatureScheme};
 
-/// Signs statements with the cluster's key, which also proves to TLS clients whose HSM this is.
+/// Signs statements with the cluster's key, which also authenticates the HSM to TLS clients.
 #[derive(Clone)]
 pub struct Attester(Arc<dyn SigningKey>);
 
-/// One for each kind of key, so that the certificate says how to verify: see [`check_message`].
+/// One scheme for each key type, so that the certificate determines how to verify: see [`check_message`].
 ///
 /// [`check_message`]: wire::certificate::check_message
 const SCHEMES: [SignatureScheme; 5] = [
@@ -23,7 +23,7 @@ const SCHEMES: [SignatureScheme; 5] = [
 ];
 
 impl Attester {
-    /// Signs with this key.
+    /// Creates an attester that signs with this key.
     ///
     /// # Errors
     ///
@@ -32,12 +32,12 @@ impl Attester {
         any_supported_type(cluster_key).map(Self)
     }
 
-    /// The key, for the TLS connections that the HSM opens.
+    /// Returns the key, for the TLS connections that the HSM opens.
     pub(crate) fn key(&self) -> Arc<dyn SigningKey> {
         Arc::clone(&self.0)
     }
 
-    /// The signature; `None` if the library fails.
+    /// Signs a statement; `None` if the cryptographic library fails.
     #[must_use]
     pub fn sign(&self, statement: &[u8]) -> Option<Vec<u8>> {
         self.0.choose_scheme(&SCHEMES)?.sign(statement).ok()
@@ -70,7 +70,7 @@ mod tests {
             assert_eq!(check_message(&certificate, b"statement", &signature), Ok(()));
             assert_eq!(check_message(&certificate, b"statemenu", &signature), Err(Distrust::Signature));
             if let Ok(other) = key.sign(b"statement") {
-                // Certificates of RSA keys are signed in another way: neither signature passes for the other.
+                // Certificates are signed with PKCS #1 v1.5 and statements with PSS, so neither passes for the other.
                 let is_rsa = key.algorithm() == &PKCS_RSA_SHA256;
                 assert_eq!(check_message(&certificate, b"statement", &other).is_err(), is_rsa);
             }

@@ -1,4 +1,4 @@
-//! Decisions that share one commit.
+//! Group commit: decisions that share one write to the store.
 
 use tokio::sync::oneshot;
 
@@ -6,31 +6,31 @@ use hsm::{Event, Hsm, Verdict};
 use protocol::Refusal;
 
 /// A decision, and the caller who waits for it to be durable.
-pub(super) struct Decided {
+pub(super) struct PendingDecision {
     pub(super) events: Vec<Event>,
-    pub(super) answer: Answer,
+    pub(super) responder: Responder,
 }
 
-/// To whom the outcome goes.
-pub(super) enum Answer {
+/// The receiver of a decision's outcome.
+pub(super) enum Responder {
     Client(Verdict, oneshot::Sender<Verdict>),
-    /// The owner of the HSM's folder.
-    Owner(oneshot::Sender<Result<(), Refusal>>),
+    /// A caller of [`Engine::transact`](super::Engine::transact).
+    Transact(oneshot::Sender<Result<(), Refusal>>),
     Nobody,
 }
 
 /// The decisions of one batch, in order.
 #[derive(Default)]
 pub(super) struct Batch {
-    pub(super) decided: Vec<Decided>,
+    pub(super) decided: Vec<PendingDecision>,
     /// A copy of the HSM with the decisions applied; `None` as long as they change nothing.
     pub(super) next: Option<Hsm>,
 }
 
 impl Batch {
-    /// Takes challenges out of the events, and applies them at once. Anyone may ask for one, as often as they like: that
-    /// must cost no more than a question.
-    pub(super) fn remember_challenges(&mut self, hsm: &mut Hsm, events: &mut Vec<Event>) {
+    /// Takes second-factor challenges out of the events, and applies them at once. Anyone may request one at any rate,
+    /// so it must cost no more than a read.
+    pub(super) fn apply_challenges(&mut self, hsm: &mut Hsm, events: &mut Vec<Event>) {
         if events.iter().all(Event::is_challenge) {
             for event in events.drain(..) {
                 hsm.apply(&event);
@@ -39,26 +39,26 @@ impl Batch {
         }
     }
 
-    pub(super) fn add(&mut self, hsm: &Hsm, events: Vec<Event>, answer: Answer) {
+    pub(super) fn add(&mut self, hsm: &Hsm, events: Vec<Event>, responder: Responder) {
         if !events.is_empty() {
             let next = self.next.get_or_insert_with(|| hsm.clone());
             next.apply_all(&events);
         }
-        self.decided.push(Decided { events, answer });
+        self.decided.push(PendingDecision { events, responder });
     }
 }
 
-impl Answer {
-    /// Sends the outcome of what became durable, or the refusal of what did not.
+impl Responder {
+    /// Sends the outcome if the decision is durable, and a store failure otherwise.
     pub(super) fn send(self, is_durable: bool) {
         match self {
             Self::Client(verdict, sender) => {
                 let verdict = if is_durable { verdict } else { Verdict::Refused(Refusal::StoreFailure) };
-                // If the client has disconnected, it learns the outcome by asking again with the same operation id.
+                // A client that has disconnected learns the outcome by retrying with the same operation id.
                 let _ = sender.send(verdict);
             }
-            Self::Owner(sender) => {
-                // The asker may have stopped waiting.
+            Self::Transact(sender) => {
+                // The caller may have stopped waiting.
                 let _ = sender.send(if is_durable { Ok(()) } else { Err(Refusal::StoreFailure) });
             }
             Self::Nobody => {}
@@ -66,8 +66,8 @@ impl Answer {
     }
 }
 
-/// The changes of each decision that has any that outlive its session.
-pub(super) fn lasting(decided: &[Decided]) -> Vec<&[Event]> {
+/// Returns the events of each decision that changes persistent state.
+pub(super) fn persistent_events(decided: &[PendingDecision]) -> Vec<&[Event]> {
     let events = decided.iter().map(|decided| decided.events.as_slice());
     events.filter(|events| events.iter().any(Event::is_lasting)).collect()
 }
@@ -79,12 +79,13 @@ mod tests {
 
     #[test]
     fn a_challenge_costs_neither_a_commit_nor_a_copy() {
-        let (mut batch, mut hsm) = (Batch::default(), Hsm::default());
+        let mut batch = Batch::default();
+        let mut hsm = Hsm::default();
         let mut events = vec![Event::ChallengeUsed(SessionId(1))];
-        batch.remember_challenges(&mut hsm, &mut events);
+        batch.apply_challenges(&mut hsm, &mut events);
         assert!(events.is_empty() && batch.next.is_none());
         let mut events = vec![Event::ChallengeUsed(SessionId(1)), Event::Started];
-        batch.remember_challenges(&mut hsm, &mut events);
-        assert_eq!(events.len(), 2, "a change goes with it");
+        batch.apply_challenges(&mut hsm, &mut events);
+        assert_eq!(events.len(), 2, "a change is among the events");
     }
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 /// The system's clock, which tests can set ahead. Clones share it.
 #[derive(Clone, Default)]
 pub struct Clock {
-    /// Microseconds.
+    /// The offset in microseconds.
     ahead: Arc<AtomicU64>,
 }
 
@@ -18,7 +18,7 @@ impl Clock {
         self.ahead.fetch_add(micros, Ordering::Relaxed);
     }
 
-    /// Microseconds since 1970.
+    /// Returns the time in microseconds since 1970.
     #[must_use]
     pub fn now(&self) -> u64 {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The computations of an HSM with the values of its keys.
+//! Cryptographic operations, which need the plaintext values of keys.
 
 use aws_lc_rs::rand;
 use zeroize::Zeroizing;
@@ -15,11 +15,11 @@ use protocol::Refusal;
 use protocol::key::{KeyClass, KeyType, PublicKeyInfo, SignScheme};
 use protocol::wrapping::WrapMechanism;
 
-/// Computes something with the values of keys.
+/// Runs a computation with keys that are decrypted from the vault.
 ///
 /// # Errors
 ///
-/// A refusal that depends on the values, or on bytes that the HSM did not make.
+/// A refusal that depends on the key values, or on data from the client.
 pub fn compute(vault: &Vault, what: &Computation) -> Result<Computed, Refusal> {
     match what {
         Computation::Wrap { key, wrapping, mechanism } => {
@@ -76,7 +76,7 @@ pub fn compute(vault: &Vault, what: &Computation) -> Result<Computed, Refusal> {
     }
 }
 
-/// Whether it takes some ten microseconds, as to have another thread do it does.
+/// Returns whether a computation takes some ten microseconds, which is what handing it to another thread would cost.
 pub(super) fn is_quick(what: &Computation) -> bool {
     match what {
         Computation::Sign { mechanism, .. } => {
@@ -102,7 +102,7 @@ pub(super) fn is_quick(what: &Computation) -> bool {
     }
 }
 
-/// Why a value was not unwrapped stays unsaid: it would help an attacker.
+/// All unwrapping and decryption errors look alike, so that they are no padding oracle.
 const NOT_UNWRAPPED: Refusal = Refusal::WrappedKeyInvalid;
 
 fn wrap_with(

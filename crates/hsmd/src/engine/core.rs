@@ -1,4 +1,4 @@
-//! The HSM and its store, with one owner at a time: decide, commit, apply, answer, always in that order.
+//! The HSM and its store, with one owner at a time: decide, commit, apply, respond, always in that order.
 //!
 //! Requests that are served together are decided on a copy of the HSM, and share one commit: one fsync serves all of
 //! them. If the store fails, the copy is dropped. The HSM in memory is then as it was, and every change of the batch is
@@ -16,44 +16,44 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
 use super::attempt::Attempt;
-use super::batch::{Answer, Batch, Decided, lasting};
-use super::job::{Job, OwnersRule};
-use super::published::Published;
+use super::batch::{Batch, PendingDecision, Responder, persistent_events};
+use super::job::{Job, Transaction};
+use super::published::PublishedState;
 use super::shared_store::SharedStore;
-use super::status::{Changes, Counters, Status};
-use super::store_recovery::Trouble;
+use super::status::{Counters, Status, WriteState};
+use super::store_recovery::StoreRecovery;
 use crate::storage::store::{Store, StoreError};
 use hsm::{AlikeCommands, AuditCounts, Decision, Event, Hsm, SessionId, Verdict};
 use protocol::device::Member;
 use protocol::message::Round;
 use protocol::{Effect, Refusal};
 
-/// Decisions that share one commit at most: the first of them waits until the last is made.
-const BATCH: usize = 256;
+/// The maximum number of decisions in one commit. The first of them waits until the last is made.
+const MAX_BATCH: usize = 256;
 
 /// An HSM and its store.
 pub(super) struct Core {
     hsm: Hsm,
-    /// For those who only read.
-    published: Arc<Published>,
-    /// Whether they see the HSM as it is.
+    /// The state that readers see.
+    published: Arc<PublishedState>,
+    /// Whether the published state is current.
     is_published: bool,
     store: SharedStore,
-    /// The store's file, if it is one.
+    /// The store's file; `None` for a store in memory.
     path: Option<PathBuf>,
-    /// From a failure of the store until it takes changes again.
-    trouble: Option<Trouble>,
-    /// For attempts to use the store again, which say how they ended.
+    /// Set from a failure of the store until it accepts writes again.
+    recovery: Option<StoreRecovery>,
+    /// The queue on which an attempt to reopen the store reports its result.
     jobs: mpsc::WeakSender<Job>,
     members: Arc<[Member]>,
     next_session: u32,
     open: BTreeMap<SessionId, IpAddr>,
-    strangers: AuditCounts,
+    unauthenticated: AuditCounts,
     counters: Counters,
 }
 
 impl Core {
-    /// Starts an HSM: its sessions are gone, and its reboot counter is one higher.
+    /// Starts an HSM, which ends its earlier sessions and increments its reboot counter.
     ///
     /// # Errors
     ///
@@ -62,7 +62,7 @@ impl Core {
         mut store: Store,
         mut hsm: Hsm,
         members: Arc<[Member]>,
-        published: Arc<Published>,
+        published: Arc<PublishedState>,
         jobs: mpsc::WeakSender<Job>,
     ) -> Result<Self, StoreError> {
         store.commit(&[&[Event::Started]])?;
@@ -75,46 +75,47 @@ impl Core {
             is_published: true,
             store: SharedStore::new(store),
             path,
-            trouble: None,
+            recovery: None,
             jobs,
             members,
             next_session: 1,
             open: BTreeMap::new(),
-            strangers: AuditCounts::default(),
+            unauthenticated: AuditCounts::default(),
             counters: Counters::default(),
         })
     }
 
-    /// Serves jobs that share a commit; those that are too many for one stay in the iterator.
+    /// Serves one batch of jobs. Jobs that do not fit stay in the iterator.
     pub(super) fn serve(&mut self, jobs: impl IntoIterator<Item = Job>) {
-        let (mut batch, mut jobs) = (Batch::default(), jobs.into_iter());
-        while batch.decided.len() < BATCH
+        let mut batch = Batch::default();
+        let mut jobs = jobs.into_iter();
+        while batch.decided.len() < MAX_BATCH
             && let Some(job) = jobs.next()
         {
-            if matches!(job, Job::Tried(_)) {
-                // It may put the stored HSM in the place of the one that the batch was decided on.
+            if matches!(job, Job::StoreReopened(_)) {
+                // The job may replace the HSM on which the batch was decided.
                 self.finish(mem::take(&mut batch));
             }
-            self.take(job, &mut batch);
+            self.serve_one(job, &mut batch);
         }
         self.finish(batch);
-        let due = self.strangers.due(self.published.clock.now());
-        self.record(due);
+        let due = self.unauthenticated.due(self.published.clock.now());
+        self.write_audit(due);
     }
 
-    /// How long until what strangers did has to be recorded; `None` if they did nothing.
-    pub(super) fn wait(&self) -> Option<Duration> {
-        self.strangers.wait(self.published.clock.now()).filter(|_| self.trouble.is_none())
+    /// Returns the time until the requests of unauthenticated clients must be audited; `None` if there are none.
+    pub(super) fn time_until_audit(&self) -> Option<Duration> {
+        self.unauthenticated.wait(self.published.clock.now()).filter(|_| self.recovery.is_none())
     }
 
-    /// Records what is left to record, and closes the store.
+    /// Writes the remaining audit records, and closes the store.
     pub(super) fn close(&mut self) {
-        let rest = self.strangers.rest();
-        self.record(rest);
+        let rest = self.unauthenticated.rest();
+        self.write_audit(rest);
         self.store.close();
     }
 
-    fn take(&mut self, job: Job, batch: &mut Batch) {
+    fn serve_one(&mut self, job: Job, batch: &mut Batch) {
         match job {
             Job::Open(client, sender) => {
                 let session = self.new_session(client);
@@ -134,20 +135,20 @@ impl Core {
                 let _ = sender.send(self.hsm.clone());
             }
             Job::Status(sender) => {
-                if let Some(trouble) = &mut self.trouble {
-                    trouble.look_again();
+                if let Some(recovery) = &mut self.recovery {
+                    recovery.retry_if_due();
                 }
-                // The asker may have stopped waiting.
+                // The caller may have stopped waiting.
                 let _ = sender.send(self.status());
             }
             Job::Decide(attempt, sender) => self.decide(attempt, sender, batch),
-            Job::Owner(rule, sender) => self.by_owner(rule, sender, batch),
+            Job::Transact(rule, sender) => self.transact(rule, sender, batch),
             Job::Members(members) => {
                 self.members = members.into();
                 self.is_published = false;
             }
-            Job::Store(work) => self.store.later(work),
-            Job::Tried(stored) => self.tried(stored, batch),
+            Job::Store(work) => self.store.spawn(work),
+            Job::StoreReopened(stored) => self.reopened(stored, batch),
         }
     }
 
@@ -161,83 +162,85 @@ impl Core {
         );
         self.published.count_violations(hsm, &attempt, &decision);
         let Decision { verdict, mut events, by_stranger } = decision;
-        if let (Some(deed), Some(address)) = (by_stranger, self.open.get(&attempt.caller)) {
-            self.strangers.note(deed, *address);
+        if let (Some(command), Some(address)) = (by_stranger, self.open.get(&attempt.caller)) {
+            self.unauthenticated.note(command, *address);
         }
-        batch.remember_challenges(&mut self.hsm, &mut events);
+        batch.apply_challenges(&mut self.hsm, &mut events);
         // An HSM that cannot commit must not agree in the dry run: the change would then start on the others.
         let agrees = attempt.round == Round::Rehearse
             && attempt.request.effect() == Effect::Change
             && !matches!(verdict, Verdict::Refused(_));
-        match &mut self.trouble {
-            Some(trouble) if agrees || events.iter().any(Event::is_lasting) => {
-                trouble.wait((attempt, sender));
+        match &mut self.recovery {
+            Some(recovery) if agrees || events.iter().any(Event::is_lasting) => {
+                recovery.wait_for_store((attempt, sender));
             }
-            Some(_) | None => batch.add(&self.hsm, events, Answer::Client(verdict, sender)),
+            Some(_) | None => batch.add(&self.hsm, events, Responder::Client(verdict, sender)),
         }
     }
 
-    fn by_owner(&self, rule: OwnersRule, sender: oneshot::Sender<Result<(), Refusal>>, batch: &mut Batch) {
+    fn transact(&self, rule: Transaction, sender: oneshot::Sender<Result<(), Refusal>>, batch: &mut Batch) {
         let hsm = batch.next.as_ref().unwrap_or(&self.hsm);
-        let decided = match &self.trouble {
+        let decided = match &self.recovery {
             Some(_) => Err(Refusal::StoreFailure),
             None => rule(hsm, self.published.clock.now()),
         };
         match decided {
-            Ok(events) => batch.add(&self.hsm, events, Answer::Owner(sender)),
-            // The asker may have stopped waiting.
+            Ok(events) => batch.add(&self.hsm, events, Responder::Transact(sender)),
+            // The caller may have stopped waiting.
             Err(refusal) => drop(sender.send(Err(refusal))),
         }
     }
 
-    /// Goes on with a store that was tried again, and with the changes that waited for it.
-    fn tried(&mut self, stored: Option<Box<Hsm>>, batch: &mut Batch) {
-        let Some(stored) = stored else { return self.trouble.iter_mut().for_each(Trouble::lasts) };
-        // What was in doubt is decided now.
+    /// Handles the result of reopening the store. After a success, decides the changes that waited for it.
+    fn reopened(&mut self, stored: Option<Box<Hsm>>, batch: &mut Batch) {
+        let Some(stored) = stored else {
+            return self.recovery.iter_mut().for_each(StoreRecovery::attempt_failed);
+        };
+        // The failed commit may have reached the disk or not, so the stored state replaces the one in memory.
         self.hsm = self.hsm.resumed(*stored);
         self.is_published = false;
-        let Some(trouble) = self.trouble.take() else { return };
+        let Some(recovery) = self.recovery.take() else { return };
         self.published.is_store_failed.store(false, Ordering::SeqCst);
         tracing::info!(hsm_id = %self.hsm.identity().hsm_id, "the store works again");
-        for (attempt, sender) in trouble.over() {
+        for (attempt, sender) in recovery.finish() {
             self.decide(attempt, sender, batch);
         }
     }
 
     fn finish(&mut self, Batch { decided, next }: Batch) {
-        let durable = next.is_none_or(|next| self.commit(&lasting(&decided), next));
-        // Before anybody is answered who may ask again by another way.
+        let durable = next.is_none_or(|next| self.commit(&persistent_events(&decided), next));
+        // Publish before responding: a client may follow up on another connection, which reads the published state.
         if !self.is_published {
             self.published.publish(&self.hsm, &self.members);
             self.is_published = true;
         }
         // What was decided after a change that did not become durable was decided on a state that never existed, so it
         // is refused, even if it only reads.
-        let mut sound = true;
-        for Decided { events, answer } in decided {
-            sound &= durable || events.is_empty();
-            answer.send(sound);
+        let mut is_valid = true;
+        for PendingDecision { events, responder } in decided {
+            is_valid &= durable || events.is_empty();
+            responder.send(is_valid);
         }
     }
 
-    /// Records what strangers did.
-    fn record(&mut self, due: Vec<AlikeCommands>) {
+    /// Writes the audit records for requests of unauthenticated clients.
+    fn write_audit(&mut self, due: Vec<AlikeCommands>) {
         if due.is_empty() {
             return;
         }
-        if self.trouble.is_some() {
-            return self.strangers.put_back(due);
+        if self.recovery.is_some() {
+            return self.unauthenticated.put_back(due);
         }
         let mut batch = Batch::default();
-        batch.add(&self.hsm, self.hsm.tallied(&due, self.published.clock.now()), Answer::Nobody);
+        batch.add(&self.hsm, self.hsm.tallied(&due, self.published.clock.now()), Responder::Nobody);
         self.finish(batch);
-        if self.trouble.is_some() {
-            self.strangers.put_back(due);
+        if self.recovery.is_some() {
+            self.unauthenticated.put_back(due);
         }
     }
 
-    /// Makes the changes durable, and only then `next` the HSM, so that no client sees what a crash could undo. Returns
-    /// whether that succeeded.
+    /// Makes the changes durable, and only then replaces the HSM with `next`, so that no client sees what a crash could
+    /// undo. Returns whether that succeeded.
     fn commit(&mut self, changes: &[&[Event]], next: Hsm) -> bool {
         // Logins and the like end with their session: there is nothing to write.
         let is_durable = changes.is_empty() || self.write(changes, &next);
@@ -260,25 +263,25 @@ impl Core {
             self.counters.count(changes);
         }
         if let Some(failure) = failure {
-            self.give_up(&failure);
+            self.start_recovery(&failure);
         }
         is_durable
     }
 
-    fn give_up(&mut self, error: &str) {
+    fn start_recovery(&mut self, error: &str) {
         let hsm_id = &self.hsm.identity().hsm_id;
         tracing::error!(%hsm_id, %error, "no more changes until the store works again");
         self.store.close();
         self.published.is_store_failed.store(true, Ordering::SeqCst);
-        self.trouble = Some(Trouble::new(self.store.clone(), self.path.clone(), self.jobs.clone()));
+        self.recovery = Some(StoreRecovery::new(self.store.clone(), self.path.clone(), self.jobs.clone()));
         self.counters.store_failures = self.counters.store_failures.saturating_add(1);
     }
 
     fn status(&self) -> Status {
-        let changes = match (&self.trouble, &self.published.certificates.owner) {
-            (Some(_), _) => Changes::StoreFailed,
-            (None, None) => Changes::NotInitialized,
-            (None, Some(_)) => Changes::Taken,
+        let changes = match (&self.recovery, &self.published.certificates.owner) {
+            (Some(_), _) => WriteState::StoreFailed,
+            (None, None) => WriteState::NotInitialized,
+            (None, Some(_)) => WriteState::Taken,
         };
         Status { changes, totals: self.hsm.totals(), counters: self.counters }
     }
@@ -303,11 +306,11 @@ mod tests {
     use redb::backends::InMemoryBackend;
     use tokio::sync::{mpsc, oneshot};
 
-    use super::{Core, Event, Hsm, Job, Published, Store};
+    use super::{Core, Event, Hsm, Job, PublishedState, Store};
     use hsm::{PasswordHash, User, UserName};
     use protocol::user::{UserId, UserType};
 
-    /// A store with so many users.
+    /// Returns a store with this number of users.
     fn stored(users: u32) -> (Store, Hsm) {
         let user = |id| {
             let name = UserName::parse(&format!("user{id}")).unwrap();
@@ -320,12 +323,12 @@ mod tests {
     #[test]
     fn a_store_that_works_again_is_taken_after_the_jobs_before_it() {
         let (store, hsm) = stored(1);
-        let published = Arc::new(Published::without_certificates(&hsm));
+        let published = Arc::new(PublishedState::without_certificates(&hsm));
         let (jobs, _jobs) = mpsc::channel(1);
         let mut core = Core::start(store, hsm, Arc::default(), published, jobs.downgrade()).unwrap();
         let (sender, deleted) = oneshot::channel();
-        let delete = Job::Owner(Box::new(|_, _| Ok(vec![Event::UserDeleted(UserId(0))])), sender);
-        core.serve([delete, Job::Tried(Some(Box::new(stored(2).1)))]);
+        let delete = Job::Transact(Box::new(|_, _| Ok(vec![Event::UserDeleted(UserId(0))])), sender);
+        core.serve([delete, Job::StoreReopened(Some(Box::new(stored(2).1)))]);
         assert_eq!(deleted.blocking_recv(), Ok(Ok(())));
         assert_eq!(core.hsm.totals().users, 2);
     }

@@ -1,5 +1,5 @@
-//! The handle to an HSM. A job that finds the HSM free is served on the thread that asks; one that finds it taken goes to
-//! the HSM's task, where all that have come meanwhile share a commit.
+//! The handle to an HSM. A job that finds the HSM idle is served on the caller's thread, which saves a context switch.
+//! A job that finds it busy goes to the HSM's task, where all jobs that have arrived meanwhile share a commit.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use super::attempt::Attempt;
 use super::clock::Clock;
 use super::core::Core;
 use super::job::Job;
-use super::published::Published;
+use super::published::PublishedState;
 use super::reservations::Reservations;
 use super::status::Status;
 use super::task::run;
@@ -21,35 +21,35 @@ use protocol::Refusal;
 use protocol::device::Member;
 use protocol::mutual_tls::MutualTls;
 
-/// A handle to an HSM; clones lead to the same one. The HSM stops when all are dropped. It needs a runtime of several
-/// threads.
+/// A handle to an HSM; clones refer to the same one. The HSM stops when all are dropped. It needs a multi-threaded
+/// runtime.
 #[derive(Clone)]
 pub struct Engine {
     core: Arc<Mutex<Core>>,
-    /// For the task.
+    /// The task's queue.
     jobs: mpsc::Sender<Job>,
-    /// Tells the task that something has to be recorded later.
-    to_record: Arc<Notify>,
-    published: Arc<Published>,
+    /// Tells the task that an audit record will be due.
+    audit_due: Arc<Notify>,
+    published: Arc<PublishedState>,
     pub(crate) reservations: Arc<Reservations>,
 }
 
-/// The trust anchors for clients, and whether clients need a certificate, at any moment.
-pub struct TrustedClients(Arc<Published>);
+/// A live view of the trust anchors for clients, and of whether clients need a certificate.
+pub struct TrustedClients(Arc<PublishedState>);
 
 impl TrustedClients {
-    /// As of the last change.
+    /// Returns the settings as of the last commit.
     #[must_use]
     pub fn now(&self) -> MutualTls {
         self.0.mutual_tls()
     }
 }
 
-/// Attempts that may be queued before connections have to wait to queue theirs.
+/// The number of jobs that may be queued before connections have to wait.
 const QUEUE: usize = 1024;
 
 impl Engine {
-    /// Starts an HSM: its sessions are gone, and its reboot counter is one higher.
+    /// Starts an HSM, which ends its earlier sessions and increments its reboot counter.
     ///
     /// # Errors
     ///
@@ -64,20 +64,21 @@ impl Engine {
     ) -> Result<(Self, JoinHandle<()>), StoreError> {
         let (sender, jobs) = mpsc::channel(QUEUE);
         let members = members.into();
-        let published = Arc::new(Published::new(&hsm, &members, max_connections, certificates, clock));
+        let published = Arc::new(PublishedState::new(&hsm, &members, max_connections, certificates, clock));
         let core = Core::start(store, hsm, members, Arc::clone(&published), sender.downgrade())?;
-        let (core, to_record) = (Arc::new(Mutex::new(core)), Arc::new(Notify::new()));
-        let task = task::spawn(run(Arc::clone(&core), jobs, Arc::clone(&to_record)));
-        Ok((Self { core, jobs: sender, to_record, published, reservations: Arc::default() }, task))
+        let core = Arc::new(Mutex::new(core));
+        let audit_due = Arc::new(Notify::new());
+        let task = task::spawn(run(Arc::clone(&core), jobs, Arc::clone(&audit_due)));
+        Ok((Self { core, jobs: sender, audit_due, published, reservations: Arc::default() }, task))
     }
 
-    /// A view of the trust anchors for clients. Unlike a handle, it does not keep the HSM running.
+    /// Returns a view of the trust anchors for clients. Unlike a handle, it does not keep the HSM running.
     #[must_use]
     pub fn trusted_clients(&self) -> TrustedClients {
         TrustedClients(Arc::clone(&self.published))
     }
 
-    /// The type whose restrictions the HSM enforces.
+    /// Returns the cluster type whose restrictions the HSM enforces.
     #[must_use]
     pub fn cluster_type(&self) -> protocol::ClusterType {
         self.published.cluster_type()
@@ -101,21 +102,21 @@ impl Engine {
         let _ = self.serve(Job::Close(session)).await;
     }
 
-    /// The HSM's durable state, as of the last acknowledged change; `None` if the HSM is stopping.
+    /// Returns the HSM's durable state, as of the last acknowledged change; `None` if the HSM is stopping.
     pub async fn snapshot(&self) -> Option<Hsm> {
         let (sender, receiver) = oneshot::channel();
         self.serve(Job::Snapshot(sender)).await?;
         receiver.await.ok()
     }
 
-    /// The HSM's status; `None` if it is stopping.
+    /// Returns the HSM's status; `None` if it is stopping.
     pub async fn status(&self) -> Option<Status> {
         let (sender, receiver) = oneshot::channel();
         self.serve(Job::Status(sender)).await?;
         receiver.await.ok()
     }
 
-    /// Decides. Changes are durable before this returns.
+    /// Decides a request. Its changes are durable before this returns.
     pub async fn decide(&self, attempt: Attempt) -> Verdict {
         if let Some(verdict) = self.published.decide(&attempt) {
             return verdict;
@@ -126,23 +127,24 @@ impl Engine {
         receiver.await.unwrap_or(Verdict::Refused(Refusal::ShuttingDown))
     }
 
-    /// Makes a change for the owner of the HSM's folder, durably. The rule gets the time, too.
+    /// Makes a durable change that no client has requested, as for replication or `hsmd unlock`. `rule` gets the
+    /// current HSM and the time in microseconds since 1970, and no other change can come between it and its commit.
     ///
     /// # Errors
     ///
-    /// The rule's refusal; or if the HSM takes no changes.
-    pub async fn by_owner(
+    /// The rule's refusal, or if the HSM accepts no changes.
+    pub async fn transact(
         &self,
         rule: impl FnOnce(&Hsm, u64) -> Result<Vec<Event>, Refusal> + Send + 'static,
     ) -> Result<(), Refusal> {
         let (sender, receiver) = oneshot::channel();
-        self.serve(Job::Owner(Box::new(rule), sender)).await.ok_or(Refusal::ShuttingDown)?;
+        self.serve(Job::Transact(Box::new(rule), sender)).await.ok_or(Refusal::ShuttingDown)?;
         receiver.await.unwrap_or(Err(Refusal::ShuttingDown))
     }
 
-    /// Says who the HSMs of the cluster are from now on.
+    /// Replaces the list of the cluster's members.
     pub async fn set_members(&self, members: Vec<Member>) {
-        // A stopped engine is asked by nobody.
+        // A stopped engine needs no members.
         let _ = self.serve(Job::Members(members)).await;
     }
 
@@ -158,14 +160,14 @@ impl Engine {
         done.await.ok()
     }
 
-    /// Has a job served: on this thread if the HSM is free, else by the task. `None` if the HSM is stopping.
+    /// Serves a job on this thread if the HSM is idle, and otherwise queues it. Returns `None` if the HSM is stopping.
     async fn serve(&self, job: Job) -> Option<()> {
         if let Ok(mut core) = self.core.try_lock()
             && !self.jobs.is_closed()
         {
             core.serve([job]);
-            if core.wait().is_some() {
-                self.to_record.notify_one();
+            if core.time_until_audit().is_some() {
+                self.audit_due.notify_one();
             }
             return Some(());
         }

@@ -1,8 +1,8 @@
 //! A fair queue for hashing passwords.
 //!
-//! A hash takes tens of milliseconds and, by default, 19 MiB. Two at a time suffice for all HSMs of a program, so that the
-//! memory is allocated once. Whoever has had the fewest hashes lately comes next: those who keep asking wait for each
-//! other, and nobody else waits for them.
+//! A hash takes tens of milliseconds and, by default, 19 MiB. Two at a time suffice for all HSMs of a process, so the
+//! memory is allocated once. The client with the fewest recent hashes comes next: a flood of logins delays only its own
+//! user and connection.
 
 use std::collections::HashMap;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
@@ -13,117 +13,117 @@ use tokio::sync::oneshot;
 use crate::storage::password::Memory;
 use protocol::Request;
 
-/// Memory for hashes, and those who wait for it.
-pub(super) struct Turns(Mutex<State>);
+/// The memory for hashes, and the clients that wait for it.
+pub(super) struct HashQueue(Mutex<QueueState>);
 
-/// Memory for one hash; when this is dropped, it goes to the next one.
-pub(super) struct Turn {
-    turns: &'static Turns,
-    /// Always there until the end.
+/// The memory for one hash. Dropping this passes it to the next client.
+pub(super) struct HashPermit {
+    queue: &'static HashQueue,
+    /// `Some` until the permit is dropped.
     memory: Option<Memory>,
 }
 
-/// A client that wants a hash.
-pub(super) struct Asker {
+/// A client that needs a hash.
+pub(super) struct Requester {
     /// The user whose password it is.
     pub(super) user: String,
-    /// The hashes that this connection has had lately.
+    /// The number of recent hashes on this connection.
     pub(super) hashes: u64,
 }
 
-/// How many hashes somebody has had lately.
+/// The number of recent hashes of a user or a connection.
 #[derive(Default)]
 pub(crate) struct RecentHashes {
     count: u64,
     last: Option<Instant>,
 }
 
-struct State {
+struct QueueState {
     free: Vec<Memory>,
-    /// In the order of their arrival.
-    waiting: Vec<Waiting>,
+    /// The waiting clients, in the order of their arrival.
+    waiting: Vec<Waiter>,
     users: HashMap<String, RecentHashes>,
 }
 
-struct Waiting {
-    asker: Asker,
-    give: oneshot::Sender<Turn>,
+struct Waiter {
+    requester: Requester,
+    sender: oneshot::Sender<HashPermit>,
 }
 
-/// Hashes at a time.
-const AT_A_TIME: usize = 2;
+/// The number of concurrent hashes.
+const CONCURRENCY: usize = 2;
 
-/// After so long without another one, hashes no longer count.
-const FORGET: Duration = Duration::from_secs(10);
+/// The idle time after which earlier hashes no longer count.
+const IDLE_TIME: Duration = Duration::from_secs(10);
 
-/// Users that are remembered, before those who no longer count are forgotten.
+/// The number of remembered users at which idle ones are dropped.
 const MAX_USERS: usize = 1024;
 
-/// The turns of this program.
-pub(super) static TURNS: LazyLock<Turns> = LazyLock::new(Turns::new);
+/// The queue of this process.
+pub(super) static HASH_QUEUE: LazyLock<HashQueue> = LazyLock::new(HashQueue::new);
 
-impl Turns {
+impl HashQueue {
     fn new() -> Self {
-        let free = std::iter::repeat_with(Memory::default).take(AT_A_TIME).collect();
-        Self(Mutex::new(State { free, waiting: Vec::new(), users: HashMap::new() }))
+        let free = std::iter::repeat_with(Memory::default).take(CONCURRENCY).collect();
+        Self(Mutex::new(QueueState { free, waiting: Vec::new(), users: HashMap::new() }))
     }
 
-    /// Waits for a turn.
-    pub(super) async fn next(&'static self, asker: Asker) -> Option<Turn> {
-        self.join(asker).await.ok()
+    /// Waits for a permit.
+    pub(super) async fn acquire(&'static self, requester: Requester) -> Option<HashPermit> {
+        self.join(requester).await.ok()
     }
 
-    fn join(&'static self, asker: Asker) -> oneshot::Receiver<Turn> {
-        let (give, given) = oneshot::channel();
+    fn join(&'static self, requester: Requester) -> oneshot::Receiver<HashPermit> {
+        let (sender, receiver) = oneshot::channel();
         let mut state = self.state();
-        state.waiting.push(Waiting { asker, give });
+        state.waiting.push(Waiter { requester, sender });
         let memory = state.free.pop();
         drop(state);
         if let Some(memory) = memory {
-            self.give(memory);
+            self.release(memory);
         }
-        given
+        receiver
     }
 
-    /// Gives memory to the next one, or keeps it.
-    fn give(&'static self, memory: Memory) {
+    /// Passes memory to the next client, or keeps it if none is waiting.
+    fn release(&'static self, memory: Memory) {
         let mut memory = Some(memory);
         while memory.is_some() {
             let mut state = self.state();
-            let Some(Waiting { give, .. }) = state.take_next(Instant::now()) else {
+            let Some(Waiter { sender, .. }) = state.take_next(Instant::now()) else {
                 state.free.extend(memory);
                 return;
             };
             drop(state);
-            // One whose connection has ended meanwhile gives it back.
-            let given = give.send(Turn { turns: self, memory: memory.take() });
-            memory = given.err().and_then(|mut turn| turn.memory.take());
+            // If the client's connection has ended meanwhile, the memory goes to the one after it.
+            let sent = sender.send(HashPermit { queue: self, memory: memory.take() });
+            memory = sent.err().and_then(|mut permit| permit.memory.take());
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, QueueState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
-    fn take_next(&mut self, now: Instant) -> Option<Waiting> {
-        self.waiting.retain(|waiting| !waiting.give.is_closed());
-        let rank = |(at, Waiting { asker, .. }): &(usize, &Waiting)| {
-            let of_user = self.users.get(&asker.user).map_or(0, |recent| recent.count(now));
-            (of_user.saturating_add(asker.hashes), *at)
+impl QueueState {
+    fn take_next(&mut self, now: Instant) -> Option<Waiter> {
+        self.waiting.retain(|waiting| !waiting.sender.is_closed());
+        let rank = |(at, Waiter { requester, .. }): &(usize, &Waiter)| {
+            let of_user = self.users.get(&requester.user).map_or(0, |recent| recent.count(now));
+            (of_user.saturating_add(requester.hashes), *at)
         };
         let (next, _) = self.waiting.iter().enumerate().min_by_key(rank)?;
         let next = self.waiting.remove(next);
         if self.users.len() >= MAX_USERS {
             self.users.retain(|_, recent| recent.count(now) > 0);
         }
-        self.users.entry(next.asker.user.clone()).or_default().add(now);
+        self.users.entry(next.requester.user.clone()).or_default().add(now);
         Some(next)
     }
 }
 
-impl Asker {
+impl Requester {
     pub(super) fn of(request: &Request, hashes: &RecentHashes) -> Self {
         let user =
             request.subject().map(|(user_type, name)| format!("{user_type:?} {}", name.to_lowercase()));
@@ -133,7 +133,7 @@ impl Asker {
 
 impl RecentHashes {
     pub(super) fn count(&self, now: Instant) -> u64 {
-        let counts = self.last.is_some_and(|last| now.saturating_duration_since(last) < FORGET);
+        let counts = self.last.is_some_and(|last| now.saturating_duration_since(last) < IDLE_TIME);
         if counts { self.count } else { 0 }
     }
 
@@ -143,16 +143,16 @@ impl RecentHashes {
     }
 }
 
-impl Turn {
+impl HashPermit {
     pub(super) fn memory(&mut self) -> &mut Memory {
         self.memory.get_or_insert_default()
     }
 }
 
-impl Drop for Turn {
+impl Drop for HashPermit {
     fn drop(&mut self) {
         if let Some(memory) = self.memory.take() {
-            self.turns.give(memory);
+            self.queue.release(memory);
         }
     }
 }
@@ -163,54 +163,57 @@ mod tests {
 
     use tokio::sync::oneshot::Receiver;
 
-    use super::{Asker, FORGET, RecentHashes, Turn, Turns};
+    use super::{HashPermit, HashQueue, IDLE_TIME, RecentHashes, Requester};
 
-    fn ask(turns: &'static Turns, user: &str, hashes: u64) -> Receiver<Turn> {
-        turns.join(Asker { user: user.to_owned(), hashes })
+    fn enqueue(queue: &'static HashQueue, user: &str, hashes: u64) -> Receiver<HashPermit> {
+        queue.join(Requester { user: user.to_owned(), hashes })
     }
 
-    /// Turns that are all taken.
-    fn busy() -> (&'static Turns, Vec<Turn>) {
-        let turns: &'static Turns = Box::leak(Box::new(Turns::new()));
-        let taken = ["a", "b"].map(|user| ask(turns, user, 0).try_recv().unwrap());
-        (turns, taken.into())
+    /// Returns a queue whose permits are all taken.
+    fn busy() -> (&'static HashQueue, Vec<HashPermit>) {
+        let queue: &'static HashQueue = Box::leak(Box::new(HashQueue::new()));
+        let taken = ["a", "b"].map(|user| enqueue(queue, user, 0).try_recv().unwrap());
+        (queue, taken.into())
     }
 
     #[test]
-    fn two_have_a_turn_and_the_others_wait() {
-        let (turns, mut taken) = busy();
-        let mut third = ask(turns, "c", 0);
+    fn two_get_a_permit_and_the_others_wait() {
+        let (queue, mut taken) = busy();
+        let mut third = enqueue(queue, "c", 0);
         assert!(third.try_recv().is_err());
         taken.pop();
         assert!(third.try_recv().is_ok());
     }
 
     #[test]
-    fn one_does_not_wait_for_those_who_keep_asking() {
-        let (turns, mut taken) = busy();
+    fn a_client_does_not_wait_behind_a_flood_of_logins() {
+        let (queue, mut taken) = busy();
         // Many connections of one user, and many users' passwords on one connection.
-        let mut user: Vec<_> = (0..9).map(|_| ask(turns, "a", 0)).collect();
-        let mut connection: Vec<_> = (0..9).map(|at| ask(turns, &format!("d{at}"), 5)).collect();
-        let mut other = ask(turns, "c", 0);
+        let mut user: Vec<_> = (0..9).map(|_| enqueue(queue, "a", 0)).collect();
+        let mut connection: Vec<_> = (0..9).map(|at| enqueue(queue, &format!("d{at}"), 5)).collect();
+        let mut other = enqueue(queue, "c", 0);
         taken.pop();
         let _turn = other.try_recv().unwrap();
         assert!(user.iter_mut().chain(&mut connection).all(|one| one.try_recv().is_err()));
     }
 
     #[test]
-    fn a_turn_whose_connection_has_ended_is_not_lost() {
-        let (turns, mut taken) = busy();
-        drop(ask(turns, "c", 0));
+    fn a_permit_whose_connection_has_ended_is_not_lost() {
+        let (queue, mut taken) = busy();
+        drop(enqueue(queue, "c", 0));
         taken.clear();
-        drop(ask(turns, "d", 0));
-        assert!([ask(turns, "e", 0), ask(turns, "f", 0)].iter_mut().all(|one| one.try_recv().is_ok()));
+        drop(enqueue(queue, "d", 0));
+        assert!(
+            [enqueue(queue, "e", 0), enqueue(queue, "f", 0)].iter_mut().all(|one| one.try_recv().is_ok())
+        );
     }
 
     #[test]
     fn hashes_are_forgotten_after_a_while() {
-        let (mut recent, now) = (RecentHashes::default(), Instant::now());
+        let mut recent = RecentHashes::default();
+        let now = Instant::now();
         recent.add(now);
         recent.add(now);
-        assert_eq!((recent.count(now), recent.count(now + FORGET)), (2, 0));
+        assert_eq!((recent.count(now), recent.count(now + IDLE_TIME)), (2, 0));
     }
 }

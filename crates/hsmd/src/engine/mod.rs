@@ -1,10 +1,12 @@
-//! The engine of an HSM: it decides, commits, applies and answers, always in this order.
+//! The engine of an HSM: it decides, commits, applies and responds, always in this order.
 //!
-//! [`Engine`] is a handle to an HSM. Its `core` has one owner at a time: the caller that finds it free, or else its `task`. It
-//! makes each `batch` of decisions durable in the `shared_store`. Who only reads decides on the state that is `published`.
-//! [`worker`] does slow work on other threads: it hashes passwords, in the order of the `hash_queue`, and makes and uses keys.
-//! [`attester`] signs what the HSM states. `store_recovery` tries a store again that has failed.
-//! `reservations` order the changes of clients among each other, and against replication.
+//! [`Engine`] is a handle to an HSM. Its `core` has one owner at a time: the caller that finds it idle, or else its
+//! `task`. The core makes each `batch` of decisions durable in the `shared_store`, and `store_recovery` reopens a store
+//! that has failed. Reads bypass the core, and use the `published` state.
+//!
+//! [`worker`] does slow work on other threads: it hashes passwords, in the order of the `hash_queue`, and generates and
+//! uses keys. [`attester`] signs attestations. `reservations` order the changes of clients among each other, and
+//! against replication.
 
 mod attempt;
 pub mod attester;

@@ -1,7 +1,7 @@
-//! The HSM for those who only read: each connection decides for itself, and waits for nobody.
+//! The state for readers: each connection decides its reads itself, without a lock.
 //!
-//! Its `core` publishes every state after it is durable and before anybody is answered from it. So whoever has an answer
-//! finds what it says, and nobody sees what a crash could undo.
+//! The `core` publishes every state after it is durable and before any response is sent from it. So a client can read
+//! what was acknowledged to it, and nobody sees what a crash could undo.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -20,18 +20,18 @@ use protocol::quorum::Service;
 use protocol::{Effect, Request};
 
 /// The last durable state, and the facts that never change.
-pub(super) struct Published {
+pub(super) struct PublishedState {
     state: ArcSwap<(Hsm, Arc<[Member]>)>,
     pub(super) max_connections: u32,
     pub(super) certificates: Certificates,
     pub(super) clock: Clock,
-    /// Set only if somebody reads them: counting can take a pass over all keys.
+    /// Set only if the counts are used, because counting can take a pass over all keys.
     pub(super) violations: OnceLock<Arc<Violations>>,
-    /// While the store is failed, only the core can say whether a change would be made.
+    /// While the store is failed, only the core can decide the dry run of a change.
     pub(super) is_store_failed: AtomicBool,
 }
 
-impl Published {
+impl PublishedState {
     pub(super) fn new(
         hsm: &Hsm,
         members: &Arc<[Member]>,
@@ -58,7 +58,7 @@ impl Published {
         self.state.load().0.mutual_tls().clone()
     }
 
-    /// Decides what leaves nothing behind; `None` if only the core can.
+    /// Decides a request that has no side effects; `None` if only the core can decide it.
     pub(super) fn decide(&self, attempt: &Attempt) -> Option<Verdict> {
         let needs_store =
             attempt.request.effect() == Effect::Change && self.is_store_failed.load(Ordering::SeqCst);
@@ -96,11 +96,12 @@ impl Published {
     }
 }
 
-/// Whether a request can leave nothing behind. Digests to sign are not published, so nothing that is signed is decided here.
+/// Returns whether a request may be free of side effects. Challenges are not published, so a request with a second
+/// factor is never decided here.
 fn may_read(request: &Request, round: Round) -> bool {
     let reads = match request.effect() {
         Effect::None => true,
-        // The use of a key may use up an approval, but mostly does not.
+        // Using a key may consume an approval, but mostly does not.
         Effect::Session => request.service() == Some(Service::UseKey),
         Effect::Change => false,
     };
@@ -108,7 +109,7 @@ fn may_read(request: &Request, round: Round) -> bool {
 }
 
 #[cfg(test)]
-impl Published {
+impl PublishedState {
     pub(super) fn without_certificates(hsm: &Hsm) -> Self {
         let none = || protocol::certificate::Certificate(Vec::new());
         let certificates = Certificates {
@@ -125,7 +126,7 @@ impl Published {
 mod tests {
     use std::sync::Arc;
 
-    use super::{Attempt, Hsm, Published, Round, Verdict};
+    use super::{Attempt, Hsm, PublishedState, Round, Verdict};
     use hsm::SessionId;
     use protocol::message::OperationId;
     use protocol::session::Logout;
@@ -133,18 +134,19 @@ mod tests {
     use protocol::{Operation, Request};
 
     #[test]
-    fn what_leaves_something_behind_is_left_to_the_core() {
-        let published = Published::without_certificates(&Hsm::default());
+    fn requests_with_side_effects_are_left_to_the_core() {
+        let published = PublishedState::without_certificates(&Hsm::default());
         let decide = |request: Request, round| {
-            let (request, caller) = (Arc::new(request), SessionId(1));
+            let request = Arc::new(request);
+            let caller = SessionId(1);
             published.decide(&Attempt { request, round, caller, worked: None, keys: Vec::new() })
         };
-        let perform = Round::Perform(OperationId(1));
-        assert!(matches!(decide(ListUsers.into_request(), perform), Some(Verdict::Reply(_))));
-        assert!(decide(Logout.into_request(), perform).is_none());
+        let commit = Round::Perform(OperationId(1));
+        assert!(matches!(decide(ListUsers.into_request(), commit), Some(Verdict::Reply(_))));
+        assert!(decide(Logout.into_request(), commit).is_none());
         let delete = DeleteUser { user_type: UserType::Cu, name: "alice".to_owned() };
-        assert!(decide(delete.clone().into_request(), perform).is_none());
-        // A refusal is recorded.
+        assert!(decide(delete.clone().into_request(), commit).is_none());
+        // A refusal is audited.
         assert!(decide(delete.into_request(), Round::Rehearse).is_none());
     }
 }

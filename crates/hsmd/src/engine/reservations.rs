@@ -1,7 +1,12 @@
-//! Short reservations between the two rounds of a change. They are not stored: a client whose connection ends has none.
+//! Reservations: short leases between the dry run of a change and its commit.
 //!
-//! They also keep replication away from a change that is under way. A copy from before the change, merged with one from
-//! after it, would undo it.
+//! While one connection holds a resource, no other can reserve it, so conflicting changes have one order on all HSMs.
+//! Reservations are not stored, because a restart also ends the connections on which their commits could arrive.
+//!
+//! Reservations also keep replication away from a change in progress. Versions without an order merge to what both
+//! allow, so merging a copy from before a `share` with one from after it would revoke the share. Therefore an HSM
+//! offers no key that is [reserved](Reservations::reserved), and discards a received copy if its [`ChangeWatch`] has
+//! seen a client change that key since the copy was requested.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -18,16 +23,16 @@ use protocol::{Refusal, Request};
 #[derive(Default)]
 pub(crate) struct Reservations {
     leases: Mutex<BTreeMap<Resource, Lease>>,
-    watch: Mutex<Weak<Watch>>,
+    watch: Mutex<Weak<ChangeWatch>>,
 }
 
 struct Lease {
     holder: SessionId,
-    /// `None` while the change is performed.
+    /// `None` while the commit is running, which must not be overtaken however long it takes.
     expires: Option<Instant>,
     /// Whether the holder was told that it has expired. A commit after that shows that the holder is still waiting.
     is_challenged: bool,
-    /// The user whom the change is about.
+    /// The user that the change concerns.
     subject: Option<(UserType, String)>,
 }
 
@@ -38,12 +43,12 @@ pub(crate) struct ReservationGuard<'a> {
     holder: SessionId,
 }
 
-/// The resources that clients have been changing since some moment.
+/// The resources that clients have been changing since replication sent a request.
 #[derive(Default)]
-pub(crate) struct Watch(Mutex<BTreeSet<Resource>>);
+pub(crate) struct ChangeWatch(Mutex<BTreeSet<Resource>>);
 
 impl Reservations {
-    /// Reserves what a request changes, if anything.
+    /// Reserves the resource that a request changes, if there is one. An expired lease is taken over.
     pub(crate) fn take(
         &self,
         request: &Request,
@@ -59,17 +64,18 @@ impl Reservations {
         Ok(Some(ReservationGuard { all: self, resource, holder }))
     }
 
-    /// Returns the resources that are reserved now. Expired reservations end: their commits must not follow a copy that
-    /// leaves this HSM.
+    /// Returns the reserved resources among those that are about to be copied. Expired leases on them end for good:
+    /// their commits must not follow a copy that leaves this HSM.
     pub(crate) fn reserved(&self, is_copied: impl Fn(&Resource) -> bool) -> BTreeSet<Resource> {
         let mut leases = self.leases();
         leases.retain(|resource, lease| lease.is_valid() || !is_copied(resource));
         leases.keys().copied().filter(is_copied).collect()
     }
 
-    /// Begins to collect the resources that clients change, in place of an earlier watch.
-    pub(crate) fn watch(&self) -> Arc<Watch> {
-        let watch = Arc::new(Watch::default());
+    /// Starts to collect the resources that clients change, beginning with those reserved now. There is only one watch,
+    /// because an HSM runs one exchange at a time.
+    pub(crate) fn watch(&self) -> Arc<ChangeWatch> {
+        let watch = Arc::new(ChangeWatch::default());
         *lock(&self.watch) = Arc::downgrade(&watch);
         let leases = self.leases();
         lock(&watch.0)
@@ -77,7 +83,7 @@ impl Reservations {
         watch
     }
 
-    /// Tells the watch of a request, before that is decided.
+    /// Reports a request to the watch. This must happen before the request is decided.
     pub(crate) fn announce(&self, request: &Request) {
         let resource = if let Request::FenceKey(fence) = request {
             Some(Resource::Key(fence.key.handle))
@@ -91,11 +97,12 @@ impl Reservations {
         }
     }
 
-    /// Holds a login back while its user is being changed. Otherwise this HSM would refuse in the second round what the
-    /// others do.
+    /// Delays a login while its user is being changed. An HSM refuses some changes of a user who is logged in, so a
+    /// login between the two rounds would make the change partial.
     pub(crate) async fn wait_if_login(&self, request: &Request) {
         let (Request::Login(_) | Request::ResumeLogin(_)) = request else { return };
-        let (user, start) = (subject(request), Instant::now());
+        let user = subject(request);
+        let start = Instant::now();
         let is_about_user = |lease: &Lease| lease.is_valid() && lease.subject == user;
         while start.elapsed() < LEASE
             && self.leases().get(&Resource::Administration).is_some_and(is_about_user)
@@ -109,7 +116,7 @@ impl Reservations {
     }
 }
 
-impl Watch {
+impl ChangeWatch {
     pub(crate) fn has_seen(&self, resource: Resource) -> bool {
         lock(&self.0).contains(&resource)
     }

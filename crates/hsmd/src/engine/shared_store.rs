@@ -1,4 +1,4 @@
-//! The open store of an HSM. Whoever writes it waits for the disk on their own thread, and holds up nobody else.
+//! The open store of an HSM. A writer waits for the disk on its own thread, and blocks no other task.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -11,43 +11,43 @@ use crate::storage::disk;
 use crate::storage::store::Store;
 use hsm::Hsm;
 
-/// `None` once it was closed, or work on it has panicked.
+/// The store, or `None` once it was closed or work on it has panicked.
 #[derive(Clone)]
 pub(super) struct SharedStore(Arc<Mutex<Option<Store>>>);
 
-pub(super) type Task = Box<dyn FnOnce(&mut Store) + Send>;
+pub(super) type StoreTask = Box<dyn FnOnce(&mut Store) + Send>;
 
 impl SharedStore {
     pub(super) fn new(store: Store) -> Self {
         Self(Arc::new(Mutex::new(Some(store))))
     }
 
-    /// Runs a function on the store; `None` if it, or an earlier one, panicked. The runtime has another thread do what
-    /// else this one would.
+    /// Runs a function on the store; `None` if it, or an earlier one, panicked. The runtime moves this thread's other
+    /// tasks elsewhere meanwhile.
     pub(super) fn with<T>(&self, work: impl FnOnce(&mut Store) -> T) -> Option<T> {
         block_in_place(|| run(&self.0, work))
     }
 
-    /// Has something longer done on a thread of its own, between two calls of [`with`](Self::with).
-    pub(super) fn later(&self, work: Task) {
+    /// Runs longer work on a thread of its own, between two calls of [`with`](Self::with).
+    pub(super) fn spawn(&self, work: StoreTask) {
         let store = Arc::clone(&self.0);
-        // Without a thread, the work is dropped, and who waits for its result learns that.
+        // Without a thread, the work is dropped, which closes the channel for its result.
         let _ = thread::Builder::new().name("store".to_owned()).spawn(move || run(&store, work));
     }
 
-    /// Opens a store again that has failed, and returns its HSM if it takes changes. Otherwise it is open to read the
-    /// audit log, if possible.
+    /// Reopens a failed store, and returns its HSM if it accepts writes. Otherwise the store is opened read-only if
+    /// possible, so that the audit log stays readable.
     pub(super) fn reopen(&self, path: &Path) -> Option<Hsm> {
         let takes_writes = disk::must_take_writes(path).is_ok();
-        let mut place = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut slot = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut hsm = None;
         if takes_writes {
-            // First, as it holds the lock on the file.
-            *place = None;
-            (*place, hsm) = Store::open(path).ok().unzip();
+            // The old store holds the lock on the file.
+            *slot = None;
+            (*slot, hsm) = Store::open(path).ok().unzip();
         }
-        if place.is_none() {
-            *place = Store::open_to_read(path).ok().map(|(store, _)| store);
+        if slot.is_none() {
+            *slot = Store::open_to_read(path).ok().map(|(store, _)| store);
         }
         hsm
     }
@@ -59,14 +59,14 @@ impl SharedStore {
 }
 
 fn run<T>(shared: &Mutex<Option<Store>>, work: impl FnOnce(&mut Store) -> T) -> Option<T> {
-    let mut place = shared.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut store = place.take()?;
-    // The store goes with the panic, so that it knows of it when it is dropped.
+    let mut slot = shared.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut store = slot.take()?;
+    // The store is dropped during unwinding, so that it does not record a clean shutdown.
     let done = catch_unwind(AssertUnwindSafe(move || {
         let done = work(&mut store);
         (store, done)
     }));
     let (store, done) = done.ok()?;
-    *place = Some(store);
+    *slot = Some(store);
     Some(done)
 }

@@ -6,17 +6,18 @@ use hsm::{Event, Totals};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the types say it")]
 pub struct Status {
-    pub changes: Changes,
+    pub changes: WriteState,
     pub totals: Totals,
     pub counters: Counters,
 }
 
-/// Whether an HSM accepts changes. It answers reads in any case.
+/// Whether an HSM accepts changes. It serves reads in any case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Changes {
-    /// The normal case.
+pub enum WriteState {
+    /// Changes are accepted.
+    #[doc(alias = "Writable")]
     Taken,
-    /// The cluster is not initialized: only public requests are answered.
+    /// The cluster is not initialized: only public requests are served.
     NotInitialized,
     /// The store has failed, as on a full disk, and is tried again before each change.
     StoreFailed,
@@ -34,7 +35,7 @@ pub struct Counters {
 }
 
 impl Counters {
-    /// Totals one commit of these decisions' changes.
+    /// Counts one commit with the events of these decisions.
     pub fn count(&mut self, decisions: &[&[Event]]) {
         let failed = |event: &&Event| matches!(event, Event::LoginFailed(_));
         let failures = decisions.iter().copied().flatten().filter(failed).count();

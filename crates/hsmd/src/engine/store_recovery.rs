@@ -1,5 +1,5 @@
-//! Recovery of a store that has failed, as on a full disk. It is tried again, with a pause between attempts, away from
-//! the engine, which goes on reading.
+//! Recovery of a store that has failed, as on a full disk. The store is reopened on another thread, so that the engine
+//! keeps serving reads.
 
 use std::panic::catch_unwind;
 use std::path::PathBuf;
@@ -15,69 +15,77 @@ use hsm::Verdict;
 use protocol::Refusal;
 
 /// A store that has failed, and the changes that wait for the next attempt to use it.
-pub(super) struct Trouble {
+pub(super) struct StoreRecovery {
     store: SharedStore,
-    /// `None` if the store is not a file, and is not tried again.
+    /// `None` for a store in memory, which is never reopened.
     path: Option<PathBuf>,
-    /// An attempt says here how it ended.
+    /// The queue on which an attempt reports its result.
     jobs: mpsc::WeakSender<Job>,
-    is_being_tried: bool,
-    begun: Instant,
-    waiting: Vec<Waiting>,
+    is_reopening: bool,
+    last_attempt: Instant,
+    waiting: Vec<WaitingChange>,
 }
 
-/// A change, and who waits for its outcome.
-pub(super) type Waiting = (Box<Attempt>, oneshot::Sender<Verdict>);
+/// A change, and the channel for its outcome.
+pub(super) type WaitingChange = (Box<Attempt>, oneshot::Sender<Verdict>);
 
-/// Between attempts that no change asks for.
+/// The pause between attempts that only status requests trigger.
 const PAUSE: Duration = Duration::from_secs(5);
 
-impl Trouble {
-    /// Tries the store at once: it may be readable.
+impl StoreRecovery {
+    /// Starts the first attempt at once, because the store may still be readable.
     pub(super) fn new(store: SharedStore, path: Option<PathBuf>, jobs: mpsc::WeakSender<Job>) -> Self {
-        let mut trouble =
-            Self { store, path, jobs, is_being_tried: false, begun: Instant::now(), waiting: Vec::new() };
-        trouble.try_again();
-        trouble
+        let mut recovery = Self {
+            store,
+            path,
+            jobs,
+            is_reopening: false,
+            last_attempt: Instant::now(),
+            waiting: Vec::new(),
+        };
+        recovery.retry();
+        recovery
     }
 
-    /// Tries the store for a change, which waits.
-    pub(super) fn wait(&mut self, (attempt, sender): Waiting) {
-        self.try_again();
-        if self.is_being_tried {
+    /// Starts an attempt for a change, which waits for its result.
+    pub(super) fn wait_for_store(&mut self, (attempt, sender): WaitingChange) {
+        self.retry();
+        if self.is_reopening {
             self.waiting.push((attempt, sender));
         } else {
             refuse(sender);
         }
     }
 
-    /// Tries the store for somebody who looks whether it works, if that was long ago.
-    pub(super) fn look_again(&mut self) {
-        if self.begun.elapsed() >= PAUSE {
-            self.try_again();
+    /// Starts an attempt unless the last one was recent.
+    pub(super) fn retry_if_due(&mut self) {
+        if self.last_attempt.elapsed() >= PAUSE {
+            self.retry();
         }
     }
 
-    fn try_again(&mut self) {
-        let Some(path) = self.path.clone().filter(|_| !self.is_being_tried) else { return };
-        let (jobs, store) = (self.jobs.clone(), self.store.clone());
+    fn retry(&mut self) {
+        let Some(path) = self.path.clone().filter(|_| !self.is_reopening) else { return };
+        let jobs = self.jobs.clone();
+        let store = self.store.clone();
         let work = move || {
-            let tried = catch_unwind(|| store.reopen(&path)).unwrap_or_default();
+            let reopened = catch_unwind(|| store.reopen(&path)).unwrap_or_default();
             // The HSM may have stopped meanwhile.
-            let _ = jobs.upgrade().map(|jobs| jobs.blocking_send(Job::Tried(tried.map(Box::new))));
+            let _ = jobs.upgrade().map(|jobs| jobs.blocking_send(Job::StoreReopened(reopened.map(Box::new))));
         };
         let thread = thread::Builder::new().name("store".to_owned()).spawn(work);
-        (self.is_being_tried, self.begun) = (thread.is_ok(), Instant::now());
+        self.is_reopening = thread.is_ok();
+        self.last_attempt = Instant::now();
     }
 
-    /// The attempt was a success: the changes that waited can be made.
-    pub(super) fn over(self) -> Vec<Waiting> {
+    /// Ends the recovery after a successful attempt, and returns the changes that waited.
+    pub(super) fn finish(self) -> Vec<WaitingChange> {
         self.waiting
     }
 
-    /// The attempt has failed.
-    pub(super) fn lasts(&mut self) {
-        self.is_being_tried = false;
+    /// Refuses the changes that waited for an attempt that has failed.
+    pub(super) fn attempt_failed(&mut self) {
+        self.is_reopening = false;
         self.waiting.drain(..).for_each(|(_, sender)| refuse(sender));
     }
 }

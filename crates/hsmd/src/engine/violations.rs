@@ -1,4 +1,4 @@
-//! Counts the requests that an unrestricted HSM performed and that a cluster at AWS would have rejected.
+//! Counts the requests that an unrestricted HSM executed and that a cluster at AWS would have rejected.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -22,7 +22,7 @@ struct Count {
 }
 
 impl Violations {
-    /// The violated restrictions in the order of the policy table, each with its number of requests.
+    /// Returns the violated restrictions in the order of the policy table, each with its number of requests.
     #[must_use]
     pub fn counts(&self) -> Vec<(&'static Restriction, u64)> {
         let counts = self.lock();

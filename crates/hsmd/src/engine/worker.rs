@@ -9,25 +9,25 @@ use tokio::task;
 
 use super::attester::Attester;
 use super::compute::{compute, is_quick};
-use super::hash_queue::{Asker, RecentHashes, TURNS, Turn};
+use super::hash_queue::{HASH_QUEUE, HashPermit, RecentHashes, Requester};
 use crate::storage::password::Hasher;
 use crate::storage::vault::{Vault, random_key};
 use hsm::{Work, Worked};
 use protocol::{Request, Secret};
 
-/// Does [`Work`], some at a time for each processor, but for passwords, which are hashed in turns. To make a pair
-/// of RSA keys takes up to seconds: that has permits of its own, one fewer, so that it never holds up anything else.
+/// Runs [`Work`] with bounded concurrency. Passwords have their own queue. Generating an RSA key pair takes up to
+/// seconds, so key generation has its own permits, which leave one processor for everything else.
 #[derive(Clone)]
 pub struct Worker {
     hasher: Hasher,
     vault: Arc<Vault>,
     attester: Attester,
     permits: Arc<Semaphore>,
-    permits_for_keys: Arc<Semaphore>,
+    generation_permits: Arc<Semaphore>,
 }
 
 impl Worker {
-    /// Works for one HSM.
+    /// Creates the worker of one HSM.
     #[must_use]
     pub fn new(hasher: Hasher, vault: Vault, attester: Attester) -> Self {
         let processors = thread::available_parallelism().map_or(1, usize::from);
@@ -35,14 +35,14 @@ impl Worker {
             hasher,
             vault: Arc::new(vault),
             attester,
-            // So that the next one has begun when one ends.
+            // Two for each processor, so that the next job is ready when one ends.
             permits: Arc::new(Semaphore::new(processors.saturating_mul(2))),
-            permits_for_keys: Arc::new(Semaphore::new(processors.saturating_sub(1).max(1))),
+            generation_permits: Arc::new(Semaphore::new(processors.saturating_sub(1).max(1))),
         }
     }
 
-    /// Does the work that a request needs, on a thread for blocking work unless it takes less time than to go there; `None` if there is not enough memory, or no
-    /// random numbers.
+    /// Runs the work that a request needs, on a blocking thread unless it is quicker than the hand-over. Returns `None`
+    /// if memory or random numbers are not available.
     pub(crate) async fn run(
         &self,
         work: Work,
@@ -50,16 +50,16 @@ impl Worker {
         hashes: &mut RecentHashes,
     ) -> Option<Worked> {
         let work = match work {
-            Work::Compute(of) if is_quick(&of) => return self.work_here(Work::Compute(of), None, None),
+            Work::Compute(of) if is_quick(&of) => return self.run_inline(Work::Compute(of), None, None),
             work => work,
         };
-        let (turn, permit) = match work {
+        let (hash_permit, permit) = match work {
             Work::HashPassword | Work::CheckPassword(_) => {
-                let turn = TURNS.next(Asker::of(request, hashes)).await?;
+                let hash_permit = HASH_QUEUE.acquire(Requester::of(request, hashes)).await?;
                 hashes.add(Instant::now());
-                (Some(turn), None)
+                (Some(hash_permit), None)
             }
-            Work::Generate(_) => (None, Some(permit(&self.permits_for_keys).await?)),
+            Work::Generate(_) => (None, Some(permit(&self.generation_permits).await?)),
             Work::Mask(_)
             | Work::Unmask(_)
             | Work::MaskAll(_)
@@ -69,21 +69,23 @@ impl Worker {
             | Work::Compute(_)
             | Work::Attest(_) => (None, Some(permit(&self.permits).await?)),
         };
-        let (worker, password) = (self.clone(), request.password().cloned());
+        let worker = self.clone();
+        let password = request.password().cloned();
         let salt = request.subject().map(|(user_type, name)| self.vault.salt(user_type, name));
         let done = task::spawn_blocking(move || {
             let _permit = permit;
-            worker.work_here(work, password.as_ref().zip(salt), turn)
+            worker.run_inline(work, password.as_ref().zip(salt), hash_permit)
         });
         done.await.ok()?
     }
 
-    /// Runs a function on the HSM's cryptography, as other work; `None` if it panicked.
+    /// Runs a function with the vault on a blocking thread; `None` if it panicked.
     pub(crate) async fn with_vault<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Vault) -> T + Send + 'static,
     ) -> Option<T> {
-        let (permit, vault) = (permit(&self.permits).await?, Arc::clone(&self.vault));
+        let permit = permit(&self.permits).await?;
+        let vault = Arc::clone(&self.vault);
         let done = task::spawn_blocking(move || {
             let _permit = permit;
             work(&vault)
@@ -91,20 +93,20 @@ impl Worker {
         done.await.ok()
     }
 
-    fn work_here(
+    fn run_inline(
         &self,
         work: Work,
         password: Option<(&Secret, [u8; 16])>,
-        turn: Option<Turn>,
+        hash_permit: Option<HashPermit>,
     ) -> Option<Worked> {
         match work {
             Work::HashPassword => {
                 let (password, salt) = password?;
-                self.hasher.hash(password, &salt, turn?.memory()).map(Worked::Hashed)
+                self.hasher.hash(password, &salt, hash_permit?.memory()).map(Worked::Hashed)
             }
             Work::CheckPassword(hash) => {
                 let (password, _) = password?;
-                let right = self.hasher.matches(&hash, password, turn?.memory());
+                let right = self.hasher.matches(&hash, password, hash_permit?.memory());
                 Some(Worked::Checked { hash, right })
             }
             Work::Generate(spec) => self.vault.generate(spec).ok().map(Worked::Generated),

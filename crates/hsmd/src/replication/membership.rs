@@ -2,8 +2,8 @@
 //! one in the TLS handshake, as it does to a console, and the caller by a signature that is good for this connection
 //! only.
 //!
-//! The cluster's key does not tell the clusters of one clone family apart, which share it. So both say which cluster
-//! they are of, by a hash of its name, and which member.
+//! The cluster's key does not tell the clusters of one clone family apart, which share it. So both sides also state
+//! their cluster, by a hash of its name, and their node id.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 use rustls::sign::CertifiedKey;
 
-use super::message::{Proof, Who};
+use super::message::{PeerInfo, Proof};
 use super::view::Digest;
 use crate::engine::attester::Attester;
 use hsm::{Certificates, Identity};
@@ -22,23 +22,23 @@ use wire::anchor::Anchor;
 use wire::certificate;
 use wire::verifier::member_config;
 
-/// Names the bytes that only the two ends of a TLS connection can compute.
+/// The label of the TLS exporter (RFC 5705), whose output only the two ends of a connection can compute.
 pub(super) const EXPORTER: &[u8] = b"EXPORTER-hsmd-member";
 
 /// An HSM's membership in its cluster.
 pub(super) struct Membership {
     pub(super) node_id: u32,
-    /// In the order of their node ids, beginning with the one after this.
+    /// The other members in the order of their node ids, beginning with the one after this HSM.
     pub(super) others: Vec<Member>,
     pub(super) tls: Arc<ClientConfig>,
     cluster: [u8; 32],
-    /// The cluster's, with the public key that all members have.
+    /// The cluster's certificate, with the public key that all members have.
     certificate: Vec<u8>,
     attester: Attester,
 }
 
 impl Membership {
-    /// `None` if the HSM is alone in its cluster, or the cluster is not initialized.
+    /// Returns `None` if the HSM is alone in its cluster, or the cluster is not initialized.
     pub(super) fn new(
         identity: &Identity,
         name: &[u8],
@@ -63,31 +63,31 @@ impl Membership {
         })
     }
 
-    pub(super) fn who(&self, root: Digest) -> Who {
-        Who { cluster: self.cluster, node_id: self.node_id, root }
+    pub(super) fn info(&self, root: Digest) -> PeerInfo {
+        PeerInfo { cluster: self.cluster, node_id: self.node_id, root }
     }
 
-    /// `None` if the library fails.
+    /// Returns the proof of membership for one connection; `None` if signing fails.
     pub(super) fn proof(&self, root: Digest, exporter: &[u8; 32]) -> Option<Proof> {
-        let who = self.who(root);
-        let signature = self.attester.sign(&who.statement(exporter))?;
-        Some(Proof { who, signature })
+        let info = self.info(root);
+        let signature = self.attester.sign(&info.statement(exporter))?;
+        Some(Proof { info, signature })
     }
 
-    /// Whether a caller is another member of this cluster.
-    pub(super) fn accepts(&self, Proof { who, signature }: &Proof, exporter: &[u8; 32]) -> bool {
+    /// Returns whether a proof shows that the caller is another member of this cluster.
+    pub(super) fn accepts(&self, Proof { info, signature }: &Proof, exporter: &[u8; 32]) -> bool {
         let is_signed = |certificate: &_| {
-            certificate::check_message(certificate, &who.statement(exporter), signature).is_ok()
+            certificate::check_message(certificate, &info.statement(exporter), signature).is_ok()
         };
-        self.is_member(who) && certificate::parse(&self.certificate).is_ok_and(|own| is_signed(&own))
+        self.is_member(info) && certificate::parse(&self.certificate).is_ok_and(|own| is_signed(&own))
     }
 
-    /// Whether an HSM says that it is another member of this cluster.
-    pub(super) fn is_member(&self, who: &Who) -> bool {
-        who.cluster == self.cluster && self.others.iter().any(|other| other.node_id == who.node_id)
+    /// Returns whether an HSM claims to be another member of this cluster.
+    pub(super) fn is_member(&self, info: &PeerInfo) -> bool {
+        info.cluster == self.cluster && self.others.iter().any(|other| other.node_id == info.node_id)
     }
 
-    /// Whether a server's certificate is for the cluster's key: the same owner may have other clusters.
+    /// Returns whether a server's certificate is for the cluster's key. The same CA may have signed other clusters.
     pub(super) fn has_key(&self, presented: &[u8]) -> bool {
         let key = |der| Some(certificate::parse(der).ok()?.public_key().raw.to_vec());
         key(presented).is_some_and(|presented| key(&self.certificate) == Some(presented))
@@ -134,31 +134,31 @@ mod tests {
     #[test]
     fn only_another_member_of_the_same_cluster_is_accepted_and_only_on_its_connection() {
         let home = tempfile::tempdir().unwrap();
-        let place = |name: &str| home.path().join(name);
-        init::cluster(&place("cluster"), &new()).unwrap();
-        init::cluster(&place("stranger"), &new()).unwrap();
-        let backup = Backup::of(&place("cluster/hsm0")).unwrap();
-        // It may even give itself the other one's place.
-        clone_cluster(&place("clone"), &new(), &backup, None).unwrap();
-        let own = membership(&place("cluster/hsm0"));
-        let proof = |name: &str| membership(&place(name)).proof(Digest::default(), &[1; 32]).unwrap();
+        let path = |name: &str| home.path().join(name);
+        init::cluster(&path("cluster"), &new()).unwrap();
+        init::cluster(&path("foreign"), &new()).unwrap();
+        let backup = Backup::of(&path("cluster/hsm0")).unwrap();
+        // A clone may even have the same addresses.
+        clone_cluster(&path("clone"), &new(), &backup, None).unwrap();
+        let own = membership(&path("cluster/hsm0"));
+        let proof = |name: &str| membership(&path(name)).proof(Digest::default(), &[1; 32]).unwrap();
         let mut right = proof("cluster/hsm1");
         assert!(own.accepts(&right, &[1; 32]));
         assert!(!own.accepts(&right, &[2; 32]), "another connection");
         assert!(!own.accepts(&own.proof(Digest::default(), &[1; 32]).unwrap(), &[1; 32]), "itself");
-        for other in ["stranger/hsm1", "clone/hsm1"] {
-            let Proof { mut who, signature } = proof(other);
+        for other in ["foreign/hsm1", "clone/hsm1"] {
+            let Proof { mut info, signature } = proof(other);
             assert!(
-                !own.accepts(&Proof { who: who.clone(), signature: signature.clone() }, &[1; 32]),
+                !own.accepts(&Proof { info: info.clone(), signature: signature.clone() }, &[1; 32]),
                 "{other}"
             );
-            who.cluster = own.cluster;
-            who.node_id = 1;
-            assert!(!own.accepts(&Proof { who, signature }, &[1; 32]), "{other} poses as another");
+            info.cluster = own.cluster;
+            info.node_id = 1;
+            assert!(!own.accepts(&Proof { info, signature }, &[1; 32]), "{other} poses as another");
         }
-        right.who.node_id = 7;
+        right.info.node_id = 7;
         assert!(!own.accepts(&right, &[1; 32]), "no such member");
-        assert!(own.has_key(&membership(&place("cluster/hsm1")).certificate));
-        assert!(!own.has_key(&membership(&place("stranger/hsm1")).certificate));
+        assert!(own.has_key(&membership(&path("cluster/hsm1")).certificate));
+        assert!(!own.has_key(&membership(&path("foreign/hsm1")).certificate));
     }
 }

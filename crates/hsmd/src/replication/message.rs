@@ -1,7 +1,7 @@
 //! The messages between two members of a cluster.
 //!
-//! The frames, the hello and the welcome are those of clients. Then comes one [`Proof`] with its answer, and if their
-//! digests differ as many questions as the caller likes, each with one answer.
+//! The frames, the hello and the welcome are the same as for clients. Then the caller sends one [`Proof`]. If the root
+//! digests differ, any number of requests follow, each with one response.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,53 +16,53 @@ use protocol::stored_certificate::CertificateId;
 /// The version in the hello of a member. No client ever has it.
 pub(crate) const PEER: u16 = 0x8001;
 
-/// A member says who it is, and proves it.
+/// A caller's claim to be a member, with its signature.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Proof {
-    pub(super) who: Who,
-    /// With the cluster's key, of what [`Who::statement`] says.
+    pub(super) info: PeerInfo,
+    /// The signature of [`PeerInfo::statement`] with the cluster's key.
     pub(super) signature: Vec<u8>,
 }
 
-/// A member, and what it has.
+/// A member's identity, and the root digest of its keys.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Who {
-    /// The cluster: its maker's CA, which no other cluster has. Clones have the same key and another maker.
+pub(super) struct PeerInfo {
+    /// The hash of the cluster's name, which clones do not share, although they have the same key.
     pub(super) cluster: [u8; 32],
     pub(super) node_id: u32,
     pub(super) root: Digest,
 }
 
-/// The answer to a [`Proof`].
-pub(super) type Met = Result<Who, TurnedAway>;
+/// The response to a [`Proof`].
+pub(super) type ProofResponse = Result<PeerInfo, PeerRejectedError>;
 
-/// Why a caller gets nothing.
+/// The reason why a member rejects a caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub(super) enum TurnedAway {
-    #[error("it does not take this HSM for a member of its cluster")]
+pub(super) enum PeerRejectedError {
+    #[error("it does not accept this HSM as a member of its cluster")]
     NotAMember,
-    #[error("keys do not follow there: it is switched off in its hsmd.json")]
+    #[error("replication is switched off in its hsmd.json")]
     Off,
 }
 
-/// A question of the caller.
+/// A request of the caller.
 #[derive(Serialize, Deserialize)]
-pub(super) enum Ask {
-    /// For the digest of each bucket.
+pub(super) enum PeerRequest {
+    /// Requests the digest of each bucket.
     Buckets,
-    /// For the versions in a bucket. The caller names the deletions that it has there.
+    /// Requests the versions in a bucket. The caller lists the deletions that it has there.
     Bucket(u32, Vec<Deletion>),
-    /// For keys.
+    /// Requests keys.
     Keys(Vec<KeyHandle>),
-    /// For the versions of certificates, of a member that has a bucket for them.
+    /// Requests the versions of all certificates. Only a member that has a bucket for them knows this request.
     Certificates,
-    /// For one of them.
+    /// Requests one certificate.
     Certificate(CertificateId),
 }
 
-/// Its answer.
+/// The response to the [`PeerRequest`] of the same name.
 #[derive(Serialize, Deserialize)]
-pub(super) enum Told {
+pub(super) enum PeerResponse {
     Buckets(Vec<Digest>),
     Bucket(Vec<(KeyHandle, Version)>, Vec<Deletion>),
     /// The keys are masked objects.
@@ -80,7 +80,7 @@ pub struct Deletion {
     pub seen_by: BTreeSet<u32>,
 }
 
-impl Ask {
+impl PeerRequest {
     /// Returns whether the response leads to a copy of this resource.
     pub(super) fn copies(&self, resource: &Resource) -> bool {
         match (self, resource) {
@@ -91,9 +91,9 @@ impl Ask {
     }
 }
 
-impl Who {
-    /// The bytes that the caller signs. The exporter is of this TLS connection alone, so that nobody can pass the
-    /// signature on.
+impl PeerInfo {
+    /// Returns the bytes that the caller signs. The exporter binds them to one TLS connection, so that nobody can
+    /// replay the signature.
     pub(super) fn statement(&self, exporter: &[u8; 32]) -> Vec<u8> {
         let Self { cluster, node_id, root: _ } = self;
         [b"hsmd member of a cluster 1".as_slice(), exporter, cluster, &node_id.to_be_bytes()].concat()

@@ -1,22 +1,24 @@
-//! The other members, as this HSM knows them and monitoring shows them.
+//! What an HSM knows of the other members, for scheduling and monitoring.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::tombstones::{Collected, Tombstones};
+use super::deletions::{DeletionTracker, SettledDeletions};
 use super::view::{Digest, View};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
+
+pub use crate::deprecated::peers::*;
 
 /// The state of all other members.
 pub struct PeerTable {
     pub(super) view: Option<Arc<View>>,
     pub(super) views: u64,
-    pub(super) deletions: Tombstones,
-    /// Tombstones to remember again before the next exchange.
-    pub(super) recalled: Collected,
+    pub(super) deletions: DeletionTracker,
+    /// Settled deletions to restore before the next exchange, because a member has joined.
+    pub(super) recalled: SettledDeletions,
     pub(super) members: BTreeMap<u32, Peer>,
-    /// Members that have said that they have other keys.
+    /// The members that have called and reported different keys.
     pub(super) hints: BTreeSet<u32>,
     followed: u64,
 }
@@ -24,36 +26,36 @@ pub struct PeerTable {
 /// The state of one other member.
 #[derive(Default)]
 pub(super) struct Peer {
-    /// The views that were compared when nothing was taken: as long as both are the same, there is no news.
-    pub(super) compared: Option<Compared>,
-    /// Why no keys followed from it last time.
-    pub(super) trouble: Option<Trouble>,
-    /// Newer keys there that this HSM does not have.
+    /// The views of the last exchange that took nothing. While both stay the same, another exchange is pointless.
+    pub(super) compared: Option<ComparedViews>,
+    /// The error of the last exchange.
+    pub(super) failure: Option<PeerFailure>,
+    /// The keys that are newer there, each with the reason why this HSM has not taken it, if known.
     pub(super) behind: BTreeMap<KeyHandle, Option<Refusal>>,
-    /// Keys that both have changed since they were the same.
+    /// The handles under which the two HSMs have different keys.
     pub(super) unordered: BTreeSet<KeyHandle>,
 }
 
-/// Why no keys followed from a member.
-pub(super) struct Trouble {
+/// A failed exchange with a member.
+pub(super) struct PeerFailure {
     reason: String,
     is_reported: bool,
 }
 
 impl Peer {
-    /// Notes why no keys followed, and returns whether that is worth a warning. A member that is silent once is most likely
-    /// being started or restarted.
-    pub(super) fn fail(&mut self, reason: String, is_silent: bool) -> bool {
-        let before = self.trouble.take();
-        let is_passing = before.is_none() && is_silent;
+    /// Records a failed exchange, and returns whether it deserves a warning. A member that is unreachable once is most
+    /// likely being started or restarted.
+    pub(super) fn fail(&mut self, reason: String, is_unreachable: bool) -> bool {
+        let before = self.failure.take();
+        let is_transient = before.is_none() && is_unreachable;
         let is_known = before.is_some_and(|before| before.is_reported && before.reason == reason);
-        self.trouble = Some(Trouble { reason, is_reported: !is_passing });
-        !(is_passing || is_known)
+        self.failure = Some(PeerFailure { reason, is_reported: !is_transient });
+        !(is_transient || is_known)
     }
 
-    /// Notes that keys follow, and returns whether a warning said otherwise.
+    /// Records a successful exchange, and returns whether an earlier failure was logged.
     pub(super) fn recover(&mut self) -> bool {
-        self.trouble.take().is_some_and(|trouble| trouble.is_reported)
+        self.failure.take().is_some_and(|failure| failure.is_reported)
     }
 
     /// Sets the keys that are not taken yet. The reason why one was not taken last time stays known.
@@ -65,19 +67,19 @@ impl Peer {
     }
 }
 
-/// The number of the own view, and the root of the other's.
-pub(super) type Compared = (u64, Digest);
+/// The number of this HSM's view, and the root of the other member's.
+pub(super) type ComparedViews = (u64, Digest);
 
-/// Numbers for monitoring.
+/// Replication statistics for monitoring.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Figures {
-    /// Keys that came, changed or went as another member has them, since the program started.
+pub struct ReplicationStats {
+    /// Keys that replication has created, changed or deleted since the program started.
     pub followed: u64,
     /// Keys that another member has in a newer version.
     pub behind: usize,
     /// Keys that cannot be merged with another HSM's under the same handle.
     pub unordered: usize,
-    /// Members that did not answer last time.
+    /// Members with which the last exchange failed.
     pub unreached: usize,
 }
 
@@ -86,40 +88,40 @@ impl PeerTable {
         Self {
             view: None,
             views: 0,
-            deletions: Tombstones::new(node_id, others.clone()),
-            recalled: Collected::default(),
+            deletions: DeletionTracker::new(node_id, others.clone()),
+            recalled: SettledDeletions::default(),
             members: others.map(|other| (other, Peer::default())).collect(),
             hints: BTreeSet::new(),
             followed: 0,
         }
     }
 
-    /// Numbers for monitoring.
+    /// Returns the statistics for monitoring.
     #[must_use]
-    pub fn figures(&self) -> Figures {
+    pub fn stats(&self) -> ReplicationStats {
         let peers = || self.members.values();
         let behind: BTreeSet<_> = peers().flat_map(|peer| peer.behind.keys()).collect();
-        Figures {
+        ReplicationStats {
             followed: self.followed,
             behind: behind.len(),
             unordered: self.unordered().len(),
-            unreached: peers().filter(|peer| peer.trouble.is_some()).count(),
+            unreached: peers().filter(|peer| peer.failure.is_some()).count(),
         }
     }
 
-    /// Keys that cannot be merged with another HSM's under the same handle, and stay as they are.
+    /// Returns the keys that cannot be merged with another HSM's under the same handle, and stay as they are.
     #[must_use]
     pub fn unordered(&self) -> BTreeSet<KeyHandle> {
         self.members.values().flat_map(|peer| &peer.unordered).copied().collect()
     }
 
-    /// Whether a member did not answer, and the log does not have it yet.
+    /// Returns whether a member has been unreachable once, which is not logged yet.
     pub(super) fn is_missed(&self, node_id: u32) -> bool {
-        let trouble = self.members.get(&node_id).and_then(|peer| peer.trouble.as_ref());
-        trouble.is_some_and(|trouble| !trouble.is_reported)
+        let failure = self.members.get(&node_id).and_then(|peer| peer.failure.as_ref());
+        failure.is_some_and(|failure| !failure.is_reported)
     }
 
-    pub(super) fn count_followed(&mut self, keys: usize) {
+    pub(super) fn count_replicated(&mut self, keys: usize) {
         self.followed = self.followed.saturating_add(keys as u64);
     }
 
@@ -127,12 +129,13 @@ impl PeerTable {
         self.members.entry(node_id).or_default()
     }
 
-    /// Whether nothing is new since all keys were compared with this member's.
+    /// Returns whether nothing has changed on either side since the last comparison with this member.
     pub(super) fn is_compared(&self, node_id: u32, view: &View, root: Digest) -> bool {
         self.members.get(&node_id).is_some_and(|peer| peer.compared == Some((view.number, root)))
     }
 
-    /// Another member called and has other keys: it is to be asked, unless that would bring no news.
+    /// Schedules an exchange with a member that has reported different keys, unless it would bring nothing new. Returns
+    /// whether it was newly scheduled.
     pub(super) fn hint(&mut self, node_id: u32, view: &View, root: Digest) -> bool {
         !self.is_compared(node_id, view, root) && self.hints.insert(node_id)
     }
@@ -143,9 +146,9 @@ mod tests {
     use super::Peer;
 
     #[test]
-    fn a_member_that_is_a_moment_away_is_worth_no_warning() {
+    fn a_member_that_is_unreachable_once_causes_no_warning() {
         let mut peer = Peer::default();
-        let mut fail = |reason: &str, is_silent| peer.fail(reason.to_owned(), is_silent);
+        let mut fail = |reason: &str, is_unreachable| peer.fail(reason.to_owned(), is_unreachable);
         assert!(!fail("refused", true));
         assert!(fail("refused", true), "it is still away");
         assert!(!fail("refused", true), "the log has it");

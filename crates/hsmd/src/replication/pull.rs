@@ -1,4 +1,4 @@
-//! The calling end of an exchange: it asks another member what that has, and takes what is newer.
+//! The client side of an exchange: it compares keys with another member, and takes those that are newer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,9 +11,9 @@ use tokio::time::sleep;
 use super::PeerGroup;
 use super::Replica;
 use super::membership::EXPORTER;
-use super::message::{Ask, Met, PEER, Told, TurnedAway};
+use super::message::{PEER, PeerRejectedError, PeerRequest, PeerResponse, ProofResponse};
 use super::view::{BUCKETS, Digest, View};
-use crate::engine::reservations::Watch;
+use crate::engine::reservations::ChangeWatch;
 use hsm::{Copied, CopiedKey, Followed, Hsm, Offered, Order};
 use protocol::Refusal;
 use protocol::device::Member;
@@ -22,13 +22,13 @@ use protocol::message::Resource;
 use wire::frame::{self, Garbage};
 use wire::link::{Address, CallError, Link, OpenError};
 
-/// Keys in one message and in one commit: so few that no client notices.
+/// The number of keys in one message and one commit; small enough not to delay clients.
 pub(super) const BATCH: usize = 64;
 
-/// From one batch to the next: with it, an HSM takes at most about a thousand keys a second.
+/// The pause between batches, which limits an HSM to about a thousand keys a second.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Why an exchange ended early. What was taken before stays.
+/// An error that ends an exchange early. The keys taken before it stay.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ExchangeError {
     #[error(transparent)]
@@ -37,21 +37,21 @@ pub(super) enum ExchangeError {
     Call(#[from] CallError),
     #[error(transparent)]
     Garbage(#[from] Garbage),
-    #[error("it has another key than this cluster")]
+    #[error("its certificate is not for this cluster's key")]
     OtherKey,
     #[error("it is not the member of this cluster that hsmd.json names")]
     OtherMember,
     #[error(transparent)]
-    TurnedAway(#[from] TurnedAway),
-    #[error("this HSM cannot take keys now: {}", .0.text())]
+    PeerRejectedError(#[from] PeerRejectedError),
+    #[error("this HSM cannot store keys now: {}", .0.text())]
     Refused(Refusal),
     #[error("this HSM is stopping")]
     Stopping,
 }
 
 impl ExchangeError {
-    /// Whether the member is not there, as while it is being started.
-    pub(super) fn is_silence(&self) -> bool {
+    /// Returns whether the member could not be reached, as while it is starting.
+    pub(super) fn is_unreachable(&self) -> bool {
         match self {
             Self::Open(error) => {
                 matches!(error, OpenError::Connect(_) | OpenError::TimedOut(_) | OpenError::Closed)
@@ -60,7 +60,7 @@ impl ExchangeError {
             Self::Garbage(_)
             | Self::OtherKey
             | Self::OtherMember
-            | Self::TurnedAway(_)
+            | Self::PeerRejectedError(_)
             | Self::Refused(_)
             | Self::Stopping => false,
         }
@@ -69,132 +69,135 @@ impl ExchangeError {
 
 /// The result of an exchange.
 #[derive(Default)]
-pub(super) struct Exchanged {
+pub(super) struct ExchangeOutcome {
     pub(super) taken: usize,
     pub(super) behind: BTreeMap<KeyHandle, Option<Refusal>>,
     pub(super) unordered: BTreeSet<KeyHandle>,
 }
 
-/// One exchange.
+/// An exchange in progress.
 struct Exchange<'a> {
-    following: &'a PeerGroup,
+    group: &'a PeerGroup,
     replica: &'a Replica,
     link: Option<Link>,
     peer: u32,
-    /// Whether something was left for later, because a client was changing it on either side.
+    /// Whether something was left for later, because a client was changing it on either side. Then the next exchange
+    /// must not be skipped, even if both views stay the same.
     has_deferred: bool,
 }
 
-/// Brings the keys up to date with those of another member; `None` if nothing is new since the last time.
+/// Brings the keys up to date with those of another member; `None` if nothing has changed since the last exchange.
 pub(super) async fn exchange(
-    following: &PeerGroup,
+    group: &PeerGroup,
     replica: &Replica,
     member: &Member,
-) -> Result<Option<Exchanged>, ExchangeError> {
+) -> Result<Option<ExchangeOutcome>, ExchangeError> {
     let address = Address::Named(member.hostname.clone(), member.port);
-    let tls = Arc::clone(&following.membership.tls);
+    let tls = Arc::clone(&group.membership.tls);
     let link = Link::open_as(PEER, &address, tls, &replica.limits).await?;
     let mut exchange =
-        Exchange { following, replica, link: Some(link), peer: member.node_id, has_deferred: false };
+        Exchange { group, replica, link: Some(link), peer: member.node_id, has_deferred: false };
     exchange.recall().await?;
-    let view = following.view(&replica.engine).await.ok_or(ExchangeError::Stopping)?;
-    let root = exchange.meet(&view).await?;
-    let exchanged = exchange.compare(&view, root).await;
+    let view = group.view(&replica.engine).await.ok_or(ExchangeError::Stopping)?;
+    let root = exchange.authenticate(&view).await?;
+    let outcome = exchange.compare(&view, root).await;
     if let Some(link) = exchange.link {
         link.close(&replica.limits).await;
     }
-    exchanged
+    outcome
 }
 
 impl Exchange<'_> {
-    /// Remembers the deletions again that every member had seen, now that others have joined.
+    /// Restores the settled deletions, so that they replicate to members that have joined.
     async fn recall(&self) -> Result<(), ExchangeError> {
         loop {
-            let recalled = self.following.board().recalled.first(BATCH);
+            let recalled = self.group.peers().recalled.first(BATCH);
             let count = recalled.len();
             if count == 0 {
                 return Ok(());
             }
             let change = move |hsm: &Hsm, now| {
-                // A key that is there again was brought back by somebody.
-                let gone = recalled.into_iter().filter(|offered| hsm.version(offered.handle).is_none());
-                Ok(hsm.follow(gone.collect(), now).events)
+                // A key that exists again was restored on purpose.
+                let deleted = recalled.into_iter().filter(|offered| hsm.version(offered.handle).is_none());
+                Ok(hsm.follow(deleted.collect(), now).events)
             };
-            self.replica.engine.by_owner(change).await.map_err(ExchangeError::Refused)?;
-            self.following.board().recalled.drop_first(count);
+            self.replica.engine.transact(change).await.map_err(ExchangeError::Refused)?;
+            self.group.peers().recalled.drop_first(count);
             sleep(PAUSE).await;
         }
     }
 
-    /// Both prove who they are.
-    async fn meet(&mut self, view: &View) -> Result<Digest, ExchangeError> {
-        let membership = &self.following.membership;
+    /// Authenticates both sides, and returns the other member's root digest.
+    async fn authenticate(&mut self, view: &View) -> Result<Digest, ExchangeError> {
+        let membership = &self.group.membership;
         let link = self.link.as_mut().ok_or(CallError::Closed)?;
         if !link.certificate().is_some_and(|presented| membership.has_key(&presented)) {
             return Err(ExchangeError::OtherKey);
         }
         let proof = link.exported(EXPORTER).and_then(|exporter| membership.proof(view.root, &exporter));
-        let met: Met = self.ask(&proof.ok_or(Garbage)?).await?;
-        let who = met?;
-        if who.node_id != self.peer || !membership.is_member(&who) {
+        let response: ProofResponse = self.send(&proof.ok_or(Garbage)?).await?;
+        let info = response?;
+        if info.node_id != self.peer || !membership.is_member(&info) {
             return Err(ExchangeError::OtherMember);
         }
-        Ok(who.root)
+        Ok(info.root)
     }
 
-    async fn compare(&mut self, view: &View, root: Digest) -> Result<Option<Exchanged>, ExchangeError> {
+    async fn compare(&mut self, view: &View, root: Digest) -> Result<Option<ExchangeOutcome>, ExchangeError> {
         if root == view.root {
-            self.following.board().deletions.all_seen_by(self.peer, view.all());
+            self.group.peers().deletions.all_seen_by(self.peer, view.all());
             self.forget().await;
-            return Ok(Some(Exchanged::default()));
+            return Ok(Some(ExchangeOutcome::default()));
         }
-        if self.following.board().is_compared(self.peer, view, root) {
+        if self.group.peers().is_compared(self.peer, view, root) {
             return Ok(None);
         }
-        let wanted = self.wanted(view).await?;
-        let exchanged = self.take(wanted).await?;
-        if exchanged.taken == 0 && !self.has_deferred {
-            self.following.board().peer(self.peer).compared = Some((view.number, root));
+        let wanted = self.outdated_keys(view).await?;
+        let outcome = self.pull_keys(wanted).await?;
+        if outcome.taken == 0 && !self.has_deferred {
+            self.group.peers().peer(self.peer).compared = Some((view.number, root));
         }
         self.forget().await;
-        Ok(Some(exchanged))
+        Ok(Some(outcome))
     }
 
-    /// The keys that the other has in a version that this HSM never had.
-    async fn wanted(&mut self, view: &View) -> Result<Vec<KeyHandle>, ExchangeError> {
-        let Told::Buckets(theirs) = self.ask(&Ask::Buckets).await? else { return Err(Garbage.into()) };
+    /// Returns the keys that the other member has in a version that this HSM never had.
+    async fn outdated_keys(&mut self, view: &View) -> Result<Vec<KeyHandle>, ExchangeError> {
+        let PeerResponse::Buckets(theirs) = self.send(&PeerRequest::Buckets).await? else {
+            return Err(Garbage.into());
+        };
         if theirs.len() > BUCKETS as usize && theirs.last() != view.buckets.last() {
-            self.take_certificates(view).await?;
+            self.pull_certificates(view).await?;
         }
         let mut wanted = Vec::new();
         for (number, (own, theirs)) in (0..BUCKETS).zip(view.buckets.iter().zip(theirs)) {
             if *own == theirs {
                 continue;
             }
-            let deletions = self.following.board().deletions.of(view.bucket(number));
-            let told = self.ask(&Ask::Bucket(number, deletions)).await?;
-            let Told::Bucket(versions, deletions) = told else { return Err(Garbage.into()) };
-            let board = &mut *self.following.board();
-            board.deletions.learn(&deletions, self.peer, |handle| view.hsm.version(handle));
+            let deletions = self.group.peers().deletions.of(view.bucket(number));
+            let response = self.send(&PeerRequest::Bucket(number, deletions)).await?;
+            let PeerResponse::Bucket(versions, deletions) = response else { return Err(Garbage.into()) };
+            let peers = &mut *self.group.peers();
+            peers.deletions.learn(&deletions, self.peer, |handle| view.hsm.version(handle));
             let is_new = |(handle, version): &(KeyHandle, _)| {
                 view.hsm.order(*handle, *version, None) != Order::Known
-                    && !board.deletions.is_forgotten(*handle, *version)
+                    && !peers.deletions.is_forgotten(*handle, *version)
             };
             wanted.extend(versions.into_iter().filter(is_new).map(|(handle, _)| handle));
         }
         Ok(wanted)
     }
 
-    async fn take_certificates(&mut self, view: &View) -> Result<(), ExchangeError> {
+    async fn pull_certificates(&mut self, view: &View) -> Result<(), ExchangeError> {
         let watch = self.replica.engine.reservations.watch();
         // The other member does not say which certificates it has left out.
         self.has_deferred = true;
-        let Told::Certificates(theirs) = self.ask(&Ask::Certificates).await? else {
+        let PeerResponse::Certificates(theirs) = self.send(&PeerRequest::Certificates).await? else {
             return Err(Garbage.into());
         };
         let own = view.hsm.certificate_versions();
         for (id, _) in theirs.into_iter().filter(|(id, version)| Some(version) > own.get(id)) {
-            let Told::Certificate(offered) = self.ask(&Ask::Certificate(id)).await? else {
+            let PeerResponse::Certificate(offered) = self.send(&PeerRequest::Certificate(id)).await? else {
                 return Err(Garbage.into());
             };
             let watch = Arc::clone(&watch);
@@ -202,39 +205,40 @@ impl Exchange<'_> {
                 let is_outdated = watch.has_seen(Resource::Certificate(id));
                 Ok(if is_outdated { Vec::new() } else { hsm.follow_certificate(offered, now) })
             };
-            self.replica.engine.by_owner(change).await.map_err(ExchangeError::Refused)?;
+            self.replica.engine.transact(change).await.map_err(ExchangeError::Refused)?;
         }
         Ok(())
     }
 
-    async fn take(&mut self, wanted: Vec<KeyHandle>) -> Result<Exchanged, ExchangeError> {
-        let mut exchanged = Exchanged::default();
-        exchanged.behind.extend(wanted.iter().map(|handle| (*handle, None)));
+    async fn pull_keys(&mut self, wanted: Vec<KeyHandle>) -> Result<ExchangeOutcome, ExchangeError> {
+        let mut outcome = ExchangeOutcome::default();
+        outcome.behind.extend(wanted.iter().map(|handle| (*handle, None)));
         for batch in wanted.chunks(BATCH) {
-            // Monitoring sees how far it is.
-            self.following.board().peer(self.peer).progress(&exchanged.behind);
+            // Monitoring shows the progress.
+            self.group.peers().peer(self.peer).progress(&outcome.behind);
             let watch = self.replica.engine.reservations.watch();
-            let Told::Keys(offered) = self.ask(&Ask::Keys(batch.to_vec())).await? else {
+            let PeerResponse::Keys(offered) = self.send(&PeerRequest::Keys(batch.to_vec())).await? else {
                 return Err(Garbage.into());
             };
-            let Taken { decided, taken, waiting, unordered } = self.follow(offered, watch).await?;
+            let BatchOutcome { decided, taken, waiting, unordered } =
+                self.merge_batch(offered, watch).await?;
             self.has_deferred |= decided < batch.len();
-            exchanged.behind.retain(|handle, _| !batch.contains(handle));
-            self.following.board().count_followed(taken);
-            exchanged.taken = exchanged.taken.saturating_add(taken);
-            exchanged.behind.extend(waiting.into_iter().map(|(handle, refusal)| (handle, Some(refusal))));
-            exchanged.unordered.extend(unordered);
+            outcome.behind.retain(|handle, _| !batch.contains(handle));
+            self.group.peers().count_replicated(taken);
+            outcome.taken = outcome.taken.saturating_add(taken);
+            outcome.behind.extend(waiting.into_iter().map(|(handle, refusal)| (handle, Some(refusal))));
+            outcome.unordered.extend(unordered);
             sleep(PAUSE).await;
         }
-        Ok(exchanged)
+        Ok(outcome)
     }
 
-    /// Decides about a batch, except for keys that clients have been changing since it was requested.
-    async fn follow(
+    /// Merges a batch, except for keys that clients have been changing since it was requested.
+    async fn merge_batch(
         &self,
         offered: Vec<Offered<Vec<u8>>>,
-        watch: Arc<Watch>,
-    ) -> Result<Taken, ExchangeError> {
+        watch: Arc<ChangeWatch>,
+    ) -> Result<BatchOutcome, ExchangeError> {
         let unmasked = self.replica.worker.with_vault(move |vault| {
             let unmask = |object: Vec<u8>| match vault.unmask(&object)? {
                 Copied::Key(key) => Ok(key),
@@ -247,49 +251,50 @@ impl Exchange<'_> {
             unmasked.filter(|offered| offered.as_ref().map_or(true, fits)).collect::<Result<Vec<_>, _>>()
         });
         let mut offered = unmasked.await.ok_or(ExchangeError::Stopping)?.map_err(ExchangeError::Refused)?;
-        let (sender, outcome) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
         let change = move |hsm: &Hsm, now| {
-            // Here no commit can come between this check and the events. A deletion wins in any case.
+            // The engine runs this closure exclusively, so no commit can come between the check and the events. A
+            // deletion is taken regardless, because it wins over any change.
             offered.retain(|offered| offered.key.is_none() || !watch.has_seen(Resource::Key(offered.handle)));
             let decided = offered.len();
             let Followed { events, taken, waiting, unordered } = hsm.follow(offered, now);
-            // Whoever asked may have stopped waiting.
-            let _ = sender.send(Taken { decided, taken: taken.len(), waiting, unordered });
+            // The exchange may have been cancelled.
+            let _ = sender.send(BatchOutcome { decided, taken: taken.len(), waiting, unordered });
             Ok(events)
         };
-        self.replica.engine.by_owner(change).await.map_err(ExchangeError::Refused)?;
-        outcome.await.map_err(|_| ExchangeError::Stopping)
+        self.replica.engine.transact(change).await.map_err(ExchangeError::Refused)?;
+        receiver.await.map_err(|_| ExchangeError::Stopping)
     }
 
-    /// Tombstones that every member has seen are forgotten here, between two exchanges: a key on its way from a member that
-    /// had not seen its deletion yet would come back.
+    /// Drops the deletions that every member has seen. This happens only at the end of an exchange: a key still on its
+    /// way from a member that had not seen its deletion would otherwise return.
     async fn forget(&self) {
-        let settled = self.following.board().deletions.to_forget();
+        let settled = self.group.peers().deletions.to_forget();
         if settled.is_empty() {
             return;
         }
-        let Some(view) = self.following.view(&self.replica.engine).await else { return };
+        let Some(view) = self.group.view(&self.replica.engine).await else { return };
         let handles: Vec<_> = settled.iter().map(|(handle, _)| *handle).collect();
         let known = view.hsm.offer(&handles);
-        let changed = self.replica.engine.by_owner(move |hsm, _| Ok(hsm.forgotten(&settled))).await;
+        let changed = self.replica.engine.transact(move |hsm, _| Ok(hsm.forgotten(&settled))).await;
         if changed.is_ok() {
-            self.following.board().deletions.forget(known);
+            self.group.peers().deletions.forget(known);
         }
     }
 
-    async fn ask<T: DeserializeOwned>(
+    async fn send<T: DeserializeOwned>(
         &mut self,
-        question: &impl serde::Serialize,
+        request: &impl serde::Serialize,
     ) -> Result<T, ExchangeError> {
         let link = self.link.take().ok_or(CallError::Closed)?;
-        let (link, answer) = link.ask(frame::encode(question)?, &self.replica.limits).await?;
+        let (link, response) = link.send(frame::encode(request)?, &self.replica.limits).await?;
         self.link = Some(link);
-        Ok(answer)
+        Ok(response)
     }
 }
 
 /// The result of one batch.
-struct Taken {
+struct BatchOutcome {
     decided: usize,
     taken: usize,
     waiting: Vec<(KeyHandle, Refusal)>,

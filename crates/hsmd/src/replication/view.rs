@@ -8,16 +8,16 @@ use serde::{Deserialize, Serialize};
 use hsm::{Hsm, Version};
 use protocol::key::KeyHandle;
 
-/// A hash of versions: equal on HSMs with equal keys, and nothing but hashes goes into it.
+/// A hash of versions, which is equal on HSMs with equal keys. Only hashes of keys go into it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Digest([u8; 32]);
 
-/// The number of buckets that keys are in: with many, a few differences cost little to find.
+/// The number of buckets for keys. With many buckets, a few differences are cheap to find.
 pub(super) const BUCKETS: u32 = 256;
 
 /// An HSM's keys at one moment.
 pub(super) struct View {
-    /// One that no other view of this HSM has.
+    /// A number that no other view of this HSM has.
     pub(super) number: u64,
     pub(super) hsm: Hsm,
     pub(super) root: Digest,
@@ -31,7 +31,7 @@ impl View {
             hsm.versions().map(|(handle, version)| ((bucket(handle), handle), version)).collect();
         let all = |number| versions.range((number, KeyHandle(0))..=(number, KeyHandle(u32::MAX)));
         let mut buckets: Vec<Digest> = (0..BUCKETS).map(|number| digest(all(number))).collect();
-        // One more bucket, which earlier releases overlook.
+        // Certificates have one more bucket, which earlier releases ignore.
         let certificates = hsm.certificate_versions();
         buckets.extend((!certificates.is_empty()).then(|| digest(certificates.iter())));
         Self { root: digest(buckets.iter()), number, buckets, versions, hsm }

@@ -71,7 +71,7 @@ const METRICS: [Metric; 20] = [
     ),
     gauge(
         "members_unreached",
-        "Members that keys do not follow from now.",
+        "Members with which the last replication exchange failed.",
         Source::Sight(|sight| sight.following.unreached as u64),
     ),
     gauge("takes_changes", "Whether the HSM takes changes.", Source::Status(takes_changes)),

@@ -1,5 +1,8 @@
-//! Tombstones are remembered until every member of the cluster has seen them: an HSM that comes back later would bring
-//! the key back otherwise.
+//! Tracks which members have seen a deletion.
+//!
+//! A deletion replicates as a version of the key's handle. Once every member has seen it, it is *settled*, and the HSM
+//! drops that version, so that comparisons do not grow with every key ever deleted. The HSM's tombstone for the key's
+//! identity outlasts this, and stops a copy from an old backup.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,46 +10,46 @@ pub use super::message::Deletion;
 use hsm::{CopiedKey, History, KeyState, OfferedKey, Version};
 use protocol::key::KeyHandle;
 
-/// The deletions that members have seen. They are in memory only: after a restart the members tell each other again.
-pub struct Tombstones {
+/// The members that have seen each deletion. This is not stored: after a restart the members tell each other again.
+pub struct DeletionTracker {
     node_id: u32,
     members: BTreeSet<u32>,
     seen: BTreeMap<KeyHandle, Deletion>,
-    forgotten: Collected,
+    forgotten: SettledDeletions,
 }
 
-/// Tombstones that every member has seen. One that does not know that yet may still speak of them, and one that joins
-/// later may have the keys, from a backup that is older.
+/// Deletions that every member has seen. A member that does not know that yet may still mention them, and one that
+/// joins later may have the keys from an older backup.
 #[derive(Clone, Default)]
-pub struct Collected(BTreeMap<KeyHandle, (Version, History)>);
+pub struct SettledDeletions(BTreeMap<KeyHandle, (Version, History)>);
 
-/// How many forgotten deletions are recognized. One that is not is only learned once more.
-const RECOGNIZED: usize = 16_384;
+/// The number of settled deletions that are remembered. One that is not is merely replicated once more.
+const MAX_SETTLED: usize = 16_384;
 
-impl Tombstones {
-    /// The tombstones of one member, which has seen no deletion yet.
+impl DeletionTracker {
+    /// Creates the tracker of one member, which has seen no deletion yet.
     #[must_use]
     pub fn new(node_id: u32, members: impl IntoIterator<Item = u32>) -> Self {
         let members = members.into_iter().chain([node_id]).collect();
-        Self { node_id, members, seen: BTreeMap::new(), forgotten: Collected::default() }
+        Self { node_id, members, seen: BTreeMap::new(), forgotten: SettledDeletions::default() }
     }
 
-    /// The deletions among these versions, which are this HSM's own.
+    /// Returns the deletions among these versions, which are this HSM's own.
     #[must_use]
     pub fn of(&self, versions: impl Iterator<Item = (KeyHandle, Version)>) -> Vec<Deletion> {
         versions.filter(is_deletion).map(|(handle, version)| self.get(handle, version)).collect()
     }
 
-    /// For a caller who named deletions: those of them that every member has seen.
+    /// Returns those of a caller's deletions that every member has seen.
     #[must_use]
-    pub fn settled(&self, named: &[Deletion]) -> Vec<Deletion> {
-        let settled = named.iter().filter(|named| self.is_forgotten(named.handle, named.version));
-        settled.map(|named| Deletion { seen_by: self.members.clone(), ..named.clone() }).collect()
+    pub fn settled(&self, listed: &[Deletion]) -> Vec<Deletion> {
+        let settled = listed.iter().filter(|listed| self.is_forgotten(listed.handle, listed.version));
+        settled.map(|listed| Deletion { seen_by: self.members.clone(), ..listed.clone() }).collect()
     }
 
-    /// Another member has these deletions, too. `own` says which version this HSM has.
-    pub fn learn(&mut self, told: &[Deletion], from: u32, own: impl Fn(KeyHandle) -> Option<Version>) {
-        for Deletion { handle, version, seen_by } in told {
+    /// Records that another member has these deletions, too. `own` returns this HSM's version of a key.
+    pub fn learn(&mut self, reported: &[Deletion], from: u32, own: impl Fn(KeyHandle) -> Option<Version>) {
+        for Deletion { handle, version, seen_by } in reported {
             if own(*handle) == Some(*version) {
                 let mut known = self.get(*handle, *version);
                 known.seen_by.extend(seen_by.iter().copied().chain([from]));
@@ -55,7 +58,7 @@ impl Tombstones {
         }
     }
 
-    /// Another member has exactly these versions.
+    /// Records that another member has exactly these versions.
     pub fn all_seen_by(&mut self, member: u32, versions: impl Iterator<Item = (KeyHandle, Version)>) {
         for (handle, version) in versions.filter(is_deletion) {
             let mut known = self.get(handle, version);
@@ -64,33 +67,33 @@ impl Tombstones {
         }
     }
 
-    /// The tombstones that every member has seen: the HSM need not remember them any more.
+    /// Returns the deletions that every member has seen, which the HSM may drop.
     #[must_use]
     pub fn to_forget(&self) -> Vec<(KeyHandle, Version)> {
         let done = self.seen.values().filter(|known| self.members.is_subset(&known.seen_by));
         done.map(|known| (known.handle, known.version)).collect()
     }
 
-    /// The HSM has forgotten these, of which it had this to say.
+    /// Records that the HSM has dropped these deletions.
     pub fn forget(&mut self, settled: Vec<OfferedKey<CopiedKey>>) {
         settled.iter().for_each(|settled| drop(self.seen.remove(&settled.handle)));
         self.forgotten.add(settled);
     }
 
-    /// Whether this is a deletion that every member has seen.
+    /// Returns whether this is a deletion that every member has seen.
     #[must_use]
     pub fn is_forgotten(&self, handle: KeyHandle, version: Version) -> bool {
         self.forgotten.0.get(&handle).is_some_and(|(forgotten, _)| *forgotten == version)
     }
 
-    /// The deletions that every member has seen.
+    /// Returns the deletions that every member has seen.
     #[must_use]
-    pub fn forgotten(&self) -> &Collected {
+    pub fn forgotten(&self) -> &SettledDeletions {
         &self.forgotten
     }
 
-    /// Takes over the deletions that every member had seen before.
-    pub fn set_forgotten(&mut self, forgotten: Collected) {
+    /// Takes over the settled deletions from before a change of members.
+    pub fn set_forgotten(&mut self, forgotten: SettledDeletions) {
         self.forgotten = forgotten;
     }
 
@@ -101,8 +104,8 @@ impl Tombstones {
     }
 }
 
-impl Collected {
-    /// The first of them, as an HSM offers them that remembers them.
+impl SettledDeletions {
+    /// Returns the first `count` deletions, as an HSM would offer them.
     #[must_use]
     pub fn first(&self, count: usize) -> Vec<OfferedKey<CopiedKey>> {
         let offer = |(handle, (version, past)): (&KeyHandle, &(Version, History))| OfferedKey {
@@ -115,12 +118,12 @@ impl Collected {
         self.0.iter().take(count).map(offer).collect()
     }
 
-    /// Without the first of them.
+    /// Removes the first `count` deletions.
     pub fn drop_first(&mut self, count: usize) {
         (0..count).for_each(|_| drop(self.0.pop_first()));
     }
 
-    /// Whether there are none.
+    /// Returns whether there are no deletions.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
@@ -131,10 +134,10 @@ impl Collected {
         self.extend(Self(offered.into_iter().map(|one| (one.handle, (one.version, one.past))).collect()));
     }
 
-    /// Adds those of another.
+    /// Adds the deletions of another set.
     pub fn extend(&mut self, other: Self) {
         self.0.extend(other.0);
-        self.drop_first(self.0.len().saturating_sub(RECOGNIZED));
+        self.drop_first(self.0.len().saturating_sub(MAX_SETTLED));
     }
 }
 

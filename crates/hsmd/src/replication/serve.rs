@@ -1,0 +1,173 @@
+//! The server side of an exchange. It reveals nothing to a caller that has not proved to be a member of this cluster.
+
+use std::io;
+use std::sync::Arc;
+
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::server::TlsStream;
+
+use super::Replica;
+use super::membership::EXPORTER;
+use super::message::{
+    Deletion, PeerInfo, PeerRejectedError, PeerRequest, PeerResponse, Proof, ProofResponse,
+};
+use super::view::View;
+use super::{PeerGroup, pull};
+use hsm::{Copied, Version};
+use protocol::key::KeyHandle;
+use protocol::message::Resource;
+use protocol::release::SECOND;
+use wire::frame::{self, Frames, Garbage, MAX_CALL, MAX_HELLO};
+use wire::link::{Address, Link};
+
+type Connection = Frames<TlsStream<TcpStream>>;
+
+/// Reads the caller's proof of membership and responds to it; `None` if the caller is rejected.
+pub(crate) async fn admit_peer(
+    frames: &mut Connection,
+    replica: &Replica,
+) -> io::Result<Option<AuthenticatedPeer>> {
+    // Anyone can send a member's hello, so the frame limit stays small until the proof is verified.
+    frames.set_limit(MAX_HELLO);
+    let Some(frame) = frames.next().await else { return Ok(None) };
+    let proof: Proof = frame::decode(&frame?).map_err(invalid_data)?;
+    let (response, member) = authenticate(frames, replica, proof).await;
+    frames.send(frame::encode(&response).map_err(invalid_data)?).await?;
+    frames.set_limit(MAX_CALL);
+    Ok(member)
+}
+
+/// A caller that has proved to be a member.
+pub(crate) struct AuthenticatedPeer(PeerInfo);
+
+async fn authenticate(
+    frames: &mut Connection,
+    replica: &Replica,
+    proof: Proof,
+) -> (ProofResponse, Option<AuthenticatedPeer>) {
+    let Some(group) = replica.part.peer_group() else { return (Err(PeerRejectedError::Off), None) };
+    let (_, tls) = frames.get_mut().get_ref();
+    let exporter = tls.export_keying_material([0; 32], EXPORTER, None);
+    if !exporter.is_ok_and(|exporter| group.membership.accepts(&proof, &exporter)) {
+        return (Err(PeerRejectedError::NotAMember), None);
+    }
+    let Some(view) = group.view(&replica.engine).await else { return (Err(PeerRejectedError::Off), None) };
+    group.record_call(&proof.info, &view);
+    (Ok(group.membership.info(view.root)), Some(AuthenticatedPeer(proof.info)))
+}
+
+/// Serves the requests of a member until it disconnects.
+pub(crate) async fn serve_peer(
+    frames: &mut Connection,
+    replica: &Replica,
+    AuthenticatedPeer(info): AuthenticatedPeer,
+) -> io::Result<()> {
+    let Some(group) = replica.part.peer_group() else { return Ok(()) };
+    loop {
+        let frame = match timeout(replica.limits.call, frames.next()).await {
+            Ok(Some(Ok(frame))) => frame,
+            // The member has finished the exchange.
+            Ok(None) => return Ok(()),
+            Ok(Some(Err(error))) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(()),
+            Ok(Some(Err(error))) => return Err(error),
+            Err(_) => return Err(io::ErrorKind::TimedOut.into()),
+        };
+        let request: PeerRequest = frame::decode(&frame).map_err(invalid_data)?;
+        let response = group.respond(request, info.node_id, replica).await;
+        let response = response.ok_or_else(|| io::Error::other("the HSM cannot respond now"))?;
+        frames.send(frame::encode(&response).map_err(invalid_data)?).await?;
+    }
+}
+
+impl PeerGroup {
+    /// Records a calling member's root digest, and schedules an exchange with it if that differs.
+    fn record_call(&self, info: &PeerInfo, view: &View) {
+        let mut peers = self.peers();
+        if info.root == view.root {
+            peers.deletions.all_seen_by(info.node_id, view.all());
+        } else if peers.hint(info.node_id, view, info.root) {
+            self.hinted.notify_one();
+        }
+    }
+
+    /// Returns the response to a request; `None` if the HSM is stopping, or its store fails.
+    async fn respond(&self, request: PeerRequest, caller: u32, replica: &Replica) -> Option<PeerResponse> {
+        // Reservations are read before the view. A change that ends in between is then in the view, and one that begins
+        // in between also reserves the key on the caller, whose watch discards the copy.
+        let reserved = replica.engine.reservations.reserved(|resource| request.copies(resource));
+        let view = self.view(&replica.engine).await?;
+        match request {
+            PeerRequest::Buckets => Some(PeerResponse::Buckets(view.buckets.clone())),
+            PeerRequest::Bucket(number, listed) => {
+                let (versions, deletions) = self.bucket(&view, number, &listed, caller);
+                Some(PeerResponse::Bucket(versions, deletions))
+            }
+            PeerRequest::Keys(mut handles) => {
+                handles.retain(|handle| !reserved.contains(&Resource::Key(*handle)));
+                self.keys(&view, &handles, caller, replica).await
+            }
+            PeerRequest::Certificates => {
+                let mut versions = view.hsm.certificate_versions();
+                versions.retain(|id, _| !reserved.contains(&Resource::Certificate(*id)));
+                Some(PeerResponse::Certificates(versions))
+            }
+            PeerRequest::Certificate(id) => view.hsm.offer_certificate(id).map(PeerResponse::Certificate),
+        }
+    }
+
+    fn bucket(
+        &self,
+        view: &View,
+        number: u32,
+        listed: &[Deletion],
+        caller: u32,
+    ) -> (Vec<(KeyHandle, Version)>, Vec<Deletion>) {
+        let deletions = &mut self.peers().deletions;
+        deletions.learn(listed, caller, |handle| view.hsm.version(handle));
+        let own = deletions.of(view.bucket(number));
+        let settled = deletions.settled(listed);
+        (view.bucket(number).collect(), own.into_iter().chain(settled).collect())
+    }
+
+    async fn keys(
+        &self,
+        view: &View,
+        handles: &[KeyHandle],
+        caller: u32,
+        replica: &Replica,
+    ) -> Option<PeerResponse> {
+        let handles = handles.get(..pull::BATCH.min(handles.len()))?;
+        let mut offered = view.hsm.offer(handles);
+        // A member drops the whole batch if it cannot decode one part of it. Every release that replicates knows the
+        // second version, so most batches need no check.
+        if offered.iter().any(|offered| offered.since() > SECOND)
+            && let Some(version) = self.version_of(caller, replica).await
+        {
+            offered = offered.into_iter().filter_map(|offered| offered.as_known_to(version)).collect();
+        }
+        let listed = offered.iter().filter(|offered| offered.key.is_some());
+        let listed: Vec<_> = listed.map(|offered| offered.handle).collect();
+        let masked = replica.worker.with_vault(move |vault| {
+            let mask = |key| vault.mask(Copied::Key(key));
+            offered.into_iter().map(|offered| offered.map(mask)).collect::<Result<_, _>>()
+        });
+        let masked = masked.await?.ok()?;
+        replica.engine.transact(move |hsm, now| Ok(hsm.offered(&listed, now))).await.ok()?;
+        Some(PeerResponse::Keys(masked))
+    }
+
+    /// Returns a member's protocol version. Its hello as a member has none, so this connects to it as a client.
+    async fn version_of(&self, node_id: u32, replica: &Replica) -> Option<u16> {
+        let member = self.membership.others.iter().find(|member| member.node_id == node_id)?;
+        let address = Address::Named(member.hostname.clone(), member.port);
+        let link = Link::open(&address, Arc::clone(&self.membership.tls), &replica.limits).await.ok()?;
+        let version = link.version();
+        link.close(&replica.limits).await;
+        Some(version)
+    }
+}
+
+fn invalid_data(error: Garbage) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, error)
+}
