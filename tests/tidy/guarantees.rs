@@ -1,5 +1,4 @@
-//! Every sentence of `docs/guarantees.md` is followed by a comment with its evidence: names of tests or transcripts, quoted
-//! invariants of the history test, or `limit` for what is not promised.
+//! Every sentence of `docs/guarantees.md` has its evidence in `guarantees.txt`.
 
 use std::fs;
 
@@ -7,28 +6,49 @@ use crate::{sources, transcripts};
 
 #[test]
 fn every_guarantee_names_its_tests() {
-    let page = fs::read_to_string("docs/guarantees.md").unwrap();
-    let code = |dir| sources(dir).into_iter().map(|(_, text)| text).collect::<String>();
+    let statements = statements(&fs::read_to_string("docs/guarantees.md").unwrap());
+    // The first paragraph describes the file.
+    let entries: Vec<_> = include_str!("guarantees.txt").split("\n\n").skip(1).collect();
+    let code = |directory| sources(directory).into_iter().map(|(_, text)| text).collect::<String>();
     let tests = ["tests", "crates", "src"].map(code).concat();
     let history = code("tests/soak/history");
     let transcripts = transcripts();
-    let exists = |name: &str| match name.strip_prefix('"') {
-        Some(invariant) => history.contains(&format!("\"{}", invariant.trim_end_matches('"'))),
+    let exists = |name: &str| match name.strip_suffix('"') {
+        // The message of an invariant may continue with details.
+        Some(invariant) => history.contains(invariant),
         None => {
-            tests.contains(&format!("fn {name}("))
+            name == "limit"
+                || tests.contains(&format!("fn {name}("))
                 || history.contains(&format!("\"{name}\""))
                 || transcripts.iter().any(|(path, _)| path.ends_with(name))
         }
     };
-    for part in page[page.find("\n## ").unwrap()..].split("-->") {
-        let (text, evidence) = part.split_once("<!--").unwrap_or((part, ""));
-        let sentences = text.split_whitespace().filter(|word| word.ends_with('.')).count();
-        let rows = text.lines().filter(|line| line.starts_with("| ")).count();
-        // The first row of a table comes after its two lines of heading.
-        let claims = sentences + rows - if text.contains("| --- |") { 2 } else { 0 };
-        assert!(claims <= usize::from(!evidence.is_empty()), "a sentence names no test: {text}");
-        for name in evidence.split(", ").map(str::trim).filter(|name| !["", "limit"].contains(name)) {
+    for (statement, entry) in statements.iter().zip(&entries) {
+        let (beginning, evidence) = entry.split_once('\n').unwrap();
+        assert!(
+            statement.starts_with(beginning),
+            "guarantees.txt has \"{beginning}\" in place of: {statement}"
+        );
+        for name in evidence.lines().map(str::trim) {
             assert!(exists(name), "there is no test or invariant {name}");
         }
     }
+    assert_eq!(statements.len(), entries.len(), "the page and guarantees.txt end differently");
+}
+
+/// Returns the sentences and table rows that follow the page's introduction.
+fn statements(page: &str) -> Vec<String> {
+    let words = |text: &str| -> Vec<String> {
+        text.split_whitespace().filter(|word| !["*", "|"].contains(word)).map(str::to_owned).collect()
+    };
+    let mut statements = Vec::new();
+    for paragraph in page.split("\n\n").skip_while(|paragraph| !paragraph.starts_with("## ")) {
+        if paragraph.starts_with('|') {
+            statements.extend(paragraph.lines().skip(2).map(|row| words(row).join(" ")));
+        } else if !paragraph.starts_with('#') {
+            let words = words(paragraph);
+            statements.extend(words.split_inclusive(|word| word.ends_with('.')).map(|words| words.join(" ")));
+        }
+    }
+    statements
 }
