@@ -1,5 +1,5 @@
-//! Random histories apart, with cuts and kills; then compareHSM' plan or syncHSM, which is cut and killed, too: what was
-//! promised is equal, all else is untouched.
+//! HSMs diverge by random changes, with cut connections and kills. Then the plan of compareHSM, or syncHSM, runs under
+//! the same faults: what it promises becomes equal, and everything else is untouched.
 
 use std::io::Cursor;
 use std::rc::Rc;
@@ -21,12 +21,12 @@ use tokio::runtime::Runtime;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::sleep;
 
-use crate::deeds::{Contents, Deed};
-use crate::region::{AES, Dice, Region};
+use crate::changes::{Change, Contents};
+use crate::console::{AES, Console, Random};
 
 const SERVERS: usize = 3;
 
-/// A call in whose middle one of these happens may have been done or not.
+/// Faults that leave the outcome of a call in doubt.
 const CUTS: [Fault; 7] = [
     Fault::ClosesWithin,
     Fault::ClosesAfter,
@@ -38,33 +38,37 @@ const CUTS: [Fault; 7] = [
 ];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whatever_happened_the_plan_and_the_command_do_what_they_promise() {
-    let mut dice = Dice(7);
+async fn the_plan_and_sync_hsm_make_diverged_hsms_equal_despite_faults() {
+    let mut random = Random(7);
     for round in 0..5 {
-        let mut family = Family::made().await;
+        let mut family = Family::new().await;
         for _ in 0..20 {
-            family.change(&mut dice).await;
+            family.change(&mut random).await;
         }
-        let Family { mut cluster, holds: before, .. } = family;
-        let source = dice.throw(SERVERS);
-        let expected: Vec<Contents> = before.iter().map(|there| there.made_like(&before[source])).collect();
+        let Family { mut cluster, contents: before, .. } = family;
+        let source = random.below(SERVERS);
+        let expected: Vec<Contents> =
+            before.iter().map(|there| there.overlaid_with(&before[source])).collect();
         let lines = if round % 2 == 0 {
             plan(&cluster, source).await
         } else {
             format!("server {source}\nsyncHSM all\n")
         };
-        let mut told = Vec::new();
+        let mut output = Vec::new();
         for _ in 0..2 {
-            told.push(disturbed(&mut cluster, &mut dice, &lines).await);
+            output.push(play_with_fault(&mut cluster, &mut random, &lines).await);
             for (server, now) in contents(&cluster).await.iter().enumerate() {
                 let is_between = now.is_between(&before[server], &expected[server]);
-                assert!(is_between, "round {round}, server {server}: {told:?}\n{now:#?}");
+                assert!(is_between, "round {round}, server {server}: {output:?}\n{now:#?}");
             }
         }
-        told.push(play(&cluster, &lines).await.unwrap());
+        output.push(play(&cluster, &lines).await.unwrap());
         let after = contents(&cluster).await;
         for (server, (expected, after)) in expected.iter().zip(&after).enumerate() {
-            assert!(expected == after, "round {round}, server {server}: {told:?}\n{expected:#?}\n{after:#?}");
+            assert!(
+                expected == after,
+                "round {round}, server {server}: {output:?}\n{expected:#?}\n{after:#?}"
+            );
         }
         let again = play(&cluster, &format!("server {source}\nsyncHSM all\n")).await.unwrap();
         assert_eq!(again.matches(": nothing to copy\n").count(), SERVERS - 1, "{again}");
@@ -75,85 +79,93 @@ async fn whatever_happened_the_plan_and_the_command_do_what_they_promise() {
 /// Two HSMs and a clone of one of them.
 struct Family {
     cluster: TestCluster,
-    /// Reaches all of them.
-    region: Region,
-    /// What each holds.
-    holds: Vec<Contents>,
+    /// A client of all three HSMs.
+    console: Console,
+    /// The contents of each HSM.
+    contents: Vec<Contents>,
 }
 
 impl Family {
-    async fn made() -> Self {
+    async fn new() -> Self {
         let mut cluster = TestCluster::start(2).await;
-        let mut region = Region::activated(&cluster).await;
-        region.create_user("user_0").await;
-        region.as_cu("user_0").await;
-        region.generate(0, AES).await;
+        let mut console = Console::activated(&cluster).await;
+        console.create_user("user_0").await;
+        console.as_cu("user_0").await;
+        console.generate(0, AES).await;
         cluster.add_clone(0, 1).await;
-        let mut region = Region::reached(&cluster).await;
-        region.as_officer().await;
-        let holds = Contents::of_all(&mut region).await;
-        Self { cluster, region, holds }
+        let mut console = Console::connect(&cluster).await;
+        console.as_officer().await;
+        let contents = Contents::of_all(&mut console).await;
+        Self { cluster, console, contents }
     }
 
-    /// One change to one server, which may be cut off or killed meanwhile. What was acknowledged holds, what was refused
-    /// did not happen, and all else is as before.
-    async fn change(&mut self, dice: &mut Dice) {
-        let server = dice.throw(SERVERS);
-        self.region.as_officer().await;
-        let Some(deed) = Deed::on(&mut self.region, server, dice).await else { return };
-        let done = self.perform(&deed, server, dice).await;
+    /// Makes one change on one server, which may be cut off or killed meanwhile. An acknowledged change holds, a
+    /// refused one did not happen, and everything else is as before.
+    async fn change(&mut self, random: &mut Random) {
+        let server = random.below(SERVERS);
+        self.console.as_officer().await;
+        let Some(change) = Change::on(&mut self.console, server, random).await else { return };
+        let done = self.execute(&change, server, random).await;
         if !matches!(done, Ok(()) | Err(ServerError::Refused(_))) {
             self.cluster.relays[server].set_door(Door::Open).await.unwrap();
-            self.region = Region::reached(&self.cluster).await;
+            self.console = Console::connect(&self.cluster).await;
         }
-        self.region.as_officer().await;
-        let now = Contents::of_all(&mut self.region).await;
-        for (other, (before, after)) in self.holds.iter().zip(&now).enumerate() {
+        self.console.as_officer().await;
+        let now = Contents::of_all(&mut self.console).await;
+        for (other, (before, after)) in self.contents.iter().zip(&now).enumerate() {
             let is_right = match &done {
-                Ok(()) if other == server => deed.explains(before, after) && deed.shows(before, after),
+                Ok(()) if other == server => {
+                    change.explains(before, after) && change.is_visible(before, after)
+                }
                 Err(ServerError::Refused(_)) => before == after,
-                Err(_) if other == server => deed.explains(before, after),
+                Err(_) if other == server => change.explains(before, after),
                 Ok(()) | Err(_) => before == after,
             };
-            assert!(is_right, "{deed:?} on {server}: {done:?}; {other}: {before:#?}\n{after:#?}");
+            assert!(is_right, "{change:?} on {server}: {done:?}; {other}: {before:#?}\n{after:#?}");
         }
-        self.holds = now;
+        self.contents = now;
     }
 
-    async fn perform(&mut self, deed: &Deed, server: usize, dice: &mut Dice) -> Result<(), ServerError> {
-        match dice.throw(4) {
+    async fn execute(
+        &mut self,
+        change: &Change,
+        server: usize,
+        random: &mut Random,
+    ) -> Result<(), ServerError> {
+        match random.below(4) {
             0 => {
-                self.cluster.relays[server].fail_after(0, CUTS[dice.throw(CUTS.len())]);
-                deed.perform(&mut self.region, server).await
+                self.cluster.relays[server].fail_after(0, CUTS[random.below(CUTS.len())]);
+                change.execute(&mut self.console, server).await
             }
             1 => {
-                let delay = Duration::from_micros(dice.throw(4000) as u64);
+                let delay = Duration::from_micros(random.below(4000) as u64);
                 let kill = async {
                     sleep(delay).await;
                     self.cluster.kill(server).await;
                 };
-                let (done, ()) = join!(deed.perform(&mut self.region, server), kill);
-                self.region = Region::reached(&self.cluster).await;
+                let (done, ()) = join!(change.execute(&mut self.console, server), kill);
+                self.console = Console::connect(&self.cluster).await;
                 done
             }
-            _ => deed.perform(&mut self.region, server).await,
+            _ => change.execute(&mut self.console, server).await,
         }
     }
 }
 
-/// As a console without a past sees it.
+/// Returns the contents of each HSM, read over new connections.
 pub(crate) async fn contents(cluster: &TestCluster) -> Vec<Contents> {
-    let mut region = Region::reached(cluster).await;
-    region.as_officer().await;
-    Contents::of_all(&mut region).await
+    let mut console = Console::connect(cluster).await;
+    console.as_officer().await;
+    Contents::of_all(&mut console).await
 }
 
-/// Plays the lines while one server, or the way to it, fails.
-async fn disturbed(cluster: &mut TestCluster, dice: &mut Dice, lines: &str) -> String {
-    let server = dice.throw(SERVERS);
-    let (calls, fault) = (dice.throw(10), CUTS[dice.throw(CUTS.len())]);
-    let delay = Duration::from_millis(dice.throw(300) as u64);
-    let kills = dice.throw(2) == 0;
+/// Runs the commands while one server, or its connection, fails.
+async fn play_with_fault(cluster: &mut TestCluster, random: &mut Random, lines: &str) -> String {
+    let server = random.below(SERVERS);
+    let calls = random.below(10);
+    let fault = CUTS[random.below(CUTS.len())];
+    let delay = Duration::from_millis(random.below(300) as u64);
+    let kills = random.below(2) == 0;
     if !kills {
         cluster.relays[server].fail_after(calls, fault);
     }
@@ -162,56 +174,59 @@ async fn disturbed(cluster: &mut TestCluster, dice: &mut Dice, lines: &str) -> S
         sleep(delay).await;
         cluster.kill(server).await;
     }
-    let told = playing.await.unwrap();
+    let output = playing.await.unwrap();
     cluster.relays[server].set_door(Door::Open).await.unwrap();
-    // If it did not come to that.
+    // Disarms the fault, in case it was not triggered.
     cluster.relays[server].fail_after(usize::MAX, fault);
-    format!("{server} {kills} {calls} {fault:?} {delay:?}: {told}")
+    format!("{server} {kills} {calls} {fault:?} {delay:?}: {output}")
 }
 
-/// The lines that compareHSM prints for this source.
+/// Returns the commands that compareHSM prints for this source.
 async fn plan(cluster: &TestCluster, source: usize) -> String {
     let file = cluster.path().join("plan.txt");
     play(cluster, &format!("compareHSM {source} {}\n", file.display())).await.unwrap();
     std::fs::read_to_string(file).unwrap()
 }
 
-/// What the console prints for these lines, with a CO logged in and `--yes`.
+/// Runs commands in the console, as a CO and with `--yes`, and returns the output.
 pub(crate) fn play(cluster: &TestCluster, lines: &str) -> JoinHandle<String> {
     let interrupt = Interrupt::default();
-    let (hsms, lines) = (cluster.console(&interrupt), format!("loginHSM CO admin password1\n{lines}"));
-    spawn_blocking(move || played(hsms, interrupt, lines))
+    let hsms = cluster.console(&interrupt);
+    let lines = format!("loginHSM CO admin password1\n{lines}");
+    spawn_blocking(move || run_script(hsms, interrupt, lines))
 }
 
-fn played(hsms: Cluster, interrupt: Interrupt, lines: String) -> String {
+fn run_script(hsms: Cluster, interrupt: Interrupt, lines: String) -> String {
     let mut text = Vec::new();
-    let mut console = Script::new(Cursor::new(lines), &mut text, str::to_owned, EchoedBy::Console);
+    let mut script = Script::new(Cursor::new(lines), &mut text, str::to_owned, EchoedBy::Console);
     let runtime = Rc::new(Runtime::new().unwrap());
-    let mut session = Session::new(&mut console, hsms, interrupt, runtime);
+    let mut session = Session::new(&mut script, hsms, interrupt, runtime);
     session.caution = Caution::Taken;
-    // One that is not reached is reported.
+    // An unreachable server is reported in the output.
     if shell::start_up(&mut session, false, Unreachable::GiveUp) {
         shell::run(&mut session, shell::OnError::Continue);
     }
     drop(session);
-    drop(console);
+    drop(script);
     String::from_utf8(text).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_wrong_with_one_object_of_a_batch_stops_no_other() {
-    let (cluster, stranger) = (TestCluster::start(2).await, TestCluster::start(1).await);
-    let (mut region, mut foreign) = (Region::activated(&cluster).await, Region::activated(&stranger).await);
+async fn a_bad_object_does_not_stop_the_rest_of_its_batch() {
+    let cluster = TestCluster::start(2).await;
+    let other_cluster = TestCluster::start(1).await;
+    let mut console = Console::activated(&cluster).await;
+    let mut foreign = Console::activated(&other_cluster).await;
     let mut objects = Vec::new();
-    for region in [&mut region, &mut foreign] {
-        region.create_user("alice").await;
-        region.as_cu("alice").await;
-        let handles = [region.generate(0, AES).await, region.generate(0, AES).await].concat();
-        let rows = region.ask(0, ExtractKeys { handles }).await.unwrap();
+    for console in [&mut console, &mut foreign] {
+        console.create_user("alice").await;
+        console.as_cu("alice").await;
+        let handles = [console.generate(0, AES).await, console.generate(0, AES).await].concat();
+        let rows = console.send(0, ExtractKeys { handles }).await.unwrap();
         objects.extend(rows.into_iter().map(|row| row.unwrap().0));
-        region.as_officer().await;
+        console.as_officer().await;
     }
-    let user = region.extract_user("alice", 0).await.0;
+    let user = console.extract_user("alice", 0).await.0;
     let mut altered = objects[1].clone();
     altered[60] ^= 1;
     let cut = objects[1][..objects[1].len() - 1].to_vec();
@@ -219,25 +234,26 @@ async fn what_is_wrong_with_one_object_of_a_batch_stops_no_other() {
     let copy =
         |object: &Vec<u8>| KeyCopy { object: MaskedObject(object.clone()), existing: Existing::Replace };
     let insert = || InsertKeys { copies: batch.iter().map(copy).collect() };
-    let rows = region.ask(1, insert()).await.unwrap();
+    let rows = console.send(1, insert()).await.unwrap();
     let invalid = Err(Refusal::MaskedObjectInvalid);
-    let (created, equal) = (Ok(Inserted::Created(KeyHandle(6))), Ok(Inserted::Equal(KeyHandle(6))));
+    let created = Ok(Inserted::Created(KeyHandle(6)));
+    let equal = Ok(Inserted::Equal(KeyHandle(6)));
     let foreign = Err(Refusal::MaskedObjectForeign);
     let expected =
         [invalid.clone(), invalid.clone(), foreign, invalid.clone(), invalid, created, equal.clone()];
     assert_eq!(rows, expected);
-    assert_eq!(region.ask(1, insert()).await.unwrap()[5], equal);
+    assert_eq!(console.send(1, insert()).await.unwrap()[5], equal);
 
     let handles = vec![KeyHandle(6), KeyHandle(99), KeyHandle(7)];
-    let rows = region.ask(0, ExtractKeys { handles }).await.unwrap();
+    let rows = console.send(0, ExtractKeys { handles }).await.unwrap();
     assert_eq!(rows.iter().map(Result::is_ok).collect::<Vec<_>>(), [true, false, true]);
     let handles = vec![KeyHandle(6); MAX_BATCH + 1];
-    assert!(region.ask(0, ExtractKeys { handles }).await.is_err());
-    region.create_user("bob").await;
-    region.as_cu_on(0, "bob").await;
-    let rows = region.ask(0, ExtractKeys { handles: vec![KeyHandle(6)] }).await.unwrap();
+    assert!(console.send(0, ExtractKeys { handles }).await.is_err());
+    console.create_user("bob").await;
+    console.as_cu_on(0, "bob").await;
+    let rows = console.send(0, ExtractKeys { handles: vec![KeyHandle(6)] }).await.unwrap();
     assert_eq!(rows, [Err(Refusal::KeyAccessDenied)]);
-    assert_eq!(region.ask(0, PrintKeys { after: None }).await.unwrap().keys, []);
-    let users = region.ask(0, PrintUsers).await.unwrap().users;
+    assert_eq!(console.send(0, PrintKeys { after: None }).await.unwrap().keys, []);
+    let users = console.send(0, PrintUsers).await.unwrap().users;
     assert!(users.iter().all(|user| user.details.is_none()), "not for a CU");
 }

@@ -1,4 +1,4 @@
-//! The HSMs of one cluster, which follow each other's keys, in this process. Each has a wire before it that counts.
+//! The replicating HSMs of one cluster, in this process. Each has a proxy that counts the traffic.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -26,10 +26,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::time::sleep;
 use wire::Limits;
 
-use crate::region::Region;
+use crate::console::Console;
 use hsmd::storage::settings::HashCost;
 
-/// All HSMs follow the keys of those with the same.
+/// HSMs with the same cluster name replicate from each other.
 const NAME: &str = "cluster";
 
 pub(crate) struct Members {
@@ -40,46 +40,47 @@ pub(crate) struct Members {
     traffic: Arc<Traffic>,
 }
 
-/// What the HSMs have said to each other.
+/// The replication traffic between the HSMs.
 #[derive(Default)]
 struct Traffic {
     exchanges: AtomicU64,
     bytes: AtomicU64,
 }
 
-/// Some of it.
+/// The traffic during some period.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Count {
+pub(crate) struct TrafficCount {
     pub(crate) exchanges: u64,
     pub(crate) bytes: u64,
 }
 
 impl Members {
-    /// Running, with a CU alice on each, who is logged in there.
-    pub(crate) async fn start(nodes: u32) -> (Self, Region) {
+    /// Starts the HSMs, and returns them with a client that is logged in as the CU alice.
+    pub(crate) async fn start(nodes: u32) -> (Self, Console) {
         let (net, port) = unused_net();
         let home = tempfile::tempdir().unwrap();
-        let (names, vouching) = (Names::Random, Vouching::MadeHere);
+        let names = Names::Random;
+        let vouching = Vouching::MadeHere;
         let new = NewCluster { nodes, net, port, names, password_hash: HashCost::LEAST, vouching };
         init::cluster(&home.path().join("cluster"), &new).unwrap();
         let hsms = (0..nodes).map(|_| None).collect();
         let mut members = Self { home, net, port, hsms, traffic: Arc::default() };
         for node in 0..nodes {
-            members.lay_wire(node).await;
+            members.start_proxy(node).await;
             members.run(node).await;
         }
-        let mut region = Region::open(members.console()).await;
-        region.activate().await;
-        region.create_user("alice").await;
-        region.as_cu("alice").await;
-        (members, region)
+        let mut console = Console::open(members.console()).await;
+        console.activate().await;
+        console.create_user("alice").await;
+        console.as_cu("alice").await;
+        (members, console)
     }
 
-    /// Starts an HSM, which then asks all others.
+    /// Starts an HSM, which then contacts all others.
     pub(crate) async fn run(&mut self, node: u32) {
         self.set(node, "members", serde_json::to_value(self.all()).unwrap());
         self.set(node, "follow_keys_seconds", 1.into());
-        let running = Running::start(&self.folder(node), None).await.unwrap();
+        let running = Running::start(&self.directory(node), None).await.unwrap();
         running.follow_keys_in(NAME);
         self.hsms[node as usize] = Some(running);
     }
@@ -88,25 +89,25 @@ impl Members {
         self.hsms[node as usize].take().unwrap().stop().await;
     }
 
-    /// A folder for one more HSM, which does not run yet, made of a backup of this one.
-    pub(crate) async fn make_another(&mut self, of: u32) -> u32 {
+    /// Creates the directory of one more HSM from a backup of this one, and returns its node id.
+    pub(crate) async fn add_from_backup(&mut self, of: u32) -> u32 {
         let node = u32::try_from(self.hsms.len()).unwrap();
         self.hsms.push(None);
-        let backup = Backup::of(&self.folder(of)).unwrap();
+        let backup = Backup::of(&self.directory(of)).unwrap();
         let own = identity(Names::Random, node).unwrap();
-        member::joining(&self.folder(node), &own, &self.all(), &backup).unwrap();
+        member::joining(&self.directory(node), &own, &self.all(), &backup).unwrap();
         self.set(node, "listen", SocketAddr::from((self.address(node), self.port)).to_string().into());
-        self.lay_wire(node).await;
+        self.start_proxy(node).await;
         node
     }
 
-    /// Says to those that run who all members are.
-    pub(crate) fn tell(&self, nodes: &[u32]) {
+    /// Sets the list of members on all running HSMs.
+    pub(crate) fn set_members(&self, nodes: &[u32]) {
         let members: Vec<Member> = nodes.iter().map(|node| self.member(*node)).collect();
         self.hsms.iter().flatten().for_each(|hsm| hsm.set_members(&members));
     }
 
-    /// The console's configuration.
+    /// Returns the path of the console's configuration.
     pub(crate) fn config(&self) -> PathBuf {
         self.home.path().join("cluster").join(CONFIG)
     }
@@ -117,43 +118,44 @@ impl Members {
         Cluster::new(dials, Limits::default(), Interrupt::default())
     }
 
-    /// What is said from now on is counted from nothing.
-    pub(crate) fn count(&self) -> Count {
+    /// Returns the traffic since the last call.
+    pub(crate) fn count(&self) -> TrafficCount {
         let take = |number: &AtomicU64| number.swap(0, Ordering::SeqCst);
-        Count { exchanges: take(&self.traffic.exchanges), bytes: take(&self.traffic.bytes) }
+        TrafficCount { exchanges: take(&self.traffic.exchanges), bytes: take(&self.traffic.bytes) }
     }
 
-    /// The version of a key on an HSM that runs; `None` also if its deletion is forgotten.
+    /// Returns the version of a key on a running HSM; `None` also if its deletion has settled.
     pub(crate) async fn version(&self, node: u32, handle: KeyHandle) -> Option<Version> {
         let engine = self.hsms[node as usize].as_ref().unwrap().engine().unwrap();
         engine.snapshot().await.unwrap().version(handle)
     }
 
-    /// How many keys an HSM has.
+    /// Returns how many keys an HSM has.
     pub(crate) async fn keys(&self, node: u32) -> usize {
         let engine = self.hsms[node as usize].as_ref().unwrap().engine().unwrap();
         engine.snapshot().await.unwrap().versions().count()
     }
 
-    /// Waits until a key is like this on all HSMs that run. On those that are named it is never there meanwhile.
+    /// Waits until a key's state satisfies a predicate on all running HSMs. Meanwhile it must never exist on those in
+    /// `without`.
     pub(crate) async fn wait(
         &self,
         handle: KeyHandle,
         without: &[u32],
-        is_so: impl Fn(Option<State>) -> bool,
+        predicate: impl Fn(Option<State>) -> bool,
     ) {
         let start = Instant::now();
         loop {
-            let mut are_so = true;
+            let mut all_match = true;
             for node in 0..u32::try_from(self.hsms.len()).unwrap() {
                 if self.hsms[node as usize].is_some() {
                     let state = self.version(node, handle).await.map(|version| version.state);
-                    let is_there = state.is_some_and(|state| state != State::DELETED);
-                    assert!(!is_there || !without.contains(&node), "the key is back on {node}");
-                    are_so &= is_so(state);
+                    let exists = state.is_some_and(|state| state != State::DELETED);
+                    assert!(!exists || !without.contains(&node), "the key is back on {node}");
+                    all_match &= predicate(state);
                 }
             }
-            if are_so {
+            if all_match {
                 return;
             }
             assert!(start.elapsed() < Duration::from_secs(120), "it never is");
@@ -161,7 +163,7 @@ impl Members {
         }
     }
 
-    fn folder(&self, node: u32) -> PathBuf {
+    fn directory(&self, node: u32) -> PathBuf {
         self.home.path().join(format!("cluster/hsm{node}"))
     }
 
@@ -169,7 +171,7 @@ impl Members {
         (0..u32::try_from(self.hsms.len()).unwrap()).map(|node| self.member(node)).collect()
     }
 
-    /// Behind its wire.
+    /// Returns a member with the address of its proxy.
     fn member(&self, node_id: u32) -> Member {
         Member { node_id, hostname: self.address(node_id).to_string(), port: self.port + 1 }
     }
@@ -179,15 +181,16 @@ impl Members {
     }
 
     fn set(&self, node: u32, key: &str, value: Value) {
-        let path = self.folder(node).join(SETTINGS);
+        let path = self.directory(node).join(SETTINGS);
         let mut settings: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
         settings[key] = value;
         std::fs::write(path, settings.to_string()).unwrap();
     }
 
-    async fn lay_wire(&self, node: u32) {
+    async fn start_proxy(&self, node: u32) {
         let listener = TcpListener::bind((self.address(node), self.port + 1)).await.unwrap();
-        let (hsm, traffic) = (SocketAddr::from((self.address(node), self.port)), Arc::clone(&self.traffic));
+        let hsm = SocketAddr::from((self.address(node), self.port));
+        let traffic = Arc::clone(&self.traffic);
         tokio::spawn(async move {
             while let Ok((caller, _)) = listener.accept().await {
                 tokio::spawn(pass(caller, hsm, Arc::clone(&traffic)));
@@ -204,10 +207,11 @@ async fn pass(mut caller: TcpStream, hsm: SocketAddr, traffic: Arc<Traffic>) -> 
     Some(())
 }
 
-/// Loopback addresses and two ports: other tests run in this process and in others.
+/// Returns loopback addresses and a pair of ports that no other test uses, in this process or another.
 fn unused_net() -> (Ipv4Addr, u16) {
     static COUNT: AtomicU32 = AtomicU32::new(0);
-    let (process, count) = (process::id(), COUNT.fetch_add(1, Ordering::SeqCst));
+    let process = process::id();
+    let count = COUNT.fetch_add(1, Ordering::SeqCst);
     let port = u16::try_from(30_000 + process / 200 % 1000 * 2).unwrap();
     let third = u8::try_from(100 + count).unwrap();
     (Ipv4Addr::new(127, u8::try_from(16 + testutils::slot::slot()).unwrap(), third, 0), port)

@@ -1,16 +1,16 @@
-//! What is done to the HSMs and to the connections.
+//! The faults that are injected into the HSMs and their connections.
 
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use crate::context::{Context, SERVERS};
 use crate::random::SeededRandom;
-use crate::world::{SERVERS, World};
 use hsmd::faults::{Door, Fault};
 use testutils::raw_client::{LONG_TIMEOUTS, connect_as_co};
 
 #[derive(Clone, Copy, Debug)]
-enum Disturbance {
+enum ProcessFault {
     Kill,
     KillTwo,
     Terminate,
@@ -19,86 +19,88 @@ enum Disturbance {
     FillDisk,
 }
 
-/// Of an HSM whose users all log in again at once, on a machine that is busy with other things.
+/// The longest recovery of an HSM whose users all log in again at once, on a busy machine.
 const LONGEST_RECOVERY: Duration = Duration::from_secs(300);
 
-/// Lines of a log.
+/// The number of log lines in a report.
 const SHOWN: usize = 20;
 
-/// Server 0 is never ended before the end: what its memory and its descriptors come to is measured.
-const MORTAL: std::ops::Range<usize> = 1..SERVERS;
+/// Server 0 runs until the end, because its memory and descriptors are measured.
+const RESTARTABLE: std::ops::Range<usize> = 1..SERVERS;
 
-/// Starts the threads that disturb; they end with the run, and leave everything in order.
-pub(crate) fn start(world: &Arc<World>) -> [JoinHandle<()>; 2] {
-    let (processes, network) = (Arc::clone(world), Arc::clone(world));
+/// Starts the threads that inject faults. They end with the run, and leave no fault in place.
+pub(crate) fn start(context: &Arc<Context>) -> [JoinHandle<()>; 2] {
+    let processes = Arc::clone(context);
+    let network = Arc::clone(context);
     [thread::spawn(move || disturb_processes(&processes)), thread::spawn(move || disturb_network(&network))]
 }
 
-fn disturb_processes(world: &World) {
-    let mut dice = SeededRandom::new(world.seed, "processes");
-    let has_small_disk = world.nodes.iter().any(crate::nodes::Node::has_small_disk);
+fn disturb_processes(context: &Context) {
+    let mut random = SeededRandom::new(context.seed, "processes");
+    let has_small_disk = context.nodes.iter().any(crate::nodes::Node::has_small_disk);
     let mut choices = vec![
-        (8, Disturbance::Kill),
-        (2, Disturbance::KillTwo),
-        (2, Disturbance::Terminate),
-        (6, Disturbance::Stop),
+        (8, ProcessFault::Kill),
+        (2, ProcessFault::KillTwo),
+        (2, ProcessFault::Terminate),
+        (6, ProcessFault::Stop),
     ];
-    if world.scale.is_full() {
-        choices.push((1, Disturbance::StopLong));
+    if context.scale.is_full() {
+        choices.push((1, ProcessFault::StopLong));
     }
     if has_small_disk {
-        choices.push((4, Disturbance::FillDisk));
+        choices.push((4, ProcessFault::FillDisk));
     } else {
         println!("NOT TRIED: a full disk, as this process may not mount a small one (unshare -rm)");
-        world.figures.line("full disks", "not tried: a small one could not be mounted");
+        context.report.line("full disks", "not tried: a small one could not be mounted");
     }
-    while !world.is_over() {
-        world.pause(dice.millis(500..3000));
-        let disturbance = dice.weighted(&choices);
-        world.figures.count(&format!("disturbed: {disturbance:?}"));
-        let victim = MORTAL.start + dice.below(MORTAL.len());
-        let time = dice.millis(0..2000);
-        match disturbance {
-            Disturbance::Kill => restarted(world, &[victim], "-KILL", time),
-            Disturbance::KillTwo => restarted(world, &MORTAL.collect::<Vec<_>>(), "-KILL", time),
-            Disturbance::Terminate => restarted(world, &[victim], "-TERM", time),
-            Disturbance::Stop => stopped(world, dice.below(SERVERS), time),
-            Disturbance::StopLong => stopped(world, dice.below(SERVERS), time + Duration::from_secs(9)),
-            // A store that is large has room in its file for a while.
-            Disturbance::FillDisk if world.scale.is_full() => without_space(world, time * 5),
-            Disturbance::FillDisk => without_space(world, time),
+    while !context.is_over() {
+        context.pause(random.millis(500..3000));
+        let fault = random.weighted(&choices);
+        context.report.count(&format!("disturbed: {fault:?}"));
+        let victim = RESTARTABLE.start + random.below(RESTARTABLE.len());
+        let time = random.millis(0..2000);
+        match fault {
+            ProcessFault::Kill => restarted(context, &[victim], "-KILL", time),
+            ProcessFault::KillTwo => restarted(context, &RESTARTABLE.collect::<Vec<_>>(), "-KILL", time),
+            ProcessFault::Terminate => restarted(context, &[victim], "-TERM", time),
+            ProcessFault::Stop => stopped(context, random.below(SERVERS), time),
+            ProcessFault::StopLong => stopped(context, random.below(SERVERS), time + Duration::from_secs(9)),
+            // A large store has free pages in its file, so it takes longer to notice.
+            ProcessFault::FillDisk if context.scale.is_full() => without_space(context, time * 5),
+            ProcessFault::FillDisk => without_space(context, time),
         }
     }
 }
 
-fn restarted(world: &World, victims: &[usize], signal: &str, time: Duration) {
-    let [first, rest @ ..] = victims else { return world.pause(time) };
-    let node = &world.nodes[*first];
-    node.disturbed(|| {
+fn restarted(context: &Context, victims: &[usize], signal: &str, time: Duration) {
+    let [first, rest @ ..] = victims else { return context.pause(time) };
+    let node = &context.nodes[*first];
+    node.during_fault(|| {
         node.end(signal);
-        restarted(world, rest, signal, time);
+        restarted(context, rest, signal, time);
         node.start_again();
     });
 }
 
-fn stopped(world: &World, victim: usize, time: Duration) {
-    let node = &world.nodes[victim];
-    node.disturbed(|| {
+fn stopped(context: &Context, victim: usize, time: Duration) {
+    let node = &context.nodes[victim];
+    node.during_fault(|| {
         node.signal("-STOP");
-        // The end of the run does not shorten it: an answer that is lost is lost.
+        // The end of the run does not shorten the pause, so that the clients' timeouts expire.
         thread::sleep(time);
         node.signal("-CONT");
     });
 }
 
-fn without_space(world: &World, time: Duration) {
+fn without_space(context: &Context, time: Duration) {
     let (number, node) =
-        world.nodes.iter().enumerate().find(|(_, node)| node.has_small_disk()).expect("one has");
-    node.disturbed(|| node.without_space(|| thread::sleep(time)));
-    // A login is recorded: it is a change.
+        context.nodes.iter().enumerate().find(|(_, node)| node.has_small_disk()).expect("one has");
+    node.during_fault(|| node.without_space(|| thread::sleep(time)));
+    // A login is audited, so it needs a working store.
     let began = Instant::now();
-    let is_in = || world.runtime.block_on(connect_as_co(&world.direct[number], &LONG_TIMEOUTS)).is_some();
-    while !is_in() {
+    let is_logged_in =
+        || context.runtime.block_on(connect_as_co(&context.direct[number], &LONG_TIMEOUTS)).is_some();
+    while !is_logged_in() {
         if began.elapsed() > LONGEST_RECOVERY {
             let log = node.log();
             let last = log.lines().rev().take(SHOWN).collect::<Vec<_>>().join(
@@ -109,20 +111,20 @@ fn without_space(world: &World, time: Duration) {
                 "server {number} refuses a login although there is space again:
 {last}"
             );
-            return world.figures.wrong(what);
+            return context.report.violation(what);
         }
         thread::sleep(Duration::from_millis(50));
     }
-    world.figures.time("a CO gets in where the disk was full", began.elapsed());
+    context.report.time("a CO gets in where the disk was full", began.elapsed());
 }
 
-fn disturb_network(world: &World) {
-    let mut dice = SeededRandom::new(world.seed, "network");
+fn disturb_network(context: &Context) {
+    let mut random = SeededRandom::new(context.seed, "network");
     // A console waits half a minute for a call that stalls: too long for a short run. A relay that has died cannot be
     // made to refuse.
     let is_allowed = |fault: &&Fault| match fault {
         Fault::Dies => false,
-        Fault::Stalls => world.scale.is_full(),
+        Fault::Stalls => context.scale.is_full(),
         _ => true,
     };
     let allowed: Vec<(usize, Fault)> = Fault::ANY_CALL
@@ -130,24 +132,27 @@ fn disturb_network(world: &World) {
         .filter(is_allowed)
         .map(|fault| (if *fault == Fault::Stalls { 1 } else { 6 }, *fault))
         .collect();
-    while !world.is_over() {
-        world.pause(dice.millis(100..1000));
-        let (relay, calls, time) = (dice.below(SERVERS), dice.below(8), dice.millis(100..2000));
-        if dice.below(8) > 0 {
-            let fault = dice.weighted(&allowed);
-            world.figures.count(&format!("cut: {fault:?}"));
-            world.runtime.block_on(async { world.relays.lock().await[relay].fail_after(calls, fault) });
+    while !context.is_over() {
+        context.pause(random.millis(100..1000));
+        let relay = random.below(SERVERS);
+        let calls = random.below(8);
+        let time = random.millis(100..2000);
+        if random.below(8) > 0 {
+            let fault = random.weighted(&allowed);
+            context.report.count(&format!("cut: {fault:?}"));
+            context.runtime.block_on(async { context.relays.lock().await[relay].fail_after(calls, fault) });
             continue;
         }
-        let door = dice.weighted(&[(2, Door::Refuses), (1, Door::StallsInHandshake), (1, Door::SpeaksNoTls)]);
-        world.figures.count(&format!("cut: {door:?}"));
-        set_door(world, relay, door);
-        world.pause(time);
-        set_door(world, relay, Door::Open);
+        let door =
+            random.weighted(&[(2, Door::Refuses), (1, Door::StallsInHandshake), (1, Door::SpeaksNoTls)]);
+        context.report.count(&format!("cut: {door:?}"));
+        set_door(context, relay, door);
+        context.pause(time);
+        set_door(context, relay, Door::Open);
     }
-    (0..SERVERS).for_each(|relay| set_door(world, relay, Door::Open));
+    (0..SERVERS).for_each(|relay| set_door(context, relay, Door::Open));
 }
 
-fn set_door(world: &World, relay: usize, door: Door) {
-    world.runtime.block_on(async { world.relays.lock().await[relay].set_door(door).await.unwrap() });
+fn set_door(context: &Context, relay: usize, door: Door) {
+    context.runtime.block_on(async { context.relays.lock().await[relay].set_door(door).await.unwrap() });
 }

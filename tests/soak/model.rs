@@ -1,4 +1,4 @@
-//! What the HSMs must hold, as far as their answers say.
+//! The model: what the HSMs must hold, according to their responses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,11 +6,12 @@ use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 
-/// What one server may hold of one thing. A single value, unless the outcome of a change is in doubt.
+/// The values that one key or user may have on one server. There is only one, unless the outcome of a change is in
+/// doubt.
 #[derive(Clone, Debug)]
 pub(crate) struct Cell<T> {
     possible: BTreeSet<T>,
-    /// Of calls without an answer: the server may carry them out at any time.
+    /// The values of calls without a response, which the server may still execute at any time.
     lost: BTreeSet<T>,
 }
 
@@ -23,7 +24,7 @@ impl<T: Ord + Clone> Cell<T> {
         self.possible = BTreeSet::from([value]);
     }
 
-    /// The store has failed: only its next start decides.
+    /// Adds the value of a commit that failed in the store: only reopening the store decides it.
     pub(crate) fn doubtful(&mut self, value: T) {
         self.possible.insert(value);
     }
@@ -36,17 +37,17 @@ impl<T: Ord + Clone> Cell<T> {
         self.possible.contains(value) || self.lost.contains(value)
     }
 
-    /// Whether it may be there, or not there.
+    /// Returns whether any possible value satisfies a predicate.
     pub(crate) fn may_be(&self, is_it: impl Fn(&T) -> bool) -> bool {
         self.possible.iter().chain(&self.lost).any(is_it)
     }
 
-    /// All values that it may have.
+    /// Returns all possible values.
     pub(crate) fn values(&self) -> impl Iterator<Item = &T> {
         self.possible.union(&self.lost)
     }
 
-    /// Its value, if there is no doubt.
+    /// Returns the value, if there is no doubt.
     pub(crate) fn known(&self) -> Option<&T> {
         let mut values = self.values();
         values.next().filter(|_| values.next().is_none())
@@ -57,32 +58,32 @@ impl<T: Ord + Clone> Cell<T> {
     }
 }
 
-/// Something on each server: the number of its label or password; `None` if it is not there.
+/// A key or user on each server: the number of its label or password, or `None` if it is absent.
 pub(crate) type Cells = Vec<Cell<Option<u64>>>;
 
 /// The keys of one user. Nobody else changes them.
 #[derive(Default)]
-pub(crate) struct Book {
+pub(crate) struct KeyModel {
     pub(crate) keys: BTreeMap<KeyHandle, Cells>,
-    /// Labels of keys that a server may have made, under a handle that it did not say.
+    /// The labels of keys that a server may have generated, under a handle that it did not report.
     pub(crate) orphans: BTreeSet<(usize, u64)>,
 }
 
-impl Book {
-    /// A key that no server is known to have.
+impl KeyModel {
+    /// Adds a key that no server is known to have yet.
     pub(crate) fn begin(&mut self, handle: KeyHandle, servers: usize) -> &mut Cells {
         self.keys.insert(handle, vec![Cell::new(None); servers]);
         self.keys.get_mut(&handle).unwrap()
     }
 
-    /// Keys that can be changed without making a doubt larger.
+    /// Returns the keys that exist somewhere and have no call outstanding.
     pub(crate) fn settled(&self) -> Vec<KeyHandle> {
         let is_settled =
             |cells: &Cells| !cells.iter().any(Cell::is_lost) && cells.iter().any(|cell| !cell.allows(&None));
         self.keys.iter().filter(|(_, cells)| is_settled(cells)).map(|(handle, _)| *handle).collect()
     }
 
-    /// Whether a server may hold the key with this label; `None` for a server without the key.
+    /// Returns whether a server may hold the key with this label; `None` stands for an absent key.
     pub(crate) fn allows(&self, server: usize, handle: KeyHandle, label: Option<u64>) -> bool {
         let known = self.keys.get(&handle).map(|cells| cells[server].allows(&label));
         let is_orphan = || label.is_some_and(|label| self.orphans.contains(&(server, label)));
@@ -90,42 +91,42 @@ impl Book {
     }
 }
 
-/// What a failure says of the server.
+/// What an error means for the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Said {
+pub(crate) enum Effect {
     /// Nothing was changed.
     Nothing,
-    /// The change may be made, but if it is not now, it never will be.
-    Doubt,
+    /// The change may have been made; if not, it never will be.
+    InDoubt,
     /// The change may be made at any time.
-    Silence,
+    NoResponse,
     /// Nobody is logged in on this connection.
     LoggedOut,
-    /// The thing is not there.
+    /// The key or user does not exist.
     Absent,
-    /// It is there already.
+    /// The key or user exists already.
     Present,
-    /// What must not be said here.
-    Wrong,
+    /// An error that must not occur in this test.
+    Unexpected,
 }
 
-pub(crate) fn said(failure: &ServerError) -> Said {
-    match failure {
-        ServerError::NotReached(_) | ServerError::Interrupted => Said::Nothing,
-        ServerError::NoAnswer(_) => Said::Silence,
+pub(crate) fn effect_of(error: &ServerError) -> Effect {
+    match error {
+        ServerError::NotReached(_) | ServerError::Interrupted => Effect::Nothing,
+        ServerError::NoAnswer(_) => Effect::NoResponse,
         ServerError::Refused(refusal) => refused(refusal.code()),
-        ServerError::Limited => Said::Wrong,
+        ServerError::Limited => Effect::Unexpected,
     }
 }
 
-/// As [`said`], of a refusal with this code.
-pub(crate) fn refused(code: u32) -> Said {
+/// Classifies the refusal with this code.
+pub(crate) fn refused(code: u32) -> Effect {
     match Refusal::ALL.iter().find(|refusal| refusal.code() == code) {
-        Some(Refusal::StoreFailure | Refusal::ShuttingDown) => Said::Doubt,
-        Some(Refusal::NotLoggedIn) => Said::LoggedOut,
-        Some(Refusal::InvalidHandle | Refusal::NoSuchUser) => Said::Absent,
-        Some(Refusal::UserExists) => Said::Present,
-        Some(Refusal::TooManyUsers | Refusal::TooManyKeys | Refusal::OutOfResources) => Said::Nothing,
-        _ => Said::Wrong,
+        Some(Refusal::StoreFailure | Refusal::ShuttingDown) => Effect::InDoubt,
+        Some(Refusal::NotLoggedIn) => Effect::LoggedOut,
+        Some(Refusal::InvalidHandle | Refusal::NoSuchUser) => Effect::Absent,
+        Some(Refusal::UserExists) => Effect::Present,
+        Some(Refusal::TooManyUsers | Refusal::TooManyKeys | Refusal::OutOfResources) => Effect::Nothing,
+        _ => Effect::Unexpected,
     }
 }

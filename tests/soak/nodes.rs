@@ -10,19 +10,19 @@ use std::sync::{Arc, Mutex};
 use testutils::cluster::Cluster;
 use testutils::process::{Process, utf8};
 
-/// One HSM and what is done to its process.
+/// One HSM and its process.
 pub(crate) struct Node {
     number: u32,
     cluster: Arc<Cluster>,
     process: Mutex<Option<Process>>,
-    /// Counts the beginnings and the ends of what is done to it: odd while it need not answer.
-    disturbed: AtomicU32,
-    /// Of its folder, if that is a small file system of its own.
+    /// Counts the beginnings and ends of faults, so it is odd while the HSM need not respond.
+    fault_count: AtomicU32,
+    /// The HSM's directory, if that is a small file system of its own.
     small_disk: Option<PathBuf>,
     log: Mutex<String>,
 }
 
-/// What a process holds.
+/// The resources of a process.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Usage {
     pub(crate) resident_kb: u64,
@@ -32,11 +32,12 @@ pub(crate) struct Usage {
 impl Node {
     pub(crate) fn start(cluster: &Arc<Cluster>, number: u32, small_disk: Option<PathBuf>) -> Self {
         let process = Mutex::new(Some(cluster.run_hsm(number)));
-        let (disturbed, log) = (AtomicU32::new(0), Mutex::default());
-        Self { number, cluster: Arc::clone(cluster), process, disturbed, small_disk, log }
+        let fault_count = AtomicU32::new(0);
+        let log = Mutex::default();
+        Self { number, cluster: Arc::clone(cluster), process, fault_count, small_disk, log }
     }
 
-    pub(crate) fn folder(&self) -> PathBuf {
+    pub(crate) fn directory(&self) -> PathBuf {
         self.cluster.path(&format!("hsm{}", self.number))
     }
 
@@ -44,60 +45,60 @@ impl Node {
         self.small_disk.is_some()
     }
 
-    /// While this runs, the HSM need not answer.
-    pub(crate) fn disturbed<T>(&self, disturb: impl FnOnce() -> T) -> T {
-        self.disturbed.fetch_add(1, Ordering::SeqCst);
+    /// Runs a function that injects a fault. Meanwhile the HSM need not respond.
+    pub(crate) fn during_fault<T>(&self, disturb: impl FnOnce() -> T) -> T {
+        self.fault_count.fetch_add(1, Ordering::SeqCst);
         let done = disturb();
-        self.disturbed.fetch_add(1, Ordering::SeqCst);
+        self.fault_count.fetch_add(1, Ordering::SeqCst);
         done
     }
 
-    /// A number that changes with each disturbance; `None` during one.
-    pub(crate) fn calm(&self) -> Option<u32> {
-        Some(self.disturbed.load(Ordering::SeqCst)).filter(|count| count % 2 == 0)
+    /// Returns a number that changes with each fault; `None` during one.
+    pub(crate) fn fault_epoch(&self) -> Option<u32> {
+        Some(self.fault_count.load(Ordering::SeqCst)).filter(|count| count % 2 == 0)
     }
 
     pub(crate) fn signal(&self, name: &str) {
         self.process.lock().unwrap().as_ref().unwrap().signal(name);
     }
 
-    /// Ends it with this signal.
+    /// Ends the process with this signal.
     pub(crate) fn end(&self, signal: &str) {
         let mut process = self.process.lock().unwrap().take().unwrap();
         process.signal(signal);
-        let ended = process.wait();
-        assert!(signal == "-KILL" || ended.code == Some(0), "{:?}: {}", ended.code, ended.stderr);
-        self.log.lock().unwrap().push_str(&ended.stderr);
+        let exited = process.wait();
+        assert!(signal == "-KILL" || exited.code == Some(0), "{:?}: {}", exited.code, exited.stderr);
+        self.log.lock().unwrap().push_str(&exited.stderr);
     }
 
     pub(crate) fn start_again(&self) {
         *self.process.lock().unwrap() = Some(self.cluster.run_hsm(self.number));
     }
 
-    /// All that it has logged.
+    /// Returns everything that the HSM has logged.
     pub(crate) fn log(&self) -> String {
         let process = self.process.lock().unwrap();
         self.log.lock().unwrap().clone() + &process.as_ref().map(Process::log).unwrap_or_default()
     }
 
-    /// `None` if it does not run.
+    /// Returns the process's resources; `None` if it is not running.
     pub(crate) fn usage(&self) -> Option<Usage> {
         let process = self.process.lock().unwrap();
         let proc = PathBuf::from(format!("/proc/{}", process.as_ref()?.id()));
         let status = fs::read_to_string(proc.join("status")).ok()?;
-        // Without what is mapped from the program's file.
+        // Anonymous memory only, without the pages of the executable.
         let line = status.lines().find(|line| line.starts_with("RssAnon:"))?;
         let resident_kb = line.split_whitespace().nth(1)?.parse().ok()?;
         let files = u64::try_from(fs::read_dir(proc.join("fd")).ok()?.count()).unwrap();
         Some(Usage { resident_kb, files })
     }
 
-    /// Bytes of its store.
+    /// Returns the size of the store in bytes.
     pub(crate) fn store(&self) -> u64 {
-        fs::metadata(self.folder().join("hsm.redb")).map(|metadata| metadata.len()).unwrap_or_default()
+        fs::metadata(self.directory().join("hsm.redb")).map(|metadata| metadata.len()).unwrap_or_default()
     }
 
-    /// Leaves no space on its disk while this runs.
+    /// Keeps the HSM's disk full while a function runs.
     pub(crate) fn without_space(&self, meanwhile: impl FnOnce()) {
         let filler = self.small_disk.as_ref().unwrap().join("filler");
         fill(&filler);
@@ -106,7 +107,7 @@ impl Node {
     }
 }
 
-/// Writes until nothing goes on the disk any more.
+/// Writes to a file until the disk is full.
 fn fill(path: &Path) {
     let mut file = File::create(path).unwrap();
     for size in [1024 * 1024, 4096] {
@@ -114,19 +115,19 @@ fn fill(path: &Path) {
     }
 }
 
-/// Puts an HSM's folder on a file system of its own. `None` if this process may not mount one.
-pub(crate) fn on_small_disk(folder: &Path, mebibytes: usize) -> Option<PathBuf> {
-    let kept = folder.with_extension("kept");
-    fs::rename(folder, &kept).unwrap();
-    fs::create_dir(folder).unwrap();
+/// Moves an HSM's directory to a file system of its own. Returns `None` if this process may not mount one.
+pub(crate) fn on_small_disk(directory: &Path, mebibytes: usize) -> Option<PathBuf> {
+    let kept = directory.with_extension("kept");
+    fs::rename(directory, &kept).unwrap();
+    fs::create_dir(directory).unwrap();
     let options = format!("size={mebibytes}m,mode=700");
-    let mounted = run(Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs", utf8(folder)]));
+    let mounted = run(Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs", utf8(directory)]));
     if mounted {
-        assert!(run(Command::new("cp").args(["-a", utf8(&kept.join(".")), utf8(folder)])));
-        return Some(folder.to_owned());
+        assert!(run(Command::new("cp").args(["-a", utf8(&kept.join(".")), utf8(directory)])));
+        return Some(directory.to_owned());
     }
-    fs::remove_dir(folder).unwrap();
-    fs::rename(&kept, folder).unwrap();
+    fs::remove_dir(directory).unwrap();
+    fs::rename(&kept, directory).unwrap();
     None
 }
 

@@ -1,4 +1,4 @@
-//! COs at the real `cloudhsm_mgmt_util`, who make, change and delete users, and throw workers out.
+//! COs who run the real `cloudhsm_mgmt_util` to create, change and delete users, and to close the workers' sessions.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -9,9 +9,9 @@ use serde_json::Value;
 use testutils::cluster::CO_PASSWORD;
 use testutils::process::{console, run, utf8};
 
-use crate::model::{Cell, Cells, Said, refused};
+use crate::context::{Context, SERVERS};
+use crate::model::{Cell, Cells, Effect, refused};
 use crate::random::SeededRandom;
-use crate::world::{SERVERS, World};
 
 #[derive(Clone, Copy)]
 enum Kind {
@@ -36,67 +36,67 @@ const KINDS: [(usize, Kind); 8] = [
     (10, Kind::Sync),
 ];
 
-/// More users than this, and some have to go first.
-const MANY: usize = 20;
+/// The number of users above which some are deleted first.
+const MAX_OWNED: usize = 20;
 
 pub(crate) struct Officer {
-    world: Arc<World>,
+    context: Arc<Context>,
     config: PathBuf,
     name: String,
-    dice: SeededRandom,
-    /// Nobody else has users of these names. The numbers are those of their passwords.
+    random: SeededRandom,
+    /// This officer's users, which nobody else changes. The values are the numbers of their passwords.
     pub(crate) users: BTreeMap<String, Cells>,
     next: u64,
 }
 
-/// A line for the console, and what it means to do.
+/// A command for the console, and its intended effect.
 struct Planned {
     line: String,
-    /// A user, and what becomes of it.
+    /// A user, and its value after the command.
     change: Option<(String, Option<u64>)>,
 }
 
 impl Officer {
-    pub(crate) fn new(world: &Arc<World>, number: usize, config: PathBuf) -> Self {
+    pub(crate) fn new(context: &Arc<Context>, number: usize, config: PathBuf) -> Self {
         let name = format!("officer{number}");
-        let dice = SeededRandom::new(world.seed, &name);
-        Self { world: Arc::clone(world), config, name, dice, users: BTreeMap::new(), next: 0 }
+        let random = SeededRandom::new(context.seed, &name);
+        Self { context: Arc::clone(context), config, name, random, users: BTreeMap::new(), next: 0 }
     }
 
     pub(crate) fn work(mut self) -> Self {
-        let world = Arc::clone(&self.world);
-        while !world.is_over() {
-            let pause = self.dice.millis(10..1000);
-            world.pause(pause);
-            let commands = (0..=self.dice.below(4)).filter_map(|_| self.plan()).collect();
+        let context = Arc::clone(&self.context);
+        while !context.is_over() {
+            let pause = self.random.millis(10..1000);
+            context.pause(pause);
+            let commands = (0..=self.random.below(4)).filter_map(|_| self.plan()).collect();
             self.session(commands);
         }
         self
     }
 
     fn plan(&mut self) -> Option<Planned> {
-        let kind = self.dice.weighted(&KINDS);
+        let kind = self.random.weighted(&KINDS);
         let settled: Vec<String> = self.settled();
-        let one = |dice: &mut SeededRandom| settled.get(dice.below(settled.len().max(1))).cloned();
+        let one = |random: &mut SeededRandom| settled.get(random.below(settled.len().max(1))).cloned();
         self.next += 1;
         let number = self.next;
         let (line, change) = match kind {
-            Kind::Create if settled.len() < MANY => {
+            Kind::Create if settled.len() < MAX_OWNED => {
                 let name = format!("{}_{number}", self.name);
                 (format!("createUser CU {name} {}", password(number)), Some((name, Some(number))))
             }
             Kind::Change => {
-                let name = one(&mut self.dice)?;
+                let name = one(&mut self.random)?;
                 (format!("changePswd CU {name} {}", password(number)), Some((name, Some(number))))
             }
             Kind::Create | Kind::Delete => {
-                let name = one(&mut self.dice)?;
+                let name = one(&mut self.random)?;
                 (format!("deleteUser CU {name}"), Some((name, None)))
             }
             Kind::List => ("listUsers".to_owned(), None),
             Kind::Hash => ("findAllKeys 0 1".to_owned(), None),
             Kind::CloseSessions => {
-                (format!("closeSessions CU worker{}", self.dice.below(self.world.scale.workers)), None)
+                (format!("closeSessions CU worker{}", self.random.below(self.context.scale.workers)), None)
             }
             Kind::Describe => ("getHSMInfo".to_owned(), None),
             Kind::Sync => {
@@ -113,7 +113,7 @@ impl Officer {
         self.users.iter().filter(|(_, cells)| is_settled(cells)).map(|(name, _)| name.clone()).collect()
     }
 
-    /// One run of the program, from its login to its end.
+    /// Runs the program once: a login, then these commands.
     fn session(&mut self, commands: Vec<Planned>) {
         let login = Planned { line: format!("loginHSM CO admin {CO_PASSWORD}"), change: None };
         let planned: Vec<Planned> = [login].into_iter().chain(commands).collect();
@@ -125,68 +125,68 @@ impl Officer {
                 break;
             }
             for row in done["servers"].as_array().unwrap() {
-                self.note(planned, row);
+                self.record(planned, row);
             }
         }
     }
 
-    /// The lines of JSON.
+    /// Runs commands, and returns their JSON results.
     fn run(&self, lines: &[&str]) -> Vec<Value> {
         let options = ["--output", "json", "--yes", "--allow-unreachable", "--on-error", "continue"];
         let commands = lines.iter().flat_map(|line| ["-c", line]);
         let arguments: Vec<&str> = [utf8(&self.config)].into_iter().chain(options).chain(commands).collect();
         let began = Instant::now();
-        let ended = run(&mut console(&arguments), "");
-        self.world.figures.time("a session of cloudhsm_mgmt_util", began.elapsed());
-        let code = ended.code.unwrap_or(-1);
-        self.world.figures.count(&format!("sessions of cloudhsm_mgmt_util with exit code {code}"));
+        let exited = run(&mut console(&arguments), "");
+        self.context.report.time("a session of cloudhsm_mgmt_util", began.elapsed());
+        let code = exited.code.unwrap_or(-1);
+        self.context.report.count(&format!("sessions of cloudhsm_mgmt_util with exit code {code}"));
         let done: Vec<Value> =
-            ended.stdout.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+            exited.stdout.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
         let all_done = done.len() == lines.len() && done.iter().all(|line| line["ok"] == true);
         if !matches!(code, 0 | 1 | 3 | 4) || all_done != (code == 0) {
-            self.wrong(&format!("exit code {code}: {lines:?}\n{}\n{}", ended.stdout, ended.stderr));
+            self.violation(&format!("exit code {code}: {lines:?}\n{}\n{}", exited.stdout, exited.stderr));
         }
         done
     }
 
-    /// What a row says of a server.
-    fn note(&mut self, planned: &Planned, row: &Value) {
+    /// Updates the model with one server's row of a result.
+    fn record(&mut self, planned: &Planned, row: &Value) {
         let server = usize::try_from(row["server"].as_u64().unwrap()).unwrap();
-        let said = match row["outcome"].as_str().unwrap() {
+        let effect = match row["outcome"].as_str().unwrap() {
             "ok" => Ok(()),
             "refused" => Err(refused(u32::try_from(row["code"].as_u64().unwrap()).unwrap())),
-            "no_answer" => Err(Said::Silence),
-            _ => Err(Said::Nothing),
+            "no_answer" => Err(Effect::NoResponse),
+            _ => Err(Effect::Nothing),
         };
         let Some((name, value)) = &planned.change else {
-            if said == Ok(()) && planned.line == "listUsers" {
+            if effect == Ok(()) && planned.line == "listUsers" {
                 self.compare(server, &row["data"]["users"]);
             }
-            if let Err(Said::Wrong | Said::Present | Said::Absent) = said {
-                self.wrong(&format!("{}: {row}", planned.line));
+            if let Err(Effect::Unexpected | Effect::Present | Effect::Absent) = effect {
+                self.violation(&format!("{}: {row}", planned.line));
             }
             return;
         };
         let cells = self.users.entry(name.clone()).or_insert_with(|| vec![Cell::new(None); SERVERS]);
         let cell = &mut cells[server];
-        match said {
+        match effect {
             Ok(()) => {
                 cell.acknowledged(*value);
-                self.world.figures.count("acknowledged: changes of users");
+                self.context.report.count("acknowledged: changes of users");
             }
-            Err(Said::Doubt) => cell.doubtful(*value),
-            Err(Said::Silence) => cell.lost(*value),
-            Err(Said::Nothing | Said::LoggedOut) => {}
-            Err(Said::Absent) if cell.allows(&None) => {}
-            Err(Said::Present) if cell.may_be(Option::is_some) => {}
-            Err(Said::Absent | Said::Present | Said::Wrong) => {
+            Err(Effect::InDoubt) => cell.doubtful(*value),
+            Err(Effect::NoResponse) => cell.lost(*value),
+            Err(Effect::Nothing | Effect::LoggedOut) => {}
+            Err(Effect::Absent) if cell.allows(&None) => {}
+            Err(Effect::Present) if cell.may_be(Option::is_some) => {}
+            Err(Effect::Absent | Effect::Present | Effect::Unexpected) => {
                 let cell = format!("{cell:?}");
-                self.wrong(&format!("{}, {cell}: {row}", planned.line));
+                self.violation(&format!("{}, {cell}: {row}", planned.line));
             }
         }
     }
 
-    /// Whether a list has the users that it must have.
+    /// Checks a server's list of users against the model.
     pub(crate) fn compare(&self, server: usize, listed: &Value) {
         let listed: Vec<&str> =
             listed.as_array().unwrap().iter().filter_map(|user| user["name"].as_str()).collect();
@@ -194,10 +194,10 @@ impl Officer {
             let is_listed = listed.contains(&name.as_str());
             if !cells[server].may_be(|value| value.is_some() == is_listed) {
                 let there = if is_listed { "on" } else { "gone from" };
-                self.wrong(&format!("user {name} is {there} server {server}: {:?}", cells[server]));
+                self.violation(&format!("user {name} is {there} server {server}: {:?}", cells[server]));
             }
         }
-        self.world.figures.count("lists compared");
+        self.context.report.count("lists compared");
     }
 
     /// Copies a user to a server that lacks it.
@@ -225,18 +225,18 @@ impl Officer {
         let values: Vec<Option<u64>> = cells[from].values().copied().collect();
         if done.len() == 3 && done[2]["ok"] == true && values.len() == 1 {
             cells[to].acknowledged(values[0]);
-            self.world.figures.count("acknowledged: syncUser");
+            self.context.report.count("acknowledged: syncUser");
         } else {
             values.into_iter().for_each(|value| cells[to].lost(value));
         }
     }
 
-    fn wrong(&self, what: &str) {
-        self.world.figures.wrong(format!("{}: {what}", self.name));
+    fn violation(&self, what: &str) {
+        self.context.report.violation(format!("{}: {what}", self.name));
     }
 }
 
-/// The password of this number.
+/// Returns the password with this number.
 pub(crate) fn password(number: u64) -> String {
     format!("password{number}")
 }

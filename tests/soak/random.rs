@@ -28,14 +28,14 @@ impl SeededRandom {
         Duration::from_millis(range.start + self.next() % (range.end - range.start))
     }
 
-    /// One of these, each as likely as its weight says.
+    /// Returns one of the choices, with a probability proportional to its weight.
     pub(crate) fn weighted<T: Copy>(&mut self, choices: &[(usize, T)]) -> T {
-        let mut left = self.below(choices.iter().map(|(weight, _)| weight).sum());
+        let mut rest = self.below(choices.iter().map(|(weight, _)| weight).sum());
         for (weight, choice) in choices {
-            if left < *weight {
+            if rest < *weight {
                 return *choice;
             }
-            left -= weight;
+            rest -= weight;
         }
         unreachable!("it is below the sum of the weights")
     }

@@ -1,4 +1,4 @@
-//! A cluster as full as the scale says, before anything goes wrong.
+//! Sets up a cluster of the given scale, before any fault.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,30 +16,30 @@ use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 use wire::link::Address;
 
-use crate::figures::Figures;
-use crate::keysmiths;
-use crate::model::{Said, said};
+use crate::context::{Context, SERVERS, Scale};
+use crate::key_tool;
+use crate::model::{Effect, effect_of};
 use crate::nodes::{Node, on_small_disk};
-use crate::strangers::VICTIM;
+use crate::report::Report;
+use crate::unauthenticated::VICTIM;
 use crate::user_session::UserSession;
 use crate::worker::{self, Worker};
-use crate::world::{SERVERS, Scale, World};
 use hsmd::faults::Relay;
 
-/// Left free, for what consoles make.
+/// The capacity that is left for the consoles.
 const FREE_KEYS: usize = 60;
 const FREE_USERS_OF_A_CONSOLE: usize = 25;
 
-/// Those who fill the HSMs with users.
-const CLERKS: usize = 6;
+/// The number of sessions that create users concurrently.
+const SETUP_SESSIONS: usize = 6;
 
 const ATTEMPTS: u32 = 20;
 
-/// An activated cluster, each HSM with a process of its own, and relays before them.
-pub(crate) async fn world(seed: u64, scale: Scale) -> World {
+/// Returns an activated cluster, with a process and a relay for each HSM.
+pub(crate) async fn context(seed: u64, scale: Scale) -> Context {
     let servers = u32::try_from(SERVERS).unwrap();
     let cluster = Arc::new(Cluster::activated(servers));
-    (0..servers).for_each(|number| follow_nobody(&cluster, number));
+    (0..servers).for_each(|number| disable_replication(&cluster, number));
     let last = cluster.path(&format!("hsm{}", servers - 1));
     let mut small_disk = on_small_disk(&last, scale.disk_mebibytes);
     let nodes = (0..servers).map(|number| {
@@ -51,15 +51,15 @@ pub(crate) async fn world(seed: u64, scale: Scale) -> World {
     let direct: Vec<Dial> = config.servers().map(|server| Dial::new(server).unwrap()).collect();
     let mut relays = Vec::new();
     for (number, node) in (0..).zip(&nodes) {
-        let (hsm, any_port) =
-            (testutils::raw_client::socket_address(&cluster, number), "127.0.0.1:0".parse().unwrap());
-        relays.push(Relay::start_for(&node.folder(), hsm, any_port).unwrap());
+        let hsm = testutils::raw_client::socket_address(&cluster, number);
+        let any_port = "127.0.0.1:0".parse().unwrap();
+        relays.push(Relay::start_for(&node.directory(), hsm, any_port).unwrap());
     }
     let to_relay =
         |(dial, relay): (&Dial, &Relay)| Dial { address: Address::Socket(relay.address), ..dial.clone() };
     let relayed = direct.iter().zip(&relays).map(to_relay).collect();
     write_config(&cluster, &relays);
-    World {
+    Context {
         seed,
         scale,
         cluster,
@@ -67,21 +67,21 @@ pub(crate) async fn world(seed: u64, scale: Scale) -> World {
         relays: Mutex::new(relays),
         direct,
         relayed,
-        figures: Figures::default(),
+        report: Report::default(),
         runtime: Handle::current(),
         until: OnceLock::new(),
     }
 }
 
-/// Keys that follow would bring a server what it has missed: then it may hold more than it has acknowledged itself.
-fn follow_nobody(cluster: &Cluster, number: u32) {
+/// Replication would bring a server what it has missed, so it could hold more than it has acknowledged itself.
+fn disable_replication(cluster: &Cluster, number: u32) {
     let path = cluster.path(&format!("hsm{number}/hsmd.json"));
     let mut settings: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
     settings["follow_keys_seconds"] = Value::Null;
     fs::write(path, settings.to_string()).unwrap();
 }
 
-/// The configuration of consoles; every other one goes through the relays.
+/// Returns a console's configuration; every second one goes through the relays.
 pub(crate) fn config(cluster: &Cluster, number: usize) -> PathBuf {
     if number.is_multiple_of(2) { cluster.config() } else { cluster.path("relayed.cfg") }
 }
@@ -96,45 +96,50 @@ fn write_config(cluster: &Cluster, relays: &[Relay]) {
     fs::write(path, config.to_string()).unwrap();
 }
 
-/// Makes all users, and the workers with their keys.
-pub(crate) async fn fill(world: &Arc<World>) -> Vec<Worker> {
-    let Scale { users, keys, workers, consoles, .. } = world.scale;
+/// Creates all users, and the workers with their keys.
+pub(crate) async fn fill(context: &Arc<Context>) -> Vec<Worker> {
+    let Scale { users, keys, workers, consoles, .. } = context.scale;
     let mut new = vec![(VICTIM.to_owned(), "the victim's")];
     new.extend((0..workers).map(|number| (format!("worker{number}"), worker::PASSWORD)));
-    new.extend((0..consoles).map(|number| (format!("keysmith{number}"), keysmiths::PASSWORD)));
-    // The HSM is made with two.
+    new.extend((0..consoles).map(|number| (format!("keysmith{number}"), key_tool::PASSWORD)));
+    // An HSM starts with two users.
     let idle = (users - 2).saturating_sub(new.len() + consoles * FREE_USERS_OF_A_CONSOLE);
     new.extend((0..idle).map(|number| (format!("idle{number}"), worker::PASSWORD)));
     let began = Instant::now();
-    join_all((0..CLERKS).map(|clerk| make_users(world, new.iter().skip(clerk).step_by(CLERKS)))).await;
+    join_all(
+        (0..SETUP_SESSIONS)
+            .map(|first| create_users(context, new.iter().skip(first).step_by(SETUP_SESSIONS))),
+    )
+    .await;
     println!("{} users made in {:.0?}", new.len(), began.elapsed());
     let began = Instant::now();
     let each = (keys - FREE_KEYS) / workers;
-    let filling = (0..workers).map(|number| tokio::spawn(Worker::new(world, number, each).fill()));
+    let filling = (0..workers).map(|number| tokio::spawn(Worker::new(context, number, each).fill()));
     let filled = join_all(filling).await.into_iter().map(|worker| worker.expect("a worker panicked"));
     let filled = filled.collect();
     println!("{} keys made in {:.0?}", each * workers, began.elapsed());
     filled
 }
 
-async fn make_users<'a>(world: &Arc<World>, users: impl Iterator<Item = &'a (String, &'static str)>) {
-    let mut desk = UserSession::new(world, &world.direct, UserType::Co, "admin", CO_PASSWORD).patient();
+async fn create_users<'a>(context: &Arc<Context>, users: impl Iterator<Item = &'a (String, &'static str)>) {
+    let mut session =
+        UserSession::new(context, &context.direct, UserType::Co, "admin", CO_PASSWORD).with_long_timeouts();
     for (name, password) in users {
         let password = Secret::new((*password).to_owned());
         let user = CreateUser { user_type: UserType::Cu, name: name.clone(), password, second_factor: None };
-        make_user(&mut desk, &user).await;
+        create_user(&mut session, &user).await;
     }
 }
 
 /// On a busy machine an HSM may not be reached at once.
-async fn make_user(desk: &mut UserSession, user: &CreateUser) {
+async fn create_user(session: &mut UserSession, user: &CreateUser) {
     for _ in 0..ATTEMPTS {
-        desk.ready().await;
-        let answers = desk.change(user.clone()).await;
-        let is_there = |failure: &ServerError| said(failure) == Said::Present;
-        if answers.iter().all(|answer| answer.as_ref().err().is_none_or(is_there)) {
+        session.ready().await;
+        let results = session.change(user.clone()).await;
+        let is_there = |error: &ServerError| effect_of(error) == Effect::Present;
+        if results.iter().all(|result| result.as_ref().err().is_none_or(is_there)) {
             return;
         }
     }
-    desk.wrong(&format!("user {} was not made", user.name));
+    session.violation(&format!("user {} was not made", user.name));
 }

@@ -1,5 +1,4 @@
-//! A user at the library's `Cluster`, with a connection to each HSM, who does what its documentation says to do about
-//! failures.
+//! A user of the library's `Cluster`, with a connection to each HSM, who handles errors as its documentation says.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,10 +15,10 @@ use testutils::raw_client::LONG_TIMEOUTS;
 use tokio::time::sleep;
 use wire::Limits;
 
-use crate::model::{Said, said};
-use crate::world::World;
+use crate::context::Context;
+use crate::model::{Effect, effect_of};
 
-/// Shorter than the longest SIGSTOP, so that answers get lost, and longer than a busy machine takes.
+/// Shorter than the longest SIGSTOP, so that responses get lost, and longer than a busy machine takes.
 const LIMITS: Limits = Limits {
     connect: Duration::from_secs(5),
     handshake: Duration::from_secs(8),
@@ -27,13 +26,13 @@ const LIMITS: Limits = Limits {
     call: Duration::from_secs(8),
 };
 
-/// How often somebody asks again who got no answer.
+/// The number of retries after a lost response.
 const ATTEMPTS: u32 = 60;
 
 const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(250);
 
 pub(crate) struct UserSession {
-    pub(crate) world: Arc<World>,
+    pub(crate) context: Arc<Context>,
     pub(crate) user_type: UserType,
     pub(crate) name: String,
     password: String,
@@ -44,7 +43,7 @@ pub(crate) struct UserSession {
 
 impl UserSession {
     pub(crate) fn new(
-        world: &Arc<World>,
+        context: &Arc<Context>,
         dials: &[Dial],
         user_type: UserType,
         name: &str,
@@ -52,17 +51,18 @@ impl UserSession {
     ) -> Self {
         let cluster = Cluster::new(dials.to_vec(), LIMITS, Interrupt::default());
         let out = (0..dials.len()).collect();
-        let (name, password) = (name.to_owned(), password.to_owned());
-        Self { world: Arc::clone(world), user_type, name, password, cluster, out }
+        let name = name.to_owned();
+        let password = password.to_owned();
+        Self { context: Arc::clone(context), user_type, name, password, cluster, out }
     }
 
-    /// Waits for answers for as long as a busy machine takes.
-    pub(crate) fn patient(mut self) -> Self {
+    /// Uses timeouts that are long enough for a busy machine.
+    pub(crate) fn with_long_timeouts(mut self) -> Self {
         self.cluster.set_call_timeout(LONG_TIMEOUTS.call);
         self
     }
 
-    pub(crate) fn impatient(mut self) -> Self {
+    pub(crate) fn with_short_timeouts(mut self) -> Self {
         self.cluster.set_call_timeout(LIMITS.call);
         self
     }
@@ -75,7 +75,7 @@ impl UserSession {
                 ReconnectOutcome::Trusted { .. } => drop(self.out.insert(server)),
                 ReconnectOutcome::No => {}
                 ReconnectOutcome::Limited => {
-                    self.wrong(&format!("server {server} has not proved its cluster"))
+                    self.violation(&format!("server {server} has not proved its cluster"))
                 }
             }
         }
@@ -84,118 +84,119 @@ impl UserSession {
         if out.is_empty() {
             return;
         }
-        let (user_type, name) = (self.user_type, self.name.clone());
+        let user_type = self.user_type;
+        let name = self.name.clone();
         let login =
             Login { user_type, name, password: Secret::new(self.password.clone()), second_factor: None };
-        let answers = self.cluster.execute(&out, &PreparedRequest::new(login).unwrap()).await;
-        for (server, answer) in out.into_iter().zip(answers) {
-            match answer.map_err(|failure| (said(&failure), failure)) {
+        let results = self.cluster.execute(&out, &PreparedRequest::new(login).unwrap()).await;
+        for (server, result) in out.into_iter().zip(results) {
+            match result.map_err(|error| (effect_of(&error), error)) {
                 Ok(()) => {
                     self.out.remove(&server);
-                    self.world.figures.count("logins");
+                    self.context.report.count("logins");
                 }
-                Err((Said::Nothing | Said::Doubt | Said::Silence, _)) => {}
-                Err((_, failure)) => self.wrong(&format!("login on server {server}: {failure}")),
+                Err((Effect::Nothing | Effect::InDoubt | Effect::NoResponse, _)) => {}
+                Err((_, error)) => self.violation(&format!("login on server {server}: {error}")),
             }
         }
     }
 
-    /// Asks all servers for something that changes nothing.
+    /// Reads from all servers.
     pub(crate) async fn read<O: Operation>(&mut self, operation: O) -> Vec<Result<O::Reply, ServerError>> {
         let scope = self.cluster.server_numbers();
-        let answers = self.cluster.read(&scope, operation).await.unwrap();
-        answers.iter().enumerate().for_each(|(server, answer)| self.note(server, answer));
-        answers
+        let results = self.cluster.read(&scope, operation).await.unwrap();
+        results.iter().enumerate().for_each(|(server, result)| self.record(server, result));
+        results
     }
 
-    /// Makes one server do something, and asks again until there is an answer.
-    pub(crate) async fn perform<O: Operation>(
+    /// Executes an operation on one server, and retries until there is a response.
+    pub(crate) async fn execute<O: Operation>(
         &mut self,
         server: usize,
         operation: O,
     ) -> Result<O::Reply, ServerError> {
-        let question = PreparedRequest::new(operation).unwrap();
+        let request = PreparedRequest::new(operation).unwrap();
         let began = Instant::now();
-        let answer = self.cluster.execute(&[server], &question).await.pop().unwrap();
-        self.world.figures.time("a call to one HSM", began.elapsed());
-        self.note(server, &answer);
-        self.settled(server, answer, &question).await
+        let result = self.cluster.execute(&[server], &request).await.pop().unwrap();
+        self.context.report.time("a call to one HSM", began.elapsed());
+        self.record(server, &result);
+        self.settled(server, result, &request).await
     }
 
-    /// Makes a change on all servers that agree, and asks those again that do not answer.
+    /// Makes a change on all servers that pass the dry run, and retries on those that do not respond.
     pub(crate) async fn change<O: Operation>(&mut self, operation: O) -> Vec<Result<O::Reply, ServerError>> {
         let scope = self.cluster.server_numbers();
-        let question = PreparedRequest::new(operation).unwrap();
-        let mut answers = Answers(scope.iter().map(|_| None).collect());
+        let request = PreparedRequest::new(operation).unwrap();
+        let mut results = Results(scope.iter().map(|_| None).collect());
         let began = Instant::now();
-        self.cluster.change(&scope, &question, &mut answers).await;
-        self.world.figures.time("a change of all HSMs, in two rounds", began.elapsed());
+        self.cluster.change(&scope, &request, &mut results).await;
+        self.context.report.time("a change of all HSMs, in two rounds", began.elapsed());
         let mut settled = Vec::new();
-        for (server, answer) in answers.0.into_iter().enumerate() {
-            let answer = answer.unwrap_or_else(|| Err(ServerError::NotReached("not asked".to_owned())));
-            self.note(server, &answer);
-            settled.push(self.settled(server, answer, &question).await);
+        for (server, result) in results.0.into_iter().enumerate() {
+            let result = result.unwrap_or_else(|| Err(ServerError::NotReached("not asked".to_owned())));
+            self.record(server, &result);
+            settled.push(self.settled(server, result, &request).await);
         }
         settled
     }
 
-    /// Asks the same again, after a lost answer, until the server gives one. Only a success ends the doubt.
+    /// Repeats a request after a lost response, until the server responds. Only a success ends the doubt.
     async fn settled<O: Operation>(
         &mut self,
         server: usize,
-        answer: Result<O::Reply, ServerError>,
-        question: &PreparedRequest<O>,
+        result: Result<O::Reply, ServerError>,
+        request: &PreparedRequest<O>,
     ) -> Result<O::Reply, ServerError> {
-        if !matches!(answer, Err(ServerError::NoAnswer(_))) {
-            return answer;
+        if !matches!(result, Err(ServerError::NoAnswer(_))) {
+            return result;
         }
-        self.world.figures.count("answers lost");
+        self.context.report.count("responses lost");
         for _ in 0..ATTEMPTS {
             sleep(BETWEEN_ATTEMPTS).await;
             self.ready().await;
-            let Some(again) = self.cluster.execute(&[server], question).await.pop() else { break };
-            self.note(server, &again);
-            match again.as_ref().map_err(said) {
+            let Some(again) = self.cluster.execute(&[server], request).await.pop() else { break };
+            self.record(server, &again);
+            match again.as_ref().map_err(effect_of) {
                 Ok(_) => {
-                    self.world.figures.count("answers lost, given when asked again");
+                    self.context.report.count("responses lost, repeated on a retry");
                     return again;
                 }
-                Err(Said::Nothing | Said::Doubt | Said::Silence | Said::LoggedOut) => {}
-                Err(Said::Absent | Said::Present | Said::Wrong) => break,
+                Err(Effect::Nothing | Effect::InDoubt | Effect::NoResponse | Effect::LoggedOut) => {}
+                Err(Effect::Absent | Effect::Present | Effect::Unexpected) => break,
             }
         }
-        self.world.figures.count("answers lost for good");
-        answer
+        self.context.report.count("responses lost for good");
+        result
     }
 
-    fn note<R>(&mut self, server: usize, answer: &Result<R, ServerError>) {
-        let Err(failure) = answer else { return };
-        match said(failure) {
-            Said::LoggedOut => drop(self.out.insert(server)),
-            Said::Wrong => self.wrong(&format!("server {server}: {failure}")),
-            Said::Nothing | Said::Doubt | Said::Silence | Said::Absent | Said::Present => {}
+    fn record<R>(&mut self, server: usize, result: &Result<R, ServerError>) {
+        let Err(error) = result else { return };
+        match effect_of(error) {
+            Effect::LoggedOut => drop(self.out.insert(server)),
+            Effect::Unexpected => self.violation(&format!("server {server}: {error}")),
+            Effect::Nothing | Effect::InDoubt | Effect::NoResponse | Effect::Absent | Effect::Present => {}
         }
-        self.world.figures.count(match said(failure) {
-            Said::LoggedOut => "refused: logged out by a CO, or by a restart",
-            Said::Doubt => "refused: the store has failed",
-            Said::Absent => "refused: not there",
-            Said::Silence => "no answer",
-            Said::Nothing => "not reached, or refused for want of room",
-            Said::Present | Said::Wrong => "refused for other reasons",
+        self.context.report.count(match effect_of(error) {
+            Effect::LoggedOut => "refused: logged out by a CO, or by a restart",
+            Effect::InDoubt => "refused: the store has failed",
+            Effect::Absent => "refused: not there",
+            Effect::NoResponse => "no answer",
+            Effect::Nothing => "not reached, or refused for lack of capacity",
+            Effect::Present | Effect::Unexpected => "refused for other reasons",
         });
     }
 
-    pub(crate) fn wrong(&self, what: &str) {
-        self.world.figures.wrong(format!("{}: {what}", self.name));
+    pub(crate) fn violation(&self, what: &str) {
+        self.context.report.violation(format!("{}: {what}", self.name));
     }
 }
 
-/// Leaves out whoever fails, and keeps what each has said last.
-struct Answers<R>(Vec<Option<Result<R, ServerError>>>);
+/// A supervisor that leaves out every server that fails, and keeps each server's last result.
+struct Results<R>(Vec<Option<Result<R, ServerError>>>);
 
-impl<O: Operation> Supervisor<O> for Answers<O::Reply> {
-    fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
-        self.0[server.number()] = Some(Err(failure.clone()));
+impl<O: Operation> Supervisor<O> for Results<O::Reply> {
+    fn failed(&mut self, server: &Server, error: &ServerError) -> Choice {
+        self.0[server.number()] = Some(Err(error.clone()));
         Choice::LeaveOut
     }
 

@@ -1,4 +1,4 @@
-//! Whether all that was acknowledged is there.
+//! The final check that everything that was acknowledged is there.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,94 +13,104 @@ use testutils::cluster::CO_PASSWORD;
 use testutils::process::{console, run, utf8};
 use testutils::raw_client::{LONG_TIMEOUTS, connect, login, send};
 
-use crate::model::{Book, Cell};
+use crate::context::{Context, SERVERS};
+use crate::model::{Cell, KeyModel};
 use crate::officers::{Officer, password};
 use crate::user_session::UserSession;
 use crate::worker::{label, number};
-use crate::world::{SERVERS, World};
 
 const ATTEMPTS: u32 = 20;
 
-/// What a server has of a user's keys.
+/// A user's keys on one server.
 type Found = BTreeMap<KeyHandle, Key>;
 
 struct Key {
-    /// Of its label.
+    /// The number in the key's label.
     number: Option<u64>,
     class: KeyClass,
     kcv: Option<[u8; 3]>,
 }
 
-/// Compares the keys of one user with its book, and makes all servers equal.
-pub(crate) async fn keys(world: &Arc<World>, name: &str, password: &str, book: &Book) {
-    let mut desk = UserSession::new(world, &world.direct, UserType::Cu, name, password).patient();
-    desk.ready().await;
+/// Compares the keys of one user with the model, and makes all servers equal.
+pub(crate) async fn keys(context: &Arc<Context>, name: &str, password: &str, model: &KeyModel) {
+    let mut session =
+        UserSession::new(context, &context.direct, UserType::Cu, name, password).with_long_timeouts();
+    session.ready().await;
     let mut found = Vec::new();
     for server in 0..SERVERS {
-        let Some(keys) = keys_on(&mut desk, server, book).await else {
-            return desk.wrong(&format!("server {server} does not say which keys there are"));
+        let Some(keys) = keys_on(&mut session, server, model).await else {
+            return session.violation(&format!("server {server} does not say which keys there are"));
         };
-        compare(&desk, book, server, &keys);
+        compare(&session, model, server, &keys);
         found.push(keys);
     }
-    compare_servers(&desk, &found);
-    make_equal(&mut desk, &found).await;
+    compare_servers(&session, &found);
+    make_equal(&mut session, &found).await;
 }
 
-async fn keys_on(desk: &mut UserSession, server: usize, book: &Book) -> Option<Found> {
+async fn keys_on(session: &mut UserSession, server: usize, model: &KeyModel) -> Option<Found> {
     let mut found = Found::new();
-    for handle in own_handles(desk, server, book).await? {
-        let Attributes { label, class, kcv, .. } = asked(desk, server, ReadAttributes { handle }).await?;
+    for handle in own_handles(session, server, model).await? {
+        let Attributes { label, class, kcv, .. } =
+            with_retries(session, server, ReadAttributes { handle }).await?;
         found.insert(handle, Key { number: number(&label), class, kcv });
     }
     Some(found)
 }
 
-/// The user's own keys. Everybody finds the public keys of everybody.
-async fn own_handles(desk: &mut UserSession, server: usize, book: &Book) -> Option<BTreeSet<KeyHandle>> {
+/// Returns the user's own keys. A search also finds the public keys of all other users.
+async fn own_handles(
+    session: &mut UserSession,
+    server: usize,
+    model: &KeyModel,
+) -> Option<BTreeSet<KeyHandle>> {
     let mut handles = BTreeSet::new();
     for class in [KeyClass::Secret, KeyClass::Private] {
-        handles.extend(asked(desk, server, FindKeys { class: Some(class), ..FindKeys::default() }).await?);
+        handles.extend(
+            with_retries(session, server, FindKeys { class: Some(class), ..FindKeys::default() }).await?,
+        );
     }
     let public = FindKeys { class: Some(KeyClass::Public), ..FindKeys::default() };
-    let public = asked(desk, server, public).await?;
-    handles.extend(public.into_iter().filter(|handle| book.keys.contains_key(handle)));
-    for (_, number) in book.orphans.iter().filter(|(of, _)| *of == server) {
-        let label = Some(label(&desk.name, *number));
-        handles.extend(asked(desk, server, FindKeys { label, ..FindKeys::default() }).await?);
+    let public = with_retries(session, server, public).await?;
+    handles.extend(public.into_iter().filter(|handle| model.keys.contains_key(handle)));
+    for (_, number) in model.orphans.iter().filter(|(of, _)| *of == server) {
+        let label = Some(label(&session.name, *number));
+        handles.extend(with_retries(session, server, FindKeys { label, ..FindKeys::default() }).await?);
     }
     Some(handles)
 }
 
-/// On a busy machine an HSM may not be reached at once.
-async fn asked<O: Operation + Clone>(
-    desk: &mut UserSession,
+/// Executes an operation with retries, because on a busy machine an HSM may not be reached at once.
+async fn with_retries<O: Operation + Clone>(
+    session: &mut UserSession,
     server: usize,
     operation: O,
 ) -> Option<O::Reply> {
     for _ in 0..ATTEMPTS {
-        if let Ok(reply) = desk.perform(server, operation.clone()).await {
+        if let Ok(reply) = session.execute(server, operation.clone()).await {
             return Some(reply);
         }
-        desk.ready().await;
+        session.ready().await;
     }
     None
 }
 
-fn compare(desk: &UserSession, book: &Book, server: usize, found: &Found) {
-    let figures = &desk.world.figures;
-    let handles: BTreeSet<KeyHandle> = book.keys.keys().chain(found.keys()).copied().collect();
+fn compare(session: &UserSession, model: &KeyModel, server: usize, found: &Found) {
+    let report = &session.context.report;
+    let handles: BTreeSet<KeyHandle> = model.keys.keys().chain(found.keys()).copied().collect();
     for handle in handles {
         let is = found.get(&handle).and_then(|key| key.number);
-        if book.allows(server, handle, is) {
-            figures.count("verified at the end: keys, on each server");
+        if model.allows(server, handle, is) {
+            report.count("verified at the end: keys, on each server");
         } else {
-            let cell = book.keys.get(&handle).map(|cells| &cells[server]);
-            desk.wrong(&format!("at the end, key {handle} on server {server} is {is:?}, expected {cell:?}"));
+            let cell = model.keys.get(&handle).map(|cells| &cells[server]);
+            session.violation(&format!(
+                "at the end, key {handle} on server {server} is {is:?}, expected {cell:?}"
+            ));
         }
         let has_doubt = |cells: &Vec<Cell<_>>| cells[server].values().count() > 1;
-        if book.keys.get(&handle).is_some_and(has_doubt) {
-            figures.count("keys in doubt at the end, on each server");
+        if model.keys.get(&handle).is_some_and(has_doubt) {
+            report.count("keys in doubt at the end, on each server");
         }
     }
     // The halves of a pair share their label.
@@ -108,36 +118,36 @@ fn compare(desk: &UserSession, book: &Book, server: usize, found: &Found) {
     let labels: Vec<_> = own.filter_map(|key| key.number).collect();
     let once: BTreeSet<_> = labels.iter().collect();
     if labels.len() > once.len() {
-        desk.wrong(&format!("server {server} has made a key twice: {labels:?}"));
+        session.violation(&format!("server {server} has made a key twice: {labels:?}"));
     }
 }
 
-/// Copies under one handle are copies of one key.
-fn compare_servers(desk: &UserSession, found: &[Found]) {
+/// Checks that the copies under one handle are copies of one key.
+fn compare_servers(session: &UserSession, found: &[Found]) {
     for (handle, key) in &found[0] {
         for (server, other) in found.iter().enumerate().skip(1) {
             if other.get(handle).is_some_and(|other| other.kcv != key.kcv) {
-                desk.wrong(&format!("key {handle} is another one on server {server}"));
+                session.violation(&format!("key {handle} is another one on server {server}"));
             }
         }
     }
 }
 
-/// Deletes what a server lacks from the others, as its owner would who has seen it.
-async fn make_equal(desk: &mut UserSession, found: &[Found]) {
+/// Deletes the keys that some server lacks from the others, as their owner would.
+async fn make_equal(session: &mut UserSession, found: &[Found]) {
     let all: BTreeSet<KeyHandle> = found.iter().flat_map(Found::keys).copied().collect();
     for handle in all.into_iter().filter(|handle| !found.iter().all(|keys| keys.contains_key(handle))) {
-        desk.world.figures.count("keys that not all servers had, deleted at the end");
+        session.context.report.count("keys that not all servers had, deleted at the end");
         for server in (0..SERVERS).filter(|server| found[*server].contains_key(&handle)) {
-            if asked(desk, server, DeleteKey { handle }).await.is_none() {
-                desk.wrong(&format!("key {handle} cannot be deleted from server {server}"));
+            if with_retries(session, server, DeleteKey { handle }).await.is_none() {
+                session.violation(&format!("key {handle} cannot be deleted from server {server}"));
             }
         }
     }
 }
 
 /// Compares the users of an officer with what the servers list, and logs them in.
-pub(crate) async fn users(world: &Arc<World>, officer: &Officer, listed: &[Value]) {
+pub(crate) async fn users(context: &Arc<Context>, officer: &Officer, listed: &[Value]) {
     for (server, row) in listed.iter().enumerate() {
         officer.compare(server, &row["data"]["users"]);
         let there: BTreeSet<&str> = row["data"]["users"]
@@ -148,16 +158,18 @@ pub(crate) async fn users(world: &Arc<World>, officer: &Officer, listed: &[Value
             .collect();
         for (name, cells) in officer.users.iter().filter(|(name, _)| there.contains(name.as_str())) {
             let passwords: Vec<u64> = cells[server].values().copied().flatten().collect();
-            if is_let_in(&world.direct[server], name, &passwords).await {
-                world.figures.count("verified at the end: users with their passwords, on each server");
+            if can_log_in(&context.direct[server], name, &passwords).await {
+                context.report.count("verified at the end: users with their passwords, on each server");
             } else {
-                world.figures.wrong(format!("{name} is not let in on {server} with any of {passwords:?}"));
+                context
+                    .report
+                    .violation(format!("{name} is not let in on {server} with any of {passwords:?}"));
             }
         }
     }
 }
 
-async fn is_let_in(dial: &Dial, name: &str, passwords: &[u64]) -> bool {
+async fn can_log_in(dial: &Dial, name: &str, passwords: &[u64]) -> bool {
     for number in passwords {
         let Some(link) = connect(dial, &LONG_TIMEOUTS).await else { return false };
         if let Some((_, Ok(_))) = send(link, login(UserType::Cu, name, &password(*number))).await {
@@ -167,23 +179,23 @@ async fn is_let_in(dial: &Dial, name: &str, passwords: &[u64]) -> bool {
     false
 }
 
-/// What the real console shows of every server, one row each.
-pub(crate) fn rows(world: &World, command: &str) -> Vec<Value> {
+/// Runs a command in the real console, and returns one row for each server.
+pub(crate) fn rows(context: &Context, command: &str) -> Vec<Value> {
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
-    let config = world.cluster.config();
+    let config = context.cluster.config();
     let arguments = [utf8(&config), "--output", "json", "-c", &login, "-c", command];
     let shown = || run(&mut console(&arguments), "");
-    let shown = (1..ATTEMPTS).map(|_| shown()).find(|ended| ended.code == Some(0)).unwrap_or_else(shown);
+    let shown = (1..ATTEMPTS).map(|_| shown()).find(|exited| exited.code == Some(0)).unwrap_or_else(shown);
     let last: Value = serde_json::from_str(shown.with_code(0).stdout.lines().last().unwrap()).unwrap();
     last["servers"].as_array().unwrap().clone()
 }
 
-/// Handles, material, owners and sharers are the same everywhere.
-pub(crate) fn hashes(world: &World) {
+/// Checks that handles, key material, owners and sharing are the same everywhere.
+pub(crate) fn hashes(context: &Context) {
     let hashes: BTreeSet<String> =
-        rows(world, "findAllKeys 0 1").iter().map(|row| row["data"]["hash"].to_string()).collect();
+        rows(context, "findAllKeys 0 1").iter().map(|row| row["data"]["hash"].to_string()).collect();
     match hashes.len() {
-        1 => world.figures.line("hashes of all keys", "equal on all servers"),
-        _ => world.figures.wrong(format!("the servers have not the same keys: {hashes:?}")),
+        1 => context.report.line("hashes of all keys", "equal on all servers"),
+        _ => context.report.violation(format!("the servers have not the same keys: {hashes:?}")),
     }
 }

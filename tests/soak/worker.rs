@@ -1,4 +1,4 @@
-//! A crypto user who makes, changes and deletes keys of its own, and knows what must be there.
+//! A crypto user who creates, changes and deletes keys, and keeps a model of them.
 
 use std::sync::Arc;
 
@@ -10,10 +10,10 @@ use protocol::session::Logout;
 use protocol::user::UserType;
 use tokio::time::sleep;
 
-use crate::model::{Book, Cell, Said, said};
+use crate::context::{Context, SERVERS};
+use crate::model::{Cell, Effect, KeyModel, effect_of};
 use crate::random::SeededRandom;
 use crate::user_session::UserSession;
-use crate::world::{SERVERS, World};
 
 pub(crate) const PASSWORD: &str = "a worker's";
 
@@ -42,52 +42,53 @@ const SPECS: [(usize, KeySpec); 3] =
     [(97, KeySpec::Aes { bytes: 32 }), (2, KeySpec::Ec(Curve::P256)), (1, KeySpec::Rsa { bits: 2048 })];
 
 pub(crate) struct Worker {
-    pub(crate) desk: UserSession,
-    pub(crate) book: Book,
-    dice: SeededRandom,
-    /// So many of them, or a few fewer.
+    pub(crate) session: UserSession,
+    pub(crate) model: KeyModel,
+    random: SeededRandom,
+    /// The number of keys to keep, approximately.
     keys: usize,
-    /// Labels are numbered, so that each is known by its change.
+    /// The next label's number, which identifies the change that set it.
     next: u64,
 }
 
 impl Worker {
-    pub(crate) fn new(world: &Arc<World>, number: usize, keys: usize) -> Self {
+    pub(crate) fn new(context: &Arc<Context>, number: usize, keys: usize) -> Self {
         let name = format!("worker{number}");
-        // Every other one reaches the HSMs through relays, which fail.
-        let dials = if number.is_multiple_of(2) { &world.direct } else { &world.relayed };
-        let desk = UserSession::new(world, dials, UserType::Cu, &name, PASSWORD);
-        let dice = SeededRandom::new(world.seed, &name);
-        Self { desk, book: Book::default(), dice, keys, next: 0 }
+        // Every second worker reaches the HSMs through the relays, which fail.
+        let dials = if number.is_multiple_of(2) { &context.direct } else { &context.relayed };
+        let session = UserSession::new(context, dials, UserType::Cu, &name, PASSWORD);
+        let random = SeededRandom::new(context.seed, &name);
+        Self { session, model: KeyModel::default(), random, keys, next: 0 }
     }
 
-    /// Makes its keys, before there are faults.
+    /// Creates the worker's keys, before any fault.
     pub(crate) async fn fill(mut self) -> Self {
-        self.desk = self.desk.patient();
-        while self.book.keys.len() < self.keys && !self.desk.world.figures.is_wrong() {
-            self.desk.ready().await;
-            self.make(KeySpec::Aes { bytes: 32 }).await;
+        self.session = self.session.with_long_timeouts();
+        while self.model.keys.len() < self.keys && !self.session.context.report.has_violations() {
+            self.session.ready().await;
+            self.create(KeySpec::Aes { bytes: 32 }).await;
         }
-        self.desk = self.desk.impatient();
+        self.session = self.session.with_short_timeouts();
         self
     }
 
     pub(crate) async fn work(mut self) -> Self {
-        let world = Arc::clone(&self.desk.world);
-        let think = u64::try_from(world.scale.think.as_millis()).unwrap();
-        while !world.is_over() {
-            sleep(self.dice.millis(0..think)).await;
-            self.desk.ready().await;
-            let (command, spec) = (self.dice.weighted(&COMMANDS), self.dice.weighted(&SPECS));
-            let settled = self.book.settled();
-            let chosen = self.dice.below(settled.len().max(1));
+        let context = Arc::clone(&self.session.context);
+        let think_time = u64::try_from(context.scale.think_time.as_millis()).unwrap();
+        while !context.is_over() {
+            sleep(self.random.millis(0..think_time)).await;
+            self.session.ready().await;
+            let command = self.random.weighted(&COMMANDS);
+            let spec = self.random.weighted(&SPECS);
+            let settled = self.model.settled();
+            let chosen = self.random.below(settled.len().max(1));
             match (command, settled.get(chosen)) {
                 (Command::Make | Command::Delete, Some(handle)) if settled.len() > self.keys => {
                     self.delete(*handle).await;
                 }
-                (Command::Make, _) => self.make(spec).await,
+                (Command::Make, _) => self.create(spec).await,
                 (Command::Find, _) => self.find().await,
-                (Command::LogOut, _) => drop(self.desk.change(Logout).await),
+                (Command::LogOut, _) => drop(self.session.change(Logout).await),
                 (Command::Label, Some(handle)) => self.label(*handle).await,
                 (Command::Read, Some(handle)) => self.read(*handle).await,
                 (Command::Delete, Some(handle)) => self.delete(*handle).await,
@@ -100,126 +101,129 @@ impl Worker {
 
     fn next_label(&mut self) -> (u64, String) {
         self.next += 1;
-        (self.next, label(&self.desk.name, self.next))
+        (self.next, label(&self.session.name, self.next))
     }
 
-    async fn make(&mut self, spec: KeySpec) {
+    async fn create(&mut self, spec: KeySpec) {
         let (number, label) = self.next_label();
-        let maker = self.dice.below(SERVERS);
+        let creator = self.random.below(SERVERS);
         let template = Template { label, ..Template::default() };
-        match self.desk.perform(maker, GenerateKey { spec, template }).await {
+        match self.session.execute(creator, GenerateKey { spec, template }).await {
             Ok(handles) => {
                 for handle in handles {
-                    self.book.begin(handle, SERVERS)[maker].acknowledged(Some(number));
-                    self.desk.world.figures.count("acknowledged: keys made");
-                    self.spread(maker, handle, number).await;
+                    self.model.begin(handle, SERVERS)[creator].acknowledged(Some(number));
+                    self.session.context.report.count("acknowledged: keys made");
+                    self.copy_to_others(creator, handle, number).await;
                 }
             }
-            Err(failure) => match said(&failure) {
-                Said::Silence | Said::Doubt => drop(self.book.orphans.insert((maker, number))),
-                Said::Nothing | Said::LoggedOut => {}
-                Said::Absent | Said::Present | Said::Wrong => {
-                    self.desk.wrong(&format!("server {maker} made no key: {failure}"));
+            Err(error) => match effect_of(&error) {
+                Effect::NoResponse | Effect::InDoubt => drop(self.model.orphans.insert((creator, number))),
+                Effect::Nothing | Effect::LoggedOut => {}
+                Effect::Absent | Effect::Present | Effect::Unexpected => {
+                    self.session.violation(&format!("server {creator} made no key: {error}"));
                 }
             },
         }
     }
 
     /// Copies a key to the servers that lack it.
-    async fn spread(&mut self, from: usize, handle: KeyHandle, number: u64) {
-        let Ok(object) = self.desk.perform(from, ExtractKey { handle }).await else { return };
+    async fn copy_to_others(&mut self, from: usize, handle: KeyHandle, number: u64) {
+        let Ok(object) = self.session.execute(from, ExtractKey { handle }).await else { return };
         for server in self.lacking(handle) {
-            let (place, existing) = (Place::SameHandle, Existing::Compare);
+            let place = Place::SameHandle;
+            let existing = Existing::Compare;
             let insert = InsertKey { object: object.clone(), place, existing };
-            let answer = self.desk.perform(server, insert).await;
-            if let Ok(inserted @ (Inserted::Differs(..) | Inserted::Replaced(_))) = &answer {
-                self.desk.wrong(&format!("server {server} had another key {handle}: {inserted:?}"));
+            let result = self.session.execute(server, insert).await;
+            if let Ok(inserted @ (Inserted::Differs(..) | Inserted::Replaced(_))) = &result {
+                self.session.violation(&format!("server {server} had another key {handle}: {inserted:?}"));
             }
-            self.note(server, handle, Some(number), answer.map(drop));
+            self.record(server, handle, Some(number), result.map(drop));
         }
     }
 
     fn lacking(&self, handle: KeyHandle) -> Vec<usize> {
-        let lacks = |server: &usize| !self.book.keys[&handle][*server].may_be(Option::is_some);
+        let lacks = |server: &usize| !self.model.keys[&handle][*server].may_be(Option::is_some);
         (0..SERVERS).filter(lacks).collect()
     }
 
     /// Repairs what a server that was down has missed, as syncKey does.
     async fn sync(&mut self, settled: &[KeyHandle]) {
         let Some(handle) = settled.iter().find(|handle| !self.lacking(**handle).is_empty()) else { return };
-        let cells = &self.book.keys[handle];
+        let cells = &self.model.keys[handle];
         let known = |server: usize| cells[server].known().copied().flatten();
         if let Some((from, number)) = (0..SERVERS).find_map(|server| Some((server, known(server)?))) {
-            self.spread(from, *handle, number).await;
+            self.copy_to_others(from, *handle, number).await;
         }
     }
 
     async fn label(&mut self, handle: KeyHandle) {
         let (number, label) = self.next_label();
-        let (attribute, value) = (Attribute::Label, Value::Text(label));
-        let answers = self.desk.change(SetAttribute { handle, attribute, value }).await;
-        for (server, answer) in answers.into_iter().enumerate() {
-            self.note(server, handle, Some(number), answer);
+        let attribute = Attribute::Label;
+        let value = Value::Text(label);
+        let results = self.session.change(SetAttribute { handle, attribute, value }).await;
+        for (server, result) in results.into_iter().enumerate() {
+            self.record(server, handle, Some(number), result);
         }
     }
 
     async fn delete(&mut self, handle: KeyHandle) {
-        let answers = self.desk.change(DeleteKey { handle }).await;
-        for (server, answer) in answers.into_iter().enumerate() {
-            self.note(server, handle, None, answer);
+        let results = self.session.change(DeleteKey { handle }).await;
+        for (server, result) in results.into_iter().enumerate() {
+            self.record(server, handle, None, result);
         }
     }
 
-    /// What an answer to a change of a key says of it.
-    fn note(
+    /// Updates the model with the result of a change.
+    fn record(
         &mut self,
         server: usize,
         handle: KeyHandle,
         value: Option<u64>,
-        answer: Result<(), ServerError>,
+        result: Result<(), ServerError>,
     ) {
-        let cell: &mut Cell<_> = &mut self.book.keys.get_mut(&handle).unwrap()[server];
-        match answer.map_err(|failure| (said(&failure), failure)) {
+        let cell: &mut Cell<_> = &mut self.model.keys.get_mut(&handle).unwrap()[server];
+        match result.map_err(|error| (effect_of(&error), error)) {
             Ok(()) => {
                 cell.acknowledged(value);
-                self.desk.world.figures.count("acknowledged: changes of keys");
+                self.session.context.report.count("acknowledged: changes of keys");
             }
-            Err((Said::Doubt, _)) => cell.doubtful(value),
-            Err((Said::Silence, _)) => cell.lost(value),
-            Err((Said::Nothing | Said::LoggedOut, _)) => {}
-            Err((Said::Absent, _)) if cell.allows(&None) => {}
-            Err((Said::Absent | Said::Present | Said::Wrong, failure)) => {
-                self.desk.wrong(&format!("key {handle} on server {server}, {cell:?}: {failure}"));
+            Err((Effect::InDoubt, _)) => cell.doubtful(value),
+            Err((Effect::NoResponse, _)) => cell.lost(value),
+            Err((Effect::Nothing | Effect::LoggedOut, _)) => {}
+            Err((Effect::Absent, _)) if cell.allows(&None) => {}
+            Err((Effect::Absent | Effect::Present | Effect::Unexpected, error)) => {
+                self.session.violation(&format!("key {handle} on server {server}, {cell:?}: {error}"));
             }
         }
     }
 
     async fn read(&mut self, handle: KeyHandle) {
-        for (server, answer) in self.desk.read(ReadAttributes { handle }).await.into_iter().enumerate() {
-            let found = match answer {
+        for (server, result) in self.session.read(ReadAttributes { handle }).await.into_iter().enumerate() {
+            let found = match result {
                 Ok(attributes) => number(&attributes.label),
-                Err(failure) if said(&failure) == Said::Absent => None,
+                Err(error) if effect_of(&error) == Effect::Absent => None,
                 Err(_) => continue,
             };
-            self.desk.world.figures.count("reads compared");
-            if !self.book.allows(server, handle, found) {
-                let cells = &self.book.keys[&handle];
-                self.desk
-                    .wrong(&format!("key {handle} on server {server} is {found:?}, not one of {cells:?}"));
+            self.session.context.report.count("reads compared");
+            if !self.model.allows(server, handle, found) {
+                let cells = &self.model.keys[&handle];
+                self.session.violation(&format!(
+                    "key {handle} on server {server} is {found:?}, not one of {cells:?}"
+                ));
             }
         }
     }
 
-    /// All keys that are known to be there are found.
+    /// Checks that a search finds all keys that are known to exist.
     async fn find(&mut self) {
-        for (server, answer) in self.desk.read(FindKeys::default()).await.into_iter().enumerate() {
-            let Ok(found) = answer else { continue };
+        for (server, result) in self.session.read(FindKeys::default()).await.into_iter().enumerate() {
+            let Ok(found) = result else { continue };
             let is_missing =
-                |handle: &&KeyHandle| !found.contains(handle) && !self.book.allows(server, **handle, None);
-            if let Some(handle) = self.book.keys.keys().find(is_missing) {
-                self.desk.wrong(&format!("key {handle} is gone from server {server}"));
+                |handle: &&KeyHandle| !found.contains(handle) && !self.model.allows(server, **handle, None);
+            if let Some(handle) = self.model.keys.keys().find(is_missing) {
+                self.session.violation(&format!("key {handle} is gone from server {server}"));
             }
-            self.desk.world.figures.count("lists compared");
+            self.session.context.report.count("lists compared");
         }
     }
 }
@@ -228,7 +232,7 @@ pub(crate) fn label(name: &str, number: u64) -> String {
     format!("{name}-{number}")
 }
 
-/// The number of a label.
+/// Returns the number in a label.
 pub(crate) fn number(label: &str) -> Option<u64> {
     label.rsplit_once('-')?.1.parse().ok()
 }

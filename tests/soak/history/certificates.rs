@@ -8,7 +8,7 @@ use super::{Actor, Role};
 pub(super) struct Certificates {
     actor: Actor,
     steps: usize,
-    /// With its label, unless a failure has left that open.
+    /// The stored certificate with its label, unless a failure has left that open.
     current: Option<(CertificateId, Option<String>)>,
     removed: Vec<CertificateId>,
 }
@@ -57,8 +57,8 @@ impl Role for Certificates {
         };
     }
 
-    fn verify(&mut self, judge: &Actor) -> String {
-        judge.client.run(async |cluster| self.audit(cluster).await).unwrap();
+    fn verify(&mut self, verifier: &Actor) -> String {
+        verifier.client.run(async |cluster| self.audit(cluster).await).unwrap();
         format!("{} changes of certificates, {} removed", self.steps, self.removed.len())
     }
 }

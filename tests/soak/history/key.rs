@@ -6,7 +6,7 @@ use protocol::creation::Property;
 use protocol::key::Sharing;
 use testutils::signer::create;
 
-/// What the last change of each kind was acknowledged to be. `None` is what a failure has left open.
+/// The last acknowledged value of each property of a key; `None` if a failed change has left it in doubt.
 #[derive(Debug)]
 pub(super) struct Model {
     pub(super) name: String,

@@ -8,7 +8,7 @@ mod network;
 mod owner;
 mod rivals;
 pub(crate) mod scenarios;
-mod stage;
+mod testbed;
 mod users;
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,7 +23,7 @@ use application::Application;
 use certificates::Certificates;
 use owner::Owner;
 use rivals::Rivals;
-use stage::{Actor, Stage};
+use testbed::{Actor, Testbed};
 use users::Users;
 
 /// A client with a model of what it was told.
@@ -35,21 +35,21 @@ trait Role: Send {
     fn repair(&mut self) {}
 
     /// Asserts what must hold once the HSMs are equal, and returns counts of what it did.
-    fn verify(&mut self, judge: &Actor) -> String;
+    fn verify(&mut self, verifier: &Actor) -> String;
 }
 
 /// In every fourth history, one member speaks the previous protocol version to clients.
 pub(crate) fn play(seed: u64, time: Duration) -> Result<(), String> {
-    let played = thread::spawn(move || run(seed, time)).join();
-    played.map_err(|_| format!("the history failed with --seed {seed} --seconds {}", time.as_secs()))
+    let result = thread::spawn(move || run(seed, time)).join();
+    result.map_err(|_| format!("the history failed with --seed {seed} --seconds {}", time.as_secs()))
 }
 
 fn run(seed: u64, time: Duration) {
     let runtime = Runtime::new().unwrap();
     let _inside = runtime.enter();
     let replacements = (time.as_secs() / 30).clamp(1, 12) as u32;
-    let mut stage = Stage::new(3 + replacements, seed.is_multiple_of(4));
-    let mut roles = cast(&stage, seed);
+    let mut testbed = Testbed::new(3 + replacements, seed.is_multiple_of(4));
+    let mut roles = create_roles(&testbed, seed);
     let is_over = &AtomicBool::new(false);
     thread::scope(|scope| {
         for role in &mut roles {
@@ -60,22 +60,22 @@ fn run(seed: u64, time: Duration) {
                 }
             });
         }
-        let ended = scope.spawn(|| disturb(&mut stage, seed, time, replacements)).join();
+        let ended = scope.spawn(|| inject_faults(&mut testbed, seed, time, replacements)).join();
         is_over.store(true, Ordering::Relaxed);
         ended.unwrap();
     });
-    stage.heal();
+    testbed.heal();
     roles.iter_mut().for_each(|role| role.repair());
-    stage.converge();
-    let judge = stage.discoverer(SeededRandom::new(seed, "judge"), Cu, "alice");
-    roles.iter_mut().for_each(|role| println!("history: {}", role.verify(&judge)));
+    testbed.converge();
+    let verifier = testbed.discoverer(SeededRandom::new(seed, "judge"), Cu, "alice");
+    roles.iter_mut().for_each(|role| println!("history: {}", role.verify(&verifier)));
 }
 
-fn cast(stage: &Stage, seed: u64) -> Vec<Box<dyn Role>> {
-    let actor = |role: &str, user_type, name| stage.actor(SeededRandom::new(seed, role), user_type, name);
+fn create_roles(testbed: &Testbed, seed: u64) -> Vec<Box<dyn Role>> {
+    let actor = |role: &str, user_type, name| testbed.actor(SeededRandom::new(seed, role), user_type, name);
     let discoverer =
-        |role: &str, user_type, name| stage.discoverer(SeededRandom::new(seed, role), user_type, name);
-    let owner = |number, actor| Box::new(Owner::new(actor, number, stage.is_mixed));
+        |role: &str, user_type, name| testbed.discoverer(SeededRandom::new(seed, role), user_type, name);
+    let owner = |number, actor| Box::new(Owner::new(actor, number, testbed.is_mixed));
     vec![
         owner(0, actor("owner 0", Cu, "alice")),
         owner(1, actor("owner 1", Cu, "alice")),
@@ -91,15 +91,15 @@ fn cast(stage: &Stage, seed: u64) -> Vec<Box<dyn Role>> {
     ]
 }
 
-fn disturb(stage: &mut Stage, seed: u64, time: Duration, replacements: u32) {
+fn inject_faults(testbed: &mut Testbed, seed: u64, time: Duration, replacements: u32) {
     let mut random = SeededRandom::new(seed, "faults");
-    for act in 0..=replacements {
-        if act > 0 {
-            stage.replace_oldest();
+    for phase in 0..=replacements {
+        if phase > 0 {
+            testbed.replace_oldest();
         }
         let start = Instant::now();
         while start.elapsed() < time / (replacements + 1) {
-            stage.disturb(&mut random);
+            testbed.inject_fault(&mut random);
         }
     }
 }

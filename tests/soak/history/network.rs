@@ -27,10 +27,10 @@ pub(super) enum Direction {
 
 #[derive(Default)]
 struct Faults {
-    trap: Option<Trap>,
+    held: Option<HeldMessage>,
     /// Until when nothing passes in one direction.
     cut: Option<(Direction, Instant)>,
-    /// Of every response.
+    /// The delay of every response.
     latency: Duration,
     /// Ends the connections that are open now.
     reset: CancellationToken,
@@ -39,7 +39,7 @@ struct Faults {
 }
 
 /// Holds one message back.
-struct Trap {
+struct HeldMessage {
     direction: Direction,
     /// Messages that pass first.
     skip: usize,
@@ -66,7 +66,7 @@ impl Path {
     /// Holds back one of the next few messages, at times for longer than a reservation lasts.
     pub(super) fn hold_back(&self, random: &mut SeededRandom) {
         let times = if random.below(12) == 0 { 5500..7000 } else { 200..1500 };
-        self.faults.lock().unwrap().trap = Some(Trap {
+        self.faults.lock().unwrap().held = Some(HeldMessage {
             direction: random.weighted(&[(4, Direction::Request), (1, Direction::Response)]),
             skip: random.below(6),
             time: random.millis(times),
@@ -76,8 +76,8 @@ impl Path {
 
     /// Delivers one request late, and ends its sender's connection.
     pub(super) fn hold_request(&self, skip: usize, time: Duration) {
-        self.faults.lock().unwrap().trap =
-            Some(Trap { direction: Direction::Request, skip, time, drops_sender: true });
+        self.faults.lock().unwrap().held =
+            Some(HeldMessage { direction: Direction::Request, skip, time, drops_sender: true });
     }
 
     /// Lets nothing pass in one direction for a while. TCP delivers it afterwards.
@@ -97,27 +97,29 @@ impl Path {
     /// Ends all faults, and returns when the last message that was held back arrives.
     pub(super) fn heal(&self) -> Option<Instant> {
         let mut faults = self.faults.lock().unwrap();
-        (faults.trap, faults.cut, faults.latency) = (None, None, Duration::ZERO);
+        faults.held = None;
+        faults.cut = None;
+        faults.latency = Duration::ZERO;
         faults.last_arrival
     }
 }
 
 impl Faults {
     /// Returns the delay of a message, and whether its sender loses the connection.
-    fn fate(&mut self, direction: Direction) -> (Duration, bool) {
+    fn next_fault(&mut self, direction: Direction) -> (Duration, bool) {
         let cut = self.cut.filter(|(cut, _)| *cut == direction);
         let mut delay = cut.map_or(Duration::ZERO, |(_, end)| end.saturating_duration_since(Instant::now()));
         if direction == Direction::Response {
             delay += self.latency;
         }
-        let trap = self.trap.take_if(|trap| {
-            let is_due = trap.direction == direction && trap.skip == 0;
-            trap.skip = trap.skip.saturating_sub(usize::from(trap.direction == direction));
+        let held = self.held.take_if(|held| {
+            let is_due = held.direction == direction && held.skip == 0;
+            held.skip = held.skip.saturating_sub(usize::from(held.direction == direction));
             is_due
         });
-        delay += trap.as_ref().map_or(Duration::ZERO, |trap| trap.time);
+        delay += held.as_ref().map_or(Duration::ZERO, |held| held.time);
         self.last_arrival = self.last_arrival.max(Some(Instant::now() + delay));
-        (delay, trap.is_some_and(|trap| trap.drops_sender))
+        (delay, held.is_some_and(|held| held.drops_sender))
     }
 }
 
@@ -146,7 +148,7 @@ async fn forward(
     loop {
         let length =
             ended.run_until_cancelled(from.read(&mut buffer)).await?.ok().filter(|read| *read > 0)?;
-        let (delay, drops_sender) = faults.lock().unwrap().fate(direction);
+        let (delay, drops_sender) = faults.lock().unwrap().next_fault(direction);
         if drops_sender {
             ended.cancel();
         }

@@ -19,12 +19,20 @@ pub(super) struct Owner {
     acknowledged: usize,
     keys: Vec<Model>,
     /// Keys that no HSM was able to create.
-    unborn: Vec<String>,
+    failed_creations: Vec<String>,
 }
 
 impl Owner {
     pub(super) fn new(actor: Actor, number: usize, is_mixed: bool) -> Self {
-        Self { actor, number, is_mixed, steps: 0, acknowledged: 0, keys: Vec::new(), unborn: Vec::new() }
+        Self {
+            actor,
+            number,
+            is_mixed,
+            steps: 0,
+            acknowledged: 0,
+            keys: Vec::new(),
+            failed_creations: Vec::new(),
+        }
     }
 
     fn create(&mut self, name: String) {
@@ -32,7 +40,7 @@ impl Owner {
             Ok(model) => self.keys.push(model),
             // An HSM that was lost during the commit may have it.
             Err(Error::TooFewCopies(_)) => {}
-            Err(_) => self.unborn.push(name),
+            Err(_) => self.failed_creations.push(name),
         }
     }
 }
@@ -63,7 +71,8 @@ impl Role for Owner {
             _ => sign(cluster, &model.key, &model.name).await,
         });
         self.acknowledged += usize::from(done.is_ok());
-        let is_gone = done.is_err_and(|error| error.is_gone());
+        // Choice 16 uses other keys, which other clients delete.
+        let is_gone = choice != 16 && done.is_err_and(|error| error.is_gone());
         assert!(model.exists != Some(true) || !is_gone, "a key is reported as missing: {model:?}");
         if model.exists.is_none() && is_gone {
             // It is not worth more steps, and may still turn up on a member that was down.
@@ -71,9 +80,9 @@ impl Role for Owner {
         }
     }
 
-    fn verify(&mut self, judge: &Actor) -> String {
-        let verified = judge.client.run(async |cluster| {
-            for name in &self.unborn {
+    fn verify(&mut self, verifier: &Actor) -> String {
+        let verified = verifier.client.run(async |cluster| {
+            for name in &self.failed_creations {
                 assert!(find(cluster, name).await?.is_empty(), "a failed creation has left {name}");
             }
             for model in &self.keys {

@@ -39,7 +39,7 @@ impl Rivals {
         Self { officers, owners, races: 0 }
     }
 
-    /// Whether both changed the password. Then all HSMs must have the same one; the label has to converge in the end.
+    /// Returns whether both changed the password. Then all HSMs must have the same one; the label has to converge in the end.
     fn race(&mut self) -> bool {
         self.races += 1;
         self.both(&self.owners, async |cluster, label| {

@@ -24,16 +24,16 @@ use wire::link::Address;
 use super::key::Model;
 use super::network::{Direction, Path};
 use super::owner::find;
-use super::stage::{Actor, Stage};
+use super::testbed::{Actor, Testbed};
 use crate::nodes::run;
 use crate::random::SeededRandom;
 
 pub(crate) fn all() -> Vec<Trial> {
-    let trial = |name, scenario: fn(&Stage)| {
+    let trial = |name, scenario: fn(&Testbed)| {
         Trial::test(name, move || {
             let runtime = Runtime::new().unwrap();
             let _inside = runtime.enter();
-            scenario(&Stage::new(3, false));
+            scenario(&Testbed::new(3, false));
             Ok(())
         })
     };
@@ -59,11 +59,11 @@ enum Change {
 /// How long a request is held back: the next change is done by then, unless it waits.
 const LATE: Duration = Duration::from_millis(600);
 
-/// More than any change sends to one HSM.
+/// An upper bound on the requests that a change sends to one HSM.
 const REQUESTS: usize = 8;
 
 /// Holds back each request of one change in turn, and makes another change meanwhile.
-fn late_requests(stage: &Stage) {
+fn late_requests(testbed: &Testbed) {
     use Change::{Create, Delete, Relabel, Share, Unshare};
     let pairs = [
         (Create, Delete),
@@ -76,7 +76,7 @@ fn late_requests(stage: &Stage) {
     ];
     thread::scope(|scope| {
         for (late, next) in pairs {
-            let alice = alice(stage);
+            let alice = alice(testbed);
             scope.spawn(move || {
                 let acknowledged = (0..REQUESTS).filter(|skip| overtake(&alice, *skip, late, next)).count();
                 assert!(acknowledged > 0, "{next:?} never succeeds after a late {late:?}");
@@ -88,7 +88,7 @@ fn late_requests(stage: &Stage) {
 /// Returns whether the second change was acknowledged.
 fn overtake(alice: &Actor, skip: usize, late: Change, next: Change) -> bool {
     let path = &alice.paths[2];
-    let played = alice.client.run(async |cluster| {
+    let result = alice.client.run(async |cluster| {
         let name = format!("{late:?}-{next:?}-{skip}");
         if matches!(late, Change::Create) {
             path.hold_request(skip, LATE);
@@ -109,7 +109,7 @@ fn overtake(alice: &Actor, skip: usize, late: Change, next: Change) -> bool {
         }
         Ok(())
     });
-    played.is_ok()
+    result.is_ok()
 }
 
 async fn make(cluster: &mut Connection, model: &mut Model, change: Change, label: &str) -> Result<(), Error> {
@@ -122,17 +122,17 @@ async fn make(cluster: &mut Connection, model: &mut Model, change: Change, label
     }
 }
 
-fn late_for_the_key_tool(stage: &Stage) {
-    let alice = alice(stage);
+fn late_for_the_key_tool(testbed: &Testbed) {
+    let alice = alice(testbed);
     for skip in 0..REQUESTS {
         alice.paths[2].hold_request(skip, LATE * 2);
         let created = alice.client.run(async |cluster| Model::create(cluster, &format!("key{skip}")).await);
         let Ok(mut model) = created else { continue };
         let mut delete =
-            kmu(&[utf8(&stage.cluster.config()), "singlecmd", "loginHSM", "-u", "CU", "-s", "alice"]);
+            kmu(&[utf8(&testbed.cluster.config()), "singlecmd", "loginHSM", "-u", "CU", "-s", "alice"]);
         delete.args(["-p", CO_PASSWORD, "deleteKey", "-k", &model.key.handle.to_string()]);
         model.exists = (process::run(&mut delete, "").code == Some(0)).then_some(false);
-        stage.heal();
+        testbed.heal();
         for _ in 0..5 {
             let _ = alice.client.run(async |cluster| model.audit(cluster, &model.key).await);
         }
@@ -140,12 +140,12 @@ fn late_for_the_key_tool(stage: &Stage) {
 }
 
 /// A commit that arrives after its reservation has expired counts only if its client is still waiting.
-fn slow_commit(stage: &Stage) {
+fn slow_commit(testbed: &Testbed) {
     let runtime = Handle::current();
     for is_waiting in [false, true] {
         let name = format!("waiting_{is_waiting}");
-        let path = Path::to(socket_address(&stage.cluster, 0));
-        let config = Config::load(&stage.cluster.config()).unwrap();
+        let path = Path::to(socket_address(&testbed.cluster, 0));
+        let config = Config::load(&testbed.cluster.config()).unwrap();
         let dial =
             Dial { address: Address::Socket(path.address), ..Dial::new(&config.entries()[0]).unwrap() };
         let mut cluster = Cluster::new(vec![dial], Limits::default(), Interrupt::default());
@@ -158,33 +158,34 @@ fn slow_commit(stage: &Stage) {
         };
         let create =
             CreateUser { user_type: UserType::Cu, name: name.clone(), password, second_factor: None };
-        let question = PreparedRequest::new(create).unwrap();
+        let request = PreparedRequest::new(create).unwrap();
         let mut supervisor = |_: &Server, _: &ServerError| Choice::Stop;
         let changed = runtime.block_on(async {
             cluster.open(&[0], |_| (), |_, _| ()).await;
             assert_eq!(cluster.read(&[0], login).await.unwrap(), [Ok(())]);
-            let agreement = cluster.prepare(&[0], &question, &mut supervisor).await;
+            let prepared = cluster.prepare(&[0], &request, &mut supervisor).await;
             let time = LEASE + Duration::from_secs(1);
             if is_waiting {
                 path.cut(Direction::Request, time)
             } else {
                 path.hold_request(0, time)
             }
-            cluster.commit(agreement, &question, &mut supervisor).await
+            cluster.commit(prepared, &request, &mut supervisor).await
         });
         sleep(path.heal().unwrap().saturating_duration_since(Instant::now()) + LATE);
         assert_eq!(changed.done.len(), usize::from(is_waiting));
-        assert_eq!(stage.cluster.play("listUsers\n").stdout.contains(&name), is_waiting);
+        assert_eq!(testbed.cluster.play("listUsers\n").stdout.contains(&name), is_waiting);
     }
 }
 
-fn old_copy(stage: &Stage) {
-    let alice = alice(stage);
+fn old_copy(testbed: &Testbed) {
+    let alice = alice(testbed);
     let [mut deleted, kept] =
         ["deleted", "kept"].map(|name| retry(&alice, async |cluster| Model::create(cluster, name).await));
-    stage.converge();
-    let node = &stage.nodes[0];
-    let (store, copy) = (node.folder().join("hsm.redb"), stage.cluster.path("old.redb"));
+    testbed.converge();
+    let node = &testbed.nodes[0];
+    let store = node.directory().join("hsm.redb");
+    let copy = testbed.cluster.path("old.redb");
     node.end("-TERM");
     assert!(run(Command::new("cp").args([&store, &copy])));
     node.start_again();
@@ -197,44 +198,44 @@ fn old_copy(stage: &Stage) {
     });
     // Rounds of replication, after which the deletion's version is dropped; a restart empties the memory, too.
     sleep(Duration::from_secs(5));
-    stage.nodes.iter().for_each(|node| node.end("-KILL"));
+    testbed.nodes.iter().for_each(|node| node.end("-KILL"));
     assert!(run(Command::new("cp").args([&copy, &store])));
-    stage.nodes.iter().for_each(crate::nodes::Node::start_again);
-    stage.converge();
+    testbed.nodes.iter().for_each(crate::nodes::Node::start_again);
+    testbed.converge();
     let count = |name| retry(&alice, async |cluster| find(cluster, name).await).len();
     assert_eq!([count(&deleted.name), count(&kept.name)], [0, 1]);
 }
 
-/// With a ticket of the HSM that restarts, and without: an application that has logged in while it was down.
-fn closed_sessions(stage: &Stage) {
+/// Closes the sessions of an application that has a ticket of the restarting HSM, and of one that logged in while it was down.
+fn closed_sessions(testbed: &Testbed) {
     for was_down in [false, true] {
-        let node = &stage.nodes[0];
+        let node = &testbed.nodes[0];
         if was_down {
             node.end("-TERM");
         }
-        let application = stage.actor(SeededRandom::new(0, "dave"), UserType::Cu, "dave");
+        let application = testbed.actor(SeededRandom::new(0, "dave"), UserType::Cu, "dave");
         if was_down {
             node.start_again();
         }
         sleep(Duration::from_secs(1));
-        stage
+        testbed
             .cluster
             .play(&format!("loginHSM CO admin {CO_PASSWORD}\ncloseSessions CU dave\ny\n"))
             .with_code(0);
-        stage.nodes.iter().for_each(|node| node.end("-KILL"));
+        testbed.nodes.iter().for_each(|node| node.end("-KILL"));
         node.start_again();
         let search = || application.client.run(async |cluster| cluster.send(&[], FindKeys::default()).await);
         wait_until(|| {
             assert!(search().is_err(), "closeSessions has not lasted");
             !application.client.is_logged_in()
         });
-        stage.nodes[1..].iter().for_each(crate::nodes::Node::start_again);
+        testbed.nodes[1..].iter().for_each(crate::nodes::Node::start_again);
         wait_until(|| application.log_in() && search().is_ok());
     }
 }
 
-fn mapped_port(stage: &Stage) {
-    let alice = alice(stage);
+fn mapped_port(testbed: &Testbed) {
+    let alice = alice(testbed);
     let before: Vec<_> = alice.paths.iter().map(|path| path.heal()).collect();
     wait_until(|| {
         let found = alice.client.run(async |cluster| cluster.send_to_all(&[], FindKeys::default()).await);
@@ -243,11 +244,11 @@ fn mapped_port(stage: &Stage) {
     assert!(alice.paths.iter().zip(before).all(|(path, before)| path.heal() > before), "a path is unused");
 }
 
-fn alice(stage: &Stage) -> Actor {
-    stage.actor(SeededRandom::new(0, "alice"), UserType::Cu, "alice")
+fn alice(testbed: &Testbed) -> Actor {
+    testbed.actor(SeededRandom::new(0, "alice"), UserType::Cu, "alice")
 }
 
-/// On a busy machine an HSM may be too slow at times.
+/// Retries a call, because an HSM on a busy machine may be too slow at times.
 fn retry<T>(actor: &Actor, call: impl AsyncFn(&mut Connection) -> Result<T, Error>) -> T {
     (0..50).find_map(|_| actor.client.run(&call).ok()).unwrap()
 }

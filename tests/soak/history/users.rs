@@ -65,8 +65,8 @@ impl Role for Users {
         }
     }
 
-    fn verify(&mut self, judge: &Actor) -> String {
-        let users = judge.client.run(async |cluster| cluster.send(&[], ListUsers).await).unwrap();
+    fn verify(&mut self, verifier: &Actor) -> String {
+        let users = verifier.client.run(async |cluster| cluster.send(&[], ListUsers).await).unwrap();
         assert!(users.iter().all(|user| !user.name.starts_with("temporary")), "a deleted user has returned");
         format!("{} users created and deleted", self.deleted)
     }

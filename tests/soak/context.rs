@@ -1,4 +1,4 @@
-//! What all actors share.
+//! The state that all actors share.
 
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -9,16 +9,16 @@ use testutils::cluster::Cluster;
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
-use crate::figures::Figures;
 use crate::nodes::Node;
+use crate::report::Report;
 use hsmd::faults::Relay;
 
 pub(crate) const SERVERS: usize = 3;
 
-/// How much of everything.
+/// The size of a run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Scale {
-    /// All that an HSM holds, the two that it is made with included.
+    /// The users of an HSM, including the two that it starts with.
     pub(crate) users: usize,
     pub(crate) keys: usize,
     /// Users with connections to all HSMs, who own the keys.
@@ -26,15 +26,15 @@ pub(crate) struct Scale {
     /// Real consoles of each kind at a time.
     pub(crate) consoles: usize,
     /// Connections to each HSM that never log in.
-    pub(crate) strangers: usize,
-    /// The longest a worker thinks between two commands.
-    pub(crate) think: Duration,
-    /// Of the HSM whose disk fills up.
+    pub(crate) unauthenticated_clients: usize,
+    /// The longest pause of a worker between two commands.
+    pub(crate) think_time: Duration,
+    /// The size of the disk that fills up.
     pub(crate) disk_mebibytes: usize,
 }
 
 impl Scale {
-    /// What an HSM can hold at most, for a run that has the time to make it; less for a short one.
+    /// Returns an HSM's full capacity for a run that has the time to fill it, and less for a short one.
     pub(crate) fn of(time: Duration) -> Self {
         if time >= Duration::from_secs(300) {
             Self {
@@ -42,8 +42,8 @@ impl Scale {
                 keys: MAX_KEYS,
                 workers: 120,
                 consoles: 3,
-                strangers: 300,
-                think: Duration::from_millis(400),
+                unauthenticated_clients: 300,
+                think_time: Duration::from_millis(400),
                 disk_mebibytes: 128,
             }
         } else {
@@ -52,8 +52,8 @@ impl Scale {
                 keys: 120,
                 workers: 12,
                 consoles: 1,
-                strangers: 30,
-                think: Duration::from_millis(80),
+                unauthenticated_clients: 30,
+                think_time: Duration::from_millis(80),
                 disk_mebibytes: 48,
             }
         }
@@ -64,29 +64,29 @@ impl Scale {
     }
 }
 
-pub(crate) struct World {
+pub(crate) struct Context {
     pub(crate) seed: u64,
     pub(crate) scale: Scale,
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) nodes: Vec<Node>,
     pub(crate) relays: Mutex<Vec<Relay>>,
-    /// How to reach the HSMs themselves.
+    /// The addresses of the HSMs.
     pub(crate) direct: Vec<Dial>,
-    /// How to reach the relays before them, which cut connections.
+    /// The addresses of their relays, which cut connections.
     pub(crate) relayed: Vec<Dial>,
-    pub(crate) figures: Figures,
+    pub(crate) report: Report,
     pub(crate) runtime: Handle,
-    /// Unset while the cluster is made.
+    /// The end of the run; unset during setup.
     pub(crate) until: OnceLock<Instant>,
 }
 
-impl World {
-    /// Whether actors begin nothing new.
+impl Context {
+    /// Returns whether actors must start nothing new.
     pub(crate) fn is_over(&self) -> bool {
-        self.until.get().is_some_and(|until| Instant::now() >= *until) || self.figures.is_wrong()
+        self.until.get().is_some_and(|until| Instant::now() >= *until) || self.report.has_violations()
     }
 
-    /// The run ends after this time, or when anything is wrong.
+    /// Starts the run, which ends after this time or at the first violation.
     pub(crate) fn begin(&self, time: Duration) {
         let is_first = self.until.set(Instant::now() + time).is_ok();
         assert!(is_first, "it has begun already");

@@ -30,7 +30,7 @@ const OLDER: usize = 1;
 const SMALL: u32 = 2;
 
 /// A cluster of which three HSMs are members at a time. The others wait, without keys, for their turn.
-pub(super) struct Stage {
+pub(super) struct Testbed {
     pub(super) cluster: Arc<Cluster>,
     pub(super) nodes: Vec<Node>,
     /// The addresses that members have for each other, and that clients discover.
@@ -65,7 +65,7 @@ impl Actor {
     }
 }
 
-impl Stage {
+impl Testbed {
     pub(super) fn new(count: u32, is_mixed: bool) -> Self {
         let cluster = Arc::new(Cluster::activated(count));
         cluster.set_replication_interval(Some(1));
@@ -81,10 +81,10 @@ impl Stage {
         let advertised = targets.iter().copied().map(Path::to).collect();
         if is_mixed {
             targets[OLDER] =
-                Handle::current().block_on(older_hsm(VERSION - 1, &nodes[OLDER].folder(), targets[OLDER]));
+                Handle::current().block_on(older_hsm(VERSION - 1, &nodes[OLDER].directory(), targets[OLDER]));
         }
         let config = Config::load(&cluster.config()).unwrap();
-        let stage = Self {
+        let testbed = Self {
             dials: config.servers().map(|server| Dial::new(server).unwrap()).collect(),
             servers: cluster.servers(),
             client_paths: Mutex::default(),
@@ -95,9 +95,9 @@ impl Stage {
             targets,
             is_mixed,
         };
-        stage.nodes[3..].iter().for_each(|spare| spare.end("-TERM"));
-        stage.announce();
-        stage
+        testbed.nodes[3..].iter().for_each(|spare| spare.end("-TERM"));
+        testbed.restart_members();
+        testbed
     }
 
     /// Returns a client that has the addresses of all HSMs.
@@ -121,7 +121,7 @@ impl Stage {
         logged_in(vec![self.dials[self.members[0]].clone()], random, user_type, name)
     }
 
-    pub(super) fn disturb(&self, random: &mut SeededRandom) {
+    pub(super) fn inject_fault(&self, random: &mut SeededRandom) {
         let mut members = self.members.clone();
         members.rotate_left(random.below(3));
         let [one, other, third] = [0, 1, 2].map(|at| &self.nodes[members[at]]);
@@ -167,13 +167,13 @@ impl Stage {
         self.heal();
         let new = self.members[2] + 1;
         self.members.push(new);
-        self.tell(new);
+        self.write_members(new);
         self.nodes[new].start_again();
-        self.announce();
+        self.restart_members();
         // Several rounds of replication, for what only the oldest has.
         sleep(Duration::from_secs(4));
         self.nodes[self.members.remove(0)].end("-TERM");
-        self.announce();
+        self.restart_members();
     }
 
     /// Ends all faults of the network, and waits for the messages that are still on their way.
@@ -201,16 +201,16 @@ impl Stage {
         }
     }
 
-    /// A rolling restart with the present members.
-    fn announce(&self) {
+    /// Restarts the members one by one, each with the current list of members.
+    fn restart_members(&self) {
         for number in &self.members {
             self.nodes[*number].end("-TERM");
-            self.tell(*number);
+            self.write_members(*number);
             self.nodes[*number].start_again();
         }
     }
 
-    fn tell(&self, number: usize) {
+    fn write_members(&self, number: usize) {
         let member = |node: &usize| json!({ "node_id": node, "hostname": "127.0.0.1", "port": self.advertised[*node].address.port() });
         let members: Value = self.members.iter().map(member).collect();
         self.cluster.set(number as u32, |settings| settings["members"] = members);

@@ -1,4 +1,4 @@
-//! What operators and their programs do to one HSM, and what is to be seen of it afterwards.
+//! Random changes of one HSM, and its contents afterwards.
 
 use std::collections::BTreeMap;
 
@@ -8,42 +8,42 @@ use protocol::compare::{KeyFingerprint, PrintKeys, PrintUsers, UserDetails};
 use protocol::key::{DeleteKey, FindKeys, GenerateKey, KeyHandle, ShareKey, Sharing, Template};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, UserId, UserType};
 
-use crate::region::{AES, Dice, Region, secret};
+use crate::console::{AES, Console, Random, secret};
 
-/// What a server holds, whatever the ids of its users.
+/// A server's users and keys, without the user ids, which differ between servers.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Contents {
     pub(crate) users: BTreeMap<(UserType, String), Option<UserDetails>>,
-    /// With the names of the owner and of those who share it.
+    /// Each key with the names of its owner and of the users it is shared with.
     pub(crate) keys: BTreeMap<KeyHandle, (String, Vec<String>, KeyFingerprint)>,
 }
 
 /// A change that one call makes.
 #[derive(Clone, Debug)]
-pub(crate) enum Deed {
+pub(crate) enum Change {
     CreateUser(UserType, String),
     DeleteUser(UserType, String),
     ChangePassword(UserType, String, String),
-    MakeKey,
+    GenerateKey,
     Share(KeyHandle, UserId),
     Label(KeyHandle, String),
     DeleteKey(KeyHandle),
 }
 
 impl Contents {
-    /// Of each server. A CO is logged in there.
-    pub(crate) async fn of_all(region: &mut Region) -> Vec<Self> {
+    /// Returns the contents of each server. A CO must be logged in.
+    pub(crate) async fn of_all(console: &mut Console) -> Vec<Self> {
         let mut all = Vec::new();
-        for server in 0..region.size() {
-            all.push(Self::of(region, server).await);
+        for server in 0..console.size() {
+            all.push(Self::of(console, server).await);
         }
         all
     }
 
-    async fn of(region: &mut Region, server: usize) -> Self {
-        let users = region.ask(server, PrintUsers).await.unwrap().users;
+    async fn of(console: &mut Console, server: usize) -> Self {
+        let users = console.send(server, PrintUsers).await.unwrap().users;
         let name = |id: &UserId| users.iter().find(|user| user.id == *id).unwrap().name.clone();
-        let page = region.ask(server, PrintKeys { after: None }).await.unwrap();
+        let page = console.send(server, PrintKeys { after: None }).await.unwrap();
         assert!(page.is_last);
         let key = |key: &KeyFingerprint| {
             let mut sharers: Vec<_> = key.shared_with.iter().map(name).collect();
@@ -56,15 +56,15 @@ impl Contents {
         Self { users: users.collect(), keys }
     }
 
-    /// Those of the source, and what is here besides.
-    pub(crate) fn made_like(&self, source: &Self) -> Self {
+    /// Returns these contents with those of the source copied over them.
+    pub(crate) fn overlaid_with(&self, source: &Self) -> Self {
         let mut alike = self.clone();
         alike.users.extend(source.users.clone());
         alike.keys.extend(source.keys.clone());
         alike
     }
 
-    /// Whether each user and key is as in one of these, and all of the first one are there.
+    /// Returns whether each user and key is as in `before` or `after`, and none of `before` is missing.
     pub(crate) fn is_between(&self, before: &Self, after: &Self) -> bool {
         let has_all = before.users.keys().all(|name| self.users.contains_key(name))
             && before.keys.keys().all(|handle| self.keys.contains_key(handle));
@@ -78,71 +78,72 @@ impl Contents {
     }
 }
 
-impl Deed {
-    /// Something that could be done here. Whoever may do it is logged in afterwards.
-    pub(crate) async fn on(region: &mut Region, server: usize, dice: &mut Dice) -> Option<Self> {
-        let name = format!("user_{}", dice.throw(4));
-        let password = format!("rotated_{}", dice.throw(3));
-        let choice = dice.throw(9);
+impl Change {
+    /// Chooses a change for this server, and logs in as a user who may make it.
+    pub(crate) async fn on(console: &mut Console, server: usize, random: &mut Random) -> Option<Self> {
+        let name = format!("user_{}", random.below(4));
+        let password = format!("rotated_{}", random.below(3));
+        let choice = random.below(9);
         match choice {
             0 | 1 => return Some(Self::CreateUser(UserType::Cu, name)),
             2 => return Some(Self::CreateUser(UserType::Co, "idle".to_owned())),
             3 => return Some(Self::DeleteUser(UserType::Cu, name)),
-            // Others log in with theirs.
+            // Only this user's password changes, because the test logs in as the others.
             4 => return Some(Self::ChangePassword(UserType::Co, "idle".to_owned(), password)),
             _ => {}
         }
-        if !region.names(server).await.contains(&name) {
+        if !console.names(server).await.contains(&name) {
             return None;
         }
-        let sharer = region.names(server).await[0].clone();
-        let sharer = region.id(server, &sharer).await;
-        region.as_cu_on(server, &name).await;
-        let handles = region.ask(server, FindKeys::default()).await.unwrap();
-        let handle = handles.get(dice.throw(handles.len().max(1))).copied();
+        let sharer = console.names(server).await[0].clone();
+        let sharer = console.id(server, &sharer).await;
+        console.as_cu_on(server, &name).await;
+        let handles = console.send(server, FindKeys::default()).await.unwrap();
+        let handle = handles.get(random.below(handles.len().max(1))).copied();
         Some(match (choice, handle) {
             (6, Some(handle)) => Self::Share(handle, sharer),
             (7, Some(handle)) => Self::Label(handle, password),
             (8, Some(handle)) => Self::DeleteKey(handle),
-            _ => Self::MakeKey,
+            _ => Self::GenerateKey,
         })
     }
 
-    pub(crate) async fn perform(&self, region: &mut Region, server: usize) -> Result<(), ServerError> {
+    pub(crate) async fn execute(&self, console: &mut Console, server: usize) -> Result<(), ServerError> {
         let initial = || secret("password1");
         match self.clone() {
             Self::CreateUser(user_type, name) => {
                 let create = CreateUser { user_type, name, password: initial(), second_factor: None };
-                region.ask(server, create).await.map(drop)
+                console.send(server, create).await.map(drop)
             }
-            Self::DeleteUser(user_type, name) => region.ask(server, DeleteUser { user_type, name }).await,
+            Self::DeleteUser(user_type, name) => console.send(server, DeleteUser { user_type, name }).await,
             Self::ChangePassword(user_type, name, password) => {
                 let password = secret(&password);
-                region.ask(server, ChangePassword { user_type, name, password, second_factor: None }).await
+                console.send(server, ChangePassword { user_type, name, password, second_factor: None }).await
             }
-            Self::MakeKey => {
+            Self::GenerateKey => {
                 let generate = GenerateKey { spec: AES, template: Template::default() };
-                region.ask(server, generate).await.map(drop)
+                console.send(server, generate).await.map(drop)
             }
             Self::Share(handle, user) => {
-                region.ask(server, ShareKey { handle, users: vec![user], sharing: Sharing::Share }).await
+                console.send(server, ShareKey { handle, users: vec![user], sharing: Sharing::Share }).await
             }
             Self::Label(handle, label) => {
-                let (attribute, value) = (Attribute::Label, Value::Text(label));
-                region.ask(server, SetAttribute { handle, attribute, value }).await
+                let attribute = Attribute::Label;
+                let value = Value::Text(label);
+                console.send(server, SetAttribute { handle, attribute, value }).await
             }
-            Self::DeleteKey(handle) => region.ask(server, DeleteKey { handle }).await,
+            Self::DeleteKey(handle) => console.send(server, DeleteKey { handle }).await,
         }
     }
 
-    /// Whether nothing but this may have been done between the two, and at most once.
+    /// Returns whether two contents differ by at most this change, made once.
     pub(crate) fn explains(&self, before: &Contents, after: &Contents) -> bool {
         let new = after.keys.keys().filter(|handle| !before.keys.contains_key(handle)).count();
-        let most = usize::from(matches!(self, Self::MakeKey));
+        let most = usize::from(matches!(self, Self::GenerateKey));
         let rest = |contents: &Contents| {
             let mut rest = contents.clone();
             match self {
-                Self::MakeKey => rest.keys.retain(|handle, _| before.keys.contains_key(handle)),
+                Self::GenerateKey => rest.keys.retain(|handle, _| before.keys.contains_key(handle)),
                 Self::Share(handle, _) | Self::Label(handle, _) | Self::DeleteKey(handle) => {
                     rest.keys.remove(handle);
                 }
@@ -151,7 +152,7 @@ impl Deed {
                 }
                 Self::DeleteUser(user_type, name) => {
                     rest.users.remove(&(*user_type, name.clone()));
-                    // It ends the shares of that user.
+                    // Deleting a user also ends that user's shares.
                     rest.keys.values_mut().for_each(|(_, sharers, _)| sharers.retain(|other| other != name));
                 }
             }
@@ -160,15 +161,15 @@ impl Deed {
         new <= most && rest(before) == rest(after)
     }
 
-    /// Whether it shows, where it was acknowledged.
-    pub(crate) fn shows(&self, before: &Contents, after: &Contents) -> bool {
+    /// Returns whether the change is visible.
+    pub(crate) fn is_visible(&self, before: &Contents, after: &Contents) -> bool {
         match self {
             Self::CreateUser(user_type, name) => after.users.contains_key(&(*user_type, name.clone())),
             Self::DeleteUser(user_type, name) => !after.users.contains_key(&(*user_type, name.clone())),
-            Self::MakeKey => after.keys.len() == before.keys.len() + 1,
+            Self::GenerateKey => after.keys.len() == before.keys.len() + 1,
             Self::DeleteKey(handle) => !after.keys.contains_key(handle),
             Self::Share(handle, _) => !after.keys[handle].1.is_empty(),
-            // The same may have been there before.
+            // The new value may equal the old one.
             Self::ChangePassword(..) | Self::Label(..) => true,
         }
     }

@@ -1,22 +1,22 @@
-//! What is counted and measured, and the table of it.
+//! The counts, timings and violations of a run.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-/// Shared by all actors.
+/// The report of a run, shared by all actors.
 #[derive(Default)]
-pub(crate) struct Figures {
+pub(crate) struct Report {
     counts: Mutex<BTreeMap<String, u64>>,
     times: Mutex<BTreeMap<&'static str, Vec<u32>>>,
     lines: Mutex<Vec<(String, String)>>,
-    wrong: Mutex<Vec<String>>,
+    violations: Mutex<Vec<String>>,
 }
 
-/// More would not say more.
+/// The number of violations that are printed.
 const SHOWN: usize = 20;
 
-impl Figures {
+impl Report {
     pub(crate) fn count(&self, what: &str) {
         self.add(what, 1);
     }
@@ -41,34 +41,38 @@ impl Figures {
         Duration::from_micros(times.get(times.len() / 2).copied().unwrap_or_default().into())
     }
 
-    /// A line of the table.
+    /// Adds a row to the table.
     pub(crate) fn line(&self, what: &str, value: impl Into<String>) {
         self.lines.lock().unwrap().push((what.to_owned(), value.into()));
     }
 
-    /// Something that must not be.
-    pub(crate) fn wrong(&self, what: String) {
-        let mut wrong = self.wrong.lock().unwrap();
-        if wrong.len() < SHOWN {
+    /// Records a violated invariant.
+    pub(crate) fn violation(&self, what: String) {
+        let mut violations = self.violations.lock().unwrap();
+        if violations.len() < SHOWN {
             eprintln!("WRONG: {what}");
         }
-        wrong.push(what);
+        violations.push(what);
     }
 
-    pub(crate) fn is_wrong(&self) -> bool {
-        !self.wrong.lock().unwrap().is_empty()
+    pub(crate) fn has_violations(&self) -> bool {
+        !self.violations.lock().unwrap().is_empty()
     }
 
-    /// All that was wrong, a line each.
-    pub(crate) fn verdict(&self) -> Result<(), String> {
-        let wrong = self.wrong.lock().unwrap();
-        if wrong.is_empty() {
+    /// Returns all violations as an error, one on each line.
+    pub(crate) fn result(&self) -> Result<(), String> {
+        let violations = self.violations.lock().unwrap();
+        if violations.is_empty() {
             return Ok(());
         }
-        Err(format!("{} things are wrong:\n{}", wrong.len(), wrong[..wrong.len().min(SHOWN)].join("\n")))
+        Err(format!(
+            "{} violations:\n{}",
+            violations.len(),
+            violations[..violations.len().min(SHOWN)].join("\n")
+        ))
     }
 
-    /// Markdown.
+    /// Returns the report as a Markdown table.
     pub(crate) fn table(&self) -> String {
         let mut text = String::from("| figure | |\n| --- | --- |\n");
         for (what, value) in self.lines.lock().unwrap().iter() {
