@@ -1,7 +1,7 @@
 //! The HSMs of a cluster as values, with changes, replication, partitions and crashes.
 
 use hsm::{Event, Hsm, Identity, Order, SessionId, Verdict, Version};
-use hsmd::replication::tombstones::Tombstones;
+use hsmd::replication::deletions::DeletionTracker;
 use proptest::prelude::*;
 use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::key::{DeleteKey, GenerateKey, KeyHandle, ShareKey, Sharing, Template};
@@ -70,7 +70,7 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
 /// One HSM of a cluster. Its user IDs differ from those of the others.
 pub(crate) struct Member {
     pub(crate) world: World,
-    pub(crate) deletions: Tombstones,
+    pub(crate) deletions: DeletionTracker,
 }
 
 pub(crate) struct Cluster {
@@ -164,8 +164,8 @@ impl Member {
     }
 }
 
-pub(crate) fn deletions(node_id: u32) -> Tombstones {
-    Tombstones::new(node_id, 0..NODES)
+pub(crate) fn deletions(node_id: u32) -> DeletionTracker {
+    DeletionTracker::new(node_id, 0..NODES)
 }
 
 impl Cluster {

@@ -107,12 +107,12 @@ pub async fn with_all_members(config: &Config, limits: Limits) -> Config {
 }
 
 impl Dial {
-    fn is_at(&self, member: &Member) -> bool {
+    pub(crate) fn is_at(&self, member: &Member) -> bool {
         self.hostname == member.hostname && self.port == member.port
     }
 
     /// Returns the same credentials with the address of another member.
-    fn with_address_of(&self, Member { hostname, port, .. }: &Member) -> Self {
+    pub(crate) fn with_address_of(&self, Member { hostname, port, .. }: &Member) -> Self {
         let address = Address::Named(hostname.clone(), *port);
         Self { name: hostname.clone(), hostname: hostname.clone(), port: *port, address, ..self.clone() }
     }

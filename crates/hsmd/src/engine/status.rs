@@ -2,6 +2,9 @@
 
 use hsm::{Event, Totals};
 
+#[expect(deprecated, reason = "the earlier name")]
+pub use crate::deprecated::Changes;
+
 /// An HSM's status at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the types say it")]

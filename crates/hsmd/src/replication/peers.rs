@@ -8,7 +8,8 @@ use super::view::{Digest, View};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 
-pub use crate::deprecated::peers::*;
+#[expect(deprecated, reason = "the earlier name")]
+pub use crate::deprecated::Figures;
 
 /// The state of all other members.
 pub struct PeerTable {

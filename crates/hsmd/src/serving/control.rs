@@ -88,7 +88,7 @@ async fn handle(
     match request {
         ControlRequest::Snapshot => encode(&store::snapshot(&engine.snapshot().await?).ok()?),
         ControlRequest::Unlock(user) => {
-            encode(&engine.by_owner(move |hsm, now| hsm.unlock(&user, now)).await)
+            encode(&engine.transact(move |hsm, now| hsm.unlock(&user, now)).await)
         }
         ControlRequest::SetCondition(condition) => {
             let gate = hsm.upgrade()?.gate.clone();

@@ -33,7 +33,7 @@ pub(crate) async fn execute(hsm: &Weak<Shared>, request: FaultRequest) -> Result
             FaultKind::Fault(requests, fault) => gate.fail_after(requests, fault, id),
             FaultKind::Restarts => gate.hang_up().await,
             FaultKind::Lacks(lost) => {
-                let lost = hsm.engine.by_owner(move |hsm, _| hsm.lose(&lost)).await;
+                let lost = hsm.engine.transact(move |hsm, _| hsm.lose(&lost)).await;
                 lost.map_err(|refusal| refusal.text().to_owned())?;
             }
             FaultKind::ClockAhead(time) => gate.clock.advance(time),

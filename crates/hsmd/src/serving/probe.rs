@@ -10,7 +10,7 @@ use super::requests::Count;
 use super::run::RunningHsm;
 use super::shared::Shared;
 use crate::engine::status::Status;
-use crate::replication::peers::Figures;
+use crate::replication::peers::ReplicationStats;
 
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::{Sight, look_at};
@@ -36,7 +36,7 @@ pub struct ProbeReport {
     /// The number of connections closed so far because they did not log in in time.
     pub timed_out: u64,
     /// The statistics of key replication.
-    pub following: Figures,
+    pub following: ReplicationStats,
     /// The requests served so far. Empty once the HSM has stopped.
     pub requests: Vec<Count>,
     /// The engine's status, or `None` if it does not respond.
@@ -63,7 +63,7 @@ impl Probe {
         let free = shared.connections.available_permits();
         let connections = shared.max_connections.saturating_sub(free);
         let unauthenticated = &shared.strangers;
-        let replication = shared.part.now().map(|replication| replication.board().figures());
+        let replication = shared.part.peer_group().map(|replication| replication.peers().stats());
         ProbeReport {
             hsm_id,
             connections,

@@ -218,7 +218,7 @@ impl RunningHsm {
     /// Fails if the HSM does not have it, or has stopped.
     pub async fn lose(&self, lost: LostObject) -> Result<(), Refusal> {
         let shared = self.shared.upgrade().ok_or(Refusal::ShuttingDown)?;
-        shared.engine.by_owner(move |hsm, _| hsm.lose(&lost)).await
+        shared.engine.transact(move |hsm, _| hsm.lose(&lost)).await
     }
 
     /// Starts pulling missed keys from the other members, until the HSM stops.

@@ -203,7 +203,9 @@ async fn serve_calls(
         } else {
             execute_with_reservation((call, terms), shared, session, &mut hashes, &mut reserved).await
         };
-        if let (Ok(Some(Reply::PrintKeys(page))), Some(replication)) = (&mut response, shared.part.now()) {
+        if let (Ok(Some(Reply::PrintKeys(page))), Some(replication)) =
+            (&mut response, shared.part.peer_group())
+        {
             replication.mark_unordered(page);
         }
         tracked.set_stage(Stage::Waiting);

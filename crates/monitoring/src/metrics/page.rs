@@ -12,7 +12,7 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
 use hsm::Totals;
-use hsmd::engine::status::{Changes, Counters, Status};
+use hsmd::engine::status::{Counters, Status, WriteState};
 use hsmd::serving::probe::Sight;
 
 /// The definition of a metric that has one value for each HSM.
@@ -104,7 +104,7 @@ const fn counter(name: &'static str, help: &'static str, source: Source) -> Metr
 }
 
 fn takes_changes(status: &Status) -> u64 {
-    u64::from(status.changes == Changes::Taken)
+    u64::from(status.changes == WriteState::Taken)
 }
 
 /// Renders the metrics in the OpenMetrics text format.
@@ -129,9 +129,11 @@ pub enum Waiting {
 pub fn troubles(sights: &[Sight], waiting: Waiting) -> String {
     let lines = sights.iter().filter_map(|sight| {
         let problem = match (sight.status.map(|status| status.changes), waiting) {
-            (Some(Changes::Taken), _) | (Some(Changes::NotInitialized), Waiting::IsWell) => return None,
-            (Some(Changes::NotInitialized), Waiting::IsTrouble) => "not initialized",
-            (Some(Changes::StoreFailed), _) => {
+            (Some(WriteState::Taken), _) | (Some(WriteState::NotInitialized), Waiting::IsWell) => {
+                return None;
+            }
+            (Some(WriteState::NotInitialized), Waiting::IsTrouble) => "not initialized",
+            (Some(WriteState::StoreFailed), _) => {
                 "the store failed, as on a full disk; no changes until it works again, reads go on"
             }
             (None, _) => "does not answer",

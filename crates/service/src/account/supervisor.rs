@@ -73,7 +73,7 @@ impl Supervisor {
     /// Makes a running HSM enforce a cluster type from now on, also after restarts.
     pub(super) async fn set_type(&self, id: &HsmId, cluster_type: ClusterType) -> Result<(), Refusal> {
         let engine = self.engine(id).ok_or(Refusal::ShuttingDown)?;
-        engine.by_owner(move |_, _| Ok(vec![hsm::Event::TypeSet(cluster_type)])).await
+        engine.transact(move |_, _| Ok(vec![hsm::Event::TypeSet(cluster_type)])).await
     }
 
     async fn launch(&self, directory: &Path) -> Result<RunningHsm, RunError> {
