@@ -254,8 +254,7 @@ fn neither_another_cluster_nor_a_clone_can_replicate() {
     run(&mut hsmd(&["backup", utf8(&cluster.path("hsm1")), "--out", utf8(&backup)]), "").with_code(0);
     let foreign = Cluster::activated(2);
     let clone = Cluster::clone_of(&backup, 2);
-    for (other, reason) in [(foreign, "Certificate ERROR"), (clone, "does not accept this HSM as a member")]
-    {
+    for (other, reason) in [(foreign, "Certificate ERROR"), (clone, "does not accept this HSM as a member")] {
         other.set_replication_interval(Some(1));
         // Point both of its members at this cluster's first HSM.
         other.set(1, |settings| {
