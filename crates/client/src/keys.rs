@@ -15,10 +15,10 @@ use tokio::time::timeout;
 
 use crate::ask::{Answers, NotDone, Unchanged, ask, ask_one, ask_single, change};
 use crate::cluster::{Cluster, PrepareError, ServerError, ServerResult};
+use crate::commit::{Commit, InsertRound, Verdict};
 use crate::copying::{AfterFailure, Control, Destination, Key, NotCopied, copy};
 use protocol::fence::{FenceKey, Fenced};
 use protocol::key::{DeleteKey, DescribeKey, FindKeys, KeyDescription, KeyHandle, Lifetime};
-use protocol::masked::OnConflict;
 use protocol::search::{KeyRef, SearchKeys};
 use protocol::{Operation, Refusal};
 
@@ -46,7 +46,7 @@ pub type OnHsm = (usize, KeyHandle);
 /// The result of copying keys, for each HSM.
 #[derive(Debug)]
 pub struct Copies {
-    by_hsm: BTreeMap<usize, Result<(), NotCopied>>,
+    commit: Commit<NotCopied>,
     /// The copies that were made, or may have been.
     made: Vec<OnHsm>,
 }
@@ -96,26 +96,18 @@ pub enum Progress<'a> {
 impl Copies {
     fn only(maker: usize, handles: &[KeyHandle]) -> Self {
         let made = handles.iter().map(|handle| (maker, *handle)).collect();
-        Self { by_hsm: BTreeMap::from([(maker, Ok(()))]), made }
+        Self { commit: Commit::new(&[maker]), made }
     }
 
     /// Iterates over the result of each HSM, in the order of the server numbers.
     pub fn iter(&self) -> impl Iterator<Item = (usize, &Result<(), NotCopied>)> {
-        self.by_hsm.iter().map(|(number, copied)| (*number, copied))
+        self.commit.results()
     }
 
     /// Returns the HSMs that have the keys.
     #[must_use]
     pub fn holders(&self) -> Vec<usize> {
-        self.iter().filter(|(_, copied)| copied.is_ok()).map(|(number, _)| number).collect()
-    }
-
-    fn is_refused(&self, refusal: Refusal) -> bool {
-        self.by_hsm.values().any(|copied| is_refusal(copied, refusal))
-    }
-
-    fn reach(&self, minimum: Minimum) -> bool {
-        self.holders().len() >= minimum.hsms
+        self.commit.holders()
     }
 }
 
@@ -153,7 +145,7 @@ pub async fn spread(
         Reach::OneHsm => Copies::only(maker, &handles),
         Reach::AllHsms(minimum) => {
             let copies = copy_until(cluster, maker, &handles, minimum, progress).await;
-            if !copies.reach(minimum) || copies.is_refused(Refusal::KeySuperseded) {
+            if copies.commit.verdict(minimum.hsms) != Verdict::Keep {
                 progress(Progress::TakingBack(&copies));
                 return Err(take_back(cluster, copies).await);
             }
@@ -185,7 +177,7 @@ async fn copy_until(
     // A silent HSM must not delay the caller beyond its timeout.
     let usual = cluster.set_call_timeout(limit);
     let mut copies = copy_to_others(cluster, from, handles).await;
-    while !copies.reach(minimum)
+    while copies.commit.verdict(minimum.hsms) == Verdict::TooFewCopies
         && !interrupt.is_raised()
         && let Some(left) = left()
     {
@@ -208,30 +200,24 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// Copies the keys to the HSMs that lack them. Both keys of a pair must arrive.
 async fn fill(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: &[KeyHandle]) {
-    let holders = copies.holders();
-    let others: Vec<_> =
-        cluster.server_numbers().into_iter().filter(|number| !holders.contains(number)).collect();
-    fill_as(cluster, copies, (from, &others), handles, OnConflict::Commit).await;
-    let older = copies.iter().filter(|(_, copied)| is_refusal(copied, Refusal::OlderRelease));
-    let older: Vec<_> = older.map(|(number, _)| number).collect();
-    if !older.is_empty() {
-        fill_as(cluster, copies, (from, &older), handles, OnConflict::Compare).await;
+    let mut next = Some(copies.commit.first_round(&cluster.server_numbers()));
+    while let Some(round) = next {
+        let results = copy_round(cluster, copies, from, handles, &round).await;
+        next = copies.commit.record(&round, results);
     }
 }
 
-fn is_refusal(copied: &Result<(), NotCopied>, refusal: Refusal) -> bool {
-    matches!(copied, Err(NotCopied::Failed(ServerError::Refused(given))) if *given == refusal)
-}
-
-async fn fill_as(
+/// Runs one round of a commit, and notes the copies that a rollback would have to delete.
+async fn copy_round(
     cluster: &mut Cluster,
     copies: &mut Copies,
-    (from, to): (usize, &[usize]),
+    from: usize,
     handles: &[KeyHandle],
-    existing: OnConflict,
-) {
-    let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, existing)).collect();
-    let mut others: Vec<_> = to.iter().map(|number| Destination::new(*number, wanted.clone())).collect();
+    round: &InsertRound,
+) -> Vec<(usize, Result<(), NotCopied>)> {
+    let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, round.existing)).collect();
+    let mut others: Vec<_> =
+        round.scope.iter().map(|number| Destination::new(*number, wanted.clone())).collect();
     let batches = handles.iter().map(|handle| vec![*handle]).collect();
     let interrupt = cluster.interrupt().clone();
     let control = Control { after_failure: AfterFailure::GiveUp, interrupt: &interrupt, progress: &|_| () };
@@ -239,6 +225,7 @@ async fn fill_as(
         Ok(lost) => lost,
         Err(error) => Some(ServerError::Refused(error.refusal())),
     };
+    let mut results = Vec::new();
     for other in others {
         // An equal key was there before, so a rollback must not delete it.
         copies.made.extend(other.copied.iter().chain(&other.in_doubt).map(|handle| (other.number, *handle)));
@@ -250,8 +237,9 @@ async fn fill_as(
             // The source did not return all keys.
             (None, None) => Err(NotCopied::Failed(lost.clone().unwrap_or(ServerError::Interrupted))),
         };
-        copies.by_hsm.insert(other.number, copied);
+        results.push((other.number, copied));
     }
+    results
 }
 
 /// Deletes the copies that were made.

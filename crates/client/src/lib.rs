@@ -25,6 +25,7 @@
 pub mod ask;
 pub mod attestation;
 pub mod cluster;
+mod commit;
 mod connection;
 pub mod copying;
 mod deprecated;

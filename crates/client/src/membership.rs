@@ -16,7 +16,6 @@ use crate::schedule::{self, Effort, Wait};
 use protocol::ClusterType;
 use protocol::device::Member;
 use protocol::search::KeyRef;
-use wire::link::Address;
 
 /// The members of a cluster, as all connections of a client know them.
 pub(crate) struct Membership {
@@ -245,7 +244,7 @@ impl Membership {
         let is_its = |Endpoint { dial, listed, seen, .. }: &Endpoint| match (listed, seen) {
             (Some(listed), _) => listed == member,
             (None, seen) => {
-                is_at(dial, member) || seen.as_ref().and_then(|seen| seen.own(dial)) == Some(member)
+                dial.is_at(member) || seen.as_ref().and_then(|seen| seen.own(dial)) == Some(member)
             }
         };
         let known = self
@@ -254,10 +253,7 @@ impl Membership {
             .enumerate()
             .position(|(number, endpoint)| !taken.contains(&number) && is_its(endpoint));
         known.unwrap_or_else(|| {
-            let Member { hostname, port, .. } = member.clone();
-            let address = Address::Named(hostname.clone(), port);
-            let dial = Dial { name: hostname.clone(), hostname, port, address, ..like.clone() };
-            self.endpoints.push(Endpoint::new(dial, Some(member.clone())));
+            self.endpoints.push(Endpoint::new(like.with_address_of(member), Some(member.clone())));
             self.endpoints.len().saturating_sub(1)
         })
     }
@@ -304,12 +300,8 @@ impl Seen {
     fn own(&self, dial: &Dial) -> Option<&Member> {
         self.members
             .iter()
-            .find(|member| self.node_id.map_or_else(|| is_at(dial, member), |own| own == member.node_id))
+            .find(|member| self.node_id.map_or_else(|| dial.is_at(member), |own| own == member.node_id))
     }
-}
-
-fn is_at(dial: &Dial, member: &Member) -> bool {
-    dial.hostname == member.hostname && dial.port == member.port
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use super::{Connection, Effort, Key, RetryPolicy, request_for};
 use crate::Error;
 use crate::ask::Answers;
 use crate::cluster::{PreparedRequest, ServerError};
+use crate::commit::{Commit, Verdict};
 use crate::schedule::Attempt;
 use protocol::amendment::{AmendKey, Amendment};
 use protocol::creation::{CreateKeys, KeySource, Property};
@@ -40,31 +41,29 @@ impl Connection {
                 objects => break (keys, objects?),
             }
         };
-        let mut holders = Vec::new();
+        let minimum = self.settings().copies;
+        let mut commit = Commit::new(&[]);
         let mut reached = 0;
         for effort in [Effort::Fresh, Effort::Thorough] {
             self.prepare(effort).await;
-            let others: Vec<_> =
-                self.members().into_iter().filter(|number| !holders.contains(number)).collect();
-            reached = holders.len() + self.split::<()>(&others).0.len();
-            if reached < self.settings().copies {
+            let lacking = commit.first_round(&self.members()).scope;
+            reached = commit.holders().len() + self.split::<()>(&lacking).0.len();
+            if reached < minimum {
                 continue;
             }
-            let results = self.insert(&others, &objects).await?;
-            // Another client has deleted or changed the key already. Reporting success would be wrong, because
-            // replication would delete the other copies, too.
-            if results.iter().any(|(_, result)| *result == Err(ServerError::Refused(Refusal::KeySuperseded)))
-            {
-                return self.roll_back(&keys).await.and(Err(Error::Refused(Refusal::KeySuperseded)));
-            }
-            holders.extend(results.iter().filter(|(_, result)| result.is_ok()).map(|(number, _)| *number));
-            reached = holders.len();
-            if reached >= self.settings().copies {
-                if let Err(partial) = self.outcome(&results) {
-                    tracing::warn!("a new key waits for replication: {partial}");
+            let results = self.insert(&mut commit, &objects).await?;
+            match commit.verdict(minimum) {
+                Verdict::TooFewCopies => reached = commit.holders().len(),
+                Verdict::Superseded => {
+                    return self.roll_back(&keys).await.and(Err(Error::Refused(Refusal::KeySuperseded)));
                 }
-                keys.iter_mut().for_each(|key| key.holders.clone_from(&holders));
-                return Ok(keys);
+                Verdict::Keep => {
+                    if let Err(partial) = self.outcome(&results) {
+                        tracing::warn!("a new key waits for replication: {partial}");
+                    }
+                    keys.iter_mut().for_each(|key| key.holders = commit.holders());
+                    return Ok(keys);
+                }
             }
         }
         self.roll_back(&keys).await.and(Err(Error::TooFewCopies(reached)))
@@ -80,21 +79,17 @@ impl Connection {
         objects.into_iter().collect::<Result<_, _>>().map_err(Error::Refused)
     }
 
-    /// Commits new keys under their existing handles. HSMs of earlier releases get a plain copy, which cannot be
-    /// fenced.
+    /// Commits new keys under their existing handles on the members that lack them, and returns the results so far.
     pub(super) async fn insert(
         &mut self,
-        scope: &[usize],
+        commit: &mut Commit<ServerError>,
         objects: &[MaskedObject],
     ) -> Result<Answers<()>, Error> {
-        let mut results = self.insert_as(scope, objects, Existing::Commit).await?;
-        let older =
-            results.extract_if(.., |(_, result)| *result == Err(ServerError::Refused(Refusal::OlderRelease)));
-        let older: Vec<_> = older.map(|(number, _)| number).collect();
-        if !older.is_empty() {
-            results.extend(self.insert_as(&older, objects, Existing::Compare).await?);
+        let mut next = Some(commit.first_round(&self.members()));
+        while let Some(round) = next {
+            next = commit.record(&round, self.insert_as(&round.scope, objects, round.existing).await?);
         }
-        Ok(results)
+        Ok(commit.results().map(|(number, result)| (number, result.clone())).collect())
     }
 
     async fn insert_as(

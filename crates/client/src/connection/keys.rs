@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::{Connection, Effort, RetryPolicy, request_for};
 use crate::ask::Answers;
 use crate::cluster::{PreparedRequest, ServerError};
+use crate::commit::Commit;
 use crate::schedule::Attempt;
 use crate::{Error, Missed, Settings};
 use protocol::Refusal;
@@ -179,7 +180,7 @@ impl Connection {
         let holders = self.change_key(key, SetAttribute { handle: key.handle, attribute, value }).await?;
         let (Attribute::Token, Some(holder)) = (attribute, holders.first()) else { return Ok(()) };
         let objects = self.extract(Attempt { member: *holder, timeout: None }, vec![key.handle]).await?;
-        let results = self.insert(&self.members(), &objects).await?;
+        let results = self.insert(&mut Commit::new(&[]), &objects).await?;
         self.outcome(&results)
     }
 

@@ -46,7 +46,7 @@ pub enum NotCopied {
     Differs,
     /// The source or the destination refused it, or was not reached.
     #[error(transparent)]
-    Failed(ServerError),
+    Failed(#[from] ServerError),
 }
 
 /// The policy for an HSM that did not accept an object.
