@@ -4,8 +4,8 @@
 use std::error::Error;
 use std::path::Path;
 
-use cloudhsm::client::ask::by_login;
-use cloudhsm::client::keys::{Created, Minimum, Reach, create};
+use cloudhsm::client::dispatch::logged_in_first;
+use cloudhsm::client::keys::{Created, Minimum, Placement, create};
 use cloudhsm::client::login::{log_in, log_out, outcome};
 use cloudhsm::cluster::{Cluster, Dial};
 use cloudhsm::config::Config;
@@ -52,8 +52,8 @@ pub async fn make_key(config: &Path, user: &str, password: String) -> Result<Cre
     };
     let key = GenerateKey { spec: KeySpec::Aes { bytes: 32 }, template };
     // One HSM generates the key, and the others receive a copy. If any does not, the key is deleted again.
-    let reach = Reach::AllHsms(Minimum { hsms: everywhere.len(), timeout: None });
-    let candidates = by_login(&cluster);
+    let reach = Placement::AllHsms(Minimum { hsms: everywhere.len(), timeout: None });
+    let candidates = logged_in_first(&cluster);
     let created = create(&mut cluster, &candidates, key, Vec::clone, reach, &mut |_| ()).await?;
     log_out(&mut cluster).await?;
     Ok(created)

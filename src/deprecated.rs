@@ -162,6 +162,10 @@ pub(crate) mod console {
 }
 
 pub(crate) mod kmu {
+    /// The earlier name of [`ServerResults`](crate::kmu::ServerResults).
+    #[deprecated = "use `ServerResults`"]
+    pub type Answers<R> = crate::kmu::ServerResults<R>;
+
     /// The earlier name of [`CommandOutput`](crate::kmu::CommandOutput).
     #[deprecated = "use `CommandOutput`"]
     pub type Printed = crate::kmu::CommandOutput;

@@ -49,6 +49,6 @@ fn approvals(
         .then(|| approvals.advice(&get_token, "approveToken -f <approval-file>"))
 }
 
-fn replies<R>(responses: super::Answers<R>) -> Vec<R> {
+fn replies<R>(responses: super::ServerResults<R>) -> Vec<R> {
     responses.into_iter().filter_map(|(_, response)| response.ok()).collect()
 }

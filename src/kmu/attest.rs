@@ -4,7 +4,7 @@ use super::Session;
 use super::frame::line;
 use super::stop::{CommandOutput, Stop};
 use crate::command::Argument;
-use client::attestation::{self, Unproved};
+use client::attestation::{self, AttestationError};
 use protocol::key::KeyHandle;
 
 pub(super) use client::attestation::AsExpected;
@@ -47,7 +47,7 @@ pub(super) fn attest(
 ) -> Verdict {
     let proof =
         session.watched(async |cluster| attestation::attest(cluster, nodes, handles, as_expected).await);
-    if let Err(Unproved::Silent(node, failure)) = &proof {
+    if let Err(AttestationError::Silent(node, failure)) = &proof {
         session.record_errors([(*node, failure)].into_iter());
     }
     if proof.is_ok() { Verdict::Pass } else { Verdict::Fail }

@@ -1,7 +1,7 @@
 //! The result codes of calls and nodes, and their messages.
 
 use client::cluster::ServerError;
-use client::copying::NotCopied;
+use client::copying::CopyError;
 use protocol::Refusal;
 
 /// The result of a call, or of one node.
@@ -51,11 +51,11 @@ impl Code {
     }
 
     /// Returns the code for a node that should have received a copy of a key.
-    pub(super) fn of_copy(copied: &Result<(), NotCopied>) -> Self {
+    pub(super) fn of_copy(copied: &Result<(), CopyError>) -> Self {
         match copied {
             Ok(()) => Self::SUCCESS,
-            Err(NotCopied::Differs) => Refusal::HandleTaken.into(),
-            Err(NotCopied::Failed(failure)) => failure.into(),
+            Err(CopyError::Differs) => Refusal::HandleTaken.into(),
+            Err(CopyError::Failed(failure)) => failure.into(),
         }
     }
 

@@ -4,8 +4,8 @@ use super::attest::{AsExpected, Verdict, attest};
 use super::frame::line;
 use super::{Build, Code, CommandOutput, NodeState, Session, Stop};
 use crate::outcome::Effect;
-use client::ask::NotDone;
-use client::keys::{Copies, Created, NotCreated, Progress, Reach, create as create_keys};
+use client::dispatch::DispatchError;
+use client::keys::{Copies, CreateError, Created, Placement, Progress, create as create_keys};
 use protocol::Operation;
 use protocol::key::KeyHandle;
 
@@ -20,7 +20,7 @@ pub(super) struct Report {
 
 /// The conditions for keeping a new key.
 pub(super) struct Conditions<'a> {
-    pub(super) reach: Reach,
+    pub(super) reach: Placement,
     /// The check of the attested attributes, if `-attest` is given.
     pub(super) attested: Option<AsExpected<'a>>,
 }
@@ -65,7 +65,7 @@ pub(super) fn states(copies: &Copies) -> Vec<NodeState> {
 }
 
 /// Formats the lines that AWS's KMU prints while it retries, or before it rolls back a key that too few nodes have.
-fn progress_lines(build: Build, call: &str, reach: Reach, progress: &Progress<'_>) -> String {
+fn progress_lines(build: Build, call: &str, reach: Placement, progress: &Progress<'_>) -> String {
     match progress {
         Progress::Retrying { elapsed, handles, copies } => {
             let kinds: &[&str] = if handles.len() > 1 { &["private key", "public key"] } else { &["key"] };
@@ -79,8 +79,8 @@ fn progress_lines(build: Build, call: &str, reach: Reach, progress: &Progress<'_
         Progress::TakingBack(copies) => {
             let states = states(copies);
             let minimum = match reach {
-                Reach::AllHsms(minimum) => minimum.hsms,
-                Reach::OneHsm => 1,
+                Placement::AllHsms(minimum) => minimum.hsms,
+                Placement::OneHsm => 1,
             };
             build.returned(call, Code::of_all(&states))
                 + &build.status(&states)
@@ -90,10 +90,10 @@ fn progress_lines(build: Build, call: &str, reach: Reach, progress: &Progress<'_
     }
 }
 
-fn creation_error(session: &mut Session<'_>, call: &str, reason: NotCreated) -> Stop {
+fn creation_error(session: &mut Session<'_>, call: &str, reason: CreateError) -> Stop {
     let build = session.build;
     let (code, mut text, hints): (Code, String, Vec<String>) = match reason {
-        NotCreated::NotMade(reason) => {
+        CreateError::NotMade(reason) => {
             let states = session.record_operation_error(&reason);
             let in_doubt = states.iter().filter(|(_, code)| *code == Code::UNKNOWN_OUTCOME);
             let hint = |(node, _): &NodeState| {
@@ -105,7 +105,7 @@ fn creation_error(session: &mut Session<'_>, call: &str, reason: NotCreated) -> 
                 in_doubt.map(hint).collect(),
             )
         }
-        NotCreated::TooFew { copies, deleted, left } => {
+        CreateError::TooFew { copies, deleted, left } => {
             session.record_copy_errors(&copies);
             let states = super::session::states(&session.with_errors_recorded(deleted));
             let hint = |(node, handle)| {
@@ -120,7 +120,7 @@ fn creation_error(session: &mut Session<'_>, call: &str, reason: NotCreated) -> 
 }
 
 /// Returns the failure for an operation that no node completed.
-pub(super) fn operation_error(session: &mut Session<'_>, call: &str, reason: &NotDone) -> Stop {
+pub(super) fn operation_error(session: &mut Session<'_>, call: &str, reason: &DispatchError) -> Stop {
     let states = session.record_operation_error(reason);
     let code = Code::of_none(&states);
     Stop::returned(code, session.build.returned(call, code) + &session.build.status(&states))

@@ -30,7 +30,7 @@ pub use command::{Action, Command};
 pub use commands::COMMANDS;
 pub use commands::help::{list, page};
 pub use run::run_line;
-pub use session::{Answers, Logins, Session};
+pub use session::{Logins, ServerResults, Session};
 pub use single::{SingleCommand, SingleError};
 pub use start::{list_commands, start_up};
 pub use stop::{CommandOutput, Stop};

@@ -9,16 +9,16 @@ use super::{Build, Code, NodeState};
 use crate::common::IssuedToken;
 use crate::console::Console;
 use crate::session::SessionCore;
-use client::ask::{self, NotDone, Unchanged};
 use client::cluster::{Cluster, Dial, PrepareError, ReconnectOutcome, ServerError};
-use client::copying::NotCopied;
+use client::copying::CopyError;
+use client::dispatch::{self, ChangeError, DispatchError};
 use client::interrupt::Interrupt;
 use client::keys::Copies;
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
 use protocol::{Operation, Refusal};
 
-pub use client::ask::Answers;
+pub use client::dispatch::ServerResults;
 
 /// A session of `key_mgmt_util`.
 pub struct Session<'a> {
@@ -101,16 +101,16 @@ impl<'a> Session<'a> {
     }
 
     /// Sends an operation to every node in `scope`.
-    pub(super) fn execute<O: Operation>(&mut self, scope: &[usize], operation: O) -> Answers<O::Reply> {
-        self.call_client(scope, async |cluster| ask::ask(cluster, scope, operation).await)
+    pub(super) fn execute<O: Operation>(&mut self, scope: &[usize], operation: O) -> ServerResults<O::Reply> {
+        self.call_client(scope, async |cluster| dispatch::send_to_each(cluster, scope, operation).await)
     }
 
     /// Runs a function of the client library on these nodes, and records the last HSM error in its responses.
     pub(super) fn call_client<R>(
         &mut self,
         scope: &[usize],
-        request: impl AsyncFnOnce(&mut Cluster) -> Result<Answers<R>, PrepareError>,
-    ) -> Answers<R> {
+        request: impl AsyncFnOnce(&mut Cluster) -> Result<ServerResults<R>, PrepareError>,
+    ) -> ServerResults<R> {
         match self.watched(request) {
             Ok(responses) => self.with_errors_recorded(responses),
             Err(error) => not_sent(scope, &error),
@@ -123,16 +123,18 @@ impl<'a> Session<'a> {
         &mut self,
         scope: &[usize],
         operation: O,
-    ) -> Result<Answers<O::Reply>, Refused> {
-        match self.watched(async |cluster| ask::change(cluster, scope, operation).await) {
+    ) -> Result<ServerResults<O::Reply>, Refused> {
+        match self.watched(async |cluster| dispatch::change(cluster, scope, operation).await) {
             Ok(responses) => Ok(responses),
-            Err(Unchanged::Unaskable(error)) => Ok(not_sent(scope, &error)),
-            Err(Unchanged::Refused(responses)) => Err(Refused(states(&self.with_errors_recorded(responses)))),
+            Err(ChangeError::Unaskable(error)) => Ok(not_sent(scope, &error)),
+            Err(ChangeError::Refused(responses)) => {
+                Err(Refused(states(&self.with_errors_recorded(responses))))
+            }
         }
     }
 
     /// Records the last HSM error among the responses, and passes them on.
-    pub(super) fn with_errors_recorded<R>(&mut self, responses: Answers<R>) -> Answers<R> {
+    pub(super) fn with_errors_recorded<R>(&mut self, responses: ServerResults<R>) -> ServerResults<R> {
         self.record_errors(
             responses.iter().filter_map(|(node, response)| Some((*node, response.as_ref().err()?))),
         );
@@ -142,16 +144,16 @@ impl<'a> Session<'a> {
     /// Records the last HSM error among the copies of a key.
     pub(super) fn record_copy_errors(&mut self, copies: &Copies) {
         self.record_errors(copies.iter().filter_map(|(node, copied)| match copied {
-            Err(NotCopied::Failed(failure)) => Some((node, failure)),
-            Err(NotCopied::Differs) | Ok(()) => None,
+            Err(CopyError::Failed(failure)) => Some((node, failure)),
+            Err(CopyError::Differs) | Ok(()) => None,
         }));
     }
 
     /// Records the last HSM error of the nodes that were tried in turn, and returns their states.
-    pub(super) fn record_operation_error(&mut self, reason: &NotDone) -> Vec<NodeState> {
+    pub(super) fn record_operation_error(&mut self, reason: &DispatchError) -> Vec<NodeState> {
         match reason {
-            NotDone::Unaskable(error) => vec![(0, error.refusal().into())],
-            NotDone::Failed(failures) => {
+            DispatchError::Unaskable(error) => vec![(0, error.refusal().into())],
+            DispatchError::Failed(failures) => {
                 self.record_errors(failures.iter().map(|(node, failure)| (*node, failure)));
                 failures.iter().map(|(node, failure)| (*node, failure.into())).collect()
             }
@@ -175,7 +177,7 @@ impl<'a> Session<'a> {
 
     /// Returns the nodes that have this key and let the user use it.
     pub(super) fn holders(&mut self, handle: KeyHandle) -> Vec<usize> {
-        self.watched(async |cluster| ask::holders(cluster, handle).await)
+        self.watched(async |cluster| dispatch::holders(cluster, handle).await)
     }
 
     /// Reconnects to the nodes that lost their connection, and prints who has to log in again.
@@ -204,18 +206,18 @@ impl Refused {
 }
 
 /// Returns the state of every node, whether or not it responded.
-pub(super) fn states<R>(responses: &Answers<R>) -> Vec<NodeState> {
+pub(super) fn states<R>(responses: &ServerResults<R>) -> Vec<NodeState> {
     responses.iter().map(|(node, response)| (*node, Code::of(response))).collect()
 }
 
 /// Returns the result of a request for which one successful response is enough.
-pub(super) fn any_success<R>(responses: &Answers<R>) -> Code {
+pub(super) fn any_success<R>(responses: &ServerResults<R>) -> Code {
     let has_success = responses.iter().any(|(_, response)| response.is_ok());
     if has_success { Code::SUCCESS } else { Code::of_none(&states(responses)) }
 }
 
 /// Returns the first successful response, or else the most informative error. "No such key" is the least informative.
-pub(super) fn first<R>(responses: Answers<R>) -> Result<R, Code> {
+pub(super) fn first<R>(responses: ServerResults<R>) -> Result<R, Code> {
     let states = states(&responses);
     let no_key = Code::from(Refusal::InvalidHandle);
     let refused = states.iter().copied().filter(|(_, code)| *code != no_key).collect::<Vec<_>>();
@@ -227,7 +229,7 @@ pub(super) fn first<R>(responses: Answers<R>) -> Result<R, Code> {
     })
 }
 
-fn not_sent<R>(scope: &[usize], error: &PrepareError) -> Answers<R> {
+fn not_sent<R>(scope: &[usize], error: &PrepareError) -> ServerResults<R> {
     // This tool reports results only as codes.
     tracing::debug!(%error, "request not sent");
     scope.iter().map(|number| (*number, Err(ServerError::Refused(error.refusal())))).collect()

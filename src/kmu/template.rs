@@ -7,8 +7,8 @@ use super::create::{Conditions, Report, create};
 use super::{Code, CommandOutput, Session, Stop, frame};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use crate::common::length_advice;
-use client::ask::by_login;
-use client::keys::{Minimum, Reach};
+use client::dispatch::logged_in_first;
+use client::keys::{Minimum, Placement};
 use protocol::Operation;
 use protocol::attribute::Attributes;
 use protocol::key::{self, GenerateKey, KeyClass, KeyHandle, KeySpec, Lifetime};
@@ -76,7 +76,7 @@ impl Template {
 
     /// Generates a key or a key pair.
     pub(super) fn generate(self, session: &mut Session<'_>, spec: KeySpec, report: Report) -> CommandOutput {
-        let candidates = by_login(&session.cluster);
+        let candidates = logged_in_first(&session.cluster);
         self.run(session, &candidates, |template| GenerateKey { spec, template }, Vec::clone, report)
     }
 
@@ -90,8 +90,8 @@ impl Template {
         report: Report,
     ) -> CommandOutput {
         let reach = match self.lifetime {
-            Lifetime::Session => Reach::OneHsm,
-            Lifetime::Token => Reach::AllHsms(self.minimum.on(session)),
+            Lifetime::Session => Placement::OneHsm,
+            Lifetime::Token => Placement::AllHsms(self.minimum.on(session)),
         };
         let template = key::Template {
             label: self.label,

@@ -9,10 +9,10 @@ use super::frame::line;
 use super::template::Template;
 use super::{Code, CommandOutput, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError};
-use client::ask::{ask_one, holders_of_all};
+use client::dispatch::{holders_of_all, send_to_first};
 use client::transport::{
-    MECHANISM as MECHANISM_OF_VALUES, NotExported, NotUnwrapped, NotWrapped, PlainHalf, Wrapped, export_key,
-    unwrap_value, wrap_value,
+    ExportError, MECHANISM as MECHANISM_OF_VALUES, PlaintextSide, UnwrapValueError, WrapValueError, Wrapped,
+    export_key, unwrap_value, wrap_value,
 };
 use files::{Readers, is_same, metadata_to_replace, read, write};
 use protocol::attribute::{Attributes, ReadAttributes};
@@ -55,7 +55,7 @@ impl Export {
         let handle = self.handle;
         let wrapping = self.wrapping;
         let build = session.build;
-        let plain = local.as_deref().map_or(PlainHalf::Hsm, |key| PlainHalf::Caller(key));
+        let plain = local.as_deref().map_or(PlaintextSide::Hsm, |key| PlaintextSide::Caller(key));
         let exported = session.core.watched_with_console(async |cluster, console| {
             let wrapped = || console.borrow_mut().print(&build.returned("ExportWrapKey", Code::SUCCESS));
             export_key(cluster, handle, wrapping, plain, wrapped).await
@@ -67,9 +67,9 @@ impl Export {
                 }
                 Ok(value)
             }
-            Err(NotExported::Wrap(reason)) => Err(operation_error(session, "ExportWrapKey", &reason)),
-            Err(NotExported::Unwrap(reason)) => Err(unwrap_error(session, UNWRAP, &reason)),
-            Err(NotExported::OtherKey) => {
+            Err(ExportError::Wrap(reason)) => Err(operation_error(session, "ExportWrapKey", &reason)),
+            Err(ExportError::Unwrap(reason)) => Err(unwrap_error(session, UNWRAP, &reason)),
+            Err(ExportError::OtherKey) => {
                 Err(Stop::failed(line("The file does not contain the wrapping key")))
             }
         }
@@ -91,10 +91,10 @@ pub(super) fn unwrap_for_caller(
     value.map_err(|reason| unwrap_error(session, call, &reason))
 }
 
-fn unwrap_error(session: &mut Session<'_>, call: &str, reason: &NotUnwrapped) -> Stop {
+fn unwrap_error(session: &mut Session<'_>, call: &str, reason: &UnwrapValueError) -> Stop {
     match reason {
-        NotUnwrapped::NotDone(reason) => operation_error(session, call, reason),
-        NotUnwrapped::Unreadable => Stop::failed(line("Failed to decrypt what the HSM sent")),
+        UnwrapValueError::NotDone(reason) => operation_error(session, call, reason),
+        UnwrapValueError::Unreadable => Stop::failed(line("Failed to decrypt what the HSM sent")),
     }
 }
 
@@ -122,16 +122,16 @@ impl Import {
     /// Imports the key, and copies it to all HSMs.
     pub(super) fn run(self, session: &mut Session<'_>, details: fn(&[KeyHandle]) -> String) -> CommandOutput {
         let local = self.local.as_deref().map(local_key).transpose()?;
-        let plain = local.as_deref().map_or(PlainHalf::Hsm, |key| PlainHalf::Caller(key));
+        let plain = local.as_deref().map_or(PlaintextSide::Hsm, |key| PlaintextSide::Caller(key));
         let value = SecretBytes::new(self.value);
         let wrapping = self.wrapping;
         let wrapped = session.watched(async |cluster| wrap_value(cluster, value, wrapping, plain).await);
         let Wrapped { holders, bytes: wrapped } = match wrapped {
             Ok(wrapped) => wrapped,
-            Err(NotWrapped::NotDone(reason)) => {
+            Err(WrapValueError::NotDone(reason)) => {
                 return Err(operation_error(session, "ImportWrapKey", &reason));
             }
-            Err(NotWrapped::KeyUnfit) => return Err(Stop::failed(line("Failed to wrap the key"))),
+            Err(WrapValueError::KeyUnfit) => return Err(Stop::failed(line("Failed to wrap the key"))),
         };
         if local.is_none() {
             session.print(&session.build.returned("ImportWrapKey", Code::SUCCESS));
@@ -154,7 +154,7 @@ pub(super) fn quiet_step<O: Operation>(
     nodes: &[usize],
     operation: O,
 ) -> Result<(usize, O::Reply), Stop> {
-    let done = session.watched(async |cluster| ask_one(cluster, nodes, operation).await);
+    let done = session.watched(async |cluster| send_to_first(cluster, nodes, operation).await);
     done.map_err(|reason| operation_error(session, call, &reason))
 }
 

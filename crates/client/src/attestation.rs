@@ -8,8 +8,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use aws_lc_rs::rand;
 
-use crate::ask::ask;
 use crate::cluster::{Cluster, OpenOutcome, Server, ServerError};
+use crate::dispatch::send_to_each;
 use protocol::Operation;
 use protocol::attestation::{Attest, Attestation, Statement};
 use protocol::attribute::Attributes;
@@ -18,12 +18,14 @@ use protocol::key::KeyHandle;
 use wire::Limits;
 use wire::certificate::{check_message, parse};
 
+pub use crate::deprecated::attestation::*;
+
 /// A predicate that the attested attributes of each key must satisfy.
 pub type AsExpected<'a> = &'a dyn Fn(&Attributes) -> bool;
 
 /// A key's attributes could not be attested.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unproved {
+pub enum AttestationError {
     /// No HSM has the key.
     #[error("no HSM has the key")]
     NoHolder,
@@ -45,33 +47,33 @@ pub async fn attest(
     holders: &[usize],
     handles: &[KeyHandle],
     as_expected: AsExpected<'_>,
-) -> Result<(), Unproved> {
+) -> Result<(), AttestationError> {
     if holders.is_empty() {
-        return Err(Unproved::NoHolder);
+        return Err(AttestationError::NoHolder);
     }
     for number in holders {
-        let is_proved = is_proved(cluster, *number, handles, as_expected).await?;
-        if is_proved != Some(true) {
-            return Err(Unproved::Wrong(*number));
+        let is_valid = verify_attestation(cluster, *number, handles, as_expected).await?;
+        if is_valid != Some(true) {
+            return Err(AttestationError::Wrong(*number));
         }
     }
     Ok(())
 }
 
 /// Returns `None` if the statement cannot be read, or is not signed by the cluster.
-async fn is_proved(
+async fn verify_attestation(
     cluster: &mut Cluster,
     number: usize,
     handles: &[KeyHandle],
     as_expected: AsExpected<'_>,
-) -> Result<Option<bool>, Unproved> {
+) -> Result<Option<bool>, AttestationError> {
     let mut nonce = [0; 32];
     if rand::fill(&mut nonce).is_err() {
         return Ok(None);
     }
-    let attestation = asked(cluster, number, Attest { handles: handles.to_vec(), nonce }).await?;
+    let attestation = fetch(cluster, number, Attest { handles: handles.to_vec(), nonce }).await?;
     let kind = CertificateKind::ClusterByCustomer;
-    let certificate = asked(cluster, number, GetCertificate { kind }).await?;
+    let certificate = fetch(cluster, number, GetCertificate { kind }).await?;
     let Some(server) = cluster.servers().get(number) else { return Ok(None) };
     Ok(signed(server, &certificate, &attestation).await.map(|statement| {
         let described: Vec<KeyHandle> = statement.keys.iter().map(|(handle, _)| *handle).collect();
@@ -82,16 +84,16 @@ async fn is_proved(
     }))
 }
 
-async fn asked<O: Operation>(
+async fn fetch<O: Operation>(
     cluster: &mut Cluster,
     number: usize,
     operation: O,
-) -> Result<O::Reply, Unproved> {
-    let answers = ask(cluster, &[number], operation).await.unwrap_or_default();
-    match answers.into_iter().next() {
+) -> Result<O::Reply, AttestationError> {
+    let results = send_to_each(cluster, &[number], operation).await.unwrap_or_default();
+    match results.into_iter().next() {
         Some((_, Ok(reply))) => Ok(reply),
-        Some((_, Err(failure))) => Err(Unproved::Silent(number, failure)),
-        None => Err(Unproved::Wrong(number)),
+        Some((_, Err(error))) => Err(AttestationError::Silent(number, error)),
+        None => Err(AttestationError::Wrong(number)),
     }
 }
 

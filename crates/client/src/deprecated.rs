@@ -116,6 +116,85 @@ pub(crate) mod cluster {
     }
 }
 
+/// The earlier name of [`dispatch`](crate::dispatch).
+#[deprecated = "use `dispatch`"]
+pub mod ask {
+    pub use crate::dispatch::{
+        ChangeError as Unchanged, DispatchError as NotDone, ServerResults as Answers, change, holders,
+        holders_of_all, logged_in_first as by_login, reconnect, send_prepared_to_first as ask_one_this,
+        send_to_each as ask, send_to_first as ask_one,
+    };
+}
+
+/// The names that [`crate::attestation`] re-exports.
+pub(crate) mod attestation {
+    /// The earlier name of [`AttestationError`](crate::attestation::AttestationError).
+    #[deprecated = "use `AttestationError`"]
+    pub type Unproved = crate::attestation::AttestationError;
+}
+
+/// The names that [`crate::copying`] re-exports.
+pub(crate) mod copying {
+    /// The earlier name of [`CopyError`](crate::copying::CopyError).
+    #[deprecated = "use `CopyError`"]
+    pub type NotCopied = crate::copying::CopyError;
+}
+
+/// The names that [`crate::keys`] re-exports.
+pub(crate) mod keys {
+    #[deprecated = "use `distribute`"]
+    pub use crate::keys::distribute as spread;
+
+    /// The earlier name of [`CreateError`](crate::keys::CreateError).
+    #[deprecated = "use `CreateError`"]
+    pub type NotCreated = crate::keys::CreateError;
+
+    /// The earlier name of [`DeleteError`](crate::keys::DeleteError).
+    #[deprecated = "use `DeleteError`"]
+    pub type NotDeleted = crate::keys::DeleteError;
+
+    /// The earlier name of [`Placement`](crate::keys::Placement).
+    #[deprecated = "use `Placement`"]
+    pub type Reach = crate::keys::Placement;
+}
+
+/// The names that [`crate::login`] re-exports.
+pub(crate) mod login {
+    /// The earlier name of [`SharedLogin`](crate::login::SharedLogin).
+    #[deprecated = "use `SharedLogin`"]
+    pub type Joinable = crate::login::SharedLogin;
+
+    /// The earlier name of [`LoginError`](crate::login::LoginError).
+    #[deprecated = "use `LoginError`"]
+    pub type NotLoggedIn = crate::login::LoginError;
+}
+
+/// The names that [`crate::tokens`] re-exports.
+pub(crate) mod tokens {
+    /// The earlier name of [`TokenError`](crate::tokens::TokenError).
+    #[deprecated = "use `TokenError`"]
+    pub type NoToken = crate::tokens::TokenError;
+}
+
+/// The names that [`crate::transport`] re-exports.
+pub(crate) mod transport {
+    /// The earlier name of [`ExportError`](crate::transport::ExportError).
+    #[deprecated = "use `ExportError`"]
+    pub type NotExported = crate::transport::ExportError;
+
+    /// The earlier name of [`UnwrapValueError`](crate::transport::UnwrapValueError).
+    #[deprecated = "use `UnwrapValueError`"]
+    pub type NotUnwrapped = crate::transport::UnwrapValueError;
+
+    /// The earlier name of [`WrapValueError`](crate::transport::WrapValueError).
+    #[deprecated = "use `WrapValueError`"]
+    pub type NotWrapped = crate::transport::WrapValueError;
+
+    /// The earlier name of [`PlaintextSide`](crate::transport::PlaintextSide).
+    #[deprecated = "use `PlaintextSide`"]
+    pub type PlainHalf<'a> = crate::transport::PlaintextSide<'a>;
+}
+
 impl Cluster {
     /// Sends a request to these servers concurrently, in either round. A dry run that succeeds is `Ok(None)`.
     #[deprecated = "use `read`, `change`, `dry_run` or `execute`"]

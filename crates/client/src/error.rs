@@ -34,6 +34,7 @@ pub enum Error {
     #[error("only {0} HSMs had the key, so it was deleted again")]
     TooFewCopies(usize),
     /// The request could not be prepared, so it was not sent.
+    #[doc(alias = "NotSent")]
     #[error(transparent)]
     Unaskable(#[from] PrepareError),
     /// The configuration lists several clusters as one, so the client serves none of them.
@@ -65,17 +66,17 @@ impl Error {
 impl Missed {
     /// Returns the first refusal, because the other HSMs would refuse too. Without a refusal, returns
     /// `otherwise(self)`.
-    pub(crate) fn refusal_or(self, silence: fn(Self) -> Error) -> Error {
-        let refusal = |(_, failure): &(_, ServerError)| {
-            if let ServerError::Refused(refusal) = failure { Some(*refusal) } else { None }
+    pub(crate) fn refusal_or(self, otherwise: fn(Self) -> Error) -> Error {
+        let refusal = |(_, error): &(_, ServerError)| {
+            if let ServerError::Refused(refusal) = error { Some(*refusal) } else { None }
         };
-        self.0.iter().find_map(refusal).map_or_else(|| silence(self), Error::Refused)
+        self.0.iter().find_map(refusal).map_or_else(|| otherwise(self), Error::Refused)
     }
 }
 
 impl fmt::Display for Missed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let each: Vec<_> = self.0.iter().map(|(server, failure)| format!("{server}: {failure}")).collect();
+        let each: Vec<_> = self.0.iter().map(|(server, error)| format!("{server}: {error}")).collect();
         f.write_str(&each.join("; "))
     }
 }

@@ -17,16 +17,16 @@ use std::time::{Duration, Instant};
 pub(crate) struct Idle<T> {
     state: Mutex<State<T>>,
     /// How long a thread waits while no connection is returned.
-    patience: Duration,
+    idle_timeout: Duration,
     /// The total waiting time that justifies a new connection.
-    worth: Duration,
+    growth_threshold: Duration,
 }
 
 /// A connection that a thread is using.
 pub(crate) struct Lent<T> {
     pub(crate) connection: T,
     /// The pool's generation when the connection was opened. Clearing the pool starts a new generation.
-    clearings: u64,
+    generation: u64,
 }
 
 struct State<T> {
@@ -39,7 +39,7 @@ struct State<T> {
     waiting: VecDeque<SyncSender<Lent<T>>>,
     /// How long all threads have waited since the last connection was opened.
     waited: Duration,
-    clearings: u64,
+    generation: u64,
 }
 
 impl<T> Idle<T> {
@@ -47,10 +47,10 @@ impl<T> Idle<T> {
         let idle = Vec::new();
         let waiting = VecDeque::new();
         let waited = Duration::ZERO;
-        let state = State { idle, lent: 0, returns: 0, waiting, waited, clearings: 0 };
-        let patience = Duration::from_millis(2);
-        let worth = Duration::from_millis(20);
-        Self { state: Mutex::new(state), patience, worth }
+        let state = State { idle, lent: 0, returns: 0, waiting, waited, generation: 0 };
+        let idle_timeout = Duration::from_millis(2);
+        let growth_threshold = Duration::from_millis(20);
+        Self { state: Mutex::new(state), idle_timeout, growth_threshold }
     }
 
     /// Takes a connection, waiting briefly if necessary. On `None`, the caller opens one and registers it with
@@ -61,13 +61,13 @@ impl<T> Idle<T> {
             state.lent = state.lent.saturating_add(1);
             return Some(idle);
         }
-        while state.lent > 0 && state.waited < self.worth {
+        while state.lent > 0 && state.waited < self.growth_threshold {
             let (waiting, given) = sync_channel(1);
             state.waiting.push_back(waiting);
             let returns = state.returns;
             let start = Instant::now();
             drop(state);
-            let in_time = given.recv_timeout(self.patience);
+            let in_time = given.recv_timeout(self.idle_timeout);
             state = self.state();
             state.waited = state.waited.saturating_add(start.elapsed());
             // No connection is sent while the state is locked, so one that arrived after the timeout is in the channel
@@ -87,14 +87,14 @@ impl<T> Idle<T> {
     pub(crate) fn lend(&self, connection: T) -> Lent<T> {
         let mut state = self.state();
         state.lent = state.lent.saturating_add(1);
-        Lent { connection, clearings: state.clearings }
+        Lent { connection, generation: state.generation }
     }
 
     /// Returns a connection to the pool, or passes it to the thread that has waited longest.
     pub(crate) fn put_back(&self, mut lent: Lent<T>) {
         let mut state = self.state();
         state.returns = state.returns.wrapping_add(1);
-        let is_valid = lent.clearings == state.clearings;
+        let is_valid = lent.generation == state.generation;
         while is_valid && let Some(waiting) = state.waiting.pop_front() {
             match waiting.send(lent) {
                 Ok(()) => return,
@@ -110,7 +110,7 @@ impl<T> Idle<T> {
     /// Removes all idle connections. Connections in use are dropped when they are returned.
     pub(crate) fn clear(&self) -> Vec<T> {
         let mut state = self.state();
-        state.clearings = state.clearings.saturating_add(1);
+        state.generation = state.generation.saturating_add(1);
         mem::take(&mut state.idle).into_iter().map(|lent| lent.connection).collect()
     }
 
@@ -138,8 +138,8 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_gets_the_one_that_comes_back() {
-        let idle = Idle { patience: LONG, worth: LONG, ..with_one() };
+    fn a_waiting_thread_gets_the_returned_connection() {
+        let idle = Idle { idle_timeout: LONG, growth_threshold: LONG, ..with_one() };
         let used = AtomicUsize::new(0);
         let use_it = || {
             let lent = idle.take().unwrap();
@@ -153,8 +153,8 @@ mod tests {
     }
 
     #[test]
-    fn if_none_comes_back_another_one_is_made() {
-        let idle = Idle { worth: LONG, ..with_one() };
+    fn a_connection_is_opened_if_none_is_returned() {
+        let idle = Idle { growth_threshold: LONG, ..with_one() };
         let first = idle.take().unwrap();
         assert!(idle.take().is_none());
         let second = idle.lend(2);
@@ -165,8 +165,8 @@ mod tests {
     }
 
     #[test]
-    fn threads_that_go_on_waiting_get_one_more() {
-        let idle = Idle { patience: LONG, ..with_one() };
+    fn threads_that_keep_waiting_get_another_connection() {
+        let idle = Idle { idle_timeout: LONG, ..with_one() };
         let made = AtomicUsize::new(0);
         let work = || {
             while made.load(Ordering::Relaxed) == 0 {
@@ -174,7 +174,7 @@ mod tests {
                     made.fetch_add(1, Ordering::Relaxed);
                     idle.lend(2)
                 });
-                thread::sleep(idle.worth / 100);
+                thread::sleep(idle.growth_threshold / 100);
                 idle.put_back(lent);
             }
         };
@@ -183,8 +183,8 @@ mod tests {
     }
 
     #[test]
-    fn none_is_lost_that_comes_back_at_the_last_moment() {
-        let idle = Idle { patience: Duration::from_micros(20), ..with_one() };
+    fn a_connection_returned_at_the_timeout_is_not_lost() {
+        let idle = Idle { idle_timeout: Duration::from_micros(20), ..with_one() };
         let made = AtomicUsize::new(1);
         let make = || idle.lend(made.fetch_add(1, Ordering::Relaxed));
         let work = || (0..20_000).for_each(|_| idle.put_back(idle.take().unwrap_or_else(make)));
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn those_in_use_are_dropped_after_a_clearing() {
+    fn connections_in_use_are_dropped_after_clear() {
         let idle = with_one();
         let before = idle.take().unwrap();
         assert!(idle.clear().is_empty());

@@ -13,18 +13,22 @@ use std::time::{Duration, Instant};
 
 use tokio::time::timeout;
 
-use crate::ask::{Answers, NotDone, Unchanged, ask, ask_one, ask_single, change};
 use crate::cluster::{Cluster, PrepareError, ServerError, ServerResult};
 use crate::commit::{Commit, InsertRound, Verdict};
-use crate::copying::{AfterFailure, Control, Destination, Key, NotCopied, copy};
+use crate::copying::{AfterFailure, Control, CopyError, Destination, Key, copy};
+use crate::dispatch::{
+    ChangeError, DispatchError, ServerResults, change, send_to_each, send_to_first, send_to_one,
+};
 use protocol::fence::{FenceKey, Fenced};
 use protocol::key::{DeleteKey, DescribeKey, FindKeys, KeyDescription, KeyHandle, Lifetime};
 use protocol::search::{KeyRef, SearchKeys};
 use protocol::{Operation, Refusal};
 
+pub use crate::deprecated::keys::*;
+
 /// The HSMs that get a new key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reach {
+pub enum Placement {
     /// A session key stays on the HSM that creates it.
     OneHsm,
     /// A token key is copied to every HSM, and must reach a minimum of them.
@@ -46,7 +50,7 @@ pub type OnHsm = (usize, KeyHandle);
 /// The result of copying keys, for each HSM.
 #[derive(Debug)]
 pub struct Copies {
-    commit: Commit<NotCopied>,
+    commit: Commit<CopyError>,
     /// The copies that were made, or may have been.
     made: Vec<OnHsm>,
 }
@@ -62,17 +66,17 @@ pub struct Created {
 
 /// No key was created.
 #[derive(Debug, thiserror::Error)]
-pub enum NotCreated {
+pub enum CreateError {
     /// No HSM executed the request.
     #[error(transparent)]
-    NotMade(NotDone),
+    NotMade(DispatchError),
     /// Too few HSMs got the key, so it was deleted again.
     #[error("only {} HSMs had the key, so it was deleted again", .copies.holders().len())]
     TooFew {
         /// The HSMs that had it.
         copies: Copies,
         /// The result of the deletion on each of them.
-        deleted: Answers<()>,
+        deleted: ServerResults<()>,
         /// Copies that may be left.
         left: Vec<OnHsm>,
     },
@@ -90,17 +94,18 @@ pub enum Progress<'a> {
         copies: &'a Copies,
     },
     /// Too few HSMs have the keys, so they are rolled back now.
+    #[doc(alias = "RollingBack")]
     TakingBack(&'a Copies),
 }
 
 impl Copies {
-    fn only(maker: usize, handles: &[KeyHandle]) -> Self {
-        let made = handles.iter().map(|handle| (maker, *handle)).collect();
-        Self { commit: Commit::new(&[maker]), made }
+    fn only(creator: usize, handles: &[KeyHandle]) -> Self {
+        let made = handles.iter().map(|handle| (creator, *handle)).collect();
+        Self { commit: Commit::new(&[creator]), made }
     }
 
     /// Iterates over the result of each HSM, in the order of the server numbers.
-    pub fn iter(&self) -> impl Iterator<Item = (usize, &Result<(), NotCopied>)> {
+    pub fn iter(&self) -> impl Iterator<Item = (usize, &Result<(), CopyError>)> {
         self.commit.results()
     }
 
@@ -119,14 +124,15 @@ impl Copies {
 /// Fails if no new key remains.
 pub async fn create<O: Operation>(
     cluster: &mut Cluster,
-    makers: &[usize],
+    candidates: &[usize],
     operation: O,
     handles: fn(&O::Reply) -> Vec<KeyHandle>,
-    reach: Reach,
+    placement: Placement,
     progress: &mut dyn FnMut(Progress<'_>),
-) -> Result<Created, NotCreated> {
-    let (maker, reply) = ask_one(cluster, makers, operation).await.map_err(NotCreated::NotMade)?;
-    spread(cluster, maker, handles(&reply), reach, progress).await
+) -> Result<Created, CreateError> {
+    let (creator, reply) =
+        send_to_first(cluster, candidates, operation).await.map_err(CreateError::NotMade)?;
+    distribute(cluster, creator, handles(&reply), placement, progress).await
 }
 
 /// Copies new keys from their creator to the other HSMs. This is the second step of [`create`].
@@ -134,20 +140,20 @@ pub async fn create<O: Operation>(
 /// # Errors
 ///
 /// Fails if too few HSMs get the keys. They are then deleted again.
-pub async fn spread(
+pub async fn distribute(
     cluster: &mut Cluster,
-    maker: usize,
+    creator: usize,
     handles: Vec<KeyHandle>,
-    reach: Reach,
+    placement: Placement,
     progress: &mut dyn FnMut(Progress<'_>),
-) -> Result<Created, NotCreated> {
-    let copies = match reach {
-        Reach::OneHsm => Copies::only(maker, &handles),
-        Reach::AllHsms(minimum) => {
-            let copies = copy_until(cluster, maker, &handles, minimum, progress).await;
+) -> Result<Created, CreateError> {
+    let copies = match placement {
+        Placement::OneHsm => Copies::only(creator, &handles),
+        Placement::AllHsms(minimum) => {
+            let copies = copy_until(cluster, creator, &handles, minimum, progress).await;
             if copies.commit.verdict(minimum.hsms) != Verdict::Keep {
                 progress(Progress::TakingBack(&copies));
-                return Err(take_back(cluster, copies).await);
+                return Err(roll_back(cluster, copies).await);
             }
             copies
         }
@@ -158,7 +164,7 @@ pub async fn spread(
 /// Copies keys from the HSM that has them to all others, under the same handles.
 pub async fn copy_to_others(cluster: &mut Cluster, from: usize, handles: &[KeyHandle]) -> Copies {
     let mut copies = Copies::only(from, handles);
-    fill(cluster, &mut copies, from, handles).await;
+    copy_to_lacking(cluster, &mut copies, from, handles).await;
     copies
 }
 
@@ -175,7 +181,7 @@ async fn copy_until(
     let interrupt = cluster.interrupt().clone();
     let left = || limit.checked_sub(start.elapsed()).filter(|left| !left.is_zero());
     // A silent HSM must not delay the caller beyond its timeout.
-    let usual = cluster.set_call_timeout(limit);
+    let previous = cluster.set_call_timeout(limit);
     let mut copies = copy_to_others(cluster, from, handles).await;
     while copies.commit.verdict(minimum.hsms) == Verdict::TooFewCopies
         && !interrupt.is_raised()
@@ -189,9 +195,9 @@ async fn copy_until(
             break;
         }
         cluster.set_call_timeout(left);
-        fill(cluster, &mut copies, from, handles).await;
+        copy_to_lacking(cluster, &mut copies, from, handles).await;
     }
-    cluster.set_call_timeout(usual);
+    cluster.set_call_timeout(previous);
     copies
 }
 
@@ -199,7 +205,7 @@ async fn copy_until(
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Copies the keys to the HSMs that lack them. Both keys of a pair must arrive.
-async fn fill(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: &[KeyHandle]) {
+async fn copy_to_lacking(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: &[KeyHandle]) {
     let mut next = Some(copies.commit.first_round(&cluster.server_numbers()));
     while let Some(round) = next {
         let results = copy_round(cluster, copies, from, handles, &round).await;
@@ -214,7 +220,7 @@ async fn copy_round(
     from: usize,
     handles: &[KeyHandle],
     round: &InsertRound,
-) -> Vec<(usize, Result<(), NotCopied>)> {
+) -> Vec<(usize, Result<(), CopyError>)> {
     let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, round.existing)).collect();
     let mut others: Vec<_> =
         round.scope.iter().map(|number| Destination::new(*number, wanted.clone())).collect();
@@ -229,13 +235,13 @@ async fn copy_round(
     for other in others {
         // An equal key was there before, so a rollback must not delete it.
         copies.made.extend(other.copied.iter().chain(&other.in_doubt).map(|handle| (other.number, *handle)));
-        let is_whole = other.copied.len().saturating_add(other.equal.len()) == handles.len();
+        let is_complete = other.copied.len().saturating_add(other.equal.len()) == handles.len();
         let copied = match (other.failed.into_iter().next(), other.lost) {
             (Some((_, reason)), _) => Err(reason),
-            (None, Some(failure)) => Err(NotCopied::Failed(failure)),
-            (None, None) if is_whole => Ok(()),
+            (None, Some(error)) => Err(CopyError::Failed(error)),
+            (None, None) if is_complete => Ok(()),
             // The source did not return all keys.
-            (None, None) => Err(NotCopied::Failed(lost.clone().unwrap_or(ServerError::Interrupted))),
+            (None, None) => Err(CopyError::Failed(lost.clone().unwrap_or(ServerError::Interrupted))),
         };
         results.push((other.number, copied));
     }
@@ -243,30 +249,31 @@ async fn copy_round(
 }
 
 /// Deletes the copies that were made.
-async fn take_back(cluster: &mut Cluster, copies: Copies) -> NotCreated {
+async fn roll_back(cluster: &mut Cluster, copies: Copies) -> CreateError {
     // An interrupt may have ended the copying. It must not end the rollback too, or copies would stay on some HSMs.
     cluster.interrupt().clear();
     let mut deleted = BTreeMap::new();
     let mut left = Vec::new();
     for (number, handle) in &copies.made {
-        let answers = ask(cluster, &[*number], DeleteKey { handle: *handle }).await.unwrap_or_default();
-        for (number, answer) in answers {
+        let results =
+            send_to_each(cluster, &[*number], DeleteKey { handle: *handle }).await.unwrap_or_default();
+        for (number, result) in results {
             let worst = deleted.entry(number).or_insert(Ok(()));
             // The handle is invalid where a copy was in doubt and was not made.
-            if answer.is_err() && answer != Err(ServerError::Refused(Refusal::InvalidHandle)) {
-                *worst = answer;
+            if result.is_err() && result != Err(ServerError::Refused(Refusal::InvalidHandle)) {
+                *worst = result;
                 left.push((number, *handle));
             }
         }
     }
-    NotCreated::TooFew { copies, deleted: deleted.into_iter().collect(), left }
+    CreateError::TooFew { copies, deleted: deleted.into_iter().collect(), left }
 }
 
 /// Returns the sorted handles that any HSM has found. A session key is on one HSM only, and so is a key that could not
 /// be copied.
 #[must_use]
-pub fn found_anywhere(answers: &Answers<Vec<KeyHandle>>) -> Vec<KeyHandle> {
-    let found = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
+pub fn found_anywhere(results: &ServerResults<Vec<KeyHandle>>) -> Vec<KeyHandle> {
+    let found = results.iter().filter_map(|(_, result)| result.as_ref().ok());
     let mut all: Vec<KeyHandle> = found.flatten().copied().collect();
     all.sort();
     all.dedup();
@@ -275,13 +282,14 @@ pub fn found_anywhere(answers: &Answers<Vec<KeyHandle>>) -> Vec<KeyHandle> {
 
 /// A key was deleted on no HSM.
 #[derive(Debug)]
-pub enum NotDeleted {
+pub enum DeleteError {
     /// The request could not be prepared, so it was not sent.
+    #[doc(alias = "NotSent")]
     Unaskable(PrepareError),
     /// No HSM has the key.
-    NotFound(Answers<()>),
+    NotFound(ServerResults<()>),
     /// An HSM that has the key refused.
-    Refused(Answers<()>),
+    Refused(ServerResults<()>),
 }
 
 /// Deletes a key from every HSM that has it.
@@ -289,46 +297,48 @@ pub enum NotDeleted {
 /// # Errors
 ///
 /// Fails if nothing was deleted.
-pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<Answers<()>, NotDeleted> {
+pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<ServerResults<()>, DeleteError> {
     // The key is located first, because an HSM without it would refuse, and a refusal stops the deletion everywhere.
-    let found = ask(cluster, &cluster.server_numbers(), DescribeKey { handle }).await;
-    let found = found.map_err(NotDeleted::Unaskable)?;
-    if !found.iter().any(|(_, answer)| is_of_holder(answer)) {
-        let without_replies = found.into_iter().map(|(number, answer)| (number, answer.map(|_| ())));
-        return Err(NotDeleted::NotFound(without_replies.collect()));
+    let found = send_to_each(cluster, &cluster.server_numbers(), DescribeKey { handle }).await;
+    let found = found.map_err(DeleteError::Unaskable)?;
+    if !found.iter().any(|(_, result)| is_from_holder(result)) {
+        let without_replies = found.into_iter().map(|(number, result)| (number, result.map(|_| ())));
+        return Err(DeleteError::NotFound(without_replies.collect()));
     }
     let scope = scope_of_deletion(&found);
     let lacking: Vec<_> =
         cluster.server_numbers().into_iter().filter(|number| !scope.contains(number)).collect();
     let key = if lacking.is_empty() { None } else { identify_token_key(cluster, &found, handle).await };
-    let mut answers =
+    let mut results =
         change(cluster, &scope, DeleteKey { handle }).await.map_err(|unchanged| match unchanged {
-            Unchanged::Unaskable(error) => NotDeleted::Unaskable(error),
-            Unchanged::Refused(answers) => NotDeleted::Refused(answers),
+            ChangeError::Unaskable(error) => DeleteError::Unaskable(error),
+            ChangeError::Refused(results) => DeleteError::Refused(results),
         })?;
-    let Some(key) = key else { return Ok(answers) };
+    let Some(key) = key else { return Ok(results) };
     // The key's creation may still be on its way to the others.
-    for (number, fenced) in ask(cluster, &lacking, FenceKey { key }).await.map_err(NotDeleted::Unaskable)? {
+    for (number, fenced) in
+        send_to_each(cluster, &lacking, FenceKey { key }).await.map_err(DeleteError::Unaskable)?
+    {
         match fenced {
             Ok(Fenced { has_key: true }) => {
-                answers.push((number, ask_single(cluster, number, DeleteKey { handle }).await))
+                results.push((number, send_to_one(cluster, number, DeleteKey { handle }).await))
             }
             Ok(Fenced { has_key: false }) | Err(ServerError::Refused(Refusal::OlderRelease)) => {}
-            Err(failure) => answers.push((number, Err(failure))),
+            Err(error) => results.push((number, Err(error))),
         }
     }
-    Ok(answers)
+    Ok(results)
 }
 
 /// Returns the identity of a token key, unless only HSMs of earlier releases have it.
 async fn identify_token_key(
     cluster: &mut Cluster,
-    found: &Answers<KeyDescription>,
+    found: &ServerResults<KeyDescription>,
     handle: KeyHandle,
 ) -> Option<KeyRef> {
     let is_token_key = |key: &KeyDescription| key.lifetime == Lifetime::Token;
-    for (number, _) in found.iter().filter(|(_, answer)| answer.as_ref().is_ok_and(is_token_key)) {
-        if let Ok(keys) = ask_single(cluster, *number, SearchKeys::Usable(FindKeys::default())).await {
+    for (number, _) in found.iter().filter(|(_, result)| result.as_ref().is_ok_and(is_token_key)) {
+        if let Ok(keys) = send_to_one(cluster, *number, SearchKeys::Usable(FindKeys::default())).await {
             return keys.into_iter().find(|key| key.handle == handle);
         }
     }
@@ -336,20 +346,20 @@ async fn identify_token_key(
 }
 
 /// Returns whether the result comes from an HSM that has the key.
-fn is_of_holder<R>(answer: &ServerResult<R>) -> bool {
-    matches!(answer, Ok(_) | Err(ServerError::Refused(Refusal::KeyAccessDenied)))
+fn is_from_holder<R>(result: &ServerResult<R>) -> bool {
+    matches!(result, Ok(_) | Err(ServerError::Refused(Refusal::KeyAccessDenied)))
 }
 
 /// Returns the HSMs that may have the key. A token key may be on every HSM that does not deny it, even on one that did
 /// not respond. A session key is only where it was found.
-fn scope_of_deletion(found: &Answers<KeyDescription>) -> Vec<usize> {
-    let has_session_key = |answer: &ServerResult<KeyDescription>| {
-        answer.as_ref().is_ok_and(|key| key.lifetime == Lifetime::Session)
+fn scope_of_deletion(found: &ServerResults<KeyDescription>) -> Vec<usize> {
+    let has_session_key = |result: &ServerResult<KeyDescription>| {
+        result.as_ref().is_ok_and(|key| key.lifetime == Lifetime::Session)
     };
-    let is_session_key = found.iter().any(|(_, answer)| has_session_key(answer));
-    let may_have_it = |answer: &ServerResult<KeyDescription>| match is_session_key {
-        true => has_session_key(answer),
-        false => !matches!(answer, Err(ServerError::Refused(Refusal::InvalidHandle))),
+    let is_session_key = found.iter().any(|(_, result)| has_session_key(result));
+    let may_have_it = |result: &ServerResult<KeyDescription>| match is_session_key {
+        true => has_session_key(result),
+        false => !matches!(result, Err(ServerError::Refused(Refusal::InvalidHandle))),
     };
-    found.iter().filter(|(_, answer)| may_have_it(answer)).map(|(number, _)| *number).collect()
+    found.iter().filter(|(_, result)| may_have_it(result)).map(|(number, _)| *number).collect()
 }

@@ -22,13 +22,13 @@
 //! | get quorum tokens | [`tokens`] |
 //! | verify a key's attestation | [`attestation`] |
 
-pub mod ask;
 pub mod attestation;
 pub mod cluster;
 mod commit;
 mod connection;
 pub mod copying;
 mod deprecated;
+pub mod dispatch;
 mod error;
 mod health;
 mod idle;
@@ -48,6 +48,8 @@ pub mod transport;
 mod usage;
 
 pub use connection::{Connection, Coverage, Key};
+#[expect(deprecated, reason = "it re-exports the earlier name")]
+pub use deprecated::ask;
 pub use error::{Error, Missed};
 pub use pool::Client;
 pub use restrictions::{RestrictionError, Restrictions};

@@ -4,18 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use crate::ask::{Answers, ask, ask_single};
 use crate::cluster::{Cluster, PrepareError, Server, ServerError, ServerResult};
+use crate::dispatch::{ServerResults, send_to_each, send_to_one};
 use protocol::session::{GetTicket, JoinLogin, Login, Logout, Ticket};
 use protocol::{Refusal, Secret};
+
+pub use crate::deprecated::login::*;
 
 /// Logs in to every HSM. [`outcome`] says whether the user is logged in.
 ///
 /// # Errors
 ///
 /// Fails if the login cannot be sent to any HSM.
-pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<Answers<()>, PrepareError> {
-    ask(cluster, &cluster.server_numbers(), login).await
+pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<ServerResults<()>, PrepareError> {
+    send_to_each(cluster, &cluster.server_numbers(), login).await
 }
 
 /// Ends the login on every HSM, which deletes the session's keys there.
@@ -23,8 +25,8 @@ pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<Answers<()>, 
 /// # Errors
 ///
 /// Fails if the request cannot be sent to any HSM.
-pub async fn log_out(cluster: &mut Cluster) -> Result<Answers<()>, PrepareError> {
-    ask(cluster, &cluster.server_numbers(), Logout).await
+pub async fn log_out(cluster: &mut Cluster) -> Result<ServerResults<()>, PrepareError> {
+    send_to_each(cluster, &cluster.server_numbers(), Logout).await
 }
 
 /// Decides whether a login holds for the cluster. One accepting HSM is enough if the others are unreachable. Any
@@ -33,28 +35,28 @@ pub async fn log_out(cluster: &mut Cluster) -> Result<Answers<()>, PrepareError>
 /// # Errors
 ///
 /// Returns the decisive error, or `None` if there is no HSM.
-pub fn outcome(answers: &Answers<()>) -> Result<(), Option<&ServerError>> {
+pub fn outcome(results: &ServerResults<()>) -> Result<(), Option<&ServerError>> {
     let is_absence =
-        |failure: &&ServerError| matches!(failure, ServerError::NotReached(_) | ServerError::Interrupted);
-    let failures = || answers.iter().filter_map(|(_, answer)| answer.as_ref().err());
-    match failures().find(|failure| !is_absence(failure)) {
+        |error: &&ServerError| matches!(error, ServerError::NotReached(_) | ServerError::Interrupted);
+    let errors = || results.iter().filter_map(|(_, result)| result.as_ref().err());
+    match errors().find(|error| !is_absence(error)) {
         Some(refusal) => Err(Some(refusal)),
-        None if answers.iter().any(|(_, answer)| answer.is_ok()) => Ok(()),
-        None => Err(failures().next()),
+        None if results.iter().any(|(_, result)| result.is_ok()) => Ok(()),
+        None => Err(errors().next()),
     }
 }
 
 /// A login that other connections of the same program join with a ticket. That spares them the password check, which
 /// takes an HSM a tenth of a second.
-pub struct Joinable {
+pub struct SharedLogin {
     login: Login,
-    began: Instant,
-    known: Mutex<Known>,
+    started: Instant,
+    responses: Mutex<LoginResponses>,
 }
 
 /// The HSMs' responses to the login, by HSM ID.
 #[derive(Default)]
-struct Known {
+struct LoginResponses {
     tickets: BTreeMap<String, Ticket>,
     /// The HSMs that refused the password. Sending it again would count as further failed logins, and lock the user
     /// out.
@@ -63,11 +65,12 @@ struct Known {
 
 /// A login has failed.
 #[derive(Debug, thiserror::Error)]
-pub enum NotLoggedIn {
+pub enum LoginError {
     /// The decisive error.
     #[error(transparent)]
     Failed(ServerError),
     /// The request could not be prepared, so it was not sent.
+    #[doc(alias = "NotSent")]
     #[error(transparent)]
     Unaskable(#[from] PrepareError),
     /// There is no HSM.
@@ -75,17 +78,16 @@ pub enum NotLoggedIn {
     NoServer,
 }
 
-impl Joinable {
+impl SharedLogin {
     /// Logs in to every HSM. If one of them refuses, nobody is logged in.
     ///
     /// # Errors
     ///
     /// Fails if the login does not hold for the cluster.
-    pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<Self, NotLoggedIn> {
-        let answers = log_in(cluster, login.clone()).await?;
-        if let Err(failure) = outcome(&answers) {
-            let reason =
-                failure.map_or(NotLoggedIn::NoServer, |failure| NotLoggedIn::Failed(failure.clone()));
+    pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<Self, LoginError> {
+        let results = log_in(cluster, login.clone()).await?;
+        if let Err(error) = outcome(&results) {
+            let reason = error.map_or(LoginError::NoServer, |error| LoginError::Failed(error.clone()));
             log_out(cluster).await?;
             return Err(reason);
         }
@@ -94,9 +96,9 @@ impl Joinable {
 
     /// Takes over a login that these HSMs have accepted.
     pub(crate) async fn of(cluster: &mut Cluster, scope: &[usize], login: Login) -> Self {
-        let joinable = Self { login, began: Instant::now(), known: Mutex::default() };
-        joinable.get_tickets(cluster, scope).await;
-        joinable
+        let shared_login = Self { login, started: Instant::now(), responses: Mutex::default() };
+        shared_login.get_tickets(cluster, scope).await;
+        shared_login
     }
 
     pub(crate) fn login(&self) -> &Login {
@@ -106,7 +108,7 @@ impl Joinable {
     /// Sets the password for connections that join from now on.
     pub fn set_password(&mut self, password: Secret) {
         self.login.password = password;
-        self.known = Mutex::default();
+        self.responses = Mutex::default();
     }
 
     /// Logs in on each of the cluster's connections that has no login.
@@ -121,46 +123,46 @@ impl Joinable {
     /// count as a wrong one. [`Refusal::LoginEnded`] means that the login is over, for the whole cluster.
     pub(crate) async fn join_one(&self, cluster: &mut Cluster, number: usize) -> ServerResult<()> {
         let id = hsm_id(cluster, number);
-        let own = self.known().tickets.get(&id).cloned();
-        if let Some(ticket) = own.clone().or_else(|| self.known().tickets.values().next().cloned()) {
+        let own = self.responses().tickets.get(&id).cloned();
+        if let Some(ticket) = own.clone().or_else(|| self.responses().tickets.values().next().cloned()) {
             let join = JoinLogin { user_type: self.login.user_type, name: self.login.name.clone(), ticket };
-            match ask_single(cluster, number, join).await {
+            match send_to_one(cluster, number, join).await {
                 Err(ServerError::Refused(Refusal::LoginFailure | Refusal::OlderRelease)) => {}
                 Err(ServerError::Refused(Refusal::PasswordChanged)) if own.is_some() => {
                     return Err(ServerError::Refused(Refusal::LoginEnded));
                 }
-                answer => return answer,
+                result => return result,
             }
         }
         if self.login.second_factor.is_some() {
             return Err(ServerError::Refused(Refusal::SecondFactorMissing));
         }
         let wrong = Err(ServerError::Refused(Refusal::LoginFailure));
-        if self.known().refused.contains(&id) {
+        if self.responses().refused.contains(&id) {
             return wrong;
         }
         // An HSM's own ticket has shown already that the sessions were not closed, and needs no clock for that.
-        let answer = match own {
-            Some(_) => ask_single(cluster, number, self.login.clone()).await,
-            None => cluster.repeat_login(number, self.login.clone(), self.began).await,
+        let result = match own {
+            Some(_) => send_to_one(cluster, number, self.login.clone()).await,
+            None => cluster.repeat_login(number, self.login.clone(), self.started).await,
         };
-        if answer == wrong {
-            self.known().refused.insert(id);
+        if result == wrong {
+            self.responses().refused.insert(id);
         }
-        answer?;
+        result?;
         self.get_tickets(cluster, &[number]).await;
         Ok(())
     }
 
     /// Without a ticket, the next connection gives the password again.
     async fn get_tickets(&self, cluster: &mut Cluster, scope: &[usize]) {
-        let answers = ask(cluster, scope, GetTicket).await.unwrap_or_default();
+        let results = send_to_each(cluster, scope, GetTicket).await.unwrap_or_default();
         let tickets =
-            answers.into_iter().filter_map(|(number, answer)| Some((hsm_id(cluster, number), answer.ok()?)));
-        self.known().tickets.extend(tickets);
+            results.into_iter().filter_map(|(number, result)| Some((hsm_id(cluster, number), result.ok()?)));
+        self.responses().tickets.extend(tickets);
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
+    fn responses(&self) -> MutexGuard<'_, LoginResponses> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use crate::cluster::{ClusterIdentity, Dial, MixedClustersError, foreign};
 use crate::health::{Health, Observation};
-use crate::schedule::{self, Effort, Wait};
+use crate::schedule::{self, ProbeEffort, Wait};
 use protocol::ClusterType;
 use protocol::device::Member;
 use protocol::search::KeyRef;
@@ -23,11 +23,11 @@ pub(crate) struct Membership {
     /// The endpoint number of each member, in order. Until an HSM has responded, the configured endpoints count as
     /// members.
     pub(crate) members: Vec<usize>,
-    choice: Choice,
+    served: ServedCluster,
 }
 
 /// The cluster that the client serves.
-enum Choice {
+enum ServedCluster {
     /// No HSM has responded.
     Open,
     /// This address has responded first. The other configured addresses may still contradict it.
@@ -42,7 +42,7 @@ pub(crate) struct Endpoint {
     /// The member that is expected there, or `None` for a configured address.
     listed: Option<Member>,
     /// The HSM of this cluster that last responded there.
-    pub(crate) seen: Option<Seen>,
+    pub(crate) seen: Option<HsmReport>,
     health: Health,
     /// Session keys to delete when the HSM responds again.
     pub(crate) discarded: Vec<KeyRef>,
@@ -50,7 +50,7 @@ pub(crate) struct Endpoint {
 
 /// An HSM's description of itself.
 #[derive(Clone)]
-pub(crate) struct Seen {
+pub(crate) struct HsmReport {
     pub(crate) hsm_id: String,
     /// HSMs of the first release do not report their node ID.
     pub(crate) node_id: Option<u32>,
@@ -62,17 +62,17 @@ pub(crate) struct Seen {
 impl Membership {
     pub(crate) fn of(seeds: &[Dial]) -> Self {
         let endpoints = seeds.iter().map(|dial| Endpoint::new(dial.clone(), None)).collect();
-        Self { endpoints, members: (0..seeds.len()).collect(), choice: Choice::Open }
+        Self { endpoints, members: (0..seeds.len()).collect(), served: ServedCluster::Open }
     }
 
     /// Returns the endpoints to probe: the members, and while one is missing also the configured addresses, because it
     /// may be behind one of them.
-    pub(crate) fn worth_trying(&self) -> Vec<usize> {
-        let is_whole = self.is_settled() && self.members.iter().all(|number| self.is_up(*number));
-        let is_worth = |(number, endpoint): &(usize, &Endpoint)| {
-            self.members.contains(number) || (!is_whole && endpoint.listed.is_none())
+    pub(crate) fn endpoints_to_probe(&self) -> Vec<usize> {
+        let is_complete = self.is_settled() && self.members.iter().all(|number| self.is_up(*number));
+        let is_candidate = |(number, endpoint): &(usize, &Endpoint)| {
+            self.members.contains(number) || (!is_complete && endpoint.listed.is_none())
         };
-        self.endpoints.iter().enumerate().filter(is_worth).map(|(number, _)| number).collect()
+        self.endpoints.iter().enumerate().filter(is_candidate).map(|(number, _)| number).collect()
     }
 
     /// Returns the name of an address in messages, such as `server 0(10.0.0.1)`.
@@ -88,25 +88,27 @@ impl Membership {
 
     /// Returns the public key in the cluster's certificate, once an HSM has responded.
     pub(crate) fn cluster_key(&self) -> Option<Vec<u8>> {
-        match &self.choice {
-            Choice::Proposed(_, cluster) | Choice::Settled(cluster) => Some(cluster.key.clone()),
-            Choice::Open | Choice::Refused(_) => None,
+        match &self.served {
+            ServedCluster::Proposed(_, cluster) | ServedCluster::Settled(cluster) => {
+                Some(cluster.key.clone())
+            }
+            ServedCluster::Open | ServedCluster::Refused(_) => None,
         }
     }
 
     /// Returns why the client serves no cluster, if its configuration lists several.
     pub(crate) fn conflict(&self) -> Option<&MixedClustersError> {
-        if let Choice::Refused(conflict) = &self.choice { Some(conflict) } else { None }
+        if let ServedCluster::Refused(conflict) = &self.served { Some(conflict) } else { None }
     }
 
     pub(crate) fn is_settled(&self) -> bool {
-        matches!(self.choice, Choice::Settled(_))
+        matches!(self.served, ServedCluster::Settled(_))
     }
 
     /// Ends the first discovery: every configured address has had its time to respond.
     pub(crate) fn settle(&mut self) {
-        if let Choice::Proposed(_, cluster) = &self.choice {
-            self.choice = Choice::Settled(cluster.clone());
+        if let ServedCluster::Proposed(_, cluster) = &self.served {
+            self.served = ServedCluster::Settled(cluster.clone());
         }
     }
 
@@ -118,13 +120,18 @@ impl Membership {
         self.health(number).is_some_and(Health::is_silent)
     }
 
-    pub(crate) fn why_missing(&self, number: usize) -> String {
+    pub(crate) fn absence_reason(&self, number: usize) -> String {
         let reason = || self.health(number).and_then(Health::reason).unwrap_or("the connection was lost");
         self.conflict().map_or_else(|| reason().to_owned(), ToString::to_string)
     }
 
     /// Decides whether to probe an address, and how long to wait. A probe that is waited for starts the next backoff.
-    pub(crate) fn plan_probe(&mut self, number: usize, effort: Effort, timeout: Duration) -> Option<Wait> {
+    pub(crate) fn plan_probe(
+        &mut self,
+        number: usize,
+        effort: ProbeEffort,
+        timeout: Duration,
+    ) -> Option<Wait> {
         let endpoint = self.endpoints.get_mut(number)?;
         let wait = schedule::probe_wait(&endpoint.health, effort, timeout, Instant::now())?;
         if wait != Wait::No {
@@ -138,13 +145,13 @@ impl Membership {
     /// # Errors
     ///
     /// Returns the reason if the HSM belongs to another cluster, or is not the member that is listed at the address.
-    pub(crate) fn admit(&mut self, number: usize, seen: Seen) -> Result<(), String> {
+    pub(crate) fn admit(&mut self, number: usize, seen: HsmReport) -> Result<(), String> {
         if !self.is_own(number, &seen) {
             let is_configured = self.endpoints.get(number).is_some_and(|endpoint| endpoint.listed.is_none());
-            if let (Choice::Proposed(first, _), true) = (&self.choice, is_configured) {
+            if let (ServedCluster::Proposed(first, _), true) = (&self.served, is_configured) {
                 let names = [number.min(*first), number.max(*first)].map(|number| self.name(number));
                 let [one, other] = names;
-                self.choice = Choice::Refused(MixedClustersError(one, other));
+                self.served = ServedCluster::Refused(MixedClustersError(one, other));
             }
             return Err(foreign(&seen.hsm_id));
         }
@@ -165,9 +172,10 @@ impl Membership {
         let Some(endpoint) = self.endpoints.get_mut(number) else { return };
         let before = endpoint.health.reason().map(str::to_owned);
         endpoint.observe(observation);
-        let news = endpoint.health.reason().map(str::to_owned).filter(|now| Some(now) != before.as_ref());
-        self.count();
-        if let Some(reason) = news.filter(|_| self.members.contains(&number)) {
+        let new_reason =
+            endpoint.health.reason().map(str::to_owned).filter(|now| Some(now) != before.as_ref());
+        self.update_members();
+        if let Some(reason) = new_reason.filter(|_| self.members.contains(&number)) {
             tracing::warn!("{} is not reached: {reason}", self.name(number));
         }
     }
@@ -178,14 +186,14 @@ impl Membership {
 
     /// Returns whether an HSM belongs to the client's cluster. The first HSM that reports the cluster's identity
     /// defines it.
-    fn is_own(&mut self, number: usize, seen: &Seen) -> bool {
-        let cluster = match &mut self.choice {
-            Choice::Open => {
-                self.choice = Choice::Proposed(number, seen.cluster.clone());
+    fn is_own(&mut self, number: usize, seen: &HsmReport) -> bool {
+        let cluster = match &mut self.served {
+            ServedCluster::Open => {
+                self.served = ServedCluster::Proposed(number, seen.cluster.clone());
                 return true;
             }
-            Choice::Proposed(_, cluster) | Choice::Settled(cluster) => cluster,
-            Choice::Refused(_) => return false,
+            ServedCluster::Proposed(_, cluster) | ServedCluster::Settled(cluster) => cluster,
+            ServedCluster::Refused(_) => return false,
         };
         // An HSM of an earlier release is told from a clone by its members: a clone has other node ids or addresses.
         let mut known = self
@@ -202,7 +210,7 @@ impl Membership {
         is_own
     }
 
-    fn count(&mut self) {
+    fn update_members(&mut self) {
         let all = self.responding();
         let up: Vec<_> = all.iter().filter(|hsm| !hsm.is_removed(&all)).collect();
         let mut members: Vec<_> = up.iter().map(|hsm| hsm.number).collect();
@@ -240,8 +248,8 @@ impl Membership {
     }
 
     /// Returns the endpoint at which a member that has not responded was last seen, or else adds its listed address.
-    fn endpoint_of(&mut self, member: &Member, like: &Dial, taken: &[usize]) -> usize {
-        let is_its = |Endpoint { dial, listed, seen, .. }: &Endpoint| match (listed, seen) {
+    fn endpoint_of(&mut self, member: &Member, template: &Dial, taken: &[usize]) -> usize {
+        let is_member_endpoint = |Endpoint { dial, listed, seen, .. }: &Endpoint| match (listed, seen) {
             (Some(listed), _) => listed == member,
             (None, seen) => {
                 dial.is_at(member) || seen.as_ref().and_then(|seen| seen.own(dial)) == Some(member)
@@ -251,9 +259,9 @@ impl Membership {
             .endpoints
             .iter()
             .enumerate()
-            .position(|(number, endpoint)| !taken.contains(&number) && is_its(endpoint));
+            .position(|(number, endpoint)| !taken.contains(&number) && is_member_endpoint(endpoint));
         known.unwrap_or_else(|| {
-            self.endpoints.push(Endpoint::new(like.with_address_of(member), Some(member.clone())));
+            self.endpoints.push(Endpoint::new(template.with_address_of(member), Some(member.clone())));
             self.endpoints.len().saturating_sub(1)
         })
     }
@@ -262,7 +270,7 @@ impl Membership {
 /// An HSM that is up, with the number of its endpoint.
 struct Responding {
     number: usize,
-    seen: Seen,
+    seen: HsmReport,
     dial: Arc<Dial>,
 }
 
@@ -295,7 +303,7 @@ impl Endpoint {
     }
 }
 
-impl Seen {
+impl HsmReport {
     /// Returns the HSM's own entry in its list of members.
     fn own(&self, dial: &Dial) -> Option<&Member> {
         self.members
@@ -308,7 +316,7 @@ impl Seen {
 mod tests {
     use std::path::Path;
 
-    use super::{ClusterIdentity, ClusterType, Dial, Member, Membership, Observation, Seen};
+    use super::{ClusterIdentity, ClusterType, Dial, HsmReport, Member, Membership, Observation};
     use files::config::ServerConfig;
     use protocol::message::ClusterId;
 
@@ -317,10 +325,10 @@ mod tests {
         Membership::of(&(0..addresses).map(|number| dial(number).unwrap()).collect::<Vec<_>>())
     }
 
-    fn hsm(key: u8, id: Option<u8>, node_id: u32, nodes: &[u32]) -> Seen {
+    fn hsm(key: u8, id: Option<u8>, node_id: u32, nodes: &[u32]) -> HsmReport {
         let member =
             |node_id: &u32| Member { node_id: *node_id, hostname: format!("host{node_id}"), port: 2225 };
-        Seen {
+        HsmReport {
             hsm_id: format!("hsm-{node_id}"),
             node_id: Some(node_id),
             cluster: ClusterIdentity { key: vec![key], id: id.map(|id| ClusterId([id; 32])) },

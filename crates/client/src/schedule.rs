@@ -10,7 +10,7 @@ use crate::health::Health;
 
 /// How hard a call tries to reach members that are silent or down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Effort {
+pub(crate) enum ProbeEffort {
     /// Members that failed a moment ago are skipped.
     Routine,
     /// All members are probed, but silent ones are not waited for.
@@ -73,44 +73,51 @@ const GRACE: Duration = Duration::from_secs(5);
 const RECOVERY: Duration = Duration::from_secs(2);
 
 /// The brief waits of a routine call and of any other call.
-const GLANCE: Duration = Duration::from_millis(20);
-const LOOK: Duration = Duration::from_millis(200);
+const ROUTINE_WAIT: Duration = Duration::from_millis(20);
+const BRIEF_WAIT: Duration = Duration::from_millis(200);
 
 /// Returns how long to wait for a probe of a member, or `None` if it is not probed now.
-pub(crate) fn probe_wait(health: &Health, effort: Effort, timeout: Duration, now: Instant) -> Option<Wait> {
+pub(crate) fn probe_wait(
+    health: &Health,
+    effort: ProbeEffort,
+    timeout: Duration,
+    now: Instant,
+) -> Option<Wait> {
     let is_due = |last: &Instant| now.duration_since(*last) >= BACKOFF;
     let budget = timeout.saturating_add(GRACE);
     match (health, effort) {
-        (Health::Down { last_probe, .. } | Health::Silent { last_probe, .. }, Effort::Routine)
+        (Health::Down { last_probe, .. } | Health::Silent { last_probe, .. }, ProbeEffort::Routine)
             if !is_due(last_probe) =>
         {
             None
         }
-        (Health::Silent { .. }, Effort::Routine) => Some(Wait::Brief(GLANCE)),
-        (Health::Silent { last_probe, .. }, Effort::Fresh) => {
-            Some(if is_due(last_probe) { Wait::Brief(LOOK) } else { Wait::No })
+        (Health::Silent { .. }, ProbeEffort::Routine) => Some(Wait::Brief(ROUTINE_WAIT)),
+        (Health::Silent { last_probe, .. }, ProbeEffort::Fresh) => {
+            Some(if is_due(last_probe) { Wait::Brief(BRIEF_WAIT) } else { Wait::No })
         }
-        (Health::Silent { since, last_timeout, .. }, Effort::Thorough) => {
+        (Health::Silent { since, last_timeout, .. }, ProbeEffort::Thorough) => {
             let left = budget.saturating_sub(now.duration_since(*since));
             Some(match is_due(last_timeout) {
                 true => Wait::Timeout(left.max(RECOVERY)),
-                false if left > LOOK => Wait::Timeout(left),
-                false => Wait::Brief(LOOK),
+                false if left > BRIEF_WAIT => Wait::Timeout(left),
+                false => Wait::Brief(BRIEF_WAIT),
             })
         }
-        (Health::Untried | Health::Up | Health::Down { .. }, Effort::Thorough) => Some(Wait::Timeout(budget)),
-        (Health::Untried | Health::Up | Health::Down { .. }, Effort::Routine | Effort::Fresh) => {
+        (Health::Untried | Health::Up | Health::Down { .. }, ProbeEffort::Thorough) => {
+            Some(Wait::Timeout(budget))
+        }
+        (Health::Untried | Health::Up | Health::Down { .. }, ProbeEffort::Routine | ProbeEffort::Fresh) => {
             Some(Wait::Timeout(timeout))
         }
     }
 }
 
 /// Returns the effort of each pass over the members.
-pub(crate) fn passes(policy: RetryPolicy) -> &'static [Effort] {
+pub(crate) fn passes(policy: RetryPolicy) -> &'static [ProbeEffort] {
     match policy {
-        RetryPolicy::Failover | RetryPolicy::Off => &[Effort::Routine, Effort::Thorough],
-        RetryPolicy::AfterFailure | RetryPolicy::SameMember => &[Effort::Fresh, Effort::Thorough],
-        RetryPolicy::GiveUp => &[Effort::Routine],
+        RetryPolicy::Failover | RetryPolicy::Off => &[ProbeEffort::Routine, ProbeEffort::Thorough],
+        RetryPolicy::AfterFailure | RetryPolicy::SameMember => &[ProbeEffort::Fresh, ProbeEffort::Thorough],
+        RetryPolicy::GiveUp => &[ProbeEffort::Routine],
     }
 }
 
@@ -119,12 +126,12 @@ pub(crate) fn passes(policy: RetryPolicy) -> &'static [Effort] {
 pub(crate) fn attempts(
     mut candidates: Vec<Candidate>,
     policy: RetryPolicy,
-    effort: Effort,
+    effort: ProbeEffort,
     timeout: Duration,
 ) -> Vec<Attempt> {
     let has_fallback = match policy {
         // A busy cluster is not a hung one: the last pass waits for the response.
-        RetryPolicy::Failover => effort != Effort::Thorough && candidates.len() > 1,
+        RetryPolicy::Failover => effort != ProbeEffort::Thorough && candidates.len() > 1,
         RetryPolicy::AfterFailure | RetryPolicy::SameMember | RetryPolicy::Off => false,
         RetryPolicy::GiveUp => true,
     };
@@ -146,7 +153,7 @@ impl Wait {
 mod tests {
     use std::time::{Duration, Instant};
 
-    use super::Effort::{Fresh, Routine, Thorough};
+    use super::ProbeEffort::{Fresh, Routine, Thorough};
     use super::RetryPolicy::{AfterFailure, Failover, GiveUp, Off, SameMember};
     use super::{Candidate, Wait, attempts, passes, probe_wait};
     use crate::health::{Health, Observation};

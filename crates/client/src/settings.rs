@@ -49,15 +49,15 @@ impl Settings {
     ///
     /// Fails if the cluster's client certificate cannot be used.
     pub fn of(cluster: &Pkcs11Cluster) -> Result<Self, PemError> {
-        let usual = Self::new(cluster.servers().iter().map(Dial::new).collect::<Result<_, _>>()?);
+        let default = Self::new(cluster.servers().iter().map(Dial::new).collect::<Result<_, _>>()?);
         Ok(Self {
             copies: if cluster.needs_two_copies() { 2 } else { 1 },
             retries: cluster.retries(),
             allows_weak_ecdsa: cluster.allows_weak_ecdsa(),
             report_file: env::var_os("CLOUDHSM_CLUSTER_DIR")
                 .map(|directory| Path::new(&directory).join(REPORT_FILE)),
-            failover_timeout: cluster.failover_timeout().unwrap_or(usual.failover_timeout),
-            ..usual
+            failover_timeout: cluster.failover_timeout().unwrap_or(default.failover_timeout),
+            ..default
         })
     }
 

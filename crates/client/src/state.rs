@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use crate::Settings;
-use crate::login::Joinable;
+use crate::login::SharedLogin;
 use crate::membership::Membership;
 
 /// The part of a client that its connections use.
@@ -17,7 +17,7 @@ pub(crate) struct State {
     pub(crate) membership: Membership,
     /// When the members' lists were last requested.
     pub(crate) refreshed: Option<Instant>,
-    pub(crate) login: Option<Arc<Joinable>>,
+    pub(crate) login: Option<Arc<SharedLogin>>,
     /// The number of logins that have ended. A connection from an earlier epoch reconnects.
     pub(crate) epoch: u64,
     /// The number of connections that were created.

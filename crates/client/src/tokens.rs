@@ -1,12 +1,14 @@
 //! Quorum tokens, which other users sign to approve an operation.
 
-use crate::ask::{Answers, ask};
 use crate::cluster::{Cluster, PrepareError, PreparedRequest, Server, ServerError};
+use crate::dispatch::{ServerResults, send_to_each};
 use protocol::quorum::{ApproveToken, GetToken, Token};
+
+pub use crate::deprecated::tokens::*;
 
 /// An HSM has provided no usable token.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoToken {
+pub enum TokenError {
     /// The HSM did not issue a token.
     #[error(transparent)]
     Failed(ServerError),
@@ -24,15 +26,15 @@ pub async fn get_tokens(
     cluster: &mut Cluster,
     scope: &[usize],
     request: &GetToken,
-) -> Result<Vec<(usize, Result<Token, NoToken>)>, PrepareError> {
-    let answers = ask(cluster, scope, request.clone()).await?;
-    let checked = answers.into_iter().map(|(number, answer)| {
+) -> Result<Vec<(usize, Result<Token, TokenError>)>, PrepareError> {
+    let results = send_to_each(cluster, scope, request.clone()).await?;
+    let checked = results.into_iter().map(|(number, result)| {
         let hsm_id = cluster.servers().get(number).and_then(Server::hsm_id).unwrap_or_default();
-        let token = answer.map_err(NoToken::Failed);
+        let token = result.map_err(TokenError::Failed);
         (
             number,
             token.and_then(
-                |token| if token.is_for(request, hsm_id) { Ok(token) } else { Err(NoToken::Foreign) },
+                |token| if token.is_for(request, hsm_id) { Ok(token) } else { Err(TokenError::Foreign) },
             ),
         )
     });
@@ -43,9 +45,11 @@ pub async fn get_tokens(
 #[derive(Default)]
 pub struct Submission {
     /// The results of the dry runs.
-    pub rehearsed: Vec<Answers<()>>,
+    #[doc(alias = "dry_runs")]
+    pub rehearsed: Vec<ServerResults<()>>,
     /// The results of the commits. They are empty if a dry run was refused.
-    pub performed: Vec<Answers<()>>,
+    #[doc(alias = "commits")]
+    pub performed: Vec<ServerResults<()>>,
 }
 
 /// Submits signatures of tokens: all of them, or none if an HSM refuses one.
@@ -59,23 +63,23 @@ pub async fn approve(
     approvals: Vec<ApproveToken>,
 ) -> Result<Submission, PrepareError> {
     let files: Vec<_> = approvals.iter().map(|approval| approval.tokens.clone()).collect();
-    let questions: Vec<_> = approvals.into_iter().map(PreparedRequest::new).collect::<Result<_, _>>()?;
-    let mut willing = scope.to_vec();
+    let requests: Vec<_> = approvals.into_iter().map(PreparedRequest::new).collect::<Result<_, _>>()?;
+    let mut accepting = scope.to_vec();
     let mut submission = Submission::default();
-    let narrow = |answers: Vec<_>, willing: &mut Vec<usize>| {
-        let answers: Answers<()> = willing.iter().copied().zip(answers).collect();
-        willing.retain(|number| answers.contains(&(*number, Ok(()))));
-        answers
+    let narrow = |results: Vec<_>, accepting: &mut Vec<usize>| {
+        let results: ServerResults<()> = accepting.iter().copied().zip(results).collect();
+        accepting.retain(|number| results.contains(&(*number, Ok(()))));
+        results
     };
-    for question in &questions {
-        submission.rehearsed.push(narrow(cluster.dry_run(&willing, question).await, &mut willing));
+    for request in &requests {
+        submission.rehearsed.push(narrow(cluster.dry_run(&accepting, request).await, &mut accepting));
     }
-    if submission.rehearsed.iter().flatten().any(|(_, answer)| matches!(answer, Err(ServerError::Refused(_))))
+    if submission.rehearsed.iter().flatten().any(|(_, result)| matches!(result, Err(ServerError::Refused(_))))
     {
         return Ok(submission);
     }
-    for question in &questions {
-        submission.performed.push(narrow(cluster.execute(&willing, question).await, &mut willing));
+    for request in &requests {
+        submission.performed.push(narrow(cluster.execute(&accepting, request).await, &mut accepting));
     }
     cluster.approved.extend(files);
     cluster.approved.dedup();

@@ -5,8 +5,8 @@
 //! then decrypts it for the caller alone. A caller who knows the wrapping key's value can do the plaintext step without
 //! the HSM.
 
-use crate::ask::{NotDone, ask_one, holders_of_all};
 use crate::cluster::Cluster;
+use crate::dispatch::{DispatchError, holders_of_all, send_to_first};
 use crypto::key_wrap::{unwrap_pkcs5, wrap_pkcs5};
 use crypto::sealing::Recipient;
 use protocol::SecretBytes;
@@ -14,12 +14,14 @@ use protocol::key::KeyHandle;
 use protocol::wrap::{UnwrapHost, WrapHost, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 
+pub use crate::deprecated::transport::*;
+
 /// The mechanism that wraps values in transit.
 pub const MECHANISM: WrapMechanism = WrapMechanism::AesWrapPkcs5;
 
 /// The side that handles the value in plaintext.
 #[derive(Clone, Copy)]
-pub enum PlainHalf<'a> {
+pub enum PlaintextSide<'a> {
     /// The HSM, for this caller alone.
     Hsm,
     /// The caller, with the value of the wrapping key.
@@ -28,13 +30,13 @@ pub enum PlainHalf<'a> {
 
 /// A key was not exported.
 #[derive(Debug, thiserror::Error)]
-pub enum NotExported {
+pub enum ExportError {
     /// No HSM wrapped the key.
     #[error(transparent)]
-    Wrap(NotDone),
+    Wrap(DispatchError),
     /// The HSM did not decrypt what it had wrapped.
     #[error(transparent)]
-    Unwrap(#[from] NotUnwrapped),
+    Unwrap(#[from] UnwrapValueError),
     /// The caller's key is not the wrapping key.
     #[error("this is not the value of the wrapping key")]
     OtherKey,
@@ -42,10 +44,10 @@ pub enum NotExported {
 
 /// A wrapped value was not decrypted.
 #[derive(Debug, thiserror::Error)]
-pub enum NotUnwrapped {
+pub enum UnwrapValueError {
     /// No HSM decrypted the value.
     #[error(transparent)]
-    NotDone(#[from] NotDone),
+    NotDone(#[from] DispatchError),
     /// The response was not sealed for this caller.
     #[error("the HSM's answer cannot be decrypted")]
     Unreadable,
@@ -60,18 +62,18 @@ pub async fn export_key(
     cluster: &mut Cluster,
     handle: KeyHandle,
     wrapping: KeyHandle,
-    plain: PlainHalf<'_>,
+    plaintext_side: PlaintextSide<'_>,
     wrapped: impl FnOnce(),
-) -> Result<SecretBytes, NotExported> {
+) -> Result<SecretBytes, ExportError> {
     let holders = holders_of_all(cluster, &[handle, wrapping]).await;
     let wrap = WrapKey { handle, wrapping, mechanism: MECHANISM };
-    let (number, bytes) = ask_one(cluster, &holders, wrap).await.map_err(NotExported::Wrap)?;
+    let (number, bytes) = send_to_first(cluster, &holders, wrap).await.map_err(ExportError::Wrap)?;
     wrapped();
-    match plain {
-        PlainHalf::Caller(key) => {
-            unwrap_pkcs5(key, &bytes.bytes).map(SecretBytes::new).map_err(|_| NotExported::OtherKey)
+    match plaintext_side {
+        PlaintextSide::Caller(key) => {
+            unwrap_pkcs5(key, &bytes.bytes).map(SecretBytes::new).map_err(|_| ExportError::OtherKey)
         }
-        PlainHalf::Hsm => Ok(unwrap_value(cluster, &[number], wrapping, bytes).await?),
+        PlaintextSide::Hsm => Ok(unwrap_value(cluster, &[number], wrapping, bytes).await?),
     }
 }
 
@@ -85,12 +87,12 @@ pub async fn unwrap_value(
     holders: &[usize],
     wrapping: KeyHandle,
     wrapped: WrappedBytes,
-) -> Result<SecretBytes, NotUnwrapped> {
-    let recipient = Recipient::new().map_err(|_| NotUnwrapped::Unreadable)?;
+) -> Result<SecretBytes, UnwrapValueError> {
+    let recipient = Recipient::new().map_err(|_| UnwrapValueError::Unreadable)?;
     let unwrap =
         UnwrapHost { wrapping, mechanism: MECHANISM, wrapped, recipient: recipient.public_key().to_vec() };
-    let (_, sealed) = ask_one(cluster, holders, unwrap).await?;
-    recipient.open(&sealed).map_err(|_| NotUnwrapped::Unreadable)
+    let (_, sealed) = send_to_first(cluster, holders, unwrap).await?;
+    recipient.open(&sealed).map_err(|_| UnwrapValueError::Unreadable)
 }
 
 /// A value that is ready to be unwrapped as a key.
@@ -103,10 +105,10 @@ pub struct Wrapped {
 
 /// A value was not wrapped.
 #[derive(Debug, thiserror::Error)]
-pub enum NotWrapped {
+pub enum WrapValueError {
     /// No HSM wrapped the value.
     #[error(transparent)]
-    NotDone(#[from] NotDone),
+    NotDone(#[from] DispatchError),
     /// The caller's key is not an AES key.
     #[error("the value cannot be wrapped with this key")]
     KeyUnfit,
@@ -121,17 +123,17 @@ pub async fn wrap_value(
     cluster: &mut Cluster,
     value: SecretBytes,
     wrapping: KeyHandle,
-    plain: PlainHalf<'_>,
-) -> Result<Wrapped, NotWrapped> {
+    plaintext_side: PlaintextSide<'_>,
+) -> Result<Wrapped, WrapValueError> {
     let mut holders = holders_of_all(cluster, &[wrapping]).await;
-    match plain {
-        PlainHalf::Caller(key) => {
-            let bytes = wrap_pkcs5(key, value.expose()).map_err(|_| NotWrapped::KeyUnfit)?;
+    match plaintext_side {
+        PlaintextSide::Caller(key) => {
+            let bytes = wrap_pkcs5(key, value.expose()).map_err(|_| WrapValueError::KeyUnfit)?;
             Ok(Wrapped { holders, bytes: WrappedBytes { bytes, iv: Vec::new() } })
         }
-        PlainHalf::Hsm => {
+        PlaintextSide::Hsm => {
             let wrap = WrapHost { wrapping, mechanism: MECHANISM, data: value };
-            let (number, bytes) = ask_one(cluster, &holders, wrap).await?;
+            let (number, bytes) = send_to_first(cluster, &holders, wrap).await?;
             holders.sort_by_key(|other| *other != number);
             Ok(Wrapped { holders, bytes })
         }

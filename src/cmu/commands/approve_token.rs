@@ -4,7 +4,7 @@ use crate::cmu::read::success;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::signing::approval::Approvals;
-use client::ask::Answers;
+use client::dispatch::ServerResults;
 use client::tokens::{Submission, approve};
 use protocol::quorum;
 
@@ -58,7 +58,7 @@ impl Action for ApproveToken {
 }
 
 /// Records and prints the failures of one round. Each message names its approval, because there may be several.
-fn report(session: &mut Session<'_>, approvals: &Approvals, round: &[Answers<()>]) {
+fn report(session: &mut Session<'_>, approvals: &Approvals, round: &[ServerResults<()>]) {
     for ((approver, _), responses) in approvals.signed.iter().zip(round) {
         let name = format!("approval of {} by {} ({})", approvals.token_file, approver.name, approver.file);
         for (number, response) in responses {

@@ -8,7 +8,7 @@ use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::foreign::shown;
 use crate::signing::token_file::{self, WriteTokensError};
 use client::cluster::ServerError;
-use client::tokens::{NoToken, get_tokens};
+use client::tokens::{TokenError, get_tokens};
 use protocol::key::KeyHandle;
 use protocol::quorum::{self, TokenInfo};
 
@@ -64,8 +64,8 @@ impl Action for GetToken {
         for (number, issued) in issued {
             match &issued {
                 Ok(token) => session.tally.done::<quorum::GetToken>(number, token),
-                Err(NoToken::Failed(failure)) => session.tally.failed(number, failure),
-                Err(reason @ NoToken::Foreign) => {
+                Err(TokenError::Failed(failure)) => session.tally.failed(number, failure),
+                Err(reason @ TokenError::Foreign) => {
                     session.tally.failed(number, &ServerError::NoAnswer(reason.to_string()));
                 }
             }

@@ -8,8 +8,8 @@ use super::{Inventories, servers};
 use crate::cmu::session::Session;
 use crate::cmu::stop::Stop;
 use crate::foreign::shown;
-use client::ask::ask;
 use client::cluster::ServerError;
+use client::dispatch::send_to_each;
 use protocol::mutual_tls::DescribeMutualTls;
 use protocol::stored_certificate::{ListCertificates, ReadCertificate};
 use protocol::{Operation, Refusal};
@@ -120,7 +120,9 @@ fn read<O: Operation>(
 ) -> Result<BTreeMap<usize, Option<O::Reply>>, Stop> {
     let scope: Vec<_> = inventories.compared.iter().map(|inventory| inventory.number).collect();
     let mut read = BTreeMap::new();
-    for (number, response) in session.watched(async |cluster| ask(cluster, &scope, operation).await)? {
+    for (number, response) in
+        session.watched(async |cluster| send_to_each(cluster, &scope, operation).await)?
+    {
         match response {
             Ok(_) | Err(ServerError::Refused(Refusal::InvalidHandle | Refusal::OlderRelease)) => {
                 read.insert(number, response.ok());

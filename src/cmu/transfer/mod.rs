@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::compare::{Name, Plan};
 use client::cluster::{Cluster, PrepareError, ServerError};
-use client::copying::{AfterFailure, Control, Destination, Keys, NotCopied, User, batches, copy};
+use client::copying::{AfterFailure, Control, CopyError, Destination, Keys, User, batches, copy};
 use client::interrupt::Interrupt;
 use protocol::key::KeyHandle;
 use protocol::user::UserId;
@@ -110,11 +110,11 @@ fn key_copies(plan: &Plan) -> Destination<KeyHandle> {
     Destination::new(plan.destination, wanted.collect())
 }
 
-fn text(reason: &NotCopied) -> String {
+fn text(reason: &CopyError) -> String {
     match reason {
-        NotCopied::Differs => {
+        CopyError::Differs => {
             "it was created on the destination after the servers were compared; run syncHSM again".to_owned()
         }
-        NotCopied::Failed(failure) => failure.to_string(),
+        CopyError::Failed(failure) => failure.to_string(),
     }
 }

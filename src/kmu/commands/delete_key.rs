@@ -4,7 +4,7 @@ use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::{Refused, states};
 use crate::kmu::stop::CommandOutput;
 use crate::kmu::{Action, Code, Command, Session};
-use client::keys::{self, NotDeleted};
+use client::keys::{self, DeleteError};
 use protocol::Refusal;
 use protocol::key::{self, KeyHandle};
 
@@ -33,12 +33,14 @@ impl Action for DeleteKey {
                 let done = states(&responses);
                 session.build.finish("DeleteKey", Code::of_all(&done), &done)
             }
-            Err(NotDeleted::Unaskable(error)) => session.build.finish("FindKey", error.refusal().into(), &[]),
-            Err(NotDeleted::NotFound(responses)) => {
+            Err(DeleteError::Unaskable(error)) => {
+                session.build.finish("FindKey", error.refusal().into(), &[])
+            }
+            Err(DeleteError::NotFound(responses)) => {
                 let searched = states(&session.with_errors_recorded(responses));
                 session.build.finish("FindKey", Code::of_none(&searched), &searched)
             }
-            Err(NotDeleted::Refused(responses)) => {
+            Err(DeleteError::Refused(responses)) => {
                 let rejections = Refused(states(&session.with_errors_recorded(responses))).rejections();
                 // AWS's guide shows this error twice, once without a status block. We follow its page on Error2String,
                 // which has a block that names no node.

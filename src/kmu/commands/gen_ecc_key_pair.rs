@@ -9,7 +9,7 @@ use crate::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
 };
 use crate::kmu::{Action, Code, Command, Session};
-use client::ask::by_login;
+use client::dispatch::logged_in_first;
 use protocol::Refusal;
 use protocol::key::{GenerateKey, KeySpec};
 
@@ -54,7 +54,7 @@ impl Action for GenEccKeyPair {
 /// Returns the error for an unsupported curve. As in AWS's KMU, the status block shows the node that would have
 /// generated the pair as unavailable. "This does not typically indicate a problem with the HSMs", says the guide.
 fn unsupported_key(session: &Session<'_>) -> Stop {
-    let node = by_login(&session.cluster).first().map(|node| (*node, Code::UNAVAILABLE));
+    let node = logged_in_first(&session.cluster).first().map(|node| (*node, Code::UNAVAILABLE));
     Stop::returned(
         Refusal::PolicyViolation.into(),
         session.build.returned(CALL, Refusal::PolicyViolation.into())

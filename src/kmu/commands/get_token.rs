@@ -7,7 +7,7 @@ use crate::kmu::stop::{CommandOutput, Stop, finish};
 use crate::kmu::{Action, Code, Command, NodeState, Session};
 use crate::signing::token_file::{self, WriteTokensError};
 use client::cluster::ServerError;
-use client::tokens::{NoToken, get_tokens};
+use client::tokens::{TokenError, get_tokens};
 use protocol::key::KeyHandle;
 use protocol::quorum::{self, Service, Token, TokenInfo};
 
@@ -58,12 +58,12 @@ impl Action for GetToken {
             Ok(issued) => issued,
             Err(error) => scope
                 .iter()
-                .map(|node| (*node, Err(NoToken::Failed(ServerError::Refused(error.refusal())))))
+                .map(|node| (*node, Err(TokenError::Failed(ServerError::Refused(error.refusal())))))
                 .collect(),
         };
         session.record_errors(issued.iter().filter_map(|(node, issued)| match issued {
-            Err(NoToken::Failed(failure)) => Some((*node, failure)),
-            Err(NoToken::Foreign) | Ok(_) => None,
+            Err(TokenError::Failed(failure)) => Some((*node, failure)),
+            Err(TokenError::Foreign) | Ok(_) => None,
         }));
         let states: Vec<NodeState> = issued.iter().map(|(node, issued)| (*node, code(issued))).collect();
         let code = Code::of_all(&states);
@@ -81,11 +81,11 @@ impl Action for GetToken {
 }
 
 /// Returns the result code for one node.
-fn code(issued: &Result<Token, NoToken>) -> Code {
+fn code(issued: &Result<Token, TokenError>) -> Code {
     match issued {
         Ok(_) => Code::SUCCESS,
-        Err(NoToken::Foreign) => Code::FOREIGN_TOKEN,
-        Err(NoToken::Failed(failure)) => failure.into(),
+        Err(TokenError::Foreign) => Code::FOREIGN_TOKEN,
+        Err(TokenError::Failed(failure)) => failure.into(),
     }
 }
 

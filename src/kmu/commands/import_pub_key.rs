@@ -6,7 +6,7 @@ use crate::kmu::stop::CommandOutput;
 use crate::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template};
 use crate::kmu::transport::read_error;
 use crate::kmu::{Action, Command, Session};
-use client::ask::by_login;
+use client::dispatch::logged_in_first;
 use key_file::{UnsupportedKeyError, public_key};
 use protocol::key::{self, CreatePublicKey, KeyHandle, PublicKeyInfo};
 
@@ -40,7 +40,7 @@ impl Action for ImportPubKey {
             lifetime: template.lifetime,
         };
         let report = Report { call: "CreatePublicKey", details: details };
-        let candidates = by_login(&session.cluster);
+        let candidates = logged_in_first(&session.cluster);
         let printed = self.template.run(session, &candidates, operation, |handle| vec![*handle], report);
         printed.map_err(|stop| {
             stop.with_cause(session, unsupported.map(|unsupported| format!("{}: {unsupported}", self.file)))

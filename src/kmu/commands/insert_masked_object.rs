@@ -7,8 +7,8 @@ use crate::kmu::create::{Conditions, Report, create};
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{MINIMUM, MinimumOptions, TIMEOUT};
 use crate::kmu::{Action, Command, Session};
-use client::ask::by_login;
-use client::keys::Reach;
+use client::dispatch::logged_in_first;
+use client::keys::Placement;
 use protocol::key::KeyHandle;
 use protocol::masked::{HandleChoice, InsertKey, InsertOutcome, MaskedObject, OnConflict};
 
@@ -42,9 +42,9 @@ impl Action for InsertMaskedObject {
             let name = self.file.display();
             return Err(Stop::Failed(format!("\n\tWARNING: Failed to read from the file \"{name}\".\n")));
         };
-        let reach = Reach::AllHsms(self.minimum.on(session));
+        let reach = Placement::AllHsms(self.minimum.on(session));
         let insert = InsertKey { object, place: HandleChoice::NewHandle, existing: OnConflict::Compare };
-        let candidates = by_login(&session.cluster);
+        let candidates = logged_in_first(&session.cluster);
         let conditions = Conditions { reach, attested: None };
         let report = Report { call: "InsertMaskedObject", details };
         create(session, &candidates, insert, new_handle, &conditions, report)

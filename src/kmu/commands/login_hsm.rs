@@ -5,7 +5,7 @@ use std::env;
 use crate::command::{Argument, Kind, PROMPT, ParsedArgs, Permission, UsageError};
 use crate::console::{Input, ask_password};
 use crate::kmu::frame::line;
-use crate::kmu::session::{Answers, states};
+use crate::kmu::session::{ServerResults, states};
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use crate::outcome::Effect;
@@ -97,7 +97,7 @@ fn from_environment(variable: &str) -> Result<Secret, Stop> {
 const CALL: &str = "LoginHSM";
 
 /// Returns the result code of a login. For a wrong password, scripts expect the code of AWS's client, not the HSM's.
-fn result(responses: &Answers<()>) -> Code {
+fn result(responses: &ServerResults<()>) -> Code {
     match outcome(responses) {
         Ok(()) => Code::SUCCESS,
         Err(Some(ServerError::Refused(Refusal::LoginFailure))) => Code::WRONG_PASSWORD,

@@ -3,10 +3,10 @@
 use std::time::Instant;
 
 use super::fence::without_replies;
-use super::{Connection, Effort};
+use super::{Connection, ProbeEffort};
 use crate::Error;
-use crate::ask::{Answers, change_this, is_unavailable};
 use crate::cluster::{Choice, PreparedRequest, ServerError};
+use crate::dispatch::{ServerResults, change_prepared, is_unavailable};
 use protocol::Operation;
 
 /// The members that must be reachable for a change to start.
@@ -32,7 +32,8 @@ impl Connection {
         operation: O,
         coverage: Coverage,
     ) -> Result<(), Error> {
-        self.prepare(if coverage == Coverage::All { Effort::Thorough } else { Effort::Fresh }).await;
+        self.prepare(if coverage == Coverage::All { ProbeEffort::Thorough } else { ProbeEffort::Fresh })
+            .await;
         let scope: Vec<_> = self.members().into_iter().filter(|number| !except.contains(number)).collect();
         let request = PreparedRequest::new(operation)?;
         let mut results = without_replies(self.change_on(&scope, &request, coverage).await?);
@@ -46,7 +47,7 @@ impl Connection {
         scope: &[usize],
         request: &PreparedRequest<O>,
         coverage: Coverage,
-    ) -> Result<Answers<O::Reply>, Error> {
+    ) -> Result<ServerResults<O::Reply>, Error> {
         let (ready, absent) = self.split(scope);
         let silent = match coverage {
             Coverage::All if !absent.is_empty() => return Err(Error::NotStarted(self.missed(&absent))),
@@ -54,7 +55,7 @@ impl Connection {
             Coverage::Reachable => Choice::LeaveOut,
         };
         let sent = Instant::now();
-        let changed = change_this(self.for_fan_out(), &ready, request, silent).await;
+        let changed = change_prepared(self.for_fan_out(), &ready, request, silent).await;
         self.update_health();
         self.record_timeouts(&ready, sent);
         let results = changed.map_err(|results| {
@@ -67,7 +68,7 @@ impl Connection {
         Ok(results.into_iter().chain(absent).collect())
     }
 
-    pub(super) fn outcome<R>(&self, results: &Answers<R>) -> Result<(), Error> {
+    pub(super) fn outcome<R>(&self, results: &ServerResults<R>) -> Result<(), Error> {
         match results.iter().filter(|(_, result)| result.is_ok()).count() {
             0 => Err(Error::Unreachable(self.missed(results))),
             done if done < results.len() => Err(Error::Partial { done, missed: self.missed(results) }),

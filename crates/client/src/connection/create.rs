@@ -3,11 +3,11 @@
 //! another HSM.
 
 use super::keys::user_id;
-use super::{Connection, Effort, Key, RetryPolicy, request_for};
+use super::{Connection, Key, ProbeEffort, RetryPolicy, request_for};
 use crate::Error;
-use crate::ask::Answers;
 use crate::cluster::{PreparedRequest, ServerError};
 use crate::commit::{Commit, Verdict};
+use crate::dispatch::ServerResults;
 use crate::schedule::Attempt;
 use protocol::amendment::{AmendKey, Amendment};
 use protocol::creation::{CreateKeys, KeySource, Property};
@@ -44,7 +44,7 @@ impl Connection {
         let minimum = self.settings().copies;
         let mut commit = Commit::new(&[]);
         let mut reached = 0;
-        for effort in [Effort::Fresh, Effort::Thorough] {
+        for effort in [ProbeEffort::Fresh, ProbeEffort::Thorough] {
             self.prepare(effort).await;
             let lacking = commit.first_round(&self.members()).scope;
             reached = commit.holders().len() + self.split::<()>(&lacking).0.len();
@@ -84,7 +84,7 @@ impl Connection {
         &mut self,
         commit: &mut Commit<ServerError>,
         objects: &[MaskedObject],
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ServerResults<()>, Error> {
         let mut next = Some(commit.first_round(&self.members()));
         while let Some(round) = next {
             next = commit.record(&round, self.insert_as(&round.scope, objects, round.existing).await?);
@@ -97,7 +97,7 @@ impl Connection {
         scope: &[usize],
         objects: &[MaskedObject],
         existing: Existing,
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ServerResults<()>, Error> {
         let copies = objects.iter().map(|object| KeyCopy { object: object.clone(), existing }).collect();
         let all_rows = |rows: Vec<Result<_, _>>| {
             rows.into_iter().try_for_each(|row| row.map(drop).map_err(ServerError::Refused))
@@ -180,7 +180,7 @@ impl Connection {
     async fn roll_back(&mut self, keys: &[Key]) -> Result<(), Error> {
         // The interrupt that ended the creation must not end the rollback, too.
         self.cluster.interrupt().clear();
-        self.prepare(Effort::Fresh).await;
+        self.prepare(ProbeEffort::Fresh).await;
         for key in keys {
             let scope = if key.identity.is_some() { self.members() } else { key.holders.clone() };
             self.send_round(&scope, &request_for(&[key], DeleteKey { handle: key.handle })?).await;

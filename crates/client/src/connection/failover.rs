@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::{Connection, Key, is_holder, is_local};
-use crate::ask::{NotDone, ask_one_this};
 use crate::cluster::{PreparedRequest, ServerError, ServerResult, WaitPolicy};
-use crate::schedule::{self, Attempt, Candidate, Effort, RetryPolicy};
+use crate::dispatch::{DispatchError, send_prepared_to_first};
+use crate::schedule::{self, Attempt, Candidate, ProbeEffort, RetryPolicy};
 use crate::{Error, Missed};
 use protocol::{Operation, Refusal};
 
@@ -56,8 +56,8 @@ impl Connection {
         let mut in_doubt = None;
         for effort in schedule::passes(policy).iter().copied() {
             match effort {
-                Effort::Routine => self.refresh().await,
-                Effort::Fresh | Effort::Thorough => self.prepare(effort).await,
+                ProbeEffort::Routine => self.refresh().await,
+                ProbeEffort::Fresh | ProbeEffort::Thorough => self.prepare(effort).await,
             }
             let members = in_doubt.map_or_else(|| self.rotated_members(), |member| vec![member]);
             let candidates = self.candidates(keys, members);
@@ -106,7 +106,7 @@ impl Connection {
         self.cluster.wait_policy = timeout.map_or(WaitPolicy::Full, WaitPolicy::AtMost);
         let approvals = self.cluster.approved.len();
         let sent = Instant::now();
-        let done = ask_one_this(&mut self.cluster, &[member], request).await;
+        let done = send_prepared_to_first(&mut self.cluster, &[member], request).await;
         self.update_health();
         self.record_timeouts(&[member], sent);
         if self.cluster.approved.len() < approvals {
@@ -115,8 +115,8 @@ impl Connection {
         }
         match done {
             Ok((_, reply)) => Some(Ok(reply)),
-            Err(NotDone::Failed(mut errors)) => errors.pop().map(|(_, error)| Err(error)),
-            Err(NotDone::Unaskable(error)) => Some(Err(ServerError::Refused(error.refusal()))),
+            Err(DispatchError::Failed(mut errors)) => errors.pop().map(|(_, error)| Err(error)),
+            Err(DispatchError::Unaskable(error)) => Some(Err(ServerError::Refused(error.refusal()))),
         }
     }
 

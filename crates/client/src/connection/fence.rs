@@ -6,8 +6,8 @@
 
 use super::{Connection, Coverage, Key, is_local};
 use crate::Error;
-use crate::ask::Answers;
 use crate::cluster::{PreparedRequest, ServerError};
+use crate::dispatch::ServerResults;
 use protocol::fence::FenceKey;
 use protocol::{Operation, Refusal};
 
@@ -18,7 +18,7 @@ impl Connection {
         &mut self,
         members: &[usize],
         request: &PreparedRequest<O>,
-    ) -> Answers<()> {
+    ) -> ServerResults<()> {
         let (ready, mut results) = self.split(members);
         if ready.is_empty() {
             return results;
@@ -42,7 +42,7 @@ impl Connection {
         &mut self,
         key: &Key,
         lacking: &mut Vec<usize>,
-        results: &mut Answers<()>,
+        results: &mut ServerResults<()>,
     ) -> Result<Vec<usize>, Error> {
         let Some(key) = key.reference().filter(|_| !lacking.is_empty()) else { return Ok(Vec::new()) };
         let mut arrived = Vec::new();
@@ -69,7 +69,7 @@ impl Connection {
         &mut self,
         scope: &[usize],
         request: &PreparedRequest<O>,
-    ) -> Answers<()> {
+    ) -> ServerResults<()> {
         if scope.is_empty() {
             return Vec::new();
         }
@@ -82,7 +82,7 @@ impl Connection {
     }
 }
 
-pub(super) fn without_replies<R>(results: Answers<R>) -> Answers<()> {
+pub(super) fn without_replies<R>(results: ServerResults<R>) -> ServerResults<()> {
     results.into_iter().map(|(number, result)| (number, result.map(drop))).collect()
 }
 

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use super::fence::without_replies;
 use super::keys::user_id;
-use super::{Connection, Coverage, Effort, Key, request_for};
+use super::{Connection, Coverage, Key, ProbeEffort, request_for};
 use crate::Error;
-use crate::ask::Answers;
 use crate::cluster::{PreparedRequest, ServerError};
+use crate::dispatch::ServerResults;
 use protocol::key::{KeyDescription, Lifetime, ShareKey, Sharing};
 use protocol::user::ListUsers;
 use protocol::{Operation, Refusal};
@@ -32,7 +32,7 @@ impl Connection {
     /// Unless every member has the change.
     pub async fn share(&mut self, key: &Key, user: &str, sharing: Sharing) -> Result<(), Error> {
         let Location { mut holders, mut lacking } = self.location(key).await?;
-        let mut results = Answers::new();
+        let mut results = ServerResults::new();
         let mut is_changed = false;
         while !holders.is_empty() {
             is_changed |= self.share_on(&holders, key, (user, sharing), &mut results).await?;
@@ -69,7 +69,7 @@ impl Connection {
         holders: &BTreeMap<usize, Option<KeyDescription>>,
         key: &Key,
         (user, sharing): (&str, Sharing),
-        results: &mut Answers<()>,
+        results: &mut ServerResults<()>,
     ) -> Result<bool, Error> {
         let mut is_changed = !results.is_empty();
         // The same user may have another id on another HSM. Members that have the change already sort last, because
@@ -108,7 +108,7 @@ impl Connection {
     /// Locates a key. A token key may be on every member that does not deny it; a session key is only where it is
     /// found.
     async fn location(&mut self, key: &Key) -> Result<Location, Error> {
-        let results = self.locate(key, Effort::Fresh).await?;
+        let results = self.locate(key, ProbeEffort::Fresh).await?;
         let mut found = results.iter().filter_map(|(_, result)| result.as_ref().ok());
         let is_session_key = found.any(|key| key.lifetime == Lifetime::Session);
         let mut location = Location { holders: BTreeMap::new(), lacking: Vec::new() };

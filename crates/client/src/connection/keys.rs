@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{Connection, Effort, RetryPolicy, request_for};
-use crate::ask::Answers;
+use super::{Connection, ProbeEffort, RetryPolicy, request_for};
 use crate::cluster::{PreparedRequest, ServerError};
 use crate::commit::Commit;
+use crate::dispatch::ServerResults;
 use crate::schedule::Attempt;
 use crate::{Error, Missed, Settings};
 use protocol::Refusal;
@@ -84,8 +84,10 @@ impl Connection {
     ///
     /// If no member has searched.
     pub async fn search(&mut self, search: &SearchKeys) -> Result<(Vec<Key>, Missed), Error> {
-        let mut results = Answers::<Vec<_>>::new();
-        for (number, result) in self.fan_out(&PreparedRequest::new(search.clone())?, Effort::Routine).await {
+        let mut results = ServerResults::<Vec<_>>::new();
+        for (number, result) in
+            self.fan_out(&PreparedRequest::new(search.clone())?, ProbeEffort::Routine).await
+        {
             let keys = match result {
                 Ok(keys) => Ok(keys.into_iter().map(|key| (key.handle, Some(key.identity))).collect()),
                 Err(ServerError::Refused(Refusal::OlderRelease)) => {
@@ -106,7 +108,7 @@ impl Connection {
     ///
     /// If too few have the key, even after reconnecting to all members.
     pub async fn check_availability(&mut self, key: &mut Key) -> Result<(), Error> {
-        for effort in [Effort::Fresh, Effort::Thorough] {
+        for effort in [ProbeEffort::Fresh, ProbeEffort::Thorough] {
             if !key.is_available(self.settings()) {
                 let results = self.locate(key, effort).await?;
                 let found = self.replies(&[key], results)?;
@@ -125,7 +127,7 @@ impl Connection {
 
     /// Returns whether an HSM that has the key currently responds in time.
     pub async fn reaches(&mut self, key: &Key) -> bool {
-        self.prepare(Effort::Routine).await;
+        self.prepare(ProbeEffort::Routine).await;
         key.holders.iter().any(|number| self.is_ready(*number))
     }
 
@@ -213,9 +215,9 @@ impl Connection {
     /// If no member has the key.
     pub async fn inspect(&mut self, key: &Key) -> Result<Vec<(usize, (KeyDescription, Attributes))>, Error> {
         let handle = key.handle;
-        let mut results = Answers::new();
+        let mut results = ServerResults::new();
         for (number, result) in
-            self.fan_out(&request_for(&[key], InspectKey { handle })?, Effort::Routine).await
+            self.fan_out(&request_for(&[key], InspectKey { handle })?, ProbeEffort::Routine).await
         {
             if result != Err(ServerError::Refused(Refusal::OlderRelease)) {
                 results.push((number, result.map(KeyDetails::into_parts)));
@@ -246,8 +248,8 @@ impl Connection {
     pub(super) async fn locate(
         &mut self,
         key: &Key,
-        effort: Effort,
-    ) -> Result<Answers<KeyDescription>, Error> {
+        effort: ProbeEffort,
+    ) -> Result<ServerResults<KeyDescription>, Error> {
         Ok(self.fan_out(&request_for(&[key], DescribeKey { handle: key.handle })?, effort).await)
     }
 

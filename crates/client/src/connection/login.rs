@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use super::{Connection, Coverage, Effort};
-use crate::ask::ask_single;
+use super::{Connection, Coverage, ProbeEffort};
 use crate::cluster::{Cluster, LoggedInUser, PreparedRequest, ServerError};
-use crate::login::Joinable;
-use crate::tokens::{self, NoToken};
+use crate::dispatch::send_to_one;
+use crate::login::SharedLogin;
+use crate::tokens::{self, TokenError};
 use crate::{Error, Missed};
 use protocol::Refusal;
 use protocol::quorum::{ApproveToken, GetToken, Token};
@@ -23,7 +23,7 @@ impl Connection {
     pub async fn log_in(&mut self, login: Login) -> Result<(), Error> {
         // The links stay open: a second factor is valid only on the links that received its challenges.
         self.forget_login();
-        let results = self.fan_out(&PreparedRequest::new(login.clone())?, Effort::Fresh).await;
+        let results = self.fan_out(&PreparedRequest::new(login.clone())?, ProbeEffort::Fresh).await;
         let accepted: Vec<_> =
             results.iter().filter(|(_, result)| result.is_ok()).map(|(number, _)| *number).collect();
         let is_final = |refusal: &Refusal| !super::is_local(*refusal);
@@ -58,10 +58,10 @@ impl Connection {
     /// Returns the user who is logged in.
     #[must_use]
     pub fn user(&self) -> Option<LoggedInUser> {
-        let joinable = self.shared.state().login.clone()?;
+        let shared_login = self.shared.state().login.clone()?;
         Some(LoggedInUser {
-            user_type: joinable.login().user_type,
-            name: joinable.login().name.to_lowercase(),
+            user_type: shared_login.login().user_type,
+            name: shared_login.login().name.to_lowercase(),
         })
     }
 
@@ -93,10 +93,10 @@ impl Connection {
             Cluster::new(vec![(*own.dial()).clone()], Limits::default(), self.cluster.interrupt().clone());
         other.pinned = own.identity().cloned();
         other.open(&[0], |_| (), |_, _| ()).await;
-        let result = ask_single(&mut other, 0, login).await;
+        let result = send_to_one(&mut other, 0, login).await;
         if result.is_ok() {
             // Closing would end the login, too, but the HSM may notice that only after the caller's next change.
-            let _ = ask_single(&mut other, 0, Logout).await;
+            let _ = send_to_one(&mut other, 0, Logout).await;
         }
         other.close().await;
         result.map_err(|error| Missed(vec![(self.name(number), error)]).refusal_or(Error::Unreachable))
@@ -113,8 +113,8 @@ impl Connection {
         let issued = tokens::get_tokens(self.for_fan_out(), &ready, get).await?;
         self.update_health();
         let to_server_error = |error| match error {
-            NoToken::Failed(error) => error,
-            NoToken::Foreign => ServerError::NotReached(error.to_string()),
+            TokenError::Failed(error) => error,
+            TokenError::Foreign => ServerError::NotReached(error.to_string()),
         };
         results.extend(issued.into_iter().map(|(number, token)| (number, token.map_err(to_server_error))));
         Ok(self.replies(keys, results)?.into_iter().map(|(_, token)| token).collect())
@@ -161,8 +161,8 @@ impl Connection {
     }
 
     async fn share_login(&mut self, login: Login, accepted: &[usize]) {
-        let joinable = Joinable::of(self.for_fan_out(), accepted, login).await;
-        self.shared.state().login = Some(Arc::new(joinable));
+        let shared_login = SharedLogin::of(self.for_fan_out(), accepted, login).await;
+        self.shared.state().login = Some(Arc::new(shared_login));
         self.update_health();
     }
 }

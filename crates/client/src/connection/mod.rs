@@ -20,11 +20,11 @@ use std::mem::take;
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::ask::Answers;
 use crate::cluster::{Cluster, PendingServers, PreparedRequest, Server, ServerError, WaitPolicy};
+use crate::dispatch::ServerResults;
 use crate::health::Observation;
 use crate::interrupt::Interrupt;
-use crate::schedule::{Effort, RetryPolicy};
+use crate::schedule::{ProbeEffort, RetryPolicy};
 use crate::state::Shared;
 use crate::{Error, Missed, Settings};
 use probe::Probe;
@@ -59,7 +59,7 @@ impl Connection {
     ///
     /// If no member responds, or the configured addresses lead to different clusters.
     pub async fn connect(&mut self) -> Result<(), Error> {
-        self.prepare(Effort::Fresh).await;
+        self.prepare(ProbeEffort::Fresh).await;
         self.check_single_cluster()?;
         let (ready, absent) = self.split::<()>(&self.members());
         if ready.is_empty() { Err(Error::Unreachable(self.missed(&absent))) } else { Ok(()) }
@@ -113,7 +113,7 @@ impl Connection {
         keys: &[&Key],
         operation: O,
     ) -> Result<Vec<(usize, O::Reply)>, Error> {
-        let results = self.fan_out(&request_for(keys, operation)?, Effort::Routine).await;
+        let results = self.fan_out(&request_for(keys, operation)?, ProbeEffort::Routine).await;
         self.replies(keys, results)
     }
 
@@ -150,8 +150,8 @@ impl Connection {
     async fn fan_out<O: Operation>(
         &mut self,
         request: &PreparedRequest<O>,
-        effort: Effort,
-    ) -> Answers<O::Reply> {
+        effort: ProbeEffort,
+    ) -> ServerResults<O::Reply> {
         self.prepare(effort).await;
         let results = self.send_round(&self.members(), request).await;
         let has_response =
@@ -159,7 +159,7 @@ impl Connection {
         if has_response || !self.settings().retries || self.cluster.interrupt().is_raised() {
             return results;
         }
-        self.prepare(Effort::Thorough).await;
+        self.prepare(ProbeEffort::Thorough).await;
         self.send_round(&self.members(), request).await
     }
 
@@ -167,7 +167,7 @@ impl Connection {
         &mut self,
         scope: &[usize],
         request: &PreparedRequest<O>,
-    ) -> Answers<O::Reply> {
+    ) -> ServerResults<O::Reply> {
         let (ready, mut results) = self.split(scope);
         let sent = Instant::now();
         let received = self.for_fan_out().execute(&ready, request).await;
@@ -209,16 +209,16 @@ impl Connection {
     }
 
     /// Splits a scope into the members that are ready, and the errors of the others.
-    fn split<R>(&self, scope: &[usize]) -> (Vec<usize>, Answers<R>) {
+    fn split<R>(&self, scope: &[usize]) -> (Vec<usize>, ServerResults<R>) {
         let (ready, absent): (Vec<_>, Vec<_>) = scope.iter().partition(|number| self.is_ready(**number));
         (ready, absent.into_iter().map(|number| (number, Err(self.absence_error(number)))).collect())
     }
 
     fn absence_error(&self, number: usize) -> ServerError {
-        ServerError::NotReached(self.shared.state().membership.why_missing(number))
+        ServerError::NotReached(self.shared.state().membership.absence_reason(number))
     }
 
-    fn replies<R>(&self, keys: &[&Key], results: Answers<R>) -> Result<Vec<(usize, R)>, Error> {
+    fn replies<R>(&self, keys: &[&Key], results: ServerResults<R>) -> Result<Vec<(usize, R)>, Error> {
         let mut replies = Vec::new();
         let mut errors = BTreeMap::new();
         for (number, result) in results {
@@ -255,7 +255,7 @@ impl Connection {
         }
     }
 
-    fn missed<R>(&self, results: &Answers<R>) -> Missed {
+    fn missed<R>(&self, results: &ServerResults<R>) -> Missed {
         let errors = results
             .iter()
             .filter_map(|(number, result)| Some((self.name(*number), result.as_ref().err()?.clone())));

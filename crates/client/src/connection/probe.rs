@@ -14,11 +14,11 @@ use futures_util::future::BoxFuture;
 use tokio::time::timeout_at;
 
 use super::Connection;
-use crate::ask::ask_single;
 use crate::cluster::{Cluster, PreparedRequest, Server, ServerError, ServerResult};
+use crate::dispatch::send_to_one;
 use crate::health::Observation;
-use crate::membership::Seen;
-use crate::schedule::{Effort, Wait};
+use crate::membership::HsmReport;
+use crate::schedule::{ProbeEffort, Wait};
 use crate::state::Shared;
 use protocol::Refusal;
 use protocol::device::{DescribePartition, ListMembers};
@@ -50,14 +50,14 @@ impl Connection {
     pub(super) async fn refresh(&mut self) {
         self.sync_with_client();
         if self.is_stale() {
-            self.prepare(Effort::Routine).await;
+            self.prepare(ProbeEffort::Routine).await;
         }
     }
 
     /// Connects and logs in to as many members as `effort` allows.
-    pub(super) async fn prepare(&mut self, effort: Effort) {
+    pub(super) async fn prepare(&mut self, effort: ProbeEffort) {
         self.sync_with_client();
-        let probes_all = effort != Effort::Routine || self.is_stale();
+        let probes_all = effort != ProbeEffort::Routine || self.is_stale();
         if probes_all {
             self.shared.state().refreshed = Some(Instant::now());
         }
@@ -66,7 +66,7 @@ impl Connection {
         let mut epoch = self.epoch;
         // Members are outcome in waves, because a response may name more of them.
         while !self.cluster.interrupt().is_raised() && self.check_single_cluster().is_ok() {
-            let mut wave = self.shared.state().membership.worth_trying();
+            let mut wave = self.shared.state().membership.endpoints_to_probe();
             self.sync_with_client();
             if std::mem::replace(&mut epoch, self.epoch) != self.epoch {
                 tried.clear();
@@ -95,7 +95,7 @@ impl Connection {
         self.is_ready(number)
     }
 
-    async fn probe_all(&mut self, wave: &[usize], effort: Effort) {
+    async fn probe_all(&mut self, wave: &[usize], effort: ProbeEffort) {
         let timeout = self.settings().failover_timeout;
         let plan = |number: &usize| {
             Some((*number, self.shared.state().membership.plan_probe(*number, effort, timeout)?))
@@ -243,16 +243,16 @@ async fn identify(detached: &mut Cluster, number: usize, shared: &Shared) -> Ser
         server.identity().cloned().ok_or_else(|| ServerError::NotReached(server.down_reason().to_owned()))?;
     let hsm_id = server.hsm_id().unwrap_or_default().to_owned();
     let cluster_type = server.cluster_type();
-    let members = ask_single(detached, number, ListMembers).await?;
+    let members = send_to_one(detached, number, ListMembers).await?;
     let before = shared.state().membership.endpoints.get(number).and_then(|endpoint| endpoint.seen.clone());
     let node_id = match before.filter(|before| before.hsm_id == hsm_id) {
         Some(before) => before.node_id,
-        None => match ask_single(detached, number, DescribePartition).await {
+        None => match send_to_one(detached, number, DescribePartition).await {
             Err(ServerError::Refused(Refusal::OlderRelease)) => None,
             described => Some(described?.node_id),
         },
     };
-    let seen = Seen { hsm_id, node_id, cluster, cluster_type, members };
+    let seen = HsmReport { hsm_id, node_id, cluster, cluster_type, members };
     shared.state().membership.admit(number, seen).map_err(ServerError::NotReached)
 }
 

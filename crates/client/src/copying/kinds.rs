@@ -28,7 +28,7 @@ pub trait Copyable {
     ///
     /// Returns any error of the source other than a refusal.
     fn extracted(
-        answer: ServerResult<<Self::Extract as Operation>::Reply>,
+        result: ServerResult<<Self::Extract as Operation>::Reply>,
         count: usize,
     ) -> ServerResult<Rows<MaskedObject>>;
 
@@ -41,7 +41,7 @@ pub trait Copyable {
     ///
     /// Returns any error of the destination other than a refusal.
     fn inserted(
-        answer: ServerResult<<Self::Insert as Operation>::Reply>,
+        result: ServerResult<<Self::Insert as Operation>::Reply>,
         count: usize,
     ) -> ServerResult<Rows<InsertOutcome<Self::Id>>>;
 }
@@ -64,8 +64,8 @@ impl Copyable for User {
         ExtractUser { id: ids.first().copied().unwrap_or(UserId(0)) }
     }
 
-    fn extracted(answer: ServerResult<MaskedObject>, count: usize) -> ServerResult<Rows<MaskedObject>> {
-        rows(answer.map(|object| vec![Ok(object)]), count)
+    fn extracted(result: ServerResult<MaskedObject>, count: usize) -> ServerResult<Rows<MaskedObject>> {
+        rows(result.map(|object| vec![Ok(object)]), count)
     }
 
     fn insert(copies: Vec<KeyCopy>) -> Option<InsertUser> {
@@ -74,10 +74,10 @@ impl Copyable for User {
     }
 
     fn inserted(
-        answer: ServerResult<InsertOutcome<UserId>>,
+        result: ServerResult<InsertOutcome<UserId>>,
         count: usize,
     ) -> ServerResult<Rows<InsertOutcome<UserId>>> {
-        rows(answer.map(|inserted| vec![Ok(inserted)]), count)
+        rows(result.map(|inserted| vec![Ok(inserted)]), count)
     }
 }
 
@@ -90,8 +90,8 @@ impl Copyable for Key {
         ExtractKey { handle: ids.first().copied().unwrap_or(KeyHandle(0)) }
     }
 
-    fn extracted(answer: ServerResult<MaskedObject>, count: usize) -> ServerResult<Rows<MaskedObject>> {
-        rows(answer.map(|object| vec![Ok(object)]), count)
+    fn extracted(result: ServerResult<MaskedObject>, count: usize) -> ServerResult<Rows<MaskedObject>> {
+        rows(result.map(|object| vec![Ok(object)]), count)
     }
 
     fn insert(copies: Vec<KeyCopy>) -> Option<InsertKey> {
@@ -100,10 +100,10 @@ impl Copyable for Key {
     }
 
     fn inserted(
-        answer: ServerResult<InsertOutcome<KeyHandle>>,
+        result: ServerResult<InsertOutcome<KeyHandle>>,
         count: usize,
     ) -> ServerResult<Rows<InsertOutcome<KeyHandle>>> {
-        rows(answer.map(|inserted| vec![Ok(inserted)]), count)
+        rows(result.map(|inserted| vec![Ok(inserted)]), count)
     }
 }
 
@@ -116,8 +116,8 @@ impl Copyable for Keys {
         ExtractKeys { handles: ids.to_vec() }
     }
 
-    fn extracted(answer: ServerResult<Rows<MaskedObject>>, count: usize) -> ServerResult<Rows<MaskedObject>> {
-        rows(answer, count)
+    fn extracted(result: ServerResult<Rows<MaskedObject>>, count: usize) -> ServerResult<Rows<MaskedObject>> {
+        rows(result, count)
     }
 
     fn insert(copies: Vec<KeyCopy>) -> Option<InsertKeys> {
@@ -125,17 +125,17 @@ impl Copyable for Keys {
     }
 
     fn inserted(
-        answer: ServerResult<Rows<InsertOutcome<KeyHandle>>>,
+        result: ServerResult<Rows<InsertOutcome<KeyHandle>>>,
         count: usize,
     ) -> ServerResult<Rows<InsertOutcome<KeyHandle>>> {
-        rows(answer, count)
+        rows(result, count)
     }
 }
 
 /// Turns the refusal of a whole request into a refusal of each of its objects.
-fn rows<R: Clone>(answer: ServerResult<Rows<R>>, count: usize) -> ServerResult<Rows<R>> {
-    match answer {
+fn rows<R: Clone>(result: ServerResult<Rows<R>>, count: usize) -> ServerResult<Rows<R>> {
+    match result {
         Err(ServerError::Refused(refusal)) => Ok(vec![Err(refusal); count]),
-        answer => answer,
+        result => result,
     }
 }

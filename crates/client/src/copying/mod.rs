@@ -18,6 +18,8 @@ use protocol::masked::{InsertOutcome, KeyCopy, MAX_BATCH, MAX_BATCH_BYTES, Maske
 
 pub use kinds::{Copyable, Key, Keys, User};
 
+pub use crate::deprecated::copying::*;
+
 /// An HSM that gets copies, and the result so far.
 pub struct Destination<Id> {
     /// The HSM's number.
@@ -29,7 +31,7 @@ pub struct Destination<Id> {
     /// The objects that were already there and identical.
     pub equal: Vec<Id>,
     /// The objects that were not copied, with the reasons.
-    pub failed: Vec<(Id, NotCopied)>,
+    pub failed: Vec<(Id, CopyError)>,
     /// The objects that were sent and may have been copied, because the response was lost.
     pub in_doubt: Vec<Id>,
     /// The error that ended the copying to this HSM.
@@ -40,7 +42,7 @@ pub struct Destination<Id> {
 
 /// An object was not copied to an HSM.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotCopied {
+pub enum CopyError {
     /// The HSM holds a different object under this name, and has kept it.
     #[error("something else is there under this name")]
     Differs,
@@ -79,18 +81,18 @@ impl<Id: Copy + Ord> Destination<Id> {
         Self { number, wanted, copied, equal, failed, in_doubt, lost: None, bytes: 0 }
     }
 
-    fn takes_more(&self, after_failure: AfterFailure) -> bool {
+    fn accepts_more(&self, after_failure: AfterFailure) -> bool {
         self.lost.is_none() && (after_failure == AfterFailure::GoOn || self.failed.is_empty())
     }
 
-    fn settle(&mut self, ids: &[Id], answer: ServerResult<Rows<InsertOutcome<Id>>>) {
-        let rows = match answer {
+    fn settle(&mut self, ids: &[Id], result: ServerResult<Rows<InsertOutcome<Id>>>) {
+        let rows = match result {
             Ok(rows) => rows,
-            Err(failure) => {
-                if matches!(failure, ServerError::NoAnswer(_)) {
+            Err(error) => {
+                if matches!(error, ServerError::NoAnswer(_)) {
                     self.in_doubt.extend(ids);
                 }
-                self.lost = Some(failure);
+                self.lost = Some(error);
                 return;
             }
         };
@@ -98,8 +100,8 @@ impl<Id: Copy + Ord> Destination<Id> {
             match row {
                 Ok(InsertOutcome::Created(_) | InsertOutcome::Replaced(_)) => self.copied.push(*id),
                 Ok(InsertOutcome::Equal(_)) => self.equal.push(*id),
-                Ok(InsertOutcome::Differs(..)) => self.failed.push((*id, NotCopied::Differs)),
-                Err(refusal) => self.failed.push((*id, NotCopied::Failed(ServerError::Refused(refusal)))),
+                Ok(InsertOutcome::Differs(..)) => self.failed.push((*id, CopyError::Differs)),
+                Err(refusal) => self.failed.push((*id, CopyError::Failed(ServerError::Refused(refusal)))),
             }
         }
     }
@@ -145,17 +147,17 @@ async fn extract<K: Copyable>(
         if interrupt.is_raised() {
             break;
         }
-        let question = PreparedRequest::new(K::extract(&ids))?;
-        let call = cluster.borrow_mut().start(&[(source, question)]);
-        let called = call.await;
-        let Some(answer) = cluster.borrow_mut().finish(called).pop() else { break };
-        match K::extracted(answer, ids.len()) {
+        let request = PreparedRequest::new(K::extract(&ids))?;
+        let call = cluster.borrow_mut().start(&[(source, request)]);
+        let completed = call.await;
+        let Some(result) = cluster.borrow_mut().finish(completed).pop() else { break };
+        match K::extracted(result, ids.len()) {
             // The receiver is gone if all destinations have failed.
             Ok(rows) => match extracted.send((ids, rows)).await {
                 Ok(()) => {}
                 Err(_) => break,
             },
-            Err(failure) => return Ok(Some(failure)),
+            Err(error) => return Ok(Some(error)),
         }
     }
     Ok(None)
@@ -173,15 +175,15 @@ async fn insert<K: Copyable>(
         if control.interrupt.is_raised() {
             break;
         }
-        let (taken, questions) = questions::<K>(destinations, control.after_failure, &batch)?;
-        let calls = cluster.borrow_mut().start(&questions);
-        let called = calls.await;
-        let answers = cluster.borrow_mut().finish(called);
-        for ((at, ids), answer) in taken.into_iter().zip(answers) {
-            let answer = K::inserted(answer, ids.len());
-            let is_settled = answer.is_ok();
+        let (taken, requests) = requests::<K>(destinations, control.after_failure, &batch)?;
+        let calls = cluster.borrow_mut().start(&requests);
+        let completed = calls.await;
+        let results = cluster.borrow_mut().finish(completed);
+        for ((at, ids), result) in taken.into_iter().zip(results) {
+            let result = K::inserted(result, ids.len());
+            let is_settled = result.is_ok();
             if let Some(destination) = destinations.get_mut(at) {
-                destination.settle(&ids, answer);
+                destination.settle(&ids, result);
             }
             if is_settled {
                 (control.progress)(ids.len());
@@ -198,15 +200,15 @@ async fn insert<K: Copyable>(
 type Inserts<K> =
     (Vec<(usize, Vec<<K as Copyable>::Id>)>, Vec<(usize, PreparedRequest<<K as Copyable>::Insert>)>);
 
-fn questions<K: Copyable>(
+fn requests<K: Copyable>(
     destinations: &mut [Destination<K::Id>],
     after_failure: AfterFailure,
     (ids, rows): &Extracted<K>,
 ) -> Result<Inserts<K>, PrepareError> {
     let mut taken = Vec::new();
-    let mut questions = Vec::new();
+    let mut requests = Vec::new();
     for (at, destination) in destinations.iter_mut().enumerate() {
-        if !destination.takes_more(after_failure) {
+        if !destination.accepts_more(after_failure) {
             continue;
         }
         let mut sent = Vec::new();
@@ -221,16 +223,16 @@ fn questions<K: Copyable>(
                     copies.push(KeyCopy { object: object.clone(), existing });
                 }
                 Err(refusal) => {
-                    destination.failed.push((*id, NotCopied::Failed(ServerError::Refused(*refusal))));
+                    destination.failed.push((*id, CopyError::Failed(ServerError::Refused(*refusal))));
                 }
             }
         }
         if let Some(insert) = K::insert(copies) {
-            questions.push((destination.number, PreparedRequest::new(insert)?));
+            requests.push((destination.number, PreparedRequest::new(insert)?));
             taken.push((at, sent));
         }
     }
-    Ok((taken, questions))
+    Ok((taken, requests))
 }
 
 /// Groups keys of these sizes into the largest batches that fit in a request.
