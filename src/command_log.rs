@@ -9,7 +9,7 @@ use std::{env, mem};
 
 use crate::console::report;
 use crate::outcome::Outcome;
-use files::{UnreadableFile, unreadable};
+use files::{ReadError, unreadable};
 use protocol::key::KeyHandle;
 
 /// The comment after a command that changed only some HSMs.
@@ -36,7 +36,7 @@ impl CommandLog {
     /// # Errors
     ///
     /// If the file cannot be opened for appending.
-    pub fn open(program: &str, config: Option<&Path>) -> Result<Self, UnreadableFile> {
+    pub fn open(program: &str, config: Option<&Path>) -> Result<Self, ReadError> {
         let path = |name| env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
         let Some(log) = path("CLOUDHSM_COMMAND_LOG") else { return Ok(Self::default()) };
         let file =
@@ -85,7 +85,7 @@ impl CommandLog {
         match file.write_all(format!("{heading}{entry}").as_bytes()) {
             Ok(()) => self.end = Some(file.stream_position().unwrap_or_default()),
             Err(error) => {
-                report(&format!("CLOUDHSM_COMMAND_LOG lacks {name}: {}", files::without_number(&error)));
+                report(&format!("CLOUDHSM_COMMAND_LOG lacks {name}: {}", files::os_error_text(&error)));
             }
         }
     }

@@ -388,3 +388,8 @@ pub(crate) mod transcript {
     #[deprecated = "use `UnplayedLine`"]
     pub type Unplayed = crate::transcript::UnplayedLine;
 }
+
+/// The earlier name of [`sanitize`](crate::sanitize).
+pub mod foreign {
+    pub use crate::sanitize::*;
+}

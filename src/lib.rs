@@ -51,7 +51,7 @@
 //!   [`successor`] names the successor of each old command.
 //! * [`command`] is how the old tools read a line: what a command takes is declared once, and syntax, help, completion and redaction
 //!   read that. `common` has parts that the commands of both share, and [`session`] what they work with.
-//! * [`console`]: where lines come from and text goes. [`foreign`] keeps text of others from controlling a terminal.
+//! * [`console`]: where lines come from and text goes. [`sanitize`] keeps text of others from controlling a terminal.
 //! * [`signing`] is for officers, who sign outside the console. [`transcript`] plays and records sessions.
 //! * [`dev`] runs HSMs inside the console, and [`testbed`] prepares them for a test. [`command_log`] is the input for
 //!   translating programs. [`configure`] writes configuration files, and [`generate`] makes completions and
@@ -77,11 +77,11 @@ pub mod configure;
 pub mod console;
 mod deprecated;
 pub mod dev;
-pub mod foreign;
 pub mod generate;
 pub mod kmu;
 pub mod outcome;
 pub mod plural;
+pub mod sanitize;
 pub mod session;
 pub mod shell;
 pub mod signing;
@@ -90,3 +90,5 @@ pub mod testbed;
 pub mod transcript;
 pub mod translate;
 pub mod waiting;
+
+pub use deprecated::foreign;

@@ -24,7 +24,7 @@ use cloudhsm::plural::counted;
 use cloudhsm::shell::{self, OnError, Operator, Prompt, Tool, for_command_line};
 use cloudhsm::testbed::{ClusterPlan, Driver, Piped, Preparation, SessionOptions, Testbed};
 use files::config::{Config, KeyConfig};
-use files::without_number;
+use files::os_error_text;
 use tokio::runtime::{Builder, Runtime};
 use wire::Limits;
 use zeroizing_alloc::ZeroAlloc;
@@ -241,7 +241,7 @@ impl Source {
         match self {
             Self::Session | Self::Single(_) => Ok(Lines::Stdin),
             Self::File(path) => {
-                let failed = |error| usage_error(format!("{}: {}", path.display(), without_number(&error)));
+                let failed = |error| usage_error(format!("{}: {}", path.display(), os_error_text(&error)));
                 Lines::of_file(path).map_err(failed)
             }
         }

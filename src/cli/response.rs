@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::common::without_kind;
-use crate::foreign::escaped;
+use crate::sanitize::escaped;
 use client::cluster::PrepareError;
 use client::ops::InputError;
 use client::{Error, Missed};

@@ -7,7 +7,7 @@ use std::env;
 use super::{Session, Stop};
 use crate::command::{Argument, Kind, PROMPT, ParsedArgs, UsageError};
 use crate::console::{Input, ask_password};
-use files::{Unreadable, is_standard_input, read_line};
+use files::{AccessError, is_standard_input, read_line};
 use protocol::Secret;
 
 pub(super) const PASSWORD: Argument = Argument::word("password", Kind::Password).or(&[PROMPT, ENV, FILE, FD]);
@@ -39,7 +39,7 @@ pub(super) enum PasswordError {
     #[error("environment variable {0} is unset, empty or not UTF-8")]
     Env(String),
     #[error("{path}: {reason}")]
-    File { path: String, reason: Unreadable },
+    File { path: String, reason: AccessError },
     #[error("standard input carries the commands; use -hpswd to read its next line")]
     StandardInput,
     #[error("the input has ended")]

@@ -1,6 +1,6 @@
 //! Formats the output of `getHSMInfo`. The label, model and device numbers are those of AWS's hardware.
 
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use protocol::ClusterType;
 use protocol::device::HsmDescription;
 

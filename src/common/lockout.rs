@@ -3,7 +3,7 @@
 //! The advice uses only the count of failed logins, which `listUsers` shows to anyone, as it does on AWS's HSMs. An
 //! attacker learns nothing new and gets no extra attempts, while the user learns in time to stop.
 
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use protocol::user::{LOCKOUT, UserRow, UserType};
 
 /// Returns advice for a user whose login was rejected, given each HSM's users, or `None` if no HSM has the user.

@@ -1,7 +1,7 @@
 //! A file that receives a command's output instead of the console.
 
 use crate::command::{Argument, ParsedArgs, UsageError};
-use files::{Readers, Unreadable, write};
+use files::{AccessError, Readers, write};
 
 /// The path of an output file. As in AWS's tools, an existing file is overwritten without a prompt.
 pub(crate) struct OutputFile {
@@ -13,7 +13,7 @@ pub(crate) struct OutputFile {
 #[error("cannot write {path}: {reason}")]
 pub(crate) struct Unwritable {
     path: String,
-    reason: Unreadable,
+    reason: AccessError,
 }
 
 impl OutputFile {

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 
 use super::ConfigTemplate;
-use files::{Text, Unreadable, UnreadableFile, limit, unreadable, without_number};
+use files::{AccessError, ReadError, Text, limit, os_error_text, unreadable};
 
 /// An error in reading or replacing a file.
 #[derive(Debug, thiserror::Error)]
@@ -18,9 +18,9 @@ pub enum ReplaceError {
     Missing(PathBuf, ConfigTemplate),
     /// The path is a directory, is not text, or is not readable by this user.
     #[error(transparent)]
-    Unreadable(#[from] UnreadableFile),
+    Unreadable(#[from] ReadError),
     /// The new file cannot be written.
-    #[error("{path}: cannot be replaced: {error}", path = .0.display(), error = without_number(.1))]
+    #[error("{path}: cannot be replaced: {error}", path = .0.display(), error = os_error_text(.1))]
     Unwritable(PathBuf, io::Error),
 }
 
@@ -91,7 +91,7 @@ impl ConfigFile {
 
     /// Opens a file. If it does not exist, its text is `initial`, and the replacement will create it.
     pub(super) fn open_or_create(path: PathBuf, initial: &str) -> Result<Self, ReplaceError> {
-        let read = || -> Result<_, Unreadable> {
+        let read = || -> Result<_, AccessError> {
             let target = fs::canonicalize(&path)?;
             Ok((files::read_or_pipe(&target, limit::CONFIG)?, fs::metadata(&target)?, target))
         };
@@ -102,7 +102,7 @@ impl ConfigFile {
                 let text = format!("{mark}{}", &*Text::decode(&content).map_err(unreadable(&path))?);
                 Ok(Self { path, target, text, existing: Some(Existing { content, metadata }) })
             }
-            Err(Unreadable::System(error)) if error.kind() == io::ErrorKind::NotFound => {
+            Err(AccessError::System(error)) if error.kind() == io::ErrorKind::NotFound => {
                 Ok(Self { target: path.clone(), path, text: initial.to_owned(), existing: None })
             }
             Err(error) => Err(unreadable(&path)(error).into()),

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::rc::Rc;
 
 use super::fold::truncate;
-use crate::foreign::shown;
+use crate::sanitize::shown;
 
 /// The completions of the word at the cursor.
 pub enum Completion {

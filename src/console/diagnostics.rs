@@ -10,7 +10,7 @@ use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
-use crate::foreign::printed;
+use crate::sanitize::printed;
 use files::config::Log;
 
 /// Starts logging to standard error, filtered by `RUST_LOG`.

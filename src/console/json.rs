@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 
 use super::script::Script;
 use super::{Console, Input, IsAnswer, OnComment, Redact};
-use crate::foreign::escaped;
+use crate::sanitize::escaped;
 use protocol::Secret;
 
 /// Reads commands from a silent [`Script`], and collects each command's text for its JSON line.

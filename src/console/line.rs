@@ -3,14 +3,14 @@
 use zeroize::Zeroizing;
 
 use super::{PROMPTED, Redact};
-use files::{Text, Unreadable};
+use files::{AccessError, Text};
 
 /// The result of reading one line of a script.
 pub(super) enum RawLine {
     Line(String),
     /// A line that is too long or not valid text. The lossy copy serves only to recognize comments: used as input, it
     /// would map different passwords to the same string.
-    Rejected(Zeroizing<String>, Unreadable),
+    Rejected(Zeroizing<String>, AccessError),
     End,
 }
 
@@ -39,7 +39,7 @@ pub(super) const MAX_LINE: usize = 64 * 1024;
 /// Decodes a line. The caller passes at most [`MAX_LINE`] + 1 bytes, which is enough to detect an overlong one.
 pub(super) fn decode(line: &[u8]) -> RawLine {
     let text = if line.len() > MAX_LINE {
-        Err(Unreadable::TooLarge(MAX_LINE as u64))
+        Err(AccessError::TooLarge(MAX_LINE as u64))
     } else {
         Text::from_utf8(line)
     };

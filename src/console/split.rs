@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 
 use super::script::Script;
 use super::{Console, Input, IsAnswer, OnComment, Redact};
-use crate::foreign::printed;
+use crate::sanitize::printed;
 use protocol::Secret;
 
 /// A [`Script`] whose prompts go to one stream, while the output of commands goes to another.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::ClusterModeError;
 use crate::plural::counted;
 use files::config::ConfigError;
-use files::without_number;
+use files::os_error_text;
 use hsmd::provisioning::backup::BackupError;
 use hsmd::provisioning::init::InitError;
 use hsmd::serving::run::RunError;
@@ -37,13 +37,13 @@ pub enum DevError {
     #[error(transparent)]
     Anchor(#[from] AnchorError),
     /// The directory cannot be shared with other programs.
-    #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
+    #[error("{path}: {error}", path = .0.display(), error = os_error_text(.1))]
     Sharing(PathBuf, io::Error),
     /// The runtime for the HSMs could not be created.
-    #[error("no threads for the HSMs: {error}", error = without_number(.0))]
+    #[error("no threads for the HSMs: {error}", error = os_error_text(.0))]
     Threads(io::Error),
     /// A temporary directory could not be created.
-    #[error("no temporary directory: {error}", error = without_number(.0))]
+    #[error("no temporary directory: {error}", error = os_error_text(.0))]
     Temporary(io::Error),
     /// An existing cluster has a different number of HSMs.
     #[error("{}: the cluster there has {}, not {wanted}", folder.display(), counted(*found, "HSM"))]

@@ -10,7 +10,7 @@ use super::frame::line;
 use super::stop::Stop;
 use super::transport::{attributes, read_error};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError};
-use files::without_number;
+use files::os_error_text;
 use protocol::attribute::Attributes;
 use protocol::key::{Hash, KeyHandle, SignMechanism, SignScheme};
 
@@ -62,7 +62,7 @@ pub(super) fn checked_mechanism(
 
 /// Hashes a file. Only the hash is sent to the HSM, so the file can be of any size.
 pub(super) fn hash(path: &str, hash: Hash) -> Result<Vec<u8>, Stop> {
-    digest(path, hash).map_err(|error| read_error(path, &without_number(&error)))
+    digest(path, hash).map_err(|error| read_error(path, &os_error_text(&error)))
 }
 
 fn digest(path: &str, hash: Hash) -> io::Result<Vec<u8>> {

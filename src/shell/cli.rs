@@ -3,8 +3,8 @@
 use super::Shell;
 use crate::cli::{Command, Failure, Line, LineCommand, Session, parse, text};
 use crate::console::{Console, Input};
-use crate::foreign::escaped;
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
+use crate::sanitize::escaped;
 use client::Coverage;
 
 impl Shell for Session<'_> {

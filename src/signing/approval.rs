@@ -15,7 +15,7 @@
 
 use super::signature_file::{self, SignatureFileError};
 use super::token_file::{self, ReadTokensError};
-use files::{Unreadable, read_text};
+use files::{AccessError, read_text};
 use protocol::quorum::ApproveToken;
 use protocol::user::UserType;
 
@@ -62,7 +62,7 @@ pub struct Approvals {
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum ApprovalError {
     #[error("Failed to open file: {0}")]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] AccessError),
     #[error("the line {0:?} is missing")]
     LineMissing(&'static str),
     #[error("no token file is named")]

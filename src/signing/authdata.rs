@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
 
 use super::public_key::{self, PublicKeyError};
-use files::{self, NotWritten, Readers, Unreadable, read_text};
+use files::{self, AccessError, OverwriteError, Readers, read_text};
 use protocol::quorum::SIGNATURE;
 use protocol::second_factor::{Digest, NewSecondFactor, SignedDigests};
 
@@ -41,7 +41,7 @@ pub struct HsmDigest {
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum AuthDataError {
     #[error(transparent)]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] AccessError),
     #[error("not authentication data: {0}")]
     Format(serde_path_to_error::Error<serde_json::Error>),
     #[error("Version is {0:?}, not \"1.0\"")]
@@ -66,7 +66,7 @@ const MAX_FILE: u64 = 256 * 1024;
 /// # Errors
 ///
 /// Fails if a file of another kind is there.
-pub fn must_be_free(path: &str) -> Result<(), NotWritten> {
+pub fn must_be_free(path: &str) -> Result<(), OverwriteError> {
     // The file is not parsed, so that one that was broken by editing can be replaced too.
     let is_authdata = |_| read_text(path, MAX_FILE).is_ok_and(|text| text.contains("\"HsmId\""));
     files::must_be_free(path, "an authentication data file", is_authdata)
@@ -102,11 +102,11 @@ impl AuthData {
     /// # Errors
     ///
     /// Fails if the file cannot be written.
-    pub fn write(&self, path: &str) -> Result<(), NotWritten> {
+    pub fn write(&self, path: &str) -> Result<(), OverwriteError> {
         let indent = serde_json::ser::PrettyFormatter::with_indent(b"    ");
         let mut text = Vec::new();
         let mut serializer = serde_json::Serializer::with_formatter(&mut text, indent);
-        self.serialize(&mut serializer).map_err(|error| Unreadable::from(io::Error::from(error)))?;
+        self.serialize(&mut serializer).map_err(|error| AccessError::from(io::Error::from(error)))?;
         text.push(b'\n');
         Ok(files::write(path, &text, Readers::Everybody)?)
     }

@@ -9,7 +9,7 @@ use pkcs8::EncryptedPrivateKeyInfoRef;
 use zeroize::Zeroizing;
 
 use super::legacy;
-use files::{Unreadable, pem_lines, read};
+use files::{AccessError, pem_lines, read};
 use protocol::Secret;
 use protocol::quorum::SIGNATURE;
 use protocol::second_factor;
@@ -41,7 +41,7 @@ enum Encoding {
 pub enum PrivateKeyError {
     /// The file cannot be read.
     #[error(transparent)]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] AccessError),
     /// The file has no private key block.
     #[error("not a private key in PEM (PRIVATE KEY, ENCRYPTED PRIVATE KEY or RSA PRIVATE KEY)")]
     NotPem,

@@ -1,6 +1,6 @@
 //! Reads and writes public keys in PEM.
 
-use files::{self, NotWritten, Readers, Unreadable, pem_lines, read};
+use files::{self, AccessError, OverwriteError, Readers, pem_lines, read};
 
 pub use crate::deprecated::public_key::*;
 
@@ -9,7 +9,7 @@ pub use crate::deprecated::public_key::*;
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum PublicKeyError {
     #[error(transparent)]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] AccessError),
     #[error("not a public key in PEM (BEGIN PUBLIC KEY)")]
     NotPem,
     #[error("a private key; the public key is needed")]
@@ -24,7 +24,7 @@ const MAX_FILE: u64 = 64 * 1024;
 /// # Errors
 ///
 /// Fails if a file of another kind is there, such as the private key.
-pub fn must_be_free(path: &str) -> Result<(), NotWritten> {
+pub fn must_be_free(path: &str) -> Result<(), OverwriteError> {
     files::must_be_free(path, "a public key", |_| load(path).is_ok())
 }
 
@@ -33,7 +33,7 @@ pub fn must_be_free(path: &str) -> Result<(), NotWritten> {
 /// # Errors
 ///
 /// Fails if the file cannot be written.
-pub fn write(path: &str, pem: &str) -> Result<(), NotWritten> {
+pub fn write(path: &str, pem: &str) -> Result<(), OverwriteError> {
     Ok(files::write(path, pem.as_bytes(), Readers::Everybody)?)
 }
 

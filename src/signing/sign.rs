@@ -8,7 +8,7 @@ use super::approval::{ApprovalError, ApprovalFile, Approver, MAX_APPROVALS, MAX_
 use super::authdata::{AuthData, AuthDataError};
 use super::private_key::{PrivateKey, PrivateKeyError};
 use files::{
-    self, NotWritten, Readers, Text, UnreadableFile, metadata_to_replace, read, read_text, unreadable,
+    self, OverwriteError, ReadError, Readers, Text, metadata_to_replace, read, read_text, unreadable,
 };
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, SIGNATURE, Token, TokenFileError};
 
@@ -30,7 +30,7 @@ pub struct SigningJob {
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum SignError {
     #[error(transparent)]
-    Unreadable(#[from] UnreadableFile),
+    Unreadable(#[from] ReadError),
     #[error(
         "{0}: neither a registration token (1 to {MAX_REGISTRATION_TOKEN} bytes), nor a token of getToken, \
          nor authentication data"
@@ -55,7 +55,7 @@ pub enum SignError {
     #[error("{0}: has {MAX_APPROVALS} approvals already")]
     Full(String),
     #[error("cannot write {0}: {1}")]
-    Unwritable(String, NotWritten),
+    Unwritable(String, OverwriteError),
     #[error(transparent)]
     Key(#[from] PrivateKeyError),
 }
@@ -249,6 +249,6 @@ fn describe(token: &Token) -> String {
 }
 
 fn write(path: &str, content: &[u8]) -> Result<(), SignError> {
-    let written = files::write(path, content, Readers::Everybody).map_err(NotWritten::System);
+    let written = files::write(path, content, Readers::Everybody).map_err(OverwriteError::System);
     written.map_err(|error| SignError::Unwritable(path.to_owned(), error))
 }

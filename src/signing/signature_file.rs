@@ -1,6 +1,6 @@
 //! Reads signature files.
 
-use files::{Unreadable, read};
+use files::{AccessError, read};
 use protocol::quorum::SIGNATURE;
 
 pub use crate::deprecated::signature_file::*;
@@ -10,7 +10,7 @@ pub use crate::deprecated::signature_file::*;
 pub enum SignatureFileError {
     /// The file cannot be read.
     #[error(transparent)]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] AccessError),
     /// The file has the wrong length, for example because it is truncated or in Base64.
     #[error("{0} bytes; a signature has {SIGNATURE}")]
     Length(usize),

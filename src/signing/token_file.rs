@@ -1,6 +1,6 @@
 //! Reads and writes quorum token files.
 
-use files::{self, NotWritten, Readers, Unreadable, pem_lines, read};
+use files::{self, AccessError, OverwriteError, Readers, pem_lines, read};
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, MAX_TOKENS, Token, TokenFileError};
 
 pub use crate::deprecated::token_file::*;
@@ -10,7 +10,7 @@ pub use crate::deprecated::token_file::*;
 pub enum ReadTokensError {
     /// The file cannot be read.
     #[error(transparent)]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] AccessError),
     /// The file does not contain tokens.
     #[error(transparent)]
     Content(#[from] TokenFileError),
@@ -39,7 +39,7 @@ pub enum WriteTokensError {
     TooMany(usize),
     /// The path holds an unrelated file, or cannot be written.
     #[error(transparent)]
-    NotWritten(#[from] NotWritten),
+    NotWritten(#[from] OverwriteError),
 }
 
 /// Checks that the tokens of `servers` servers may be written to `path`. Only tokens or a registration token may be
@@ -65,7 +65,7 @@ pub fn must_be_free(path: &str, servers: usize) -> Result<(), WriteTokensError> 
 /// Fails if the file cannot be written.
 pub fn write(path: &str, tokens: &[Token]) -> Result<(), WriteTokensError> {
     let bytes: Vec<u8> = tokens.iter().flat_map(Token::to_bytes).collect();
-    Ok(files::write(path, &bytes, Readers::Everybody).map_err(NotWritten::System)?)
+    Ok(files::write(path, &bytes, Readers::Everybody).map_err(OverwriteError::System)?)
 }
 
 fn is_pem(path: &str) -> bool {

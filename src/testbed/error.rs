@@ -14,10 +14,10 @@ pub enum TestbedError {
     Dev(#[from] DevError),
     #[error(transparent)]
     Fault(#[from] DirectError),
-    #[error("{}", files::without_number(.0))]
+    #[error("{}", files::os_error_text(.0))]
     Io(#[from] io::Error),
     #[error(transparent)]
-    File(#[from] files::UnreadableFile),
+    File(#[from] files::ReadError),
     #[error("not a directive; docs/transcripts.md lists them")]
     NoDirective,
     #[error("not a directive; the form is: #! {0}")]

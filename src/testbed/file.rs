@@ -5,7 +5,7 @@ use std::path::Path;
 use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
 
-use files::{UnreadableFile, unreadable};
+use files::{ReadError, unreadable};
 
 /// The maximum size of the file, in bytes.
 const LIMIT: u64 = 1_000_000;
@@ -23,7 +23,7 @@ pub(crate) struct ShownFile {
 impl ShownFile {
     /// Reads a file. Text is shown as it is. Binary data and PEM are shown as a digest, because their length may vary
     /// and they may be secret.
-    pub(crate) fn read(path: &str) -> Result<Self, UnreadableFile> {
+    pub(crate) fn read(path: &str) -> Result<Self, ReadError> {
         let content = files::read(path, LIMIT).map_err(unreadable(Path::new(path)))?;
         let is_text = |text: &&str| {
             text.chars().all(|character| !character.is_control() || character.is_ascii_whitespace())

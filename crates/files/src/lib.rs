@@ -3,6 +3,7 @@
 //! [`config`] parses the configuration files.
 
 pub mod config;
+mod deprecated;
 pub mod limit;
 mod line;
 mod pem_lines;
@@ -24,36 +25,39 @@ pub use line::read_line;
 pub use pem_lines::pem_lines;
 pub use scratch::{Protection, with_scratch};
 pub use space::{UnusualSpace, is_comment};
-pub use stream::InUtf8;
+pub use stream::Utf8Reader;
 pub use text::{Text, read_text, read_text_or_pipe};
+
+#[expect(deprecated, reason = "keeps the earlier paths")]
+pub use deprecated::{InUtf8, NotWritten, Unreadable, UnreadableFile, without_number};
 
 /// An error reading a file, with the file's path.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {reason}", path.display())]
 #[expect(missing_docs, reason = "the field names are self-explanatory")]
-pub struct UnreadableFile {
+pub struct ReadError {
     pub path: PathBuf,
-    pub reason: Unreadable,
+    pub reason: AccessError,
 }
 
-impl UnreadableFile {
+impl ReadError {
     /// Returns whether the file does not exist.
     #[must_use]
     pub fn is_missing(&self) -> bool {
-        matches!(&self.reason, Unreadable::System(error) if error.kind() == io::ErrorKind::NotFound)
+        matches!(&self.reason, AccessError::System(error) if error.kind() == io::ErrorKind::NotFound)
     }
 }
 
 /// Returns a function for `map_err` that adds a file's path to an error.
-pub fn unreadable<R: Into<Unreadable>>(path: &Path) -> impl Fn(R) -> UnreadableFile {
-    move |reason| UnreadableFile { path: path.to_owned(), reason: reason.into() }
+pub fn unreadable<R: Into<AccessError>>(path: &Path) -> impl Fn(R) -> ReadError {
+    move |reason| ReadError { path: path.to_owned(), reason: reason.into() }
 }
 
-/// The reason why a file cannot be accessed. The caller adds the path, as [`UnreadableFile`] does.
+/// The reason why a file cannot be accessed. The caller adds the path, as [`ReadError`] does.
 #[derive(Debug, thiserror::Error)]
-pub enum Unreadable {
+pub enum AccessError {
     /// The operating system reported an error.
-    #[error("{}", without_number(.0))]
+    #[error("{}", os_error_text(.0))]
     System(#[from] io::Error),
     /// The path is a directory, a device or a pipe.
     #[error("not a file")]
@@ -83,13 +87,13 @@ pub enum Unreadable {
 
 /// The reason why a file may not be overwritten. The caller adds the path.
 #[derive(Debug, thiserror::Error)]
-pub enum NotWritten {
+pub enum OverwriteError {
     /// The existing file is not of this kind, so its contents would be lost.
     #[error("exists and is not {0}")]
     InTheWay(&'static str),
     /// The path cannot be written.
     #[error(transparent)]
-    System(#[from] Unreadable),
+    System(#[from] AccessError),
 }
 
 /// Reads a regular file of at most `limit` bytes.
@@ -97,10 +101,10 @@ pub enum NotWritten {
 /// # Errors
 ///
 /// Fails if the path is unreadable, is not a regular file, or is too large.
-pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Unreadable> {
+pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> {
     // Check before opening: opening a pipe blocks until it has a writer.
     if !fs::metadata(scratch::to_read(path.as_ref()))?.is_file() {
-        return Err(Unreadable::NotAFile);
+        return Err(AccessError::NotAFile);
     }
     read_or_pipe(path, limit)
 }
@@ -110,13 +114,13 @@ pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Unreadable> {
 /// # Errors
 ///
 /// Fails if the path is unreadable or has too much data.
-pub fn read_or_pipe(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Unreadable> {
+pub fn read_or_pipe(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> {
     let file = open_within(path, limit)?;
     // Allocate once: a growing vector would leave copies of a secret in freed memory.
     let capacity = file.metadata()?.len().min(limit).saturating_add(1);
     let mut content = Vec::with_capacity(usize::try_from(capacity).unwrap_or_default());
     file.take(limit.saturating_add(1)).read_to_end(&mut content)?;
-    if content.len() as u64 <= limit { Ok(content) } else { Err(Unreadable::TooLarge(limit)) }
+    if content.len() as u64 <= limit { Ok(content) } else { Err(AccessError::TooLarge(limit)) }
 }
 
 /// Opens a file or a pipe, and checks its size. The caller must limit a pipe, whose size is not known in advance.
@@ -124,13 +128,13 @@ pub fn read_or_pipe(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Unrea
 /// # Errors
 ///
 /// Fails if the path cannot be opened, is a directory, or has more than `limit` bytes.
-pub fn open_within(path: impl AsRef<Path>, limit: u64) -> Result<File, Unreadable> {
+pub fn open_within(path: impl AsRef<Path>, limit: u64) -> Result<File, AccessError> {
     let file = open(path)?;
     let metadata = file.metadata()?;
     if metadata.is_dir() {
         return Err(io::Error::from(Errno::ISDIR).into());
     }
-    if metadata.len() > limit { Err(Unreadable::TooLarge(limit)) } else { Ok(file) }
+    if metadata.len() > limit { Err(AccessError::TooLarge(limit)) } else { Ok(file) }
 }
 
 /// Opens a file or a pipe for streaming.
@@ -154,7 +158,7 @@ pub fn is_standard_input(path: &str) -> bool {
 /// # Errors
 ///
 /// Fails if no file can be written there.
-pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, Unreadable> {
+pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, AccessError> {
     if is_standard_output(Path::new(path)) {
         return Ok(None);
     }
@@ -164,7 +168,7 @@ pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, Unreadabl
             access(path, Access::WRITE_OK).map_err(io::Error::from)?;
             Ok(Some(metadata))
         }
-        Ok(_) => Err(Unreadable::NotAFile),
+        Ok(_) => Err(AccessError::NotAFile),
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
         Err(error) => {
             let directory = parent_directory(path);
@@ -215,7 +219,7 @@ const MAX_LINKS: usize = 40;
 ///
 /// Another user could plant a link to have a file overwritten or a secret disclosed. So every link and its target must
 /// be owned by this user, in a directory where nobody else can replace them.
-fn resolve_own_links(path: &Path) -> Result<PathBuf, Unreadable> {
+fn resolve_own_links(path: &Path) -> Result<PathBuf, AccessError> {
     let mut target = path.to_owned();
     for _ in 0..MAX_LINKS {
         let metadata = match fs::symlink_metadata(&target) {
@@ -228,7 +232,7 @@ fn resolve_own_links(path: &Path) -> Result<PathBuf, Unreadable> {
             return Ok(target);
         }
         if !is_owned_by_user(&metadata) || !is_protected(&fs::metadata(parent_directory(&target))?) {
-            return Err(Unreadable::Link);
+            return Err(AccessError::Link);
         }
         if !metadata.is_symlink() {
             return Ok(target);
@@ -256,7 +260,7 @@ fn is_protected(directory: &fs::Metadata) -> bool {
 /// # Errors
 ///
 /// Fails if the file cannot be written.
-pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), Unreadable> {
+pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), AccessError> {
     let mode = match readers {
         Readers::Everybody => 0o644,
         Readers::Owner => 0o600,
@@ -277,7 +281,7 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
             }
             Ok(file.write_all(content)?)
         }
-        Err(error) if error.raw_os_error() == Some(Errno::LOOP.raw_os_error()) => Err(Unreadable::Link),
+        Err(error) if error.raw_os_error() == Some(Errno::LOOP.raw_os_error()) => Err(AccessError::Link),
         Err(error) => Err(error.into()),
     }
 }
@@ -291,17 +295,17 @@ pub fn must_be_free(
     path: &str,
     kind: &'static str,
     is_of_kind: impl FnOnce(u64) -> bool,
-) -> Result<(), NotWritten> {
+) -> Result<(), OverwriteError> {
     match metadata_to_replace(path)? {
         None => Ok(()),
         Some(metadata) if metadata.len() == 0 || is_of_kind(metadata.len()) => Ok(()),
-        Some(_) => Err(NotWritten::InTheWay(kind)),
+        Some(_) => Err(OverwriteError::InTheWay(kind)),
     }
 }
 
 /// Returns the operating system's message, without Rust's `(os error 21)` suffix.
 #[must_use]
-pub fn without_number(error: &io::Error) -> String {
+pub fn os_error_text(error: &io::Error) -> String {
     let text = error.to_string();
     text.split(" (os error").next().unwrap_or(&text).to_owned()
 }

@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt;
 use zeroize::Zeroizing;
 
 use super::text::Encoding;
-use super::{Text, Unreadable};
+use super::{AccessError, Text};
 
 /// The limit on a line's length, in bytes.
 const MAX_LINE: usize = 1024;
@@ -18,10 +18,10 @@ const MAX_LINE: usize = 1024;
 /// # Errors
 ///
 /// Fails if the line is missing, empty, too long or not text, or if the path is a terminal.
-pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), Unreadable> {
+pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), AccessError> {
     let mut file = File::open(path)?;
     if file.is_terminal() {
-        return Err(Unreadable::Terminal);
+        return Err(AccessError::Terminal);
     }
     let is_file = file.metadata()?.is_file();
     let mut encoding = Encoding::Utf8;
@@ -36,7 +36,7 @@ pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), Unreadable> {
     let mut byte = [0];
     while !is_complete(&line, encoding) && file.read(&mut byte)? > 0 {
         if line.len() > MAX_LINE {
-            return Err(Unreadable::TooLarge(MAX_LINE as u64));
+            return Err(AccessError::TooLarge(MAX_LINE as u64));
         }
         line.extend_from_slice(&byte);
         if !is_file {
@@ -46,7 +46,7 @@ pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), Unreadable> {
     let next = start.saturating_add(line.len() as u64);
     let content = if is_complete(&line, encoding) { line.strip_suffix(encoding.line_end()) } else { None };
     let text = Text::decode_as(encoding, content.unwrap_or(&line))?.without_carriage_return();
-    if text.is_empty() { Err(Unreadable::Empty) } else { Ok((text, next)) }
+    if text.is_empty() { Err(AccessError::Empty) } else { Ok((text, next)) }
 }
 
 /// Returns whether a line is complete. In UTF-16 the terminator must be aligned: halves of two characters can look like

@@ -5,16 +5,16 @@ use std::io::{Cursor, Error, Read, Result};
 use zeroize::Zeroizing;
 
 use super::text::Encoding;
-use super::{Unreadable, limit};
+use super::{AccessError, limit};
 
 /// A reader that converts UTF-16 with a byte order mark to UTF-8, and passes other input through without delay.
-pub struct InUtf8<R> {
+pub struct Utf8Reader<R> {
     source: R,
     /// The bytes that were read to detect the encoding. The rest comes directly from the source.
     head: Option<Cursor<Zeroizing<Vec<u8>>>>,
 }
 
-impl<R: Read> InUtf8<R> {
+impl<R: Read> Utf8Reader<R> {
     /// Wraps a source. Nothing is read until the first call of `read`.
     pub fn new(source: R) -> Self {
         Self { source, head: None }
@@ -33,14 +33,14 @@ impl<R: Read> InUtf8<R> {
         }
         self.source.by_ref().take(limit::SCRIPT).read_to_end(&mut content)?;
         if content.len() as u64 > limit::SCRIPT {
-            return Err(Error::other(Unreadable::TooLarge(limit::SCRIPT)));
+            return Err(Error::other(AccessError::TooLarge(limit::SCRIPT)));
         }
         // Invalid text stays invalid, so that the caller reports it with its line number.
         Ok(Encoding::of(&content).to_utf8(&content))
     }
 }
 
-impl<R: Read> Read for InUtf8<R> {
+impl<R: Read> Read for Utf8Reader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
         let Some(head) = &mut self.head else {
             let content = self.read_head(buffer.len())?;
@@ -58,7 +58,7 @@ impl<R: Read> Read for InUtf8<R> {
 mod tests {
     use std::io::{Read, Result};
 
-    use super::InUtf8;
+    use super::Utf8Reader;
 
     /// A reader that returns one piece for each call.
     struct Pieces(Vec<Vec<u8>>);
@@ -81,7 +81,7 @@ mod tests {
             for size in [1, 2, 3, bytes.len()] {
                 let pieces = bytes.chunks(size).map(<[u8]>::to_vec).collect();
                 let mut text = String::new();
-                InUtf8::new(Pieces(pieces)).read_to_string(&mut text).unwrap();
+                Utf8Reader::new(Pieces(pieces)).read_to_string(&mut text).unwrap();
                 assert_eq!(text, "\u{feff}listUsers # für 宽\nquit\n");
             }
         }
@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn other_input_passes_through_without_delay() {
         for first in [b"q".as_slice(), b"\n", b"\xef\xbb", b"\xe4 in Latin-1", b"\xff\xffno mark"] {
-            let mut pieces = InUtf8::new(Pieces(vec![first.to_vec(), b"next".to_vec()]));
+            let mut pieces = Utf8Reader::new(Pieces(vec![first.to_vec(), b"next".to_vec()]));
             let mut buffer = [0; 64];
             let length = pieces.read(&mut buffer).unwrap();
             assert_eq!(&buffer[..length], first);

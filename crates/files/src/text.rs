@@ -11,7 +11,7 @@ use std::path::Path;
 
 use zeroize::Zeroizing;
 
-use super::{Unreadable, is_comment, read, read_or_pipe};
+use super::{AccessError, is_comment, read, read_or_pipe};
 
 /// Decoded text without byte order marks or NUL characters. It may hold a secret, so it is zeroized on drop.
 pub struct Text {
@@ -30,7 +30,7 @@ const MARK: char = '\u{feff}';
 /// # Errors
 ///
 /// Fails like [`read`], or if the file is not text.
-pub fn read_text(path: impl AsRef<Path>, limit: u64) -> Result<Text, Unreadable> {
+pub fn read_text(path: impl AsRef<Path>, limit: u64) -> Result<Text, AccessError> {
     Text::decode(&Zeroizing::new(read(path, limit)?))
 }
 
@@ -39,7 +39,7 @@ pub fn read_text(path: impl AsRef<Path>, limit: u64) -> Result<Text, Unreadable>
 /// # Errors
 ///
 /// Fails like [`read_or_pipe`], or if the content is not text.
-pub fn read_text_or_pipe(path: impl AsRef<Path>, limit: u64) -> Result<Text, Unreadable> {
+pub fn read_text_or_pipe(path: impl AsRef<Path>, limit: u64) -> Result<Text, AccessError> {
     Text::decode(&Zeroizing::new(read_or_pipe(path, limit)?))
 }
 
@@ -49,7 +49,7 @@ impl Text {
     /// # Errors
     ///
     /// Fails at the first line that is not valid text, unless it is a `#` or `//` comment.
-    pub fn decode(content: &[u8]) -> Result<Self, Unreadable> {
+    pub fn decode(content: &[u8]) -> Result<Self, AccessError> {
         let encoding = Encoding::of(content);
         let bytes = encoding.to_utf8(content);
         let mut text = Zeroizing::new(String::with_capacity(bytes.len()));
@@ -60,7 +60,7 @@ impl Text {
             match validate(line) {
                 Ok(line) => text.push_str(line),
                 Err(reason) => {
-                    let comment = latin1_comment(line).ok_or(Unreadable::Line(number, Box::new(reason)))?;
+                    let comment = latin1_comment(line).ok_or(AccessError::Line(number, Box::new(reason)))?;
                     text.push_str(&comment);
                     latin1.insert(comment.trim_end_matches(LINE_ENDS).to_owned());
                 }
@@ -75,7 +75,7 @@ impl Text {
     /// # Errors
     ///
     /// Fails if the line is not valid UTF-8 or contains NUL.
-    pub fn from_utf8(content: &[u8]) -> Result<Self, Unreadable> {
+    pub fn from_utf8(content: &[u8]) -> Result<Self, AccessError> {
         Self::decode_as(Encoding::Utf8, content)
     }
 
@@ -98,7 +98,7 @@ impl Text {
     }
 
     /// Decodes one line. It may be a password, so it is never treated as a comment.
-    pub(super) fn decode_as(encoding: Encoding, content: &[u8]) -> Result<Self, Unreadable> {
+    pub(super) fn decode_as(encoding: Encoding, content: &[u8]) -> Result<Self, AccessError> {
         let text = Zeroizing::new(validate(without_marks(&encoding.to_utf8(content)))?.to_owned());
         Ok(Self { text, encoding, has_mark: false, latin1: BTreeSet::new() })
     }
@@ -141,9 +141,9 @@ fn without_marks(mut bytes: &[u8]) -> &[u8] {
     bytes
 }
 
-fn validate(bytes: &[u8]) -> Result<&str, Unreadable> {
-    let text = str::from_utf8(bytes).map_err(|_| Unreadable::NotText)?;
-    if text.contains('\0') { Err(Unreadable::Nul) } else { Ok(text) }
+fn validate(bytes: &[u8]) -> Result<&str, AccessError> {
+    let text = str::from_utf8(bytes).map_err(|_| AccessError::NotText)?;
+    if text.contains('\0') { Err(AccessError::Nul) } else { Ok(text) }
 }
 
 fn latin1_comment(line: &[u8]) -> Option<Zeroizing<String>> {

@@ -22,7 +22,7 @@ use zeroize::Zeroizing;
 
 use encoding::{pkcs8, spki};
 use fake_pem::Reference;
-use files::{Unreadable, pem_lines, read};
+use files::{AccessError, pem_lines, read};
 use protocol::key::{KeyHandle, KeyType};
 
 pub use deprecated::*;
@@ -50,7 +50,7 @@ pub struct PrivateKey {
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum KeyFileError {
     #[error(transparent)]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] AccessError),
     #[error("not a private key in PEM (PRIVATE KEY, RSA PRIVATE KEY, EC PRIVATE KEY or DSA PRIVATE KEY)")]
     NotPrivate,
     #[error("not a public key in PEM (PUBLIC KEY or RSA PUBLIC KEY)")]

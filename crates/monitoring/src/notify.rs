@@ -34,7 +34,7 @@ pub fn stopping() {
 pub async fn keep_watchdog(running: impl Fn() -> Vec<Probe>) {
     let Some(limit) = sd_notify::watchdog_enabled().filter(|limit| !limit.is_zero()) else { return };
     loop {
-        if sample_all(&running()).await.iter().all(|sight| sight.status.is_some()) {
+        if sample_all(&running()).await.iter().all(|sample| sample.status.is_some()) {
             notify(&[Watchdog]);
         } else {
             tracing::warn!("an HSM does not answer: the service manager's watchdog is not fed");

@@ -5,19 +5,22 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use files::without_number;
+use files::os_error_text;
 use hsmd::serving::socket;
 use hsmd::storage::directory::{DirectoryError, hsm_directories};
+
+#[expect(deprecated, reason = "keeps the earlier paths")]
+pub use crate::deprecated::NotReady;
 
 /// An error waiting for HSMs to start.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages document the variants")]
-pub enum NotReady {
+pub enum WaitError {
     #[error(transparent)]
     Folder(#[from] DirectoryError),
-    #[error("{folder}: not running after {1} s; the log of `hsmd run` or `hsmd service` may say why", folder = .0.display())]
+    #[error("{directory}: not running after {1} s; the log of `hsmd run` or `hsmd service` may say why", directory = .0.display())]
     TimedOut(PathBuf, u64),
-    #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
+    #[error("{path}: {error}", path = .0.display(), error = os_error_text(.1))]
     Unreachable(PathBuf, io::Error),
 }
 
@@ -31,13 +34,13 @@ const CREATION_TIMEOUT: Duration = Duration::from_secs(5);
 /// # Errors
 ///
 /// Fails if that takes longer than `limit`, or the directory does not exist.
-pub fn wait(dir: &Path, limit: Duration) -> Result<(), NotReady> {
+pub fn wait(dir: &Path, limit: Duration) -> Result<(), WaitError> {
     let start = Instant::now();
     loop {
         let missing = match hsm_directories(dir) {
-            Ok(folders) => first_not_running(&folders)?,
+            Ok(directories) => first_not_running(&directories)?,
             // A directory without HSMs may be an account's.
-            Err(DirectoryError::Foreign(folder)) => first_not_running(&[folder])?,
+            Err(DirectoryError::Foreign(directory)) => first_not_running(&[directory])?,
             Err(DirectoryError::Missing(_)) if start.elapsed() < CREATION_TIMEOUT.min(limit) => {
                 Some(dir.to_owned())
             }
@@ -45,7 +48,7 @@ pub fn wait(dir: &Path, limit: Duration) -> Result<(), NotReady> {
         };
         let Some(idle) = missing else { return Ok(()) };
         if start.elapsed() >= limit {
-            return Err(NotReady::TimedOut(idle, limit.as_secs()));
+            return Err(WaitError::TimedOut(idle, limit.as_secs()));
         }
         thread::sleep(POLL_INTERVAL);
     }
@@ -53,11 +56,11 @@ pub fn wait(dir: &Path, limit: Duration) -> Result<(), NotReady> {
 
 /// Returns the first directory whose control socket is not being served. An HSM creates that socket once it accepts
 /// connections.
-fn first_not_running(folders: &[PathBuf]) -> Result<Option<PathBuf>, NotReady> {
-    for folder in folders {
-        let served = socket::is_served(folder);
-        if !served.map_err(|error| NotReady::Unreachable(folder.clone(), error))? {
-            return Ok(Some(folder.clone()));
+fn first_not_running(directories: &[PathBuf]) -> Result<Option<PathBuf>, WaitError> {
+    for directory in directories {
+        let served = socket::is_served(directory);
+        if !served.map_err(|error| WaitError::Unreachable(directory.clone(), error))? {
+            return Ok(Some(directory.clone()));
         }
     }
     Ok(None)

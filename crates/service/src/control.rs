@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::account::Account;
 use super::model::names::{BackupId, ClusterId};
-use files::without_number;
+use files::os_error_text;
 use hsmd::serving::socket::{self, Socket, encode};
 
 #[expect(deprecated, reason = "keeps the earlier path")]
@@ -66,7 +66,7 @@ async fn handle(request: ControlRequest, account: &Account) -> Option<zeroize::Z
 pub enum OnDemandBackupError {
     #[error("{dir}: no service is running in this directory; start it with `hsmd service --dir {dir}`", dir = .0.display())]
     NotRunning(PathBuf),
-    #[error("{path}: the running service does not respond: {error}", path = .0.display(), error = without_number(.1))]
+    #[error("{path}: the running service does not respond: {error}", path = .0.display(), error = os_error_text(.1))]
     Unanswered(PathBuf, io::Error),
     /// The service refused, for this reason.
     #[error("{0}")]

@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use files::without_number;
+use files::os_error_text;
 
 /// The timeout of each read and write.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -32,5 +32,5 @@ pub(crate) fn exchange(mut tcp: TcpStream, request: &[u8]) -> io::Result<Respons
 
 /// Returns an error's message without the error number.
 pub(crate) fn reason(error: &io::Error) -> String {
-    without_number(error).to_string()
+    os_error_text(error).to_string()
 }

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
-use files::{UnreadableFile, limit, read_text_or_pipe, unreadable};
+use files::{ReadError, limit, read_text_or_pipe, unreadable};
 
 /// An error reading a file of profiles.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum ProfileError {
     #[error(transparent)]
-    Unreadable(#[from] UnreadableFile),
+    Unreadable(#[from] ReadError),
     #[error("{path}: line {line} is neither a [profile] nor a setting", path = .path.display())]
     Line { path: PathBuf, line: usize },
 }

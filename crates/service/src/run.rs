@@ -15,7 +15,7 @@ use super::api::limits::Limits;
 use super::api::listener::Listener;
 use super::control::Control;
 use super::model::names::Region;
-use files::without_number;
+use files::os_error_text;
 use hsmd::process;
 use monitoring::notify;
 
@@ -39,11 +39,11 @@ pub enum ServiceError {
     Unguarded(SocketAddr),
     #[error("--credentials: {0}")]
     Credentials(#[from] CredentialsError),
-    #[error("--listen: cannot listen on {0}: {error}", error = without_number(.1))]
+    #[error("--listen: cannot listen on {0}: {error}", error = os_error_text(.1))]
     Listen(SocketAddr, io::Error),
     #[error(transparent)]
     Account(#[from] OpenError),
-    #[error("signals: {error}", error = without_number(.0))]
+    #[error("signals: {error}", error = os_error_text(.0))]
     Signals(io::Error),
 }
 

@@ -18,7 +18,7 @@ use super::frame::{self, Frames, MAX_HELLO, MAX_RESPONSE, MessageError, frames};
 use super::no_sigpipe::NoSigpipeStream;
 use super::verifier::{self, IdentityError};
 use super::{Limits, TimeoutError, Timer, within};
-use files::without_number;
+use files::os_error_text;
 use protocol::device::DescribePartition;
 use protocol::message::{Call, ClusterId, Hello, MEMBER, Response, Round, VERSION, Welcome};
 use protocol::release::{FIRST, SECOND, TENTH};
@@ -52,7 +52,7 @@ pub struct Link {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum OpenError {
     /// The TCP connection failed: refused, no route, unknown host, and so on.
-    #[error("{}", without_number(.0))]
+    #[error("{}", os_error_text(.0))]
     Connect(io::Error),
     /// A phase timed out.
     #[error("Connection timed out ({0})")]
@@ -279,7 +279,7 @@ fn tls_error(error: &io::Error) -> OpenError {
             }
             // Reported by the frame codec, not by TLS.
             io::ErrorKind::InvalidData => OpenError::NotAnHsm(MessageError),
-            _ => OpenError::Tls(without_number(error)),
+            _ => OpenError::Tls(os_error_text(error)),
         };
     };
     if let Some(reason) = verifier::trust_error(tls) {

@@ -7,7 +7,7 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
 use super::certificate::TrustError;
-use files::{self, UnreadableFile, limit, pem_lines, unreadable};
+use files::{self, ReadError, limit, pem_lines, unreadable};
 
 /// An error from loading a certificate or key.
 #[derive(Debug, thiserror::Error)]
@@ -15,7 +15,7 @@ use files::{self, UnreadableFile, limit, pem_lines, unreadable};
 pub enum PemError {
     /// The file is missing, not a regular file, or not readable.
     #[error(transparent)]
-    Unreadable(#[from] UnreadableFile),
+    Unreadable(#[from] ReadError),
     #[error("{}: no PEM certificate in the file", .0.display())]
     NoCertificate(PathBuf),
     /// The file has several certificates where one is expected.

@@ -8,7 +8,7 @@ use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-use files::without_number;
+use files::os_error_text;
 use hsmd::faults::{self, FaultSpec, InjectError, Injector};
 use hsmd::process::{self, FileLimitError};
 use hsmd::serving::probe::Probe;
@@ -45,13 +45,13 @@ pub(crate) enum DaemonError {
         directory = .0.display()
     )]
     AddressInUse(PathBuf, SocketAddr),
-    #[error("--metrics: cannot listen on {0}: {error}", error = without_number(.1))]
+    #[error("--metrics: cannot listen on {0}: {error}", error = os_error_text(.1))]
     Metrics(SocketAddr, io::Error),
     #[error("--fault {0}: {1}")]
     Fault(String, InjectError),
     #[error(transparent)]
     Files(#[from] FileLimitError),
-    #[error("signals: {error}", error = without_number(.0))]
+    #[error("signals: {error}", error = os_error_text(.0))]
     Signals(io::Error),
 }
 

@@ -80,7 +80,7 @@ pub(crate) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Ex
         None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
     };
     let ended =
-        supervisor.run(&mut child).map_err(|error| format!("{program}: {}", files::without_number(&error)));
+        supervisor.run(&mut child).map_err(|error| format!("{program}: {}", files::os_error_text(&error)));
     drop(testbed);
     if matches!(kind.chosen(), Ok(None)) {
         client_report.print(&violations, scope);

@@ -7,7 +7,7 @@ use crate::cmu::compare::servers;
 use crate::cmu::steps::{Steps, as_officer, current_user, on_each};
 use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::command::Permission;
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use protocol::user::{ChangePassword, DeleteUser, ListUsers, UserRow, UserType};
 
 /// Returns advice for a user whom these servers do not have.

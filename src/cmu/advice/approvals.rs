@@ -4,7 +4,7 @@ use super::failed_command::FailedCommand;
 use crate::cmu::Session;
 use crate::cmu::steps::Steps;
 use crate::common::Approvals;
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{GetMValue, ListTokens, Service};
 

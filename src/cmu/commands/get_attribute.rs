@@ -7,7 +7,7 @@ use crate::cmu::report::Report;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::common::{OutputFile, printed, random_attributes, wrap_digits};
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use client::cluster::Server;
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, Value};
 use protocol::key::KeyHandle;

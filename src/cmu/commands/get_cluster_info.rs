@@ -3,7 +3,7 @@
 use crate::cmu::read::read;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use client::cluster::Server;
 use protocol::device::{ListMembers, Member};
 

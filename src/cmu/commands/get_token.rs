@@ -5,7 +5,7 @@ use crate::cmu::failure::print_failure;
 use crate::cmu::read::success;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission, UsageError};
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use crate::signing::token_file::{self, WriteTokensError};
 use client::cluster::ServerError;
 use client::tokens::{TokenError, get_tokens};

@@ -8,7 +8,7 @@ use crate::cmu::compare::{self, ranges};
 use crate::cmu::failure::print_failure;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, Permission};
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use client::cluster::PreparedRequest;
 use protocol::key::{KeyClass, KeyHandle, KeyType};
 use protocol::key_summary::{KeySummaries, KeySummary, SummarizeKeys};

@@ -5,7 +5,7 @@ use crate::cmu::failure::print_failure;
 use crate::cmu::read::send_to_all;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use client::cluster::Server;
 use protocol::quorum::{self, TokenRow};
 

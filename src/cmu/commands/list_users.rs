@@ -3,7 +3,7 @@
 use crate::cmu::read::{filter_responses, list, read, send_to_all};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, Permission};
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use client::cluster::Server;
 use protocol::user::{self, UserRow, UserType};
 

@@ -6,7 +6,7 @@ use crate::cmu::change::Change;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::signing::{public_key, signature_file};
-use files::{Unreadable, read};
+use files::{AccessError, read};
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, RegisterQuorumKey, Token};
 use protocol::user::UserType;
 
@@ -85,7 +85,7 @@ fn registration_token(path: &str) -> Result<Vec<u8>, RegistrationTokenError> {
 #[derive(Debug, thiserror::Error)]
 enum RegistrationTokenError {
     #[error(transparent)]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] AccessError),
     #[error("empty; a registration token has 1 to {MAX_REGISTRATION_TOKEN} bytes")]
     Empty,
     #[error("a token from getToken; a registration token is a file of your own choice")]

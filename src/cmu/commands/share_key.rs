@@ -6,7 +6,7 @@ use crate::cmu::change::Change;
 use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use protocol::key::{self, KeyHandle, Sharing};
 use protocol::quorum::ListTokens;
 use protocol::user::{UserId, UserRow, UserType};

@@ -6,7 +6,7 @@ use crate::cmu::sync::{CopyPhase, Route, SyncCommand, copy};
 use crate::cmu::user_ref::UserRef;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use client::cluster::ServerError;
 use client::copying::User;
 use protocol::masked::InsertUser;

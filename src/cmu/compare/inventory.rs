@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde_json::{Value, json};
 
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use protocol::compare::{KeyFingerprint, UserFingerprint, UserFingerprints};
 use protocol::key::KeyHandle;
 use protocol::user::{UserId, UserType};

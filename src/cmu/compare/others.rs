@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{Inventories, servers};
 use crate::cmu::session::Session;
 use crate::cmu::stop::Stop;
-use crate::foreign::shown;
+use crate::sanitize::shown;
 use client::cluster::ServerError;
 use client::dispatch::send_to_each;
 use protocol::mutual_tls::DescribeMutualTls;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::console::report;
-use files::{Text, UnreadableFile, UnusualSpace, limit, read_text_or_pipe, unreadable};
+use files::{ReadError, Text, UnusualSpace, limit, read_text_or_pipe, unreadable};
 
 /// The maximum number of warnings about unusual spaces in one file.
 const MAX_WARNINGS: usize = 10;
@@ -13,7 +13,7 @@ const MAX_WARNINGS: usize = 10;
 /// # Errors
 ///
 /// Fails if the script cannot be read, is too large, or has a line that is not valid text.
-pub fn read_script(path: &Path) -> Result<Text, UnreadableFile> {
+pub fn read_script(path: &Path) -> Result<Text, ReadError> {
     read_text_or_pipe(path, limit::SCRIPT).map_err(unreadable(path))
 }
 

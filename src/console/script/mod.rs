@@ -13,15 +13,15 @@ use super::line::{MAX_LINE, RawLine, decode, expects_password_line, starts_with_
 use super::no_echo::NoEcho;
 use super::signals::SignalWatch;
 use super::{Console, Input, IsAnswer, OnComment, Redact};
-use crate::foreign::printed;
-use files::{InUtf8, Unreadable, UnusualSpace, is_comment, limit, without_number};
+use crate::sanitize::printed;
+use files::{AccessError, UnusualSpace, Utf8Reader, is_comment, limit, os_error_text};
 use protocol::Secret;
 
 pub use file::{read_script, warn_of_spaces};
 
 /// Reads a script, and prints the session as a terminal would show it, with secrets redacted.
 pub struct Script<R, W> {
-    input: BufReader<InUtf8<R>>,
+    input: BufReader<Utf8Reader<R>>,
     output: W,
     redact: Redact,
     is_answer: IsAnswer,
@@ -71,7 +71,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
     /// Creates a console that reads its lines from `input`.
     pub fn new(input: R, output: W, redact: Redact, echoed_by: EchoedBy) -> Self {
         Self {
-            input: BufReader::new(InUtf8::new(input)),
+            input: BufReader::new(Utf8Reader::new(input)),
             output,
             redact,
             is_answer: |_| false,
@@ -139,7 +139,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             // A device such as /dev/zero may never send a line ending.
             length = length.saturating_add(taken);
             if length as u64 > limit::SCRIPT {
-                self.fail_input(&Unreadable::TooLarge(limit::SCRIPT).to_string());
+                self.fail_input(&AccessError::TooLarge(limit::SCRIPT).to_string());
             }
         }
         if length > 0 && !self.lost && self.signals.caught().is_none() { decode(&line) } else { RawLine::End }
@@ -158,7 +158,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             };
             // Read only once: a terminal reports Ctrl-D as the end of input once, and then blocks again.
             if has_input && let Err(error) = self.input.fill_buf() {
-                self.fail_input(&without_number(&error));
+                self.fail_input(&os_error_text(&error));
             }
         }
         if self.lost { &[] } else { self.input.buffer() }
@@ -238,7 +238,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             RawLine::Rejected(_, reason) => {
                 self.rejection = format!("Line ignored: {reason}\n");
                 self.print(&format!("\n{}", self.rejection));
-                let verb = if matches!(reason, Unreadable::Nul) { "" } else { "is " };
+                let verb = if matches!(reason, AccessError::Nul) { "" } else { "is " };
                 self.report_at(self.line_number, &format!("the line {verb}{reason}"));
                 Input::Interrupted
             }

@@ -43,7 +43,7 @@ use self::typing::{ESCAPE, TAB, TypingEnd};
 use super::fold::{fit, rows, truncate};
 use super::tty::{Phase, Tty};
 use super::{Console, Input, IsAnswer, Language, NOT_TEXT, OnComment, Redact, Screen, pager};
-use crate::foreign::printed;
+use crate::sanitize::printed;
 use client::interrupt::Interrupt;
 use protocol::Secret;
 

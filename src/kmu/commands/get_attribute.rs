@@ -4,11 +4,11 @@ use data_encoding::HEXLOWER;
 
 use crate::command::{Argument, Kind, Permission};
 use crate::common::{printed, random_attributes};
-use crate::foreign::shown;
 use crate::kmu::attest::{ATTEST, attest};
 use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Build, Code, Command, Session};
+use crate::sanitize::shown;
 use files::{Readers, write};
 use protocol::Refusal;
 use protocol::attribute::{ALL_ATTRIBUTES, Attribute, Attributes, ReadAttributes, Value};

@@ -1,10 +1,10 @@
 //! The `getPartitionInfo` command.
 
 use crate::command::Permission;
-use crate::foreign::shown;
 use crate::kmu::session::states;
 use crate::kmu::stop::{CommandOutput, finish};
 use crate::kmu::{Action, Code, Command, Session};
+use crate::sanitize::shown;
 use protocol::device::{DescribePartition, PartitionDescription};
 
 pub(super) static COMMAND: Command = Command {

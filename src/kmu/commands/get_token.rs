@@ -1,10 +1,10 @@
 //! The `getToken` command.
 
 use crate::command::{Argument, Kind, Permission, UsageError};
-use crate::foreign::shown;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop, finish};
 use crate::kmu::{Action, Code, Command, NodeState, Session};
+use crate::sanitize::shown;
 use crate::signing::token_file::{self, WriteTokensError};
 use client::cluster::ServerError;
 use client::tokens::{TokenError, get_tokens};

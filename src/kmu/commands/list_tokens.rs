@@ -2,11 +2,11 @@
 
 use super::get_token::show;
 use crate::command::Permission;
-use crate::foreign::shown;
 use crate::kmu::frame::line;
 use crate::kmu::session::states;
 use crate::kmu::stop::{CommandOutput, finish};
 use crate::kmu::{Action, Code, Command, Session};
+use crate::sanitize::shown;
 use protocol::quorum::{self, TokenRow};
 
 pub(super) static COMMAND: Command = Command {

@@ -1,10 +1,10 @@
 //! The `listUsers` command.
 
 use crate::command::Permission;
-use crate::foreign::shown;
 use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
+use crate::sanitize::shown;
 use protocol::user::{self, UserRow};
 
 pub(super) static COMMAND: Command = Command {

@@ -29,7 +29,7 @@ pub const SCRATCH: &str = "CLOUDHSM_SCRATCH_DIRECTORY";
 pub enum ProofError {
     #[error("setup: {0}")]
     Testbed(#[from] TestbedError),
-    #[error("{}", files::without_number(.0))]
+    #[error("{}", files::os_error_text(.0))]
     Io(#[from] io::Error),
     #[error("cloudhsm-cli must be in the same directory as this program; `cargo build` builds both")]
     NoCli,

@@ -12,7 +12,7 @@ use files::config::ServerConfig;
 use protocol::ClusterType;
 use wire::Limits;
 use wire::anchor::{Anchor, AnchorError};
-use wire::certificate::Distrust;
+use wire::certificate::TrustError;
 use wire::identity::TlsIdentity;
 use wire::link::{Address, Link, OpenError};
 use wire::pem_file::PemError;
@@ -62,7 +62,7 @@ pub enum Limitation {
     NoAnchor(AnchorError),
     /// The CA has not signed the server's certificate, or the certificate is not valid for an HSM.
     #[error("Certificate ERROR: [{0}]")]
-    Distrust(Distrust),
+    Distrust(TrustError),
 }
 
 /// A server and its connection.

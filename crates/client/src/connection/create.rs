@@ -13,7 +13,7 @@ use protocol::amendment::{AmendKey, Amendment};
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::{DeleteKey, KeyHandle, KeySpec, Lifetime, SetKeyQuorum, ShareKey, Sharing};
 use protocol::key_templates::SetKeyTemplates;
-use protocol::masked::{Existing, ExtractKeys, InsertKeys, KeyCopy, MaskedObject};
+use protocol::masked::{OnConflict, ExtractKeys, InsertKeys, KeyCopy, MaskedObject};
 use protocol::release::TENTH;
 use protocol::user::ListUsers;
 use protocol::{Operation, Refusal, Since};
@@ -96,7 +96,7 @@ impl Connection {
         &mut self,
         scope: &[usize],
         objects: &[MaskedObject],
-        existing: Existing,
+        existing: OnConflict,
     ) -> Result<ServerResults<()>, Error> {
         let copies = objects.iter().map(|object| KeyCopy { object: object.clone(), existing }).collect();
         let all_rows = |rows: Vec<Result<_, _>>| {

@@ -8,8 +8,8 @@ use super::format::{Format, explain};
 use super::lenient::Lenient;
 use super::placeholder;
 use super::relocation::relocate;
-use super::warning::{Oddity, Warning};
-use crate::{UnreadableFile, limit, read_text_or_pipe, unreadable};
+use super::warning::{Warning, WarningKind};
+use crate::{ReadError, limit, read_text_or_pipe, unreadable};
 use protocol::message::PORT;
 
 /// The contents of a `cloudhsm_mgmt_util.cfg`. Unknown keys are ignored.
@@ -94,7 +94,7 @@ enum Switch {
 pub enum ConfigError {
     /// The file is missing, inaccessible, too large or not text.
     #[error(transparent)]
-    Unreadable(#[from] UnreadableFile),
+    Unreadable(#[from] ReadError),
     /// The file is not JSON, or the setting named in the message is missing or invalid.
     #[error("{path}: {1}", path = .0.display())]
     Invalid(PathBuf, String),
@@ -134,7 +134,7 @@ impl Config {
         for (index, server) in
             config.servers.iter().enumerate().filter(|(index, _)| config.is_duplicate(*index))
         {
-            let duplicate = Oddity::Twice { hostname: server.hostname.clone(), port: server.port };
+            let duplicate = WarningKind::Twice { hostname: server.hostname.clone(), port: server.port };
             lenient.add("servers", index, duplicate);
         }
         for e2e in config.servers.iter_mut().filter_map(|server| server.e2e_encryption.as_mut()) {

@@ -37,4 +37,7 @@ pub use lenient::{blanked, read};
 pub use log::Log;
 pub use pkcs11::{KeyWrapMapping, Pkcs11Cluster, Pkcs11Config};
 pub use placeholder::PLACEHOLDER;
-pub use warning::{Oddity, Warning};
+pub use warning::{Warning, WarningKind};
+
+#[expect(deprecated, reason = "keeps the earlier paths")]
+pub use crate::deprecated::Oddity;

@@ -13,14 +13,15 @@ pub struct Warning {
     /// The column in characters, starting at 1.
     pub column: usize,
     /// The kind of problem.
-    pub oddity: Oddity,
+    #[doc(alias = "kind")]
+    pub oddity: WarningKind,
     /// The number of further occurrences.
     pub repeated: usize,
 }
 
 /// The kind of problem that a [`Warning`] reports.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Oddity {
+pub enum WarningKind {
     /// A `//`, `#` or `/* */` comment.
     #[error("a comment is not JSON; it is ignored")]
     Comment,
@@ -55,7 +56,7 @@ fn advice(key: &str, similar: Option<&str>) -> String {
     }
 }
 
-impl Oddity {
+impl WarningKind {
     /// Returns the JSON that replaces a value of the wrong type.
     pub(super) fn meaning(&self) -> String {
         match self {

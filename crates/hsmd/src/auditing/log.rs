@@ -7,7 +7,7 @@ use crate::serving::control::{self, ControlRequest};
 use crate::storage::directory::{DirectoryError, HsmDirectory, hsm_directories};
 use crate::storage::store::audit::{AuditPart, PruneError};
 use crate::storage::store::{Store, StoreError};
-use files::without_number;
+use files::os_error_text;
 use hsm::audit::{AuditHead, AuditRecord, ChainError};
 
 /// An HSM's audit log, opened for reading.
@@ -30,7 +30,7 @@ enum Source {
 pub enum LogError {
     #[error(transparent)]
     Folder(#[from] DirectoryError),
-    #[error("{directory}: the running HSM does not respond: {error}", directory = .0.display(), error = without_number(.1))]
+    #[error("{directory}: the running HSM does not respond: {error}", directory = .0.display(), error = os_error_text(.1))]
     Running(PathBuf, io::Error),
     #[error("{directory}: {1}", directory = .0.display())]
     Refused(PathBuf, String),

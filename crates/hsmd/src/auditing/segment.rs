@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::line::{self, parse_hash, to_ascii_json};
 use super::log::{Log, LogError};
 use crate::storage::private_files::{NewFile, WriteError};
-use files::{Text, Unreadable, UnreadableFile, unreadable, without_number};
+use files::{AccessError, ReadError, Text, os_error_text, unreadable};
 use hsm::audit::{AuditHead, ChainError};
 
 /// The bounds of a segment of the audit log.
@@ -35,8 +35,8 @@ pub enum SegmentError {
     #[error(transparent)]
     Write(#[from] WriteError),
     #[error(transparent)]
-    Unreadable(#[from] UnreadableFile),
-    #[error("{}: {}", .0.display(), without_number(.1))]
+    Unreadable(#[from] ReadError),
+    #[error("{}: {}", .0.display(), os_error_text(.1))]
     Unwritable(PathBuf, io::Error),
     #[error("{}: the audit log is empty", .0.display())]
     Empty(PathBuf),
@@ -114,7 +114,7 @@ impl Segment {
         let mut number = 0_usize;
         let mut next = || {
             number = number.saturating_add(1);
-            let in_line = |reason| unreadable(path)(Unreadable::Line(number, Box::new(reason)));
+            let in_line = |reason| unreadable(path)(AccessError::Line(number, Box::new(reason)));
             let line = read_line(&mut file).map_err(in_line)?;
             line.map(|line| (line, number)).ok_or_else(|| SegmentError::Cut(path.to_owned()))
         };
@@ -157,12 +157,12 @@ impl Segment {
 
 /// Reads a line without its terminator. A log may have any number of lines, so the size limit applies to each
 /// line.
-fn read_line(file: &mut impl BufRead) -> Result<Option<String>, Unreadable> {
+fn read_line(file: &mut impl BufRead) -> Result<Option<String>, AccessError> {
     const MAX_LINE: u64 = 1024 * 1024;
     let mut line = Vec::new();
     match file.by_ref().take(MAX_LINE).read_until(b'\n', &mut line)? as u64 {
         0 => Ok(None),
-        MAX_LINE => Err(Unreadable::TooLarge(MAX_LINE)),
+        MAX_LINE => Err(AccessError::TooLarge(MAX_LINE)),
         _ => Ok(Some(Text::from_utf8(&line)?.trim_end_matches(['\r', '\n']).to_owned())),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hsm::{SessionId, Worked};
+use hsm::{SessionId, WorkOutput};
 use protocol::Request;
 use protocol::message::Round;
 use protocol::search::KeyRef;
@@ -15,5 +15,5 @@ pub struct Attempt {
     pub keys: Vec<KeyRef>,
     pub caller: SessionId,
     /// The result of the work that an earlier attempt at the same request needed.
-    pub worked: Option<Worked>,
+    pub worked: Option<WorkOutput>,
 }

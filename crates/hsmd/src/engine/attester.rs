@@ -53,7 +53,7 @@ mod tests {
     use rustls::pki_types::PrivateKeyDer;
 
     use super::Attester;
-    use wire::certificate::{Distrust, check_message, parse};
+    use wire::certificate::{TrustError, check_message, parse};
 
     #[test]
     fn whatever_kind_of_key_a_cluster_has_its_certificate_verifies_what_it_signs() {
@@ -68,7 +68,7 @@ mod tests {
             let private = PrivateKeyDer::try_from(key.serialize_der()).unwrap();
             let signature = Attester::new(&private).unwrap().sign(b"statement").unwrap();
             assert_eq!(check_message(&certificate, b"statement", &signature), Ok(()));
-            assert_eq!(check_message(&certificate, b"statemenu", &signature), Err(Distrust::Signature));
+            assert_eq!(check_message(&certificate, b"statemenu", &signature), Err(TrustError::Signature));
             if let Ok(other) = key.sign(b"statement") {
                 // Certificates are signed with PKCS #1 v1.5 and statements with PSS, so neither passes for the other.
                 let is_rsa = key.algorithm() == &PKCS_RSA_SHA256;

@@ -10,7 +10,7 @@ use crate::cryptography::signing::{self, VerifyError};
 use crate::cryptography::wrapping::{NotWrapped, WrappingKey, unwrap, unwrap_key, wrap};
 use crate::storage::vault::Vault;
 use crypto::sealing::{seal, seal_data};
-use hsm::{Computation, Computed, Material, NewKey};
+use hsm::{Computation, ComputationOutput, Material, NewKey};
 use protocol::Refusal;
 use protocol::key::{KeyClass, KeyType, PublicKeyInfo, SignScheme};
 use protocol::wrapping::WrapMechanism;
@@ -20,7 +20,7 @@ use protocol::wrapping::WrapMechanism;
 /// # Errors
 ///
 /// A refusal that depends on the key values, or on data from the client.
-pub fn compute(vault: &Vault, what: &Computation) -> Result<Computed, Refusal> {
+pub fn compute(vault: &Vault, what: &Computation) -> Result<ComputationOutput, Refusal> {
     match what {
         Computation::Wrap { key, wrapping, mechanism } => {
             wrap_with(vault, mechanism, wrapping, &open(vault, key)?)
@@ -36,33 +36,33 @@ pub fn compute(vault: &Vault, what: &Computation) -> Result<Computed, Refusal> {
         Computation::UnwrapHost { wrapping, mechanism, wrapped, recipient } => {
             let by = open(vault, wrapping)?;
             let value = unwrap(mechanism, decrypting(mechanism, &by), wrapped).map_err(|_| NOT_UNWRAPPED)?;
-            seal(recipient, &value).map(Computed::Sealed).map_err(|_| Refusal::InvalidInput)
+            seal(recipient, &value).map(ComputationOutput::Sealed).map_err(|_| Refusal::InvalidInput)
         }
         Computation::TakeInPublic(PublicKeyInfo(key)) => {
             keep(vault, keys::public(key).map_err(|_| Refusal::InvalidInput)?)
         }
-        Computation::ReadPublic(key) => Ok(Computed::Bytes(open(vault, key)?.to_vec())),
-        Computation::Sign { key, mechanism, hash } => vault.sign(key, *mechanism, hash).map(Computed::Bytes),
+        Computation::ReadPublic(key) => Ok(ComputationOutput::Bytes(open(vault, key)?.to_vec())),
+        Computation::Sign { key, mechanism, hash } => vault.sign(key, *mechanism, hash).map(ComputationOutput::Bytes),
         Computation::Verify { key, mechanism, hash, signature } => {
             signing::verify(&open(vault, key)?, *mechanism, hash, signature)?;
-            Ok(Computed::Bytes(Vec::new()))
+            Ok(ComputationOutput::Bytes(Vec::new()))
         }
         Computation::Encrypt { key, mechanism, data } => {
             let encrypted = data::encrypt(mechanism, &open(vault, key)?, data.expose());
-            encrypted.map(Computed::Wrapped).map_err(|_| Refusal::InvalidInput)
+            encrypted.map(ComputationOutput::Wrapped).map_err(|_| Refusal::InvalidInput)
         }
         Computation::Decrypt { key, mechanism, encrypted, recipient } => {
             let data = data::decrypt(mechanism, &open(vault, key)?, encrypted).map_err(|_| NOT_UNWRAPPED)?;
-            seal_data(recipient, &data).map(Computed::Sealed).map_err(|_| Refusal::InvalidInput)
+            seal_data(recipient, &data).map(ComputationOutput::Sealed).map_err(|_| Refusal::InvalidInput)
         }
         Computation::Authenticate { key, mechanism, data } => {
-            let code = data::authenticate(*mechanism, &open(vault, key)?, data.expose());
-            code.map(Computed::Bytes).map_err(|_| Refusal::KeyUnfit)
+            let code = data::compute_mac(*mechanism, &open(vault, key)?, data.expose());
+            code.map(ComputationOutput::Bytes).map_err(|_| Refusal::KeyUnfit)
         }
         Computation::VerifyCode { key, mechanism, data, code } => {
             data::verify(*mechanism, &open(vault, key)?, data.expose(), code)
                 .map_err(|_| Refusal::BadSignature)?;
-            Ok(Computed::Bytes(Vec::new()))
+            Ok(ComputationOutput::Bytes(Vec::new()))
         }
         Computation::Derive { base, derivation, key_type, bytes } => {
             let key = derive(derivation, &open(vault, base)?, (*key_type, *bytes));
@@ -71,7 +71,7 @@ pub fn compute(vault: &Vault, what: &Computation) -> Result<Computed, Refusal> {
         Computation::Random(bytes) => {
             let mut random = vec![0; usize::try_from(*bytes).unwrap_or_default()];
             rand::fill(&mut random).map_err(|_| Refusal::OutOfResources)?;
-            Ok(Computed::Bytes(random))
+            Ok(ComputationOutput::Bytes(random))
         }
     }
 }
@@ -110,11 +110,11 @@ fn wrap_with(
     mechanism: &WrapMechanism,
     by: &Material,
     value: &[u8],
-) -> Result<Computed, Refusal> {
+) -> Result<ComputationOutput, Refusal> {
     let by = open(vault, by)?;
     let is_rsa = mechanism.key_type() == KeyType::Rsa;
     let by = if is_rsa { WrappingKey::RsaPublic(&by) } else { WrappingKey::Aes(&by) };
-    wrap(mechanism, by, value).map(Computed::Wrapped).map_err(|reason| match reason {
+    wrap(mechanism, by, value).map(ComputationOutput::Wrapped).map_err(|reason| match reason {
         NotWrapped::KeyUnfit | NotWrapped::LengthUnfit => Refusal::KeyUnfit,
         NotWrapped::LibraryFailed => Refusal::OutOfResources,
     })
@@ -125,9 +125,9 @@ fn decrypting<'a>(mechanism: &WrapMechanism, value: &'a [u8]) -> WrappingKey<'a>
     if is_rsa { WrappingKey::RsaPrivate(value) } else { WrappingKey::Aes(value) }
 }
 
-fn keep(vault: &Vault, PlaintextKey { attributes, value }: PlaintextKey) -> Result<Computed, Refusal> {
-    let material = vault.keep(&value).map_err(|_| Refusal::OutOfResources)?;
-    Ok(Computed::Key(Box::new(NewKey { attributes, material })))
+fn keep(vault: &Vault, PlaintextKey { attributes, value }: PlaintextKey) -> Result<ComputationOutput, Refusal> {
+    let material = vault.encrypt_value(&value).map_err(|_| Refusal::OutOfResources)?;
+    Ok(ComputationOutput::Key(Box::new(NewKey { attributes, material })))
 }
 
 fn open(vault: &Vault, material: &Material) -> Result<Zeroizing<Vec<u8>>, Refusal> {

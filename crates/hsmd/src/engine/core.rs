@@ -23,7 +23,7 @@ use super::shared_store::SharedStore;
 use super::status::{Counters, Status, WriteState};
 use super::store_recovery::StoreRecovery;
 use crate::storage::store::{Store, StoreError};
-use hsm::{AlikeCommands, AuditCounts, Decision, Event, Hsm, SessionId, Verdict};
+use hsm::{CommandGroup, AuditCounts, Decision, Event, Hsm, SessionId, Verdict};
 use protocol::device::Member;
 use protocol::message::Round;
 use protocol::{Effect, Refusal};
@@ -99,7 +99,7 @@ impl Core {
             self.serve_one(job, &mut batch);
         }
         self.finish(batch);
-        let due = self.unauthenticated.due(self.published.clock.now());
+        let due = self.unauthenticated.take_due(self.published.clock.now());
         self.write_audit(due);
     }
 
@@ -110,7 +110,7 @@ impl Core {
 
     /// Writes the remaining audit records, and closes the store.
     pub(super) fn close(&mut self) {
-        let rest = self.unauthenticated.rest();
+        let rest = self.unauthenticated.take_all();
         self.write_audit(rest);
         self.store.close();
     }
@@ -163,7 +163,7 @@ impl Core {
         self.published.count_violations(hsm, &attempt, &decision);
         let Decision { verdict, mut events, by_stranger } = decision;
         if let (Some(command), Some(address)) = (by_stranger, self.open.get(&attempt.caller)) {
-            self.unauthenticated.note(command, *address);
+            self.unauthenticated.count(command, *address);
         }
         batch.apply_challenges(&mut self.hsm, &mut events);
         // An HSM that cannot commit must not agree in the dry run: the change would then start on the others.
@@ -224,7 +224,7 @@ impl Core {
     }
 
     /// Writes the audit records for requests of unauthenticated clients.
-    fn write_audit(&mut self, due: Vec<AlikeCommands>) {
+    fn write_audit(&mut self, due: Vec<CommandGroup>) {
         if due.is_empty() {
             return;
         }

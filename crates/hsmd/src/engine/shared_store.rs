@@ -38,7 +38,7 @@ impl SharedStore {
     /// Reopens a failed store, and returns its HSM if it accepts writes. Otherwise the store is opened read-only if
     /// possible, so that the audit log stays readable.
     pub(super) fn reopen(&self, path: &Path) -> Option<Hsm> {
-        let takes_writes = disk::must_take_writes(path).is_ok();
+        let takes_writes = disk::check_writable(path).is_ok();
         let mut slot = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut hsm = None;
         if takes_writes {

@@ -12,7 +12,7 @@ use super::compute::{compute, is_quick};
 use super::hash_queue::{HASH_QUEUE, HashPermit, RecentHashes, Requester};
 use crate::storage::password::Hasher;
 use crate::storage::vault::{Vault, random_key};
-use hsm::{Work, Worked};
+use hsm::{Work, WorkOutput};
 use protocol::{Request, Secret};
 
 /// Runs [`Work`] with bounded concurrency. Passwords have their own queue. Generating an RSA key pair takes up to
@@ -48,7 +48,7 @@ impl Worker {
         work: Work,
         request: &Request,
         hashes: &mut RecentHashes,
-    ) -> Option<Worked> {
+    ) -> Option<WorkOutput> {
         let work = match work {
             Work::Compute(of) if is_quick(&of) => return self.run_inline(Work::Compute(of), None, None),
             work => work,
@@ -98,36 +98,36 @@ impl Worker {
         work: Work,
         password: Option<(&Secret, [u8; 16])>,
         hash_permit: Option<HashPermit>,
-    ) -> Option<Worked> {
+    ) -> Option<WorkOutput> {
         match work {
             Work::HashPassword => {
                 let (password, salt) = password?;
-                self.hasher.hash(password, &salt, hash_permit?.memory()).map(Worked::Hashed)
+                self.hasher.hash(password, &salt, hash_permit?.memory()).map(WorkOutput::Hashed)
             }
             Work::CheckPassword(hash) => {
                 let (password, _) = password?;
                 let right = self.hasher.matches(&hash, password, hash_permit?.memory());
-                Some(Worked::Checked { hash, right })
+                Some(WorkOutput::Checked { hash, right })
             }
-            Work::Generate(spec) => self.vault.generate(spec).ok().map(Worked::Generated),
-            Work::Mask(copied) => self.vault.mask(*copied).ok().map(Worked::Masked),
-            Work::Random => Some(Worked::Random(*random_key().ok()?)),
+            Work::Generate(spec) => self.vault.generate(spec).ok().map(WorkOutput::Generated),
+            Work::Mask(copied) => self.vault.mask(*copied).ok().map(WorkOutput::Masked),
+            Work::Random => Some(WorkOutput::Random(*random_key().ok()?)),
             Work::Compute(of) => {
                 let result = compute(&self.vault, &of);
-                Some(Worked::Computed { of, result })
+                Some(WorkOutput::Computed { of, result })
             }
             Work::Attest(statement) => {
                 let signature = self.attester.sign(&statement)?;
-                Some(Worked::Attested { statement, signature })
+                Some(WorkOutput::Attested { statement, signature })
             }
-            Work::Unmask(object) => Some(Worked::Unmasked(self.vault.unmask(&object).map(Box::new))),
-            Work::MaskAll(keys) => Some(Worked::MaskedAll(self.vault.mask_all(keys))),
+            Work::Unmask(object) => Some(WorkOutput::Unmasked(self.vault.unmask(&object).map(Box::new))),
+            Work::MaskAll(keys) => Some(WorkOutput::MaskedAll(self.vault.mask_all(keys))),
             Work::UnmaskAll(objects) => {
-                Some(Worked::UnmaskedAll(objects.iter().map(|object| self.vault.unmask(object)).collect()))
+                Some(WorkOutput::UnmaskedAll(objects.iter().map(|object| self.vault.unmask(object)).collect()))
             }
             Work::Print(of) => {
-                let prints = of.iter().map(|hash| self.vault.prints(hash)).collect();
-                Some(Worked::Printed { of, family: self.vault.family(), prints })
+                let prints = of.iter().map(|hash| self.vault.password_fingerprints(hash)).collect();
+                Some(WorkOutput::Printed { of, family: self.vault.family(), prints })
             }
         }
     }

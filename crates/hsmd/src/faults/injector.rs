@@ -15,7 +15,7 @@ use crate::serving::fault_request::{FaultRequest, STOPPED, execute};
 use crate::serving::run::RunningHsm;
 use crate::serving::shared::Shared;
 use crate::storage::directory::{DirectoryError, hsm_directories};
-use files::without_number;
+use files::os_error_text;
 
 /// The environment variable that names the directory of the cluster under test. `hsmd exec` sets it.
 pub const CLUSTER_VARIABLE: &str = "CLOUDHSM_CLUSTER_DIR";
@@ -47,7 +47,7 @@ pub enum InjectError {
     #[error("{}: the HSM is not running", .0.display())]
     NotRunning(PathBuf),
     /// The control socket in this directory failed.
-    #[error("{directory}: {error}", directory = .0.display(), error = without_number(.1))]
+    #[error("{directory}: {error}", directory = .0.display(), error = os_error_text(.1))]
     Control(PathBuf, io::Error),
     /// The HSM rejected the fault, for example because the user does not exist.
     #[error("{0}")]

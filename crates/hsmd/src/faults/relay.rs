@@ -20,7 +20,7 @@ use super::plan::Plan;
 use crate::serving::run::RunningHsm;
 use crate::serving::server;
 use crate::storage::directory::{CERTIFICATE, KEY};
-use files::without_number;
+use files::os_error_text;
 use wire::identity::TlsIdentity;
 use wire::pem_file::PemError;
 
@@ -39,7 +39,7 @@ pub struct Relay {
 #[derive(Debug, thiserror::Error)]
 pub enum RelayError {
     /// The address is in use, or not permitted.
-    #[error("cannot listen on {0}: {error}", error = without_number(.1))]
+    #[error("cannot listen on {0}: {error}", error = os_error_text(.1))]
     Listen(SocketAddr, io::Error),
     /// The HSM has stopped.
     #[error("the HSM has stopped")]

@@ -10,7 +10,7 @@ use crate::storage::directory::{
 };
 use crate::storage::private_files::{WriteError, replace, replace_json, write_json};
 use files::config::{Config, Pkcs11Config, ServerConfig};
-use files::{unreadable, without_number};
+use files::{os_error_text, unreadable};
 use protocol::device::Member;
 use wire::pem_file::load_chain;
 
@@ -29,7 +29,7 @@ pub enum BundleError {
     OtherCluster(PathBuf),
     #[error(transparent)]
     Write(#[from] WriteError),
-    #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
+    #[error("{path}: {error}", path = .0.display(), error = os_error_text(.1))]
     Io(PathBuf, io::Error),
 }
 

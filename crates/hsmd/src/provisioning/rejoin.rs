@@ -14,7 +14,7 @@ use crate::storage::directory::{
     DirectoryError, HsmDirectory, STORE, ZEROIZED, numbered_directories, read_cluster_name,
 };
 use crate::storage::next_store::{NextStoreError, create_next_store};
-use files::{UnreadableFile, unreadable};
+use files::{ReadError, unreadable};
 
 /// An error from copying a cluster's users and keys into an HSM.
 #[derive(Debug, thiserror::Error)]
@@ -36,7 +36,7 @@ pub enum RejoinError {
     #[error(transparent)]
     Store(#[from] NextStoreError),
     #[error(transparent)]
-    Rename(#[from] UnreadableFile),
+    Rename(#[from] ReadError),
 }
 
 /// Copies the users and keys of `member`, or else of a sibling directory, into the stopped HSM in `path`.

@@ -23,7 +23,7 @@ use crate::storage::directory::{
 use crate::storage::private_files::{WriteError, create_directory};
 use crate::storage::removed::{MemberEntry, Removed};
 use crate::storage::settings::Settings;
-use files::without_number;
+use files::os_error_text;
 use protocol::device::Member;
 
 #[expect(deprecated, reason = "keeps the earlier path")]
@@ -254,7 +254,7 @@ impl Roster {
     fn reload(&self) -> Result<(), RosterError> {
         let reload = |directory: PathBuf| {
             let response = control::request::<Result<(), String>>(&directory, &ControlRequest::ReloadMembers);
-            let reloaded = response.unwrap_or_else(|error| Some(Err(without_number(&error))));
+            let reloaded = response.unwrap_or_else(|error| Some(Err(os_error_text(&error))));
             reloaded.unwrap_or(Ok(())).map_err(|reason| RosterError::NotTold(directory, reason))
         };
         let results: Vec<_> = self.directories().map(reload).collect();

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::storage::directory::{CONFIG, PKCS11_CONFIG};
 use crate::storage::private_files::{WriteError, replace_json};
-use files::{UnreadableFile, config, unreadable};
+use files::{ReadError, config, unreadable};
 use protocol::device::Member;
 use protocol::message::PORT;
 
@@ -22,7 +22,7 @@ pub(super) enum Change {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum EditError {
     #[error("the members are changed, but not {0}")]
-    Unreadable(#[from] UnreadableFile),
+    Unreadable(#[from] ReadError),
     #[error("the members are changed, but not {path}: {1}", path = .0.display())]
     Invalid(PathBuf, String),
     #[error("the members are changed, but not {0}")]

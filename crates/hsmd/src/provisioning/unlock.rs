@@ -7,7 +7,7 @@ use crate::engine::clock::Clock;
 use crate::serving::control::{self, ControlRequest};
 use crate::storage::directory::{DirectoryError, HsmDirectory, hsm_directories};
 use crate::storage::store::StoreError;
-use files::without_number;
+use files::os_error_text;
 use hsm::Unlock;
 use protocol::Refusal;
 
@@ -17,7 +17,7 @@ use protocol::Refusal;
 pub enum UnlockError {
     #[error(transparent)]
     Folder(#[from] DirectoryError),
-    #[error("{directory}: the running HSM does not respond: {error}", directory = .0.display(), error = without_number(.1))]
+    #[error("{directory}: the running HSM does not respond: {error}", directory = .0.display(), error = os_error_text(.1))]
     Running(PathBuf, io::Error),
     #[error("{directory}: {text}", directory = .0.display(), text = .1.text())]
     Refused(PathBuf, Refusal),

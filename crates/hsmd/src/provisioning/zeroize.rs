@@ -18,7 +18,7 @@ use crate::storage::next_store::{NextStoreError, create_next_store};
 use crate::storage::private_files::{WriteError, remove, replace};
 use crate::storage::store::StoreError;
 use crate::storage::vault::{CryptoError, random_key};
-use files::{UnreadableFile, unreadable};
+use files::{ReadError, unreadable};
 use wire::certificate::{SUBJECT, parse};
 use wire::pem_file::{PemError, load_only};
 
@@ -38,7 +38,7 @@ pub enum ZeroizeError {
     #[error(transparent)]
     Pem(#[from] PemError),
     #[error(transparent)]
-    Unreadable(#[from] UnreadableFile),
+    Unreadable(#[from] ReadError),
     #[error("cannot create the CSR: {0}")]
     Csr(String),
     #[error(transparent)]

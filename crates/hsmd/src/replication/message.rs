@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::view::Digest;
-use hsm::{CertificateVersion, Offered, OfferedCertificate, Version};
+use hsm::{CertificateVersion, OfferedKey, OfferedCertificate, Version};
 use protocol::key::KeyHandle;
 use protocol::message::Resource;
 use protocol::stored_certificate::CertificateId;
@@ -66,7 +66,7 @@ pub(super) enum PeerResponse {
     Buckets(Vec<Digest>),
     Bucket(Vec<(KeyHandle, Version)>, Vec<Deletion>),
     /// The keys are masked objects.
-    Keys(Vec<Offered<Vec<u8>>>),
+    Keys(Vec<OfferedKey<Vec<u8>>>),
     Certificates(BTreeMap<CertificateId, CertificateVersion>),
     Certificate(OfferedCertificate),
 }

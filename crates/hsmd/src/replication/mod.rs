@@ -32,7 +32,7 @@ use deletions::SettledDeletions;
 use hsm::{Certificates, Identity};
 use membership::Membership;
 use peers::PeerTable;
-use protocol::compare::KeyPrints;
+use protocol::compare::KeyFingerprints;
 use protocol::device::Member;
 use protocol::message::ClusterId;
 use view::View;
@@ -191,7 +191,7 @@ impl PeerGroup {
     }
 
     /// Marks the keys of a page that replication cannot merge.
-    pub(crate) fn mark_unordered(&self, page: &mut KeyPrints) {
+    pub(crate) fn mark_unordered(&self, page: &mut KeyFingerprints) {
         let unordered = self.peers().unordered();
         if !unordered.is_empty() {
             let handles = page.keys.iter().map(|key| key.handle);

@@ -14,12 +14,12 @@ use super::membership::EXPORTER;
 use super::message::{PEER, PeerRejectedError, PeerRequest, PeerResponse, ProofResponse};
 use super::view::{BUCKETS, Digest, View};
 use crate::engine::reservations::ChangeWatch;
-use hsm::{Copied, CopiedKey, Followed, Hsm, Offered, Order};
+use hsm::{CopiedObject, CopiedKey, ReplicationOutcome, Hsm, OfferedKey, VersionOrder};
 use protocol::Refusal;
 use protocol::device::Member;
 use protocol::key::KeyHandle;
 use protocol::message::Resource;
-use wire::frame::{self, Garbage};
+use wire::frame::{self, MessageError};
 use wire::link::{Address, CallError, Link, OpenError};
 
 /// The number of keys in one message and one commit; small enough not to delay clients.
@@ -36,7 +36,7 @@ pub(super) enum ExchangeError {
     #[error(transparent)]
     Call(#[from] CallError),
     #[error(transparent)]
-    Garbage(#[from] Garbage),
+    Garbage(#[from] MessageError),
     #[error("its certificate is not for this cluster's key")]
     OtherKey,
     #[error("it is not the member of this cluster that hsmd.json names")]
@@ -119,7 +119,7 @@ impl Exchange<'_> {
             let change = move |hsm: &Hsm, now| {
                 // A key that exists again was restored on purpose.
                 let deleted = recalled.into_iter().filter(|offered| hsm.version(offered.handle).is_none());
-                Ok(hsm.follow(deleted.collect(), now).events)
+                Ok(hsm.replicate_keys(deleted.collect(), now).events)
             };
             self.replica.engine.transact(change).await.map_err(ExchangeError::Refused)?;
             self.group.peers().recalled.drop_first(count);
@@ -135,7 +135,7 @@ impl Exchange<'_> {
             return Err(ExchangeError::OtherKey);
         }
         let proof = link.exported(EXPORTER).and_then(|exporter| membership.proof(view.root, &exporter));
-        let response: ProofResponse = self.send(&proof.ok_or(Garbage)?).await?;
+        let response: ProofResponse = self.send(&proof.ok_or(MessageError)?).await?;
         let info = response?;
         if info.node_id != self.peer || !membership.is_member(&info) {
             return Err(ExchangeError::OtherMember);
@@ -164,7 +164,7 @@ impl Exchange<'_> {
     /// Returns the keys that the other member has in a version that this HSM never had.
     async fn outdated_keys(&mut self, view: &View) -> Result<Vec<KeyHandle>, ExchangeError> {
         let PeerResponse::Buckets(theirs) = self.send(&PeerRequest::Buckets).await? else {
-            return Err(Garbage.into());
+            return Err(MessageError.into());
         };
         if theirs.len() > BUCKETS as usize && theirs.last() != view.buckets.last() {
             self.pull_certificates(view).await?;
@@ -176,11 +176,11 @@ impl Exchange<'_> {
             }
             let deletions = self.group.peers().deletions.of(view.bucket(number));
             let response = self.send(&PeerRequest::Bucket(number, deletions)).await?;
-            let PeerResponse::Bucket(versions, deletions) = response else { return Err(Garbage.into()) };
+            let PeerResponse::Bucket(versions, deletions) = response else { return Err(MessageError.into()) };
             let peers = &mut *self.group.peers();
             peers.deletions.learn(&deletions, self.peer, |handle| view.hsm.version(handle));
             let is_new = |(handle, version): &(KeyHandle, _)| {
-                view.hsm.order(*handle, *version, None) != Order::Known
+                view.hsm.order(*handle, *version, None) != VersionOrder::Known
                     && !peers.deletions.is_forgotten(*handle, *version)
             };
             wanted.extend(versions.into_iter().filter(is_new).map(|(handle, _)| handle));
@@ -193,17 +193,17 @@ impl Exchange<'_> {
         // The other member does not say which certificates it has left out.
         self.has_deferred = true;
         let PeerResponse::Certificates(theirs) = self.send(&PeerRequest::Certificates).await? else {
-            return Err(Garbage.into());
+            return Err(MessageError.into());
         };
         let own = view.hsm.certificate_versions();
         for (id, _) in theirs.into_iter().filter(|(id, version)| Some(version) > own.get(id)) {
             let PeerResponse::Certificate(offered) = self.send(&PeerRequest::Certificate(id)).await? else {
-                return Err(Garbage.into());
+                return Err(MessageError.into());
             };
             let watch = Arc::clone(&watch);
             let change = move |hsm: &Hsm, now| {
                 let is_outdated = watch.has_seen(Resource::Certificate(id));
-                Ok(if is_outdated { Vec::new() } else { hsm.follow_certificate(offered, now) })
+                Ok(if is_outdated { Vec::new() } else { hsm.replicate_certificate(offered, now) })
             };
             self.replica.engine.transact(change).await.map_err(ExchangeError::Refused)?;
         }
@@ -218,7 +218,7 @@ impl Exchange<'_> {
             self.group.peers().peer(self.peer).progress(&outcome.behind);
             let watch = self.replica.engine.reservations.watch();
             let PeerResponse::Keys(offered) = self.send(&PeerRequest::Keys(batch.to_vec())).await? else {
-                return Err(Garbage.into());
+                return Err(MessageError.into());
             };
             let BatchOutcome { decided, taken, waiting, unordered } =
                 self.merge_batch(offered, watch).await?;
@@ -236,15 +236,15 @@ impl Exchange<'_> {
     /// Merges a batch, except for keys that clients have been changing since it was requested.
     async fn merge_batch(
         &self,
-        offered: Vec<Offered<Vec<u8>>>,
+        offered: Vec<OfferedKey<Vec<u8>>>,
         watch: Arc<ChangeWatch>,
     ) -> Result<BatchOutcome, ExchangeError> {
         let unmasked = self.replica.worker.with_vault(move |vault| {
             let unmask = |object: Vec<u8>| match vault.unmask(&object)? {
-                Copied::Key(key) => Ok(key),
-                Copied::User(_) => Err(Refusal::MaskedObjectInvalid),
+                CopiedObject::Key(key) => Ok(key),
+                CopiedObject::User(_) => Err(Refusal::MaskedObjectInvalid),
             };
-            let fits = |offered: &Offered<CopiedKey>| {
+            let fits = |offered: &OfferedKey<CopiedKey>| {
                 offered.key.as_ref().is_none_or(|key| key.handle == offered.handle)
             };
             let unmasked = offered.into_iter().map(|offered| offered.map(unmask));
@@ -257,7 +257,7 @@ impl Exchange<'_> {
             // deletion is taken regardless, because it wins over any change.
             offered.retain(|offered| offered.key.is_none() || !watch.has_seen(Resource::Key(offered.handle)));
             let decided = offered.len();
-            let Followed { events, taken, waiting, unordered } = hsm.follow(offered, now);
+            let ReplicationOutcome { events, taken, waiting, unordered } = hsm.replicate_keys(offered, now);
             // The exchange may have been cancelled.
             let _ = sender.send(BatchOutcome { decided, taken: taken.len(), waiting, unordered });
             Ok(events)

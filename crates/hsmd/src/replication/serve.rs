@@ -14,11 +14,11 @@ use super::message::{
 };
 use super::view::View;
 use super::{PeerGroup, pull};
-use hsm::{Copied, Version};
+use hsm::{CopiedObject, Version};
 use protocol::key::KeyHandle;
 use protocol::message::Resource;
 use protocol::release::SECOND;
-use wire::frame::{self, Frames, Garbage, MAX_CALL, MAX_HELLO};
+use wire::frame::{self, Frames, MessageError, MAX_CALL, MAX_HELLO};
 use wire::link::{Address, Link};
 
 type Connection = Frames<TlsStream<TcpStream>>;
@@ -149,7 +149,7 @@ impl PeerGroup {
         let listed = offered.iter().filter(|offered| offered.key.is_some());
         let listed: Vec<_> = listed.map(|offered| offered.handle).collect();
         let masked = replica.worker.with_vault(move |vault| {
-            let mask = |key| vault.mask(Copied::Key(key));
+            let mask = |key| vault.mask(CopiedObject::Key(key));
             offered.into_iter().map(|offered| offered.map(mask)).collect::<Result<_, _>>()
         });
         let masked = masked.await?.ok()?;
@@ -168,6 +168,6 @@ impl PeerGroup {
     }
 }
 
-fn invalid_data(error: Garbage) -> io::Error {
+fn invalid_data(error: MessageError) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
 }

@@ -27,7 +27,7 @@ use crate::storage::directory::{DirectoryError, HsmDirectory, read_cluster_name}
 use crate::storage::password::{HashCostError, Hasher};
 use crate::storage::settings::Settings;
 use crate::storage::store::StoreError;
-use files::without_number;
+use files::os_error_text;
 use hsm::LostObject;
 use protocol::Refusal;
 use protocol::device::Member;
@@ -75,7 +75,7 @@ pub enum RunError {
     Cost(#[from] HashCostError),
     #[error(transparent)]
     Store(#[from] StoreError),
-    #[error("cannot listen on {0}: {error}", error = without_number(.1))]
+    #[error("cannot listen on {0}: {error}", error = os_error_text(.1))]
     Listen(SocketAddr, io::Error),
     #[error(transparent)]
     Tls(#[from] TlsError),

@@ -13,7 +13,7 @@ use super::removed::{REMOVED, Removed};
 use super::settings::Settings;
 use super::store::{Store, StoreError};
 use super::vault::{Family, Vault};
-use files::{self, UnreadableFile, unreadable};
+use files::{self, ReadError, unreadable};
 use hsm::{Certificates, Hsm, OwnerCertificates};
 use protocol::certificate::Certificate;
 use wire::anchor::{Anchor, AnchorError};
@@ -73,7 +73,7 @@ pub enum DirectoryError {
     Missing(PathBuf),
     /// The path is not a directory, or it or a file in it is not readable.
     #[error(transparent)]
-    Unreadable(#[from] UnreadableFile),
+    Unreadable(#[from] ReadError),
     #[error("{}: neither an HSM's directory (no {SETTINGS}) nor a cluster's (no hsm0)", .0.display())]
     Foreign(PathBuf),
     #[error("{}: a cluster's directory; name an HSM's directory in it, such as hsm0", .0.display())]

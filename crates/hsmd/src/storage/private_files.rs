@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use tempfile::NamedTempFile;
 
-use files::without_number;
+use files::os_error_text;
 
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::{make_folder, new_folder};
@@ -24,7 +24,7 @@ pub enum WriteError {
     NotEmpty(PathBuf),
     #[error("{}: already exists", .0.display())]
     Exists(PathBuf),
-    #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
+    #[error("{path}: {error}", path = .0.display(), error = os_error_text(.1))]
     Unwritable(PathBuf, io::Error),
 }
 

@@ -115,11 +115,11 @@ async fn metrics(hsms: &[Probe]) -> Response<String> {
 }
 
 async fn health(hsms: &[Probe]) -> Response<String> {
-    let troubles = page::troubles(&sample_all(hsms).await, Waiting::IsTrouble);
-    if troubles.is_empty() {
+    let problems = page::health_problems(&sample_all(hsms).await, Waiting::IsTrouble);
+    if problems.is_empty() {
         return text(StatusCode::OK, "ok\n");
     }
-    response(StatusCode::SERVICE_UNAVAILABLE, PLAIN, troubles)
+    response(StatusCode::SERVICE_UNAVAILABLE, PLAIN, problems)
 }
 
 fn text(status: StatusCode, text: &str) -> Response<String> {

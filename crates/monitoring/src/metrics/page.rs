@@ -15,6 +15,9 @@ use hsm::Totals;
 use hsmd::engine::status::{Counters, Status, WriteState};
 use hsmd::serving::probe::Sight;
 
+#[expect(deprecated, reason = "keeps the earlier paths")]
+pub use crate::deprecated::troubles;
+
 /// The definition of a metric that has one value for each HSM.
 struct Metric {
     name: &'static str,
@@ -37,42 +40,42 @@ enum Source {
 }
 
 const METRICS: [Metric; 20] = [
-    gauge("up", "Whether the HSM answers.", Source::Sight(|sight| u64::from(sight.status.is_some()))),
-    gauge("connections", "Open connections.", Source::Sight(|sight| sight.connections as u64)),
+    gauge("up", "Whether the HSM answers.", Source::Sight(|sample| u64::from(sample.status.is_some()))),
+    gauge("connections", "Open connections.", Source::Sight(|sample| sample.connections as u64)),
     gauge(
         "connections_without_login",
         "Open connections without a login.",
-        Source::Sight(|sight| sight.without_login as u64),
+        Source::Sight(|sample| sample.without_login as u64),
     ),
     counter(
         "pushed_out",
         "Connections without a login closed to make room for others.",
-        Source::Sight(|sight| sight.pushed_out),
+        Source::Sight(|sample| sample.pushed_out),
     ),
     counter(
         "no_login_in_time",
         "Connections closed because nobody logged in in time.",
-        Source::Sight(|sight| sight.timed_out),
+        Source::Sight(|sample| sample.timed_out),
     ),
     counter(
         "keys_followed",
         "Keys made, changed or deleted as another member has them.",
-        Source::Sight(|sight| sight.following.followed),
+        Source::Sight(|sample| sample.following.followed),
     ),
     gauge(
         "keys_behind",
         "Keys that another member has in a newer version.",
-        Source::Sight(|sight| sight.following.behind as u64),
+        Source::Sight(|sample| sample.following.behind as u64),
     ),
     gauge(
         "keys_unordered",
         "Handles that name another key on another member.",
-        Source::Sight(|sight| sight.following.unordered as u64),
+        Source::Sight(|sample| sample.following.unordered as u64),
     ),
     gauge(
         "members_unreached",
         "Members with which the last replication exchange failed.",
-        Source::Sight(|sight| sight.following.unreached as u64),
+        Source::Sight(|sample| sample.following.unreached as u64),
     ),
     gauge("takes_changes", "Whether the HSM takes changes.", Source::Status(takes_changes)),
     gauge("logged_in_sessions", "Connections with a login.", Source::Totals(|totals| totals.logins as u64)),
@@ -108,9 +111,9 @@ fn takes_changes(status: &Status) -> u64 {
 }
 
 /// Renders the metrics in the OpenMetrics text format.
-pub fn metrics(sights: Vec<Sight>) -> Result<String, fmt::Error> {
+pub fn metrics(samples: Vec<Sight>) -> Result<String, fmt::Error> {
     let mut registry = Registry::with_prefix("hsmd");
-    registry.register_collector(Box::new(Page(sights)));
+    registry.register_collector(Box::new(Page(samples)));
     let mut page = String::new();
     text::encode(&mut page, &registry)?;
     Ok(page)
@@ -126,9 +129,9 @@ pub enum Waiting {
 }
 
 /// Returns a line for each HSM that is not fully usable, or an empty string if all are healthy.
-pub fn troubles(sights: &[Sight], waiting: Waiting) -> String {
-    let lines = sights.iter().filter_map(|sight| {
-        let problem = match (sight.status.map(|status| status.changes), waiting) {
+pub fn health_problems(samples: &[Sight], waiting: Waiting) -> String {
+    let lines = samples.iter().filter_map(|sample| {
+        let problem = match (sample.status.map(|status| status.changes), waiting) {
             (Some(WriteState::Taken), _) | (Some(WriteState::NotInitialized), Waiting::IsWell) => {
                 return None;
             }
@@ -138,7 +141,7 @@ pub fn troubles(sights: &[Sight], waiting: Waiting) -> String {
             }
             (None, _) => "does not answer",
         };
-        Some(format!("{}: {problem}\n", sight.hsm_id))
+        Some(format!("{}: {problem}\n", sample.hsm_id))
     });
     lines.collect()
 }
@@ -166,9 +169,9 @@ impl Page {
             Kind::Counter => MetricType::Counter,
         };
         let mut family = encoder.encode_descriptor(name, help, None, metric_type)?;
-        for sight in &self.0 {
-            let Some(value) = source.value(sight) else { continue };
-            let labels = [("hsm", sight.hsm_id.as_str())];
+        for sample in &self.0 {
+            let Some(value) = source.value(sample) else { continue };
+            let labels = [("hsm", sample.hsm_id.as_str())];
             let metric = family.encode_family(&labels)?;
             match kind {
                 Kind::Gauge => ConstGauge::new(value).encode(metric)?,
@@ -181,9 +184,9 @@ impl Page {
     fn requests(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
         let help = "Answered requests by operation and outcome.";
         let mut family = encoder.encode_descriptor("requests", help, None, MetricType::Counter)?;
-        for sight in &self.0 {
-            for count in &sight.requests {
-                let hsm = ("hsm", sight.hsm_id.as_str());
+        for sample in &self.0 {
+            for count in &sample.requests {
+                let hsm = ("hsm", sample.hsm_id.as_str());
                 let labels = [hsm, ("operation", count.operation), ("outcome", count.outcome)];
                 ConstCounter::new(count.times).encode(family.encode_family(&labels)?)?;
             }
@@ -193,10 +196,10 @@ impl Page {
 }
 
 impl Source {
-    fn value(&self, sight: &Sight) -> Option<u64> {
-        let status = sight.status.as_ref();
+    fn value(&self, sample: &Sight) -> Option<u64> {
+        let status = sample.status.as_ref();
         match self {
-            Self::Sight(definition) => Some(definition(sight)),
+            Self::Sight(definition) => Some(definition(sample)),
             Self::Status(definition) => Some(definition(status?)),
             Self::Totals(definition) => Some(definition(&status?.totals)),
             Self::Counters(definition) => Some(definition(&status?.counters)),

@@ -11,14 +11,14 @@ use rustix::io::Errno;
 
 use super::state::{State, VERSION};
 use crate::model::names::{BackupId, ClusterId, HsmId};
-use files::without_number;
+use files::os_error_text;
 use hsmd::storage::private_files::{WriteError, replace_json};
 
 /// An error opening an account's directory.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum OpenError {
-    #[error("{path}: {error}", path = .0.display(), error = without_number(.1))]
+    #[error("{path}: {error}", path = .0.display(), error = os_error_text(.1))]
     #[doc(alias = "Directory")]
     Folder(PathBuf, io::Error),
     #[error("{}: another hsmd serves this account", .0.display())]

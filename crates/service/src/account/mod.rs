@@ -121,7 +121,7 @@ impl Account {
     /// Checks the HSMs' health, for `GET /health`. An uninitialized cluster counts as healthy.
     pub async fn health(&self) -> Health {
         let (running, mut problems) = self.0.supervisor.probes();
-        problems.push(page::troubles(&sample_all(&running).await, Waiting::IsWell));
+        problems.push(page::health_problems(&sample_all(&running).await, Waiting::IsWell));
         let problems = problems.concat();
         if problems.is_empty() { Health::Well } else { Health::Troubles(problems) }
     }

@@ -1,6 +1,6 @@
 //! Replaces comments and trailing commas with spaces, so that error positions still match the original text.
 
-use crate::config::warning::Oddity;
+use crate::config::warning::WarningKind;
 
 /// Returns the text with spaces in place of its comments and trailing commas. Byte offsets are preserved.
 #[must_use]
@@ -9,7 +9,7 @@ pub fn blanked(text: &str) -> String {
 }
 
 /// Returns the cleaned text, and the offset and kind of everything that was replaced.
-pub(super) fn blank(text: &str) -> (String, Vec<(usize, Oddity)>) {
+pub(super) fn blank(text: &str) -> (String, Vec<(usize, WarningKind)>) {
     let mut blanked = String::with_capacity(text.len());
     let mut found = Vec::new();
     let mut previous = Previous::Other;
@@ -19,12 +19,12 @@ pub(super) fn blank(text: &str) -> (String, Vec<(usize, Oddity)>) {
         let word = rest.get(..length).unwrap_or(rest);
         match (token, previous) {
             (Token::Comment, _) => {
-                found.push((at, Oddity::Comment));
+                found.push((at, WarningKind::Comment));
                 blanked.extend(word.bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }));
                 continue;
             }
             (Token::Closing, Previous::Comma(comma)) => {
-                found.push((comma, Oddity::Comma));
+                found.push((comma, WarningKind::Comma));
                 blanked.replace_range(comma..=comma, " ");
                 previous = Previous::Value;
             }

@@ -14,7 +14,7 @@ use jsonc_parser::common::Ranged;
 use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 use serde::de::DeserializeOwned;
 
-use super::warning::{Oddity, Warning};
+use super::warning::{Warning, WarningKind};
 
 pub use blank::blanked;
 
@@ -24,7 +24,7 @@ pub(super) struct Lenient<'a> {
     /// The text without comments and trailing commas. Its offsets are those of `original`.
     blanked: String,
     json: String,
-    problems: Vec<(usize, Oddity)>,
+    problems: Vec<(usize, WarningKind)>,
 }
 
 /// The paths of all settings whose value is a number.
@@ -101,7 +101,7 @@ impl<'a> Lenient<'a> {
     }
 
     /// Adds a warning about an element of the top-level array `key`.
-    pub(super) fn add(&mut self, key: &str, index: usize, oddity: Oddity) {
+    pub(super) fn add(&mut self, key: &str, index: usize, oddity: WarningKind) {
         let start = match parse(&self.blanked) {
             Some(Value::Object(root)) => {
                 root.get_array(key).and_then(|array| array.elements.get(index)).map(Ranged::start)
@@ -156,7 +156,7 @@ fn keys(path: &serde_ignored::Path<'_>) -> Vec<String> {
 }
 
 /// Finds the values of the wrong type, with their byte ranges.
-fn replacements(json: &str) -> Vec<(Range<usize>, Oddity)> {
+fn replacements(json: &str) -> Vec<(Range<usize>, WarningKind)> {
     let Some(root) = parse(json) else { return Vec::new() };
     let mut found = Vec::new();
     for (paths, oddity) in [(NUMBERS, quoted as fn(&Value<'_>) -> _), (SWITCHES, boolean)] {
@@ -188,13 +188,13 @@ fn visit(value: &Value<'_>, path: &[&str], visitor: &mut dyn FnMut(&Value<'_>)) 
     }
 }
 
-fn quoted(value: &Value<'_>) -> Option<Oddity> {
+fn quoted(value: &Value<'_>) -> Option<WarningKind> {
     let number: u32 = value.as_string_lit()?.value.parse().ok()?;
-    Some(Oddity::Quoted(number))
+    Some(WarningKind::Quoted(number))
 }
 
-fn boolean(value: &Value<'_>) -> Option<Oddity> {
-    Some(Oddity::Boolean(value.as_boolean_lit()?.value))
+fn boolean(value: &Value<'_>) -> Option<WarningKind> {
+    Some(WarningKind::Boolean(value.as_boolean_lit()?.value))
 }
 
 /// Converts a byte offset to a line and a column. Both start at 1, and columns count characters.

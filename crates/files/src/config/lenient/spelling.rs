@@ -1,6 +1,6 @@
 //! Warnings for unknown keys and values. These have no effect, so a misspelt setting would otherwise go unnoticed.
 
-use super::super::warning::Oddity;
+use super::super::warning::WarningKind;
 
 /// The keys of all client configurations, at any depth.
 const KEYS: &str = "aes_key_wrap_mapping certificate client client_cert_hsm_tls_path client_cert_path \
@@ -27,17 +27,17 @@ pub(super) const CHOICES: [(&[&str], &[&str]); 4] = [
 
 /// Returns the warning for an ignored key, given its path. Other tools store their own keys in Client SDK 3's files, so
 /// there a key is reported only if it resembles a known one.
-pub(super) fn unknown_key(path: &[&str]) -> Option<Oddity> {
+pub(super) fn unknown_key(path: &[&str]) -> Option<WarningKind> {
     let (key, above) = path.split_last().filter(|_| !UNUSED.contains(&path.join(".").as_str()))?;
     let similar = similar(key);
     let is_sdk5 = matches!(above.first(), Some(&("clusters" | "logging")));
-    (is_sdk5 || similar.is_some()).then(|| Oddity::UnknownKey { key: (*key).to_owned(), similar })
+    (is_sdk5 || similar.is_some()).then(|| WarningKind::UnknownKey { key: (*key).to_owned(), similar })
 }
 
 /// Returns the warning for a value that is not among the choices.
-pub(super) fn unknown_value(value: &str, choices: &'static [&'static str]) -> Option<Oddity> {
+pub(super) fn unknown_value(value: &str, choices: &'static [&'static str]) -> Option<WarningKind> {
     let is_known = choices.iter().any(|choice| choice.eq_ignore_ascii_case(value));
-    (!is_known).then(|| Oddity::UnknownValue { value: value.to_owned(), choices })
+    (!is_known).then(|| WarningKind::UnknownValue { value: value.to_owned(), choices })
 }
 
 fn similar(key: &str) -> Option<&'static str> {

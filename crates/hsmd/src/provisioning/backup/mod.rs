@@ -21,7 +21,7 @@ use crate::storage::private_files::{WriteError, write_new};
 use crate::storage::settings::Settings;
 use crate::storage::store::{self, Store};
 use crate::storage::vault::{self, CryptoError, Family, MasterKey, Vault, random_key};
-use files::{UnreadableFile, limit, unreadable, without_number};
+use files::{ReadError, limit, os_error_text, unreadable};
 use hsm::Hsm;
 
 /// The contents of a backup.
@@ -53,12 +53,12 @@ struct Content {
 pub enum BackupError {
     #[error(transparent)]
     Folder(#[from] DirectoryError),
-    #[error("{directory}: the running HSM does not respond: {error}", directory = .0.display(), error = without_number(.1))]
+    #[error("{directory}: the running HSM does not respond: {error}", directory = .0.display(), error = os_error_text(.1))]
     Running(PathBuf, io::Error),
     #[error(transparent)]
     Write(#[from] WriteError),
     #[error(transparent)]
-    Unreadable(#[from] UnreadableFile),
+    Unreadable(#[from] ReadError),
     #[error("{}: the cluster is not initialized", .0.display())]
     NotInitialized(PathBuf),
     #[error("{}: not the key of a backup", .0.display())]
@@ -242,7 +242,7 @@ fn read_or_create_key(path: &Path) -> Result<MasterKey, BackupError> {
 }
 
 /// Reads a file or a pipe: a backup may come straight from another program.
-fn read(path: &Path, limit: u64) -> Result<Zeroizing<Vec<u8>>, UnreadableFile> {
+fn read(path: &Path, limit: u64) -> Result<Zeroizing<Vec<u8>>, ReadError> {
     files::read_or_pipe(path, limit).map(Zeroizing::new).map_err(unreadable(path))
 }
 

@@ -23,7 +23,7 @@ use std::path::{Path, PathBuf};
 
 use redb::{Database, ReadTransaction, ReadableDatabase, WriteTransaction};
 
-use files::without_number;
+use files::os_error_text;
 use hsm::{EVENTS, Event, Hsm};
 use tables::{HISTORY, Row, SNAPSHOTS, Table, encode, write_rows, write_snapshot};
 
@@ -58,7 +58,7 @@ pub enum StoreError {
     #[error("in use by another hsmd; stop that one first")]
     InUse,
     /// The operating system reported an error.
-    #[error("{}", without_number(.0))]
+    #[error("{}", os_error_text(.0))]
     System(#[from] io::Error),
     /// The file exists, but is not a valid store. It is never treated as an empty HSM.
     #[error("not an HSM's store, or damaged ({0}); {RESTORE}")]

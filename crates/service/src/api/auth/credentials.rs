@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
 
 use crate::profile::{Profile, ProfileError, profiles};
-use files::{self, UnreadableFile, unreadable};
+use files::{self, ReadError, unreadable};
 
 /// The credentials of callers, by access key.
 #[derive(Default)]
@@ -24,7 +24,7 @@ pub(super) struct Secret {
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum CredentialsError {
     #[error(transparent)]
-    Unreadable(#[from] UnreadableFile),
+    Unreadable(#[from] ReadError),
     #[error("{path}: profile [{profile}] has no {name}", path = .path.display())]
     Half { path: PathBuf, profile: String, name: &'static str },
     #[error(transparent)]
