@@ -1,18 +1,17 @@
 //! The earlier names of renamed items.
 
+mod replication;
+
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, MutexGuard, Weak};
+use std::sync::Weak;
 
 use zeroize::Zeroizing;
 
 use crate::cryptography::data::CipherError;
-use crate::engine::Engine;
 use crate::faults::injector::select;
 use crate::faults::{ConnectionFault, FaultKind, FaultSpec, InjectError, Relay, RelayError};
-use crate::replication::peers::{PeerTable, ReplicationStats};
-use crate::replication::{PeerGroup, Replication};
 use crate::serving::condition::Condition;
 use crate::serving::fault_request::{FaultRequest, execute};
 use crate::serving::probe::{Probe, ProbeReport};
@@ -21,10 +20,12 @@ use crate::serving::shared::Shared;
 use crate::serving::unauthenticated::UnauthenticatedConnections;
 use crate::storage::private_files::WriteError;
 use crate::storage::vault::{CryptoError, Vault};
-use hsm::{Event, Hsm, Material, PasswordHash};
-use protocol::Refusal;
+use hsm::{Material, PasswordHash};
 use protocol::cipher::MacMechanism;
 use protocol::compare::Fingerprint;
+
+#[expect(deprecated, reason = "keeps the earlier paths")]
+pub use replication::{Changes, Figures, tombstones};
 
 /// The earlier name of [`VerifyError`](crate::cryptography::signing::VerifyError).
 #[deprecated = "use `VerifyError`"]
@@ -374,68 +375,5 @@ impl Directed {
             FaultKind::Condition(_) | FaultKind::Lacks(_) | FaultKind::ClockAhead(_) => {}
         }
         Ok(())
-    }
-}
-
-/// The earlier name of [`WriteState`](crate::engine::status::WriteState).
-#[deprecated = "use `WriteState`"]
-pub type Changes = crate::engine::status::WriteState;
-
-/// The earlier name of [`ReplicationStats`].
-#[deprecated = "use `ReplicationStats`"]
-pub type Figures = ReplicationStats;
-
-/// The earlier name of [`deletions`](crate::replication::deletions).
-pub mod tombstones {
-    pub use crate::replication::deletions::Deletion;
-    use crate::replication::deletions::{DeletionTracker, SettledDeletions};
-
-    /// The earlier name of [`DeletionTracker`].
-    #[deprecated = "use `DeletionTracker`"]
-    pub type Tombstones = DeletionTracker;
-
-    /// The earlier name of [`SettledDeletions`].
-    #[deprecated = "use `SettledDeletions`"]
-    pub type Collected = SettledDeletions;
-}
-
-impl Engine {
-    /// The earlier name of [`transact`](Self::transact).
-    ///
-    /// # Errors
-    ///
-    /// Fails if the rule refuses, or the HSM accepts no changes.
-    #[deprecated = "use `transact`"]
-    pub async fn by_owner(
-        &self,
-        rule: impl FnOnce(&Hsm, u64) -> Result<Vec<Event>, Refusal> + Send + 'static,
-    ) -> Result<(), Refusal> {
-        self.transact(rule).await
-    }
-}
-
-impl Replication {
-    /// The earlier name of [`peer_group`](Self::peer_group).
-    #[deprecated = "use `peer_group`"]
-    #[must_use]
-    pub fn now(&self) -> Option<Arc<PeerGroup>> {
-        self.peer_group()
-    }
-}
-
-impl PeerGroup {
-    /// The earlier name of [`peers`](Self::peers).
-    #[deprecated = "use `peers`"]
-    pub fn board(&self) -> MutexGuard<'_, PeerTable> {
-        self.peers()
-    }
-}
-
-impl PeerTable {
-    /// The earlier name of [`stats`](Self::stats).
-    #[deprecated = "use `stats`"]
-    #[must_use]
-    pub fn figures(&self) -> ReplicationStats {
-        self.stats()
     }
 }

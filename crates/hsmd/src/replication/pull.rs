@@ -287,7 +287,7 @@ impl Exchange<'_> {
         request: &impl serde::Serialize,
     ) -> Result<T, ExchangeError> {
         let link = self.link.take().ok_or(CallError::Closed)?;
-        let (link, response) = link.send(frame::encode(request)?, &self.replica.limits).await?;
+        let (link, response) = link.request(frame::encode(request)?, &self.replica.limits).await?;
         self.link = Some(link);
         Ok(response)
     }
